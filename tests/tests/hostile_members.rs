@@ -1,6 +1,7 @@
 //! Members who say more than anybody can read, and who repeat what others have said. The others go on talking.
 
 use std::{
+    future::pending,
     iter,
     sync::atomic::{AtomicBool, AtomicUsize, Ordering},
     time::{Duration, Instant, SystemTime, UNIX_EPOCH},
@@ -11,13 +12,13 @@ use distchat_crdt::{
     sync::{MAX_GOSSIP, Response},
 };
 use distchat_hostile::{Member, Rpc};
-use distchat_tests::{Machine, PATIENCE, is};
+use distchat_tests::{Machine, PATIENCE, is, is_room};
 use futures::AsyncWriteExt;
-use tokio::time::sleep;
+use tokio::time::{interval, sleep};
 
 use crate::{
     common::{heavy, pair},
-    hostile::{GOAL, GROWTH, Memory, Scene, Waits, agree, meanwhile, run, talk, tcp, wait_counted},
+    hostile::{GOAL, GROWTH, Memory, Scene, Waits, agree, meanwhile, run, talk, tcp, wait_counted, wait_counter},
 };
 
 fn general() -> RoomId {
@@ -89,6 +90,38 @@ fn a_member_who_floods_is_slowed_and_then_sent_away() {
     // seconds of what the node accepts.
     memory.has_not_grown_by(10 * GROWTH);
     agree(&ann, &bob);
+}
+
+/// A paused room does not read gossip, so it cannot know whether that was worth sending. Refusing the sender would cut it
+/// off from the node's other rooms, too.
+#[test]
+fn who_says_much_to_a_paused_room_is_not_taken_for_a_flooder() {
+    // 5,000 frames a second, which is less than a node may publish, for longer than a flood is tolerated.
+    const TICK: Duration = Duration::from_millis(10);
+    const FRAMES_PER_TICK: usize = 50;
+    const FRAMES: usize = 80_000;
+    let _alone = heavy();
+    let machine = Machine::loopback();
+    let ann = machine.chat("ann").room("general").env("DISTCHAT_ROOM_LIMIT", "10K").start();
+    ann.say_and_wait(&"x".repeat(12_000));
+    ann.wait_for("the room to be paused", PATIENCE, |event| is_room(event, "general", "paused"));
+    let send = async {
+        let member = Member::of(tcp(&ann), general()).await.unwrap();
+        let messages = member.run(FRAMES as u64, now(), |n| format!("reading {n}"));
+        let mut gossip = member.gossip().await.unwrap();
+        let mut ticks = interval(TICK);
+        for due in messages.chunks(FRAMES_PER_TICK) {
+            ticks.tick().await;
+            let frames = due.iter().flat_map(|message| Rpc::default().say(&general(), message.bytes()).bytes());
+            gossip.write_all(&frames.collect::<Vec<_>>()).await.expect("it stays connected");
+        }
+        gossip.flush().await.unwrap();
+        pending().await
+    };
+    meanwhile(send, || {
+        wait_counter(&ann, "gossip_dropped", FRAMES);
+        assert_eq!(ann.ask("/counters", "counters")["refused"], 0);
+    });
 }
 
 /// Needs an optimised program, which `DISTCHAT_BIN` names, and a machine that does nothing else.

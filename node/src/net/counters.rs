@@ -56,7 +56,8 @@ impl Count {
 counters! {
     /// Gossip frames received for rooms that are open here. Each copy counts.
     gossip_received,
-    /// Gossip frames that a room had no space for. Anti-entropy fetches their messages later.
+    /// Gossip frames that a room had no space for, or that came while it was paused. Anti-entropy fetches their
+    /// messages later.
     gossip_dropped,
     /// Gossip frames for rooms that are not open here.
     gossip_foreign,

@@ -116,7 +116,8 @@ pub(crate) enum NetInput {
     PeerUp { peer: PeerId },
     /// The peer has disconnected.
     PeerDown { peer: PeerId },
-    /// A gossip frame of this room's topic. The room must answer with [`Network::verdict`] at once.
+    /// A gossip frame of this room's topic. The room must answer at once, with [`Network::verdict`] or
+    /// [`Network::drop_unread`].
     Gossip {
         /// The peer that forwarded the frame, not necessarily its author.
         from: PeerId,
@@ -202,10 +203,11 @@ enum Command {
 /// A room's verdict on a gossip frame. Verdicts have a queue of their own, so that a flood of frames does not crowd out
 /// requests.
 #[derive(Debug)]
-struct Judged {
-    ticket: GossipTicket,
-    verdict: Verdict,
-    new: usize,
+enum Judged {
+    /// The room has read the frame, and `new` of its bytes were new.
+    Read { ticket: GossipTicket, verdict: Verdict, new: usize },
+    /// The room has dropped the frame without reading it.
+    Unread(GossipTicket),
 }
 
 /// A handle to the network task.
@@ -291,7 +293,18 @@ impl Network {
     /// Reports the verdict on a gossip frame, and how many of its bytes were new. Without a verdict the frame is not
     /// forwarded.
     pub(crate) fn verdict(&self, ticket: GossipTicket, verdict: Verdict, new: usize) {
-        if self.judged.try_send(Judged { ticket, verdict, new }).is_err() {
+        self.report(Judged::Read { ticket, verdict, new });
+    }
+
+    /// Reports that the room cannot take in a gossip frame now. The frame is counted and not forwarded. Its sender is not
+    /// charged for a useless frame, because it cannot know the state of this node's rooms.
+    pub(crate) fn drop_unread(&self, ticket: GossipTicket) {
+        self.counting.gossip_dropped.add();
+        self.report(Judged::Unread(ticket));
+    }
+
+    fn report(&self, judged: Judged) {
+        if self.judged.try_send(judged).is_err() {
             self.counting.verdicts_dropped.add();
         }
     }

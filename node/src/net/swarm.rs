@@ -246,8 +246,12 @@ impl Task {
     }
 
     pub(super) fn judge(&mut self, judged: impl Iterator<Item = Judged>) {
-        for Judged { ticket, verdict, new } in judged {
-            self.swarm.behaviour_mut().gossip.judge(&ticket, verdict, new);
+        let gossip = &mut self.swarm.behaviour_mut().gossip;
+        for judged in judged {
+            match judged {
+                Judged::Read { ticket, verdict, new } => gossip.judge(&ticket, verdict, new),
+                Judged::Unread(ticket) => gossip.leave(&ticket),
+            }
         }
     }
 

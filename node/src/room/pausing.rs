@@ -7,7 +7,7 @@
 
 use std::time::Duration;
 
-use distchat_crdt::sync::{Input, Verdict};
+use distchat_crdt::sync::Input;
 use tokio::time::sleep;
 
 use super::{
@@ -159,7 +159,7 @@ pub(crate) async fn stand_in(slot: &Slot, shared: &Shared, error: &StoreError, p
                 // Peers that connect or disconnect can be ignored, because the next task looks at the list of peers.
                 // Requests are dropped, which answers them with "busy".
                 if let NetInput::Gossip { ticket, .. } = input {
-                    shared.network.verdict(ticket, Verdict::Ignore, 0);
+                    shared.network.drop_unread(ticket);
                 }
             }
         }

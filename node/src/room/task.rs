@@ -402,6 +402,10 @@ impl Task {
         let input = match input {
             NetInput::PeerUp { peer } => Input::PeerUp(peer_of(&peer)),
             NetInput::PeerDown { peer } => self.gone(&peer),
+            NetInput::Gossip { ticket, .. } if self.paused => {
+                self.shared.network.drop_unread(ticket);
+                return Ok(());
+            }
             NetInput::Gossip { from, ticket, frame } => {
                 let number = self.ticket();
                 self.frames.insert(number, ticket);
