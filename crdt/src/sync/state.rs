@@ -24,7 +24,7 @@ use crate::{AuthorId, Key, clock::Clocks};
 pub enum SyncState {
     /// No peer has entered the room.
     Alone,
-    /// Peers are in the room, but none has been found to hold the same messages yet.
+    /// Peers are in the room, but none has been found to hold the same messages yet, or the replica is paused.
     Comparing,
     /// Messages are being exchanged with peers.
     CatchingUp {
@@ -63,6 +63,10 @@ impl Replica {
         let mut entered = self.peers.values().filter(|state| state.entered.is_some()).peekable();
         if entered.peek().is_none() {
             return SyncState::Alone;
+        }
+        // A paused replica drops gossip and fetches nothing, so an earlier agreement says nothing about the present.
+        if self.paused {
+            return SyncState::Comparing;
         }
         let (mut agreed, mut of) = (false, self.room.index().len());
         let held = of;

@@ -2,7 +2,10 @@
 
 use std::time::Duration;
 
-use distchat_crdt::{Keypair, sync::Input};
+use distchat_crdt::{
+    Keypair,
+    sync::{Input, SyncState},
+};
 
 use crate::{liars::talk, world::World};
 
@@ -45,6 +48,24 @@ fn when_it_goes_on_it_has_all_at_once() {
 }
 
 #[test]
+fn what_is_paused_does_not_claim_to_be_in_sync() {
+    let state = |world: &World| world.hosts[0].replica.sync_state();
+    let mut world = World::new(2);
+    world.connect(0, 1);
+    world.run_for(5 * SECOND);
+    assert_eq!(state(&world), SyncState::InSync);
+    world.input(0, Input::Pause(true));
+    world.say(1, "missed");
+    world.run_for(5 * SECOND);
+    assert_eq!(world.lens(), [0, 1]);
+    assert_eq!(state(&world), SyncState::Comparing);
+    world.input(0, Input::Pause(false));
+    world.run_for(5 * SECOND);
+    assert_eq!(world.lens(), [1, 1]);
+    assert_eq!(state(&world), SyncState::InSync);
+}
+
+#[test]
 fn what_it_was_in_the_middle_of_is_let_go() {
     let mut world = World::new(2);
     world.give(1, &talk(&Keypair::from_seed([52; 32]), 5000));
@@ -56,6 +77,7 @@ fn what_it_was_in_the_middle_of_is_let_go() {
     let [held, _] = world.lens()[..] else { unreachable!() };
     world.run_for(30 * SECOND);
     assert_eq!(world.lens()[0], held);
+    assert_eq!(world.hosts[0].replica.sync_state(), SyncState::Comparing, "it is not catching up");
     world.input(0, Input::Pause(false));
     world.run_until_equal(10 * SECOND);
     world.assert_no_offences();
