@@ -6,9 +6,12 @@
 //! delayed the chat by tens of milliseconds.
 
 use std::io;
+use std::time::Duration;
 
 use crossterm::event::Event;
 use tokio::sync::mpsc;
+
+use super::paste;
 
 /// How many events may wait to be handled. Further ones wait in the terminal.
 const QUEUE: usize = 64;
@@ -22,13 +25,18 @@ impl Keyboard {
     pub(super) fn open() -> io::Result<Self> {
         let (events, queue) = mpsc::channel(QUEUE);
         std::thread::Builder::new().name("keyboard".to_owned()).spawn(move || {
-            loop {
-                let event = crossterm::event::read();
-                let last = event.is_err();
-                if events.blocking_send(event).is_err() || last {
-                    return;
+            let error = loop {
+                match read() {
+                    Ok(read) => {
+                        if read.into_iter().any(|event| events.blocking_send(Ok(event)).is_err()) {
+                            return;
+                        }
+                    }
+                    Err(error) => break error,
                 }
-            }
+            };
+            // This fails only if the chat has ended.
+            let _ = events.blocking_send(Err(error));
         })?;
         Ok(Self(queue))
     }
@@ -37,4 +45,14 @@ impl Keyboard {
     pub(super) async fn next(&mut self) -> Option<io::Result<Event>> {
         self.0.recv().await
     }
+}
+
+/// Blocks until there is input.
+fn read() -> io::Result<Vec<Event>> {
+    let first = crossterm::event::read()?;
+    if cfg!(windows) { paste::detect(first, read_within) } else { Ok(vec![first]) }
+}
+
+fn read_within(timeout: Duration) -> io::Result<Option<Event>> {
+    crossterm::event::poll(timeout)?.then(crossterm::event::read).transpose()
 }

@@ -26,6 +26,7 @@ mod names;
 mod notices;
 pub(crate) mod notify;
 mod page;
+mod paste;
 mod popup;
 mod room;
 mod rooms;

@@ -34,6 +34,18 @@ static TAKEN: AtomicBool = AtomicBool::new(false);
 /// Whether a frame is being written. Any other write to the terminal may then block for ever.
 static WRITING: AtomicBool = AtomicBool::new(false);
 
+/// Whether the terminal understands escape sequences, without which the chat cannot move the cursor.
+pub(crate) fn is_supported() -> bool {
+    match std::env::var_os("TERM").filter(|term| !term.is_empty()) {
+        Some(term) => term != "dumb",
+        // Consoles of Windows set no `TERM`.
+        #[cfg(windows)]
+        None => crossterm::ansi_support::supports_ansi(),
+        #[cfg(not(windows))]
+        None => false,
+    }
+}
+
 /// The buffer in which a frame is composed.
 #[derive(Clone, Default)]
 struct Bytes(Arc<Mutex<Vec<u8>>>);
@@ -137,7 +149,10 @@ impl Screen {
     /// Shows lines as they are until the next frame. The terminal wraps them, so they can be copied.
     pub(super) fn show_bare(&mut self, lines: &[String]) -> std::io::Result<()> {
         let mut bytes = self.bytes.clone();
-        queue!(bytes, ResetColor, Clear(ClearType::All), crossterm::cursor::MoveTo(0, 0), DisableMouseCapture)?;
+        queue!(bytes, ResetColor, Clear(ClearType::All), crossterm::cursor::MoveTo(0, 0))?;
+        if self.mouse {
+            bytes.queue(DisableMouseCapture)?;
+        }
         for line in lines {
             write!(bytes, "{line}\r\n")?;
         }
@@ -205,12 +220,13 @@ pub(crate) fn restore() {
         std::thread::sleep(Duration::from_millis(5));
     }
     let mut bytes = Vec::new();
+    // On Windows this is a call to the console, which fails if the mouse was never captured. The rest must still follow.
+    let _ = bytes.queue(DisableMouseCapture);
     // Writing to memory cannot fail, and nothing can be done about errors further down.
     let _ = queue!(
         bytes,
         EndSynchronizedUpdate,
         ResetColor,
-        DisableMouseCapture,
         DisableFocusChange,
         DisableBracketedPaste,
         LeaveAlternateScreen,
@@ -261,3 +277,8 @@ mod tests {
         assert!(modes.contains(LocalModes::ECHO | LocalModes::ICANON | LocalModes::ISIG));
     }
 }
+
+#[cfg(not(unix))]
+#[test]
+#[ignore = "skipped: needs Unix"]
+fn tests() {}

@@ -22,6 +22,7 @@ pub(crate) mod report;
 pub(crate) mod session;
 mod settings;
 pub(crate) mod signals;
+pub(crate) mod system;
 #[cfg(test)]
 pub(crate) mod testing;
 pub(crate) mod text;
@@ -74,9 +75,7 @@ impl Mode {
         if args.verb.is_some() {
             return Self::Lines;
         }
-        // A dumb terminal cannot move its cursor, and the chat has to.
-        let dumb = std::env::var_os("TERM").is_none_or(|term| term.is_empty() || term == "dumb");
-        if !dumb && std::io::stdin().is_terminal() && std::io::stdout().is_terminal() {
+        if std::io::stdin().is_terminal() && std::io::stdout().is_terminal() && chat::screen::is_supported() {
             Self::Terminal
         } else {
             Self::Lines

@@ -1,9 +1,9 @@
 //! Signals that ask the program to end.
 
-#[cfg(not(unix))]
-pub(crate) use other::Signals;
 #[cfg(unix)]
 pub(crate) use unix::Signals;
+#[cfg(windows)]
+pub(crate) use windows::Signals;
 
 #[cfg(unix)]
 mod unix {
@@ -48,21 +48,25 @@ mod unix {
     }
 }
 
-#[cfg(not(unix))]
-mod other {
-    /// Ctrl-C, which ends the program.
-    pub(crate) struct Signals;
+#[cfg(windows)]
+mod windows {
+    use tokio::signal::windows::{CtrlBreak, CtrlC, CtrlClose, ctrl_break, ctrl_c, ctrl_close};
+
+    /// The console events that end the program.
+    pub(crate) struct Signals(CtrlC, CtrlBreak, CtrlClose);
 
     impl Signals {
-        /// There is nothing to set up.
+        /// Replaces the system's default reaction, which would not restore the console.
         pub(crate) fn listen(_terminal: bool) -> std::io::Result<Self> {
-            Ok(Self)
+            Ok(Self(ctrl_c()?, ctrl_break()?, ctrl_close()?))
         }
 
-        /// Waits for the next Ctrl-C.
+        /// Waits for the next event.
         pub(crate) async fn recv(&mut self) {
-            if tokio::signal::ctrl_c().await.is_err() {
-                std::future::pending::<()>().await;
+            tokio::select! {
+                _ = self.0.recv() => {}
+                _ = self.1.recv() => {}
+                _ = self.2.recv() => {}
             }
         }
     }

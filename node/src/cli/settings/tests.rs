@@ -229,6 +229,11 @@ fn a_directory_need_not_be_unicode() {
     assert!(reason.starts_with("environment: DISTCHAT_ROOM: invalid UTF-8"), "{reason}");
 }
 
+#[cfg(not(unix))]
+#[test]
+#[ignore = "skipped: needs Unix"]
+fn a_directory_need_not_be_unicode() {}
+
 #[test]
 fn what_is_shown_is_a_file_that_means_the_same() {
     let file = "log = 'debug'\nroom = ['a', 'ü']\njson = true\nnick = '\"\\\u{202e}\u{9b}'";
