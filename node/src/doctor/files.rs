@@ -191,4 +191,9 @@ mod tests {
             assert_eq!(key(&path), expect);
         }
     }
+
+    #[cfg(not(unix))]
+    #[test]
+    #[ignore = "skipped: needs Unix"]
+    fn an_open_key_is_seen() {}
 }

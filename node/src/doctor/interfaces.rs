@@ -53,7 +53,7 @@ pub(crate) fn look() -> io::Result<(Vec<Interface>, Routes)> {
     }
     let with_ip6: Vec<String> = if_addrs::get_if_addrs()?
         .into_iter()
-        .filter(|interface| matches!(&interface.addr, if_addrs::IfAddr::V6(v6) if !v6.ip.is_loopback()))
+        .filter(|interface| matches!(&interface.addr, if_addrs::IfAddr::V6(v6) if !v6.ip.is_loopback() && !v6.is_link_local()))
         .map(|interface| interface.name)
         .collect();
     let interface = |(name, links): (String, Vec<Link>)| {

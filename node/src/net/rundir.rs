@@ -408,4 +408,9 @@ mod tests {
         fs::write(&file, "").unwrap();
         assert!(files(&file).keep(&addresses(1)).is_err());
     }
+
+    #[cfg(not(unix))]
+    #[test]
+    #[ignore = "skipped: needs Unix"]
+    fn a_directory_of_others_is_not_used() {}
 }

@@ -1,5 +1,6 @@
 //! Compares this machine's clock with those of peers.
 
+use super::remedies::HERE;
 use crate::doctor::{
     finding::Finding,
     observed::{Observed, Peer},
@@ -20,7 +21,7 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
             format!("the clock agrees with {} within {}", names(&clocks), span(farthest)),
         )];
     }
-    let set = "set it (`timedatectl set-ntp true`, or in the system settings)";
+    let set = format!("set it (on this machine: {})", HERE.set_clock());
     let how = |ahead: i64| format!("{} {}", span(ahead), if ahead > 0 { "behind" } else { "ahead" });
     // This machine's clock is the wrong one if most of several peers agree on another time.
     let together = clocks.iter().filter(|(_, ahead)| !is_far(ahead - median)).count();
@@ -36,7 +37,7 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
             let finding = if clocks.len() > 1 {
                 Finding::warning("clock-peer", title)
                     .cause(format!("the clock of {} is wrong: it also differs from the others", peer.ip))
-                    .fix(format!("on that machine, {set}"))
+                    .fix("on that machine, set it in the system settings")
             } else {
                 Finding::warning("clock", title)
                     .cause("one of the two is wrong, but two clocks alone cannot show which")

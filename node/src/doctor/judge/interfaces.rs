@@ -1,5 +1,6 @@
 //! Interfaces that are missing, without a network, or in the way.
 
+use super::remedies::HERE;
 use crate::doctor::{
     finding::{Direction, Finding},
     observed::{Interface, Kind, Observed},
@@ -76,7 +77,7 @@ fn networks(seen: &Observed) -> Vec<Finding> {
                 let words = seen.interface(by).map_or("another interface", |other| other.kind.words());
                 Finding::apart("lan-elsewhere", format!("packets to the network of {own} leave through {by}"))
                     .cause(format!("{by}, {words}, has a route for the same network that takes precedence, and swallows the packets"))
-                    .fix(format!("stop the program that created {by}, or have it exclude the local network (many VPNs call that \"allow LAN access\"); `ip route` shows the routes"))
+                    .fix(format!("stop the program that created {by}, or have it exclude the local network (many VPNs call that \"allow LAN access\"); {} shows the routes", HERE.show_routes()))
                     .on(by)
                     .way(Direction::Out)
             }
@@ -99,16 +100,12 @@ fn multicast_route(seen: &Observed) -> Option<Finding> {
     }
     let words = other.kind.words();
     let title = format!("multicast leaves through {by}, {words}, and not through {}", lan.name);
-    let cause = format!("the route for multicast packets, or the default route, leads to {by}, which swallows them");
-    let fix = format!("`ip route add 224.0.0.0/4 dev {}`, or stop the program that created {by}", lan.name);
-    // Only on Linux does the source address select the interface. This program's discovery relies on that.
-    let finding = if cfg!(target_os = "linux") {
-        let cause = format!("{cause}; this program selects the interface itself and is not affected; others may be");
-        Finding::warning("multicast-elsewhere", title).cause(cause)
-    } else {
-        Finding::apart("multicast-elsewhere", title).cause(cause)
-    };
-    Some(finding.fix(fix).on(by).way(Direction::Out))
+    let cause = format!(
+        "the route for multicast packets, or the default route, leads to {by}, which swallows them; this program selects \
+         the interface itself and is not affected; others may be"
+    );
+    let fix = format!("{}, or stop the program that created {by}", HERE.route_multicast(&lan.name));
+    Some(Finding::warning("multicast-elsewhere", title).cause(cause).fix(fix).on(by).way(Direction::Out))
 }
 
 /// Reports a VPN as the default route, as a warning if nobody was found.

@@ -5,6 +5,7 @@ mod files;
 mod interfaces;
 mod multicast;
 mod peers;
+mod remedies;
 #[cfg(test)]
 mod testing;
 

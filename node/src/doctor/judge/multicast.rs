@@ -6,6 +6,7 @@
 
 use std::collections::BTreeSet;
 
+use super::remedies::HERE;
 use crate::doctor::{
     finding::{Direction, Finding},
     observed::{Ear, Exchange, Kind, Observed, Peer},
@@ -67,7 +68,10 @@ fn own(ear: &Ear, heard: bool) -> Vec<Finding> {
         findings.push(
             Finding::apart("multicast-deaf", format!("cannot listen for mDNS on {name}"))
                 .cause(format!("the system says \"{why}\"; another program may be using UDP port 5353 exclusively"))
-                .fix("find that program with `ss -ulpn sport = :5353` and stop it, or have it share the port")
+                .fix(format!(
+                    "find that program with {} and stop it, or have it share the port",
+                    HERE.show_mdns_users()
+                ))
                 .on(name)
                 .way(Direction::In),
         );
@@ -83,8 +87,7 @@ fn cannot_send(name: &str, why: &str) -> Finding {
             "this machine's own firewall drops outgoing UDP to port 5353, or {name} leads nowhere: the system says \"{why}\""
         ))
         .fix(format!(
-            "allow outgoing UDP to 224.0.0.251 port 5353 on {name} (ufw: `ufw allow out 5353/udp`; nftables: accept `udp dport \
-             5353` in the output chain), then run doctor again"
+            "allow outgoing UDP to 224.0.0.251 port 5353 on {name} ({}), then run doctor again", HERE.allow_mdns_out()
         ))
         .on(name)
         .way(Direction::Out)
@@ -93,10 +96,7 @@ fn cannot_send(name: &str, why: &str) -> Finding {
 fn cannot_hear(name: &str) -> Finding {
     Finding::apart("multicast-in-blocked", format!("incoming mDNS is blocked on {name}"))
         .cause("this machine's own firewall drops incoming UDP to port 5353: not even its own packets come back to it")
-        .fix(format!(
-            "allow incoming UDP port 5353 on {name} (ufw: `ufw allow 5353/udp`; firewalld: `firewall-cmd --add-service=mdns`; \
-             nftables: accept `udp dport 5353` in the input chain), then run doctor again"
-        ))
+        .fix(format!("allow incoming UDP port 5353 on {name} ({}), then run doctor again", HERE.allow_mdns_in()))
         .on(name)
         .way(Direction::In)
 }
@@ -123,13 +123,13 @@ fn between(peer: &Peer, exchange: &Exchange, seen: &Observed) -> Vec<Finding> {
         } else if let Some(why) = &there.deaf {
             Finding::apart("multicast-peer-deaf", format!("{name} cannot listen for mDNS on {}", there.interface))
                 .cause(format!("its system says \"{why}\"; another program may be using UDP port 5353 exclusively"))
-                .fix(format!("{THERE}, find that program with `ss -ulpn sport = :5353` and stop it"))
+                .fix(format!("{THERE}, stop that program; `distchat doctor` there says how to find it"))
                 .on(here)
                 .way(Direction::Out)
         } else if there.mute.is_none() && !there.echo {
             Finding::apart("multicast-peer-in-blocked", format!("{name} blocks incoming mDNS"))
                 .cause(format!("the firewall of {name} drops incoming UDP to port 5353 on {}: not even its own packets come back to it", there.interface))
-                .fix(format!("allow incoming UDP port 5353 {THERE} (ufw: `ufw allow 5353/udp`; firewalld: `firewall-cmd --add-service=mdns`)"))
+                .fix(format!("allow incoming UDP port 5353 {THERE}; `distchat doctor` there says how"))
                 .on(here)
                 .way(Direction::Out)
         } else {

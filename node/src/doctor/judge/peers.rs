@@ -2,6 +2,7 @@
 
 use distchat_node::probe::{Met, Outcome, Refusal, Unmet, Via};
 
+use super::remedies::HERE;
 use crate::doctor::{
     finding::{Direction, Finding},
     observed::{Back, NoHelp, Observed, Peer},
@@ -170,7 +171,7 @@ fn no_help(peer: &Peer) -> Option<Finding> {
         NoHelp::Refused(_) if !peer.on_link => other_network(peer),
         NoHelp::Refused(_) => Finding::warning("peer-no-help", title)
             .cause("it does not see this machine on any of its own networks")
-            .fix("check that both machines have the same netmask (`ip address`)"),
+            .fix(format!("check that both machines have the same netmask (here: {})", HERE.show_addresses())),
         NoHelp::Lost(why) => Finding::warning("peer-no-help", title)
             .cause(format!("the test was interrupted: {why}"))
             .fix("run doctor again"),
@@ -239,8 +240,8 @@ fn way_in(seen: &Observed, via: Via) -> Option<Finding> {
         ))
         .fix(format!(
             "allow incoming {protocol} for the program or its port; the port changes at every start unless --listen \
-             sets it, for example --listen /ip4/0.0.0.0/{listen}; then allow that port (ufw: \
-             `ufw allow 4001/{protocol}`)"
+             sets it, for example --listen /ip4/0.0.0.0/{listen}; then allow that port ({})",
+            HERE.allow_port(protocol, 4001)
         ))
         .way(Direction::In)
         .with(peer.ip);

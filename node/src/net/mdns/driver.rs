@@ -24,6 +24,7 @@ use tracing::{debug, error};
 use super::{
     Found,
     core::{Core, Output},
+    failures::SendFailures,
     renewal::{Due, Renewal},
     wire::MAX_PACKET,
 };
@@ -32,7 +33,7 @@ use crate::{
         NetEvent,
         address::{dialable, ip},
         counters::Counting,
-        probe::{GROUP, Link, PORT, listen, working_links},
+        probe::{Link, Working, listen, send, working_links},
     },
     restart::{Decision, Intensity},
 };
@@ -43,8 +44,6 @@ const LOOK: Duration = Duration::from_secs(2);
 const MAX_LINKS: usize = 32;
 /// How many packets are read from a socket before others have their turn.
 const BATCH: usize = 32;
-/// The value from RFC 6762. Routers never forward packets to this group, whatever it is.
-const TIME_TO_LIVE: u32 = 255;
 
 /// What the driver needs from the rest of the node.
 #[derive(Clone)]
@@ -84,7 +83,11 @@ impl Surroundings {
     fn warn(&self, why: &str) {
         let message =
             format!("nodes on this network cannot be discovered ({why}): give their addresses with --connect");
-        if self.events.try_send(NetEvent::Warning { code: "mdns-off", message }).is_err() {
+        self.report("mdns-off", message);
+    }
+
+    fn report(&self, code: &'static str, message: String) {
+        if self.events.try_send(NetEvent::Warning { code, message }).is_err() {
             self.counting.events_dropped.add();
         }
     }
@@ -101,6 +104,7 @@ struct Driver {
     /// The links that could not be served.
     failed: Vec<Link>,
     renewal: Renewal,
+    send_failures: SendFailures,
     /// The user has been told that no interface can be used.
     told: bool,
 }
@@ -122,6 +126,7 @@ impl Driver {
             links: Vec::new(),
             failed: Vec::new(),
             renewal: Renewal::new(now, SystemTime::now()),
+            send_failures: SendFailures::default(),
             told: false,
         }
     }
@@ -155,9 +160,11 @@ impl Driver {
     /// Checks the interfaces, and serves those that there are.
     async fn look(&mut self) {
         match spawn_blocking(working_links).await.map_err(io::Error::other).flatten() {
-            Ok(mut links) => {
+            Ok(Working { mut links, tunnels }) => {
                 links.retain(|link| !link.address.is_loopback());
                 links.truncate(MAX_LINKS);
+                // Most VPNs carry no multicast, which is not worth a warning.
+                self.send_failures.watch(links.iter().map(|link| &link.name).filter(|name| !tunnels.contains(name)));
                 self.links = links;
             }
             Err(error) => debug!(%error, "the system does not tell its interfaces"),
@@ -261,14 +268,22 @@ impl Driver {
             self.around.counting.mdns_dropped.add_all(count);
         }
     }
-    fn send(&self, from: Ipv4Addr, packet: &[u8]) {
+
+    fn send(&mut self, from: Ipv4Addr, packet: &[u8]) {
         let Some(port) = self.ports.iter().find(|port| port.links.iter().any(|link| link.address == from)) else {
             return;
         };
-        if let Err(error) = port.send(from, packet) {
-            // A firewall may block it, or the interface is just going down.
-            debug!(%error, interface = port.name(), "mDNS cannot send");
-            self.around.counting.mdns_unsent.add();
+        let interface = port.name();
+        let Err(error) = send(SockRef::from(&port.socket), from, packet) else {
+            return self.send_failures.succeeded(interface);
+        };
+        debug!(%error, interface, "mDNS cannot send");
+        self.around.counting.mdns_unsent.add();
+        if self.send_failures.failed(interface) {
+            let message = format!(
+                "mDNS cannot send on {interface} ({error}), so nodes there may not find this one: run `distchat doctor`"
+            );
+            self.around.report("mdns-unsent", message);
         }
     }
 }
@@ -277,21 +292,11 @@ impl Port {
     fn open(links: Vec<Link>) -> io::Result<Self> {
         let link = links.first().ok_or(io::ErrorKind::AddrNotAvailable)?;
         let socket = listen(link)?;
-        socket.set_multicast_loop_v4(true)?;
-        SockRef::from(&socket).set_multicast_ttl_v4(TIME_TO_LIVE)?;
         Ok(Self { links, socket })
     }
 
     fn name(&self) -> &str {
         self.links.first().map_or("?", |link| &link.name)
-    }
-
-    /// Sends without waiting. The packet has only a few hundred bytes, and a lost one is repeated.
-    fn send(&self, from: Ipv4Addr, packet: &[u8]) -> io::Result<()> {
-        let socket = SockRef::from(&self.socket);
-        socket.set_multicast_if_v4(&from)?;
-        socket.send_to(packet, &SocketAddr::from((GROUP, PORT)).into())?;
-        Ok(())
     }
 }
 

@@ -14,6 +14,7 @@
 
 mod core;
 mod driver;
+mod failures;
 mod heard;
 mod renewal;
 mod voice;

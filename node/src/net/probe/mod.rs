@@ -64,7 +64,7 @@ mod wire;
 pub(super) use codec::{ProbeCodec, protocol};
 pub use distchat_crdt::sync::SYNC_PROTOCOL;
 pub use multicast::{CALLS, Link, PERIOD, call, links, listen, nonce_of, packet, route};
-pub(super) use multicast::{GROUP, PORT, working_links};
+pub(super) use multicast::{Working, send, working_links};
 pub use prober::{AskError, Met, Prober, Unmet};
 pub(super) use rate::Rates;
 pub use wire::{Answer, Heard, Outcome, PROBE_PROTOCOL, Refusal, Request, Via, Who};

@@ -6,12 +6,14 @@ use std::{
     time::Duration,
 };
 
-use socket2::{Domain, InterfaceIndexOrAddress, Protocol, Socket, Type};
+use socket2::{Domain, InterfaceIndexOrAddress, Protocol, SockRef, Socket, Type};
 use tokio::net::UdpSocket;
 
 /// The multicast group and port of mDNS.
-pub(in crate::net) const GROUP: Ipv4Addr = Ipv4Addr::new(224, 0, 0, 251);
-pub(in crate::net) const PORT: u16 = 5353;
+const GROUP: Ipv4Addr = Ipv4Addr::new(224, 0, 0, 251);
+const PORT: u16 = 5353;
+/// The value from RFC 6762. Routers never forward packets to this group, whatever it is.
+const TIME_TO_LIVE: u32 = 255;
 /// How many packets a call sends, since some may be lost.
 pub const CALLS: usize = 4;
 /// How long a call takes, including the way of its last packet.
@@ -81,14 +83,25 @@ impl Link {
 /// # Errors
 /// If the system does not report its interfaces.
 pub fn links() -> io::Result<Vec<Link>> {
-    Ok(if_addrs::get_if_addrs()?.into_iter().filter_map(link).collect())
+    // Windows gives even unplugged adapters a link-local address.
+    let unused =
+        |interface: &if_addrs::Interface| cfg!(windows) && interface.is_link_local() && !interface.is_oper_up();
+    Ok(if_addrs::get_if_addrs()?.into_iter().filter(|interface| !unused(interface)).filter_map(link).collect())
 }
 
-/// Like [`links`], but only where packets can pass: an interface with an unplugged cable does not count. Blocks for a
-/// moment.
-pub(in crate::net) fn working_links() -> io::Result<Vec<Link>> {
-    let working = if_addrs::get_if_addrs()?.into_iter().filter(if_addrs::Interface::is_oper_up);
-    Ok(working.filter_map(link).collect())
+/// The interfaces on which packets can pass: one with an unplugged cable does not count.
+pub(in crate::net) struct Working {
+    pub(in crate::net) links: Vec<Link>,
+    /// The names of the point-to-point interfaces among them, such as VPNs.
+    pub(in crate::net) tunnels: Vec<String>,
+}
+
+/// Asks the system for its working interfaces. Blocks for a moment.
+pub(in crate::net) fn working_links() -> io::Result<Working> {
+    let mut working = if_addrs::get_if_addrs()?;
+    working.retain(if_addrs::Interface::is_oper_up);
+    let tunnels = working.iter().filter(|interface| interface.is_p2p()).map(|tunnel| tunnel.name.clone()).collect();
+    Ok(Working { links: working.into_iter().filter_map(link).collect(), tunnels })
 }
 
 fn link(interface: if_addrs::Interface) -> Option<Link> {
@@ -153,36 +166,52 @@ pub fn route(to: IpAddr) -> io::Result<IpAddr> {
 /// # Errors
 /// If another program has the port for itself, or if the interface has no multicast.
 pub fn listen(link: &Link) -> io::Result<UdpSocket> {
-    // If sockets share a port by SO_REUSEPORT, Linux (seen on 6.18) delivers a packet for one of them to any, whichever
-    // interface it has joined. So this option is used only if another program insists on it, and on systems that have
-    // nothing else.
-    let shared = if cfg!(target_os = "linux") { open(false).or_else(|_| open(true)) } else { open(true) };
-    let socket = shared?;
-    // Without this, the socket also receives packets from interfaces that other sockets have joined.
-    #[cfg(target_os = "linux")]
-    socket.set_multicast_all_v4(false)?;
+    let socket = open(PORT)?;
     match link.index {
         Some(index) if cfg!(target_os = "linux") => {
             socket.join_multicast_v4_n(&GROUP, &InterfaceIndexOrAddress::Index(index))?;
         }
         _ => socket.join_multicast_v4(&GROUP, &link.address)?,
     }
-    socket.set_nonblocking(true)?;
     UdpSocket::from_std(socket.into())
 }
 
-/// Opens a socket on the mDNS port, which other programs may use as well.
-fn open(share: bool) -> io::Result<Socket> {
+/// Opens the kind of socket that discovery and its diagnosis both use. Other programs may use the port as well.
+fn open(port: u16) -> io::Result<Socket> {
+    // If sockets share a port by SO_REUSEPORT, Linux (seen on 6.18) delivers a packet for one of them to any, whichever
+    // interface it has joined. So this option is used only if another program insists on it, and on systems that have
+    // nothing else.
+    let socket =
+        if cfg!(target_os = "linux") { bind(port, false).or_else(|_| bind(port, true)) } else { bind(port, true) }?;
+    // Without this, the socket also receives packets from interfaces that other sockets have joined.
+    #[cfg(target_os = "linux")]
+    socket.set_multicast_all_v4(false)?;
+    socket.set_multicast_loop_v4(true)?;
+    socket.set_multicast_ttl_v4(TIME_TO_LIVE)?;
+    socket.set_nonblocking(true)?;
+    Ok(socket)
+}
+
+fn bind(port: u16, share: bool) -> io::Result<Socket> {
     let socket = Socket::new(Domain::IPV4, Type::DGRAM, Some(Protocol::UDP))?;
     socket.set_reuse_address(true)?;
     #[cfg(unix)]
     socket.set_reuse_port(share)?;
     #[cfg(not(unix))]
     let _ = share;
-    // A socket bound to the group takes no unicast packets away from other programs.
-    let at = if cfg!(unix) { GROUP } else { Ipv4Addr::UNSPECIFIED };
-    socket.bind(&SocketAddr::from((at, PORT)).into())?;
+    // A socket bound to the group takes no unicast packets away from other programs. But Windows cannot bind one, and
+    // macOS refuses to send from one.
+    let at = if cfg!(target_os = "linux") { GROUP } else { Ipv4Addr::UNSPECIFIED };
+    socket.bind(&SocketAddr::from((at, port)).into())?;
     Ok(socket)
+}
+
+/// Sends a packet to the group through the interface with the address `from`. It does not wait: the packet has only a few
+/// hundred bytes, and a lost one is repeated.
+pub(in crate::net) fn send(socket: SockRef<'_>, from: Ipv4Addr, packet: &[u8]) -> io::Result<()> {
+    socket.set_multicast_if_v4(&from)?;
+    socket.send_to(packet, &SocketAddr::from((GROUP, PORT)).into())?;
+    Ok(())
 }
 
 /// Sends a packet on this link [`CALLS`] times, which takes less than [`PERIOD`].
@@ -202,17 +231,15 @@ fn open(share: bool) -> io::Result<Socket> {
 /// # Errors
 /// If the system refuses to send any of them, because a firewall of this machine blocks it or there is no route.
 pub async fn call(link: &Link, packet: &[u8]) -> io::Result<()> {
-    // Use the interface's address and any port, as libp2p's mDNS does.
-    let socket = UdpSocket::bind((link.address, 0)).await?;
-    socket.set_multicast_loop_v4(true)?;
-    // On systems other than Linux, the address alone does not select the interface.
-    socket2::SockRef::from(&socket).set_multicast_if_v4(&link.address)?;
+    // If the port is taken, `listen` reports that. An error here would be blamed on a firewall.
+    let socket = open(PORT).or_else(|_| open(0))?;
+    socket.set_multicast_if_v4(&link.address)?;
     let mut sent = Ok(());
     for n in 0..CALLS {
         if n > 0 {
             tokio::time::sleep(PERIOD / (CALLS as u32 + 2)).await;
         }
-        if let Err(error) = socket.send_to(packet, (GROUP, PORT)).await {
+        if let Err(error) = send(SockRef::from(&socket), link.address, packet) {
             sent = Err(error);
         }
     }

@@ -1,0 +1,50 @@
+//! Decides when failed sends are worth a warning. A single one is not: the interface may just be going down.
+
+use std::collections::BTreeMap;
+
+/// How many sends in a row must fail. A node that has just started sends that many within four seconds.
+const LIMIT: u32 = 5;
+
+/// The number of consecutive failures on each watched interface.
+#[derive(Debug, Default)]
+pub(super) struct SendFailures(BTreeMap<String, u32>);
+
+impl SendFailures {
+    /// Watches these interfaces, and forgets all others.
+    pub(super) fn watch<'a>(&mut self, interfaces: impl Iterator<Item = &'a String>) {
+        self.0 = interfaces.map(|name| (name.clone(), self.0.get(name).copied().unwrap_or(0))).collect();
+    }
+
+    pub(super) fn succeeded(&mut self, interface: &str) {
+        if let Some(count) = self.0.get_mut(interface) {
+            *count = 0;
+        }
+    }
+
+    /// Counts a failure. Returns whether to warn, which is once for each outage.
+    pub(super) fn failed(&mut self, interface: &str) -> bool {
+        let Some(count) = self.0.get_mut(interface) else { return false };
+        *count = count.saturating_add(1);
+        *count == LIMIT
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lasting_failure_warns_once_per_outage() {
+        let mut failures = SendFailures::default();
+        for (length, expected) in [(LIMIT - 1, 0), (LIMIT - 1, 0), (10 * LIMIT, 1), (LIMIT, 1)] {
+            let mut warnings = 0;
+            for _ in 0..length {
+                failures.watch(["eth0".to_owned()].iter());
+                warnings += u32::from(failures.failed("eth0"));
+                assert!(!failures.failed("wg0"));
+            }
+            assert_eq!(warnings, expected);
+            failures.succeeded("eth0");
+        }
+    }
+}
