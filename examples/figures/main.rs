@@ -23,7 +23,9 @@
 
 #![allow(clippy::print_stdout, reason = "it prints figures")]
 
+#[cfg(unix)]
 mod cores;
+#[cfg(unix)]
 mod echo;
 mod history;
 mod idle;
@@ -32,6 +34,7 @@ mod least;
 mod machine;
 mod opening;
 mod talk;
+#[cfg(unix)]
 mod typist;
 
 use std::path::{Path, PathBuf};
@@ -92,6 +95,9 @@ async fn main() -> Result<()> {
                 "joiner-three" => joiner::run(&history::of(kept, options.messages).await?, &empty, 3, false).await?,
                 "joiner-death" => joiner::run(&history::of(kept, options.messages).await?, &empty, 3, true).await?,
                 "opening" => opening::run(&history::of(kept, options.messages).await?).await?,
+                #[cfg(not(unix))]
+                "echo" => println!("  skipped: needs the pseudo-terminals of Unix"),
+                #[cfg(unix)]
                 "echo" => echo::run(&history::of(kept, options.messages).await?, &empty).await?,
                 _ => idle::run().await?,
             }

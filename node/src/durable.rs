@@ -68,7 +68,7 @@ mod tests {
     }
 
     /// `/proc` returns the same error as some file systems on which users keep files.
-    #[cfg(target_os = "linux")]
+    #[cfg_attr(not(target_os = "linux"), ignore = "skipped: needs Linux")]
     #[test]
     fn a_file_system_that_cannot_sync_its_directories_can_be_used() {
         let refused = File::open("/proc").unwrap().sync_all().unwrap_err();

@@ -79,3 +79,8 @@ pub(crate) fn create_dir(dir: &Path) -> io::Result<()> {
 
 #[cfg(test)]
 mod tests;
+
+#[cfg(not(unix))]
+#[test]
+#[ignore = "skipped: needs Unix"]
+fn tests() {}

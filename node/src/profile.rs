@@ -436,4 +436,9 @@ mod tests {
         assert_eq!(profile.warnings().len(), 2, "{:?}", profile.warnings());
         assert_eq!([mode(&dir), mode(&dir.join("key"))], [0o700, 0o600]);
     }
+
+    #[cfg(not(unix))]
+    #[test]
+    #[ignore = "skipped: needs Unix"]
+    fn others_are_kept_out() {}
 }

@@ -22,17 +22,22 @@ pub fn distchat() -> &'static Path {
     static BINARY: OnceLock<Result<PathBuf, String>> = OnceLock::new();
     let binary = BINARY.get_or_init(|| match env::var_os(OVERRIDE) {
         Some(path) => Ok(PathBuf::from(path)),
-        None => build(),
+        None => build("--bin", "distchat"),
     });
     binary.as_deref().unwrap_or_else(|error| panic!("there is no program to test: {error}"))
 }
 
-fn build() -> Result<PathBuf, String> {
+/// Builds an example of the workspace, and returns its path.
+pub fn example(name: &str) -> PathBuf {
+    build("--example", name).unwrap_or_else(|error| panic!("there is no example {name}: {error}"))
+}
+
+fn build(kind: &str, name: &str) -> Result<PathBuf, String> {
     let cargo = env::var_os("CARGO").unwrap_or_else(|| OsString::from(env!("CARGO")));
     let mut command = Command::new(cargo);
     // Build all default members, as `cargo run` does. Building only the one package would select other features for its
     // dependencies, and compile them all again.
-    command.args(["build", "--bin", "distchat", "--message-format", "json-render-diagnostics"]);
+    command.args(["build", kind, name, "--message-format", "json-render-diagnostics"]);
     if let Some(place) = Place::of_this_test() {
         command.args(place.arguments());
     }
@@ -51,9 +56,9 @@ fn build() -> Result<PathBuf, String> {
     String::from_utf8_lossy(&output.stdout)
         .lines()
         .filter_map(|line| serde_json::from_str::<Value>(line).ok())
-        .filter(|message| message["target"]["name"] == "distchat")
+        .filter(|message| message["target"]["name"] == name)
         .find_map(|message| message["executable"].as_str().map(PathBuf::from))
-        .ok_or_else(|| "cargo does not say where it put distchat".to_owned())
+        .ok_or_else(|| format!("cargo does not say where it put {name}"))
 }
 
 /// Returns the workspace's directory.

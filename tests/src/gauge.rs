@@ -79,6 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
+    #[cfg_attr(not(target_os = "linux"), ignore = "skipped: needs Linux")]
     fn what_was_given_back_is_in_the_peak_until_that_is_forgotten() {
         const MUCH: u64 = 64 << 20;
         let me = std::process::id();

@@ -16,8 +16,6 @@ use std::{
     time::{Duration, Instant},
 };
 
-use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
-
 use crate::{Machine, PATIENCE, machine::scratch};
 
 /// The prefix of the names of all our namespaces. The id of the process that created them follows.
@@ -210,8 +208,7 @@ impl Lan {
         let namespace = fs::File::open(Path::new(NAMESPACES).join(self.name(host))).expect("the host exists");
         // A thread stays in the namespace that it enters, so use a new one.
         let enter_and_work = move || {
-            move_into_link_name_space(std::os::fd::AsFd::as_fd(&namespace), Some(LinkNameSpaceType::Network))
-                .expect("a namespace can be entered");
+            enter(&namespace).expect("a namespace can be entered");
             work()
         };
         thread::scope(|scope| match scope.spawn(enter_and_work).join() {
@@ -248,8 +245,24 @@ impl Drop for Lan {
     }
 }
 
+/// Moves this thread into a network namespace.
+#[cfg(target_os = "linux")]
+fn enter(namespace: &fs::File) -> std::io::Result<()> {
+    use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
+    Ok(move_into_link_name_space(std::os::fd::AsFd::as_fd(namespace), Some(LinkNameSpaceType::Network))?)
+}
+
+#[cfg(not(target_os = "linux"))]
+fn enter(_: &fs::File) -> std::io::Result<()> {
+    Err(std::io::ErrorKind::Unsupported.into())
+}
+
 /// Tries what a LAN needs. The error says what does not work.
 pub(crate) fn probe() -> Result<(), String> {
+    if !cfg!(target_os = "linux") {
+        return Err("network namespaces need Linux".to_owned());
+    }
+    #[cfg(unix)]
     if !rustix::process::geteuid().is_root() {
         return Err("network namespaces need root".to_owned());
     }

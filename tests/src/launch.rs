@@ -16,6 +16,7 @@ use crate::{
 #[derive(Clone, Debug)]
 pub struct Launch {
     machine: Machine,
+    program: Option<PathBuf>,
     profile: String,
     data_dir: PathBuf,
     options: Vec<OsString>,
@@ -44,6 +45,7 @@ impl Launch {
         Self {
             data_dir: machine.data_dir(),
             machine,
+            program: None,
             profile: profile.to_owned(),
             options: Vec::new(),
             variables: Vec::new(),
@@ -54,6 +56,12 @@ impl Launch {
             listens: false,
             terminal: false,
         }
+    }
+
+    /// Runs another build of the program, such as an earlier release.
+    pub fn program(mut self, program: impl Into<PathBuf>) -> Self {
+        self.program = Some(program.into());
+        self
     }
 
     /// `--room`
@@ -219,6 +227,8 @@ impl Launch {
             .env("HOME", machine.home())
             .env("XDG_DATA_HOME", machine.home().join("data"))
             .env("XDG_CONFIG_HOME", machine.config_home())
+            .env("LOCALAPPDATA", machine.home().join("data"))
+            .env("APPDATA", machine.config_home())
             .env("XDG_RUNTIME_DIR", machine.run_dir())
             .env("DISTCHAT_RUN_DIR", machine.run_dir())
             .env_remove("RUST_LOG");
@@ -228,12 +238,13 @@ impl Launch {
     /// streams are pipes.
     pub fn command(&self) -> Command {
         let machine = &self.machine;
+        let program = self.program.as_deref().unwrap_or_else(|| binary::distchat());
         let mut command = match (machine.namespace(), self.umask) {
             (Some(namespace), umask) => {
                 assert!(umask.is_none(), "nobody has needed that yet");
                 // `ip` replaces itself with the program instead of staying as its parent, so signals reach the program.
                 let mut command = Command::new("ip");
-                command.args(["netns", "exec", namespace]).arg(binary::distchat());
+                command.args(["netns", "exec", namespace]).arg(program);
                 command
             }
             (None, umask) => {
@@ -241,10 +252,10 @@ impl Launch {
                     // The shell replaces itself with the program, too.
                     Some(umask) => {
                         let mut command = Command::new("sh");
-                        command.args(["-c", &format!("umask {umask:04o}; exec \"$0\" \"$@\"")]).arg(binary::distchat());
+                        command.args(["-c", &format!("umask {umask:04o}; exec \"$0\" \"$@\"")]).arg(program);
                         command
                     }
-                    None => Command::new(binary::distchat()),
+                    None => Command::new(program),
                 };
                 command.arg("--no-mdns");
                 if !self.listens {

@@ -28,6 +28,7 @@
 //!
 //! Outside a namespace, a node uses only the loopback interface. [`Launch`] takes care of that, not the test.
 #![warn(missing_docs)]
+#![cfg_attr(not(unix), allow(dead_code, reason = "only Unix has the terminals that use it"))]
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a harness reports by panicking")]
 
 pub mod binary;
@@ -37,6 +38,7 @@ mod disk;
 mod emulator;
 pub mod escapes;
 mod event;
+#[cfg(unix)]
 pub mod faults;
 pub mod gauge;
 pub mod keys;
@@ -48,10 +50,12 @@ mod machine;
 mod packets;
 pub mod picture;
 mod process;
+#[cfg(unix)]
 mod pty;
 mod screen;
 pub mod skip;
 pub mod tame;
+#[cfg(unix)]
 mod terminal;
 pub mod transcript;
 
@@ -66,6 +70,7 @@ pub use machine::Machine;
 pub use packets::Packets;
 pub use process::Chat;
 pub use screen::Screen;
+#[cfg(unix)]
 pub use terminal::{Signal, Terminal};
 /// The colour of a [`Screen`]'s cell.
 pub use vt100::Color;

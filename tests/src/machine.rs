@@ -55,6 +55,9 @@ impl Machine {
     }
 
     pub(crate) fn config_home(&self) -> PathBuf {
+        if cfg!(target_os = "macos") {
+            return self.home().join("Library/Application Support");
+        }
         self.directory.join("config")
     }
 

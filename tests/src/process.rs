@@ -259,6 +259,7 @@ impl Chat {
     }
 
     /// Asks the program to end, with SIGTERM.
+    #[cfg(unix)]
     pub fn sigterm(&self) {
         let run = self.run.as_ref().expect("the program runs");
         rustix::process::kill_process(rustix::process::Pid::from_child(&run.child), rustix::process::Signal::TERM)
@@ -266,6 +267,7 @@ impl Chat {
     }
 
     /// Asks the program to end, and waits until it has.
+    #[cfg(unix)]
     pub fn stop(&mut self) {
         self.sigterm();
         let status = self.wait_exit(PATIENCE);

@@ -107,7 +107,7 @@ fn write(pty: &Pty, mut bytes: &[u8], within: Duration) -> Result<(), String> {
 }
 
 /// Waits until one of these is ready, but no longer than `within`.
-pub(crate) fn wait_for(ends: &mut [PollFd<'_>], within: Option<Duration>) {
+fn wait_for(ends: &mut [PollFd<'_>], within: Option<Duration>) {
     let within = within.and_then(|within| Timespec::try_from(within).ok());
     match poll(ends, within.as_ref()) {
         // The callers check for themselves what is ready, and wait again if nothing is.

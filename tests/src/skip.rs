@@ -1,8 +1,10 @@
 //! Skips tests that this machine cannot run. They say so and pass, except with `CI=true`, where they fail.
 
-use std::{io::Write, sync::OnceLock, thread};
+use std::{io::Write, process::Command, sync::OnceLock, thread};
 
-use crate::{Lan, Machine, SmallDisk, clock, faults};
+use crate::{Lan, SmallDisk, clock};
+#[cfg(unix)]
+use crate::{Machine, faults};
 
 /// Returns a LAN of `hosts` machines, or `None` if network namespaces are not available.
 pub fn lan_or_skip(hosts: usize) -> Option<Lan> {
@@ -26,8 +28,21 @@ pub fn small_disk_or_skip(bytes: u64) -> Option<SmallDisk> {
 }
 
 /// Returns a disk for this machine that fails on demand, or `None` if none can be made.
+#[cfg(unix)]
 pub fn faulty_disk_or_skip(machine: &Machine) -> Option<faults::FaultyDisk> {
     allowed(&faults::available()).then(|| faults::FaultyDisk::new(machine))
+}
+
+/// Returns whether this process runs as root, who alone can act as another user or give files away.
+#[cfg(unix)]
+pub fn root_or_skip() -> bool {
+    allowed(&rustix::process::geteuid().is_root().then_some(()).ok_or_else(|| "needs root".to_owned()))
+}
+
+/// Returns whether a program is installed.
+pub fn program_or_skip(program: &str) -> bool {
+    let found = Command::new(program).arg("--version").output();
+    allowed(&found.map(drop).map_err(|error| format!("needs {program}: {error}")))
 }
 
 /// Checks that this process may create network namespaces and filter packets in them. The error says why not.

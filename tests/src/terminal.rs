@@ -5,17 +5,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use rustix::{
-    event::{PollFd, PollFlags},
-    process::{Pid, PidfdFlags, kill_process, pidfd_open},
-};
+use rustix::process::{Pid, kill_process};
 
-use crate::{
-    Key, Launch, Mouse, PATIENCE, Screen, clock, keys,
-    log::Unmet,
-    pty::{Line, wait_for},
-    screen::before_cursor,
-};
+use crate::{Key, Launch, Mouse, PATIENCE, Screen, clock, keys, log::Unmet, pty::Line, screen::before_cursor};
 
 pub use rustix::process::Signal;
 
@@ -168,14 +160,14 @@ impl Terminal {
         if let Some(status) = self.status {
             return status.code();
         }
-        let process = pidfd_open(Pid::from_child(&self.child), PidfdFlags::empty()).expect("a child can be watched");
         let deadline = Instant::now() + PATIENCE;
         while let Ok(None) = self.child.try_wait() {
             let left = deadline.saturating_duration_since(Instant::now());
             if left.is_zero() {
                 self.fail("it does not end");
             }
-            wait_for(&mut [PollFd::new(&process, PollFlags::IN)], Some(left));
+            // Only Linux can wait for a child with a timeout.
+            std::thread::sleep(left.min(Duration::from_millis(2)));
         }
         let status = self.child.wait().expect("a child can be waited for");
         self.status = Some(status);

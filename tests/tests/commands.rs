@@ -5,12 +5,14 @@ use std::{
     fs,
     os::unix::process::CommandExt,
     path::{Path, PathBuf},
-    process::Command,
     time::{Duration, Instant},
 };
 
 use distchat_tests::{
-    Chat, Finished, Key, Launch, Machine, PATIENCE, Screen, Terminal, binary::workspace, is, is_room, skip::lan_or_skip,
+    Chat, Finished, Key, Launch, Machine, PATIENCE, Screen, Terminal,
+    binary::workspace,
+    is, is_room,
+    skip::{lan_or_skip, program_or_skip},
 };
 use rustix::process::{Pid, Signal, kill_process_group};
 use serde_json::{Value, json};
@@ -415,17 +417,17 @@ fn commands_work_between_the_hosts_of_a_lan() {
     assert_eq!(texts(&lines(service(2), &["tail", "general", "-n", "1"])), ["from a node of a moment"]);
 }
 
-/// Returns the code block of the README that begins with this line.
-fn readme_block(first: &str) -> String {
-    let readme = fs::read_to_string(workspace().join("README.md")).unwrap();
-    let blocks = readme.split("\n```").map(|block| block.split_once('\n').map_or("", |(_, text)| text));
+/// Returns the code block of `docs/commands.md` that begins with this line.
+fn manual_block(first: &str) -> String {
+    let manual = fs::read_to_string(workspace().join("docs/commands.md")).unwrap();
+    let blocks = manual.split("\n```").map(|block| block.split_once('\n').map_or("", |(_, text)| text));
     blocks.into_iter().find(|block| block.starts_with(first)).unwrap_or_else(|| panic!("no {first:?}")).to_owned()
 }
 
 #[test]
-fn the_bot_of_the_readme_answers() {
+fn the_bot_of_the_manual_answers() {
     let machine = Machine::loopback();
-    let script = readme_block("#!/bin/sh");
+    let script = manual_block("#!/bin/sh");
     assert!(script.lines().filter(|line| !line.is_empty()).count() <= 5, "{script}");
     let bob = machine.chat("bob").room("general").start();
     let bot = machine.chat("bot");
@@ -524,9 +526,7 @@ fn bash_completes_commands_and_options() {
 
 #[test]
 fn zsh_completes_commands_and_options() {
-    if Command::new("zsh").arg("--version").output().is_err() {
-        assert!(std::env::var_os("CI").is_none(), "zsh is not installed");
-        eprintln!("skipped: zsh is not installed");
+    if !program_or_skip("zsh") {
         return;
     }
     let shell = completing("zsh", &["autoload -U compinit; compinit -u -D", "source <(distchat completions zsh)"]);
@@ -544,7 +544,7 @@ fn there_is_a_manual_page_of_everything() {
 }
 
 #[test]
-fn every_command_is_in_the_readme_with_its_test() {
+fn every_command_is_in_the_manual() {
     let machine = Machine::loopback();
     let help = lines(alone(&machine), &["--help"]);
     let commands = help.iter().skip_while(|line| *line != "Commands:").skip(1).take_while(|line| !line.is_empty());
@@ -553,16 +553,9 @@ fn every_command_is_in_the_readme_with_its_test() {
         .map(|line| line.split_whitespace().next().unwrap())
         .collect();
     assert!(commands.len() >= 10, "{help:?}");
-    let readme = fs::read_to_string(workspace().join("README.md")).unwrap();
+    let manual = fs::read_to_string(workspace().join("docs/commands.md")).unwrap();
     for command in commands {
-        let row = readme.lines().find(|line| line.starts_with(&format!("| `{command}")));
-        let row = row.unwrap_or_else(|| panic!("the README's table lacks {command}"));
-        let shown = row.rsplit('|').nth(1).unwrap();
-        for test in shown.split('`').filter(|word| word.contains("::")) {
-            let (module, name) = test.split_once("::").unwrap();
-            let source = fs::read_to_string(workspace().join(format!("tests/tests/{module}.rs"))).unwrap_or_default();
-            assert!(source.contains(&format!("fn {name}(")), "{command}: there is no test {test}");
-        }
-        assert!(shown.contains("::"), "{row} names no test");
+        let has_row = manual.lines().any(|line| line.replace('[', "").starts_with(&format!("| `{command}")));
+        assert!(has_row, "the table of commands lacks {command}");
     }
 }

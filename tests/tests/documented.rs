@@ -83,13 +83,12 @@ fn shown(text: &str, start: &str, prefix: &str) -> Vec<String> {
 }
 
 #[test]
-fn the_readme_shows_the_program_of_the_front_page() {
+fn the_manual_shows_the_program_of_the_front_page() {
     let read = |file| std::fs::read_to_string(workspace().join(file)).unwrap();
     let front = shown(&read("node/src/lib.rs"), "//!", "//!");
     assert!(front.len() > 10, "{front:?}");
-    let readme = read("README.md");
-    let (_, section) = readme.split_once("## The library").unwrap();
-    let block = section.split("```rust\n").nth(1).unwrap().split("```").next().unwrap();
+    let page = read("docs/library.md");
+    let block = page.split("```rust\n").nth(1).unwrap().split("```").next().unwrap();
     assert_eq!(front, block.lines().collect::<Vec<_>>());
 }
 

@@ -28,6 +28,25 @@ fn two_hosts_of_a_lan_need_nothing_but_the_room() {
 }
 
 #[test]
+fn hosts_on_a_direct_cable_meet_at_link_local_addresses() {
+    let Some(lan) = skip::lan_or_skip(2) else { return };
+    for host in 0..2 {
+        lan.ip(host, &format!("addr flush dev eth0\naddr add 169.254.{}.7/16 dev eth0 scope link", host + 1));
+    }
+    let [ann, bob] = [0, 1].map(|host| lan.host(host).chat("user").room("general").start());
+    assert_eq!(ann.say_and_wait("no router here"), bob.wait_text("no router here"));
+}
+
+#[test]
+fn mdns_send_that_keeps_failing_is_reported() {
+    let Some(lan) = skip::lan_or_skip(1) else { return };
+    lan.firewall(0, "out", "udp dport 5353");
+    let ann = lan.host(0).chat("ann").room("general").start();
+    let warning = ann.wait_for("a warning", PATIENCE, |event| event["code"] == "mdns-unsent");
+    assert!(warning["message"].as_str().unwrap().contains("cannot send on eth0"), "{warning}");
+}
+
+#[test]
 fn two_terminals_of_a_laptop_without_a_network_meet() {
     let Some(laptop) = skip::loopback_or_skip() else {
         return;

@@ -13,7 +13,7 @@
 //! | `many_rooms` | thousands of rooms take little memory, and messages arrive in all of them |
 //! | `identity` | one key on two computers, or a restored backup: both branches are kept, everywhere |
 //! | `input` | bad input: lines, bytes, names |
-//! | `commands` | the commands for scripts: what they print, their exit codes, completions, the README's bot |
+//! | `commands` | the commands for scripts: what they print, their exit codes, completions, the manual's bot |
 //! | `daemon` | one node for several programs, and what happens to them when it ends |
 //! | `hostile` | what the tests of hostile peers have in common; each `hostile_*` module has one kind of them |
 //! | `hostile_discovery` | mDNS full of forged hosts and peers, and a host that is falsely named as their address |
@@ -58,6 +58,9 @@
 //! | `carry` | rooms carried in files, even in damaged ones |
 //! | `verifying` | a history is verified after somebody has changed it |
 //! | `receipts` | on whose disks a message is |
+//! | `released` | files and a socket dialogue of release 0.4 work with this build |
+//! | `other_build` | the released, the installed and the Windows program beside this build; `.ci/full` runs them |
+//! | `released_api` | a caller written against release 0.4 compiles |
 //! | `layering` | dependencies point one way |
 //! | `documented` | the libraries' items have examples that run, and expose no foreign types by accident |
 //!
@@ -65,63 +68,138 @@
 //! that need a network create one (see [`distchat_tests::Lan`]). Where that is not possible, they say so and pass; with
 //! `CI=true` they fail.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test reports by panicking")]
+#![cfg_attr(not(target_os = "linux"), allow(dead_code, unused_imports, reason = "skipped tests use them"))]
+
+/// Lists as ignored the tests and modules that are not compiled on this system.
+#[cfg(not(target_os = "linux"))]
+macro_rules! skipped {
+    ($reason:literal: $($name:ident),+) => {$(
+        #[test]
+        #[ignore = $reason]
+        fn $name() {}
+    )+};
+}
 
 mod carry;
-mod chat_screen;
-mod chat_screen_commands;
-mod chat_screen_hostile;
-mod chat_screen_late;
-mod chat_screen_leaving;
-mod chat_screen_long;
-mod chat_screen_memory;
-mod chat_screen_names;
-mod chat_screen_options;
-mod chat_screen_rooms;
-mod chat_screen_sizes;
-mod chat_screen_status;
-mod chat_screen_typing;
-mod clocks;
-mod commands;
 mod common;
 mod configuring;
-mod daemon;
-mod damage;
-mod doctor;
 mod documented;
-mod failing_disk;
-mod hostile;
-mod hostile_amplifier;
 mod hostile_clocks;
-mod hostile_discovery;
-mod hostile_flood;
-mod hostile_frames;
-mod hostile_liars;
-mod hostile_listeners;
-mod hostile_members;
-mod hostile_strangers;
-mod hostile_streams;
-mod hostile_sybils;
-mod hostile_text;
-mod identity;
 mod input;
-mod kills;
 mod lan_chat;
-mod lan_faults;
 mod lan_itself;
 mod layering;
-mod leaving;
 mod library;
-mod many_rooms;
-mod network_changes;
-mod on_the_wire;
-mod paths;
-mod power_loss;
-mod profiles;
 mod random;
 mod receipts;
-mod refusals;
+mod released_api;
 mod room_limit;
 mod rooms;
 mod security;
-mod terminal;
 mod verifying;
+
+#[cfg(unix)]
+mod chat_screen;
+#[cfg(unix)]
+mod chat_screen_commands;
+#[cfg(unix)]
+mod chat_screen_hostile;
+#[cfg(unix)]
+mod chat_screen_late;
+#[cfg(unix)]
+mod chat_screen_leaving;
+#[cfg(unix)]
+mod chat_screen_long;
+#[cfg(unix)]
+mod chat_screen_memory;
+#[cfg(unix)]
+mod chat_screen_names;
+#[cfg(unix)]
+mod chat_screen_options;
+#[cfg(unix)]
+mod chat_screen_rooms;
+#[cfg(unix)]
+mod chat_screen_sizes;
+#[cfg(unix)]
+mod chat_screen_status;
+#[cfg(unix)]
+mod chat_screen_typing;
+#[cfg(unix)]
+mod clocks;
+#[cfg(unix)]
+mod commands;
+#[cfg(unix)]
+mod daemon;
+#[cfg(unix)]
+mod damage;
+#[cfg(unix)]
+mod doctor;
+#[cfg(unix)]
+mod identity;
+#[cfg(unix)]
+mod kills;
+#[cfg(unix)]
+mod lan_faults;
+#[cfg(unix)]
+mod leaving;
+#[cfg(unix)]
+mod network_changes;
+#[cfg(unix)]
+mod other_build;
+#[cfg(unix)]
+mod paths;
+#[cfg(unix)]
+mod profiles;
+#[cfg(unix)]
+mod refusals;
+#[cfg(unix)]
+mod released;
+#[cfg(unix)]
+mod terminal;
+#[cfg(not(unix))]
+skipped!("skipped: needs the signals, terminals or sockets of Unix":
+    chat_screen_commands, chat_screen_hostile, chat_screen_late, chat_screen_leaving, chat_screen_long,
+    chat_screen_memory, chat_screen_names, chat_screen_options, chat_screen_rooms, chat_screen_sizes,
+    chat_screen_status, chat_screen_typing, clocks, commands, daemon, damage, doctor, identity, kills, lan_faults,
+    leaving, network_changes, other_build,
+    paths, profiles, refusals, released, terminal
+);
+
+#[cfg(target_os = "linux")]
+mod failing_disk;
+#[cfg(target_os = "linux")]
+mod hostile;
+#[cfg(target_os = "linux")]
+mod hostile_amplifier;
+#[cfg(target_os = "linux")]
+mod hostile_discovery;
+#[cfg(target_os = "linux")]
+mod hostile_flood;
+#[cfg(target_os = "linux")]
+mod hostile_frames;
+#[cfg(target_os = "linux")]
+mod hostile_liars;
+#[cfg(target_os = "linux")]
+mod hostile_listeners;
+#[cfg(target_os = "linux")]
+mod hostile_members;
+#[cfg(target_os = "linux")]
+mod hostile_strangers;
+#[cfg(target_os = "linux")]
+mod hostile_streams;
+#[cfg(target_os = "linux")]
+mod hostile_sybils;
+#[cfg(target_os = "linux")]
+mod hostile_text;
+#[cfg(target_os = "linux")]
+mod many_rooms;
+#[cfg(target_os = "linux")]
+mod on_the_wire;
+#[cfg(target_os = "linux")]
+mod power_loss;
+#[cfg(not(target_os = "linux"))]
+skipped!("skipped: needs /proc or LD_PRELOAD of Linux":
+    failing_disk, hostile_amplifier, hostile_discovery, hostile_flood, hostile_frames, hostile_liars,
+    hostile_listeners, hostile_members, hostile_strangers, hostile_streams, hostile_sybils, hostile_text,
+    many_rooms, on_the_wire, power_loss
+);

@@ -220,7 +220,7 @@ async fn check_room(case: &Case, script: &Script, own: &AuthorId, room: &distcha
     assert_eq!((info.messages, info.fingerprint), (anew.index().len(), anew.fingerprint()), "{case_name}: {name}");
 }
 
-/// Judges all states that are wanted, on two threads. Returns how many there were.
+/// Judges all states that are wanted. Returns how many there were.
 fn judge_all(script: &Script, lots: u64, mut wanted: impl FnMut() -> bool) -> u64 {
     let (sender, cases) = std::sync::mpsc::sync_channel::<Case>(4);
     // The receiver is dropped with the last thread that judges. So the sender does not wait for threads that have
@@ -228,7 +228,8 @@ fn judge_all(script: &Script, lots: u64, mut wanted: impl FnMut() -> bool) -> u6
     let cases = Arc::new(Mutex::new(cases));
     let mut count = 0;
     thread::scope(|scope| {
-        for _ in 0..2 {
+        // A node waits before it believes that its history is damaged.
+        for _ in 0..if script.damaged.is_some() { 12 } else { 2 } {
             let cases = cases.clone();
             scope.spawn(move || {
                 let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();

@@ -13,7 +13,7 @@ use std::{
     time::Duration,
 };
 
-use distchat_tests::{Chat, Finished, Key, Launch, Machine, PATIENCE};
+use distchat_tests::{Chat, Finished, Key, Launch, Machine, PATIENCE, skip};
 
 use crate::{
     chat_screen::{SIZE, enter, sit},
@@ -159,8 +159,7 @@ fn links_in_a_profile_are_refused_and_what_they_lead_to_is_left() {
 
 #[test]
 fn what_another_user_has_put_there_is_refused() {
-    if !rustix::process::geteuid().is_root() {
-        // Only root can create a file that belongs to another user.
+    if !skip::root_or_skip() {
         return;
     }
     let machine = Machine::loopback();
@@ -175,10 +174,10 @@ fn what_another_user_has_put_there_is_refused() {
 }
 
 /// Anybody may connect here, as on a system that ignores the mode of a socket.
+#[cfg(target_os = "linux")]
 #[test]
 fn the_socket_serves_no_other_user() {
-    if !rustix::process::geteuid().is_root() {
-        // Only root can become another user for a while.
+    if !skip::root_or_skip() {
         return;
     }
     let machine = Machine::loopback();
@@ -209,10 +208,12 @@ fn the_socket_serves_no_other_user() {
     assert!(first_line_for(0).unwrap().contains("\"distchat\":1"), "it goes on");
 }
 
+#[cfg(not(target_os = "linux"))]
+skipped!("skipped: needs Linux": the_socket_serves_no_other_user);
+
 #[test]
 fn a_group_that_can_write_above_is_told_of_and_not_refused() {
-    if !rustix::process::geteuid().is_root() {
-        // Only root can give something to a group that it is not in.
+    if !skip::root_or_skip() {
         return;
     }
     let machine = Machine::loopback();
@@ -233,7 +234,7 @@ fn a_pipe_in_the_place_of_a_key_keeps_nobody_waiting() {
     let launch = used(&machine);
     let key = launch.profile_dir().join("key");
     fs::remove_file(&key).unwrap();
-    rustix::fs::mkfifoat(rustix::fs::CWD, &key, rustix::fs::Mode::RUSR).unwrap();
+    assert!(std::process::Command::new("mkfifo").args(["-m", "400"]).arg(&key).status().unwrap().success());
     assert_refused(&launch.refused(), &key, "not a regular file");
 }
 

@@ -80,7 +80,7 @@ fn a_directory_that_leads_to_the_node_of_another_profile() {
     symlink(real.join("socket"), dir.join("socket")).unwrap();
     assert_refused(&trap.clone().refused(), 1, "symbolic link");
     // Only root can create a link that belongs to another user.
-    if rustix::process::geteuid().is_root() {
+    if distchat_tests::skip::root_or_skip() {
         fs::remove_dir_all(&dir).unwrap();
         symlink(&real, &dir).unwrap();
         lchown(&dir, Some(12_345), None).unwrap();

@@ -71,6 +71,7 @@ fn a_signal_gives_the_terminal_back() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "skipped: needs Linux")]
 fn a_terminal_that_takes_nothing_does_not_keep_the_program() {
     let mut ann = start(&Machine::loopback(), SIZE);
     let terminal = File::options().write(true).open(format!("/proc/{}/fd/1", ann.pid())).unwrap();

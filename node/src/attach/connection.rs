@@ -248,3 +248,8 @@ async fn next(events: &mut Option<Events>) -> Option<Event> {
 #[cfg(test)]
 #[cfg(unix)]
 mod tests;
+
+#[cfg(not(unix))]
+#[test]
+#[ignore = "skipped: needs socket pairs"]
+fn tests() {}

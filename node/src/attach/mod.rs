@@ -20,8 +20,8 @@ mod room;
 mod server;
 #[cfg(unix)]
 mod socket;
-#[cfg(not(unix))]
-#[path = "elsewhere.rs"]
+#[cfg(windows)]
+#[path = "pipe.rs"]
 mod socket;
 mod visits;
 mod wire;
@@ -34,5 +34,4 @@ pub(crate) use room::Room;
 pub(crate) use wire::{Face, IMPORT_PAGE, MAX_FOUND};
 
 #[cfg(test)]
-#[cfg(unix)]
 mod tests;

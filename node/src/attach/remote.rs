@@ -416,3 +416,8 @@ enum Ended {
 #[cfg(test)]
 #[cfg(unix)]
 mod tests;
+
+#[cfg(not(unix))]
+#[test]
+#[ignore = "skipped: needs Unix"]
+fn tests() {}

@@ -115,7 +115,6 @@ fn log(ended: Result<(), tokio::task::JoinError>) {
 }
 
 #[cfg(test)]
-#[cfg(unix)]
 mod tests {
     use distchat_node::Config;
 

@@ -5,7 +5,7 @@
 
 use std::fs::{self, File, Permissions};
 use std::io;
-use std::os::unix::fs::{MetadataExt, PermissionsExt};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 
 use tokio::net::UnixListener;
@@ -90,8 +90,11 @@ pub(super) async fn connect(directory: &Path) -> io::Result<Option<Stream>> {
 /// Calls `with` with the socket's path, or with a shorter path to it if that one is too long.
 fn reached<T>(directory: &Path, with: impl FnOnce(&Path) -> io::Result<T>) -> io::Result<T> {
     let path = directory.join(NAME);
-    if path.as_os_str().len() <= MAX_PATH || !cfg!(target_os = "linux") {
+    if path.as_os_str().len() <= MAX_PATH {
         return with(&path);
+    }
+    if !cfg!(target_os = "linux") {
+        return through_link(directory, with);
     }
     // Must stay open until the call is done.
     let held = File::open(directory)?;
@@ -99,9 +102,38 @@ fn reached<T>(directory: &Path, with: impl FnOnce(&Path) -> io::Result<T>) -> io
     with(&Path::new("/proc/self/fd").join(number.to_string()).join(NAME))
 }
 
+/// Calls `with` with a short path that leads to the socket through a temporary link, for systems without `/proc`.
+fn through_link<T>(directory: &Path, with: impl FnOnce(&Path) -> io::Result<T>) -> io::Result<T> {
+    let target = std::path::absolute(directory)?;
+    // Not `TMPDIR`, which may be too long itself.
+    let private = PathBuf::from(format!("/tmp/distchat-{:016x}", rand::random::<u64>()));
+    fs::DirBuilder::new().mode(0o700).create(&private)?;
+    let link = private.join("profile");
+    let result = symlink(target, &link).and_then(|()| with(&link.join(NAME)));
+    // If this fails, the system's cleanup of `/tmp` removes them.
+    let _ = fs::remove_file(&link);
+    let _ = fs::remove_dir(&private);
+    result
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn long_path_is_reached_through_a_link_that_is_removed() {
+        use std::os::unix::net::{UnixListener, UnixStream};
+        let top = tempfile::tempdir().unwrap();
+        let directory = top.path().join("d".repeat(200));
+        fs::create_dir(&directory).unwrap();
+        let connect = || through_link(&directory, |near| UnixStream::connect(near));
+        assert_eq!(connect().unwrap_err().kind(), io::ErrorKind::NotFound);
+        let (listener, near) =
+            through_link(&directory, |near| Ok((UnixListener::bind(near)?, near.to_owned()))).unwrap();
+        assert!(directory.join(NAME).exists());
+        assert!(!near.ancestors().nth(2).unwrap().exists());
+        assert!(connect().is_ok() && listener.accept().is_ok());
+    }
 
     #[tokio::test]
     async fn it_is_found_below_a_long_path_and_is_nobody_elses() {

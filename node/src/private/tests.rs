@@ -26,6 +26,18 @@ fn refused(dir: &Path, at: &Path, expect: &str) {
     }
 }
 
+/// Returns whether this is root, who alone can give a file to another user. Otherwise reports the skip.
+fn root_or_skip() -> bool {
+    use std::io::Write;
+    let root = rustix::process::geteuid().is_root();
+    if !root {
+        assert!(std::env::var("CI").as_deref() != Ok("true"), "CI=true, and yet this is not root");
+        // Not `eprintln!`: the test runner hides what a passing test prints that way.
+        writeln!(std::io::stderr(), "skipped: {}: needs root", std::thread::current().name().unwrap()).unwrap();
+    }
+    root
+}
+
 #[test]
 fn a_new_directory_is_closed_and_an_open_one_is_mended() {
     let temp = tempfile::tempdir().unwrap();
@@ -98,14 +110,13 @@ fn what_leads_out_of_it_or_is_no_file_is_refused_and_left() {
     }
     assert_eq!((fs::read_to_string(&secret).unwrap().as_str(), mode(&secret)), ("secret", 0o644));
     let pipe = dir.join("key");
-    rustix::fs::mkfifoat(rustix::fs::CWD, &pipe, rustix::fs::Mode::RUSR).unwrap();
+    assert!(std::process::Command::new("mkfifo").args(["-m", "400"]).arg(&pipe).status().unwrap().success());
     refused(&dir, &pipe, "not a regular file");
 }
 
 #[test]
 fn what_belongs_to_somebody_else_is_refused() {
-    if !rustix::process::geteuid().is_root() {
-        // Only root can make something that is somebody else's.
+    if !root_or_skip() {
         return;
     }
     let temp = tempfile::tempdir().unwrap();
@@ -151,8 +162,7 @@ fn what_others_can_have_put_somewhere_is_not_looked_for_there() {
     fs::remove_file(dir.join("socket")).unwrap();
     assert!(is_closed(&dir));
 
-    if !rustix::process::geteuid().is_root() {
-        // Only root can make something that is somebody else's.
+    if !root_or_skip() {
         return;
     }
     // Root can use the node of a service that has its own user, but nobody else may lead there.

@@ -625,3 +625,8 @@ mod tests {
         assert!((before - 0.1..uptime() + 0.1).contains(&mono), "{mono} s, but {before} s");
     }
 }
+
+#[cfg(not(target_os = "linux"))]
+#[test]
+#[ignore = "skipped: needs Linux"]
+fn tests() {}

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use rustix::time::{ClockId, clock_gettime};
+use cpu_time::ThreadTime;
 
 /// A way of doing something, with its name. Returns how long it took.
 pub type Way<'a> = (&'a str, &'a mut dyn FnMut() -> Duration);
@@ -26,10 +26,9 @@ pub fn side_by_side(title: &str, items: usize, rounds: usize, ways: &mut [Way<'_
 
 /// Measures the processor time that something takes on this thread. Other threads do not count.
 pub fn time<T>(run: impl FnOnce() -> T) -> (Duration, T) {
-    let now = || Duration::try_from(clock_gettime(ClockId::ThreadCPUTime)).unwrap_or_default();
-    let start = now();
+    let start = ThreadTime::now();
     let result = run();
-    (now().saturating_sub(start), result)
+    (start.elapsed(), result)
 }
 
 /// Returns the median.

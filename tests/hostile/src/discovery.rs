@@ -27,6 +27,8 @@ impl Forger {
     /// If this process may not do that: it needs the right to administer its network.
     pub fn of(host: Ipv4Addr, by: Ipv4Addr) -> io::Result<Self> {
         let socket = Socket::new(Domain::IPV4, Type::DGRAM, Some(Protocol::UDP))?;
+        // Elsewhere, binding a foreign address fails.
+        #[cfg(target_os = "linux")]
         socket.set_ip_transparent_v4(true)?;
         socket.bind(&SocketAddr::from((host, 0)).into())?;
         socket.set_multicast_if_v4(&by)?;

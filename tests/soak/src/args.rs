@@ -11,7 +11,7 @@ use clap::{Parser, builder::TypedValueParser};
 /// and take some 600 bytes for each message and host. The exit code is 0 only if everything that is demanded of the
 /// hosts holds.
 #[derive(Clone, Debug, Parser)]
-#[command(name = "distchat-soak", max_term_width = 100)]
+#[command(name = "soak", max_term_width = 100)]
 pub(crate) struct Args {
     /// How many hosts
     #[arg(long, default_value = "25", value_parser = clap::value_parser!(u64).range(2..=200).map(|hosts| hosts as usize))]

@@ -68,7 +68,7 @@ fn page(args: &Args, outcome: &Outcome, figures: &Figures) -> String {
     say!(
         page,
         "\nRaw: `samples.csv` (each host), `totals.csv`, `latencies.csv` (each probe and host), `faults.jsonl`. Made by\n\
-         `distchat-soak --hosts {} --rooms {} --minutes {} --messages {} --seed {} --fault-every {} --sample {}`.",
+         `soak --hosts {} --rooms {} --minutes {} --messages {} --seed {} --fault-every {} --sample {}`.",
         args.hosts,
         args.rooms,
         args.minutes,

@@ -8,14 +8,13 @@ use std::{
     process::{Child, Command, Stdio},
 };
 
-use distchat_tests::skip;
-use rustix::process::{Pid, Signal, kill_process};
+use distchat_tests::{binary, skip};
 
 /// Starts a soak with these options, and with its temporary files in a place that the test can check.
 fn soak(options: &str, directory: &Path) -> Child {
     let temporary = directory.join("tmp");
     fs::create_dir_all(&temporary).unwrap();
-    let mut command = Command::new(env!("CARGO_BIN_EXE_distchat-soak"));
+    let mut command = Command::new(binary::example("soak"));
     command.args(options.split(' ')).arg("--out").arg(directory.join("out")).env("TMPDIR", &temporary);
     command.stdin(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap()
 }
@@ -38,8 +37,9 @@ fn read(directory: &Path, name: &str) -> String {
 }
 
 #[test]
+#[ignore = "`.ci/full soak` runs it"]
 fn three_hosts_soak_for_some_seconds_and_all_that_was_said_is_everywhere() {
-    if skip::lan_or_skip(1).is_none() {
+    if skip::lan_or_skip(1).is_none() || !skip::clocks_or_skip() {
         return;
     }
     let directory = tempfile::tempdir().unwrap();
@@ -73,8 +73,9 @@ fn three_hosts_soak_for_some_seconds_and_all_that_was_said_is_everywhere() {
 }
 
 #[test]
+#[ignore = "`.ci/full soak` runs it"]
 fn whoever_interrupts_it_gets_a_report_and_nothing_is_left() {
-    if skip::lan_or_skip(1).is_none() {
+    if skip::lan_or_skip(1).is_none() || !skip::clocks_or_skip() {
         return;
     }
     let directory = tempfile::tempdir().unwrap();
@@ -82,7 +83,7 @@ fn whoever_interrupts_it_gets_a_report_and_nothing_is_left() {
     let pid = child.id();
     let mut told = BufReader::new(child.stderr.take().unwrap()).lines().map_while(Result::ok);
     let met = told.find(|line| line.contains("all hosts have met"));
-    kill_process(Pid::from_child(&child), Signal::INT).unwrap();
+    assert!(Command::new("kill").args(["-s", "INT", &pid.to_string()]).status().unwrap().success());
     let rest: Vec<_> = told.collect();
     let status = child.wait().unwrap();
     assert!(met.is_some(), "they have not met: {rest:?}");

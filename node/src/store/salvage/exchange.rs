@@ -284,6 +284,11 @@ mod tests {
         assert_eq!(told::read(&path), ["it was moved"]);
     }
 
+    #[cfg(not(target_os = "linux"))]
+    #[test]
+    #[ignore = "skipped: needs Linux"]
+    fn a_history_that_is_half_moved_waits_until_it_is_known_where_the_rest_goes() {}
+
     /// Somebody may open the history with SQLite before the next start, which creates a log.
     #[test]
     fn a_log_that_was_moved_is_not_overwritten_by_one_that_came_since() {

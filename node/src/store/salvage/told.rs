@@ -78,4 +78,9 @@ mod tests {
         let told = read(&path);
         assert!(told.len() == 2 && told[0].contains("cannot be read") && told[1] == "it was gone", "{told:?}");
     }
+
+    #[cfg(not(target_os = "linux"))]
+    #[test]
+    #[ignore = "skipped: needs Linux"]
+    fn that_it_cannot_be_read_is_told() {}
 }

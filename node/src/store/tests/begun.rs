@@ -188,6 +188,11 @@ async fn a_journal_that_cannot_be_read_is_damage() {
     store.close().await;
 }
 
+#[cfg(not(target_os = "linux"))]
+#[test]
+#[ignore = "skipped: needs Linux"]
+fn a_journal_that_cannot_be_read_is_damage() {}
+
 /// SQLite would delete the log, even if it opens the file read-only.
 #[test]
 fn a_look_from_outside_leaves_what_is_beside_an_empty_file() {

@@ -277,3 +277,8 @@ async fn it_is_for_its_owner_only() {
     }
     store.close().await;
 }
+
+#[cfg(not(unix))]
+#[test]
+#[ignore = "skipped: needs Unix"]
+fn it_is_for_its_owner_only() {}

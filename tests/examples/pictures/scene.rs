@@ -1,10 +1,4 @@
-//! Draws the pictures of the README. They show a short scene, played on real terminals with real nodes.
-//!
-//! `cargo run --example pictures` writes them to `docs/`, or to the directory that is named. Everything happens on the
-//! loopback interface and in a temporary directory. Each chat has a clock of its own (Debian: faketime), so that a
-//! scene of half an hour takes a few seconds. Keys are new each time, and with them some colours and digits.
-
-#![allow(clippy::print_stdout, reason = "it says what it writes")]
+//! Plays the scene, and writes its screens.
 
 use std::{
     fs, io,
@@ -155,7 +149,7 @@ fn write(directory: &Path, name: &str, screen: &Screen, palette: &Palette) -> io
     Ok(())
 }
 
-fn main() -> io::Result<()> {
+pub(crate) fn draw() -> io::Result<()> {
     clock::available().map_err(io::Error::other)?;
     let directory = std::env::args_os().nth(1).map_or_else(|| workspace().join("docs"), PathBuf::from);
     fs::create_dir_all(&directory)?;

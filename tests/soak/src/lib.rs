@@ -3,12 +3,13 @@
 //! Nothing here looks inside a node. Hosts are network namespaces, on each of which `distchat --json` runs. All that is
 //! known about it is what it writes, what the kernel reports about its process, and what is on its disk in the end.
 //!
-//! * [`plan`] draws the faults from the seed, [`storm`] plays them, and [`intruder`] is the hostile client among them;
-//! * [`host`] runs the program, [`heard`] reads what it writes, and [`talk`] decides what is said on it;
-//! * [`ledger`] knows everything that was said, acknowledged and seen, and [`sample`] measures everything from time to
+//! * `plan` draws the faults from the seed, `storm` plays them, and `intruder` is the hostile client among them;
+//! * `host` runs the program, `heard` reads what it writes, and `talk` decides what is said on it;
+//! * `ledger` knows everything that was said, acknowledged and seen, and `sample` measures everything from time to
 //!   time;
-//! * [`run`] is the course of a run, and [`disks`] the final check;
-//! * [`figures`] judges the results, and [`report`] and [`plot`] show them.
+//! * `run` is the course of a run, and `disks` the final check;
+//! * `figures` judges the results, and `report` and `plot` show them.
+#![cfg(target_os = "linux")]
 
 mod args;
 mod disks;
@@ -42,7 +43,8 @@ use tokio::{runtime::Builder, signal::unix::SignalKind};
 
 use crate::{args::Args, figures::Figures};
 
-fn main() -> ExitCode {
+/// Runs the soak that the command line describes.
+pub fn main() -> ExitCode {
     match soak(&Args::parse()) {
         Ok(true) => ExitCode::SUCCESS,
         Ok(false) => ExitCode::FAILURE,

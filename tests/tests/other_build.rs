@@ -1,0 +1,63 @@
+//! This build beside another one, which `DISTCHAT_OTHER_BIN` names: the release, or the Windows build under Wine.
+
+use distchat_tests::{
+    Launch, Machine, PATIENCE,
+    converge::{converged, reported},
+    is_room, skip,
+};
+
+fn other(launch: Launch) -> Launch {
+    launch.program(std::env::var_os("DISTCHAT_OTHER_BIN").expect("DISTCHAT_OTHER_BIN names a program"))
+}
+
+#[track_caller]
+fn succeeds(launch: Launch, command: &[&str]) -> String {
+    let finished = launch.options(command).run(b"");
+    assert_eq!(finished.code, Some(0), "{command:?}: {finished:?}");
+    finished.stdout.concat()
+}
+
+#[test]
+#[ignore = "`.ci/full` runs it with another build"]
+fn shares_a_room() {
+    let Some(lan) = skip::lan_or_skip(2) else { return };
+    let launches = [lan.host(0).chat("ann"), other(lan.host(1).chat("bob"))];
+    // Each has more than a page that the other lacks.
+    let backlog: String = (0..2000).map(|n| format!("{n:0500}\n")).collect();
+    for launch in launches.clone() {
+        let finished = launch.room("general").options(["--linger", "0"]).run(backlog.as_bytes());
+        assert_eq!(finished.code, Some(0), "{:?}", finished.stderr);
+    }
+    let [ann, bob] = launches.map(|launch| launch.room("general").start());
+    assert_eq!(ann.say_and_wait("grüß dich"), bob.wait_text("grüß dich"));
+    assert_eq!(bob.say_and_wait("你好"), ann.wait_text("你好"));
+    assert_eq!(converged(&[&ann, &bob], &reported([&ann, &bob]), PATIENCE).len(), 4002);
+}
+
+#[test]
+#[ignore = "`.ci/full` runs it with another build"]
+fn command_runs_beside_its_daemon() {
+    let Some(lan) = skip::lan_or_skip(2) else { return };
+    let ann = lan.host(0).chat("ann").room("general").start();
+    let bob = other(lan.host(1).chat("bob"));
+    let mut daemon = bob.clone().options(["daemon"]).room("general").start();
+    succeeds(bob.clone(), &["send", "general", "--wait", "1", "through the daemon"]);
+    assert_eq!(ann.wait_text("through the daemon").author, daemon.author());
+    succeeds(lan.host(0).chat("ann"), &["send", "general", "--wait", "1", "and back"]);
+    assert!(succeeds(bob.clone(), &["tail", "general"]).contains("and back"));
+    daemon.kill9();
+    assert!(succeeds(bob, &["tail", "general"]).contains("and back"));
+}
+
+#[test]
+#[ignore = "`.ci/full` runs it with another build"]
+fn each_attaches_to_the_node_of_the_other() {
+    let this = Machine::loopback().chat("ann").options(["--linger", "0"]);
+    for (host, client, text) in [(other(this.clone()), this.clone(), "one"), (this.clone(), other(this), "two")] {
+        let host = host.room("general").start();
+        host.wait_for("the room", PATIENCE, |event| is_room(event, "general", "open"));
+        succeeds(client.clone(), &["send", "general", text]);
+        host.wait_text(text);
+        assert!(succeeds(client, &["tail", "general"]).contains("\"one\""));
+    }
+}
