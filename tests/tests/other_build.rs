@@ -1,13 +1,19 @@
 //! This build beside another one, which `DISTCHAT_OTHER_BIN` names: the release, or the Windows build under Wine.
 
 use distchat_tests::{
-    Launch, Machine, PATIENCE,
+    Lan, Launch, Machine, PATIENCE,
     converge::{converged, reported},
     is_room, skip,
 };
 
 fn other(launch: Launch) -> Launch {
     launch.program(std::env::var_os("DISTCHAT_OTHER_BIN").expect("DISTCHAT_OTHER_BIN names a program"))
+}
+
+/// Returns a LAN whose host 1 is for the other build.
+fn lan() -> Option<Lan> {
+    // Wine 8 fails to list the adapters of a host with this route.
+    skip::lan_or_skip(2).inspect(|lan| lan.ip(1, "route del default"))
 }
 
 #[track_caller]
@@ -20,7 +26,7 @@ fn succeeds(launch: Launch, command: &[&str]) -> String {
 #[test]
 #[ignore = "`.ci/full` runs it with another build"]
 fn shares_a_room() {
-    let Some(lan) = skip::lan_or_skip(2) else { return };
+    let Some(lan) = lan() else { return };
     let launches = [lan.host(0).chat("ann"), other(lan.host(1).chat("bob"))];
     // Each has more than a page that the other lacks.
     let backlog: String = (0..2000).map(|n| format!("{n:0500}\n")).collect();
@@ -37,7 +43,7 @@ fn shares_a_room() {
 #[test]
 #[ignore = "`.ci/full` runs it with another build"]
 fn command_runs_beside_its_daemon() {
-    let Some(lan) = skip::lan_or_skip(2) else { return };
+    let Some(lan) = lan() else { return };
     let ann = lan.host(0).chat("ann").room("general").start();
     let bob = other(lan.host(1).chat("bob"));
     let mut daemon = bob.clone().options(["daemon"]).room("general").start();
