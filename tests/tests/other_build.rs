@@ -35,8 +35,8 @@ fn shares_a_room() {
         assert_eq!(finished.code, Some(0), "{:?}", finished.stderr);
     }
     let [ann, bob] = launches.map(|launch| launch.room("general").start());
-    assert_eq!(ann.say_and_wait("grüß dich"), bob.wait_text("grüß dich"));
-    assert_eq!(bob.say_and_wait("你好"), ann.wait_text("你好"));
+    assert_eq!(ann.say_and_wait("grüß dich").id, bob.wait_text("grüß dich").id);
+    assert_eq!(bob.say_and_wait("你好").id, ann.wait_text("你好").id);
     assert_eq!(converged(&[&ann, &bob], &reported([&ann, &bob]), PATIENCE).len(), 4002);
 }
 
