@@ -2,6 +2,7 @@
 //!
 //! - Many runs: `cargo run --release --example simulate -- --seeds 10000 --from 0`
 //! - One run, told step by step: `cargo run --release --example simulate -- --seed 42 --trace`
+//! - Slow links, and a crowd: `cargo run --release --example simulate -- --links`, or `--crowd 1000`
 
 #![allow(clippy::print_stdout, reason = "an example shows what it does")]
 
@@ -10,12 +11,12 @@ use std::{
     process::ExitCode,
     sync::Mutex,
     thread::available_parallelism,
-    time::Instant,
+    time::{Duration, Instant},
 };
 
-use anyhow::{Result, ensure};
+use anyhow::{Error, Result, ensure};
 use clap::Parser;
-use distchat_simulator::{Batch, Fault, Plan, Trace, run};
+use distchat_simulator::{Batch, Fault, Link, Plan, Trace, run, scenario};
 
 /// Runs replicas under every fault at once, and demands that they keep all promises.
 #[derive(Parser)]
@@ -35,13 +36,21 @@ struct Arguments {
     /// How many runs at once [default: as many as there are cores].
     #[arg(long)]
     threads: Option<usize>,
+    /// Measure catching up over slow links instead.
+    #[arg(long, exclusive = true)]
+    links: bool,
+    /// Measure how this many replicas become equal instead.
+    #[arg(long, exclusive = true, value_parser = clap::value_parser!(u16).range(2..))]
+    crowd: Option<u16>,
 }
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
-    let result = match arguments.seed {
-        Some(seed) => one(seed, arguments.trace),
-        None => many(&arguments),
+    let result = match (arguments.seed, arguments.crowd) {
+        (Some(seed), _) => one(seed, arguments.trace),
+        (None, Some(replicas)) => crowd(replicas.into()),
+        (None, None) if arguments.links => links(),
+        (None, None) => many(&arguments),
     };
     match result {
         Ok(()) => ExitCode::SUCCESS,
@@ -65,6 +74,30 @@ fn one(seed: u64, trace: bool) -> Result<()> {
     let trace = if trace { Trace::to(|line| println!("{line}")) } else { Trace::silent() };
     let report = run(plan, trace)?;
     println!("{} messages, equal {:?} after the repair", report.messages, report.healed_in);
+    Ok(())
+}
+
+fn links() -> Result<()> {
+    println!("| kbit/s | round trip | joiners | messages | time | share of the link | slowest live message |");
+    for (kilobits, messages) in [(64, 3000), (1000, 30_000), (10_000, 300_000), (100_000, 1_000_000)] {
+        for (round_trip, joiners) in [(0, 1), (300, 1), (0, 10), (300, 10)] {
+            let link = Link { bits_per_second: kilobits * 1000, round_trip: Duration::from_millis(round_trip) };
+            let messages = if joiners > 1 { messages / 3 } else { messages };
+            let run = scenario::catch_up(link, joiners, messages).map_err(Error::msg)?;
+            let (time, share, live) = (run.time, run.share * 100., run.live);
+            println!(
+                "| {kilobits} | {round_trip} ms | {joiners} | {messages} | {time:.1?} | {share:.0} % | {live:.2?} |"
+            );
+        }
+    }
+    Ok(())
+}
+
+fn crowd(replicas: usize) -> Result<()> {
+    let run = scenario::crowd(1, replicas, 8, replicas.min(100)).map_err(Error::msg)?;
+    println!("{replicas} replicas with at most {} connections are equal after {:.1?}", run.connections, run.time);
+    println!("  a replica began {:.1} rounds on average, and {} at most", run.rounds, run.most_rounds);
+    println!("  it sent {} bytes on average; the transcript has {}", run.bytes, run.transcript_bytes);
     Ok(())
 }
 

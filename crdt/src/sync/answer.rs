@@ -8,18 +8,21 @@ use super::{
     short::{Short, Shortener, bit, pack_bits, shorts},
 };
 use crate::{
-    KEY_LEN, Key, MAX_MESSAGE, Timestamp,
+    KEY_LEN, Key, MAX_MESSAGE, MIN_MESSAGE, Timestamp,
     index::{Index, Part, Prefix},
 };
 
 /// How many messages one page can contain.
 const MAX_PAGE_KEYS: usize = 8 * 1024;
+/// The length of a tail that cannot hold all that the asker lacks: a screenful. The asker's link may be slow, and
+/// every peer that it greets sends the same messages.
+const SHORT_TAIL: usize = 16 * 1024;
 /// The largest range, in keys, to which a filter is applied. This bounds the cost of a request. Askers filter small
 /// ranges only.
 const MAX_FILTERED: u64 = 4096;
 
 /// The approximate length of a long summary on the wire, in bytes.
-const SUMMARY_LEN: usize = 160;
+pub(super) const SUMMARY_LEN: usize = 160;
 
 /// After how many hashed keys a page takes no further range.
 const MAX_EFFORT: u64 = 4 * MAX_FILTERED;
@@ -45,8 +48,9 @@ pub(super) fn greet(index: &Index, hello: &RoomHello) -> (RoomGreeting, Option<T
     let is_prefix = hello.count < count && index.root_of_first(hello.count) == hello.root;
     let plan = is_prefix.then(|| {
         let from = index.select(hello.count).unwrap_or(last);
-        let keys = index.newest(&from, &last.next(), MAX_TAIL / crate::MIN_MESSAGE);
-        TailPlan { difference: difference.clone(), from, keys }
+        let max_bytes = if count - hello.count > (MAX_TAIL / MIN_MESSAGE) as u64 { SHORT_TAIL } else { MAX_TAIL };
+        let keys = index.newest(&from, &last.next(), max_bytes / MIN_MESSAGE);
+        TailPlan { difference: difference.clone(), from, keys, max_bytes }
     });
     (RoomGreeting::Differs(difference), plan)
 }
@@ -57,6 +61,7 @@ pub(super) struct TailPlan {
     difference: Difference,
     from: Key,
     pub(super) keys: Vec<Key>,
+    pub(super) max_bytes: usize,
 }
 
 impl TailPlan {
@@ -66,7 +71,7 @@ impl TailPlan {
         // Even if no message fits, the cuts tell the asker what to fetch.
         let reached = bodies.len().checked_sub(1).and_then(|last| self.keys.get(last).copied());
         let cut = reached.or_else(|| self.keys.first().map(Key::next));
-        let cuts = cut.map_or_else(Vec::new, |cut| cuts(index, self.from, cut, bodies.len(), bytes));
+        let cuts = cut.map_or_else(Vec::new, |cut| cuts(index, self.from, cut, bodies.len(), bytes, MAX_PAGE));
         bodies.reverse();
         self.difference.tail = Some(Tail { messages: Blob::cut(bodies.concat()), cuts: List::cut(cuts) });
         RoomGreeting::Differs(self.difference)
@@ -74,13 +79,20 @@ impl TailPlan {
 }
 
 /// Divides the messages below `cut` into pieces of about one page. Returns no cuts if no message is left.
-fn cuts(index: &Index, from: Key, cut: Key, read: usize, bytes: usize) -> Vec<Key> {
+///
+/// A shorter rest is halved while it holds several pages of the asker's `limit`, so that it can have several requests
+/// in flight.
+fn cuts(index: &Index, from: Key, cut: Key, read: usize, bytes: usize, limit: usize) -> Vec<Key> {
     let (start, mut end) = (index.rank(&from), index.rank(&cut));
     let mut cuts = Vec::new();
     // The messages read so far show how long messages are here. Pieces are a little shorter than a page, so that most
     // of them fit into one.
     let average = bytes.checked_div(read).unwrap_or(MAX_MESSAGE).max(1);
-    let step = (MAX_PAGE * 9 / 10 / average).clamp(1, MAX_PAGE_KEYS) as u64;
+    let mut step = (MAX_PAGE * 9 / 10 / average).clamp(1, MAX_PAGE_KEYS) as u64;
+    let rest = end.saturating_sub(start);
+    if rest > (3 * limit / average) as u64 {
+        step = step.min(rest.div_ceil(2));
+    }
     if start < end {
         cuts.push(cut);
     }
@@ -156,6 +168,8 @@ pub(super) fn children(branch: &Branch) -> Result<Vec<(u8, Short)>, Malformed> {
 #[derive(Debug)]
 pub(super) struct PagePlan {
     items: Vec<PlannedItem>,
+    /// The asker's limit, in bytes.
+    pub(super) limit: usize,
     /// The keys of all messages of the page, the most wanted first.
     pub(super) keys: Vec<Key>,
 }
@@ -175,10 +189,11 @@ struct PlannedItem {
 /// Determines which messages answer a fetch.
 pub(super) fn plan(index: &Index, fetch: &Fetch) -> Result<PagePlan, Malformed> {
     let short = Shortener { nonce: fetch.nonce };
-    let mut plan = PagePlan { items: Vec::new(), keys: Vec::new() };
+    let mut plan = PagePlan { items: Vec::new(), limit: fetch.page_limit(), keys: Vec::new() };
+    let max_keys = if plan.limit < MAX_PAGE { plan.limit.div_ceil(MIN_MESSAGE) } else { MAX_PAGE_KEYS };
     let mut effort = MAX_EFFORT;
     for wanted in fetch.items.iter() {
-        let room = MAX_PAGE_KEYS - plan.keys.len();
+        let room = max_keys - plan.keys.len();
         let (keys, item) = match wanted {
             Wanted::Key(key) => {
                 let keys: Vec<Key> = index.contains(key).then_some(*key).into_iter().collect();
@@ -195,7 +210,7 @@ pub(super) fn plan(index: &Index, fetch: &Fetch) -> Result<PagePlan, Malformed> 
         let whole = item.whole;
         plan.keys.extend(keys);
         plan.items.push(item);
-        if !whole || plan.keys.len() >= MAX_PAGE_KEYS || effort == 0 {
+        if !whole || plan.keys.len() >= max_keys || effort == 0 {
             break;
         }
     }
@@ -259,7 +274,7 @@ impl PagePlan {
             if got < wanted || !item.whole {
                 // The rest of the item lies below the last of its messages that were read, if any.
                 if let Some(cut) = got.checked_sub(1).and_then(|last| self.keys.get(at + last).copied()) {
-                    page.cuts = List::cut(cuts(index, item.from, cut, read, bytes));
+                    page.cuts = List::cut(cuts(index, item.from, cut, read, bytes, self.limit));
                 }
                 break;
             }

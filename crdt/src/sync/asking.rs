@@ -9,15 +9,18 @@ use super::{
     Blob, Filter, Greeting, Offer, Output, Page, Peer, Refusal, Replica, Request, Response, RoomGreeting,
     receipts::AskedReceipts,
     replica::{Foreign, Gain, Origin},
-    schedule::SOON,
+    schedule::{CATCHING_UP, SOON},
     session::{self, Abort, Asked, Met, Session, last_key},
     transfer::Transfer,
     want::Want,
+    window::Window,
 };
 use crate::{AuthorId, Fingerprint, Key, Message, Timestamp};
 
-/// How long an answer may take. The transport gives up earlier.
-const ANSWER_TIME: Duration = Duration::from_secs(20);
+/// How long an answer may take, unless the link is known to be slow.
+const ANSWER_TIME: Duration = Duration::from_secs(15);
+/// By how many messages a peer must be behind to be left to catch up by itself.
+const FAR_BEHIND: u64 = 256;
 /// How many times over a peer can credibly take all messages of the room. It may need them again if its disk was
 /// damaged.
 const TAKEN_TWICE: u64 = 2;
@@ -56,6 +59,13 @@ pub(super) struct PeerState {
     pub(super) agreed: Option<Fingerprint>,
     /// When the peer last requested nodes or ranges for a session of its own.
     pub(super) asking_at: Option<Duration>,
+    /// Until then, the peer is taken to be fetching what it lacks.
+    pub(super) fetching_until: Duration,
+    /// How many fewer messages than this replica the peer held when it was last greeted.
+    behind_by: u64,
+    pub(super) window: Window,
+    /// How many messages said here the peer confirmed in its last answer.
+    pub(super) last_confirmed: usize,
     /// When the peer entered the room, when it was last greeted, and when it last had the turn to move messages.
     pub(super) since: Duration,
     pub(super) greeted_at: Duration,
@@ -77,7 +87,7 @@ impl PeerState {
     /// forward.
     pub(super) fn meets_at(&self) -> Option<Duration> {
         let at = self.meet_at.filter(|_| self.session.is_none())?;
-        Some(if self.entered.is_some() { at.max(self.avoid_until) } else { at })
+        Some(if self.entered.is_some() { at.max(self.avoid_until).max(self.fetching_until) } else { at })
     }
 }
 
@@ -116,11 +126,22 @@ pub(super) struct Asking {
 impl Replica {
     pub(super) fn ask(&mut self, peer: &Peer, what: InFlight, request: Request) {
         let id = self.number();
-        self.asking.in_flight.insert(id, (peer.clone(), self.now.mono + ANSWER_TIME, what));
+        let mut until = self.now.mono + ANSWER_TIME;
+        if let Some(state) = self.peers.get_mut(peer) {
+            state.window.sent(self.now.mono, id, &request);
+            until += state.window.slack();
+        }
+        self.asking.in_flight.insert(id, (peer.clone(), until, what));
         self.out.push(Output::Ask { peer: peer.clone(), id, request });
     }
 
     pub(super) fn answered(&mut self, peer: &Peer, id: u64, response: Option<Response>) {
+        if let Some(state) = self.peers.get_mut(peer) {
+            match &response {
+                Some(response) => state.window.answered(self.now.mono, id, response),
+                None => state.window.lost(),
+            }
+        }
         // The answer is too late or from another peer, so nothing waits for it.
         if self.asking.in_flight.get(&id).is_none_or(|(asked, ..)| asked != peer) {
             return;
@@ -230,6 +251,9 @@ impl Replica {
         let covered = self.room.index().rank(&last_key(session.upper).next());
         let less = (state.count, peer) < (covered, &self.me);
         let theirs = if asking { session.is_new() || *peer < self.me } else { session.meeting && !behind && less };
+        let behind_by = covered.saturating_sub(state.count);
+        let gained = behind_by < std::mem::replace(&mut state.behind_by, behind_by);
+        let catching_up = session.is_new() && behind_by > FAR_BEHIND && (gained || now < state.fetching_until);
         let met = session.greeted(&self.room, greeting)?;
         if let RoomGreeting::Differs(difference) = greeting
             && let Some(tail) = &difference.tail
@@ -242,6 +266,14 @@ impl Replica {
             Met::Again => self.say_hello(peer, Timestamp::MAX),
             Met::Leave => {
                 self.end_session(peer);
+                self.meet_later(peer, SOON);
+            }
+            // Offers would bring the peer what it is already getting, and it alone knows how fast its link is.
+            Met::Differs if catching_up => {
+                self.end_session(peer);
+                if let Some(state) = self.peers.get_mut(peer) {
+                    state.fetching_until = state.fetching_until.max(now + CATCHING_UP);
+                }
                 self.meet_later(peer, SOON);
             }
             Met::Differs if free && !theirs => self.start_transfer(peer),
@@ -260,7 +292,12 @@ impl Replica {
         let Some(session) = self.peers.get_mut(peer).and_then(|state| state.session.as_mut()) else { return Ok(()) };
         let answered = session.paged(wants, page, cuts)?;
         self.collect_pieces(peer);
-        self.take_page(peer, &page.messages, &answered)
+        self.take_page(peer, &page.messages, &answered)?;
+        let partial = answered.last().filter(|_| !cuts.is_empty());
+        self.with_session(peer, |session, room| {
+            partial.inspect(|partial| session.want_lacks(room, partial));
+            Ok(())
+        })
     }
 
     /// Merges the messages of a page or a tail, and charges the peer for what was not new.

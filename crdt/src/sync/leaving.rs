@@ -65,6 +65,8 @@ impl Replica {
         self.end_session(peer);
         if let Some(state) = self.peers.get_mut(peer) {
             state.no_help_until = state.no_help_until.max(self.now.mono + SOON);
+            // If both were fetching, each would wait for the other.
+            state.fetching_until = Duration::ZERO;
         }
         self.meet_later(peer, SOON);
         if self.asking.transfer.is_none() && !waiting.is_empty() {

@@ -68,6 +68,7 @@ mod importing;
 mod io;
 mod leaving;
 mod offers;
+mod page_limit;
 mod pausing;
 mod peer;
 mod proof;
@@ -81,6 +82,7 @@ mod short;
 mod state;
 mod transfer;
 mod want;
+mod window;
 mod wire;
 
 pub use importing::Imported;

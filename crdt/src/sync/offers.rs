@@ -3,12 +3,12 @@
 use std::{cmp::Reverse, collections::VecDeque};
 
 use super::{MAX_PAGE, replica::Gain, session::Abort};
-use crate::{Key, MAX_MESSAGE, Room, plant::Bug};
+use crate::{Key, MAX_MESSAGE, MIN_MESSAGE, Room, plant::Bug};
 
 /// How many keys one offer covers at most.
 pub(super) const MAX_OFFER_KEYS: usize = MAX_PAGE / MAX_MESSAGE * 64;
-/// Size in bytes beyond which an offer is judged: if the peer takes less than half of its messages, nothing more is
-/// offered. The messages of a smaller offer may all have reached the peer by gossip in the meantime.
+/// After how many bytes offers are judged: if the peer has taken less than half of their messages, nothing more is
+/// offered. Fewer messages may all have reached the peer by gossip in the meantime.
 const LARGE_OFFER: usize = 64 * 1024;
 
 /// A range of which all messages are to be offered, from its end downwards.
@@ -23,6 +23,8 @@ struct OfferRange {
 pub(super) struct Offers {
     ranges: VecDeque<OfferRange>,
     in_flight: usize,
+    /// What was offered since the last judgement, and how many of these messages the peer took.
+    unjudged: (Gain, usize),
     /// How many of the offered messages were new to the peer.
     pub(super) taken: u64,
     /// Set when nothing more is to be offered: the peer already has most of what it is offered, because others deliver
@@ -49,18 +51,19 @@ impl Offers {
 
     /// Returns the keys to offer next, newest first. Unless there are none, the outcome must be reported with
     /// [`answered`](Self::answered) or [`refused`](Self::refused).
-    pub(super) fn next(&mut self, room: &Room) -> Vec<Key> {
+    pub(super) fn next(&mut self, room: &Room, max_bytes: usize) -> Vec<Key> {
+        let max_keys = MAX_OFFER_KEYS.min(max_bytes / MIN_MESSAGE);
         self.ranges.make_contiguous().sort_unstable_by_key(|range| Reverse(range.from));
         let mut keys = Vec::new();
         if Bug::NeverOffers.is_planted() {
             self.ranges.clear();
         }
         while let Some(range) = self.ranges.pop_front() {
-            let limit = MAX_OFFER_KEYS - keys.len();
+            let limit = max_keys - keys.len();
             let found = room.index().newest(&range.from, &range.below, limit);
             let reached = found.last().copied();
             keys.extend(found);
-            if keys.len() >= MAX_OFFER_KEYS {
+            if keys.len() >= max_keys {
                 if let Some(below) = reached {
                     self.ranges.push_front(OfferRange { below, ..range });
                 }
@@ -99,8 +102,14 @@ impl Offers {
             return Ok(Gain::default());
         }
         self.taken += u64::from(taken);
-        if offered.bytes > LARGE_OFFER && messages < offered.messages / 2 {
-            self.stop();
+        self.unjudged.0.bytes += offered.bytes;
+        self.unjudged.0.messages += offered.messages;
+        self.unjudged.1 += messages;
+        if self.unjudged.0.bytes > LARGE_OFFER {
+            let (offered, taken) = std::mem::take(&mut self.unjudged);
+            if taken < offered.messages / 2 {
+                self.stop();
+            }
         }
         Ok(Gain { messages, bytes: offered.bytes * messages / offered.messages.max(1), unvouched: 0 })
     }

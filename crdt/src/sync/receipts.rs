@@ -32,6 +32,9 @@ const WATCH: Duration = Duration::from_secs(10);
 /// time that nobody has confirmed anything new.
 const PATIENCE: Duration = Duration::from_millis(25);
 const MAX_PATIENCE: Duration = Duration::from_secs(2);
+/// How many messages said here a peer is asked about at first, and while it lacks them. Long lists, repeated while it catches
+/// up, would fill a slow link.
+const FEW_ASKED: usize = 16;
 
 #[derive(Debug, Default)]
 pub(super) struct Receipts {
@@ -213,19 +216,19 @@ impl Replica {
         }
         self.receipts.next = now + (PATIENCE * (1 << self.receipts.in_vain.min(8))).min(MAX_PATIENCE);
         self.receipts.in_vain += 1;
-        let peers: Vec<(Peer, u32, AuthorId)> = self
+        let peers: Vec<(Peer, u32, AuthorId, usize)> = self
             .peers
             .iter()
             .filter(|(peer, _)| !self.receipts.asked.contains(peer))
             .filter_map(|(peer, state)| {
                 let entered = state.entered.as_ref()?;
-                Some((peer.clone(), entered.handle, entered.author))
+                Some((peer.clone(), entered.handle, entered.author, state.last_confirmed))
             })
             .collect();
-        for (peer, handle, author) in peers {
+        for (peer, handle, author, confirmed) in peers {
             let from = self.receipts.settled(&author);
             let waiting = self.receipts.said.iter().take(self.receipts.stored).skip(from);
-            let mut keys: Vec<Key> = waiting.take(MAX_HAVE_KEYS).copied().collect();
+            let mut keys: Vec<Key> = waiting.take((4 * confirmed).clamp(FEW_ASKED, MAX_HAVE_KEYS)).copied().collect();
             let count = keys.len();
             let looked_up = self.receipts.looked_up.iter().filter(|(_, looked_up)| looked_up.is_open(&author));
             let others: Vec<Key> = looked_up.map(|(key, _)| *key).take(MAX_HAVE_KEYS - count).collect();
@@ -246,6 +249,9 @@ impl Replica {
         let AskedReceipts { author, from, count, others } = asked;
         let held = (0..count).take_while(|at| bit(bits, *at)).count();
         let through = from + held;
+        if let Some(state) = self.peers.get_mut(peer) {
+            state.last_confirmed = held;
+        }
         // Another process of the same author may already have confirmed as much.
         if through > self.receipts.settled(&author)
             && let Some(key) = self.receipts.said.get(through - 1).copied()

@@ -25,6 +25,10 @@ pub(super) const PEERS_A_ROUND: usize = 8;
 const LONGEST_HERE: usize = 8;
 /// How long a peer is left alone after it was busy, failed to answer, or was running a session of its own.
 pub(super) const SOON: Duration = Duration::from_secs(1);
+/// How long a peer that has more to fetch is left to do so. On a slow link, its next request may take that long.
+const FETCHING: Duration = Duration::from_secs(30);
+/// How long a peer is left alone that was seen to catch up through others.
+pub(super) const CATCHING_UP: Duration = Duration::from_secs(8);
 /// How long to wait for a missing message that others refer to before requesting it. It may already be on its way.
 const HOLE_PATIENCE: Duration = Duration::from_millis(300);
 /// How many requests for missing messages that others refer to may wait, to all peers and to one. Anti-entropy finds
@@ -138,6 +142,14 @@ impl Replica {
         }
     }
 
+    /// Notes that the peer was sent only a part of what it lacks. Offering it the rest would send that twice, so no
+    /// session is started until it says hello again.
+    pub(super) fn is_fetching(&mut self, peer: &Peer) {
+        if let Some(state) = self.peers.get_mut(peer) {
+            state.fetching_until = self.now.mono + FETCHING;
+        }
+    }
+
     pub(super) fn deadline(&self) -> Option<Duration> {
         let round = (!self.peers.is_empty()).then_some(self.asking.next_round);
         let meetings = self.peers.values().filter_map(|state| state.meets_at());
@@ -149,6 +161,10 @@ impl Replica {
 
     pub(super) fn tick(&mut self) {
         let now = self.now.mono;
+        // A tick this late follows a sleep, during which no peer could deliver anything.
+        if now > self.asking.next_round + BUSY_ROUND {
+            self.peers.values_mut().filter_map(|state| state.session.as_mut()).for_each(|session| session.waited(now));
+        }
         let overdue: Vec<(u64, Peer)> = self
             .asking
             .in_flight
@@ -187,8 +203,9 @@ impl Replica {
             }
         }
         let was_dirty = std::mem::replace(&mut self.asking.dirty, !able.is_empty());
+        able.retain(|peer| self.peers.get(peer).is_some_and(|state| state.fetching_until <= now));
         let mut greeted = able.len().div_ceil(PEERS_A_ROUND);
-        if able.is_empty() && !was_dirty {
+        if !self.asking.dirty && !was_dirty {
             greeted = settled.len().min(1);
             able = settled;
         }

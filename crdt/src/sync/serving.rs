@@ -1,8 +1,10 @@
 //! How a replica answers the requests of its peers.
 
+use std::time::Duration;
+
 use super::{
-    Blob, Enter, Entered, Greeting, Hello, List, MAX_PAGE, MAX_TAIL, Output, Peer, Refusal, Replica, Request, Response,
-    RoomGreeting, Ticket, Wanted,
+    Blob, Difference, Enter, Entered, Greeting, Hello, List, MAX_PAGE, Output, Peer, Refusal, Replica, Request,
+    Response, RoomGreeting, Ticket, Wanted,
     answer::{self, PagePlan, TailPlan},
     offers::MAX_OFFER_KEYS,
     proof,
@@ -12,9 +14,11 @@ use super::{
 };
 use crate::{Key, Message, plant::Bug};
 
-/// How many reads may be under way at once, in total and for one peer. Further requests are refused as busy.
-const MAX_READING: usize = 32;
-const MAX_READING_FOR_ONE: usize = 6;
+/// How many bytes may be reserved for reads at once, in total and for one peer. Further requests are refused as busy.
+const MAX_READING: usize = 32 * MAX_PAGE;
+const MAX_READING_FOR_ONE: usize = 6 * MAX_PAGE;
+/// How many bytes a read reserves at least, however short the asker wants its page.
+const LEAST_READING: usize = MAX_PAGE / 4;
 
 /// What messages are being read from the store for.
 pub(super) enum Reading {
@@ -22,6 +26,15 @@ pub(super) enum Reading {
     Page(Ticket, PagePlan),
     /// An offer in the session with this nonce.
     Offer(u64, Vec<Key>),
+}
+
+impl Reading {
+    fn reserved(&self) -> usize {
+        match self {
+            Self::Page(_, plan) => plan.limit.max(LEAST_READING),
+            Self::Tail(..) | Self::Offer(..) => MAX_PAGE,
+        }
+    }
 }
 
 impl Replica {
@@ -62,8 +75,8 @@ impl Replica {
                         self.answer(ticket, Response::Page(page));
                     }
                     Ok(plan) => {
-                        let keys = plan.keys.clone();
-                        self.start_reading(&peer, ticket, keys, MAX_PAGE, Reading::Page(ticket, plan));
+                        let (keys, limit) = (plan.keys.clone(), plan.limit);
+                        self.start_reading(&peer, ticket, keys, limit, Reading::Page(ticket, plan));
                     }
                     Err(answer::Malformed) => self.malformed(&peer, ticket, "a malformed fetch"),
                 }
@@ -121,14 +134,15 @@ impl Replica {
         let root = self.room.fingerprint();
         if let Some(state) = self.peers.get_mut(peer) {
             state.count = room.count;
+            state.fetching_until = Duration::ZERO;
             if greeting == RoomGreeting::Equal(0) {
                 state.agreed = Some(root);
             }
         }
         match tail {
             Some(tail) if !tail.keys.is_empty() => {
-                let keys = tail.keys.clone();
-                self.start_reading(peer, ticket, keys, MAX_TAIL, Reading::Tail(ticket, tail));
+                let (keys, limit) = (tail.keys.clone(), tail.max_bytes);
+                self.start_reading(peer, ticket, keys, limit, Reading::Tail(ticket, tail));
             }
             _ => self.answer_hello(ticket, greeting),
         }
@@ -155,8 +169,9 @@ impl Replica {
     fn start_reading(&mut self, peer: &Peer, ticket: Ticket, keys: Vec<Key>, max_bytes: usize, reading: Reading) {
         // Reads for offers do not count against the peer's share, because the peer did not request them.
         let asked = |(reader, reading): &&(Peer, Reading)| reader == peer && !matches!(reading, Reading::Offer(..));
-        let for_it = self.reading.values().filter(asked).count();
-        if self.reading.len() >= MAX_READING || for_it >= MAX_READING_FOR_ONE {
+        let for_it: usize = self.reading.values().filter(asked).map(|(_, reading)| reading.reserved()).sum();
+        let for_all: usize = self.reading.values().map(|(_, reading)| reading.reserved()).sum();
+        if for_all >= MAX_READING || for_it >= MAX_READING_FOR_ONE {
             return self.answer(ticket, Response::Refused(Refusal::Busy));
         }
         let max_bytes = max_bytes.min(self.answer_limit(peer));
@@ -168,9 +183,9 @@ impl Replica {
     }
 
     /// Reads messages from the store to offer them to a peer.
-    pub(super) fn read_offer(&mut self, peer: &Peer, session: u64, keys: Vec<Key>) {
+    pub(super) fn read_offer(&mut self, peer: &Peer, session: u64, keys: Vec<Key>, max_bytes: usize) {
         debug_assert!(keys.len() <= MAX_OFFER_KEYS, "an offer is one page");
-        self.read_keys(peer, keys.clone(), MAX_PAGE, Reading::Offer(session, keys));
+        self.read_keys(peer, keys.clone(), max_bytes, Reading::Offer(session, keys));
     }
 
     /// Reads messages from the store once all of them are on disk: a message that could still be lost must not be sent.
@@ -208,6 +223,11 @@ impl Replica {
             Reading::Tail(ticket, tail) => {
                 let bodies = in_order(&tail.keys, bodies);
                 let greeting = tail.finish(self.room.index(), bodies);
+                if let RoomGreeting::Differs(Difference { tail: Some(tail), .. }) = &greeting
+                    && !tail.cuts.is_empty()
+                {
+                    self.is_fetching(&peer);
+                }
                 self.answer_hello(ticket, greeting);
             }
             Reading::Page(ticket, plan) => {
@@ -218,6 +238,9 @@ impl Replica {
                     true => Response::Refused(Refusal::Busy),
                     false => Response::Page(plan.finish(self.room.index(), bodies)),
                 };
+                if matches!(&response, Response::Page(page) if !page.cuts.is_empty()) {
+                    self.is_fetching(&peer);
+                }
                 self.answer(ticket, response);
             }
         }

@@ -18,8 +18,8 @@ use std::{
 
 pub(super) use super::answer::last_key;
 use super::{
-    Blob, Branch, Fetch, Filter, List, MAX_FETCH_ITEMS, MAX_NODE_ITEMS, MAX_SHORTS, Nodes, Page, Range, Region,
-    Request, RoomGreeting, RoomHello, SHORT_LEN, Summaries, Summary, Wanted,
+    Blob, Branch, Fetch, Filter, List, MAX_NODE_ITEMS, MAX_SHORTS, Nodes, Page, Range, Region, Request, RoomGreeting,
+    RoomHello, SHORT_LEN, Summaries, Summary, Wanted,
     answer::{self, lacking},
     offers::Offers,
     replica::Gain,
@@ -58,6 +58,8 @@ const PATIENCE: Duration = Duration::from_secs(15);
 /// How many small ranges, and how many regions, one request contains. More would delay the first answer.
 const RANGES_AT_ONCE: usize = 256;
 const REGIONS_AT_ONCE: usize = 64;
+/// How many bytes of messages a small range is expected to bring.
+const RANGE_YIELD: usize = 256;
 /// If this side holds at most this many keys in a region, it lists them and fetches everything else, instead of asking
 /// where the region differs.
 ///
@@ -278,7 +280,7 @@ impl Session {
         Ok(())
     }
 
-    fn want(&mut self, want: Want) {
+    pub(super) fn want(&mut self, want: Want) {
         let (from, _) = want.range.bounds(last_key(self.upper));
         self.wanted += 1;
         self.wants.insert((from, self.wanted), want);
@@ -302,8 +304,9 @@ impl Session {
         self.offers.add(from, below.min(last_key(self.upper).next()));
     }
 
-    /// Returns the next request for messages.
-    pub(super) fn next_fetch(&mut self, room: &Room) -> Option<(Asked, Request)> {
+    /// Returns the next request for a page of at most `limit` bytes. Ranges that the page does not reach are asked for
+    /// again, so a short page gets a short request.
+    pub(super) fn next_fetch(&mut self, room: &Room, limit: usize) -> Option<(Asked, Request)> {
         let mut asked: Vec<Want> = Vec::new();
         let mut shorts = 0;
         while let Some((place, want)) = self.wants.pop_last() {
@@ -312,7 +315,8 @@ impl Session {
                 continue;
             }
             let (Filter::Except(list) | Filter::Only(list)) = &want.range.filter;
-            let fits = shorts + list.len() <= MAX_SHORTS && asked.len() < RANGES_AT_ONCE.min(MAX_FETCH_ITEMS);
+            let fits = shorts + list.len() <= MAX_SHORTS.min(limit / 2)
+                && asked.len() < RANGES_AT_ONCE.min(limit / RANGE_YIELD);
             if !asked.is_empty() && !fits {
                 self.wants.insert(place, want);
                 break;
@@ -325,7 +329,7 @@ impl Session {
         }
         let items = asked.iter().map(|want| Wanted::Range(want.range.clone())).collect();
         let (handle, upper, nonce) = (self.handle, self.upper, self.short.nonce);
-        let request = Request::Fetch(Fetch { handle, upper, nonce, items: List::cut(items) });
+        let request = Request::Fetch(Fetch::limited(handle, upper, nonce, items, limit));
         Some((Asked::Fetch(asked), request))
     }
 
@@ -333,14 +337,15 @@ impl Session {
     ///
     /// Regions in which this side holds few keys need no question: everything except these keys becomes a range to
     /// fetch.
-    pub(super) fn next_nodes(&mut self, room: &Room) -> Option<(Asked, Request)> {
+    pub(super) fn next_nodes(&mut self, room: &Room, limit: usize) -> Option<(Asked, Request)> {
         let few = if self.regions.len() <= LONE_REGIONS { FEW_KEYS_OF_A_LONE_REGION } else { FEW_KEYS };
         let last = last_key(self.upper);
         // The regions on trust, and as many more as the peer has earned.
         let paid = self.search.saturating_sub(MAX_SEARCH) / REGION_COST;
         let borne = (REGIONS_ON_TRUST + paid).saturating_sub(self.searching);
+        let fit = (limit / REGION_COST).max(REGIONS_ON_TRUST);
         let mut items = Vec::new();
-        while items.len() < REGIONS_AT_ONCE.min(MAX_NODE_ITEMS).min(borne) {
+        while items.len() < REGIONS_AT_ONCE.min(MAX_NODE_ITEMS).min(borne).min(fit) {
             let Some((_, region)) = self.regions.pop_last() else { break };
             let count = room.index().region(&region, &last).map_or(0, |(count, _)| count);
             match room.index().part(&region, &last) {
@@ -483,10 +488,11 @@ impl Session {
     /// the ranges that the page has answered.
     pub(super) fn paged(&mut self, mut asked: Vec<Want>, page: &Page, cuts: &[Key]) -> Result<Vec<Want>, Abort> {
         let done = usize::try_from(page.done).unwrap_or(usize::MAX);
-        if done > asked.len() || (done == 0 && page.messages.is_empty()) {
+        // The page limit counts as an item.
+        if done > asked.len() + 1 || (done == 0 && page.messages.is_empty()) {
             return Err(Abort::Offence("a page of nothing that was asked"));
         }
-        let mut rest = asked.split_off(done).into_iter();
+        let mut rest = asked.split_off(done.min(asked.len())).into_iter();
         let excepted: Vec<Key> = asked.iter().flat_map(|want| want.excepted.iter().copied()).collect();
         for key in lacking(page, &excepted) {
             self.offers.add(key, key.next());
@@ -516,8 +522,8 @@ impl Session {
     }
 
     /// Whether nothing new has moved in either direction for too long.
-    pub(super) fn is_stuck(&self, now: Duration) -> bool {
-        now > self.progress + PATIENCE
+    pub(super) fn is_stuck(&self, now: Duration, slack: Duration) -> bool {
+        now > self.progress + PATIENCE + slack
     }
 
     /// Restarts the wait for progress, because the delay so far was not the peer's fault.

@@ -10,8 +10,8 @@
 //! bytes wait for the store, and ranges are not divided any further while many pieces wait.
 //!
 //! *New messages go first.* A message that arrives by gossip is stored behind everything that arrived before it. So
-//! while gossip brings new messages, only one page at a time is requested, and not before the previous one is on disk.
-//! New messages then wait for one page at most, and the replica still catches up with a room that fills faster than
+//! while gossip brings new messages, only one full page is requested at a time, besides what is under way on a long
+//! link, and not before the previous one is on disk. New messages then wait for one page at most, and the replica still catches up with a room that fills faster than
 //! anybody can read.
 
 use std::{
@@ -20,20 +20,18 @@ use std::{
 };
 
 use super::{
-    Fetch, Filter, List, Page, Peer, Range, Replica, Request, Wanted,
+    Fetch, Filter, MAX_PAGE, Page, Peer, Range, Replica, Request, Wanted,
     asking::InFlight,
     replica::MAX_UNCOMMITTED,
     schedule::PEERS_A_ROUND,
     session::{Abort, Asked, Session, last_key},
     want::Want,
+    window::MAX_WINDOW,
 };
 use crate::{Key, Room, Timestamp};
 
-/// How many requests may be in flight over all peers. With pages of 1 MiB, this is what a transfer holds in memory.
-const WINDOW: usize = 6;
-/// How many of these may go to the leader if it has no helpers, and to each peer otherwise.
-const WINDOW_ALONE: usize = 4;
-const WINDOW_AMONG_OTHERS: usize = 2;
+/// How many pieces must wait for another peer to be asked to help.
+const PIECES_FOR_HELPER: usize = 2;
 /// How many peers can help with a transfer.
 const MAX_HELPERS: usize = 2;
 /// How long a transfer continues while other peers wait that may hold something else, and how long its peers are left
@@ -183,27 +181,23 @@ impl Replica {
         self.finish_transfer();
     }
 
-    /// How many session requests are in flight: to the given peer, and to all peers of the transfer.
-    fn flying(&self, peer: &Peer) -> (usize, usize) {
-        let of = |peer: &Peer| {
-            let session = self.peers.get(peer).and_then(|state| state.session.as_ref());
-            session.map_or(0, |session| session.in_flight)
-        };
-        let all = self.asking.transfer.as_ref().map_or(0, |transfer| transfer.peers().iter().map(of).sum());
-        (of(peer), all)
+    /// How many session requests are in flight to a peer.
+    fn flying(&self, peer: &Peer) -> usize {
+        self.peers.get(peer).and_then(|state| state.session.as_ref()).map_or(0, |session| session.in_flight)
     }
 
     /// Whether one more request may be sent to the peer.
     fn may_ask(&self, peer: &Peer) -> bool {
-        let alone = self.asking.transfer.as_ref().is_none_or(|transfer| transfer.helpers.is_empty());
-        let (here, all) = self.flying(peer);
-        let (window, of_all) = match (self.is_talked(), alone) {
-            (true, _) => (1, 1),
-            (false, true) if self.is_careful(peer) => (1, WINDOW),
-            (false, true) => (WINDOW_ALONE, WINDOW),
-            (false, false) => (WINDOW_AMONG_OTHERS, WINDOW),
-        };
-        here < window && all < of_all && self.uncommitted_bytes < self.most_uncommitted()
+        let (Some(transfer), Some(state)) = (&self.asking.transfer, self.peers.get(peer)) else { return false };
+        let bytes = |peer: &Peer| self.peers.get(peer).map_or(0, |state| state.window.expected()) * self.flying(peer);
+        let peers = transfer.peers();
+        let (window, here, all) = (&state.window, bytes(peer), peers.iter().map(bytes).sum::<usize>());
+        let requests = if self.is_careful(peer) && peers.len() == 1 { 1 } else { window.requests() };
+        let most = if self.is_talked() { MAX_PAGE.max(window.under_way()) } else { MAX_WINDOW };
+        self.flying(peer) < requests
+            && here + window.expected() <= MAX_WINDOW / peers.len()
+            && all + window.expected() <= most
+            && self.uncommitted_bytes < self.most_uncommitted()
     }
 
     /// Whether gossip has brought something new within the last [`TALKING`].
@@ -248,7 +242,8 @@ impl Replica {
 
     fn pump_leader(&mut self, peer: &Peer) {
         while self.may_ask(peer) {
-            let Some(session) = self.peers.get_mut(peer).and_then(|state| state.session.as_mut()) else { return };
+            let Some(state) = self.peers.get_mut(peer) else { return };
+            let (Some(session), page) = (&mut state.session, state.window.page()) else { return };
             let newest_piece = self
                 .asking
                 .transfer
@@ -256,22 +251,22 @@ impl Replica {
                 .and_then(|transfer| transfer.pieces.last_key_value())
                 .map(|(from, _)| *from);
             let first_search = session.careful && session.is_newest_a_region(newest_piece);
-            if first_search && let Some((asked, request)) = session.next_nodes(&self.room) {
+            if first_search && let Some((asked, request)) = session.next_nodes(&self.room, page) {
                 session.in_flight += 1;
                 self.ask(peer, InFlight::Session(asked), request);
             } else if newest_piece > session.newest_want() {
                 self.ask_piece(peer);
-            } else if let Some((asked, request)) = session.next_fetch(&self.room) {
+            } else if let Some((asked, request)) = session.next_fetch(&self.room, page) {
                 session.in_flight += 1;
                 self.ask(peer, InFlight::Session(asked), request);
             } else if session.offers.may_go() {
-                let keys = session.offers.next(&self.room);
+                let keys = session.offers.next(&self.room, page);
                 if !keys.is_empty() {
                     session.in_flight += 1;
                     let nonce = session.nonce();
-                    self.read_offer(peer, nonce, keys);
+                    self.read_offer(peer, nonce, keys, page);
                 }
-            } else if let Some((asked, request)) = session.next_nodes(&self.room) {
+            } else if let Some((asked, request)) = session.next_nodes(&self.room, page) {
                 session.in_flight += 1;
                 self.ask(peer, InFlight::Session(asked), request);
             } else if session.newest_want().is_none() {
@@ -286,7 +281,7 @@ impl Replica {
         while self.may_ask(peer) && self.asking.transfer.as_ref().is_some_and(|transfer| !transfer.pieces.is_empty()) {
             self.ask_piece(peer);
         }
-        if self.flying(peer).0 == 0 && self.uncommitted_bytes < MAX_UNCOMMITTED {
+        if self.flying(peer) == 0 && self.uncommitted_bytes < MAX_UNCOMMITTED {
             // The helper has no open request and gets no further one: release it.
             self.end_session(peer);
         }
@@ -300,10 +295,11 @@ impl Replica {
         if piece.held(&self.room) >= OVERTAKEN {
             return self.overtaken();
         }
-        let Some(session) = self.peers.get_mut(peer).and_then(|state| state.session.as_mut()) else { return };
+        let Some(state) = self.peers.get_mut(peer) else { return };
+        let Some(session) = &mut state.session else { return };
         session.in_flight += 1;
-        let items = List::cut(vec![Wanted::Range(Want::all(piece).range)]);
-        let fetch = Fetch { handle: session.handle, upper: transfer.upper, nonce: session.nonce(), items };
+        let items = vec![Wanted::Range(Want::all(piece).range)];
+        let fetch = Fetch::limited(session.handle, transfer.upper, session.nonce(), items, state.window.page());
         self.ask(peer, InFlight::Session(Asked::Piece(piece)), Request::Fetch(fetch));
     }
 
@@ -323,7 +319,7 @@ impl Replica {
             let Some(transfer) = &self.asking.transfer else { return };
             let busy = transfer.helpers.len();
             let one_by_one = self.is_talked() || self.is_careful(&transfer.leader);
-            if busy >= MAX_HELPERS || transfer.pieces.len() < WINDOW_AMONG_OTHERS || one_by_one {
+            if busy >= MAX_HELPERS || transfer.pieces.len() < PIECES_FOR_HELPER || one_by_one {
                 return;
             }
             let now = self.now.mono;
@@ -460,8 +456,8 @@ impl Replica {
             return;
         }
         for peer in peers {
-            let session = self.peers.get(&peer).and_then(|state| state.session.as_ref());
-            if session.is_none_or(|session| session.is_stuck(self.now.mono)) {
+            let session = self.peers.get(&peer).and_then(|state| Some((state.session.as_ref()?, state.window.slack())));
+            if session.is_none_or(|(session, slack)| session.is_stuck(self.now.mono, slack)) {
                 self.abort(&peer, Abort::Fruitless);
             }
         }
@@ -479,7 +475,8 @@ fn remaining(piece: Piece, page: &Page, cuts: &[Key], leads: bool) -> Result<Vec
     match page.done {
         0 if cuts.is_empty() => Ok(vec![piece]),
         0 => pieces(piece, cuts),
-        1 => Ok(Vec::new()),
+        // The page limit counts as an item.
+        1 | 2 => Ok(Vec::new()),
         _ => Err(Abort::Offence("a page of more than was asked")),
     }
 }

@@ -10,6 +10,9 @@ use super::{
 };
 use crate::{Key, Message, Room, Timestamp, index::Prefix};
 
+/// How many keys a range may have for an answerer to compare them with a list. Beyond that, the next hello finds the rest.
+const MAX_COMPARED: usize = 4096;
+
 /// A range to fetch. If its filter lists exceptions, `excepted` holds the keys behind those short hashes.
 ///
 /// Only missing messages are wanted: when the range was found, this replica held none of them. The exception is an
@@ -55,6 +58,19 @@ impl Want {
 }
 
 impl Session {
+    /// A page does not say what the peer lacks of a range that it answers only in part. So this asks about the answered
+    /// part once more, now with all its keys as exceptions.
+    pub(super) fn want_lacks(&mut self, room: &Room, answered: &Want) {
+        let Piece { from, below } = answered.piece(self.upper);
+        if answered.excepted.iter().any(|key| (from..below).contains(key)) {
+            let excepted = room.index().newest(&from, &below, MAX_COMPARED + 1);
+            if excepted.len() <= MAX_COMPARED {
+                let filter = Filter::Except(Blob::cut(Shortener { nonce: self.nonce() }.keys(&excepted)));
+                self.want(Want { range: Range { filter, ..answered.range.clone() }, excepted });
+            }
+        }
+    }
+
     /// How many bytes of a page others have delivered since the ranges that it answers were found.
     pub(super) fn overtaken_bytes(&self, room: &Room, answered: &[Want], page: &[Message]) -> usize {
         // This is the usual case, and cheaper to find out than whether each message is held.

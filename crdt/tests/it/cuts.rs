@@ -88,7 +88,10 @@ fn nor_do_lists_of_wanted_messages() {
             Response::Nodes(Summaries { done: nodes.done, summaries: List::cut(vec![made_up]) })
         }
         (Request::Fetch(fetch), _) => {
-            ranges.fetch_max(fetch.items.len(), Ordering::Relaxed);
+            ranges.fetch_max(
+                fetch.items.iter().filter(|item| matches!(item, Wanted::Range(_))).count(),
+                Ordering::Relaxed,
+            );
             let messages = Blob::cut(drops.next().unwrap().bytes().to_vec());
             let cuts = (0..MAX_CUTS as u64).map(|n| at(Timestamp::from_millis(START_MS - 1000 * n))).collect();
             Response::Page(Page { done: 0, messages, cuts: List::cut(cuts), lacks: Blob::default() })

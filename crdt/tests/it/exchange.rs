@@ -71,7 +71,9 @@ fn a_joiner_gets_everything_newest_first() {
         first = world.hosts[1].stored.len();
     }
     assert_eq!(world.hosts[1].stored.iter().map(Message::key).max(), messages.last().map(Message::key));
-    assert!(first >= 200, "{first} messages at once fill a screen");
+    assert!(first >= 60, "{first} messages at once fill a screen");
+    world.run_for(Duration::from_millis(20));
+    assert!(world.hosts[1].stored.len() >= 200, "more follow within a few round trips");
     world.run_until_equal(SECOND * 2);
     world.run_for(SECOND);
     assert_eq!(world.hosts[1].synced.last(), Some(&(5000, 0)));
@@ -98,7 +100,7 @@ fn a_joiner_uses_all_who_hold_what_it_lacks() {
     let served: Vec<usize> = world.hosts.iter().map(|host| host.served).collect();
     assert!(served[1..].iter().all(|bytes| *bytes > 1_000_000), "{served:?}");
     assert!(served.iter().sum::<usize>() < 11_500_000, "hardly anything was sent twice: {served:?}");
-    assert!(world.hosts[0].most_in_flight <= 6, "{} pages in flight", world.hosts[0].most_in_flight);
+    assert!(world.hosts[0].most_in_flight <= 6 * MAX_PAGE, "{} bytes in flight", world.hosts[0].most_in_flight);
     world.run_for(SECOND * 3);
     let told: u64 = world.hosts[0].synced.iter().map(|(received, _)| received).sum();
     assert_eq!(told, 5000, "people are told of what helpers brought, too");
@@ -177,8 +179,10 @@ fn nobody_is_blamed_for_what_others_brought_meanwhile() {
         world.run_for(SECOND * 5);
         // Another source quickly delivers most of the messages.
         world.give(0, &messages[100..]);
-        world.run_for(SECOND * 35);
+        // The pages of so slow a peer are short.
+        world.run_for(SECOND * 600);
         assert_eq!(world.lens()[0], 5000 + own);
+        world.assert_no_offences();
     }
 }
 

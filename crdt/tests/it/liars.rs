@@ -336,7 +336,7 @@ fn one_who_asks_a_lot_leaves_others_their_turn() {
     world.read_time = SECOND;
     world.connect(0, 1);
     let peer = world.hosts[2].peer.clone();
-    for n in 0..100 {
+    for n in 0..300 {
         for more in 0..8 {
             let fetch =
                 Fetch { handle: 100, upper: Timestamp::MAX, nonce: 0, items: List::cut(vec![Wanted::Key(key)]) };

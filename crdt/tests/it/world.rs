@@ -47,8 +47,8 @@ pub struct Host {
     pub served: usize,
     /// Bytes of messages offered to others.
     pub offered: usize,
-    /// How many pages were requested and have not arrived yet, and the most that ever were.
-    pub pages_in_flight: usize,
+    /// The limits of the pages that were requested and have not arrived yet, and their greatest sum so far.
+    pub pages_in_flight: BTreeMap<u64, usize>,
     pub most_in_flight: usize,
     /// How often other hosts refused a request as busy.
     pub refused: usize,
@@ -155,7 +155,7 @@ impl World {
             write_time: Duration::from_millis(1),
             served: 0,
             offered: 0,
-            pages_in_flight: 0,
+            pages_in_flight: BTreeMap::new(),
             most_in_flight: 0,
             refused: 0,
         });
@@ -286,10 +286,10 @@ impl World {
                     return;
                 }
                 let request: Request = self.travel(&request);
-                if matches!(request, Request::Fetch(_)) {
+                if let Request::Fetch(fetch) = &request {
                     let host = &mut self.hosts[host];
-                    host.pages_in_flight += 1;
-                    host.most_in_flight = host.most_in_flight.max(host.pages_in_flight);
+                    host.pages_in_flight.insert(id, fetch.page_limit());
+                    host.most_in_flight = host.most_in_flight.max(host.pages_in_flight.values().sum());
                 }
                 if let Request::Offer(offer) = &request {
                     self.hosts[host].offered += offer.messages.len();
@@ -320,7 +320,7 @@ impl World {
                 if let Response::Page(page) = &response {
                     self.hosts[host].served += page.messages.len();
                     let asker = &mut self.hosts[asker];
-                    asker.pages_in_flight = asker.pages_in_flight.saturating_sub(1);
+                    asker.pages_in_flight.remove(&id);
                 }
                 let peer = self.hosts[host].peer.clone();
                 let is_late =
@@ -337,9 +337,10 @@ impl World {
                 assert!(keys.is_sorted_by(|a, b| a > b), "read from the greatest key down");
                 let bodies = keys
                     .iter()
-                    .map_while(|key| {
+                    .enumerate()
+                    .map_while(|(n, key)| {
                         let body = self.hosts[host].disk.get(key).unwrap();
-                        left = left.checked_sub(body.len())?;
+                        left = left.checked_sub(body.len()).or((n == 0).then_some(0))?;
                         Some((*key, body.clone()))
                     })
                     .collect();

@@ -28,6 +28,8 @@ const MAX_LIES: usize = 3 * 1024 * 1024;
 const MESH: usize = 6;
 /// How many inputs wait for a task that is down. Further ones are refused, as by a full mailbox.
 const MAILBOX: usize = 64;
+/// What the transport adds to a packet: a stream, its protocol's name, encryption.
+const FRAMING: usize = 100;
 
 impl World {
     /// Tells a host's replica what happened, and does what it asks for.
@@ -191,7 +193,7 @@ impl World {
         if connected != Some(there.1) {
             return self.after(Duration::from_millis(1), Event::Unanswered { at: me, peer: there, id });
         }
-        let arrivals = self.network.send(self.now, me.0, there.0, &mut self.hits);
+        let arrivals = self.network.send(self.now, (me.0, there.0), FRAMING + request_weight(&request), &mut self.hits);
         if arrivals == [None; 2] {
             return self.after(REQUEST_TIME, Event::Unanswered { at: me, peer: there, id });
         }
@@ -220,7 +222,8 @@ impl World {
             self.count_hellos();
         }
         self.trace.tell(self.now, || format!("{} answers {}: {}", me.0, call.asker.0, brief_response(&response)));
-        let arrivals = self.network.send(self.now, me.0, call.asker.0, &mut self.hits);
+        let arrivals =
+            self.network.send(self.now, (me.0, call.asker.0), FRAMING + response_weight(&response), &mut self.hits);
         if arrivals == [None; 2] {
             return self.after(REQUEST_TIME, Event::Unanswered { at: call.asker, peer: me, id: call.id });
         }
@@ -348,7 +351,9 @@ impl World {
     }
 
     pub(crate) fn send_frame(&mut self, me: (usize, u32), to: (usize, u32), frame: &Arc<Frame>) {
-        for at in self.network.send(self.now, me.0, to.0, &mut self.hits).into_iter().flatten() {
+        for at in
+            self.network.send(self.now, (me.0, to.0), FRAMING + frame.bytes.len(), &mut self.hits).into_iter().flatten()
+        {
             self.at(at, Event::Arrive { from: me, to, packet: Packet::Frame(frame.clone()) });
         }
     }
@@ -411,17 +416,30 @@ fn unknown(request: &Request, clock: u64) -> Response {
 fn weight(packet: &Packet) -> usize {
     match packet {
         Packet::Frame(frame) => frame.bytes.len(),
-        Packet::Request { request, .. } => match request {
-            Request::Offer(offer) => 64 + offer.messages.len(),
-            Request::Nodes(nodes) => 64 + nodes.items.len() * 200,
-            Request::Fetch(fetch) => 64 + fetch.items.len() * 120,
-            _ => 128,
-        },
-        Packet::Response { response, .. } => match response {
-            Response::Page(page) => 64 + page.messages.len(),
-            Response::Nodes(nodes) => 64 + nodes.summaries.len() * 200,
-            _ => 128,
-        },
+        Packet::Request { request, .. } => request_weight(request),
+        Packet::Response { response, .. } => response_weight(response),
+    }
+}
+
+fn request_weight(request: &Request) -> usize {
+    match request {
+        Request::Offer(offer) => 64 + offer.messages.len(),
+        Request::Nodes(nodes) => 64 + nodes.items.len() * 200,
+        Request::Fetch(fetch) => 64 + fetch.items.len() * 120,
+        _ => 128,
+    }
+}
+
+fn response_weight(response: &Response) -> usize {
+    let tail = |room: &RoomGreeting| match room {
+        RoomGreeting::Differs(difference) => difference.tail.as_ref().map_or(0, |tail| tail.messages.len()),
+        _ => 0,
+    };
+    match response {
+        Response::Hello(greeting) => 128 + greeting.rooms.iter().map(tail).sum::<usize>(),
+        Response::Page(page) => 64 + page.messages.len(),
+        Response::Nodes(nodes) => 64 + nodes.summaries.len() * 200,
+        _ => 128,
     }
 }
 

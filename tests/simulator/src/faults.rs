@@ -29,6 +29,8 @@ faults! {
     Delayed = "delayed",
     /// A packet came before one that was sent earlier on the same way.
     Reordered = "reordered",
+    /// A packet spent more than a second on links of limited bandwidth.
+    SlowLink = "slow link",
     /// A packet met a cut in both directions.
     Partitioned = "partitioned",
     /// A packet met a cut in its direction only.

@@ -14,7 +14,7 @@
 //! * no author is made to have said anything that it did not say;
 //! * no correct replica took another for a liar, and each liar cost each correct replica a limited number of bytes.
 //!
-//! [`run`] runs one seed, [`Batch`] many.
+//! [`run`] runs one seed, [`Batch`] many. [`scenario`] measures slow links and crowds.
 
 mod act;
 pub mod batch;
@@ -26,15 +26,18 @@ mod faults;
 mod forge;
 mod host;
 mod liar;
+mod link;
 mod network;
 mod plan;
 mod random;
 mod receipts;
+pub mod scenario;
 mod trace;
 mod world;
 
 pub use batch::Batch;
 pub use faults::{Fault, Hits};
+pub use link::Link;
 pub use plan::{Action, HostPlan, Plan, Weather};
 pub use trace::Trace;
 pub use world::{Failure, Report, run};

@@ -7,12 +7,16 @@ use std::{
 
 use crate::{
     faults::{Fault, Hits},
+    link::{Link, Queue},
     plan::Weather,
     random::Random,
 };
 
 /// The longest time that a packet is under way.
 pub(crate) const MAX_DELAY: Duration = Duration::from_secs(10);
+
+/// How long the transport waits for a packet behind slow links.
+const MAX_QUEUED: Duration = Duration::from_secs(60);
 
 /// The network's faults, and when its last packets arrive.
 pub(crate) struct Network {
@@ -21,12 +25,24 @@ pub(crate) struct Network {
     random: Random,
     /// When the last packet of each direction arrives.
     last_arrival: BTreeMap<(usize, usize), Duration>,
+    /// The links of limited bandwidth, by host: from it, and to it.
+    up: BTreeMap<usize, Queue>,
+    down: BTreeMap<usize, Queue>,
+    /// How many bytes have been sent.
+    bytes: usize,
 }
 
 impl Network {
-    /// Creates a network with this weather, and with nothing cut.
-    pub(crate) fn new(weather: Weather, random: Random) -> Self {
-        Self { weather, cuts: BTreeSet::new(), random, last_arrival: BTreeMap::new() }
+    /// Creates a network with this weather and these links, and with nothing cut.
+    pub(crate) fn new(weather: Weather, links: &BTreeMap<usize, Link>, random: Random) -> Self {
+        let queues = || links.iter().map(|(host, link)| (*host, Queue::new(*link))).collect();
+        let (cuts, last_arrival) = (BTreeSet::new(), BTreeMap::new());
+        Self { weather, cuts, random, last_arrival, up: queues(), down: queues(), bytes: 0 }
+    }
+
+    /// Returns how many bytes have been sent.
+    pub(crate) fn bytes(&self) -> usize {
+        self.bytes
     }
 
     /// Makes packets from one host to another vanish from now on.
@@ -43,6 +59,8 @@ impl Network {
     pub(crate) fn repair(&mut self) {
         self.cuts.clear();
         self.weather = Weather::FAIR;
+        self.up.clear();
+        self.down.clear();
     }
 
     /// Ends all cuts.
@@ -56,7 +74,14 @@ impl Network {
     }
 
     /// Returns when a packet that is sent now arrives: not at all, once, or twice.
-    pub(crate) fn send(&mut self, now: Duration, from: usize, to: usize, hits: &mut Hits) -> [Option<Duration>; 2] {
+    pub(crate) fn send(
+        &mut self,
+        now: Duration,
+        (from, to): (usize, usize),
+        bytes: usize,
+        hits: &mut Hits,
+    ) -> [Option<Duration>; 2] {
+        self.bytes += bytes;
         if self.cuts.contains(&(from, to)) {
             hits.hit(if self.cuts.contains(&(to, from)) { Fault::Partitioned } else { Fault::OneWay });
             return [None; 2];
@@ -65,7 +90,15 @@ impl Network {
             hits.hit(Fault::Lost);
             return [None; 2];
         }
-        let first = now + self.under_way(hits);
+        let queues = self.up.get_mut(&from).into_iter().chain(self.down.get_mut(&to));
+        let passed = queues.fold(now, |at, queue| queue.pass(at, bytes));
+        if passed - now > Duration::from_secs(1) {
+            hits.hit(Fault::SlowLink);
+        }
+        if passed - now > MAX_QUEUED {
+            return [None; 2];
+        }
+        let first = passed + self.under_way(hits);
         let last = self.last_arrival.entry((from, to)).or_default();
         if first < *last {
             hits.hit(Fault::Reordered);
@@ -73,7 +106,7 @@ impl Network {
         *last = first.max(*last);
         let again = self.random.chance(self.weather.duplication).then(|| {
             hits.hit(Fault::Duplicated);
-            now + self.under_way(hits)
+            passed + self.under_way(hits)
         });
         [Some(first), again]
     }

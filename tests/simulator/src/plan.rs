@@ -1,8 +1,11 @@
 //! What a run is made of, drawn from its seed: who takes part, what the network is like, and what happens when.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
-use crate::random::Random;
+use crate::{link::Link, random::Random};
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -81,6 +84,8 @@ pub struct Plan {
     pub edges: BTreeSet<(usize, usize)>,
     /// The network until the repair.
     pub weather: Weather,
+    /// The hosts whose bandwidth is limited until the repair.
+    pub links: BTreeMap<usize, Link>,
     /// What happens when, in order.
     pub actions: Vec<(Duration, Action)>,
     /// When everything that is broken gets repaired.
@@ -109,7 +114,8 @@ impl Plan {
                 hosts[*host].present = false;
             }
         }
-        Self { seed, hosts, edges, weather, actions, repair }
+        let links = links(&mut random, correct);
+        Self { seed, hosts, edges, weather, links, actions, repair }
     }
 
     /// Returns how many hosts tell the truth. They come first.
@@ -170,6 +176,16 @@ fn weather(random: &mut Random) -> Weather {
     };
     let (loss, duplication, delay) = (sometimes(0.5, 0.3), sometimes(0.5, 0.2), sometimes(0.4, 0.2));
     Weather { loss, duplication, delay, latency: random.time_up_to(Duration::from_millis(300)) }
+}
+
+/// In some runs one or two hosts have a link of 64 kbit/s to 8 Mbit/s.
+fn links(random: &mut Random, correct: usize) -> BTreeMap<usize, Link> {
+    let count = if random.chance(0.2) { random.between(1, 2) } else { 0 };
+    let link = |_| {
+        let (bits_per_second, round_trip) = (64_000 << random.below(8), random.time_up_to(Duration::from_millis(300)));
+        (random.below(correct), Link { bits_per_second, round_trip })
+    };
+    (0..count).map(link).collect()
 }
 
 /// Draws what happens. Each run has its own mix: some kinds of trouble often, some not at all.

@@ -176,7 +176,7 @@ pub fn run(plan: Plan, trace: Trace) -> Result<Report, Failure> {
 }
 
 impl World {
-    fn new(plan: Plan, trace: Trace) -> Self {
+    pub(crate) fn new(plan: Plan, trace: Trace) -> Self {
         let hosts: Vec<Host> = plan
             .hosts
             .iter()
@@ -186,7 +186,7 @@ impl World {
                 Host::new(n, host, liar)
             })
             .collect();
-        let network = Network::new(plan.weather, Random::new(plan.seed, 1));
+        let network = Network::new(plan.weather, &plan.links, Random::new(plan.seed, 1));
         Self {
             now: Duration::ZERO,
             queue: BinaryHeap::new(),
@@ -265,7 +265,7 @@ impl World {
         }
     }
 
-    fn begin(&mut self) {
+    pub(crate) fn begin(&mut self) {
         for host in 0..self.hosts.len() {
             if self.hosts[host].present {
                 self.power_on(host);
@@ -327,7 +327,7 @@ impl World {
         self.hosts.iter().filter(|host| host.liar.is_none() && !host.left)
     }
 
-    fn run_until(&mut self, end: Duration) -> Result<(), String> {
+    pub(crate) fn run_until(&mut self, end: Duration) -> Result<(), String> {
         while let Some(Reverse((at, number))) = self.queue.peek().copied() {
             if at > end {
                 break;
@@ -403,7 +403,7 @@ impl World {
     }
 }
 
-fn hellos(host: &Host) -> u64 {
+pub(crate) fn hellos(host: &Host) -> u64 {
     host.process.as_ref().map_or(0, |process| process.hellos)
 }
 

@@ -1,9 +1,12 @@
 //! The fixed seeds, which every change must pass.
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test reports by panicking")]
 
-use std::thread::available_parallelism;
+use std::{thread::available_parallelism, time::Duration};
 
-use distchat_simulator::Batch;
+use distchat_simulator::{
+    Batch, Link,
+    scenario::{catch_up, crowd},
+};
 
 #[test]
 fn a_thousand_runs_keep_every_promise_and_every_fault_hits() {
@@ -11,4 +14,30 @@ fn a_thousand_runs_keep_every_promise_and_every_fault_hits() {
     let batch = Batch::run(0..1000, threads, &|_| {}).unwrap_or_else(|failure| panic!("{failure}"));
     assert_eq!(batch.runs, 1000);
     assert_eq!(batch.missed(), [], "a fault that never hit has proven nothing");
+}
+
+/// A history that takes some `seconds` on this link, if it is not too long to write.
+fn history(bits_per_second: u64, seconds: u64) -> usize {
+    (bits_per_second * seconds / 8 / 150).min(40_000) as usize
+}
+
+#[test]
+fn slow_link_catches_up_at_its_rate() {
+    for (bits_per_second, joiners) in [(64_000, 1), (64_000, 10), (1_000_000, 1), (1_000_000, 10), (10_000_000, 10)] {
+        for round_trip in [0, 50, 300].map(Duration::from_millis) {
+            let link = Link { bits_per_second, round_trip };
+            let run = catch_up(link, joiners, history(bits_per_second, 60 / joiners as u64).max(1000)).unwrap();
+            assert!(run.share >= 0.85, "{link:?}, {joiners} joiners: {run:?}");
+            if (bits_per_second, joiners) == (1_000_000, 1) {
+                assert!(run.live > Duration::ZERO && run.live < Duration::from_secs(1), "{link:?}: {run:?}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_thousand_replicas_with_few_connections_converge() {
+    let run = crowd(1, 1000, 4, 20).unwrap();
+    assert!(run.connections <= 24, "{run:?}");
+    assert!(run.bytes < 50 * run.transcript_bytes, "{run:?}");
 }

@@ -1,0 +1,174 @@
+//! Flow control for one peer: how long a page may be, and how many requests may be in flight.
+//!
+//! The *window* is the number of bytes in flight. It is sized so that a request is answered within a *target* time of
+//! a little more than the shortest possible. That keeps the link busy, and bounds the queue behind which a new
+//! message waits. Each answer is a sample: if it came early the window grows, and if it came late it shrinks.
+
+use std::{collections::VecDeque, time::Duration};
+
+use super::{MAX_PAGE, Request, Response, RoomGreeting, answer::SUMMARY_LEN};
+use crate::MAX_MESSAGE;
+
+/// The shortest page. A request and its framing cost some 500 bytes.
+const MIN_PAGE: usize = 8 * 1024;
+/// The longest page on a long link. A stream delivers only 256 KiB in a round trip.
+const LONG_LINK_PAGE: usize = 240 * 1024;
+/// The round trip from which a link counts as long.
+const LONG_LINK: Duration = Duration::from_millis(20);
+/// How many pages a window is divided into, unless they would be too short or too long.
+const PAGES: usize = 4;
+/// The largest window, for one peer and for all peers of a transfer together.
+pub(super) const MAX_WINDOW: usize = 6 * MAX_PAGE;
+/// How many requests may be in flight on a long link.
+const MAX_REQUESTS: usize = 24;
+/// How many bytes the window may grow for each byte delivered. A short burst can pass a slow link at full speed.
+const GROWTH: usize = 3;
+/// How long data may queue on the link.
+const QUEUE: Duration = Duration::from_millis(250);
+/// The longest round trip that is believed. A longer one was measured behind a queue.
+const MAX_ROUND_TRIP: Duration = Duration::from_millis(500);
+/// The longest time that the peer's disk is believed to take for any page.
+const MAX_DISK: Duration = Duration::from_secs(1);
+/// How much longer than usual a slow link is waited for, at most.
+const MAX_SLACK: Duration = Duration::from_secs(40);
+/// How many unanswered requests are remembered.
+const MAX_SENT: usize = 2 * MAX_REQUESTS;
+
+/// What is known about the link to a peer.
+#[derive(Debug, Default)]
+pub(super) struct Window {
+    bytes: usize,
+    /// The shortest time that any answer took.
+    round_trip: Option<Duration>,
+    /// The shortest time that a page or an offer took, which includes the peer's disk, and the bytes in flight then.
+    quickest: Option<(Duration, usize)>,
+    /// How long the last answer of some length took.
+    latency: Duration,
+    /// The length of the last page that was over its limit. Release 0.4 does not know page limits.
+    oversize: usize,
+    /// How many bytes have been delivered in either direction.
+    delivered: usize,
+    sent: VecDeque<Sent>,
+}
+
+/// A request, and the state of the window when it was sent.
+#[derive(Debug)]
+struct Sent {
+    id: u64,
+    at: Duration,
+    offered: usize,
+    limit: usize,
+    window: usize,
+    delivered: usize,
+}
+
+impl Window {
+    /// The longest page to ask for or to offer now.
+    pub(super) fn page(&self) -> usize {
+        let pages = (self.bytes / MIN_PAGE).clamp(1, PAGES);
+        (self.bytes / pages).clamp(MIN_PAGE, if self.is_long() { LONG_LINK_PAGE } else { MAX_PAGE })
+    }
+
+    /// How many bytes one request is expected to move.
+    pub(super) fn expected(&self) -> usize {
+        self.page().max(self.oversize)
+    }
+
+    /// How many requests may be in flight.
+    pub(super) fn requests(&self) -> usize {
+        // With one request the link idles for a round trip after each page. That matters unless a page takes far longer.
+        let pipelines = self.oversize == 0 && self.round_trip() * 20 > self.latency;
+        let most = if self.is_long() { MAX_REQUESTS } else { PAGES };
+        (self.bytes / self.expected()).clamp(1 + usize::from(pipelines), most)
+    }
+
+    /// The part of the window that is under way, rather than queued.
+    pub(super) fn under_way(&self) -> usize {
+        scale(self.bytes, self.target() - QUEUE, self.target())
+    }
+
+    /// How much longer than usual to wait for this peer, because its answers have been slow.
+    pub(super) fn slack(&self) -> Duration {
+        (self.latency.saturating_sub(self.target()) * 2).min(MAX_SLACK)
+    }
+
+    pub(super) fn sent(&mut self, now: Duration, id: u64, request: &Request) {
+        if self.sent.len() >= MAX_SENT {
+            self.sent.pop_front();
+        }
+        let offered = if let Request::Offer(offer) = request { offer.messages.len() } else { 0 };
+        let (limit, window, delivered) = (self.page(), self.bytes, self.delivered);
+        self.sent.push_back(Sent { id, at: now, offered, limit, window, delivered });
+    }
+
+    /// Takes an answer as a sample, even if its session is over: the link has carried it.
+    pub(super) fn answered(&mut self, now: Duration, id: u64, response: &Response) {
+        let Some(sent) = self.sent.iter().position(|sent| sent.id == id).and_then(|at| self.sent.remove(at)) else {
+            return;
+        };
+        let took = now.saturating_sub(sent.at);
+        self.round_trip = Some(self.round_trip.map_or(took, |shortest| shortest.min(took)));
+        let bytes = sent.offered + length(response);
+        if matches!(response, Response::Page(_)) && bytes > sent.limit.max(MAX_MESSAGE) {
+            self.oversize = bytes;
+        }
+        // A page ends before its limit if the next message is long. That must not keep the window from growing.
+        let is_full = matches!(response, Response::Page(page) if !page.cuts.is_empty());
+        let bytes = if is_full { bytes.max(sent.limit.min(bytes + MAX_MESSAGE)) } else { bytes };
+        self.delivered = self.delivered.wrapping_add(bytes);
+        let in_flight = self.delivered.wrapping_sub(sent.delivered);
+        if bytes >= MIN_PAGE / 2 {
+            self.latency = took;
+            if !matches!(response, Response::Nodes(_)) {
+                self.quickest = self.quickest.filter(|(quickest, _)| *quickest <= took).or(Some((took, in_flight)));
+            }
+        }
+        let target = self.target();
+        self.bytes = if took > target {
+            self.bytes.min(scale(sent.window, target, took))
+        } else {
+            // Twice the bytes in the same time: the link is not what takes that time.
+            let is_idle = self.quickest.is_some_and(|(time, then)| took <= time * 9 / 8 && in_flight >= 2 * then);
+            let fits = if is_idle { MAX_WINDOW } else { scale(in_flight, target, took) };
+            self.bytes.max(fits.min(self.bytes + GROWTH * bytes)).min(MAX_WINDOW)
+        };
+    }
+
+    /// Begins again with the smallest window, because a request was not answered.
+    pub(super) fn lost(&mut self) {
+        self.bytes = 0;
+    }
+
+    fn round_trip(&self) -> Duration {
+        self.round_trip.unwrap_or_default().min(MAX_ROUND_TRIP)
+    }
+
+    fn is_long(&self) -> bool {
+        self.round_trip() >= LONG_LINK
+    }
+
+    /// How long a request should take.
+    fn target(&self) -> Duration {
+        let quickest = self.quickest.map_or(Duration::ZERO, |(time, _)| time.min(MAX_DISK));
+        quickest.max(self.round_trip() * 3 / 2) + QUEUE
+    }
+}
+
+/// Returns `bytes * times / by`.
+fn scale(bytes: usize, times: Duration, by: Duration) -> usize {
+    usize::try_from(bytes as u128 * times.as_micros() / by.as_micros().max(1)).unwrap_or(usize::MAX)
+}
+
+/// The approximate length of the messages or tree nodes in an answer.
+fn length(response: &Response) -> usize {
+    let tail = |room: &RoomGreeting| match room {
+        RoomGreeting::Differs(difference) => difference.tail.as_ref().map_or(0, |tail| tail.messages.len()),
+        RoomGreeting::Equal(_) | RoomGreeting::Refused(_) => 0,
+    };
+    match response {
+        Response::Page(page) => page.messages.len(),
+        Response::Hello(greeting) => greeting.rooms.iter().map(tail).sum(),
+        Response::Nodes(nodes) => nodes.summaries.len() * SUMMARY_LEN,
+        Response::Entered(_) | Response::Offered(_) | Response::Have(_) | Response::Refused(_) => 0,
+    }
+}
