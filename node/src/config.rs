@@ -41,12 +41,12 @@ pub struct Config {
     /// The nick, of 1 to 32 characters. With `None`, the node uses the last nick in the room or, if there is none, the
     /// profile's name. In the profile `default`, the first digits of the key take the place of that name.
     pub nick: Option<String>,
-    /// The addresses to listen on. If empty, the node listens on all IPv4 interfaces by TCP and QUIC, at ports that the
-    /// system chooses.
+    /// The addresses to listen on. If empty, the node listens on all interfaces, at [`crate::DEFAULT_PORT`]. If that is
+    /// taken, it chooses another port, which the profile remembers.
     pub listen: Vec<Multiaddr>,
-    /// The addresses to dial, and to dial again whenever the connection is lost.
+    /// The addresses to dial, and to dial again whenever the connection is lost. Host names are resolved each time.
     pub connect: Vec<Multiaddr>,
-    /// Whether to find nodes on the LAN by multicast DNS (RFC 6762).
+    /// Whether to find nodes on the LAN by multicast DNS (RFC 6762) and by broadcast.
     pub mdns: bool,
     /// How many bytes of messages this node keeps of a room. A room at its limit takes in nothing new, and is
     /// [`crate::RoomState::Paused`]. Its messages stay, and it continues in a node with a larger limit. Messages that

@@ -2,7 +2,8 @@
 //! can pass them on.
 
 use std::borrow::Cow;
-use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
+use std::collections::VecDeque;
+use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard};
 use std::time::Duration;
 
 use distchat_crdt::{AuthorId, Fingerprint, Key, MessageId, RoomName, Timestamp, sync::SyncState};
@@ -14,6 +15,9 @@ use crate::serial::{as_text, shared};
 
 /// How many events a reader may fall behind before it misses some. [`Event::Lagged`] reports how many it missed.
 const EVENT_BUFFER: usize = 32 * 1024;
+
+/// How many warnings are kept for a node's first reader. The log has any further ones.
+const EARLY_WARNINGS: usize = 256;
 
 /// The form of a message.
 ///
@@ -254,7 +258,8 @@ pub struct Member {
     pub nick: String,
     /// Whether the nick may be mistaken for another author: see [`Message::nick_shared`].
     pub nick_shared: bool,
-    /// Whether a node of this author is connected and in the room. Always true for this node's author.
+    /// Whether a node of this author is in the room, and connected to this node or to one of its peers. Always true for
+    /// this node's author.
     pub online: bool,
     /// Whether this is this node's author.
     pub own: bool,
@@ -548,7 +553,10 @@ pub enum Event {
 /// # }
 /// ```
 #[derive(Debug)]
-pub struct Events(broadcast::Receiver<Event>);
+pub struct Events {
+    early: VecDeque<Event>,
+    receiver: broadcast::Receiver<Event>,
+}
 
 impl Events {
     /// Returns the next event, or `None` once the node has shut down, however often it is called.
@@ -573,7 +581,10 @@ impl Events {
     /// # }
     /// ```
     pub async fn next(&mut self) -> Option<Event> {
-        match self.0.recv().await {
+        if let Some(warning) = self.early.pop_front() {
+            return Some(warning);
+        }
+        match self.receiver.recv().await {
             Ok(event) => Some(event),
             Err(broadcast::error::RecvError::Lagged(missed)) => Some(Event::Lagged { missed }),
             Err(broadcast::error::RecvError::Closed) => None,
@@ -583,25 +594,42 @@ impl Events {
 
 /// Distributes events to all readers. Nothing waits for a slow reader: it misses events, and is told how many.
 #[derive(Debug)]
-pub(crate) struct EventHub(RwLock<Option<broadcast::Sender<Event>>>);
+pub(crate) struct EventHub {
+    channel: RwLock<Option<broadcast::Sender<Event>>>,
+    /// The warnings so far, until the first reader takes them. It can subscribe only once the node has started.
+    early: Mutex<Option<VecDeque<Event>>>,
+}
 
 impl EventHub {
     pub(crate) fn new() -> Self {
-        Self(RwLock::new(Some(broadcast::Sender::new(EVENT_BUFFER))))
+        Self {
+            channel: RwLock::new(Some(broadcast::Sender::new(EVENT_BUFFER))),
+            early: Mutex::new(Some(VecDeque::new())),
+        }
     }
 
     /// The channel to the readers, or `None` after the end.
     fn channel(&self) -> RwLockReadGuard<'_, Option<broadcast::Sender<Event>>> {
-        self.0.read().unwrap_or_else(PoisonError::into_inner)
+        self.channel.read().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(crate) fn subscribe(&self) -> Events {
+        let mut early = self.early.lock().unwrap_or_else(PoisonError::into_inner);
         // After the end, the reader gets a channel that is closed already.
-        Events(self.channel().as_ref().map_or_else(|| broadcast::channel(1).1, broadcast::Sender::subscribe))
+        let receiver = self.channel().as_ref().map_or_else(|| broadcast::channel(1).1, broadcast::Sender::subscribe);
+        Events { early: early.take().unwrap_or_default(), receiver }
     }
 
     pub(crate) fn emit(&self, event: Event) {
-        if let Some(channel) = &*self.channel() {
+        if let Event::Warning { code, message } = &event
+            && let Some(early) = &mut *self.early.lock().unwrap_or_else(PoisonError::into_inner)
+        {
+            if early.len() < EARLY_WARNINGS {
+                early.push_back(event);
+            } else {
+                tracing::warn!(%code, "{message}");
+            }
+        } else if let Some(channel) = &*self.channel() {
             // It is no error if there are no readers.
             channel.send(event).ok();
         }
@@ -609,6 +637,6 @@ impl EventHub {
 
     /// Closes the channel: readers get the events so far, and then learn that no more will follow.
     pub(crate) fn end(&self) {
-        *self.0.write().unwrap_or_else(PoisonError::into_inner) = None;
+        *self.channel.write().unwrap_or_else(PoisonError::into_inner) = None;
     }
 }

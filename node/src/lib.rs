@@ -68,7 +68,7 @@ pub use event::{
 };
 pub use libp2p::{Multiaddr, PeerId};
 pub use look::look;
-pub use net::{ConnectError, Counters, probe};
+pub use net::{ConnectError, Counters, DEFAULT_PORT, Remembered, probe};
 pub use node::{Node, SeenRoom, StoredRoom};
 pub use room::{ExportPage, MAX_CARRY_PAGE, Room};
 pub use search::{Found, Hit, Indexing};

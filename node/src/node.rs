@@ -1,5 +1,6 @@
 //! A node: the registry of its rooms, and everything they share.
 
+mod addresses;
 mod registry;
 mod rooms;
 
@@ -25,7 +26,7 @@ use crate::{
     disk,
     error::{RoomError, SearchError, StartError, StartErrorKind},
     event::{Event, EventHub, Events, PeerInfo, RoomInfo, RoomState},
-    net::{self, ConnectError, Counters, NetConfig, NetEvent},
+    net::{self, Book, ConnectError, Counters, DEFAULT_PORT, NetConfig, NetEvent},
     profile::Profile,
     room::{self, Room, Shared, Slot, Wakes, check_nick},
     search::Found,
@@ -67,6 +68,7 @@ struct Inner {
     /// Keeps the profile locked until the node has shut down.
     locked: Mutex<Option<Profile>>,
     shared: Arc<Shared>,
+    book: Book,
     /// The open rooms. [`watch_network`] has them, too.
     rooms: Arc<Mutex<Registry>>,
     /// Held while a room is opened or left. So two calls cannot open the same room twice, and no room is opened once
@@ -87,6 +89,7 @@ struct Tasks {
     supervisor: JoinHandle<()>,
     network: JoinHandle<()>,
     disk: JoinHandle<()>,
+    book: Option<JoinHandle<()>>,
 }
 
 impl std::fmt::Debug for Node {
@@ -133,15 +136,25 @@ impl Node {
         }
         let (memory, name, data_dir) = (config.memory, config.profile.clone(), config.data_dir.clone());
         let opened = tokio::task::spawn_blocking(move || open(memory, &name, data_dir)).await;
-        let (profile, store, told) = opened.map_err(|_| StartErrorKind::Thread)??;
+        let (profile, store, book, told) = opened.map_err(|_| StartErrorKind::Thread)??;
         let events = EventHub::new();
 
         let run_dir = config.same_machine.then(|| config.run_dir.clone().unwrap_or_else(default_run_dir));
-        let net_config = NetConfig { listen: config.listen, connect: config.connect, mdns: config.mdns, run_dir };
+        // The default profile returns to the default port once that is free again. Others keep the port that they had.
+        let ports = [(config.profile == DEFAULT_PROFILE).then_some(DEFAULT_PORT), book.port(), Some(DEFAULT_PORT)];
+        let net_config = NetConfig {
+            listen: config.listen,
+            ports: ports.into_iter().flatten().collect(),
+            book: book.clone(),
+            connect: config.connect,
+            mdns: config.mdns,
+            run_dir,
+        };
+        let saver = profile.dir().map(|directory| book.saver(directory));
         let (net_events, net_event_receiver) = mpsc::channel(QUEUE);
         let stop_network = CancellationToken::new();
         let started = if config.offline {
-            Ok(net::offline(stop_network.clone()))
+            Ok(net::offline(book.clone(), stop_network.clone()))
         } else {
             net::start(net_config, net_events, stop_network.clone()).await
         };
@@ -183,6 +196,7 @@ impl Node {
                 stop_network.clone(),
             )),
             disk: tokio::spawn(watch_disk(shared.clone(), rooms.clone(), stop.clone())),
+            book: saver.map(|saver| tokio::spawn(addresses::save(saver, shared.clone(), stop_network.clone()))),
         };
         Ok(Self(Arc::new(Inner {
             profile: profile.name().to_owned(),
@@ -191,6 +205,7 @@ impl Node {
             warnings: [profile.warnings(), &told].concat(),
             locked: Mutex::new(Some(profile)),
             shared,
+            book,
             rooms,
             opening: Arc::default(),
             starts,
@@ -531,7 +546,7 @@ impl Node {
         Ok(Found::new(found, self.0.author, Clocks::default().read(shared.now()).horizon))
     }
 
-    /// Dials an address, and dials it again whenever the connection is lost.
+    /// Dials an address, and dials it again whenever the connection is lost. A host name is resolved each time.
     ///
     /// ```
     /// # #[tokio::main]
@@ -637,7 +652,8 @@ impl Node {
         self.0.shared.network.counters()
     }
 
-    /// Returns a new reader of all events of this node and its rooms from now on.
+    /// Returns a new reader of all events of this node and its rooms from now on. The node's first reader also gets the
+    /// warnings since the start.
     ///
     /// It may still get the event of a message that was written just before: [`Room::broadcast`] returns before that
     /// event is sent.
@@ -804,6 +820,11 @@ impl Inner {
         if tasks.network.await.is_err() {
             tracing::error!("the network monitor crashed");
         }
+        if let Some(book) = tasks.book
+            && book.await.is_err()
+        {
+            tracing::error!("the task that saves the address book crashed");
+        }
         self.shared.store.close().await;
         drop(self.locked.lock().unwrap_or_else(PoisonError::into_inner).take());
         self.shared.events.end();
@@ -817,13 +838,21 @@ impl Inner {
 }
 
 /// Opens the profile and its history. This blocks.
-fn open(memory: bool, name: &str, data_dir: Option<PathBuf>) -> Result<(Profile, Store, Vec<String>), StartError> {
+fn open(
+    memory: bool,
+    name: &str,
+    data_dir: Option<PathBuf>,
+) -> Result<(Profile, Store, Book, Vec<String>), StartError> {
     let profile = if memory { Profile::in_memory(name)? } else { Profile::open(data_dir.as_deref(), name)? };
-    let (store, told) = match profile.history() {
+    let (store, mut told) = match profile.history() {
         Some(path) => store::open(&path, profile.key().author())?,
         None => (Store::open(None)?, Vec::new()),
     };
-    Ok((profile, store, told))
+    let book = profile.dir().map_or(Ok(Book::default()), Book::load).unwrap_or_else(|warning| {
+        told.push(warning);
+        Book::default()
+    });
+    Ok((profile, store, book, told))
 }
 
 /// The slots of all open rooms, in a copy, so that the registry need not stay locked.

@@ -6,7 +6,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use distchat_node::{
-    AuthorId, Config, Counters, Found, Multiaddr, Node, PeerInfo, RoomInfo, RoomName, StartError, StoredRoom,
+    AuthorId, Config, Counters, Found, Multiaddr, Node, PeerInfo, Remembered, RoomInfo, RoomName, StartError,
+    StoredRoom,
 };
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
@@ -49,6 +50,8 @@ struct Inner {
     server: Mutex<Option<Server>>,
     /// The task that maintains the connection to another process's node.
     keeper: Mutex<Option<JoinHandle<()>>>,
+    /// See [`Client::keep_events`].
+    kept_events: Mutex<Option<Events>>,
 }
 
 /// Where the node is.
@@ -119,6 +122,13 @@ async fn attach_or_start(config: &Config) -> Result<Got, OpenError> {
     }
 }
 
+/// Returns the peers of the profile's node, if it is running and answers.
+pub(crate) async fn running_peers(config: &Config) -> Option<Vec<PeerInfo>> {
+    let directory = config.private_directory().await.ok()??;
+    let (remote, _) = remote::attach(directory).await.ok()??;
+    Some(remote.hello.state.peers.clone())
+}
+
 impl Client {
     /// Uses the profile's node if it is running, otherwise starts it and lets other programs use it.
     pub(crate) async fn open(config: Config, face: Face) -> Result<Self, OpenError> {
@@ -148,6 +158,7 @@ impl Client {
             behind: watch::Sender::new(Behind::Here(Arc::new(Seat::new(node, visits)))),
             server: Mutex::new(server),
             keeper: Mutex::new(None),
+            kept_events: Mutex::new(None),
         }))
     }
 
@@ -162,6 +173,7 @@ impl Client {
             behind: watch::Sender::new(Behind::There(remote)),
             server: Mutex::new(None),
             keeper: Mutex::new(None),
+            kept_events: Mutex::new(None),
         }));
         let keeper = tokio::spawn(keep(Arc::clone(&client.0), attached, config, face));
         *lock(&client.0.keeper) = Some(keeper);
@@ -274,7 +286,20 @@ impl Client {
     }
 
     pub(crate) async fn connect(&self, address: Multiaddr) -> Result<(), Problem> {
-        self.ask(Request::Connect { address }).await.map(drop)
+        self.ask(Request::Connect { address, remember: false }).await.map(drop)
+    }
+
+    /// Connects to an address, and has later runs do so once it has worked.
+    pub(crate) async fn remember(&self, address: Multiaddr) -> Result<(), Problem> {
+        self.ask(Request::Connect { address, remember: true }).await.map(drop)
+    }
+
+    pub(crate) async fn remembered(&self) -> Result<Vec<Remembered>, Problem> {
+        answered!(self.ask(Request::Addresses).await?, Addresses)
+    }
+
+    pub(crate) async fn forget(&self, address: Multiaddr) -> Result<(), Problem> {
+        self.ask(Request::Forget { address }).await.map(drop)
     }
 
     /// Sends a request to the node. Requests take effect in the order in which these futures are first polled.
@@ -307,8 +332,17 @@ impl Client {
         let _ = self.0.behind.subscribe().wait_for(taken).await;
     }
 
+    /// Keeps the events from now on for the next call of [`Client::events`].
+    pub(crate) async fn keep_events(&self) {
+        let events = self.events().await;
+        *lock(&self.0.kept_events) = Some(events);
+    }
+
     /// Returns the events from now on.
     pub(crate) async fn events(&self) -> Events {
+        if let Some(kept) = lock(&self.0.kept_events).take() {
+            return kept;
+        }
         let events = Events::of(self.0.behind.subscribe());
         // The result does not matter: a node in this process needs no such request, and a node that comes back gets it
         // again.

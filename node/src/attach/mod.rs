@@ -27,7 +27,7 @@ mod visits;
 mod wire;
 
 pub(crate) use carried::{Bytes, Judged, Step, Wrong};
-pub(crate) use client::{Client, OpenError};
+pub(crate) use client::{Client, OpenError, running_peers};
 pub(crate) use events::{Events, Told};
 pub(crate) use problem::Problem;
 pub(crate) use room::Room;

@@ -101,7 +101,13 @@ pub(super) async fn perform(seat: &Seat, request: Request) -> Result<Answer, Pro
             *verification = step.is_some().then_some(running);
             Answer::Verified(step)
         }
-        Request::Connect { address } => node.connect(address).await.map(|()| Answer::Done)?,
+        Request::Connect { address, remember: false } => node.connect(address).await.map(|()| Answer::Done)?,
+        Request::Connect { address, remember: true } => node.remember(address).await.map(|()| Answer::Done)?,
+        Request::Addresses => Answer::Addresses(node.remembered()),
+        Request::Forget { address } => {
+            let unknown = Problem::new("unknown-address", format!("{address} is neither remembered nor being dialled"));
+            node.forget(address).await?.then_some(Answer::Done).ok_or(unknown)?
+        }
     })
 }
 

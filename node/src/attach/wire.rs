@@ -18,7 +18,7 @@ use std::path::PathBuf;
 
 use distchat_node::{
     AuthorId, Counters, Event, FingerprintInfo, Found, Imported, Key, Member, Message, Multiaddr, PeerInfo, Reaction,
-    Receipt, RoomInfo, RoomName, RoomTopic, StoredRoom, Timestamp,
+    Receipt, Remembered, RoomInfo, RoomName, RoomTopic, StoredRoom, Timestamp,
 };
 use serde::{Deserialize, Serialize};
 
@@ -205,6 +205,14 @@ pub(super) enum Request {
     },
     Connect {
         address: Multiaddr,
+        /// Whether later runs dial the address, too, once it has worked. Release 0.4 ignores this.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        remember: bool,
+    },
+    /// Lists the remembered addresses.
+    Addresses,
+    Forget {
+        address: Multiaddr,
     },
     Counters,
     StoredRooms,
@@ -237,6 +245,7 @@ impl Request {
                 | Self::SetTopic { .. }
                 | Self::SetNick { .. }
                 | Self::Leave { .. }
+                | Self::Forget { .. }
                 | Self::Crash { .. }
                 | Self::Restart { .. }
         )
@@ -254,6 +263,7 @@ impl Request {
             | Self::Receipts { .. }
             | Self::OnDisks { .. }
             | Self::Search { .. }
+            | Self::Addresses
             | Self::Counters
             | Self::StoredRooms
             | Self::SeenRooms { .. }
@@ -271,6 +281,7 @@ impl Request {
             | Self::Crash { .. }
             | Self::Restart { .. }
             | Self::Connect { .. }
+            | Self::Forget { .. }
             | Self::Import { .. } => false,
         }
     }
@@ -300,6 +311,7 @@ pub(super) enum Answer {
     Receipts(Vec<Option<Receipt>>),
     Receipt(Receipt),
     Found(Found),
+    Addresses(Vec<Remembered>),
     Counters(Counters),
     StoredRooms(Vec<StoredRoom>),
     SeenRooms(Vec<Seen>),

@@ -220,7 +220,9 @@ impl App {
         let Some(room) = self.room_mut().filter(|room| room.is_open()) else { return };
         let (name, names_stale) = (room.name.clone(), std::mem::take(&mut room.names_stale));
         let keys = room.transcript.unconfirmed();
-        if names_stale {
+        let has_peers = room.info.as_ref().is_some_and(|info| info.peers > 0);
+        // No event tells of a member behind a peer, or of the nick of one who has not written.
+        if names_stale || has_peers {
             self.effects.push(Effect::Members(name.clone()));
         }
         if !keys.is_empty() {

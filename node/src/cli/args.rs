@@ -16,6 +16,7 @@ use clap::{ArgAction, ArgMatches, CommandFactory, FromArgMatches, Parser};
 use distchat_node::{Multiaddr, RoomName};
 use tracing_subscriber::EnvFilter;
 
+use super::address;
 use super::commands::Verb;
 use crate::chat::notify::Notify;
 use crate::chat::theme::Ground;
@@ -76,15 +77,15 @@ pub(crate) struct Args {
     #[arg(long, value_name = "DIR")]
     pub(crate) run_dir: Option<PathBuf>,
 
-    /// Connect to this address, and reconnect whenever the connection is lost; may be repeated
-    #[arg(long, value_name = "MULTIADDR", value_parser = address)]
+    /// Connect to HOST, HOST:PORT or a multiaddr, and reconnect whenever the connection is lost; may be repeated
+    #[arg(long, value_name = "ADDR", value_parser = address::remote)]
     pub(crate) connect: Vec<Multiaddr>,
 
-    /// Listen on this address instead of on all interfaces; may be repeated
-    #[arg(long, value_name = "MULTIADDR", value_parser = address)]
+    /// Listen on PORT, HOST:PORT or a multiaddr, instead of port 7650 of all interfaces; may be repeated
+    #[arg(long, value_name = "ADDR", value_parser = address::local)]
     pub(crate) listen: Vec<Multiaddr>,
 
-    /// Turn off mDNS, through which nodes find each other on the local network
+    /// Turn off mDNS and broadcasts, through which nodes find each other on the local network
     #[arg(long)]
     pub(crate) no_mdns: bool,
 
@@ -220,15 +221,6 @@ fn profile(text: &str) -> Result<String, String> {
     }
 }
 
-/// Parses an address. The error shows an example, for users who expected `host:port` to work.
-pub(crate) fn address(text: &str) -> Result<Multiaddr, String> {
-    match text.parse::<Multiaddr>() {
-        Ok(address) if !address.is_empty() => Ok(address),
-        Ok(_) => Err("it is empty; an address looks like /ip4/192.168.1.20/tcp/4001".to_owned()),
-        Err(error) => Err(format!("{error}; an address looks like /ip4/192.168.1.20/tcp/4001")),
-    }
-}
-
 pub(crate) fn seconds(text: &str) -> Result<Duration, String> {
     let wrong = || "give a number of seconds from 0 to 86400".to_owned();
     let seconds: f64 = text.parse().map_err(|_| wrong())?;
@@ -315,7 +307,7 @@ mod tests {
         refused(&["--name", ""], "1 to 64");
         refused(&["--name", ".."], "cannot be");
         refused(&["--name", &"x".repeat(65)], "has 65");
-        refused(&["--connect", "10.0.0.5:4000"], "/ip4/192.168.1.20/tcp/4001");
+        refused(&["--connect", "10.0.0:4000"], "/ip4/192.168.1.20/tcp/4001");
         refused(&["--connect", ""], "/ip4/");
         refused(&["--listen", "/ip4/300.0.0.1/tcp/1"], "/ip4/192");
         refused(&["--linger", "soon"], "seconds");

@@ -2,7 +2,7 @@
 
 use distchat_node::{Multiaddr, RoomName};
 
-use super::args;
+use super::address;
 use crate::attach::Problem;
 
 /// How many messages `/history` shows by default.
@@ -25,7 +25,9 @@ pub(crate) const HELP: &[(&str, &str)] = &[
     ("/rooms", "list the open rooms"),
     ("/peers", "list the connected peers"),
     ("/counters", "show network counters: received, dropped, refused"),
-    ("/connect ADDR", "connect to an address like /ip4/192.168.1.20/tcp/4001"),
+    ("/connect ADDR", "connect to HOST or HOST:PORT, and remember it"),
+    ("/addresses", "list the remembered addresses"),
+    ("/forget ADDR", "forget an address, and stop dialling it"),
     ("/history [N]", "show the newest N messages of the room (default: 50)"),
     ("/fingerprint", "show the room's fingerprint, to compare histories"),
     ("/nick NAME", "change the name shown beside your messages"),
@@ -67,6 +69,8 @@ pub(crate) enum Command {
     Peers,
     Counters,
     Connect(Multiaddr),
+    Addresses,
+    Forget(Multiaddr),
     History(usize),
     Fingerprint,
     Nick(String),
@@ -114,7 +118,9 @@ fn parse(text: &str) -> Result<Command, Problem> {
         "rooms" => alone(Command::Rooms),
         "peers" => alone(Command::Peers),
         "counters" => alone(Command::Counters),
-        "connect" => args::address(given("an address")?).map(Command::Connect).map_err(wrong),
+        "connect" => address::remote(given("an address")?).map(Command::Connect).map_err(wrong),
+        "addresses" => alone(Command::Addresses),
+        "forget" => address::remote(given("an address")?).map(Command::Forget).map_err(wrong),
         "history" if rest.is_empty() => Ok(Command::History(HISTORY)),
         "history" => match rest.parse::<usize>() {
             Ok(newest) => Ok(Command::History(newest.min(MAX_HISTORY))),
@@ -207,7 +213,7 @@ mod tests {
             ("me", "usage", "usage: /me ACTION"),
             ("unmute", "usage", "usage: /unmute WHO"),
             ("connect", "usage", "usage: /connect ADDR"),
-            ("connect 10.0.0.1:1", "usage", "/ip4/192.168.1.20"),
+            ("connect 10.0.0:1", "usage", "/ip4/192.168.1.20"),
             ("history x", "usage", "usage: /history [N]"),
             ("history -1", "usage", "not a number"),
             ("nick ", "usage", "usage: /nick NAME"),

@@ -104,6 +104,8 @@ async fn try_to(context: &Context, command: Command, outcome: &mut Outcome) -> R
         Command::Peers => reports.push(peers(&context.node).await),
         Command::Counters => reports.push(Report::Counters(context.node.counters().await?)),
         Command::Connect(address) => connect(context, address, reports).await?,
+        Command::Addresses => reports.push(Report::Addresses(context.node.remembered().await?)),
+        Command::Forget(address) => reports.push(forget(&context.node, address).await?),
         Command::History(newest) => {
             let room = context.room(None)?;
             let messages = room.messages(newest).await?;
@@ -232,9 +234,16 @@ async fn newest_of_others(room: &Room) -> Result<Message, Problem> {
     of_others.ok_or_else(|| Problem::new("nothing-to-answer", message()))
 }
 
+/// Stops dialling an address, and forgets it.
+pub(crate) async fn forget(node: &Client, address: Multiaddr) -> Result<Report, Problem> {
+    let notice = format!("{address} is forgotten; a connection that exists stays until it ends");
+    node.forget(address).await?;
+    Ok(Report::Notice(notice))
+}
+
 async fn connect(context: &Context, address: Multiaddr, reports: &mut Vec<Report>) -> Result<(), Problem> {
     let text = address.to_string();
-    context.node.connect(address).await?;
+    context.node.remember(address).await?;
     reports.push(Report::Notice(format!("connecting to {text}; failed attempts are repeated")));
     Ok(())
 }

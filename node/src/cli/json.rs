@@ -1,6 +1,6 @@
 //! Formats reports as JSON for programs, one object a line.
 
-use distchat_node::{Counters, Event, Form, Imported, Message, RoomInfo, RoomName};
+use distchat_node::{Counters, Event, Form, Imported, Message, Remembered, RoomInfo, RoomName};
 use serde::Serialize;
 
 use super::command::HELP;
@@ -90,6 +90,9 @@ enum Object<'a> {
     },
     Peers {
         peers: Vec<PeerObject<'a>>,
+    },
+    Addresses {
+        addresses: &'a [Remembered],
     },
     Counters(&'a Counters),
     Found {
@@ -286,6 +289,7 @@ pub(crate) fn render(report: &Report) -> Vec<Line> {
                 })
                 .collect(),
         },
+        Report::Addresses(addresses) => Object::Addresses { addresses },
         Report::Counters(counters) => Object::Counters(counters),
         Report::Found(found) => Object::Found {
             messages: found.hits.iter().map(|hit| message(&hit.room, &hit.message)).collect(),

@@ -5,6 +5,7 @@
 //! `execute` handle its input. `report` lists what it can say, `json` and `text` format that, `output` and
 //! `diagnostics` write it.
 
+pub(crate) mod address;
 pub(crate) mod args;
 pub(crate) mod clock;
 pub(crate) mod command;
@@ -27,10 +28,11 @@ pub(crate) mod system;
 pub(crate) mod testing;
 pub(crate) mod text;
 
+use std::convert::Infallible;
 use std::io::{IsTerminal, Write};
 use std::process::ExitCode;
 
-use distchat_node::Config;
+use distchat_node::{Config, Event};
 use tokio::sync::mpsc;
 
 use self::args::Args;
@@ -40,7 +42,7 @@ use self::front::{Front, View};
 use self::input::Stdin;
 use self::session::Session;
 use self::signals::Signals;
-use crate::attach::{Client, Face, OpenError, Problem};
+use crate::attach::{Client, Events, Face, OpenError, Problem, Told};
 use crate::chat;
 
 /// The exit code for errors without a code of their own.
@@ -174,6 +176,7 @@ impl From<Problem> for Failure {
         let code = match problem.code.as_ref() {
             "too-long" | "empty" | "bad-nick" | "no-words" | "too-many-words" => USAGE,
             "attach" => IN_USE,
+            "unknown-address" => NOTHING,
             _ => UNEXPECTED,
         };
         Self { message: problem.message, code }
@@ -252,7 +255,9 @@ async fn open(config: Config, face: Face) -> Result<Client, Failure> {
         Face::Daemon => Client::start(config, face).await?,
         Face::Chat | Face::Command => Client::open(config, face).await?,
     };
-    if client.attached_to().is_some() {
+    if client.attached_to().is_some() && !connect.is_empty() {
+        // The warning about an address may come before the front end reads events.
+        client.keep_events().await;
         for address in connect {
             client.connect(address).await?;
         }
@@ -269,7 +274,7 @@ async fn serve(
     diagnostics: Diagnostics,
 ) -> Result<(), Failure> {
     let threads = |error| Failure::unexpected(format!("the program cannot start its threads: {error}"));
-    let front = match Front::open(view, diagnostics) {
+    let front = match Front::open(view, diagnostics.clone()) {
         Ok(front) => front,
         Err(error) => {
             client.shutdown().await;
@@ -286,12 +291,16 @@ async fn serve(
         };
         return Session::new(client, stdin, front, signals, args).await.run(&args.rooms).await;
     };
+    // A daemon reports warnings itself, and so does another process whose node this command only uses.
+    let shows_warnings = verb != Verb::Daemon && (client.attached_to().is_none() || !args.connect.is_empty());
+    let warnings = if shows_warnings { Some(client.events().await) } else { None };
     let mut desk = Desk::new(client, args.clone(), front);
     let work = async {
         desk.warn().await?;
         verb.run(&mut desk).await
     };
     let result = tokio::select! {
+        never = show_warnings(warnings, &diagnostics) => match never {},
         result = work => result,
         () = signals.recv() => verb.interrupted(),
     };
@@ -300,6 +309,18 @@ async fn serve(
         () = signals.recv() => Ok(()),
     };
     result.and(closed)
+}
+
+/// Writes the node's warnings to stderr while a command runs.
+async fn show_warnings(events: Option<Events>, diagnostics: &Diagnostics) -> Infallible {
+    if let Some(mut events) = events {
+        while let Some(told) = events.next().await {
+            if let Told::Event(Event::Warning { message, .. }) = told {
+                diagnostics.say(&format!("* {}", escape::visible(&message)));
+            }
+        }
+    }
+    std::future::pending().await
 }
 
 /// Returns the library's configuration.

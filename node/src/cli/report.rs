@@ -8,7 +8,7 @@ use std::sync::Arc;
 use distchat_node::bundle::Tally;
 use distchat_node::{
     AuthorId, Counters, Event, FingerprintInfo, Found, Imported, Member, Message, MessageId, Multiaddr, PeerInfo,
-    Receipt, RoomInfo, RoomName, RoomState,
+    Receipt, Remembered, RoomInfo, RoomName, RoomState,
 };
 
 use super::clock;
@@ -45,6 +45,8 @@ pub(crate) enum Report {
     Fingerprint { room: RoomName, info: FingerprintInfo },
     /// Who is connected, what they are called in the rooms, and where this node can be reached.
     Peers { peers: Vec<PeerInfo>, nicks: BTreeMap<AuthorId, String>, listen: Vec<Multiaddr> },
+    /// The remembered addresses.
+    Addresses(Vec<Remembered>),
     /// The counters of the network.
     Counters(Counters),
     /// Who is in a room, and who was.

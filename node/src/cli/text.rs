@@ -133,6 +133,11 @@ impl TextView {
                 }
                 lines.extend(listen.iter().map(|address| notice(&format!("your address: {address}"))));
             }
+            Report::Addresses(addresses) if addresses.is_empty() => lines.push(notice("no address is remembered")),
+            Report::Addresses(addresses) => lines.extend(addresses.iter().map(|known| {
+                let (worked, expires) = (self.clock.date(known.worked_ms), self.clock.date(known.expires_ms));
+                Line::Data(visible(&format!("{}  worked {worked}, expires {expires}", known.address)).into_owned())
+            })),
             Report::Counters(counters) => {
                 let named = serde_json::to_value(counters).unwrap_or_default();
                 let counted = named.as_object().into_iter().flatten().filter(|(_, count)| **count != 0);

@@ -12,7 +12,7 @@ use std::{
 
 use distchat_node::{
     Multiaddr, PeerId,
-    probe::{Link, PERIOD, Prober, call, nonce_of, packet},
+    probe::{Link, PERIOD, Prober, browse, call, nonce_of, packet},
 };
 use hickory_proto::{op::Message, rr::RData};
 use libp2p::multiaddr::Protocol;
@@ -29,8 +29,7 @@ const SERVICE: &str = "_p2p._udp.local.";
 const QUESTION: &[u8] = b"\0\0\0\0\0\x01\0\0\0\0\0\0\x04_p2p\x04_udp\x05local\0\0\x0c\0\x01";
 /// How long to listen at first.
 const FIRST: Duration = Duration::from_millis(2500);
-/// How long to listen if nobody answers. Every node sends a query each half minute, which can be heard even if that
-/// node hears nothing.
+/// How long to listen if nobody answers. A node that hears nothing sends a query each half minute.
 const LONG: Duration = Duration::from_secs(33);
 /// How many nodes are remembered, and how many addresses of each.
 const MAX_FOUND: usize = 64;
@@ -49,14 +48,20 @@ pub(super) struct Listened {
 #[derive(Clone, Debug)]
 pub(super) struct Found {
     pub(super) ip: IpAddr,
-    pub(super) interface: String,
+    /// Where it was heard by mDNS over IPv4. `None` if it was heard only in another way.
+    pub(super) interface: Option<String>,
     pub(super) addresses: Vec<Multiaddr>,
 }
 
 /// Sends and listens. Listens for longer if nobody answers and `alone` says that no addresses were given either.
-pub(super) async fn look(links: &[Link], alone: bool, progress: &mut (dyn FnMut(&str) + Send)) -> Listened {
+/// `own` are this machine's addresses.
+pub(super) async fn look(
+    links: &[Link],
+    own: BTreeSet<IpAddr>,
+    alone: bool,
+    progress: &mut (dyn FnMut(&str) + Send),
+) -> Listened {
     let each = one_each(links);
-    let own: BTreeSet<IpAddr> = links.iter().map(|link| IpAddr::V4(link.address)).collect();
     let mut ears = Ears::open(&each);
     let mut heard = Hearing { own, ..Hearing::default() };
     let calls = each.iter().map(|link| {
@@ -69,7 +74,16 @@ pub(super) async fn look(links: &[Link], alone: bool, progress: &mut (dyn FnMut(
         }
     });
     let calling = futures::future::join_all(calls.collect::<Vec<_>>());
-    let (mutes, ()) = futures::join!(calling, heard.listen(&mut ears, Instant::now() + FIRST.max(PERIOD)));
+    let (mutes, (), browsed) =
+        futures::join!(calling, heard.listen(&mut ears, Instant::now() + FIRST.max(PERIOD)), browse(FIRST));
+    for (peer, address) in browsed {
+        if let Some((ip, _)) = Prober::destination(&address)
+            && heard.found.get(&peer).is_none_or(|found| found.interface.is_none())
+            && !heard.own.contains(&ip)
+        {
+            heard.answered(ip, None, vec![(peer, address.with(Protocol::P2p(peer)))]);
+        }
+    }
     if alone && heard.found.is_empty() && !each.is_empty() {
         progress("no answer yet; listening for queries from other nodes for half a minute");
         let until = Instant::now() + LONG;
@@ -114,7 +128,7 @@ impl Hearing {
                 Some(Said::Asks) if self.callers.len() < MAX_FOUND => {
                     self.callers.insert((packet.from, packet.interface));
                 }
-                Some(Said::Answers(answers)) => self.answered(packet.from, &packet.interface, answers),
+                Some(Said::Answers(answers)) => self.answered(packet.from, Some(&packet.interface), answers),
                 _ => {}
             }
         }
@@ -122,13 +136,13 @@ impl Hearing {
 
     /// Remembers a node, with only those addresses that are on the host that sent them: a packet must not make the
     /// doctor dial others.
-    fn answered(&mut self, from: IpAddr, interface: &str, answers: Vec<(PeerId, Multiaddr)>) {
+    fn answered(&mut self, from: IpAddr, interface: Option<&str>, answers: Vec<(PeerId, Multiaddr)>) {
         for (peer, address) in answers {
             let its_own = Prober::destination(&address).is_some_and(|(ip, _)| ip == from);
             if !its_own || (self.found.len() >= MAX_FOUND && !self.found.contains_key(&peer)) {
                 continue;
             }
-            let new = || Found { ip: from, interface: interface.to_owned(), addresses: Vec::new() };
+            let new = || Found { ip: from, interface: interface.map(str::to_owned), addresses: Vec::new() };
             let found = self.found.entry(peer).or_insert_with(new);
             if !found.addresses.contains(&address) && found.addresses.len() < MAX_ADDRESSES {
                 found.addresses.push(address);
@@ -152,7 +166,7 @@ fn understand(bytes: &[u8]) -> Option<Said> {
     if !message.answers.iter().any(|record| record.name.to_utf8() == SERVICE) {
         return None;
     }
-    let texts = message.additionals.iter().filter_map(|record| match &record.data {
+    let texts = message.answers.iter().chain(&message.additionals).filter_map(|record| match &record.data {
         RData::TXT(text) => Some(&text.txt_data),
         _ => None,
     });
@@ -183,11 +197,11 @@ mod tests {
         let peer = PeerId::random();
         let address = |ip: &str| format!("/ip4/{ip}/tcp/4001/p2p/{peer}").parse::<Multiaddr>().unwrap();
         let answers = ["10.0.0.1", "10.0.0.2", "203.0.113.9"].map(|ip| (peer, address(ip))).to_vec();
-        heard.answered("10.0.0.1".parse().unwrap(), "eth0", answers);
+        heard.answered("10.0.0.1".parse().unwrap(), Some("eth0"), answers);
         assert_eq!(heard.found[&peer].addresses, [address("10.0.0.1")]);
         for _ in 0..2 * MAX_FOUND {
             let peer = PeerId::random();
-            heard.answered("10.0.0.1".parse().unwrap(), "eth0", vec![(peer, address("10.0.0.1"))]);
+            heard.answered("10.0.0.1".parse().unwrap(), Some("eth0"), vec![(peer, address("10.0.0.1"))]);
         }
         assert_eq!(heard.found.len(), MAX_FOUND);
     }

@@ -7,7 +7,7 @@ use std::{
 };
 
 use distchat_node::{
-    Config, Multiaddr, PeerId,
+    Config, DEFAULT_PORT, Multiaddr, PeerId,
     probe::{Answer, AskError, Link, Met, Outcome, PERIOD, Prober, Request, Unmet, Via, Who, call, nonce_of, packet},
 };
 use futures::StreamExt;
@@ -34,6 +34,9 @@ const HEAD_START: Duration = Duration::from_millis(200);
 /// How long to wait for a helper to reach this machine: a little longer than it tries.
 const CAME: Duration = Duration::from_millis(3500);
 
+/// How long a transfer is tested.
+const TRANSFER: Duration = Duration::from_secs(5);
+
 /// The ports on which this machine's node listens, or would. 0 means any.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Ports {
@@ -42,9 +45,12 @@ pub(super) struct Ports {
 }
 
 impl Ports {
-    /// Takes the ports from the options, or else from a running node.
+    /// Takes the ports from the options, or else from a running node, or else the default.
     pub(super) fn of(config: &Config, running: &[Multiaddr]) -> Self {
         let listen = if config.listen.is_empty() { running } else { &config.listen };
+        if listen.is_empty() {
+            return Self { tcp: DEFAULT_PORT, udp: DEFAULT_PORT };
+        }
         let port = |wanted: fn(&Protocol<'_>) -> Option<u16>| {
             listen.iter().flat_map(Multiaddr::iter).find_map(|part| wanted(&part)).unwrap_or(0)
         };
@@ -80,9 +86,11 @@ pub(super) async fn look(
 
 /// Returns the nodes to connect to, with their addresses.
 fn candidates(mut found: BTreeMap<PeerId, Found>, given: &[Multiaddr]) -> Vec<Peer> {
-    let candidate = |ip, found_on, addresses: Vec<Multiaddr>| Peer {
+    let candidate = |ip, found: Option<Option<String>>, addresses: Vec<Multiaddr>| Peer {
         ip,
-        found_on,
+        by_fallback: found == Some(None),
+        found_on: found.flatten(),
+        transfer: None,
         dials: addresses.into_iter().take(MAX_DIALS).map(|address| (address, Err(Unmet::Silence))).collect(),
         here: None,
         on_link: false,
@@ -138,7 +146,14 @@ async fn meet(links: &[Link], mut peer: Peer, ports: Ports) -> Peer {
     if let Some(mut helper) = helper
         && peer.met().is_some_and(|met| met.helps)
     {
-        ask(&mut peer, &mut helper, links, link, ports).await;
+        let address = peer.dials.iter().find(|(_, met)| met.is_ok()).map(|(address, _)| address.clone());
+        // On a connection of its own, so that each test shows its own failure.
+        let transfer = async {
+            let (prober, met) = dial_once(&address?).await;
+            prober.filter(|_| met.is_ok())?.transfer(TRANSFER).await
+        };
+        let ((), transfer) = futures::join!(ask(&mut peer, &mut helper, links, link, ports), transfer);
+        peer.transfer = transfer;
     } else if peer.met().is_some() {
         peer.who = Some(Err(NoHelp::Unknown));
     }
@@ -303,7 +318,7 @@ async fn back_udp(helper: &mut Prober, own: Ipv4Addr, port: u16) -> Option<Back>
 }
 
 /// Whether `ip` is an address of this machine.
-pub(super) fn is_own(links: &[Link], ip: IpAddr) -> bool {
+fn is_own(links: &[Link], ip: IpAddr) -> bool {
     ip.is_loopback() || links.iter().any(|link| IpAddr::V4(link.address) == ip)
 }
 
@@ -318,7 +333,7 @@ mod tests {
         let with = |text: &str, peer| address(text).with_p2p(peer).unwrap();
         let found = |addresses: &[Multiaddr]| Found {
             ip: "10.0.0.1".parse().unwrap(),
-            interface: "eth0".into(),
+            interface: Some("eth0".into()),
             addresses: addresses.to_vec(),
         };
         let (tcp, quic) = (with("/ip4/10.0.0.1/tcp/40", ann), with("/ip4/10.0.0.1/udp/41/quic-v1", ann));
@@ -342,7 +357,7 @@ mod tests {
         let list = |texts: &[&str]| texts.iter().map(|text| text.parse().unwrap()).collect::<Vec<Multiaddr>>();
         let running = list(&["/ip4/10.0.0.1/tcp/40000/p2p/12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA"]);
         let config = Config::default();
-        assert_eq!(Ports::of(&config, &[]), Ports::default());
+        assert_eq!(Ports::of(&config, &[]), Ports { tcp: DEFAULT_PORT, udp: DEFAULT_PORT });
         assert_eq!(Ports::of(&config, &running), Ports { tcp: 40000, udp: 0 });
         let listen = list(&["/ip4/0.0.0.0/udp/7/quic-v1", "/ip4/0.0.0.0/tcp/4001"]);
         assert_eq!(Ports::of(&Config { listen, ..config }, &running), Ports { tcp: 4001, udp: 7 });

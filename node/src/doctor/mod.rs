@@ -14,8 +14,8 @@
 //! *With a peer.* Any node helps, see [`distchat_node::probe`]. Both sides send multicasts, and both listen for the
 //! other's and for their own. This shows for each direction whether it works, and if not, whether one of the firewalls
 //! or something between the two is to blame. The peer also connects to this machine's port, and tells the time of its
-//! clock. Peers are found by mDNS, or given by address with `--connect`, because where discovery is broken there would
-//! be nobody to ask.
+//! clock, and data goes there and back for some seconds. Peers are found as a node finds them, or given by address with
+//! `--connect`, because where discovery is broken there would be nobody to ask.
 //!
 //! *With neither*, it listens for half a minute for mDNS queries. Their senders are there, but do not hear this
 //! machine.
@@ -35,6 +35,8 @@ mod meeting;
 mod observed;
 mod show;
 
+use std::{collections::BTreeSet, net::IpAddr};
+
 use distchat_node::{
     Config, Multiaddr, PeerId, inspect,
     probe::{Link, Prober, links},
@@ -44,11 +46,13 @@ use tokio::task::spawn_blocking;
 pub(crate) use finding::{Finding, worst};
 pub(crate) use show::{json, text};
 
+use crate::attach::running_peers;
 use observed::{Files, Interface, Observed, Routes};
 
 /// What can be observed on this machine without sending anything.
 struct Machine {
     links: Vec<Link>,
+    addresses: BTreeSet<IpAddr>,
     interfaces: Vec<Interface>,
     routes: Routes,
     files: Result<Option<Files>, String>,
@@ -67,16 +71,23 @@ pub(crate) async fn examine(config: Config, progress: &mut (dyn FnMut(&str) + Se
     };
     let links = machine.links;
     progress("listening for other nodes");
-    let (given, undialable): (Vec<_>, Vec<_>) =
-        config.connect.iter().cloned().partition(|address| Prober::destination(address).is_some());
-    let heard = listening::look(&links, given.is_empty(), progress).await;
-    let mut found = heard.found;
-    found.retain(|_, found| !meeting::is_own(&links, found.ip));
+    let (mut given, mut undialable, mut unresolved) = (Vec::new(), Vec::new(), Vec::new());
+    for address in &config.connect {
+        match Prober::resolve(address).await.map(|resolved| resolved.into_iter().next()) {
+            Ok(Some(first)) if Prober::destination(&first).is_some() => given.push(first),
+            Ok(_) => undialable.push(address.to_string()),
+            Err(error) => unresolved.push((address.to_string(), error.to_string())),
+        }
+    }
+    let heard = listening::look(&links, machine.addresses.clone(), config.connect.is_empty(), progress).await;
+    let found = heard.found;
     if !found.is_empty() || !given.is_empty() {
         progress("testing connections with other nodes");
     }
     let running: Vec<Multiaddr> = machine.neighbours.iter().flatten().flat_map(|(_, list)| list.clone()).collect();
     let peers = meeting::look(&links, found, &given, meeting::Ports::of(&config, &running)).await;
+    let connected = running_peers(&config).await.unwrap_or_default();
+    let connected = connected.iter().filter_map(|peer| Some(Prober::destination(&peer.address)?.0));
     let mut findings = Vec::new();
     let files = machine.files.unwrap_or_else(|why| {
         let title = "there is no directory for the profile: the program cannot start";
@@ -85,7 +96,9 @@ pub(crate) async fn examine(config: Config, progress: &mut (dyn FnMut(&str) + Se
     });
     findings.extend(judge::judge(&Observed {
         mdns: config.mdns,
-        undialable: undialable.iter().map(Multiaddr::to_string).collect(),
+        undialable,
+        unresolved,
+        connected: connected.filter(|ip| !machine.addresses.contains(ip)).collect(),
         interfaces: machine.interfaces,
         routes: machine.routes,
         ears: heard.ears,
@@ -102,6 +115,7 @@ fn look(config: &Config) -> std::io::Result<Machine> {
     let (interfaces, routes) = interfaces::look()?;
     Ok(Machine {
         links: links()?,
+        addresses: if_addrs::get_if_addrs()?.iter().map(if_addrs::Interface::ip).collect(),
         interfaces,
         routes,
         files: files::look(config),

@@ -5,7 +5,7 @@ use std::{net::IpAddr, path::PathBuf};
 use distchat_node::{
     Multiaddr,
     inspect::History,
-    probe::{Heard, Link, Met, Outcome, Refusal, Unmet, Via, Who},
+    probe::{Heard, Link, Met, Outcome, Refusal, Transfer, Unmet, Via, Who},
 };
 
 /// All observations.
@@ -15,6 +15,10 @@ pub(crate) struct Observed {
     pub(crate) mdns: bool,
     /// Given addresses that cannot be dialled.
     pub(crate) undialable: Vec<String>,
+    /// Given addresses whose names are unknown, with the resolver's words.
+    pub(crate) unresolved: Vec<(String, String)>,
+    /// The other machines to which this profile's running node is connected.
+    pub(crate) connected: Vec<IpAddr>,
     pub(crate) interfaces: Vec<Interface>,
     pub(crate) routes: Routes,
     pub(crate) ears: Vec<Ear>,
@@ -84,8 +88,10 @@ pub(crate) struct Ear {
 #[derive(Clone, Debug)]
 pub(crate) struct Peer {
     pub(crate) ip: IpAddr,
-    /// The interface on which it was heard by mDNS.
+    /// The interface on which it was heard by mDNS over IPv4.
     pub(crate) found_on: Option<String>,
+    /// Whether it was heard only by broadcast, or over IPv6.
+    pub(crate) by_fallback: bool,
     /// The result of dialling each of its addresses.
     pub(crate) dials: Vec<(Multiaddr, Result<Met, Unmet>)>,
     /// The interface of this machine that leads to it.
@@ -97,6 +103,7 @@ pub(crate) struct Peer {
     pub(crate) clock_ahead_ms: Option<i64>,
     pub(crate) exchange: Option<Exchange>,
     pub(crate) backs: Vec<Back>,
+    pub(crate) transfer: Option<Transfer>,
 }
 
 /// Why a peer did not help.
@@ -200,6 +207,11 @@ impl Kind {
 }
 
 impl Peer {
+    /// Whether it was discovered in any way.
+    pub(crate) fn is_found(&self) -> bool {
+        self.found_on.is_some() || self.by_fallback
+    }
+
     /// Returns the first successful connection.
     pub(crate) fn met(&self) -> Option<&Met> {
         self.dials.iter().find_map(|(_, met)| met.as_ref().ok())

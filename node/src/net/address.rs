@@ -1,6 +1,6 @@
 //! Decides which addresses can be dialled, and takes them apart.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use libp2p::{Multiaddr, PeerId, multiaddr::Protocol};
 
@@ -42,6 +42,37 @@ pub(super) fn dialable(address: &Multiaddr) -> Option<Dialable> {
         Some(_) => return None,
     };
     parts.next().is_none().then_some(Dialable { address: bare, peer })
+}
+
+/// Like [`dialable`], but the host may also be a name. Only the user can give such an address.
+pub(super) fn dialable_or_named(address: &Multiaddr) -> Option<Dialable> {
+    if name(address).is_none() {
+        return dialable(address);
+    }
+    let Dialable { address: bare, peer } = dialable(&with_host(address, Ipv4Addr::LOCALHOST.into()))?;
+    Some(Dialable { address: address.iter().take(1).chain(bare.iter().skip(1)).collect(), peer })
+}
+
+/// Returns the host name at the front of a multiaddr.
+pub(super) fn name(address: &Multiaddr) -> Option<String> {
+    match address.iter().next()? {
+        Protocol::Dns(name) | Protocol::Dns4(name) | Protocol::Dns6(name) => Some(name.into_owned()),
+        _ => None,
+    }
+}
+
+/// Returns the address with another host at its front.
+pub(super) fn with_host(address: &Multiaddr, host: IpAddr) -> Multiaddr {
+    std::iter::once(Protocol::from(host)).chain(address.iter().skip(1)).collect()
+}
+
+/// Whether an address means something on other machines, whichever link they are on.
+pub(super) fn is_routable(address: &Multiaddr) -> bool {
+    match ip(address) {
+        Some(IpAddr::V4(ip)) => !ip.is_loopback(),
+        Some(IpAddr::V6(ip)) => !ip.is_loopback() && !ip.is_unicast_link_local() && ip.to_ipv4_mapped().is_none(),
+        None => false,
+    }
 }
 
 /// Returns the IP address at the front of a multiaddr.

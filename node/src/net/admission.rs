@@ -42,6 +42,9 @@ const MAX_OF_ONE: usize = 64;
 const WELCOME: Duration = Duration::from_secs(5);
 /// How many connections of room members are never closed.
 const KEPT: usize = 16;
+/// How often a member that is alone at its address makes way for a newcomer. It would dial again and displace the next
+/// one, so without a limit a crowd would never settle.
+const ROTATION: Duration = Duration::from_secs(60);
 /// How many handshakes an address may begin at once, and how many a second after that.
 const KNOCKS: u32 = 64;
 const KNOCKS_A_SECOND: u32 = 8;
@@ -101,6 +104,8 @@ struct Guest {
 struct Guests {
     places: usize,
     guests: BTreeMap<ConnectionId, Guest>,
+    /// When such a member last made way: see [`ROTATION`].
+    rotated: Option<Instant>,
     rng: SmallRng,
 }
 
@@ -138,7 +143,17 @@ impl Guests {
             if !worst.0 && own >= worst.1 {
                 return Err(Denied::Full);
             }
-            let equals: Vec<_> = others.filter(|(_, other)| rank(other) == worst).collect();
+            let mut equals: Vec<_> = others.filter(|(_, other)| rank(other) == worst).collect();
+            if worst == (false, 1) {
+                if self.rotated.is_some_and(|at| guest.since.saturating_duration_since(at) < ROTATION) {
+                    equals.retain(|(_, other)| !entered(&other.peer));
+                } else {
+                    self.rotated = Some(guest.since);
+                }
+            }
+            if equals.is_empty() {
+                return Err(Denied::Full);
+            }
             let at = self.rng.random_range(0..equals.len());
             leaves = equals.get(at).map(|(id, other)| (other.peer, **id));
         }
@@ -176,7 +191,7 @@ impl Admission {
             entered,
             counting,
             knocks: Knocks::default(),
-            guests: Guests { places: MAX_GUESTS, guests: BTreeMap::new(), rng },
+            guests: Guests { places: MAX_GUESTS, guests: BTreeMap::new(), rotated: None, rng },
             leaving: VecDeque::new(),
             waker: None,
         }

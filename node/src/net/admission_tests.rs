@@ -16,7 +16,11 @@ struct House {
 impl House {
     fn with(places: usize) -> Self {
         let rng = SmallRng::seed_from_u64(7);
-        Self { guests: Guests { places, guests: BTreeMap::new(), rng }, next: 0, members: BTreeSet::new() }
+        Self {
+            guests: Guests { places, guests: BTreeMap::new(), rotated: None, rng },
+            next: 0,
+            members: BTreeSet::new(),
+        }
     }
 
     fn knock(&mut self, now: Instant, from: u8) -> (PeerId, Result<Option<PeerId>, Denied>) {
@@ -124,4 +128,16 @@ fn a_network_of_the_sixth_version_is_one_address() {
     let of = |address: &str| Origin::of(&format!("/ip6/{address}/tcp/1").parse().unwrap()).unwrap();
     assert_eq!(of("fd00::1"), of("fd00::2:3"));
     assert_ne!(of("fd00::1"), of("fd00:0:0:1::1"));
+}
+
+#[test]
+fn full_node_rotates_members_slowly() {
+    let (mut house, now) = (House::with(KEPT + 4), Instant::now());
+    let mut admitted = |at, from| {
+        let (peer, leaves) = house.knock(at, from);
+        house.members.insert(peer);
+        leaves.is_ok()
+    };
+    assert_eq!((0..100).filter(|from| admitted(now, *from)).count(), KEPT + 4 + 1);
+    assert_eq!((100..200).filter(|from| admitted(now + ROTATION, *from)).count(), 1);
 }

@@ -53,8 +53,9 @@ impl Allowance {
         Self { left: start as i64, taken: 0, at: now }
     }
 
-    /// Handles a request of this many bytes. Returns the length limit of its answer, or `None` if the peer has to wait.
-    pub(super) fn ask(&mut self, now: Instant, bytes: u64) -> Option<u64> {
+    /// Handles a request of this many bytes, for at most `wanted` bytes. Returns the length limit of its answer, or `None`
+    /// if the peer has to wait.
+    pub(super) fn ask(&mut self, now: Instant, bytes: u64, wanted: u64) -> Option<u64> {
         let passed = now.saturating_duration_since(self.at).min(Duration::from_secs(60));
         let gained = (passed.as_micros() * u128::from(A_SECOND) / 1_000_000) as i64;
         if gained > 0 {
@@ -66,7 +67,7 @@ impl Allowance {
         self.taken = 0;
         let left = u64::try_from(self.left).ok().filter(|left| *left >= LEAST_ANSWER)?;
         // The peer may send more requests before this one is answered.
-        let limit = (left / 2).clamp(LEAST_ANSWER, MAX_ANSWER);
+        let limit = (left / 2).min(wanted).clamp(LEAST_ANSWER, MAX_ANSWER);
         self.left -= limit as i64;
         Some(limit)
     }
@@ -146,7 +147,7 @@ mod tests {
         let mut allowance = Allowance::new(now, START);
         let mut out = 0;
         for _ in 0..1000 {
-            let Some(limit) = allowance.ask(now, REQUEST) else { continue };
+            let Some(limit) = allowance.ask(now, REQUEST, MAX_ANSWER) else { continue };
             allowance.answered(limit, limit);
             out += limit;
         }
@@ -160,7 +161,7 @@ mod tests {
         let mut allowance = Allowance::new(now, START);
         let limits: Vec<u64> = (0..8)
             .map(|_| {
-                let limit = allowance.ask(now, REQUEST).unwrap();
+                let limit = allowance.ask(now, REQUEST, MAX_ANSWER).unwrap();
                 allowance.answered(limit, limit);
                 allowance.took(limit);
                 limit
@@ -173,18 +174,18 @@ mod tests {
     fn six_may_be_asked_for_at_once_from_the_start() {
         let now = Instant::now();
         let mut allowance = Allowance::new(now, START);
-        assert!((0..6).all(|_| allowance.ask(now, REQUEST).is_some()));
+        assert!((0..6).all(|_| allowance.ask(now, REQUEST, MAX_ANSWER).is_some()));
     }
 
     #[test]
     fn nobody_is_stuck_for_good() {
         let now = Instant::now();
         let mut allowance = Allowance::new(now, LEAST_START);
-        while let Some(limit) = allowance.ask(now, 0) {
+        while let Some(limit) = allowance.ask(now, 0, MAX_ANSWER) {
             allowance.answered(limit, 2 * limit);
         }
-        assert_eq!(allowance.ask(now, 0), None);
-        assert!(allowance.ask(now + 30 * SECOND, 0).is_some());
+        assert_eq!(allowance.ask(now, 0, MAX_ANSWER), None);
+        assert!(allowance.ask(now + 30 * SECOND, 0, MAX_ANSWER).is_some());
     }
 
     #[test]

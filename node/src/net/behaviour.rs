@@ -3,6 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use libp2p::{
+    StreamProtocol,
     allow_block_list::{self, BlockedPeers},
     identify,
     identity::Keypair,
@@ -18,14 +19,18 @@ use super::{
     entered::Entered,
     gossip::Gossip,
     limits::Limits,
-    probe::{self, ProbeCodec},
+    members::{self, MembersCodec},
+    probe::{self, ECHO_PROTOCOL, EchoCodec, ProbeCodec},
     transport::PING_INTERVAL,
 };
 
 /// The protocol version in identify.
 const PROTOCOL_VERSION: &str = "/distchat/1";
-/// How long a request may take, including the reading of the response.
-pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
+/// How long a request may take, including the reading of the response. A room gives up sooner, unless it has found the
+/// link to be slow.
+pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
+/// The same for the protocols with short frames.
+const SHORT_TIMEOUT: Duration = Duration::from_secs(15);
 /// How many requests may be open on a connection, in both directions together.
 const MAX_REQUESTS: usize = 64;
 /// How long a ping may take. [`super::transport`] ends connections that give no sign of life for longer.
@@ -44,6 +49,8 @@ pub(super) struct Behaviour {
     pub(super) gossip: Gossip,
     pub(super) sync: request_response::Behaviour<Codec>,
     pub(super) probe: request_response::Behaviour<ProbeCodec>,
+    pub(super) echo: request_response::Behaviour<EchoCodec>,
+    pub(super) members: request_response::Behaviour<MembersCodec>,
     identify: identify::Behaviour,
     ping: ping::Behaviour,
 }
@@ -69,17 +76,21 @@ impl Behaviour {
                 [(codec::protocol(), ProtocolSupport::Full)],
                 sync,
             ),
-            probe: request_response::Behaviour::with_codec(
-                ProbeCodec,
-                [(probe::protocol(), ProtocolSupport::Full)],
-                request_response::Config::default()
-                    .with_request_timeout(REQUEST_TIMEOUT)
-                    .with_max_concurrent_streams(4),
-            ),
+            probe: short_requests(probe::protocol()),
+            echo: short_requests(ECHO_PROTOCOL),
+            members: short_requests(StreamProtocol::new(members::PROTOCOL)),
             identify: identify::Behaviour::new(identify),
             ping: ping::Behaviour::new(ping::Config::new().with_interval(PING_INTERVAL).with_timeout(PING_TIMEOUT)),
         })
     }
+}
+
+fn short_requests<C>(protocol: StreamProtocol) -> request_response::Behaviour<C>
+where
+    C: request_response::Codec<Protocol = StreamProtocol> + Default + Clone + Send + 'static,
+{
+    let config = request_response::Config::default().with_request_timeout(SHORT_TIMEOUT).with_max_concurrent_streams(4);
+    request_response::Behaviour::new([(protocol, ProtocolSupport::Full)], config)
 }
 
 #[cfg(test)]

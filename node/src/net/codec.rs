@@ -34,9 +34,11 @@ const OFFER: &[u8] = b"\xa1\x65offer";
 const MAX_DEPTH: usize = 32;
 /// How much is read at a time, and the size of the pieces in which a frame is held.
 const PIECE: usize = 16 * 1024;
-/// The minimum rate of a request in bytes a second, after the first [`GRACE`]. A mebibyte may take 13 seconds.
-const LEAST_RATE: u64 = 96 * 1024;
+/// How long the length of a request may take to arrive.
 const GRACE: Duration = Duration::from_secs(3);
+/// How many times as long each further [`PIECE`], and the end, may take. Only progress counts, so any length can pass a
+/// slow link.
+const PIECE_GRACES: u32 = 4;
 
 /// Why received bytes are not a valid frame.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
@@ -56,8 +58,7 @@ pub(crate) enum Malformed {
     /// Too many long requests are being read. This one may be well-formed.
     #[error("too many long requests")]
     Crowded,
-    /// The request arrived at less than 96 KiB a second, not at all, or without an end. This may be due to a bad network as
-    /// well as to bad intent.
+    /// The request stopped arriving, or has no end. This may be due to a bad network as well as to bad intent.
     #[error("the request arrives too slowly")]
     TooSlow,
 }
@@ -119,56 +120,53 @@ pub(crate) async fn end<T: AsyncRead + Unpin>(io: &mut T) -> io::Result<Result<(
     Ok(if more == 0 { Ok(()) } else { Err(Malformed::Behind) })
 }
 
-/// Reads until this many bytes have arrived. Memory is allocated for what arrives, not for what was announced.
-async fn read_on<T: AsyncRead + Unpin>(
-    io: &mut T,
-    pieces: &mut Pieces,
-    length: usize,
-    mut limit: Option<&mut LongRead<'_>>,
-) -> io::Result<()> {
-    while pieces.arrived() < length {
-        let mut piece = vec![0; PIECE.min(length - pieces.arrived())];
-        io.read_exact(&mut piece).await?;
-        if let Some(limit) = &mut limit {
-            limit.grow(pieces.arrived() + piece.len()).await?;
-        }
-        pieces.push(piece);
-    }
-    Ok(())
+/// Reads the next piece of a frame. Memory is allocated for what arrives, not for what was announced.
+async fn read_piece<T: AsyncRead + Unpin>(io: &mut T, missing: usize) -> io::Result<Vec<u8>> {
+    let mut piece = vec![0; PIECE.min(missing)];
+    io.read_exact(&mut piece).await?;
+    Ok(piece)
 }
 
 impl Codec {
-    /// How long a request of this length may take to arrive.
-    fn time_for(&self, length: usize) -> Duration {
-        self.grace + Duration::from_millis(length as u64 * 1000 / LEAST_RATE)
+    /// Runs one step of reading a request.
+    async fn in_time<T>(&self, step: impl Future<Output = io::Result<T>>) -> io::Result<T> {
+        timeout(self.grace * PIECE_GRACES, step).await.map_err(|_| io::Error::other(Malformed::TooSlow))?
     }
 
     async fn read_body<T: AsyncRead + Unpin>(&self, io: &mut T, length: usize) -> io::Result<Incoming> {
         let mut read = self.long_reads.begin();
         let put_off = read.put_off();
         tokio::select! {
-            body = read_whole(io, length, &mut read) => body,
+            body = self.read_whole(io, length, &mut read) => body,
             error = put_off => Err(error),
         }
     }
-}
 
-async fn read_whole<T: AsyncRead + Unpin>(io: &mut T, length: usize, read: &mut LongRead<'_>) -> io::Result<Incoming> {
-    let mut pieces = Pieces::default();
-    if length > MAX_QUESTION {
-        let mut start = vec![0; OFFER.len()];
-        io.read_exact(&mut start).await?;
-        if start != OFFER {
-            return Ok(Err(Malformed::TooLong(length)));
+    async fn read_whole<T: AsyncRead + Unpin>(
+        &self,
+        io: &mut T,
+        length: usize,
+        read: &mut LongRead<'_>,
+    ) -> io::Result<Incoming> {
+        let mut pieces = Pieces::default();
+        if length > MAX_QUESTION {
+            let start = self.in_time(read_piece(io, OFFER.len())).await?;
+            if start != OFFER {
+                return Ok(Err(Malformed::TooLong(length)));
+            }
+            pieces.push(start);
         }
-        pieces.push(start);
+        while pieces.arrived() < length {
+            let piece = self.in_time(read_piece(io, length - pieces.arrived())).await?;
+            read.grow(pieces.arrived() + piece.len()).await?;
+            pieces.push(piece);
+        }
+        // The decoded value is not part of the shared limit. So it is created only when nothing is awaited any more.
+        if let Err(behind) = self.in_time(end(io)).await? {
+            return Ok(Err(behind));
+        }
+        Ok(decode(pieces))
     }
-    read_on(io, &mut pieces, length, Some(read)).await?;
-    // The decoded value is not part of the shared limit. So it is created only when nothing is awaited any more.
-    if let Err(behind) = end(io).await? {
-        return Ok(Err(behind));
-    }
-    Ok(decode(pieces))
 }
 
 impl request_response::Codec for Codec {
@@ -187,10 +185,7 @@ impl request_response::Codec for Codec {
                 Err(malformed) => return Ok(Err(malformed)),
             },
         };
-        let read = match timeout(self.time_for(length), self.read_body(io, length)).await {
-            Err(_) => return Ok(Err(Malformed::TooSlow)),
-            Ok(read) => read.or_else(|error| error.downcast().map(Err))?,
-        };
+        let read = self.read_body(io, length).await.or_else(|error| error.downcast().map(Err))?;
         if read == Err(Malformed::Crowded) {
             // The asker reads the answer only after it has sent its whole request.
             let _ = timeout(self.grace, copy(io, &mut sink())).await;
@@ -205,7 +200,9 @@ impl request_response::Codec for Codec {
         let invalid = |malformed| io::Error::new(io::ErrorKind::InvalidData, malformed);
         let length = read_length(io).await?.map_err(invalid)?;
         let mut pieces = Pieces::default();
-        read_on(io, &mut pieces, length, None).await?;
+        while pieces.arrived() < length {
+            pieces.push(read_piece(io, length - pieces.arrived()).await?);
+        }
         decode(pieces).map_err(invalid)
     }
 

@@ -245,7 +245,6 @@ fn requests_that_do_not_come_keep_no_others_out() {
         tokio::task::yield_now().await;
         let read = codec.clone().read_request(&protocol(), &mut Cursor::new(&whole)).await.unwrap();
         assert_eq!(read, Ok(offer), "while five hundred others drip");
-        // The slow requests have announced a mebibyte, so they may take longer than those below.
         slow.abort();
         let begun = Dripping(Cursor::new(vec![0, 0]));
         let nothing = Dripping(Cursor::new(with_length(b"x")[..4].to_vec()));

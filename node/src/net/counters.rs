@@ -105,6 +105,8 @@ counters! {
     foreign,
     /// Known peers forgotten because the list was full.
     known_dropped,
+    /// Member records that were invalid, or beyond a limit.
+    records_dropped,
     /// Events that no reader took in time.
     events_dropped,
     /// How often the mDNS sockets were reopened.

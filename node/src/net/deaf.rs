@@ -39,13 +39,13 @@ pub(super) fn drains(address: &Multiaddr) -> bool {
 
 impl Task {
     /// Tries again to listen on the previous port, and after [`PATIENCE`] on the address that was configured.
-    pub(super) async fn listen_again(&mut self, now: Instant) {
+    pub(super) fn listen_again(&mut self, now: Instant) {
         for mut deaf in take(&mut self.deaf) {
             let late = now.saturating_duration_since(deaf.since) >= PATIENCE;
             if late && let Some(first) = self.kept.listen_first().into_iter().nth(deaf.nth) {
                 deaf.address = first;
             }
-            match listen_on(self, &deaf.address, true).await {
+            match listen_on(self, &deaf.address, true) {
                 Ok(listener) => {
                     info!(address = %deaf.address, "listening again");
                     self.kept.listens(deaf.nth, deaf.address, listener);
@@ -71,7 +71,8 @@ mod tests {
 
     use super::*;
     use crate::net::{
-        NetConfig, NetEvent, counters::Counting, entered::Entered, kept::Kept, start, swarm::Outputs, tests::help::soon,
+        NetConfig, NetEvent, counters::Counting, entered::Entered, kept::Kept, members::Members, start, swarm::Outputs,
+        tests::help::soon,
     };
 
     /// Restarts a task whose previous port `taken` is in use. The node was configured to listen on `first`.
@@ -81,9 +82,11 @@ mod tests {
         let out =
             Outputs { events, listeners: watch::channel(Vec::new()).0, peers: watch::channel(Vec::new()).0, counting };
         let config = NetConfig { listen: vec![first.clone()], ..NetConfig::default() };
-        let kept = Arc::new(Kept::new(Keypair::generate_ed25519(), config, out, Entered::default()));
-        let mut task = start::task(&kept, vec![taken.clone()], true).await.unwrap();
-        task.listen_again(Instant::now()).await;
+        let keypair = Keypair::generate_ed25519();
+        let members = Members::new(keypair.public().to_peer_id());
+        let kept = Arc::new(Kept::new(keypair, config, out, Entered::default(), members));
+        let mut task = start::task(&kept, vec![taken.clone()], start::Start::Again).await.unwrap();
+        task.listen_again(Instant::now());
         assert!(task.listening.is_empty());
         (task, heard)
     }
@@ -109,14 +112,14 @@ mod tests {
         let (mut task, mut heard) = deaf(&address, &address).await;
         assert!(heard.try_recv().is_err(), "it may be a moment");
         for _ in 0..3 {
-            task.listen_again(Instant::now() + PATIENCE).await;
+            task.listen_again(Instant::now() + PATIENCE);
         }
         let Ok(NetEvent::Warning { code, message }) = heard.try_recv() else { panic!("nothing is told") };
         assert_eq!(code, "listen-failed");
         assert!(message.starts_with(&format!("cannot listen on {address}: port already in use")), "{message}");
         assert!(heard.try_recv().is_err(), "it is told once");
         drop(socket);
-        task.listen_again(Instant::now()).await;
+        task.listen_again(Instant::now());
         assert_eq!(listens(&mut task).await, address);
         assert!(task.deaf.is_empty());
     }
@@ -125,7 +128,7 @@ mod tests {
     async fn where_any_port_will_do_another_one_is_taken() {
         let (_socket, address) = taken();
         let (mut task, mut heard) = deaf(&"/ip4/127.0.0.1/udp/0/quic-v1".parse().unwrap(), &address).await;
-        task.listen_again(Instant::now() + PATIENCE).await;
+        task.listen_again(Instant::now() + PATIENCE);
         let chosen = listens(&mut task).await;
         assert_ne!(chosen, address);
         assert_eq!(task.kept.listened(), [chosen], "after the next crash it is to be found there");

@@ -40,8 +40,8 @@ pub(crate) enum NetError {
 /// #     ..Config::default()
 /// # };
 /// let node = Node::start(config("alice")).await?;
-/// let named: Multiaddr = "/dns4/example.org/tcp/4001".parse()?;
-/// assert_eq!(node.connect(named.clone()).await, Err(ConnectError::Unsupported(named)));
+/// let portless: Multiaddr = "/ip4/127.0.0.1".parse()?;
+/// assert_eq!(node.connect(portless.clone()).await, Err(ConnectError::Unsupported(portless)));
 /// let own = node.listeners().remove(0);
 /// assert_eq!(node.connect(own.clone()).await, Err(ConnectError::Own(own)));
 /// # node.shutdown().await;

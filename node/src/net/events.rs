@@ -1,11 +1,11 @@
 //! How the network task handles libp2p's events.
 
-use std::{io, time::Instant};
+use std::time::Instant;
 
 use distchat_crdt::{Topic, sync::SYNC_PROTOCOL};
 use libp2p::{
-    Multiaddr, PeerId, TransportError, gossipsub, identify, ping,
-    swarm::{ConnectionId, DialError, SwarmEvent},
+    Multiaddr, PeerId, gossipsub, identify, ping,
+    swarm::{ConnectionId, SwarmEvent},
 };
 use tracing::debug;
 
@@ -14,10 +14,11 @@ use super::{
     address::{dialable, ip, tcp},
     allowance::Allowance,
     behaviour::BehaviourEvent,
+    book::now_ms,
     budget::Offence,
-    dial::{Dial, Failure, Target},
     error::{RequestError, io_cause},
     gossip::{GossipTicket, Taken, room_topic},
+    members,
     origin::Origin,
     peers::End,
     probed::is_guest,
@@ -36,9 +37,7 @@ impl Task {
                 self.closed(peer_id, connection_id);
             }
             SwarmEvent::OutgoingConnectionError { connection_id, error, .. } => {
-                if let Some(dial) = self.dialing.remove(&connection_id) {
-                    self.dial_failed(dial, &error);
-                }
+                self.on_dial_error(connection_id, error)
             }
             SwarmEvent::IncomingConnectionError { error, .. } => debug!(%error, "no incoming connection"),
             SwarmEvent::NewListenAddr { listener_id, address } => {
@@ -90,7 +89,14 @@ impl Task {
                     self.rooms.met(&topic);
                 }
             }
+            BehaviourEvent::Gossip(gossipsub::Event::Unsubscribed { peer_id, topic }) => {
+                if let Some(handle) = room_topic(&topic).and_then(|topic| self.rooms.of_topic(&topic)) {
+                    self.kept.members().left(handle, &peer_id);
+                }
+            }
             BehaviourEvent::Gossip(_) => {}
+            BehaviourEvent::Members(event) => self.on_members(event),
+            BehaviourEvent::Echo(event) => self.on_echo(event),
             BehaviourEvent::Sync(event) => self.on_sync(event),
             BehaviourEvent::Probe(event) => self.on_probe(event),
             BehaviourEvent::Identify(identify::Event::Received { peer_id, info, .. }) => {
@@ -117,9 +123,7 @@ impl Task {
 
     fn opened(&mut self, peer: PeerId, connection: ConnectionId, address: Multiaddr) {
         let now = Instant::now();
-        if let Some(dial) = self.dialing.remove(&connection) {
-            self.dialer.reached(&dial.target, peer, &address);
-        }
+        self.on_dial_success(connection, peer, &address);
         // On the dialling side the address ends in the peer id, which is known already.
         let address = dialable(&address).map_or(address, |dialable| dialable.address);
         for left in self.peers.left(now, &peer, &address).filter_map(|address| tcp(&address)) {
@@ -145,6 +149,7 @@ impl Task {
             }
             End::Last { ready, address, unsent } => {
                 self.dialer.disconnected(now, peer);
+                self.kept.members().disconnected(&peer);
                 for merged in unsent {
                     self.give_up(peer, merged.parts, RequestError::Gone);
                 }
@@ -184,6 +189,12 @@ impl Task {
             return;
         }
         let address = known.address();
+        if let Some(ip) = address.as_ref().and_then(ip)
+            && info.protocols.iter().any(|protocol| protocol.as_ref() == members::PROTOCOL)
+        {
+            self.kept.members().connected(Instant::now(), peer, ip);
+        }
+        self.update_book();
         self.peers_changed();
         self.rooms.deliver_all(|| NetInput::PeerUp { peer });
         if let Some(address) = address {
@@ -197,6 +208,9 @@ impl Task {
 
     fn listeners_changed(&mut self) {
         let me = *self.swarm.local_peer_id();
+        // Scripts take the first address, so that is one of IPv4.
+        self.listening.sort_by_key(|(_, address)| ip(address).is_some_and(|ip| ip.is_ipv6()));
+        self.kept.members().listening(now_ms(), self.listening.iter().map(|(_, address)| address));
         let addresses = self.listening.iter().map(|(_, address)| address.clone());
         self.out.listeners.send_replace(addresses.filter_map(|address| address.with_p2p(me).ok()).collect());
         if self.started {
@@ -215,61 +229,4 @@ impl Task {
         }
         self.swarm.behaviour_mut().gossip.leave(&ticket);
     }
-
-    pub(super) fn dial_failed(&mut self, dial: Dial, error: &DialError) {
-        debug!(target = %dial.target, address = %dial.address, %error, "a dial failed");
-        let failure = dial_failure(&dial, error);
-        let tell = self.dialer.failed(Instant::now(), &dial.target, &dial.address, failure);
-        if !tell {
-            return;
-        }
-        let address = &dial.address;
-        match failure {
-            Failure::Myself => self
-                .out
-                .warn("address-own", format!("{address} leads to this node itself; trying again in case that changes")),
-            _ => {
-                let why = dial_cause(error);
-                self.out
-                    .warn("unreachable", format!("cannot connect to {address} ({why}); trying again until it works"));
-            }
-        }
-    }
-}
-
-fn dial_failure(dial: &Dial, error: &DialError) -> Failure {
-    match error {
-        DialError::LocalPeerId { .. } => Failure::Myself,
-        DialError::WrongPeerId { .. } => Failure::OtherPeer,
-        DialError::DialPeerConditionFalse(_) => Failure::Unneeded,
-        // This node itself denied the connection, because it has too many.
-        DialError::Denied { .. } if matches!(dial.target, Target::Found(_)) => Failure::Unneeded,
-        // The swarm leaves out addresses on which it listens itself.
-        DialError::NoAddresses => match dial.target {
-            Target::Wanted(_) => Failure::Myself,
-            Target::Found(_) => Failure::OtherPeer,
-        },
-        DialError::Aborted | DialError::Denied { .. } | DialError::Transport(_) => Failure::Unreachable,
-    }
-}
-
-/// Says briefly why a dial failed.
-fn dial_cause(error: &DialError) -> String {
-    let DialError::Transport(errors) = error else { return error.to_string() };
-    let innermost = errors.iter().map(|(_, error)| match error {
-        TransportError::Other(error) => innermost(error),
-        TransportError::MultiaddrNotSupported(_) => "not an address to dial".to_owned(),
-    });
-    innermost.last().unwrap_or_else(|| error.to_string())
-}
-
-fn innermost(error: &io::Error) -> String {
-    let mut source: &dyn std::error::Error = error;
-    if let Some(inner) = error.get_ref() {
-        source = inner;
-    }
-    while let Some(inner) = source.source() {
-        source = inner;
-    }
-    source.to_string()
 }

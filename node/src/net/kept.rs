@@ -9,20 +9,23 @@ use std::{
 
 use distchat_crdt::{Topic, sync::GossipKey};
 use libp2p::{Multiaddr, core::transport::ListenerId, identity::Keypair, multiaddr::Protocol};
-use tracing::error;
+use tokio::sync::watch;
+use tracing::{debug, error};
 
 use super::{
     NetConfig, NetError, NetEvent, NetInput,
-    dial::MAX_WANTED,
+    address::dialable_or_named,
+    book::Book,
+    dial::{MAX_WANTED, Reason},
     entered::Entered,
     inbox::Inbox,
-    start,
+    mdns::Subnets,
+    members::{Members, Roster},
+    port,
+    start::{self, Start},
     swarm::{Inputs, Outputs, Task},
 };
 use crate::restart::{Decision, Intensity};
-
-/// The addresses on which a node listens if none are configured. The first must work; the others may fail.
-const DEFAULT_LISTEN: [&str; 2] = ["/ip4/0.0.0.0/tcp/0", "/ip4/0.0.0.0/udp/0/quic-v1"];
 
 /// The state of the network that does not depend on the task.
 pub(super) struct Kept {
@@ -30,6 +33,8 @@ pub(super) struct Kept {
     config: NetConfig,
     out: Outputs,
     entered: Entered,
+    members: Members,
+    subnets: watch::Sender<Subnets>,
     changing: Mutex<Changing>,
 }
 
@@ -37,8 +42,8 @@ pub(super) struct Kept {
 struct Changing {
     rooms: BTreeMap<u32, (Topic, GossipKey, Inbox)>,
     topics: BTreeMap<Topic, u32>,
-    /// Addresses that the user has asked to connect to since the start.
-    wanted: Vec<Multiaddr>,
+    /// Addresses that the user has asked to connect to.
+    wanted: Vec<(Multiaddr, Reason)>,
     /// The addresses on which the task listens, with the ports that the system chose.
     listen: Vec<Multiaddr>,
     /// Listeners that were started late and have not reported their port yet, each with the index of its address in
@@ -47,8 +52,10 @@ struct Changing {
 }
 
 impl Kept {
-    pub(super) fn new(keypair: Keypair, config: NetConfig, out: Outputs, entered: Entered) -> Self {
-        Self { keypair, config, out, entered, changing: Mutex::default() }
+    pub(super) fn new(keypair: Keypair, config: NetConfig, out: Outputs, entered: Entered, members: Members) -> Self {
+        let wanted = config.connect.iter().map(|address| (address.clone(), Reason::Given)).collect();
+        let changing = Mutex::new(Changing { wanted, ..Changing::default() });
+        Self { keypair, config, out, entered, members, subnets: watch::Sender::default(), changing }
     }
 
     /// The lock is held only for moments, and nothing can panic meanwhile. So the data is intact even if the lock is
@@ -74,17 +81,29 @@ impl Kept {
         self.entered.clone()
     }
 
+    pub(super) fn members(&self) -> MutexGuard<'_, Roster> {
+        self.members.roster()
+    }
+
+    pub(super) fn subnets(&self) -> &watch::Sender<Subnets> {
+        &self.subnets
+    }
+
+    pub(super) fn book(&self) -> &Book {
+        &self.config.book
+    }
+
     /// Whether the addresses to listen on are configured.
     pub(super) fn asked_for(&self) -> bool {
         !self.config.listen.is_empty()
     }
 
-    /// The addresses to listen on at first, where the system may still choose the ports.
+    /// The configured addresses to listen on, or else those at which the system chooses the ports.
     pub(super) fn listen_first(&self) -> Vec<Multiaddr> {
         if self.asked_for() {
             return self.config.listen.clone();
         }
-        DEFAULT_LISTEN.iter().filter_map(|address| address.parse().ok()).collect()
+        port::addresses(0)
     }
 
     /// Records a room that has joined.
@@ -107,11 +126,21 @@ impl Kept {
     }
 
     /// Records an address that the user has asked to connect to.
-    pub(super) fn wanted(&self, address: Multiaddr) {
-        let mut changing = self.changing();
-        if !changing.wanted.contains(&address) && changing.wanted.len() < MAX_WANTED {
-            changing.wanted.push(address);
+    pub(super) fn wanted(&self, address: Multiaddr, reason: Reason) {
+        let (mut changing, wanted) = (self.changing(), (address, reason));
+        if !changing.wanted.contains(&wanted) && changing.wanted.len() < MAX_WANTED {
+            changing.wanted.push(wanted);
         }
+    }
+
+    /// Records that the user no longer wants an address, which has no peer id.
+    pub(super) fn unwanted(&self, bare: &Multiaddr) {
+        self.changing().wanted.retain(|(address, _)| !is_at(address, bare));
+    }
+
+    /// Whether the user has given this address, which has no peer id, in this run.
+    pub(super) fn is_given(&self, bare: &Multiaddr) -> bool {
+        self.changing().wanted.iter().any(|(address, _)| is_at(address, bare))
     }
 
     /// Records the ports that the system chose for these addresses. An address has no listener if its port is not free yet.
@@ -161,8 +190,13 @@ impl Kept {
             let changing = self.changing();
             (changing.rooms.clone(), changing.wanted.clone())
         };
-        for address in self.config.connect.iter().chain(&wanted) {
-            task.dialer.want(Instant::now(), address)?;
+        for (address, reason) in &wanted {
+            task.dialer.want(Instant::now(), address, *reason)?;
+        }
+        for remembered in self.book().addresses() {
+            if let Err(error) = task.dialer.want(Instant::now(), &remembered.address, Reason::Remembered) {
+                debug!(%error, "a remembered address is not dialled");
+            }
         }
         for (handle, (topic, key, inbox)) in rooms {
             task.swarm.behaviour_mut().gossip.subscribe(topic, key);
@@ -170,6 +204,7 @@ impl Kept {
         }
         // The new task has no connections yet.
         for (peer, address) in self.out.peers.send_replace(Vec::new()) {
+            self.members().disconnected(&peer);
             task.rooms.deliver_all(|| NetInput::PeerDown { peer });
             self.out.event(NetEvent::Disconnected { peer, address });
         }
@@ -196,10 +231,10 @@ pub(super) async fn keep(kept: Arc<Kept>, first: Box<Task>, inputs: Inputs) {
                 }
             }
             None => {
-                let mut made = Box::pin(start::task(&kept, kept.listened(), true)).await;
+                let mut made = Box::pin(start::task(&kept, kept.listened(), Start::Again)).await;
                 if made.is_err() {
                     // Another program may have taken the port in the meantime.
-                    made = Box::pin(start::task(&kept, kept.listen_first(), true)).await;
+                    made = Box::pin(start::task(&kept, kept.listen_first(), Start::Again)).await;
                 }
                 match made {
                     Ok(made) => {
@@ -226,6 +261,10 @@ pub(super) async fn keep(kept: Arc<Kept>, first: Box<Task>, inputs: Inputs) {
             }
         }
     }
+}
+
+fn is_at(address: &Multiaddr, bare: &Multiaddr) -> bool {
+    dialable_or_named(address).is_some_and(|dialable| dialable.address == *bare)
 }
 
 fn port(address: &Multiaddr) -> Option<u16> {

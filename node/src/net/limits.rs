@@ -20,10 +20,11 @@ use libp2p::{
 };
 use thiserror::Error;
 
-use super::counters::Counting;
+use super::{counters::Counting, dial::MAX_FOUND_DIALLED};
 
-/// How many connections a node may open itself. [`super::admission`] limits those that others open.
-const MAX_DIALLED: usize = 64;
+/// How many connections a node may open itself. [`super::admission`] limits those that others open. Some are
+/// kept for the user's addresses.
+const MAX_DIALLED: usize = MAX_FOUND_DIALLED + 16;
 /// How many connections there may be with one peer, whichever side opened them.
 const MAX_WITH_ONE: usize = 4;
 
@@ -183,7 +184,7 @@ mod tests {
     #[test]
     fn a_node_opens_so_many_itself() {
         let mut house = House::empty();
-        let dialled: Vec<_> = (0..100)
+        let dialled: Vec<_> = (0..2 * MAX_DIALLED)
             .filter_map(|_| {
                 let peer = PeerId::random();
                 house.meets(peer, true).map(|id| (peer, id))

@@ -17,13 +17,14 @@
 //!   [`farewell`] shuts it down.
 //! * Protocols: [`behaviour`], [`transport`], [`codec`] and [`gossip`] define and configure them. [`muxer`] multiplexes
 //!   streams over a TCP connection, and [`frames`] checks their frames.
-//! * Discovery: [`mdns`] finds nodes on the LAN, [`rundir`] those on the same machine.
+//! * Discovery: [`mdns`] finds nodes on the LAN, [`rundir`] those on the same machine. [`members`] passes on where a
+//!   room's members are. [`book`] remembers addresses, and the node's own [`port`].
 //! * Routing: [`route`] decides which room gets what, [`fair`] in which order. [`inbox`] is a room's queue and wakes the
 //!   room. [`peers`] knows who is connected.
 //! * Limits: [`allowance`] and [`budget`] limit what a peer's requests may cost, [`long_reads`] their memory while they are
 //!   read, [`gossip`] how much members may publish.
-//! * Connections: [`dial`] decides which peers to dial and when, [`address`] which addresses can be dialled at all. [`ends`]
-//!   closes connections that lead nowhere any more.
+//! * Connections: [`dial`] decides which peers to dial and when, [`address`] which addresses can be dialled at all.
+//!   [`dialling`] does it, with [`resolver`] and [`link_local`]. [`ends`] closes connections that lead nowhere any more.
 //! * [`mod@offline`] replaces the task in a node without a network.
 //! * [`probe`] tests the network between two nodes; [`probed`] is the task's part in helping others to do so.
 
@@ -31,11 +32,13 @@ mod address;
 mod admission;
 mod allowance;
 mod behaviour;
+mod book;
 mod budget;
 mod codec;
 mod counters;
 mod deaf;
 mod dial;
+mod dialling;
 mod door;
 mod ends;
 mod entered;
@@ -50,19 +53,24 @@ mod inbox;
 mod kept;
 mod leaving;
 mod limits;
+mod link_local;
 mod long_reads;
 mod mdns;
+mod members;
 mod muxer;
 mod offline;
 mod origin;
 mod own;
 mod peers;
 mod pieces;
+mod port;
 pub mod probe;
 mod probed;
 mod requests;
+mod resolver;
 mod route;
 mod rundir;
+mod short_frames;
 mod stall;
 mod start;
 mod swarm;
@@ -75,32 +83,40 @@ mod tests;
 use std::{path::PathBuf, sync::Arc};
 
 use distchat_crdt::{
-    AuthorId, RoomId, Topic,
+    AuthorId, RoomId, Signer, Topic,
     sync::{GossipKey, Request, Response, Verdict},
 };
 use libp2p::{Multiaddr, PeerId};
 use tokio::sync::{mpsc, oneshot, watch};
 
+pub use book::Remembered;
+pub(crate) use book::{Book, Saver};
 pub(crate) use budget::Offence;
 pub use counters::Counters;
 pub use error::ConnectError;
 pub(crate) use error::{Closed, NetError, RequestError};
 pub(crate) use gossip::{GossipTicket, MAX_TOPICS};
 pub(crate) use inbox::{Doorbell, Inbox, InputSender, Inputs, inputs};
+pub(crate) use members::Present;
 pub(crate) use offline::offline;
+pub use port::DEFAULT_PORT;
 pub(crate) use rundir::look as neighbours;
 pub(crate) use start::start;
 
 use counters::Counting;
+use dial::Reason;
 use entered::Entered;
+use members::Members;
 use own::Publisher;
 use route::Outgoing;
 
 /// Configuration of the network task.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct NetConfig {
-    /// The addresses to listen on. If empty: TCP and QUIC on all IPv4 interfaces, on ports that the system chooses.
+    /// The addresses to listen on. If empty: all interfaces, on the first of `ports` that is free, or on another one.
     pub(crate) listen: Vec<Multiaddr>,
+    pub(crate) ports: Vec<u16>,
+    pub(crate) book: Book,
     /// Addresses to which a connection is always kept.
     pub(crate) connect: Vec<Multiaddr>,
     /// Whether to find nodes on the LAN by mDNS.
@@ -177,7 +193,12 @@ pub(crate) enum NetEvent {
 enum Command {
     Connect {
         address: Multiaddr,
+        reason: Reason,
         done: oneshot::Sender<Result<(), ConnectError>>,
+    },
+    Forget {
+        address: Multiaddr,
+        done: oneshot::Sender<bool>,
     },
     Join {
         topic: Topic,
@@ -221,6 +242,7 @@ pub(crate) struct Network {
     peers: watch::Receiver<Vec<(PeerId, Multiaddr)>>,
     counting: Arc<Counting>,
     entered: Entered,
+    members: Members,
 }
 
 impl Network {
@@ -244,9 +266,35 @@ impl Network {
     /// # Errors
     /// If the address cannot be dialled.
     pub(crate) async fn connect(&self, address: Multiaddr) -> Result<(), ConnectError> {
+        self.want(address, Reason::Given).await
+    }
+
+    /// Like [`Network::connect`], but the address goes into the address book once it works.
+    pub(crate) async fn remember(&self, address: Multiaddr) -> Result<(), ConnectError> {
+        self.want(address, Reason::GivenToRemember).await
+    }
+
+    async fn want(&self, address: Multiaddr, reason: Reason) -> Result<(), ConnectError> {
         let (done, result) = oneshot::channel();
-        self.commands.send(Command::Connect { address, done }).await.map_err(|_| ConnectError::Closed)?;
+        self.commands.send(Command::Connect { address, reason, done }).await.map_err(|_| ConnectError::Closed)?;
         result.await.map_err(|_| ConnectError::Closed)?
+    }
+
+    /// Stops dialling an address, and removes it from the address book. Returns whether it was known.
+    pub(crate) async fn forget(&self, address: Multiaddr) -> Result<bool, ConnectError> {
+        let (done, known) = oneshot::channel();
+        self.commands.send(Command::Forget { address, done }).await.map_err(|_| ConnectError::Closed)?;
+        known.await.map_err(|_| ConnectError::Closed)
+    }
+
+    /// Sets what this node's member record says in the room with this (own) handle.
+    pub(crate) fn introduce(&self, handle: u32, room: RoomId, signer: Arc<dyn Signer>, nick: &str) {
+        self.members.roster().introduce(handle, room, signer, nick);
+    }
+
+    /// The members of that room whose records are here. Of several records of one author, the last counts.
+    pub(crate) fn present(&self, handle: u32) -> Vec<Present> {
+        self.members.roster().present(handle, book::now_ms())
     }
 
     /// Joins a room's topic. The inbox is told of every connected peer at once, unless the room is parked. Returns the
@@ -313,11 +361,13 @@ impl Network {
     /// room.
     pub(crate) fn entered(&self, handle: u32, peer: PeerId, author: AuthorId) {
         self.entered.note(peer, handle, author);
+        self.members.roster().entered(handle, peer);
     }
 
     /// Notes that a peer is no longer in that room. If it has reconnected in the meantime, it enters again.
     pub(crate) fn left(&self, handle: u32, peer: &PeerId) {
         self.entered.take_out(peer, handle);
+        self.members.roster().left(handle, peer);
     }
 
     /// Charges a peer for bytes that no correct program sends. After several charges it is disconnected and refused.

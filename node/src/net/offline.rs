@@ -10,13 +10,16 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-use super::{Command, ConnectError, Network, counters::Counting, entered::Entered, own};
+use super::{
+    Book, Command, ConnectError, Network, address::dialable_or_named, counters::Counting, entered::Entered,
+    members::Members, own,
+};
 
 /// How many commands may wait. They are processed at once.
 const QUEUE: usize = 64;
 
 /// Starts the task. It ends when `shutdown` is cancelled, or when the last [`Network`] handle is dropped.
-pub(crate) fn offline(shutdown: CancellationToken) -> (Network, JoinHandle<()>) {
+pub(crate) fn offline(book: Book, shutdown: CancellationToken) -> (Network, JoinHandle<()>) {
     let me = Keypair::generate_ed25519().public().to_peer_id();
     let (commands, mut command_queue) = mpsc::channel(QUEUE);
     let (publisher, mut publications) = own::queue();
@@ -25,29 +28,37 @@ pub(crate) fn offline(shutdown: CancellationToken) -> (Network, JoinHandle<()>) 
     // These never change.
     let (listeners, peers) = (watch::channel(Vec::new()).1, watch::channel(Vec::new()).1);
     let counting = Arc::new(Counting::default());
-    let counted = counting.clone();
+    let (counted, members) = (counting.clone(), Members::new(me));
+    let rooms = members.clone();
     let task = tokio::spawn(async move {
         let mut last = 0;
         loop {
             tokio::select! {
                 () = shutdown.cancelled() => return,
                 command = command_queue.recv() => match command {
-                    Some(command) => take(command, &mut last),
+                    Some(command) => take(command, &mut last, &book, &rooms),
                     None => return,
                 },
                 Some(_) = publications.recv() => counted.publish_alone.add(),
             }
         }
     });
-    (Network { me, commands, judged, publisher, listeners, peers, counting, entered: Entered::default() }, task)
+    (
+        Network { me, commands, judged, publisher, listeners, peers, counting, entered: Entered::default(), members },
+        task,
+    )
 }
 
-fn take(command: Command, last: &mut u32) {
+fn take(command: Command, last: &mut u32, book: &Book, members: &Members) {
     // Here and below, this fails if the caller no longer waits for the result.
     match command {
         Command::Connect { done, .. } => {
             let _ = done.send(Err(ConnectError::Offline));
         }
+        Command::Forget { address, done } => {
+            let _ = done.send(dialable_or_named(&address).is_some_and(|bare| book.forget(&bare.address)));
+        }
+        Command::Leave { handle } => members.roster().close(handle),
         Command::Join { joined, .. } => {
             *last = last.wrapping_add(1).max(1);
             let _ = joined.send(*last);
@@ -56,7 +67,7 @@ fn take(command: Command, last: &mut u32) {
             let _ = done.send(Vec::new());
         }
         // These concern peers, and there are none.
-        Command::Leave { .. } | Command::Request(_) | Command::Charge { .. } => {}
+        Command::Request(_) | Command::Charge { .. } => {}
         #[cfg(test)]
         Command::Crash => panic!("the network was asked to crash"),
     }

@@ -76,6 +76,10 @@ impl Peers {
         self.0.contains_key(peer)
     }
 
+    pub(super) fn address(&self, peer: &PeerId) -> Option<Multiaddr> {
+        self.0.get(peer)?.address()
+    }
+
     /// The peers that speak the protocol, with their addresses.
     pub(super) fn ready(&self) -> impl Iterator<Item = (PeerId, Multiaddr)> + '_ {
         self.0.iter().filter(|(_, peer)| peer.ready).filter_map(|(id, peer)| Some((*id, peer.address()?)))

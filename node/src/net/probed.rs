@@ -14,7 +14,7 @@ use tracing::debug;
 use super::{
     address::ip,
     foreign::is_sync,
-    probe::{Answer, PROBE_PROTOCOL, Rates, Refusal, Request, helper},
+    probe::{Answer, Echo, PROBE_PROTOCOL, Rates, Refusal, Request, helper},
     swarm::Task,
 };
 
@@ -54,6 +54,15 @@ impl Task {
             Event::InboundFailure { peer, error, .. } => debug!(%peer, %error, "a question about the network failed"),
             // A node never asks these questions itself.
             Event::Message { .. } | Event::OutboundFailure { .. } | Event::ResponseSent { .. } => {}
+        }
+    }
+
+    /// Returns an echo. It is no longer than its request, so there is nothing to amplify.
+    pub(super) fn on_echo(&mut self, event: Event<Echo, Echo>) {
+        if let Event::Message { message: Message::Request { request, channel, .. }, .. } = event
+            && self.swarm.behaviour_mut().echo.send_response(channel, request).is_err()
+        {
+            debug!("somebody who asked for an echo has gone");
         }
     }
 

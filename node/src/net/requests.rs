@@ -2,7 +2,7 @@
 
 use std::{collections::VecDeque, time::Instant};
 
-use distchat_crdt::sync::{Refusal, Request, Response};
+use distchat_crdt::sync::{MAX_PAGE, Refusal, Request, Response};
 use libp2p::{
     PeerId,
     request_response::{
@@ -21,9 +21,8 @@ use super::{
     swarm::Task,
 };
 
-/// How many requests to one peer may be open, and how many more may wait. More open requests would not be faster, because
-/// each has a time limit.
-const MAX_OUTGOING: usize = 16;
+/// How many requests to one peer may be open, and how many more may wait. A transfer over a long link needs 24.
+const MAX_OUTGOING: usize = 28;
 const MAX_UNSENT: usize = 256;
 /// How many of the waiting requests may carry messages, up to a mebibyte each.
 const MAX_UNSENT_OFFERS: usize = 8;
@@ -95,10 +94,11 @@ impl Task {
     fn ask(&mut self, peer: PeerId, id: InboundRequestId, request: Request, channel: ResponseChannel<Response>) {
         let offered = if let Request::Offer(offer) = &request { Some(offer.messages.len()) } else { None };
         let crowded = self.answers.len() >= MAX_ASKED_BY_ALL || (offered.is_some() && self.offers >= MAX_ASKED_OFFERS);
+        let wanted = if let Request::Fetch(fetch) = &request { fetch.page_limit() } else { MAX_PAGE } as u64;
         let now = Instant::now();
         let allowed = self.peers.get(&peer).filter(|known| !crowded && known.asked < MAX_ASKED).and_then(|known| {
             let may = (offered.is_none() || known.offers < MAX_OFFERS_OF_ONE) && known.bucket.open(now);
-            let room_for = may.then(|| known.allowance.ask(now, length(&request))).flatten()?;
+            let room_for = may.then(|| known.allowance.ask(now, length(&request), wanted)).flatten()?;
             known.asked += 1;
             known.offers += usize::from(offered.is_some());
             Some(room_for)

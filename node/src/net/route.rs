@@ -9,7 +9,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
-    time::{Duration, SystemTime, UNIX_EPOCH},
+    time::Duration,
 };
 
 use distchat_crdt::{
@@ -23,7 +23,7 @@ use tokio::{
     time::timeout_at,
 };
 
-use super::{NetInput, entered::Entered, error::RequestError, fair::Fair, inbox::Inbox};
+use super::{NetInput, book::now_ms, entered::Entered, error::RequestError, fair::Fair, inbox::Inbox};
 
 /// How long a room may take to answer a request.
 pub(super) const PATIENCE: Duration = Duration::from_secs(10);
@@ -350,13 +350,8 @@ impl Asked {
                 _ => RoomGreeting::Refused(Refusal::Busy),
             });
         }
-        Response::Hello(Greeting { clock: clock.unwrap_or_else(system_clock), rooms: List::cut(rooms) })
+        Response::Hello(Greeting { clock: clock.unwrap_or_else(now_ms), rooms: List::cut(rooms) })
     }
-}
-
-fn system_clock() -> u64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
 }
 
 /// A request of one room to a peer.

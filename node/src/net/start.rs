@@ -2,14 +2,20 @@
 
 use std::{
     collections::BTreeMap,
+    io,
     sync::Arc,
     time::{Duration, Instant},
 };
 
 use futures::{StreamExt, future::join_all, stream::FuturesUnordered};
-use libp2p::{Multiaddr, Swarm, Transport, core::transport::ListenerId, identity::Keypair, multiaddr::Protocol};
+use libp2p::{
+    Multiaddr, Swarm, Transport,
+    core::{transport::ListenerId, upgrade},
+    identity::Keypair,
+    multiaddr::Protocol,
+};
+use socket2::{Socket, Type};
 use tokio::{
-    net::{TcpListener, UdpSocket},
     sync::{mpsc, watch},
     task::JoinHandle,
     time::timeout,
@@ -26,6 +32,7 @@ use super::{
     counters::Counting,
     deaf::{Deaf, drains},
     dial::Dialer,
+    dialling::Dials,
     door::Door,
     ends::Ends,
     entered::Entered,
@@ -33,9 +40,13 @@ use super::{
     foreign::Foreign,
     kept::{self, Kept},
     leaving::Leaving,
-    mdns, own,
+    mdns,
+    members::Members,
+    own,
     peers::Peers,
+    port,
     probed::Probed,
+    resolver::resolve,
     route::Rooms,
     rundir,
     swarm::{Inputs, Outputs, Task},
@@ -63,7 +74,7 @@ const FINDS: usize = 16;
 /// # Errors
 /// If a configured address cannot be listened on or dialled, or if there is no network at all.
 pub(crate) async fn start(
-    config: NetConfig,
+    mut config: NetConfig,
     events: mpsc::Sender<NetEvent>,
     shutdown: CancellationToken,
 ) -> Result<(Network, JoinHandle<()>), NetError> {
@@ -75,8 +86,19 @@ pub(crate) async fn start(
     let out = Outputs { events, listeners: listeners_in, peers: peers_in, counting: Arc::clone(&counting) };
     let run_dir = config.run_dir.clone();
     let entered = Entered::default();
-    let kept = Arc::new(Kept::new(keypair, config, out, entered.clone()));
-    let task = Box::pin(task(&kept, kept.listen_first(), false)).await?;
+    let members = Members::new(me);
+    for address in &mut config.listen {
+        let unknown = |error: io::Error| NetError::Listen { address: address.clone(), cause: error.to_string() };
+        *address = resolve(address).await.map_err(unknown)?.swap_remove(0);
+    }
+    let reserved = config.listen.is_empty().then(|| port::reserve(config.ports.iter().copied())).flatten();
+    let kept = Arc::new(Kept::new(keypair, config, out, entered.clone(), members.clone()));
+    let (port, reservation) = reserved.unzip();
+    let addresses = port.map_or_else(|| kept.listen_first(), port::addresses);
+    let task = Box::pin(task(&kept, addresses, Start::First(reservation))).await?;
+    if let Some(port) = port {
+        kept.book().set_port(port);
+    }
     info!(peer = %me, listeners = ?listeners.borrow(), "listening");
 
     let (commands_in, commands) = mpsc::channel(COMMANDS);
@@ -91,6 +113,7 @@ pub(crate) async fn start(
             listeners: listeners.clone(),
             peers: peers.clone(),
             found: found_in,
+            subnets: kept.subnets().clone(),
             events: kept.out().events.clone(),
             counting: Arc::clone(&counting),
             shutdown: shutdown.clone(),
@@ -101,16 +124,33 @@ pub(crate) async fn start(
     // These run in one task with the swarm. So whoever awaits its end knows that the run directory is clean and nothing
     // listens.
     let handle = tokio::spawn(async move { futures::join!(running, beside).0 });
-    let network =
-        Network { me, commands: commands_in, judged: judged_in, publisher, listeners, peers, counting, entered };
+    let network = Network {
+        me,
+        commands: commands_in,
+        judged: judged_in,
+        publisher,
+        listeners,
+        peers,
+        counting,
+        entered,
+        members,
+    };
     Ok((network, handle))
 }
 
-/// Creates a task that listens and is in all rooms joined so far. `anew` means that it replaces one that has crashed.
+/// Why a task is created.
+pub(super) enum Start {
+    /// The node starts. The socket holds its default port: see [`port::reserve`].
+    First(Option<Socket>),
+    /// The previous task has crashed.
+    Again,
+}
+
+/// Creates a task that listens and is in all rooms joined so far.
 ///
 /// # Errors
 /// As for [`start`].
-pub(super) async fn task(kept: &Arc<Kept>, addresses: Vec<Multiaddr>, anew: bool) -> Result<Box<Task>, NetError> {
+pub(super) async fn task(kept: &Arc<Kept>, addresses: Vec<Multiaddr>, start: Start) -> Result<Box<Task>, NetError> {
     let keypair = kept.keypair();
     let ends = Ends::default();
     let me = keypair.public().to_peer_id();
@@ -119,6 +159,8 @@ pub(super) async fn task(kept: &Arc<Kept>, addresses: Vec<Multiaddr>, anew: bool
     let behaviour = Behaviour::new(keypair, kept.entered(), kept.out().counting.clone()).map_err(NetError::Setup)?;
     let settings = libp2p::swarm::Config::with_tokio_executor()
         .with_idle_connection_timeout(IDLE)
+        // A request follows the name of its protocol at once, which saves a round trip.
+        .with_substream_upgrade_protocol_override(upgrade::Version::V1Lazy)
         // Otherwise further streams would wait, with the data that they have brought.
         .with_max_negotiating_inbound_streams(transport::MAX_STREAMS);
     let mut task = Box::new(Task {
@@ -126,7 +168,7 @@ pub(super) async fn task(kept: &Arc<Kept>, addresses: Vec<Multiaddr>, anew: bool
         rooms: Rooms::new(kept.entered()),
         peers: Peers::default(),
         dialer: Dialer::new(me, rand::random()),
-        dialing: BTreeMap::new(),
+        dials: Dials::default(),
         sent: BTreeMap::new(),
         answers: FuturesUnordered::new(),
         offers: 0,
@@ -144,19 +186,25 @@ pub(super) async fn task(kept: &Arc<Kept>, addresses: Vec<Multiaddr>, anew: bool
         out: kept.out().clone(),
     });
     kept.restore(&mut task)?;
-    let ids = listen(&mut task, &addresses, anew).await?;
-    first_addresses(&mut task, ids.iter().flatten().copied().collect()).await;
+    let ids = listen(&mut task, &addresses, start)?;
+    // A machine may have no IPv6 address at all.
+    let expected = addresses.iter().zip(&ids).filter(|(address, _)| kept.asked_for() || !is_ipv6(address));
+    first_addresses(&mut task, expected.filter_map(|(_, id)| *id).collect()).await;
     kept.listening(&addresses, &ids, &task.listening);
     Ok(task)
 }
 
 /// Starts a listener for each address. Two kinds of failure are tolerated: a default address other than the first may fail,
 /// and after a crash a port may not be free yet. The addresses that the listeners get are not known yet.
-async fn listen(task: &mut Task, addresses: &[Multiaddr], anew: bool) -> Result<Vec<Option<ListenerId>>, NetError> {
+fn listen(task: &mut Task, addresses: &[Multiaddr], start: Start) -> Result<Vec<Option<ListenerId>>, NetError> {
+    let (anew, mut reservation) = match start {
+        Start::First(reservation) => (false, reservation),
+        Start::Again => (true, None),
+    };
     let asked_for = task.kept.asked_for();
     let mut ids = Vec::new();
     for (n, address) in addresses.iter().enumerate() {
-        let id = match listen_on(task, address, asked_for).await {
+        let id = match listen_on(task, address, asked_for) {
             Ok(id) => Some(id),
             Err(error) if anew && drains(address) => {
                 debug!(%error, "not yet");
@@ -164,20 +212,29 @@ async fn listen(task: &mut Task, addresses: &[Multiaddr], anew: bool) -> Result<
                 None
             }
             Err(error) if asked_for || n == 0 => return Err(error),
+            Err(error) if is_ipv6(address) => {
+                debug!(%error, "no IPv6");
+                None
+            }
             Err(error) => {
                 task.out.warn("listen-failed", error.to_string());
                 None
             }
         };
         ids.push(id);
+        drop(reservation.take());
     }
     Ok(ids)
 }
 
+fn is_ipv6(address: &Multiaddr) -> bool {
+    ip(address).is_some_and(|ip| ip.is_ipv6())
+}
+
 /// Starts a listener. If `look` is set, checks first whether the port is free.
-pub(super) async fn listen_on(task: &mut Task, address: &Multiaddr, look: bool) -> Result<ListenerId, NetError> {
+pub(super) fn listen_on(task: &mut Task, address: &Multiaddr, look: bool) -> Result<ListenerId, NetError> {
     if look {
-        probe(address).await?;
+        probe(address)?;
     }
     task.swarm.listen_on(address.clone()).map_err(|error| listen_error(address, &error))
 }
@@ -185,11 +242,11 @@ pub(super) async fn listen_on(task: &mut Task, address: &Multiaddr, look: bool) 
 /// Checks whether a port is free. This is necessary for two reasons. The TCP transport shares its ports (`SO_REUSEPORT`), so
 /// it would silently listen beside another program of the same user, and each would get some of the other's connections. And
 /// the QUIC transport wraps the system's error beyond recognition.
-async fn probe(address: &Multiaddr) -> Result<(), NetError> {
+fn probe(address: &Multiaddr) -> Result<(), NetError> {
     let Some(ip) = ip(address) else { return Ok(()) };
     let bound = match address.iter().nth(1) {
-        Some(Protocol::Tcp(port)) if port != 0 => TcpListener::bind((ip, port)).await.map(drop),
-        Some(Protocol::Udp(port)) if port != 0 => UdpSocket::bind((ip, port)).await.map(drop),
+        Some(Protocol::Tcp(port)) if port != 0 => port::bind((ip, port).into(), Type::STREAM).map(drop),
+        Some(Protocol::Udp(port)) if port != 0 => port::bind((ip, port).into(), Type::DGRAM).map(drop),
         _ => Ok(()),
     };
     bound.map_err(|error| NetError::Listen { address: address.clone(), cause: io_cause(&error) })

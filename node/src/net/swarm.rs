@@ -12,12 +12,7 @@ use libp2p::{
     Multiaddr, PeerId, Swarm,
     core::transport::ListenerId,
     gossipsub::PublishError,
-    multiaddr::Protocol,
     request_response::{InboundRequestId, OutboundRequestId},
-    swarm::{
-        ConnectionId,
-        dial_opts::{DialOpts, PeerCondition},
-    },
 };
 use tokio::{
     sync::{mpsc, watch},
@@ -33,7 +28,8 @@ use super::{
     budget::{Offence, Offences, REFUSED},
     counters::{Counters, Counting},
     deaf::Deaf,
-    dial::{Dial, Dialer, Source, Target},
+    dial::{Dialer, Source, Target},
+    dialling::Dials,
     ends::Ends,
     foreign::Foreign,
     gossip::QUEUE,
@@ -61,6 +57,10 @@ const MAX_LINKS: usize = 32;
 const LOG_COUNTERS: u64 = 60;
 /// How soon delivery to a room whose inbox was full is tried again.
 const RETRY: Duration = Duration::from_millis(2);
+/// After how many ticks member records are refreshed.
+const REFRESH_MEMBERS: u64 = 300;
+/// How often peers are sent changes of member records.
+const MEMBER_UPDATES: Duration = Duration::from_millis(250);
 /// How often due rooms are woken.
 const WAKE: Duration = Duration::from_millis(50);
 
@@ -70,8 +70,7 @@ pub(super) struct Task {
     pub(super) rooms: Rooms,
     pub(super) peers: Peers,
     pub(super) dialer: Dialer,
-    /// Dials in progress.
-    pub(super) dialing: BTreeMap<ConnectionId, Dial>,
+    pub(super) dials: Dials,
     /// Requests to peers in progress.
     pub(super) sent: BTreeMap<OutboundRequestId, (PeerId, Vec<Part>)>,
     /// Peers' requests that rooms are answering.
@@ -148,8 +147,11 @@ impl Task {
         retry.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut wake = interval(WAKE);
         wake.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut member_updates = interval(MEMBER_UPDATES);
+        member_updates.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             self.dial_due();
+            let has_member_updates = self.kept.members().is_busy();
             let dial_at = self.dialer.deadline(Instant::now());
             let publish_at = self.publish_at();
             tokio::select! {
@@ -173,6 +175,8 @@ impl Task {
                 Some(done) = self.probed.next() => self.answer_probe(done),
                 _ = retry.tick(), if self.rooms.waiting() => self.rooms.flush(),
                 _ = wake.tick(), if self.rooms.are_due() => self.rooms.wake_due(),
+                _ = member_updates.tick(), if has_member_updates => self.send_member_updates(),
+                Some(resolved) = self.dials.resolved() => self.on_resolved(resolved),
                 Some(told) = inputs.told.recv() => self.on_told(told),
                 Some(found) = inputs.found.recv() => {
                     for Found { peer, address } in found {
@@ -182,8 +186,11 @@ impl Task {
                 () = sleep_until(dial_at.unwrap_or_else(Instant::now).into()), if dial_at.is_some() => {}
                 _ = tick.tick() => {
                     self.look_after(Instant::now());
-                    self.listen_again(Instant::now()).await;
+                    self.listen_again(Instant::now());
                     ticks += 1;
+                    if ticks.is_multiple_of(REFRESH_MEMBERS) {
+                        self.refresh_members();
+                    }
                     if ticks.is_multiple_of(LOG_COUNTERS) {
                         self.out.log_counters(&mut logged);
                     }
@@ -201,13 +208,12 @@ impl Task {
             match command {
                 Command::Request(request) => requests.push(request),
                 Command::Charge { peer, offence } => self.charge(peer, offence),
-                Command::Connect { address, done } => {
-                    let wanted = self.dialer.want(Instant::now(), &address);
-                    if wanted.is_ok() {
-                        self.kept.wanted(address);
-                    }
+                Command::Connect { address, reason, done } => {
                     // Here and below, this fails if the caller no longer waits for the result.
-                    let _ = done.send(wanted);
+                    let _ = done.send(self.want(address, reason));
+                }
+                Command::Forget { address, done } => {
+                    let _ = done.send(self.forget(&address));
                 }
                 Command::Join { topic, key, inbox, joined } => {
                     self.swarm.behaviour_mut().gossip.subscribe(topic, key.clone());
@@ -240,6 +246,7 @@ impl Task {
 
     fn leave(&mut self, handle: u32) {
         self.kept.left(handle);
+        self.kept.members().close(handle);
         if let Some(topic) = self.rooms.leave(handle) {
             self.swarm.behaviour_mut().gossip.unsubscribe(&topic);
         }
@@ -317,32 +324,6 @@ impl Task {
         self.dialer.refuse(now, peer, now + REFUSED);
     }
 
-    fn dial_due(&mut self) {
-        let now = Instant::now();
-        while let Some(dial) = self.dialer.next(now) {
-            let opts = match dial.peer {
-                Some(peer) => {
-                    let opts = DialOpts::peer_id(peer).addresses(vec![dial.address.clone()]);
-                    let opts = opts.condition(PeerCondition::DisconnectedAndNotDialing);
-                    // Use a new local port. A dial from the listening port fails if the other host still has an old
-                    // connection between the same two ports, or dials back at the same moment.
-                    if is_tcp(&dial.address) { opts.allocate_new_port().build() } else { opts.build() }
-                }
-                None => {
-                    let opts = DialOpts::unknown_peer_id().address(dial.address.clone());
-                    if is_tcp(&dial.address) { opts.allocate_new_port().build() } else { opts.build() }
-                }
-            };
-            let connection = opts.connection_id();
-            match self.swarm.dial(opts) {
-                Ok(()) => {
-                    self.dialing.insert(connection, dial);
-                }
-                Err(error) => self.dial_failed(dial, &error),
-            }
-        }
-    }
-
     fn on_told(&mut self, told: Told) {
         match told {
             Told::Unusable(why) => self.out.warn("run-dir-unusable", why),
@@ -371,12 +352,13 @@ impl Task {
             let _ = self.swarm.disconnect_peer_id(peer);
         }
         self.rooms.entered.keep(|peer| self.peers.contains(peer));
-        for peer in self.rooms.entered.members() {
-            self.swarm.behaviour_mut().gossip.entered(peer);
+        let members = self.rooms.entered.members();
+        for peer in &members {
+            self.swarm.behaviour_mut().gossip.entered(*peer);
         }
-        // Peers that neither the LAN nor this machine has announced may be in another network.
-        let members = self.rooms.entered.members().into_iter();
-        let links = members.filter(|peer| !self.dialer.has_found(peer)).take(MAX_LINKS).collect();
+        // Peers that are not nearby may be the only connection to another network.
+        let is_link = |peer: &PeerId| self.peers.address(peer).is_some_and(|address| !self.is_nearby(peer, &address));
+        let links = members.into_iter().filter(is_link).take(MAX_LINKS).collect();
         self.swarm.behaviour_mut().gossip.are_links(links);
         let here = self.rooms.entered.authors();
         self.swarm.behaviour_mut().gossip.are_here(here);
@@ -408,15 +390,17 @@ impl Task {
         for handle in self.rooms.abandoned() {
             self.leave(handle);
         }
+        self.update_book();
+        self.kept.members().tick(self.dialer.working().map(|(_, peer, _)| peer).collect());
+        if let Some(peer) = self.dialer.rotate(now) {
+            // This fails if the peer has disconnected by itself.
+            let _ = self.swarm.disconnect_peer_id(peer);
+        }
         self.dialer.forget(now);
         for _ in 0..self.dialer.take_dropped() {
             self.out.counting.known_dropped.add();
         }
     }
-}
-
-fn is_tcp(address: &Multiaddr) -> bool {
-    address.iter().any(|part| matches!(part, Protocol::Tcp(_)))
 }
 
 fn is_loopback(address: &Multiaddr) -> bool {

@@ -29,6 +29,7 @@ use tokio::{
 use super::{
     counters::Counting,
     ends::{Ends, Lifeline},
+    link_local::LinkLocal,
     muxer::Muxing,
     stall::Watched,
 };
@@ -60,8 +61,9 @@ pub(super) fn build(
     counting: Arc<Counting>,
 ) -> Result<Boxed<(PeerId, StreamMuxerBox)>, String> {
     let noise = noise::Config::new(keypair).map_err(|e| e.to_string())?;
-    let tcp = tcp::tokio::Transport::new(tcp::Config::default().nodelay(true))
+    let tcp = OrTransport::new(LinkLocal, tcp::tokio::Transport::new(tcp::Config::default().nodelay(true)))
         .map(move |stream, _| {
+            let stream = stream.into_inner();
             watch_over(&stream.0);
             let lifeline = lifeline(&ends, &stream.0);
             Impatient::new(stream, SILENCE, PATIENCE, lifeline)

@@ -1,6 +1,6 @@
 //! The members of a room.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use distchat_crdt::AuthorId;
 
@@ -12,7 +12,15 @@ impl Task {
     pub(super) fn members(&self, at_most: usize) -> Vec<Member> {
         let room = self.replica.room();
         let own = self.shared.signer.author();
-        let here: BTreeSet<AuthorId> = self.replica.peers().map(|(_, author)| author).chain([own]).collect();
+        let present = self.shared.network.present(self.slot.handle());
+        let behind_peers = present.iter().filter(|member| member.relayed).map(|member| member.author);
+        let here: BTreeSet<AuthorId> =
+            self.replica.peers().map(|(_, author)| author).chain(behind_peers).chain([own]).collect();
+        let mut announced: BTreeMap<AuthorId, &[u8]> =
+            present.iter().map(|member| (member.author, &*member.nick)).collect();
+        announced.insert(own, self.own_nick().unwrap_or_default().as_bytes());
+        announced.retain(|author, nick| here.contains(author) && !nick.is_empty());
+        let mut announced = self.view.announced(&announced);
         let silent =
             here.iter().filter(|author| !room.authors().contains_key(author)).map(|author| (*author, 0, false));
         let authors = room.authors().iter().map(|(author, log)| (*author, log.count(), log.is_forked()));
@@ -27,7 +35,7 @@ impl Task {
         }
         all.sort_unstable_by_key(rank);
         let member = |(author, messages, forked)| {
-            let (mut nick, nick_shared) = self.view.nick_now(&author);
+            let (mut nick, nick_shared) = announced.remove(&author).unwrap_or_else(|| self.view.nick_now(&author));
             if author == own
                 && let Some(known) = self.own_nick()
             {

@@ -177,6 +177,8 @@ pub(super) struct Task {
     to_say: Vec<((u32, Vec<u8>), Waiting)>,
     /// Whether this task has taken care of the display name of this node's author: see [`Task::introduce`].
     introducing: bool,
+    /// The name in this node's member record, once this task has set it.
+    announced_nick: Option<Option<String>>,
     /// The number of the last commit handed to the store, to know when all are on disk.
     pub(super) last_commit: u64,
     /// Requested fingerprints that cover a commit which is not on disk yet. They are given out once it is, so that
@@ -311,6 +313,7 @@ impl Task {
             forked,
             to_say: Vec::new(),
             introducing: false,
+            announced_nick: None,
             last_commit: 0,
             settling: VecDeque::new(),
             imports: Imports::default(),
@@ -584,6 +587,10 @@ impl Task {
             .collect();
         let messages = room.index().len();
         let own_nick = self.own_nick().map(str::to_owned);
+        if self.announced_nick.as_ref() != Some(&own_nick) {
+            let nick = self.announced_nick.insert(own_nick.clone()).as_deref().unwrap_or_default();
+            self.shared.network.introduce(self.slot.handle(), self.slot.id, self.shared.signer.clone(), nick);
+        }
         let (sync, missing) = (self.replica.sync_state(), room.missing());
         let horizon = self.replica.clock(now).horizon.millis();
         let horizon_ms = i64::try_from(i128::from(horizon) - i128::from(now.wall_ms)).unwrap_or(0);

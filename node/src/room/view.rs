@@ -141,6 +141,17 @@ impl View {
         self.told(author, self.names.get(author).and_then(BTreeMap::last_key_value))
     }
 
+    /// Returns the names of authors who have announced one but written none, and whether each may be mistaken for another
+    /// author's.
+    pub(super) fn announced(&self, nicks: &BTreeMap<AuthorId, &[u8]>) -> BTreeMap<AuthorId, (String, bool)> {
+        let unwritten = nicks.iter().filter(|(author, _)| !self.names.contains_key(author));
+        let names: Vec<(AuthorId, Name)> = unwritten.map(|(author, nick)| (*author, Name::new(nick, author))).collect();
+        let mut users: BTreeMap<&str, usize> = BTreeMap::new();
+        names.iter().for_each(|(_, name)| *users.entry(&name.look).or_default() += 1);
+        let is_shared = |author, name: &Name| users.get(&*name.look) > Some(&1) || self.is_shared(author, name);
+        names.iter().map(|(author, name)| (*author, (name.nick.clone(), is_shared(author, name)))).collect()
+    }
+
     /// An author without a name is shown by the first digits of their key.
     fn told(&self, author: &AuthorId, name: Option<(&Key, &Name)>) -> (String, bool) {
         match name {

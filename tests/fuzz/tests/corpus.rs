@@ -26,4 +26,4 @@ macro_rules! replayed {
         }
     )+};
 }
-replayed!(bundle, frame, line, mdns, message, replica, screen, socket, store);
+replayed!(address, bundle, frame, line, mdns, members, message, replica, screen, socket, store);

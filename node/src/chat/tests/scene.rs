@@ -209,6 +209,7 @@ impl Scene {
 
     /// Draws and answers the chat's requests until there are no more.
     pub(super) fn settle(&mut self) {
+        let mut polled = false;
         for _ in 0..100 {
             self.draw();
             self.app.tick();
@@ -216,9 +217,12 @@ impl Scene {
             let mut effects = std::mem::take(&mut self.app.effects);
             // The chat repeats these as long as there are no receipts.
             effects.retain(|effect| !matches!(effect, Effect::Receipts { .. }));
-            if effects.is_empty() {
+            // And it asks for the members as long as it has peers.
+            let rests = effects.iter().all(|effect| matches!(effect, Effect::Members(_))) && polled;
+            if effects.is_empty() || rests {
                 return;
             }
+            polled = effects.iter().all(|effect| matches!(effect, Effect::Members(_)));
             for effect in effects {
                 self.perform(effect);
             }

@@ -16,7 +16,7 @@ Examples:
   distchat --room lobby --room rust        two rooms; what you type goes to the first
   echo hello | distchat --room general     send one line and leave
   distchat --json --stay < /dev/null       print what happens, for a program to read
-  distchat --connect /ip4/192.168.1.20/tcp/4001
+  distchat --connect 192.168.1.20          also chat with a node on another network
   distchat config                          print the options in force, as a file to start from
   uptime | distchat send general --wait 2  send it, and wait until two others have it on disk
   distchat tail general -f --json          print new messages, for a program to read
@@ -55,7 +55,8 @@ Exit codes:
   4  the profile's key cannot be read or written
   5  the history is from a newer version or cannot be opened (a damaged one is replaced)
   6  cannot listen on an address, or connect to it
-  7  `send --wait`: the message is stored here, but not yet by as many others as requested
+  7  `send --wait`: the message is stored here, but not yet by as many others as requested;
+     `--sync`: the room could not catch up
   8  nothing was found: no such room, or no message with these words
   9  `import`, `verify`: something is damaged or was changed; the output says what
  10  `doctor`: there are warnings

@@ -5,14 +5,13 @@ use std::io::Write;
 use clap::Args;
 use distchat_node::{Config, Multiaddr};
 
-use crate::cli::args::address;
-use crate::cli::{Failure, escape};
+use crate::cli::{Failure, address, escape};
 use crate::doctor::{self, worst};
 
 /// Find out why nodes do not connect, and what to do.
 ///
-/// Tests multicast in both directions on each network interface, and looks for firewalls, tunnels, other versions,
-/// wrong clocks, and problems with the profile's files. Other nodes on the network help with this. If none is found,
+/// Tests multicast in both directions on each network interface, and a real transfer. Looks for firewalls, tunnels,
+/// other versions, wrong clocks, and problems with the profile's files. Other nodes on the network help with this. If none is found,
 /// pass the address of one, which `distchat peers` prints there, as ADDR or with --connect. A running node is not
 /// disturbed.
 ///
@@ -21,7 +20,7 @@ use crate::doctor::{self, worst};
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Doctor {
     /// Address of a node to test with, in addition to those that are found
-    #[arg(value_name = "ADDR", value_parser = address)]
+    #[arg(value_name = "ADDR", value_parser = address::remote)]
     addresses: Vec<Multiaddr>,
 }
 

@@ -4,6 +4,7 @@ use clap::Args;
 use distchat_node::{Key, Message, RoomName};
 
 use super::Desk;
+use super::catch_up::CatchUp;
 use super::span::Moment;
 use crate::attach::Room;
 use crate::cli::Failure;
@@ -30,22 +31,26 @@ pub(crate) struct History {
     /// Print only messages from before WHEN
     #[arg(long, value_name = "WHEN", value_parser = Moment::parse)]
     until: Option<Moment>,
+
+    #[command(flatten)]
+    catch_up: CatchUp,
 }
 
 impl History {
     pub(super) async fn run(&self, desk: &mut Desk) -> Result<(), Failure> {
-        let room = desk.open_stored(&self.target).await?;
+        let (room, caught_up) = self.catch_up.open(desk, &self.target).await?;
         let until = self.until.map(Moment::place);
         match self.since {
-            Some(since) => since_then(desk, &room, since.place(), until, |_| true).await,
+            Some(since) => since_then(desk, &room, since.place(), until, |_| true).await?,
             None => {
                 let messages = match until {
                     Some(until) => room.messages_before(until, self.newest).await?,
                     None => room.messages(self.newest).await?,
                 };
-                show(desk, &room, messages).await
+                show(desk, &room, messages).await?;
             }
         }
+        caught_up
     }
 }
 

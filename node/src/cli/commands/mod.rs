@@ -2,6 +2,8 @@
 //!
 //! Each works through a [`Desk`], which holds the node and the output. Its result becomes the exit code.
 
+mod addresses;
+mod catch_up;
 mod completions;
 mod daemon;
 mod desk;
@@ -38,6 +40,7 @@ pub(crate) enum Verb {
     Verify,
     Rooms(rooms::Rooms),
     Peers(peers::Peers),
+    Addresses(addresses::Addresses),
     /// Print who you are, and where that is stored
     Id,
     /// Run a node for chats and commands to use
@@ -85,6 +88,7 @@ impl Verb {
             Self::Verify => verify::run(desk).await,
             Self::Rooms(rooms) => rooms.run(desk).await,
             Self::Peers(peers) => peers.run(desk).await,
+            Self::Addresses(addresses) => addresses.run(desk).await,
             Self::Id => id::run(desk).await,
             Self::Daemon => daemon::run(desk).await,
             Self::Config | Self::Completions(_) | Self::Doctor(_) | Self::Man(_) => Ok(()),

@@ -7,6 +7,7 @@ use clap::Args;
 use distchat_node::{Event, Key, Message, MessageId, RoomName, Timestamp};
 
 use super::Desk;
+use super::catch_up::CatchUp;
 use super::history::{show, since_then};
 use super::span::Moment;
 use crate::attach::{Room, Told};
@@ -40,18 +41,23 @@ pub(crate) struct Tail {
     /// Keep printing new messages, in the order in which they arrive
     #[arg(short, long)]
     follow: bool,
+
+    #[command(flatten)]
+    catch_up: CatchUp,
 }
 
 impl Tail {
     pub(super) async fn run(&self, desk: &mut Desk) -> Result<(), Failure> {
         // Subscribe before reading anything, so that no message is missed in between.
         let events = desk.client.events().await;
-        let room = if self.follow {
+        let (room, caught_up) = if self.follow && !self.catch_up.sync {
             // It need not be stored here yet: somebody may begin to write in it.
-            desk.client.visit_room(&self.target).await?
+            (desk.client.visit_room(&self.target).await?, Ok(()))
         } else {
-            desk.open_stored(&self.target).await?
+            self.catch_up.open(desk, &self.target).await?
         };
+        // What was fetched meanwhile is history, and not to be followed.
+        let events = if self.catch_up.sync { desk.client.events().await } else { events };
         let mut printed = Printed::default();
         match self.since {
             Some(since) => {
@@ -69,7 +75,7 @@ impl Tail {
                 show(desk, &room, messages).await?;
             }
         }
-        if self.follow { follow(desk, &room, events, printed).await } else { Ok(()) }
+        if self.follow { follow(desk, &room, events, printed).await } else { caught_up }
     }
 }
 

@@ -175,7 +175,7 @@ fn what_is_wrong_in_a_file_is_said_word_by_word() {
             "no-mdns = 'maybe'",
             ", line 1: invalid value 'maybe' for 'no-mdns': value was not a boolean (see distchat --help)",
         ),
-        ("connect = '10.0.0.5:1'", "; an address looks like /ip4/192.168.1.20/tcp/4001 (see distchat --help)"),
+        ("connect = '10.0.0:1'", " or /ip4/192.168.1.20/tcp/4001 (see distchat --help)"),
         ("data-dir = ''", ", line 1: a value is required for 'data-dir' but none was supplied (see distchat --help)"),
         ("nick = 'a'\nnick = 'b'", ", line 2, column 1: duplicate key"),
         ("nick = 'a'\nroom = [ä", ", line 2, column 10: unclosed array, expected `]`"),

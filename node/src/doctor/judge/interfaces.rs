@@ -10,7 +10,6 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
     let mut findings = Vec::new();
     findings.extend(none(seen));
     findings.extend(seen.lans().filter_map(own));
-    findings.extend(only_ip6(seen));
     findings.extend(networks(seen));
     findings.extend(multicast_route(seen));
     findings.extend(default_route(seen));
@@ -19,7 +18,11 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
 
 /// Reports that there is no network on which nodes could be found.
 fn none(seen: &Observed) -> Option<Finding> {
-    if seen.lans().any(|interface| interface.carrier != Some(false)) {
+    let is_usable =
+        |interface: &Interface| (interface.ip6 || !interface.links.is_empty()) && interface.carrier != Some(false);
+    let has_lan = seen.interfaces.iter().any(|interface| interface.kind == Kind::Lan && is_usable(interface));
+    // Link-local IPv6 addresses are enough.
+    if has_lan || seen.peers.iter().any(|peer| peer.by_fallback) {
         return None;
     }
     let outside: Vec<&Interface> =
@@ -48,24 +51,11 @@ fn own(interface: &Interface) -> Option<Finding> {
     }
     let name = &interface.name;
     Some(
-        Finding::apart("multicast-off", format!("{name} does not carry multicast, so no nodes are found on it"))
+        Finding::apart("multicast-off", format!("{name} does not carry multicast"))
             .cause(format!("multicast is switched off on {name}"))
             .fix(format!("`ip link set {name} multicast on`"))
             .on(name),
     )
-}
-
-fn only_ip6(seen: &Observed) -> Vec<Finding> {
-    let only = |interface: &&Interface| interface.kind == Kind::Lan && interface.links.is_empty() && interface.ip6;
-    let finding = |interface: &Interface| {
-        Finding::warning("only-ipv6", format!("{} has only IPv6, over which nodes are not discovered", interface.name))
-            .cause("discovery uses IPv4")
-            .fix("have the network assign IPv4 addresses, or use --connect with an IPv6 address")
-            .on(&interface.name)
-    };
-    // This does not matter beside another network, and every interface has a link-local address.
-    let alone = seen.lans().next().is_none();
-    seen.interfaces.iter().filter(only).filter(|_| alone).map(finding).collect()
 }
 
 /// Reports networks whose hosts are reached through another interface.
@@ -166,11 +156,11 @@ mod tests {
     }
 
     #[test]
-    fn only_ipv6() {
+    fn ipv6_alone_is_a_network() {
         let mut seen = healthy();
         seen.interfaces[1].links.clear();
         seen.interfaces[1].ip6 = true;
-        assert!(judge(&seen).iter().any(|found| found.code == "only-ipv6"));
+        assert!(judge(&seen).iter().all(|found| found.severity == Severity::Ok), "{:?}", judge(&seen));
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! Turns observations into findings. Pure functions, one subject a file.
 
 mod clock;
+mod evidence;
 mod files;
 mod interfaces;
 mod multicast;
@@ -8,6 +9,7 @@ mod peers;
 mod remedies;
 #[cfg(test)]
 mod testing;
+mod transfer;
 
 use super::{finding::Finding, observed::Observed};
 
@@ -16,8 +18,10 @@ pub(crate) fn judge(seen: &Observed) -> Vec<Finding> {
     let mut findings = interfaces::judge(seen);
     findings.extend(multicast::judge(seen));
     findings.extend(peers::judge(seen));
+    findings.extend(transfer::judge(seen));
     findings.extend(clock::judge(seen));
     findings.extend(files::judge(seen));
+    evidence::weigh(seen, &mut findings);
     findings.sort_by_key(|finding| std::cmp::Reverse(finding.severity));
     findings
 }

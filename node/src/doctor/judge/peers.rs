@@ -16,8 +16,15 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
     for address in &seen.undialable {
         findings.push(
             Finding::warning("address-unusable", format!("{address} cannot be dialled"))
-                .cause("an address consists of an IP address and a TCP port, or a UDP port and quic-v1")
-                .fix("give one such as /ip4/192.168.1.20/tcp/4001; `distchat peers` on the other machine shows them"),
+                .cause("an address consists of a host and a TCP port, or a UDP port and quic-v1")
+                .fix("give one such as 192.168.1.20:7650; `distchat peers` on the other machine shows them"),
+        );
+    }
+    for (address, why) in &seen.unresolved {
+        findings.push(
+            Finding::apart("name-unknown", format!("the name in {address} cannot be resolved"))
+                .cause(format!("the system says \"{why}\""))
+                .fix("check its spelling, or give the machine's IP address"),
         );
     }
     findings.extend(seen.peers.iter().flat_map(|peer| one(peer, seen)));
@@ -47,7 +54,7 @@ fn one(peer: &Peer, seen: &Observed) -> Vec<Finding> {
         let other = Finding::warning("other-program", format!("another program answers at {}", peer.ip))
             .cause(format!("it calls itself \"{}\" and does not speak {FAMILY}", met.agent))
             .fix("check the address and its port");
-        return if peer.found_on.is_none() { vec![finish(other)] } else { Vec::new() };
+        return if !peer.is_found() { vec![finish(other)] } else { Vec::new() };
     }
     if !met.speaks {
         return vec![finish(other_version(peer, met))];
@@ -103,7 +110,7 @@ fn unreachable(peer: &Peer) -> Option<Finding> {
         Unmet::Silence => 5,
     };
     let best = failures.iter().min_by_key(rank)?;
-    let alive = peer.found_on.is_some();
+    let alive = peer.is_found();
     let finding = Finding::apart("peer-unreachable", format!("cannot connect to {ip}")).way(Direction::Out);
     Some(match best {
         Unmet::Other(_) => Finding::warning("peer-other", format!("the node at {ip} is not the one in the address"))
@@ -114,8 +121,7 @@ fn unreachable(peer: &Peer) -> Option<Finding> {
             .fix("check the address, and restart the program on that machine"),
         Unmet::Refused => {
             finding.cause(format!("nothing listens on {ports} there, or its firewall rejects connections")).fix(
-                "check the port, which changes at every start of a node unless --listen sets it; if it is right, allow \
-                 it in the firewall of that machine",
+                "check the port, which `distchat peers` shows there; if it is right, allow it in the firewall of that machine",
             )
         }
         Unmet::NoWay(why) => finding
@@ -124,12 +130,14 @@ fn unreachable(peer: &Peer) -> Option<Finding> {
                  firewall forbids it"
             ))
             .fix("check the address, and that both machines are on one network"),
-        Unmet::Silence if alive => finding.cause(format!("{ip} is up, but its firewall drops packets to {ports}")).fix(
-            "allow these ports, or the program, in the firewall of that machine; --listen /ip4/0.0.0.0/tcp/4001 \
-                 keeps the port the same. Until then, the two are connected only if that machine can reach this one",
-        ),
+        Unmet::Silence if alive => finding
+            .cause(format!("{ip} is up, but packets to {ports} get no answer: a firewall drops them, or a route is missing"))
+            .fix(
+                "allow these ports, or the program, in the firewall of that machine. Until then, the two are connected \
+                 only if that machine can reach this one",
+            ),
         Unmet::Silence => finding
-            .cause(format!("no answer from {ports}: the firewall of {ip} drops packets, or there is no such machine"))
+            .cause(format!("no answer from {ports}: a firewall drops packets to {ip}, or there is no such machine"))
             .fix("check the address; allow the port in the firewall of that machine; run doctor there, too"),
         Unmet::Failed(why) => {
             finding.cause(format!("the connection fails: \"{why}\"")).fix("run doctor on that machine, too")
@@ -143,7 +151,7 @@ fn closed_ports(peer: &Peer) -> Vec<Finding> {
         let why = match met {
             Err(Unmet::Refused) => "nothing listens there, or its firewall rejects connections".to_owned(),
             Err(unmet @ (Unmet::Silence | Unmet::NoWay(_) | Unmet::Failed(_))) => {
-                format!("its firewall drops packets to that port ({unmet})")
+                format!("a firewall, there or on the way, drops packets to that port ({unmet})")
             }
             Ok(_) | Err(Unmet::Other(_) | Unmet::Mute) => return None,
         };
@@ -166,7 +174,10 @@ fn no_help(peer: &Peer) -> Option<Finding> {
             .cause("it helps only a few times a minute")
             .fix("run doctor again in a minute"),
         NoHelp::Refused(_) if peer.ip.is_ipv6() => {
-            Finding::ok("peer-no-help", title).cause("it was reached over IPv6, and discovery uses IPv4")
+            Finding::ok("peer-no-help", title).cause("it was reached over IPv6, and these tests use IPv4")
+        }
+        NoHelp::Refused(_) if !peer.on_link && peer.is_found() => {
+            Finding::ok("peer-no-help", title).cause("it is on this link, but in another subnet")
         }
         NoHelp::Refused(_) if !peer.on_link => other_network(peer),
         NoHelp::Refused(_) => Finding::warning("peer-no-help", title)
@@ -189,7 +200,7 @@ fn not_found(peer: &Peer, seen: &Observed) -> Option<Finding> {
     let exchange = peer.exchange.as_ref()?;
     let passes =
         exchange.heard_here.contains(&exchange.here) && exchange.there.heard.contains(&exchange.there.interface);
-    if peer.found_on.is_some() || !peer.on_link || !passes || !seen.mdns {
+    if peer.is_found() || !peer.on_link || !passes || !seen.mdns {
         return None;
     }
     let off = matches!(&peer.who, Some(Ok(who)) if !who.mdns);
@@ -231,18 +242,14 @@ fn way_in(seen: &Observed, via: Via) -> Option<Finding> {
             peer.ip
         )
     } else {
-        format!("this machine's own firewall blocks port {port}: {how}")
+        format!("a firewall, on this machine or on the way, blocks port {port}: {how}")
     };
-    let (protocol, listen) = if via == Via::Tcp { ("tcp", "tcp/4001") } else { ("udp", "udp/4001/quic-v1") };
+    let protocol = if via == Via::Tcp { "tcp" } else { "udp" };
     let mut finding = Finding::warning(code, format!("{name} from {} to port {port} do not arrive", peer.ip))
         .cause(format!(
             "{cause}. This machine can still connect to others, but two such machines cannot connect to each other"
         ))
-        .fix(format!(
-            "allow incoming {protocol} for the program or its port; the port changes at every start unless --listen \
-             sets it, for example --listen /ip4/0.0.0.0/{listen}; then allow that port ({})",
-            HERE.allow_port(protocol, 4001)
-        ))
+        .fix(format!("allow incoming {protocol} for the program or its port ({})", HERE.allow_port(protocol, port)))
         .way(Direction::In)
         .with(peer.ip);
     finding.interface = peer.here.clone();

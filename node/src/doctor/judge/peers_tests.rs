@@ -59,7 +59,7 @@ fn unreachable_peers() {
         assert_eq!((found.interface.as_deref(), found.direction), (Some("eth0"), Some(Direction::Out)));
         assert!(found.cause.contains(words), "{}", found.cause);
     };
-    check([Unmet::Silence, Unmet::Silence], "its firewall drops packets to TCP port 4001, UDP port 4001 (QUIC)");
+    check([Unmet::Silence, Unmet::Silence], "packets to TCP port 4001, UDP port 4001 (QUIC) get no answer");
     check([Unmet::Silence, Unmet::Refused], "nothing listens");
     check([Unmet::Silence, Unmet::NoWay("No route to host".into())], "No route to host");
     let mut seen = dialled([Unmet::Silence, Unmet::Silence]);
@@ -89,7 +89,7 @@ fn a_port_of_ours_is_closed() {
         assert_eq!((found.severity, found.direction), (Severity::Warning, Some(Direction::In)));
         assert_eq!(found.interface.as_deref(), Some("eth0"));
         assert!(found.title.contains(words) && found.title.contains("40000"), "{}", found.title);
-        assert!(found.cause.contains("this machine's own firewall"), "{}", found.cause);
+        assert!(found.cause.contains("a firewall, on this machine or on the way"), "{}", found.cause);
         // If another peer gets in, this machine's firewall is not the only suspect.
         seen.peers.push(peer());
         assert!(the(judge(&seen), code).cause.contains("those from others arrive"));
@@ -119,6 +119,8 @@ fn who_does_not_help_is_told() {
     let mut seen = healthy();
     seen.peers[0].who = Some(Err(NoHelp::Refused(Refusal::Foreign)));
     seen.peers[0].on_link = false;
+    assert_eq!(the(judge(&seen), "peer-no-help").severity, Severity::Ok, "it was heard, so it is on this link");
+    seen.peers[0].found_on = None;
     the(judge(&seen), "other-network");
 }
 

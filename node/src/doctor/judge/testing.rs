@@ -33,6 +33,8 @@ pub(super) fn peer() -> Peer {
     Peer {
         ip: PEER.parse().unwrap(),
         found_on: Some("eth0".into()),
+        by_fallback: false,
+        transfer: None,
         dials: vec![
             (format!("/ip4/{PEER}/tcp/4001").parse().unwrap(), Ok(met())),
             (format!("/ip4/{PEER}/udp/4001/quic-v1").parse().unwrap(), Ok(met())),
@@ -59,6 +61,8 @@ pub(super) fn healthy() -> Observed {
     Observed {
         mdns: true,
         undialable: Vec::new(),
+        unresolved: Vec::new(),
+        connected: Vec::new(),
         interfaces: vec![interface("lo", Kind::Loopback, "127.0.0.1"), interface("eth0", Kind::Lan, "10.77.0.1")],
         routes: Routes {
             default: Some("eth0".into()),

@@ -1,4 +1,4 @@
-//! The peers that were announced by the network or by this machine.
+//! The peers that were announced by the network, by this machine or by members.
 
 use std::{
     cmp::Reverse,
@@ -20,6 +20,13 @@ pub(super) const MAX_ON_HOST: usize = 16;
 pub(super) const MAX_ADDRESSES: usize = 8;
 /// How many dials may be in progress to peers that this node has never reached.
 pub(super) const MAX_UNSURE: usize = 16;
+/// The same once [`WELL_CONNECTED`] peers are connected. The rest is not urgent, and in a crowd that starts together,
+/// more handshakes at once would only time out.
+const MAX_UNSURE_LATER: usize = 2;
+const WELL_CONNECTED: usize = 8;
+/// A connection that ends sooner than this was refused. The pause after it doubles each time, up to [`REFUSED_PAUSE`].
+const BRIEF: Duration = Duration::from_secs(1);
+const REFUSED_PAUSE: Duration = Duration::from_secs(60);
 /// How long the node with the higher peer id waits for the other one to dial.
 pub(super) const WAIT: Duration = Duration::from_secs(3);
 /// The first and the longest pause between attempts.
@@ -51,6 +58,8 @@ struct Found {
     seen: Instant,
     /// When the peer was last connected.
     met: Option<Instant>,
+    /// How many connections in a row ended at once.
+    refusals: u32,
     dialing: bool,
 }
 
@@ -71,8 +80,14 @@ impl Founds {
         std::mem::take(&mut self.dropped)
     }
 
+    /// Whether the peer was announced nearby, and not only named by a member.
     pub(super) fn has(&self, peer: &PeerId) -> bool {
-        self.peers.contains_key(peer)
+        self.peers.get(peer).is_some_and(|found| found.addresses.iter().any(|known| known.source != Source::Member))
+    }
+
+    /// Whether a peer waits for which no dial has failed.
+    pub(super) fn any_untried(&self, connected: &BTreeSet<PeerId>) -> bool {
+        self.peers.iter().any(|(peer, found)| found.idle(peer, connected) && found.vain == 0)
     }
 
     pub(super) fn remove(&mut self, peer: &PeerId) {
@@ -91,7 +106,7 @@ impl Founds {
         if !self.peers.contains_key(&peer) && !self.make_room(source, &address, connected) {
             return;
         }
-        if let Some(host) = ip(&address).filter(|_| source == Source::Network) {
+        if let Some(host) = ip(&address).filter(|_| source != Source::Machine) {
             self.doubts.announced(now, host);
         }
         let next = now + self.politeness(&peer);
@@ -103,11 +118,12 @@ impl Founds {
             pause: PAUSE.0,
             seen: now,
             met: connected.contains(&peer).then_some(now),
+            refusals: 0,
             dialing: false,
         });
         found.seen = now;
         if let Some(known) = found.addresses.iter_mut().find(|known| known.address == address) {
-            if source == Source::Machine {
+            if source == Source::Machine || known.source == Source::Member {
                 known.source = source;
             }
             return;
@@ -134,8 +150,12 @@ impl Founds {
     }
 
     pub(super) fn disconnected(&mut self, now: Instant, peer: &PeerId, random: &mut StdRng) {
-        let next = now + jittered(random, PAUSE.0) + self.politeness(peer);
+        let polite = self.politeness(peer);
         if let Some(found) = self.peers.get_mut(peer) {
+            let refused = found.met.is_some_and(|met| now.saturating_duration_since(met) < BRIEF);
+            found.refusals = if refused { found.refusals.saturating_add(1) } else { 0 };
+            let pause = PAUSE.0.saturating_mul(2_u32.saturating_pow(found.refusals.saturating_sub(1)));
+            let next = now + jittered(random, pause.min(REFUSED_PAUSE)) + polite;
             found.seen = now;
             found.met = Some(now);
             found.tried = 0;
@@ -206,7 +226,7 @@ impl Founds {
     pub(super) fn next(&mut self, now: Instant, connected: &BTreeSet<PeerId>) -> Option<Dial> {
         let idle = self.peers.iter().filter(|(peer, found)| found.idle(peer, connected));
         let due = idle.filter_map(|(peer, found)| {
-            let (at, address, sure) = self.ready(now, found)?;
+            let (at, address, sure) = self.ready(now, found, connected.len())?;
             let rank = (!sure, (!sure).then(|| self.doubts.rank(&address.address)), at);
             (at <= now).then(|| (rank, *peer, address.address.clone(), sure))
         });
@@ -220,17 +240,18 @@ impl Founds {
 
     pub(super) fn deadline(&self, now: Instant, connected: &BTreeSet<PeerId>) -> Option<Instant> {
         let idle = self.peers.iter().filter(|(peer, found)| found.idle(peer, connected));
-        idle.filter_map(|(_, found)| Some(self.ready(now, found)?.0)).min()
+        idle.filter_map(|(_, found)| Some(self.ready(now, found, connected.len())?.0)).min()
     }
 
     /// Returns when a peer can be dialled, at which address, and whether the peer is sure to be there.
-    fn ready<'a>(&self, now: Instant, found: &'a Found) -> Option<(Instant, &'a Address, bool)> {
+    fn ready<'a>(&self, now: Instant, found: &'a Found, connected: usize) -> Option<(Instant, &'a Address, bool)> {
+        let max_unsure = if connected < WELL_CONNECTED { MAX_UNSURE } else { MAX_UNSURE_LATER };
         let ready = found.addresses.iter().filter_map(|address| {
             if found.is_sure(now, address) {
                 return Some((found.next, address, true));
             }
             let busy = ip(&address.address).is_some_and(|ip| self.unsure.contains_key(&ip));
-            if busy || self.unsure.len() >= MAX_UNSURE {
+            if busy || self.unsure.len() >= max_unsure {
                 return None;
             }
             Some((
@@ -260,12 +281,12 @@ impl Founds {
     /// longest ago.
     fn make_room(&mut self, source: Source, address: &Multiaddr, connected: &BTreeSet<PeerId>) -> bool {
         let mut on_host: BTreeMap<IpAddr, usize> = BTreeMap::new();
-        let told = |found: &Found| found.addresses.front().filter(|first| first.source == Source::Network)?.ip();
+        let told = |found: &Found| found.addresses.front().filter(|first| first.source != Source::Machine)?.ip();
         let idle = || self.peers.iter().filter(|(peer, found)| found.idle(peer, connected));
         for host in idle().filter_map(|(_, found)| told(found)) {
             *on_host.entry(host).or_default() += 1;
         }
-        let host = ip(address).filter(|_| source == Source::Network);
+        let host = ip(address).filter(|_| source != Source::Machine);
         let full = host.filter(|host| on_host.get(host).is_some_and(|count| *count >= MAX_ON_HOST));
         if full.is_none() && self.peers.len() < MAX_KNOWN {
             return true;
@@ -316,7 +337,7 @@ impl Found {
         if self.addresses.len() < MAX_ADDRESSES {
             return true;
         }
-        let worst = self.addresses.iter().rposition(|known| !known.reached && known.source == Source::Network);
+        let worst = self.addresses.iter().rposition(|known| !known.reached && known.source != Source::Machine);
         worst.is_some_and(|at| self.addresses.remove(at).is_some())
     }
 

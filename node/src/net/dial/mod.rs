@@ -1,15 +1,18 @@
 //! Decides which peers to dial, and when. It does no I/O and has no clock of its own.
 //!
 //! There are two kinds of targets:
-//! * [`found`] peers were announced by the network or the run directory. Of two that see each other, the one with the lower
+//! * [`found`] peers were announced by the network, the run directory or a room's member. Of two that see each other, the one with the lower
 //!   peer id dials at once and the other after a while, so that they do not end up with two connections. A lost peer is
 //!   dialled again, and forgotten when nothing has been heard of it for long.
-//! * [`wanted`] addresses were given by the user. They are dialled for ever.
+//! * [`wanted`] addresses were given by the user, or are remembered. They are dialled for ever.
 //!
 //! Announcements from the network may be forged to have somebody dialled who is no peer. So if this node has never reached a
 //! peer at its address, three limits apply. Few dials go to that address, whichever peer is announced there ([`doubt`]).
 //! Only one dial at a time goes to that host. And such dials never take up all the places, so that they do not delay other
 //! peers.
+//!
+//! A node dials only so many found peers. At that limit it keeps its connections, and now and then trades one for a peer
+//! that waits, so that a crowd does not stay divided.
 //!
 //! Every dial tries one address. Trying several at once would be faster if some of them are dead. But each one that succeeds
 //! is a connection that the other side must process, and all but one would be closed again at once.
@@ -24,18 +27,22 @@ use std::{
 };
 
 use libp2p::{Multiaddr, PeerId};
-use rand::{RngExt, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng, seq::IteratorRandom};
 
 use self::{found::Founds, wanted::Wanteds};
 use super::{
-    address::{Dialable, dialable},
+    address::{Dialable, dialable, dialable_or_named},
     error::ConnectError,
 };
 
-pub(super) use wanted::MAX_WANTED;
+pub(super) use wanted::{MAX_WANTED, Reason};
 
 /// How many dials may be in progress.
 const MAX_IN_FLIGHT: usize = 24;
+/// How many connections to found peers a node opens. With those that others open, 200 nodes form a full mesh.
+pub(super) const MAX_FOUND_DIALLED: usize = 128;
+/// How often one of them is traded at that limit.
+const ROTATION: Duration = Duration::from_secs(10 * 60);
 /// How many refused peers are remembered.
 const MAX_REFUSED: usize = 256;
 
@@ -63,6 +70,8 @@ pub(super) enum Source {
     Machine,
     /// The network, where anybody can announce anything.
     Network,
+    /// A member record, in which a member can name any address.
+    Member,
 }
 
 /// Why a dial did not lead to a connection.
@@ -85,6 +94,9 @@ pub(super) struct Dialer {
     found: Founds,
     wanted: Wanteds,
     connected: BTreeSet<PeerId>,
+    /// The found peers that this node has dialled, and when it next trades one of them.
+    dialled: BTreeSet<PeerId>,
+    rotate_at: Option<Instant>,
     refused: BTreeMap<PeerId, Instant>,
     in_flight: usize,
     random: StdRng,
@@ -99,6 +111,8 @@ impl Dialer {
             found: Founds::new(me),
             wanted: Wanteds::default(),
             connected: BTreeSet::new(),
+            dialled: BTreeSet::new(),
+            rotate_at: None,
             refused: BTreeMap::new(),
             in_flight: 0,
             random: StdRng::seed_from_u64(seed),
@@ -112,14 +126,45 @@ impl Dialer {
     }
 
     /// Adds an address to which the user always wants a connection.
-    pub(super) fn want(&mut self, now: Instant, address: &Multiaddr) -> Result<(), ConnectError> {
+    pub(super) fn want(&mut self, now: Instant, address: &Multiaddr, reason: Reason) -> Result<(), ConnectError> {
         let Dialable { address: bare, peer } =
-            dialable(address).ok_or_else(|| ConnectError::Unsupported(address.clone()))?;
+            dialable_or_named(address).ok_or_else(|| ConnectError::Unsupported(address.clone()))?;
         if peer == Some(self.me) {
             return Err(ConnectError::Own(address.clone()));
         }
         self.due = None;
-        self.wanted.want(now, bare, peer)
+        self.wanted.want(now, bare, peer, reason)
+    }
+
+    /// Stops dialling an address without a peer id. Returns whether it was wanted.
+    pub(super) fn unwant(&mut self, bare: &Multiaddr) -> bool {
+        self.due = None;
+        self.wanted.remove(bare)
+    }
+
+    /// The wanted addresses whose peers are connected.
+    pub(super) fn working(&self) -> impl Iterator<Item = (&Multiaddr, PeerId, Reason)> {
+        self.wanted.peers().filter(|(_, peer, _)| self.connected.contains(peer))
+    }
+
+    /// Returns a peer to disconnect from, if it is time to trade a connection.
+    pub(super) fn rotate(&mut self, now: Instant) -> Option<PeerId> {
+        if self.dialled.len() < MAX_FOUND_DIALLED || !self.found.any_untried(&self.connected) {
+            self.rotate_at = None;
+            return None;
+        }
+        if now < *self.rotate_at.get_or_insert_with(|| now + jittered(&mut self.random, ROTATION)) {
+            return None;
+        }
+        self.rotate_at = None;
+        let peer = *self.dialled.iter().choose(&mut self.random)?;
+        // Otherwise it would be dialled again first.
+        self.found.remove(&peer);
+        Some(peer)
+    }
+
+    fn may_dial_found(&self) -> bool {
+        self.dialled.len() + self.in_flight < MAX_FOUND_DIALLED
     }
 
     /// Handles the announcement that this peer is at this address.
@@ -162,6 +207,7 @@ impl Dialer {
     /// Notes that the last connection to this peer has ended.
     pub(super) fn disconnected(&mut self, now: Instant, peer: PeerId) {
         self.connected.remove(&peer);
+        self.dialled.remove(&peer);
         self.due = None;
         self.found.disconnected(now, &peer, &mut self.random);
         self.wanted.disconnected(now, &peer, &mut self.random);
@@ -173,7 +219,10 @@ impl Dialer {
         self.due = None;
         let bare = dialable(address).map_or_else(|| address.clone(), |dialable| dialable.address);
         match target {
-            Target::Found(expected) => self.found.reached(expected, &bare),
+            Target::Found(expected) => {
+                self.dialled.insert(peer);
+                self.found.reached(expected, &bare);
+            }
             Target::Wanted(wanted) => self.wanted.reached(wanted, peer),
         }
     }
@@ -198,7 +247,11 @@ impl Dialer {
             return None;
         }
         self.due = None;
-        let dial = self.wanted.next(now, &self.connected).or_else(|| self.found.next(now, &self.connected))?;
+        let dial = match self.wanted.next(now, &self.connected) {
+            Some(dial) => dial,
+            None if self.may_dial_found() => self.found.next(now, &self.connected)?,
+            None => return None,
+        };
         self.in_flight += 1;
         Some(dial)
     }
@@ -208,8 +261,10 @@ impl Dialer {
         if self.in_flight >= MAX_IN_FLIGHT {
             return None;
         }
+        let may_dial_found = self.may_dial_found();
         let Self { found, wanted, connected, .. } = self;
-        let due = || [found.deadline(now, connected), wanted.deadline(connected)].into_iter().flatten().min();
+        let found = || may_dial_found.then(|| found.deadline(now, connected)).flatten();
+        let due = || [found(), wanted.deadline(connected)].into_iter().flatten().min();
         *self.due.get_or_insert_with(due)
     }
 

@@ -219,7 +219,7 @@ fn peers_and_addresses_are_bounded_and_the_crowd_makes_way() {
     let later = now + 10 * SECOND;
     let dials: Vec<Dial> = std::iter::from_fn(|| dialer.next(later)).collect();
     assert_eq!(dials.len(), MAX_UNSURE);
-    dialer.want(later, &addr("/ip4/10.0.0.7/tcp/1")).unwrap();
+    dialer.want(later, &addr("/ip4/10.0.0.7/tcp/1"), Reason::Given).unwrap();
     assert!(dialer.next(later).is_some(), "there is always a place for whom a person wants");
     assert_eq!(dialer.deadline(later), None, "a dial has to end first");
     dialer.failed(later, &dials[0].target, &dials[0].address, Failure::Unreachable);
@@ -306,7 +306,7 @@ fn an_address_of_somebody_else_is_dropped() {
 fn a_wanted_address_is_dialled_for_ever() {
     let (mut dialer, start, peer, _) = setup();
     let address = addr("/ip4/10.0.0.1/tcp/1");
-    dialer.want(start, &address).unwrap();
+    dialer.want(start, &address, Reason::Given).unwrap();
     let mut now = start;
     let mut told = 0;
     for _ in 0..2000 {
@@ -331,7 +331,7 @@ fn a_wanted_address_is_dialled_for_ever() {
 fn a_wanted_peer_that_has_restarted_is_taken_as_it_is() {
     let (mut dialer, now, before, after) = setup();
     let bare = addr("/ip4/10.0.0.1/tcp/1");
-    dialer.want(now, &bare.clone().with_p2p(before).unwrap()).unwrap();
+    dialer.want(now, &bare.clone().with_p2p(before).unwrap(), Reason::Given).unwrap();
     let dial = dialer.next(now).unwrap();
     assert_eq!(dial.peer, Some(before));
     dialer.failed(now, &dial.target, &bare, Failure::OtherPeer);
@@ -347,25 +347,61 @@ fn what_cannot_be_wanted_says_why() {
     let (mut dialer, now, _, _) = setup();
     let me = dialer.me;
     let own = addr("/ip4/10.0.0.1/tcp/1").with_p2p(me).unwrap();
-    assert_eq!(dialer.want(now, &own), Err(ConnectError::Own(own)));
-    let strange = addr("/dns4/example.org/tcp/1");
-    assert_eq!(dialer.want(now, &strange), Err(ConnectError::Unsupported(strange)));
+    assert_eq!(dialer.want(now, &own, Reason::Given), Err(ConnectError::Own(own)));
+    let strange = addr("/dns4/example.org/udp/1");
+    assert_eq!(dialer.want(now, &strange, Reason::Given), Err(ConnectError::Unsupported(strange)));
     for port in 1..=MAX_WANTED {
-        dialer.want(now, &addr(&format!("/ip4/10.0.0.1/tcp/{port}"))).unwrap();
+        dialer.want(now, &addr(&format!("/ip4/10.0.0.1/tcp/{port}")), Reason::Given).unwrap();
     }
-    assert_eq!(dialer.want(now, &addr("/ip4/10.0.0.2/tcp/1")), Err(ConnectError::TooMany(MAX_WANTED)));
-    dialer.want(now, &addr("/ip4/10.0.0.1/tcp/1")).unwrap();
+    assert_eq!(dialer.want(now, &addr("/ip4/10.0.0.2/tcp/1"), Reason::Given), Err(ConnectError::TooMany(MAX_WANTED)));
+    dialer.want(now, &addr("/ip4/10.0.0.1/tcp/1"), Reason::Given).unwrap();
 }
 
 #[test]
 fn an_own_address_is_told_once_and_dialled_again_in_case_it_changes_hands() {
     let (mut dialer, now, _, _) = setup();
     let address = addr("/ip4/10.0.0.1/tcp/1");
-    dialer.want(now, &address).unwrap();
+    dialer.want(now, &address, Reason::Given).unwrap();
     let dial = dialer.next(now).unwrap();
     assert!(dialer.failed(now, &dial.target, &address, Failure::Myself));
     let later = dialer.deadline(now).unwrap();
     assert!(later > now + 10 * SECOND);
     assert!(dialer.next(later).is_some());
     assert!(!dialer.failed(later, &dial.target, &address, Failure::Myself));
+}
+
+#[test]
+fn dial_limit_keeps_connections_and_rotates_slowly() {
+    let (mut dialer, start, ..) = setup();
+    for n in 0..MAX_FOUND_DIALLED + 10 {
+        dialer.seen(start, Source::Network, PeerId::random(), &addr(&format!("/ip4/10.0.0.{}/tcp/1", n + 1)));
+    }
+    let (mut dials, mut rotations) = (0, 0);
+    for second in 0..3600 {
+        let now = start + second * SECOND;
+        while let Some(dial) = dialer.next(now) {
+            meet(&mut dialer, now, &dial);
+            dials += 1;
+        }
+        if let Some(peer) = dialer.rotate(now) {
+            dialer.disconnected(now, peer);
+            rotations += 1;
+        }
+    }
+    assert!((4..=8).contains(&rotations), "{rotations}");
+    assert_eq!(dials, MAX_FOUND_DIALLED + rotations);
+}
+
+#[test]
+fn peer_that_closes_at_once_is_dialled_ever_less() {
+    let (mut dialer, start, peer, _) = setup();
+    dialer.seen(start, Source::Network, peer, &addr(SOMEWHERE));
+    let mut now = start;
+    for _ in 0..10 {
+        let dial = dialer.next(now).unwrap();
+        meet(&mut dialer, now, &dial);
+        dialer.disconnected(now, peer);
+        now = dialer.deadline(now).unwrap();
+    }
+    assert!(now > start + 120 * SECOND);
 }

@@ -18,6 +18,20 @@ const PAUSE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs
 /// The pause after a connection was lost.
 const LOST: Duration = Duration::from_millis(500);
 
+/// The longest pause for an address that is only remembered. Its host may be on another network for weeks.
+const REMEMBERED_PAUSE: Duration = Duration::from_secs(60);
+
+/// Why an address is dialled.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::net) enum Reason {
+    /// The user gave it for this run.
+    Given,
+    /// It is in the address book. The user is not told if it fails.
+    Remembered,
+    /// The user gave it, and it goes into the address book once it works.
+    GivenToRemember,
+}
+
 /// All wanted addresses.
 #[derive(Debug, Default)]
 pub(super) struct Wanteds(BTreeMap<Multiaddr, Wanted>);
@@ -31,20 +45,40 @@ struct Wanted {
     dialing: bool,
     /// The user has been told that nobody answers there.
     told: bool,
+    reason: Reason,
 }
 
 impl Wanteds {
-    pub(super) fn want(&mut self, now: Instant, bare: Multiaddr, peer: Option<PeerId>) -> Result<(), ConnectError> {
+    pub(super) fn want(
+        &mut self,
+        now: Instant,
+        bare: Multiaddr,
+        peer: Option<PeerId>,
+        reason: Reason,
+    ) -> Result<(), ConnectError> {
         if !self.0.contains_key(&bare) && self.0.len() >= MAX_WANTED {
             return Err(ConnectError::TooMany(MAX_WANTED));
         }
-        let fresh = Wanted { peer, next: now, pause: PAUSE.0, dialing: false, told: false };
+        let fresh = Wanted { peer, next: now, pause: PAUSE.0, dialing: false, told: false, reason };
         let wanted = self.0.entry(bare).or_insert(fresh);
+        if wanted.reason != reason {
+            wanted.reason = Reason::GivenToRemember;
+        }
+        wanted.told = false;
         wanted.next = now;
         if peer.is_some() && !wanted.dialing {
             wanted.peer = peer;
         }
         Ok(())
+    }
+
+    pub(super) fn remove(&mut self, bare: &Multiaddr) -> bool {
+        self.0.remove(bare).is_some()
+    }
+
+    /// The addresses whose peers are known.
+    pub(super) fn peers(&self) -> impl Iterator<Item = (&Multiaddr, PeerId, Reason)> {
+        self.0.iter().filter_map(|(address, wanted)| Some((address, wanted.peer?, wanted.reason)))
     }
 
     fn of(&mut self, peer: &PeerId) -> impl Iterator<Item = &mut Wanted> {
@@ -91,8 +125,9 @@ impl Wanteds {
         if failure == Failure::Unneeded {
             return false;
         }
-        wanted.pause = (wanted.pause * 2).min(PAUSE.1);
-        !std::mem::replace(&mut wanted.told, true)
+        let is_given = wanted.reason != Reason::Remembered;
+        wanted.pause = (wanted.pause * 2).min(if is_given { PAUSE.1 } else { REMEMBERED_PAUSE });
+        is_given && !std::mem::replace(&mut wanted.told, true)
     }
 
     pub(super) fn next(&mut self, now: Instant, connected: &BTreeSet<PeerId>) -> Option<Dial> {

@@ -1,24 +1,25 @@
 //! mDNS without I/O: packets and times go in, packets and found peers come out.
 //!
 //! A result is only a claim. It is accepted under these conditions: the address belongs to the host that sent the packet,
-//! that host is on the link on which the packet arrived, and the address is not a loopback address. A host with several
-//! interfaces announces itself on each. So a packet can only lead to its apparent sender. A sender can be forged, and the
-//! code that dials is prepared for that.
+//! and it is not a loopback address. A host with several interfaces announces itself on each. So a packet can only lead to
+//! its apparent sender. A sender can be forged, and the code that dials is prepared for that.
 
 use std::{
-    collections::BTreeMap,
-    net::{IpAddr, Ipv4Addr},
+    collections::{BTreeMap, BTreeSet},
+    net::IpAddr,
     time::Instant,
 };
 
-use libp2p::{Multiaddr, PeerId, multiaddr::Protocol};
+use libp2p::{Multiaddr, PeerId};
 use rand::{RngExt, SeedableRng, distr::Alphanumeric, rngs::StdRng};
 
 use super::{
     heard::Heard,
+    link::Link,
     voice::{Say, Voice},
     wire::{self, Said},
 };
+use crate::net::address::{ip, tcp};
 
 /// The length of the random name that connects the records of a node's answer. It reveals nothing about the node.
 const NAME: usize = 32;
@@ -26,31 +27,34 @@ const NAME: usize = 32;
 /// What the core wants done.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Output {
-    /// Send this packet to the multicast group, from this address and on its link.
-    Send(Ipv4Addr, Vec<u8>),
+    /// Send this packet to all hosts of this link.
+    Send(Link, Vec<u8>),
     /// Report that this peer is said to be at this address.
     Found(PeerId, Multiaddr),
 }
 
-/// The state of a node's mDNS. A link is identified by this machine's address on it.
+/// The state of a node's mDNS.
 #[derive(Debug)]
 pub(super) struct Core {
     me: PeerId,
     name: String,
-    links: BTreeMap<Ipv4Addr, Link>,
+    links: BTreeMap<Link, State>,
     listening: Vec<Multiaddr>,
-    alone: bool,
-    /// The id of the last question, by which the node recognises its own questions.
-    asked: u16,
+    connected: BTreeSet<PeerId>,
     heard: Heard,
     random: StdRng,
 }
 
+/// The state of one link.
 #[derive(Debug)]
-struct Link {
+struct State {
     voice: Voice,
     /// The addresses at which this node can be reached on the link.
     own: Vec<Multiaddr>,
+    /// The id of the last question, by which the node recognises its own questions.
+    asked: u16,
+    /// Whether a browser waits for the name of the service.
+    enumerated: bool,
 }
 
 impl Core {
@@ -62,21 +66,19 @@ impl Core {
             name: name.collect(),
             links: BTreeMap::new(),
             listening: Vec::new(),
-            alone: true,
-            asked: 0,
+            connected: BTreeSet::new(),
             heard: Heard::new(now),
             random,
         }
     }
 
     /// Sets the links to be served.
-    pub(super) fn links(&mut self, now: Instant, addresses: &[Ipv4Addr]) {
-        self.links.retain(|address, _| addresses.contains(address));
-        for address in addresses {
-            if !self.links.contains_key(address) {
-                let own = own(&self.listening, *address);
-                let voice = Voice::new(now, &mut self.random);
-                self.links.insert(*address, Link { voice, own });
+    pub(super) fn links(&mut self, now: Instant, links: &[Link]) {
+        self.links.retain(|link, _| links.contains(link));
+        for link in links {
+            if !self.links.contains_key(link) {
+                let (own, voice) = (own(&self.listening, link), Voice::new(now, &mut self.random));
+                self.links.insert(link.clone(), State { voice, own, asked: 0, enumerated: false });
             }
         }
     }
@@ -84,21 +86,21 @@ impl Core {
     /// Sets the addresses on which this node listens. Those that are on none of the links are not announced.
     pub(super) fn listening(&mut self, now: Instant, addresses: Vec<Multiaddr>) {
         self.listening = addresses;
-        for (address, link) in &mut self.links {
-            let own = own(&self.listening, *address);
-            if link.own != own {
-                link.own = own;
-                link.voice.tell(now, &mut self.random);
+        for (link, state) in &mut self.links {
+            let own = own(&self.listening, link);
+            if state.own != own {
+                state.own = own;
+                state.voice.announce(now, &mut self.random);
             }
         }
     }
 
-    /// Sets whether the node has no peers. When it has just lost its last one, discovery begins anew.
-    pub(super) fn alone(&mut self, now: Instant, alone: bool) {
-        if alone && !self.alone {
+    /// Sets the connected peers. When the node has just lost its last one, discovery begins anew.
+    pub(super) fn connected(&mut self, now: Instant, peers: BTreeSet<PeerId>) {
+        if peers.is_empty() && !self.connected.is_empty() {
             self.begin(now);
         }
-        self.alone = alone;
+        self.connected = peers;
     }
 
     /// Begins discovery anew on all links, and reports known peers again when they are heard again.
@@ -110,22 +112,35 @@ impl Core {
     }
 
     /// Handles a packet from a host on a link. Returns false if the packet was ignored because there were too many.
-    pub(super) fn hears(&mut self, now: Instant, on: Ipv4Addr, from: Ipv4Addr, packet: &[u8]) -> bool {
-        let Some(link) = self.links.get_mut(&on) else { return true };
-        if !wire::is_about_nodes(packet) {
+    pub(super) fn hears(&mut self, now: Instant, on: &Link, from: IpAddr, packet: &[u8]) -> bool {
+        let Some(state) = self.links.get_mut(on) else { return true };
+        if !wire::is_about_nodes(packet, &self.name) {
             return true;
         }
-        let host = IpAddr::V4(from);
-        if !self.heard.admits(now, host) {
+        if !self.heard.admits(now, from) {
             return false;
         }
-        match wire::understand(packet) {
-            Some(Said::Asks(id)) if from == on && id == self.asked => {}
-            Some(Said::Asks(_)) => link.voice.heard_question(now, self.alone, &mut self.random),
+        let peers = self.connected.len();
+        match wire::understand(packet, &self.name) {
+            Some(Said::Asks(id)) if from == on.address && id == state.asked => {}
+            Some(Said::Asks(_)) => state.voice.heard_question(now, peers, &mut self.random),
+            Some(said @ (Said::Browses | Said::Enumerates)) => {
+                state.enumerated |= said == Said::Enumerates;
+                state.voice.answer(now, peers, &mut self.random);
+            }
+            Some(Said::Resolves) => state.voice.announce(now, &mut self.random),
             Some(Said::Tells(told)) => {
+                if told.iter().any(|(peer, _)| self.connected.contains(peer)) {
+                    state.voice.heard_answer();
+                }
+                // Two hosts that both have IPv4 meet over that, so that they do not connect twice.
+                let has_ipv4 = told.iter().any(|(_, address)| ip(address).is_some_and(|ip| ip.is_ipv4()));
+                if from.is_ipv6() && has_ipv4 && on.announced.iter().any(IpAddr::is_ipv4) {
+                    return true;
+                }
                 for (peer, address) in told {
-                    if peer != self.me && !from.is_loopback() && ip4(&address) == Some(from) {
-                        self.heard.tells(now, host, peer, address);
+                    if peer != self.me && !from.is_loopback() && ip(&address) == Some(from) {
+                        self.heard.tells(now, from, peer, address);
                     }
                 }
             }
@@ -136,18 +151,18 @@ impl Core {
 
     /// Returns the next thing to do now, if any.
     pub(super) fn next(&mut self, now: Instant) -> Option<Output> {
-        for (address, link) in &mut self.links {
-            while let Some(say) = link.voice.next(now, self.alone, &mut self.random) {
+        for (link, state) in &mut self.links {
+            while let Some(say) = state.voice.next(now, self.connected.len(), &mut self.random) {
+                self.heard.forget(now);
                 let packet = match say {
                     Say::Question => {
-                        self.asked = self.random.random();
-                        self.heard.forget(now);
-                        Some(wire::question(self.asked))
+                        state.asked = self.random.random();
+                        Some(wire::question(state.asked))
                     }
-                    Say::Answer => wire::answer(&self.name, self.me, &link.own),
+                    Say::Answer => wire::answer(&self.name, self.me, &state.own, std::mem::take(&mut state.enumerated)),
                 };
                 if let Some(packet) = packet {
-                    return Some(Output::Send(*address, packet));
+                    return Some(Output::Send(link.clone(), packet));
                 }
             }
         }
@@ -160,16 +175,12 @@ impl Core {
     }
 }
 
-/// Returns the addresses that are on the link of this one.
-fn own(listening: &[Multiaddr], link: Ipv4Addr) -> Vec<Multiaddr> {
-    listening.iter().filter(|address| ip4(address) == Some(link)).cloned().collect()
-}
-
-fn ip4(address: &Multiaddr) -> Option<Ipv4Addr> {
-    match address.iter().next()? {
-        Protocol::Ip4(ip) => Some(ip),
-        _ => None,
-    }
+/// Returns the addresses to announce on a link. TCP comes first, because the SRV record has the first one's port.
+fn own(listening: &[Multiaddr], link: &Link) -> Vec<Multiaddr> {
+    let on_link = |address: &&Multiaddr| ip(address).is_some_and(|ip| link.announced.contains(&ip));
+    let mut own: Vec<Multiaddr> = listening.iter().filter(on_link).cloned().collect();
+    own.sort_by_key(|address| (tcp(address).is_none(), ip(address) != Some(link.address)));
+    own
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
-use std::time::Duration;
+use std::{net::Ipv4Addr, time::Duration};
 
-use super::*;
+use super::{super::link::Medium, *};
 
 const SECOND: Duration = Duration::from_secs(1);
 const ANN: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 1);
@@ -10,11 +10,28 @@ fn tcp(ip: Ipv4Addr, port: u16) -> Multiaddr {
     format!("/ip4/{ip}/tcp/{port}").parse().unwrap()
 }
 
+fn link(ip: Ipv4Addr) -> Link {
+    let (interface, address) = ("eth0".to_owned(), ip.into());
+    Link {
+        medium: Medium::Multicast,
+        interface,
+        index: None,
+        address,
+        prefix: 24,
+        announced: vec![address],
+        essential: true,
+    }
+}
+
+fn answer(name: &str, peer: PeerId, addresses: &[Multiaddr]) -> Vec<u8> {
+    wire::answer(name, peer, addresses, false).unwrap()
+}
+
 /// A node with one link.
 fn node(now: Instant, ip: Ipv4Addr, seed: u64) -> Core {
     let mut node = Core::new(now, PeerId::random(), seed);
     node.listening(now, vec![tcp(Ipv4Addr::LOCALHOST, 4001), tcp(ip, 4001)]);
-    node.links(now, &[ip]);
+    node.links(now, &[link(ip)]);
     node
 }
 
@@ -28,10 +45,10 @@ fn talk(start: Instant, ms: std::ops::Range<u64>, nodes: &mut [(Ipv4Addr, Core)]
                 match output {
                     Output::Found(_, address) => found.push((ms, n, address)),
                     Output::Send(from, packet) => {
-                        assert_eq!(from, nodes[n].0);
+                        assert_eq!(from, link(nodes[n].0));
                         // The sender receives its own packet, too.
                         for (on, node) in nodes.iter_mut() {
-                            assert!(node.hears(now, *on, from, &packet));
+                            assert!(node.hears(now, &link(*on), from.address, &packet));
                         }
                     }
                 }
@@ -49,10 +66,12 @@ fn two_nodes_find_each_other_at_once_and_are_told_of_again() {
     assert_eq!(found.iter().map(|(_, n, address)| (*n, address.clone())).collect::<Vec<_>>().len(), 2, "{found:?}");
     assert!(found.contains(&(found[0].0, 0, tcp(BOB, 4001))) || found.contains(&(found[0].0, 1, tcp(ANN, 4001))));
     for (_, node) in &mut nodes {
-        node.alone(start, false);
+        node.connected(start, [PeerId::random()].into());
     }
     let again = talk(start, 300..120_000, &mut nodes);
-    assert!((4..=8).contains(&again.len()), "{again:?}");
+    for node in 0..2 {
+        assert!((1..=4).contains(&again.iter().filter(|(_, n, _)| *n == node).count()), "{again:?}");
+    }
 }
 
 #[test]
@@ -83,11 +102,11 @@ fn a_packet_leads_nowhere_but_to_its_sender() {
     let victim = Ipv4Addr::new(10, 0, 0, 66);
     let addresses =
         [tcp(victim, 80), tcp(Ipv4Addr::LOCALHOST, 80), tcp(BOB, 1), "/dns4/example.org/tcp/80".parse().unwrap()];
-    let packet = wire::answer("somebody", PeerId::random(), &addresses).unwrap();
-    assert!(ann.hears(now, ANN, BOB, &packet));
+    let packet = answer("somebody", PeerId::random(), &addresses);
+    assert!(ann.hears(now, &link(ANN), BOB.into(), &packet));
     // Packets are ignored if they arrive on an unknown link, or speak in the name of this node.
-    assert!(ann.hears(now, BOB, victim, &packet));
-    assert!(ann.hears(now, ANN, BOB, &wire::answer("ann", ann.me, &[tcp(BOB, 2)]).unwrap()));
+    assert!(ann.hears(now, &link(BOB), victim.into(), &packet));
+    assert!(ann.hears(now, &link(ANN), BOB.into(), &answer("ann", ann.me, &[tcp(BOB, 2)])));
     let found: Vec<_> = std::iter::from_fn(|| ann.next(now)).collect();
     assert!(matches!(&found[..], [Output::Found(_, address)] if *address == tcp(BOB, 1)), "{found:?}");
 }
@@ -103,15 +122,11 @@ fn a_crowd_of_forged_hosts_hides_nobody() {
         for n in 0..10_u32 {
             let host = Ipv4Addr::from(0x0a00_0003 + (ms as u32 * 10 + n) % 250);
             let addresses: Vec<_> = (1..=8).map(|port| tcp(host, port)).collect();
-            ann.hears(now, ANN, host, &wire::answer("fake", PeerId::random(), &addresses).unwrap());
+            ann.hears(now, &link(ANN), host.into(), &answer("fake", PeerId::random(), &addresses));
         }
         if ms == 3000 {
-            assert!(ann.hears(
-                now,
-                ANN,
-                BOB,
-                &wire::answer("bob", PeerId::random(), std::slice::from_ref(&honest)).unwrap()
-            ));
+            let packet = answer("bob", PeerId::random(), std::slice::from_ref(&honest));
+            assert!(ann.hears(now, &link(ANN), BOB.into(), &packet));
         }
         while let Some(output) = ann.next(now) {
             if matches!(output, Output::Found(_, address) if address == honest) {
@@ -128,8 +143,38 @@ fn who_is_left_alone_asks_anew() {
     let mut nodes = [(ANN, node(start, ANN, 1)), (BOB, node(start, BOB, 2))];
     talk(start, 0..20_000, &mut nodes);
     let now = start + 20 * SECOND;
-    nodes[0].1.alone(now, false);
-    nodes[0].1.alone(now, true);
+    nodes[0].1.connected(now, [PeerId::random()].into());
+    nodes[0].1.connected(now, BTreeSet::new());
     let found = talk(start, 20_000..20_300, &mut nodes);
     assert!(found.iter().any(|(_, n, _)| *n == 0), "{found:?}");
+}
+
+#[test]
+fn idle_crowd_sends_about_a_packet_a_second_and_finds_a_newcomer() {
+    const HOSTS: u32 = 60;
+    let start = Instant::now();
+    let host = |n: u32| Ipv4Addr::from(0x0a00_0001 + n);
+    let mut nodes: Vec<_> = (0..HOSTS).map(|n| (host(n), node(start, host(n), n.into()))).collect();
+    let all: BTreeSet<PeerId> = nodes.iter().map(|(_, node)| node.me).collect();
+    for (_, node) in &mut nodes {
+        node.connected(start, all.iter().copied().filter(|peer| *peer != node.me).collect());
+    }
+    let (mut now, mut packets) = (start, 0);
+    while now < start + 140 * SECOND {
+        for n in 0..nodes.len() {
+            while let Some(output) = nodes[n].1.next(now) {
+                let Output::Send(from, packet) = output else { continue };
+                packets += u32::from(now > start + 20 * SECOND);
+                nodes.iter_mut().for_each(|(on, node)| _ = node.hears(now, &link(*on), from.address, &packet));
+            }
+        }
+        now = nodes.iter().filter_map(|(_, node)| node.deadline(now)).min().unwrap();
+    }
+    assert!((40..150).contains(&packets), "{packets} packets in 120 s");
+
+    nodes.push((host(HOSTS), node(now, host(HOSTS), 99)));
+    let found = talk(now, 0..1500, &mut nodes);
+    let found_it = found.iter().filter(|(_, _, address)| *address == tcp(host(HOSTS), 4001)).count();
+    let it_found = found.iter().filter(|(_, n, _)| *n == HOSTS as usize).count();
+    assert!(found_it == HOSTS as usize && it_found >= 8, "{found_it} found it, and it found {it_found}");
 }

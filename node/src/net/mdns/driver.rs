@@ -3,14 +3,13 @@
 use std::{
     future::poll_fn,
     io,
-    net::{IpAddr, Ipv4Addr, SocketAddr},
+    net::SocketAddr,
     sync::Arc,
     task::Poll,
     time::{Duration, Instant, SystemTime},
 };
 
 use libp2p::{Multiaddr, PeerId};
-use socket2::SockRef;
 use tokio::{
     io::ReadBuf,
     net::UdpSocket,
@@ -25,7 +24,9 @@ use super::{
     Found,
     core::{Core, Output},
     failures::SendFailures,
+    link::{Link, Subnets, links},
     renewal::{Due, Renewal},
+    socket,
     wire::MAX_PACKET,
 };
 use crate::{
@@ -33,7 +34,6 @@ use crate::{
         NetEvent,
         address::{dialable, ip},
         counters::Counting,
-        probe::{Link, Working, listen, send, working_links},
     },
     restart::{Decision, Intensity},
 };
@@ -41,7 +41,7 @@ use crate::{
 /// How often the machine's interfaces are checked.
 const LOOK: Duration = Duration::from_secs(2);
 /// How many links are served.
-const MAX_LINKS: usize = 32;
+const MAX_LINKS: usize = 96;
 /// How many packets are read from a socket before others have their turn.
 const BATCH: usize = 32;
 
@@ -52,6 +52,7 @@ pub(in crate::net) struct Surroundings {
     pub(in crate::net) listeners: watch::Receiver<Vec<Multiaddr>>,
     pub(in crate::net) peers: watch::Receiver<Vec<(PeerId, Multiaddr)>>,
     pub(in crate::net) found: mpsc::Sender<Vec<Found>>,
+    pub(in crate::net) subnets: watch::Sender<Subnets>,
     pub(in crate::net) events: mpsc::Sender<NetEvent>,
     pub(in crate::net) counting: Arc<Counting>,
     pub(in crate::net) shutdown: CancellationToken,
@@ -109,7 +110,7 @@ struct Driver {
     told: bool,
 }
 
-/// An interface's socket, with the links on the interface.
+/// A socket, with the links that use it.
 struct Port {
     links: Vec<Link>,
     socket: UdpSocket,
@@ -136,6 +137,7 @@ impl Driver {
         look.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let shutdown = self.around.shutdown.clone();
         let mut buffer = vec![0; MAX_PACKET];
+        self.note_peers();
         loop {
             let deadline = self.core.deadline(Instant::now());
             tokio::select! {
@@ -147,24 +149,32 @@ impl Driver {
                     }
                     self.look().await;
                 }
-                changed = self.around.peers.changed() => if changed.is_err() { return },
+                changed = self.around.peers.changed() => {
+                    if changed.is_err() {
+                        return;
+                    }
+                    self.note_peers();
+                }
                 (port, heard) = hear(&self.ports, &mut self.turn, &mut buffer) => self.heard(port, heard, &mut buffer),
                 () = sleep_until(deadline.unwrap_or_else(Instant::now).into()), if deadline.is_some() => {}
             }
-            let alone = self.around.peers.borrow_and_update().is_empty();
-            self.core.alone(Instant::now(), alone);
             self.perform();
         }
     }
 
+    fn note_peers(&mut self) {
+        let peers = self.around.peers.borrow_and_update().iter().map(|(peer, _)| *peer).collect();
+        self.core.connected(Instant::now(), peers);
+    }
+
     /// Checks the interfaces, and serves those that there are.
     async fn look(&mut self) {
-        match spawn_blocking(working_links).await.map_err(io::Error::other).flatten() {
-            Ok(Working { mut links, tunnels }) => {
-                links.retain(|link| !link.address.is_loopback());
+        match spawn_blocking(if_addrs::get_if_addrs).await.map_err(io::Error::other).flatten() {
+            Ok(interfaces) => {
+                let mut links = links(interfaces);
                 links.truncate(MAX_LINKS);
-                // Most VPNs carry no multicast, which is not worth a warning.
-                self.send_failures.watch(links.iter().map(|link| &link.name).filter(|name| !tunnels.contains(name)));
+                self.send_failures.watch(links.iter().filter(|link| link.essential).map(|link| &link.interface));
+                self.around.subnets.send_replace(Subnets(links.clone()));
                 self.links = links;
             }
             Err(error) => debug!(%error, "the system does not tell its interfaces"),
@@ -201,7 +211,7 @@ impl Driver {
             match Port::open(beside(&self.links, &link)) {
                 Ok(port) => self.ports.push(port),
                 Err(error) => {
-                    debug!(%error, interface = link.name, "mDNS cannot use an interface");
+                    debug!(%error, interface = link.interface, "mDNS cannot use an interface");
                     failure = Some(error);
                 }
             }
@@ -214,12 +224,11 @@ impl Driver {
             self.around.warn(&error.to_string());
         }
         let now = Instant::now();
-        let addresses: Vec<Ipv4Addr> =
-            self.ports.iter().flat_map(|port| port.links.iter().map(|link| link.address)).collect();
+        let served: Vec<Link> = self.ports.iter().flat_map(|port| port.links.clone()).collect();
         let listening = self.around.listeners.borrow_and_update().clone();
         let own = listening.iter().filter_map(|address| Some(dialable(address)?.address));
         self.core.listening(now, own.filter(|address| ip(address).is_some_and(|ip| !ip.is_loopback())).collect());
-        self.core.links(now, &addresses);
+        self.core.links(now, &served);
     }
 
     /// Handles the first packet from a port, and others that already wait there.
@@ -230,15 +239,8 @@ impl Driver {
             let port = &self.ports[at];
             match heard {
                 Ok((length, from)) => {
-                    let from = from.ip();
-                    let link = port.links.iter().find(|link| link.holds(from));
-                    // A packet whose source is on none of these links was not sent on this network, whatever it claims.
-                    let looked_at = match (link, from) {
-                        (Some(link), IpAddr::V4(from)) => {
-                            self.core.hears(Instant::now(), link.address, from, &buffer[..length])
-                        }
-                        _ => false,
-                    };
+                    let looked_at = socket::link_of(&port.links, from)
+                        .is_some_and(|link| self.core.hears(Instant::now(), link, from.ip(), &buffer[..length]));
                     if !looked_at {
                         self.around.counting.mdns_ignored.add();
                     }
@@ -259,7 +261,7 @@ impl Driver {
         let mut found = Vec::new();
         while let Some(output) = self.core.next(Instant::now()) {
             match output {
-                Output::Send(from, packet) => self.send(from, &packet),
+                Output::Send(link, packet) => self.send(&link, &packet),
                 Output::Found(peer, address) => found.push(Found { peer, address }),
             }
         }
@@ -269,17 +271,18 @@ impl Driver {
         }
     }
 
-    fn send(&mut self, from: Ipv4Addr, packet: &[u8]) {
-        let Some(port) = self.ports.iter().find(|port| port.links.iter().any(|link| link.address == from)) else {
+    fn send(&mut self, link: &Link, packet: &[u8]) {
+        let Some(port) = self.ports.iter().find(|port| port.links.contains(link)) else { return };
+        let interface = &link.interface;
+        let Err(error) = socket::send(&port.socket, link, packet) else {
+            if link.essential {
+                self.send_failures.succeeded(interface);
+            }
             return;
         };
-        let interface = port.name();
-        let Err(error) = send(SockRef::from(&port.socket), from, packet) else {
-            return self.send_failures.succeeded(interface);
-        };
-        debug!(%error, interface, "mDNS cannot send");
+        debug!(%error, ?link, "mDNS cannot send");
         self.around.counting.mdns_unsent.add();
-        if self.send_failures.failed(interface) {
+        if link.essential && self.send_failures.failed(interface) {
             let message = format!(
                 "mDNS cannot send on {interface} ({error}), so nodes there may not find this one: run `distchat doctor`"
             );
@@ -291,12 +294,12 @@ impl Driver {
 impl Port {
     fn open(links: Vec<Link>) -> io::Result<Self> {
         let link = links.first().ok_or(io::ErrorKind::AddrNotAvailable)?;
-        let socket = listen(link)?;
+        let socket = socket::open(link)?;
         Ok(Self { links, socket })
     }
 
     fn name(&self) -> &str {
-        self.links.first().map_or("?", |link| &link.name)
+        self.links.first().map_or("?", |link| &link.interface)
     }
 }
 
@@ -317,14 +320,9 @@ async fn hear(ports: &[Port], turn: &mut usize, buffer: &mut [u8]) -> (usize, io
     .await
 }
 
-/// Identifies the interface of a link.
-fn interface(link: &Link) -> (&str, Option<u32>) {
-    (&link.name, link.index)
-}
-
-/// Returns all links on the same interface as this one.
+/// Returns all links that use the same socket as this one.
 fn beside(links: &[Link], link: &Link) -> Vec<Link> {
-    links.iter().filter(|other| interface(other) == interface(link)).cloned().collect()
+    links.iter().filter(|other| other.shares_socket(link)).cloned().collect()
 }
 
 #[cfg(test)]

@@ -19,7 +19,7 @@ const MAX_HOSTS: usize = 256;
 const MAX_ADDRESSES: usize = 32;
 /// How soon a peer that is announced again is reported again.
 const AGAIN: Duration = Duration::from_secs(30);
-/// When a silent host is forgotten. Every node asks and answers more often than that.
+/// When a silent host is forgotten.
 const FORGET: Duration = Duration::from_secs(6 * 60);
 /// Limits on parsed packets: for one host, and for all.
 const PACKETS_OF_ONE: Rate = Rate { burst: 32, a_second: 4 };

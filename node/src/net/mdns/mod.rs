@@ -1,4 +1,5 @@
-//! Finds the nodes on a LAN with multicast DNS, as libp2p specifies it.
+//! Finds the nodes on a LAN with multicast DNS, as libp2p specifies it, over IPv4 and IPv6. The same packets are also
+//! broadcast, for networks that drop multicast.
 //!
 //! Anybody on the network can send any packet, in anybody's name. So the design starts from two questions: what may a packet
 //! cost, and against whom can it be used?
@@ -9,20 +10,23 @@
 //! * Answers go to the whole multicast group, at most once a second ([`voice`]), so they cannot be directed at a victim.
 //! * Nothing waits for mDNS: its results go to the network task through a queue, and are dropped if it is full.
 //!
-//! [`core`] combines the parts and does no I/O. [`wire`] encodes and decodes the packets, [`driver`] is the task with the
-//! sockets, and [`renewal`] tells it when to reopen them.
+//! [`core`] combines the parts and does no I/O. [`wire`] encodes and decodes the packets, [`driver`] is the task with a
+//! [`socket`] for each [`link`], and [`renewal`] tells it when to reopen them.
 
 mod core;
 mod driver;
 mod failures;
 mod heard;
+mod link;
 mod renewal;
+mod socket;
 mod voice;
 mod wire;
 
 use libp2p::{Multiaddr, PeerId};
 
 pub(super) use driver::{Surroundings, run};
+pub(super) use link::Subnets;
 
 /// A claim that this peer is at this address.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,10 +1,13 @@
-//! Decides when a node asks and answers on one link.
+//! Decides when a node asks, answers and announces on one link.
 //!
-//! It asks at once when the link is new, then a few times with growing pauses, and then every half minute, or more often
-//! while it has no peers. Its answers go to everybody by multicast. They follow after a short random pause, which separates
-//! the answers of different nodes to one question, and at most once a second (RFC 6762, section 6). A new node announces
-//! itself without being asked (section 8.3). A node that has heard another's question need not ask it as well (section 7.3).
-//! It skips only every other question, since it may be the only node that heard the other one.
+//! The traffic of a whole link stays about the same however many nodes are on it:
+//!
+//! * A new node announces itself a few times (RFC 6762, section 8.3), so everybody learns of it. After that, the pause
+//!   between its announcements grows with the number of its peers.
+//! * It asks at once, and with growing pauses while it has no peers (section 5.2). Later it asks only if nobody else has
+//!   asked for half a minute (section 7.3).
+//! * It answers after a random delay, at most once a second (section 6), and not at all once several of its peers have
+//!   answered. An asker needs only a few nodes: the others dial it, or are introduced by these.
 
 use std::time::{Duration, Instant};
 
@@ -18,8 +21,14 @@ const EVERY: Duration = Duration::from_secs(30);
 const EVERY_ALONE: Duration = Duration::from_secs(10);
 /// How long an answer is delayed, in milliseconds.
 const HELD_BACK: std::ops::Range<u64> = 20..120;
+/// How much longer an answer may be delayed for each peer, so that a node hears the answers of others first.
+const SPREAD: Duration = Duration::from_millis(5);
 /// The least time between two answers.
 const ANSWERS: Duration = Duration::from_secs(1);
+/// How many answers of its peers make a node's own answer unnecessary.
+const ENOUGH: usize = 8;
+/// The pause between announcements: at least, and for each peer.
+const ANNOUNCE: (Duration, Duration) = (Duration::from_secs(60), Duration::from_secs(2));
 
 /// What to send now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,67 +37,89 @@ pub(super) enum Say {
     Answer,
 }
 
+/// The timers of one link. Methods take the number of connected peers.
 #[derive(Debug)]
 pub(super) struct Voice {
     ask_at: Instant,
-    /// How many questions were asked since discovery began.
+    /// How often a question was due since discovery began.
     asked: usize,
-    /// A question was skipped because another node had asked it.
-    spared: bool,
-    answer_at: Option<Instant>,
+    announce_at: Instant,
+    /// When to answer a question, and how many peers have answered it.
+    answer: Option<(Instant, usize)>,
     answered: Option<Instant>,
 }
 
 impl Voice {
     pub(super) fn new(now: Instant, random: &mut StdRng) -> Self {
         let at = now + held_back(random);
-        Self { ask_at: at, asked: 0, spared: false, answer_at: Some(at), answered: None }
+        Self { ask_at: at, asked: 0, announce_at: at, answer: None, answered: None }
     }
 
     /// Begins discovery anew: other nodes may have come or gone, or may have missed a packet.
     pub(super) fn begin(&mut self, now: Instant, random: &mut StdRng) {
         self.ask_at = now + held_back(random);
         self.asked = 0;
-        self.tell(now, random);
+        self.announce(now, random);
     }
 
-    /// Schedules an answer, because there is news or somebody has asked.
-    pub(super) fn tell(&mut self, now: Instant, random: &mut StdRng) {
-        let soon = now + held_back(random);
-        let due = self.answered.map_or(soon, |answered| soon.max(answered + ANSWERS));
-        self.answer_at = Some(self.answer_at.map_or(due, |at| at.min(due)));
+    /// Schedules an answer for which no other node's can stand in.
+    pub(super) fn announce(&mut self, now: Instant, random: &mut StdRng) {
+        self.announce_at = self.announce_at.min(self.not_before(now + held_back(random)));
     }
 
-    /// Handles another node's question.
-    pub(super) fn heard_question(&mut self, now: Instant, alone: bool, random: &mut StdRng) {
-        self.tell(now, random);
-        if self.asked > FIRST.len() && !std::mem::replace(&mut self.spared, true) {
-            self.ask_at = now + every(alone, random);
+    /// Schedules the answer to a question that is put to all nodes.
+    pub(super) fn answer(&mut self, now: Instant, peers: usize, random: &mut StdRng) {
+        let spread = SPREAD.mul_f64(peers as f64 * random.random::<f64>());
+        let at = self.not_before(now + held_back(random) + spread);
+        self.answer = Some((self.answer.map_or(at, |(due, _)| due.min(at)), 0));
+    }
+
+    /// Handles another node's question, which is the same as this node's own.
+    pub(super) fn heard_question(&mut self, now: Instant, peers: usize, random: &mut StdRng) {
+        self.answer(now, peers, random);
+        if self.asked > FIRST.len() && peers > 0 {
+            self.ask_at = now + every(peers, random);
         }
     }
 
-    pub(super) fn next(&mut self, now: Instant, alone: bool, random: &mut StdRng) -> Option<Say> {
+    /// Handles the answer of a connected peer.
+    pub(super) fn heard_answer(&mut self) {
+        self.answer = self.answer.map(|(at, others)| (at, others + 1)).filter(|(_, others)| *others < ENOUGH);
+    }
+
+    pub(super) fn next(&mut self, now: Instant, peers: usize, random: &mut StdRng) -> Option<Say> {
         if self.ask_at <= now {
-            self.spared = false;
             let pause = FIRST.get(self.asked).map(|seconds| Duration::from_secs(*seconds));
-            self.ask_at = now + pause.unwrap_or_else(|| every(alone, random));
-            if pause.is_some() {
-                // Repeat the answer for nodes that missed the first one.
-                self.tell(now, random);
+            self.ask_at = now + pause.unwrap_or_else(|| every(peers, random));
+            // Repeat the announcement for nodes that missed it. In a crowd, others introduce this node to them.
+            if pause.is_some() && (self.asked < 2 || peers < ENOUGH) {
+                self.announce(now, random);
             }
+            let repeats = (1..=FIRST.len()).contains(&self.asked);
             self.asked = self.asked.saturating_add(1);
-            return Some(Say::Question);
+            if !repeats || peers == 0 {
+                return Some(Say::Question);
+            }
         }
-        if self.answer_at.is_some_and(|at| at <= now) {
-            self.answer_at = None;
-            self.answered = Some(now);
+        if self.answer_at() <= now {
+            let pause = ANNOUNCE.0.max(ANNOUNCE.1 * peers as u32);
+            self.announce_at = now + pause.mul_f64(random.random_range(0.5..1.5));
+            (self.answer, self.answered) = (None, Some(now));
             return Some(Say::Answer);
         }
         None
     }
 
     pub(super) fn deadline(&self) -> Instant {
-        self.answer_at.map_or(self.ask_at, |at| at.min(self.ask_at))
+        self.answer_at().min(self.ask_at)
+    }
+
+    fn answer_at(&self) -> Instant {
+        self.answer.map_or(self.announce_at, |(at, _)| at.min(self.announce_at))
+    }
+
+    fn not_before(&self, at: Instant) -> Instant {
+        self.answered.map_or(at, |answered| at.max(answered + ANSWERS))
     }
 }
 
@@ -97,8 +128,8 @@ fn held_back(random: &mut StdRng) -> Duration {
 }
 
 /// The pause before the next question. It is random, so that nodes that were started together do not always ask together.
-fn every(alone: bool, random: &mut StdRng) -> Duration {
-    let pause = if alone { EVERY_ALONE } else { EVERY };
+fn every(peers: usize, random: &mut StdRng) -> Duration {
+    let pause = if peers == 0 { EVERY_ALONE } else { EVERY };
     pause.mul_f64(random.random_range(0.75..1.0))
 }
 
@@ -109,16 +140,16 @@ mod tests {
     use super::*;
 
     /// Returns what is sent within this many seconds, and when, in milliseconds.
-    fn run(seconds: u64, alone: bool, mut heard: impl FnMut(u64) -> usize) -> Vec<(u64, Say)> {
+    fn run(seconds: u64, peers: usize, mut heard: impl FnMut(u64) -> usize) -> Vec<(u64, Say)> {
         let (start, mut random) = (Instant::now(), StdRng::seed_from_u64(7));
         let mut voice = Voice::new(start, &mut random);
         let mut said = Vec::new();
         for ms in 0..1000 * seconds {
             let now = start + Duration::from_millis(ms);
             for _ in 0..heard(ms) {
-                voice.heard_question(now, alone, &mut random);
+                voice.heard_question(now, peers, &mut random);
             }
-            while let Some(say) = voice.next(now, alone, &mut random) {
+            while let Some(say) = voice.next(now, peers, &mut random) {
                 said.push((ms, say));
             }
             assert!(voice.deadline() > now);
@@ -130,29 +161,33 @@ mod tests {
         said.iter().filter(|(_, say)| *say == what).map(|(ms, _)| *ms).collect()
     }
 
+    fn pauses(times: &[u64]) -> Vec<u64> {
+        times.windows(2).map(|pair| pair[1] - pair[0]).collect()
+    }
+
     #[test]
-    fn the_first_questions_come_soon_and_the_others_now_and_then() {
-        let said = run(120, false, |_| 0);
+    fn questions_back_off() {
+        let said = run(35, 0, |_| 0);
         let asked = times(&said, Say::Question);
-        let pauses: Vec<u64> = asked.windows(2).map(|pair| pair[1] - pair[0]).collect();
         assert!(HELD_BACK.contains(&asked[0]), "{asked:?}");
-        assert_eq!(pauses[..4], [1000, 2000, 4000, 8000]);
-        assert!(pauses[4..].iter().all(|pause| (22_500..30_000).contains(pause)), "{pauses:?}");
-        assert_eq!(times(&said, Say::Answer).len(), 4, "it tells of itself");
-        assert!(times(&run(120, true, |_| 0), Say::Question).len() > asked.len() + 4, "while it is alone");
+        assert_eq!(pauses(&asked)[..4], [1000, 2000, 4000, 8000]);
+        assert!(pauses(&asked)[4..].iter().all(|pause| (7_500..10_000).contains(pause)), "{asked:?}");
+        assert_eq!(times(&said, Say::Answer).len(), 4, "it announces itself");
+        let with_peers = times(&run(120, 1, |_| 0), Say::Question);
+        assert!(pauses(&with_peers)[1..].iter().all(|pause| (22_500..30_000).contains(pause)), "{with_peers:?}");
     }
 
     #[test]
     fn a_flood_of_questions_gets_an_answer_a_second() {
-        let answers = times(&run(30, false, |_| 10), Say::Answer);
-        assert!(answers.windows(2).all(|pair| pair[1] - pair[0] >= 1000), "{answers:?}");
+        let answers = times(&run(30, 1, |_| 10), Say::Answer);
+        assert!(pauses(&answers).iter().all(|pause| *pause >= 1000), "{answers:?}");
         assert!((27..=30).contains(&answers.len()), "{answers:?}");
     }
 
     #[test]
-    fn what_others_ask_need_not_be_asked_but_every_other_time() {
-        let quiet = times(&run(600, false, |_| 0), Say::Question).len();
-        let spared = times(&run(600, false, |ms| usize::from(ms % 5000 == 0)), Say::Question).len();
-        assert!(spared < quiet && 2 * spared > quiet, "{spared} of {quiet}");
+    fn duplicate_questions_are_suppressed_unless_alone() {
+        let asked = |peers| times(&run(300, peers, |ms| usize::from(ms % 5000 == 0)), Say::Question).len();
+        assert_eq!(asked(1), 1);
+        assert!(asked(0) > 30);
     }
 }

@@ -1,6 +1,6 @@
 //! The mDNS packets about nodes: the service from libp2p's specification, in the format of RFC 6762.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, net::IpAddr};
 
 use hickory_proto::{
     op::{Message, MessageType, OpCode},
@@ -10,7 +10,9 @@ use libp2p::{Multiaddr, PeerId, multiaddr::Protocol};
 
 /// The service name that all libp2p programs ask for.
 const SERVICE: &str = "_p2p._udp.local.";
-/// The service name as it is encoded in a packet. Packets without it are not about nodes, and are not parsed.
+/// The name under which DNS-SD browsers ask which services there are.
+const SERVICES: &str = "_services._dns-sd._udp.local.";
+/// The service name as it is encoded in a packet.
 const LABELS: &[u8] = b"\x04_p2p\x04_udp\x05local\0";
 /// The prefix of an address in a TXT record.
 const DNSADDR: &str = "dnsaddr=";
@@ -29,18 +31,26 @@ const LEAST: (usize, usize) = (5, 11);
 pub(super) enum Said {
     /// The packet with this id asks which nodes there are.
     Asks(u16),
+    /// The packet asks the same, but lists nodes that need not answer (RFC 6762, section 7.1). This node is not listed.
+    Browses,
+    /// The packet asks for the records of this node.
+    Resolves,
+    /// The packet asks which services there are.
+    Enumerates,
     /// The packet announces these peers at these addresses.
     Tells(Vec<(PeerId, Multiaddr)>),
 }
 
-/// Whether a packet may be about nodes. Most are about printers and the like.
-pub(super) fn is_about_nodes(packet: &[u8]) -> bool {
-    packet.windows(LABELS.len()).any(|window| window == LABELS)
+/// Whether a packet may be about nodes, or about the node called `name`. Most are about printers and the like.
+pub(super) fn is_about_nodes(packet: &[u8], name: &str) -> bool {
+    // Only a name's first label is sure not to be compressed.
+    let labels = [b"\x04_p2p", &b"\x09_services"[..], name.as_bytes()];
+    labels.iter().any(|label| packet.windows(label.len()).any(|window| window == *label))
 }
 
-/// Parses a packet. Returns `None` if it says nothing about nodes.
-pub(super) fn understand(packet: &[u8]) -> Option<Said> {
-    if packet.len() > MAX_PACKET || !is_about_nodes(packet) || !could_hold_what_it_counts(packet) {
+/// Parses a packet for the node called `name`. Returns `None` if the packet does not concern it.
+pub(super) fn understand(packet: &[u8], name: &str) -> Option<Said> {
+    if packet.len() > MAX_PACKET || !could_hold_what_it_counts(packet) {
         return None;
     }
     let message = Message::from_vec(packet).ok()?;
@@ -48,14 +58,30 @@ pub(super) fn understand(packet: &[u8]) -> Option<Said> {
         return None;
     }
     match message.metadata.message_type {
-        MessageType::Query => {
-            let asks = message.queries.iter().any(|query| query.name().to_utf8() == SERVICE);
-            asks.then_some(Said::Asks(message.metadata.id))
-        }
+        MessageType::Query => asked(&message, name),
         MessageType::Response => {
             let told = told(&message);
             (!told.is_empty()).then_some(Said::Tells(told))
         }
+    }
+}
+
+fn asked(message: &Message, name: &str) -> Option<Said> {
+    let is_own = |full: &Name| full.iter().next().is_some_and(|label| label.eq_ignore_ascii_case(name.as_bytes()));
+    let asks = |wanted: &str| message.queries.iter().any(|query| query.name().to_utf8() == wanted);
+    // A known answer counts while it has half of its time to live.
+    let knows = |it: &dyn Fn(&Name) -> bool| {
+        let fresh = message.answers.iter().filter(|record| record.ttl >= TTL / 2);
+        fresh.into_iter().any(|record| matches!(&record.data, RData::PTR(pointer) if it(&pointer.0)))
+    };
+    if message.queries.iter().any(|query| is_own(query.name())) {
+        Some(Said::Resolves)
+    } else if asks(SERVICE) && message.answers.is_empty() {
+        Some(Said::Asks(message.metadata.id))
+    } else if asks(SERVICE) && !knows(&is_own) {
+        Some(Said::Browses)
+    } else {
+        (asks(SERVICES) && !knows(&|service| service.to_utf8() == SERVICE)).then_some(Said::Enumerates)
     }
 }
 
@@ -108,30 +134,54 @@ pub(super) fn question(id: u16) -> Vec<u8> {
     packet
 }
 
-/// Encodes the answer of a node that calls itself `name`, which is a single label. Returns `None` if there is nothing to
-/// announce.
-pub(super) fn answer(name: &str, me: PeerId, addresses: &[Multiaddr]) -> Option<Vec<u8>> {
-    if addresses.is_empty() {
-        return None;
-    }
+/// Encodes the answer of a node that calls itself `name`, which is a single label. With `enumerated`, it also names the
+/// service. Returns `None` if there is nothing to announce.
+pub(super) fn answer(name: &str, me: PeerId, addresses: &[Multiaddr], enumerated: bool) -> Option<Vec<u8>> {
+    let addresses = addresses.get(..MAX_TOLD).unwrap_or(addresses);
+    let places: Vec<(IpAddr, u16)> = addresses.iter().filter_map(place).collect();
+    let (_, port) = *places.first()?;
     let service = Name::from_ascii(SERVICE).ok()?;
     let instance = service.prepend_label(name).ok()?;
+    let host = Name::from_ascii("local.").ok()?.prepend_label(name).ok()?;
     let mut message = Message::new(0, MessageType::Response, OpCode::Query);
     message.metadata.authoritative = true;
-    message.add_answer(Record::from_rdata(service, TTL, RData::PTR(rdata::PTR(instance.clone()))));
-    for address in addresses.iter().take(MAX_TOLD) {
-        let text = rdata::TXT::new(vec![format!("{DNSADDR}{address}/p2p/{me}")]);
-        let mut record = Record::from_rdata(instance.clone(), TTL, RData::TXT(text));
-        // No other node has records for this instance.
+    message.add_answer(Record::from_rdata(service.clone(), TTL, RData::PTR(rdata::PTR(instance.clone()))));
+    if enumerated {
+        message.add_answer(Record::from_rdata(Name::from_ascii(SERVICES).ok()?, TTL, RData::PTR(rdata::PTR(service))));
+    }
+    let texts = addresses.iter().map(|address| format!("{DNSADDR}{address}/p2p/{me}")).collect();
+    let mut own = vec![
+        (instance.clone(), RData::TXT(rdata::TXT::new(texts))),
+        (instance, RData::SRV(rdata::SRV::new(0, 0, port, host.clone()))),
+    ];
+    let hosts: BTreeSet<IpAddr> = places.iter().map(|(ip, _)| *ip).collect();
+    own.extend(hosts.into_iter().map(|ip| (host.clone(), RData::from(ip))));
+    for (name, data) in own {
+        let mut record = Record::from_rdata(name, TTL, data);
+        // No other node has records with these names.
         record.mdns_cache_flush = true;
         message.add_additional(record);
     }
     message.to_vec().ok()
 }
 
+/// Returns the host and port of an address.
+fn place(address: &Multiaddr) -> Option<(IpAddr, u16)> {
+    let mut parts = address.iter();
+    match (parts.next()?, parts.next()?) {
+        (Protocol::Ip4(ip), Protocol::Tcp(port) | Protocol::Udp(port)) => Some((ip.into(), port)),
+        (Protocol::Ip6(ip), Protocol::Tcp(port) | Protocol::Udp(port)) => Some((ip.into(), port)),
+        _ => None,
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn understand(packet: &[u8]) -> Option<Said> {
+        super::understand(packet, "a-name")
+    }
 
     fn addr(text: &str) -> Multiaddr {
         text.parse().unwrap()
@@ -141,10 +191,48 @@ mod tests {
     fn what_is_told_is_understood() {
         let me = PeerId::random();
         let addresses = [addr("/ip4/10.0.0.1/tcp/4001"), addr("/ip4/10.0.0.1/udp/4001/quic-v1")];
-        let packet = answer("a-name", me, &addresses).unwrap();
+        let packet = answer("a-name", me, &addresses, false).unwrap();
         assert_eq!(understand(&packet), Some(Said::Tells(addresses.map(|address| (me, address)).to_vec())));
         assert_eq!(understand(&question(7)), Some(Said::Asks(7)));
-        assert_eq!(answer("a-name", me, &[]), None);
+        assert_eq!(answer("a-name", me, &[], false), None);
+    }
+
+    #[test]
+    fn answer_has_srv_and_address_records() {
+        let addresses = [addr("/ip4/10.0.0.1/tcp/4001"), addr("/ip6/fd00::1/tcp/4001")];
+        let message = Message::from_vec(&answer("a-name", PeerId::random(), &addresses, true).unwrap()).unwrap();
+        let records = message.answers.iter().chain(&message.additionals[1..]);
+        let records: Vec<_> = records.map(|record| format!("{} {}", record.name, record.data)).collect();
+        let expected = [
+            "_p2p._udp.local. a-name._p2p._udp.local.",
+            "_services._dns-sd._udp.local. _p2p._udp.local.",
+            "a-name._p2p._udp.local. 0 0 4001 a-name.local.",
+            "a-name.local. 10.0.0.1",
+            "a-name.local. fd00::1",
+        ];
+        assert_eq!(records, expected);
+    }
+
+    #[test]
+    fn browsers_are_answered_unless_they_know_the_answer() {
+        let ask = |asked: &str, known: Option<(&str, u32)>| {
+            let name = |text| Name::from_ascii(text).unwrap();
+            let mut message = Message::new(0, MessageType::Query, OpCode::Query);
+            message.add_query(hickory_proto::op::Query::query(name(asked), hickory_proto::rr::RecordType::ANY));
+            if let Some((known, ttl)) = known {
+                message.add_answer(Record::from_rdata(name(asked), ttl, RData::PTR(rdata::PTR(name(known)))));
+            }
+            let packet = message.to_vec().unwrap();
+            is_about_nodes(&packet, "a-name").then(|| understand(&packet)).flatten()
+        };
+        assert_eq!(ask(SERVICE, Some(("other._p2p._udp.local.", TTL))), Some(Said::Browses));
+        assert_eq!(ask(SERVICE, Some(("a-name._p2p._udp.local.", TTL))), None);
+        assert_eq!(ask(SERVICE, Some(("a-name._p2p._udp.local.", TTL / 4))), Some(Said::Browses));
+        assert_eq!(ask("a-name._p2p._udp.local.", None), Some(Said::Resolves));
+        assert_eq!(ask("a-name.local.", None), Some(Said::Resolves));
+        assert_eq!(ask("other._p2p._udp.local.", None), None);
+        assert_eq!(ask(SERVICES, None), Some(Said::Enumerates));
+        assert_eq!(ask(SERVICES, Some((SERVICE, TTL))), None);
     }
 
     /// A packet as libp2p 0.57's mDNS writes it: an instance of one label, without compression.

@@ -1,71 +1,23 @@
-//! Encodes and decodes frames as in the sync protocol: a length in four bytes, big-endian, followed by that many bytes of
-//! CBOR.
+//! The codecs of the probe protocol, and of the echo protocol with which a transfer is tested.
 
-use std::io;
-
-use futures::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
-use libp2p::{StreamProtocol, request_response};
-use serde::de::DeserializeOwned;
+use distchat_crdt::sync::Blob;
+use libp2p::StreamProtocol;
 
 use super::wire::{Answer, MAX_FRAME, PROBE_PROTOCOL, Request};
-use crate::net::codec::{decode, encode, end};
+use crate::net::short_frames::ShortFrames;
 
-/// Reads and writes frames.
-#[derive(Clone, Debug, Default)]
-pub(in crate::net) struct ProbeCodec;
+/// The protocol whose response is its request.
+pub(in crate::net) const ECHO_PROTOCOL: StreamProtocol = StreamProtocol::new("/distchat/echo/1");
+/// The most bytes in an echo: a dozen full packets.
+pub(super) const MAX_ECHO: usize = 16 * 1024;
+
+pub(in crate::net) type ProbeCodec = ShortFrames<Request, Answer, MAX_FRAME>;
+pub(in crate::net) type Echo = Blob<MAX_ECHO>;
+pub(in crate::net) type EchoCodec = ShortFrames<Echo, Echo, { MAX_ECHO + 3 }>;
 
 /// The protocol's name, in libp2p's type.
 pub(in crate::net) fn protocol() -> StreamProtocol {
     StreamProtocol::new(PROBE_PROTOCOL)
-}
-
-async fn read<T: DeserializeOwned, S: AsyncRead + Unpin>(io: &mut S) -> io::Result<T> {
-    let invalid = |what: String| io::Error::new(io::ErrorKind::InvalidData, what);
-    let mut length = [0; 4];
-    io.read_exact(&mut length).await?;
-    let length = usize::try_from(u32::from_be_bytes(length)).unwrap_or(usize::MAX);
-    if length > MAX_FRAME {
-        return Err(invalid(format!("a frame of {length} bytes")));
-    }
-    let mut bytes = vec![0; length];
-    io.read_exact(&mut bytes).await?;
-    decode(bytes.as_slice()).map_err(|malformed| invalid(malformed.to_string()))
-}
-
-impl request_response::Codec for ProbeCodec {
-    type Protocol = StreamProtocol;
-    type Request = Request;
-    type Response = Answer;
-
-    async fn read_request<T>(&mut self, _: &StreamProtocol, io: &mut T) -> io::Result<Request>
-    where
-        T: AsyncRead + Unpin + Send,
-    {
-        let request = read(io).await?;
-        end(io).await?.map_err(|malformed| io::Error::new(io::ErrorKind::InvalidData, malformed))?;
-        Ok(request)
-    }
-
-    async fn read_response<T>(&mut self, _: &StreamProtocol, io: &mut T) -> io::Result<Answer>
-    where
-        T: AsyncRead + Unpin + Send,
-    {
-        read(io).await
-    }
-
-    async fn write_request<T>(&mut self, _: &StreamProtocol, io: &mut T, request: Request) -> io::Result<()>
-    where
-        T: AsyncWrite + Unpin + Send,
-    {
-        io.write_all(&encode(&request)?).await
-    }
-
-    async fn write_response<T>(&mut self, _: &StreamProtocol, io: &mut T, answer: Answer) -> io::Result<()>
-    where
-        T: AsyncWrite + Unpin + Send,
-    {
-        io.write_all(&encode(&answer)?).await
-    }
 }
 
 #[cfg(test)]
@@ -77,7 +29,7 @@ mod tests {
 
     fn bytes(answer: &Answer) -> Vec<u8> {
         let mut io = Cursor::new(Vec::new());
-        block_on(ProbeCodec.write_response(&protocol(), &mut io, answer.clone())).unwrap();
+        block_on(ProbeCodec::default().write_response(&protocol(), &mut io, answer.clone())).unwrap();
         io.into_inner()
     }
 
@@ -89,7 +41,7 @@ mod tests {
     fn frames_are_as_the_protocol_says() {
         let request = |request| {
             let mut io = Cursor::new(Vec::new());
-            block_on(ProbeCodec.write_request(&protocol(), &mut io, request)).unwrap();
+            block_on(ProbeCodec::default().write_request(&protocol(), &mut io, request)).unwrap();
             hex(&io.into_inner())
         };
         assert_eq!(request(Request::Who), "00000004".to_owned() + "63" + &hex(b"who"));
@@ -112,7 +64,7 @@ mod tests {
             &[0, 0, 0, 5, 0x63, b'w', b'h', b'o', 0],
             &[0, 0, 0, 4, 0x63, b'w', b'h', b'o', 0],
         ] {
-            let read = block_on(ProbeCodec.read_request(&protocol(), &mut Cursor::new(bytes.to_vec())));
+            let read = block_on(ProbeCodec::default().read_request(&protocol(), &mut Cursor::new(bytes.to_vec())));
             assert!(read.is_err(), "{bytes:?}");
         }
     }
@@ -123,7 +75,7 @@ mod tests {
         let heard =
             Heard { interface: long(), heard: vec![long(); 50], deaf: Some(long()), mute: Some(long()), echo: true };
         let bytes = bytes(&Answer::Multicast(heard));
-        let read = block_on(ProbeCodec.read_response(&protocol(), &mut Cursor::new(bytes))).unwrap();
+        let read = block_on(ProbeCodec::default().read_response(&protocol(), &mut Cursor::new(bytes))).unwrap();
         assert!(matches!(read, Answer::Multicast(heard) if heard.heard.len() == 4));
     }
 }

@@ -3,7 +3,7 @@
 use std::{
     io,
     net::{IpAddr, SocketAddr},
-    time::{Duration, SystemTime, UNIX_EPOCH},
+    time::Duration,
 };
 
 use tokio::{
@@ -17,6 +17,7 @@ use super::{
     multicast::{CALLS, Link, PERIOD, call, links, listen, nonce_of, packet, route},
     wire::{Answer, Heard, Outcome, Refusal, Request, Via, Who, short},
 };
+use crate::net::book::now_ms;
 
 /// How long a dial may take.
 const DIAL: Duration = Duration::from_secs(3);
@@ -49,12 +50,6 @@ pub(in crate::net) async fn help(request: Request, asker: IpAddr, mdns: bool) ->
         Request::Dial(Via::Tcp, port, _) => Answer::Dial(dial_tcp(SocketAddr::new(asker, port)).await),
         Request::Dial(Via::Udp, port, nonce) => Answer::Dial(dial_udp(SocketAddr::new(asker, port), nonce).await),
     }
-}
-
-/// Returns this machine's calendar clock, in milliseconds since 1970.
-fn now_ms() -> u64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
 }
 
 async fn multicast(link: &Link, links: &[Link], hear: u64, send: u64) -> Heard {

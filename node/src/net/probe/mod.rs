@@ -18,6 +18,8 @@
 //!   at fault.
 //! * **dial**: connect to this port of mine by TCP, or send a UDP packet to it.
 //!
+//! A second protocol, `/distchat/echo/1`, returns what it is sent. [`Prober::transfer`] tests with it that data gets through.
+//!
 //! The multicast packets are questions of RFC 6762 to 224.0.0.251, port 5353, for a name below `_distchat-probe._udp.local`.
 //! They are sent from the interface's address and a port that the system chooses, with a time to live of 1. libp2p's mDNS,
 //! which older nodes use, sends its packets in the same way, so the network treats both alike. Nobody answers them.
@@ -54,6 +56,7 @@
 //! # }
 //! ```
 
+mod browse;
 mod codec;
 pub(super) mod helper;
 mod multicast;
@@ -61,10 +64,11 @@ mod prober;
 mod rate;
 mod wire;
 
-pub(super) use codec::{ProbeCodec, protocol};
+pub use browse::browse;
+pub(super) use codec::{ECHO_PROTOCOL, Echo, EchoCodec, ProbeCodec, protocol};
 pub use distchat_crdt::sync::SYNC_PROTOCOL;
+pub(super) use multicast::send;
 pub use multicast::{CALLS, Link, PERIOD, call, links, listen, nonce_of, packet, route};
-pub(super) use multicast::{Working, send, working_links};
-pub use prober::{AskError, Met, Prober, Unmet};
+pub use prober::{AskError, Met, Prober, Transfer, Unmet};
 pub(super) use rate::Rates;
 pub use wire::{Answer, Heard, Outcome, PROBE_PROTOCOL, Refusal, Request, Via, Who};

@@ -89,21 +89,6 @@ pub fn links() -> io::Result<Vec<Link>> {
     Ok(if_addrs::get_if_addrs()?.into_iter().filter(|interface| !unused(interface)).filter_map(link).collect())
 }
 
-/// The interfaces on which packets can pass: one with an unplugged cable does not count.
-pub(in crate::net) struct Working {
-    pub(in crate::net) links: Vec<Link>,
-    /// The names of the point-to-point interfaces among them, such as VPNs.
-    pub(in crate::net) tunnels: Vec<String>,
-}
-
-/// Asks the system for its working interfaces. Blocks for a moment.
-pub(in crate::net) fn working_links() -> io::Result<Working> {
-    let mut working = if_addrs::get_if_addrs()?;
-    working.retain(if_addrs::Interface::is_oper_up);
-    let tunnels = working.iter().filter(|interface| interface.is_p2p()).map(|tunnel| tunnel.name.clone()).collect();
-    Ok(Working { links: working.into_iter().filter_map(link).collect(), tunnels })
-}
-
 fn link(interface: if_addrs::Interface) -> Option<Link> {
     match interface.addr {
         if_addrs::IfAddr::V4(v4) => {

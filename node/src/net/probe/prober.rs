@@ -1,11 +1,6 @@
 //! The asking side: a short-lived peer with a key of its own, so that it does not disturb a running node.
 
-use std::{
-    io,
-    net::IpAddr,
-    sync::Arc,
-    time::{Duration, SystemTime, UNIX_EPOCH},
-};
+use std::{io, net::IpAddr, sync::Arc, time::Duration};
 
 use distchat_crdt::sync::SYNC_PROTOCOL;
 use futures::StreamExt;
@@ -16,13 +11,13 @@ use libp2p::{
     swarm::{DialError, NetworkBehaviour, SwarmEvent, dial_opts::DialOpts},
 };
 use thiserror::Error;
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep_until, timeout};
 
 use super::{
-    codec::{ProbeCodec, protocol},
+    codec::{ECHO_PROTOCOL, Echo, EchoCodec, MAX_ECHO, ProbeCodec, protocol},
     wire::{Answer, PROBE_PROTOCOL, Request},
 };
-use crate::net::{address, ends::Ends, transport};
+use crate::net::{address, book, ends::Ends, resolver, transport};
 
 /// The protocol version in identify.
 const PROTOCOL_VERSION: &str = "/distchat/1";
@@ -30,6 +25,10 @@ const PROTOCOL_VERSION: &str = "/distchat/1";
 const MEETING: Duration = Duration::from_secs(8);
 /// How long an answer may take. The longest request takes three seconds.
 const ANSWER: Duration = Duration::from_secs(8);
+/// The least time between two echoes, which keeps a test at 80 KiB a second.
+const ECHO_PAUSE: Duration = Duration::from_millis(200);
+/// How long an echo may take. At 64 kbit/s it takes five seconds.
+const ECHO_TIME: Duration = Duration::from_secs(10);
 
 /// A connection to one peer, made to test the network.
 ///
@@ -67,6 +66,26 @@ pub struct Prober {
 struct Behaviour {
     identify: identify::Behaviour,
     probe: request_response::Behaviour<ProbeCodec>,
+    echo: request_response::Behaviour<EchoCodec>,
+}
+
+/// The result of [`Prober::transfer`].
+///
+/// ```
+/// let transfer = distchat_node::probe::Transfer::default();
+/// assert_eq!((transfer.bytes, transfer.stalled, transfer.dropped), (0, false, false));
+/// ```
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Transfer {
+    /// How many bytes went to the peer and came back.
+    pub bytes: u64,
+    /// How long the test lasted.
+    pub took: Duration,
+    /// Whether it ended because no more data came back.
+    pub stalled: bool,
+    /// Whether it ended because the connection did.
+    pub dropped: bool,
 }
 
 /// A peer that has identified itself.
@@ -197,7 +216,11 @@ impl Prober {
             identify: identify::Behaviour::new(identify),
             // The prober answers no requests. But nodes would take a peer that does not list this protocol for a foreign
             // program.
-            probe: request_response::Behaviour::with_codec(ProbeCodec, [(protocol(), ProtocolSupport::Full)], probe),
+            probe: request_response::Behaviour::new([(protocol(), ProtocolSupport::Full)], probe),
+            echo: request_response::Behaviour::new(
+                [(ECHO_PROTOCOL, ProtocolSupport::Outbound)],
+                request_response::Config::default().with_request_timeout(ECHO_TIME),
+            ),
         };
         let settings = libp2p::swarm::Config::with_tokio_executor().with_idle_connection_timeout(2 * ANSWER);
         let swarm = Swarm::new(transport, behaviour, keypair.public().to_peer_id(), settings);
@@ -324,6 +347,71 @@ impl Prober {
         timeout(2 * ANSWER, answered).await.unwrap_or_else(|_| Err(AskError::Lost("timed out".to_owned())))
     }
 
+    /// Sends data to the peer that was met, and has it sent back, for about this time. Returns `None` if no peer was met,
+    /// or if it is of release 0.4, which cannot take part.
+    ///
+    /// ```
+    /// # #[tokio::main]
+    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    /// # use distchat_node::{Config, Node, probe::Prober};
+    /// # let listen = vec!["/ip4/127.0.0.1/tcp/0".parse()?];
+    /// # let node = Node::start(Config { memory: true, mdns: false, same_machine: false, listen, ..Config::default() }).await?;
+    /// let mut prober = Prober::new()?;
+    /// prober.meet(&node.listeners()[0]).await?;
+    /// let transfer = prober.transfer(std::time::Duration::from_millis(100)).await.ok_or("an old node")?;
+    /// assert!(transfer.bytes > 0 && !transfer.stalled && !transfer.dropped);
+    /// # node.shutdown().await;
+    /// # Ok(())
+    /// # }
+    /// ```
+    pub async fn transfer(&mut self, time: Duration) -> Option<Transfer> {
+        let (peer, began, mut transfer) = (self.peer?, Instant::now(), Transfer::default());
+        while transfer.took < time && !transfer.stalled && !transfer.dropped {
+            let sent = Instant::now();
+            // Random bytes, because a link may compress others.
+            let echo = Echo::cut(rand::random_iter().take(MAX_ECHO).collect());
+            self.swarm.behaviour_mut().echo.send_request(&peer, echo);
+            let outcome = loop {
+                match self.swarm.select_next_some().await {
+                    SwarmEvent::Behaviour(BehaviourEvent::Echo(Event::Message { .. })) => break Ok(()),
+                    SwarmEvent::Behaviour(BehaviourEvent::Echo(Event::OutboundFailure { error, .. })) => {
+                        break Err(error);
+                    }
+                    _ => {}
+                }
+            };
+            match outcome {
+                Ok(()) => {
+                    transfer.bytes += MAX_ECHO as u64;
+                    sleep_until(sent + ECHO_PAUSE).await;
+                }
+                Err(OutboundFailure::UnsupportedProtocols) => return None,
+                // The transport itself ends a connection on which nothing moves.
+                Err(_) if sent.elapsed() > ECHO_TIME / 2 => transfer.stalled = true,
+                Err(_) => transfer.dropped = true,
+            }
+            transfer.took = began.elapsed();
+        }
+        Some(transfer)
+    }
+
+    /// Returns the addresses that an address with a host name stands for, or the address itself if it has no name.
+    ///
+    /// ```
+    /// # #[tokio::main]
+    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    /// let addresses = distchat_node::probe::Prober::resolve(&"/dns4/localhost/tcp/7650".parse()?).await?;
+    /// assert_eq!(addresses[0].to_string(), "/ip4/127.0.0.1/tcp/7650");
+    /// # Ok(())
+    /// # }
+    /// ```
+    ///
+    /// # Errors
+    /// If the system's resolver does not know the name.
+    pub async fn resolve(address: &Multiaddr) -> io::Result<Vec<Multiaddr>> {
+        resolver::resolve(address).await
+    }
+
     /// Returns where an address leads, if this program can dial it.
     ///
     /// ```
@@ -350,8 +438,7 @@ impl Prober {
     /// assert!(u128::from(Prober::now_ms()) >= since);
     /// ```
     pub fn now_ms() -> u64 {
-        let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
+        book::now_ms()
     }
 }
 

@@ -1,9 +1,11 @@
 //! The fuzz targets.
 
+mod address;
 mod bundle;
 mod frame;
 mod line;
 mod mdns;
+mod members;
 mod message;
 mod replica;
 mod screen;
@@ -14,11 +16,13 @@ mod store;
 pub type Target = fn(&[u8]);
 
 /// All targets, by the names of their files in `corpus/`.
-const TARGETS: [(&str, Target); 9] = [
+const TARGETS: [(&str, Target); 11] = [
+    ("address", address::run),
     ("bundle", bundle::run),
     ("frame", frame::run),
     ("line", line::run),
     ("mdns", mdns::run),
+    ("members", members::run),
     ("message", message::run),
     ("replica", replica::run),
     ("screen", screen::run),

@@ -1,0 +1,28 @@
+//! Holds findings against what was seen to work: an obstacle that nodes get around keeps nobody apart.
+
+use crate::doctor::{
+    finding::{Finding, Severity},
+    observed::{Observed, Peer},
+};
+
+/// Turns findings into warnings if the nodes that they would keep apart do meet.
+pub(super) fn weigh(seen: &Observed, findings: &mut [Finding]) {
+    for finding in findings.iter_mut().filter(|finding| finding.severity == Severity::Apart) {
+        if let Some(evidence) = evidence(seen, finding) {
+            finding.severity = Severity::Warning;
+            finding.cause = format!("{}. {evidence}", finding.cause);
+        }
+    }
+}
+
+fn evidence(seen: &Observed, finding: &Finding) -> Option<String> {
+    let is_of_discovery = finding.code.starts_with("multicast-") || finding.code == "peer-deaf";
+    let is_meant = |ip: &std::net::IpAddr| finding.peer.as_ref().is_none_or(|peer| *peer == ip.to_string());
+    let works = |peer: &&Peer| peer.by_fallback && peer.met().is_some() && is_meant(&peer.ip);
+    if let Some(peer) = seen.peers.iter().find(works).filter(|_| is_of_discovery) {
+        return Some(format!("{} is found all the same, by broadcast or over IPv6", peer.ip));
+    }
+    let is_of_connecting = is_of_discovery || ["peer-unreachable", "no-network"].contains(&finding.code);
+    let connected = seen.connected.iter().find(|ip| is_meant(ip)).filter(|_| is_of_connecting)?;
+    Some(format!("The node that runs here is connected with {connected} all the same"))
+}

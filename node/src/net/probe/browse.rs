@@ -1,0 +1,56 @@
+//! Looks for nodes in every way that a node does, but announces nothing.
+
+use std::{sync::Arc, time::Duration};
+
+use libp2p::{Multiaddr, PeerId};
+use tokio::{
+    sync::{mpsc, watch},
+    time::timeout,
+};
+use tokio_util::sync::CancellationToken;
+
+use crate::net::mdns::{self, Found, Surroundings};
+
+/// How many addresses are returned at most.
+const MAX_FOUND: usize = 256;
+
+/// Returns the nodes that answer within this time, by multicast over IPv4 or IPv6 or by broadcast, with their addresses.
+///
+/// ```
+/// # #[tokio::main]
+/// # async fn main() {
+/// // With no time to wait, nothing is sent.
+/// assert_eq!(distchat_node::probe::browse(std::time::Duration::ZERO).await, []);
+/// # }
+/// ```
+pub async fn browse(time: Duration) -> Vec<(PeerId, Multiaddr)> {
+    let mut all = Vec::new();
+    if time.is_zero() {
+        return all;
+    }
+    // Discovery ends when these senders are dropped.
+    let ((_listening, listeners), (_connected, peers)) = (watch::channel(Vec::new()), watch::channel(Vec::new()));
+    let ((found, mut batches), (events, _)) = (mpsc::channel(MAX_FOUND), mpsc::channel(1));
+    let shutdown = CancellationToken::new();
+    let discovery = mdns::run(Surroundings {
+        me: PeerId::random(),
+        listeners,
+        peers,
+        found,
+        subnets: watch::Sender::default(),
+        events,
+        counting: Arc::default(),
+        shutdown: shutdown.clone(),
+    });
+    let collecting = async {
+        while let Some(batch) = batches.recv().await {
+            all.extend(batch.into_iter().map(|Found { peer, address }| (peer, address)).take(MAX_FOUND - all.len()));
+        }
+    };
+    futures::join!(discovery, async {
+        // The timeout is the usual way to end.
+        let _ = timeout(time, collecting).await;
+        shutdown.cancel();
+    });
+    all
+}
