@@ -2,6 +2,9 @@
 //!
 //! Nothing leaves the namespaces: the bridge is in a namespace of its own, and nothing connects it to the outside.
 
+mod links;
+mod names;
+
 use std::{
     fs,
     io::Write as _,
@@ -15,6 +18,8 @@ use std::{
     thread,
     time::{Duration, Instant},
 };
+
+pub use links::Delay;
 
 use crate::{Machine, PATIENCE, machine::scratch};
 
@@ -221,7 +226,8 @@ impl Lan {
         self.nft(host, &format!("{FAULTS}\n{rule}\n"));
     }
 
-    fn nft(&self, host: usize, rules: &str) {
+    /// Runs nftables commands on a host.
+    pub fn nft(&self, host: usize, rules: &str) {
         pipe(Command::new("ip").args(["netns", "exec", &self.name(host), "nft", "-f", "-"]), rules)
             .unwrap_or_else(|error| panic!("{error}"));
     }
@@ -240,9 +246,15 @@ impl Drop for Lan {
         let bridge = self.bridged.then(|| self.bridge());
         for name in (0..self.hosts.len()).map(|host| self.name(host)).chain(bridge) {
             // If creating the LAN failed half-way, some namespaces do not exist.
-            let _ = pipe(Command::new("ip").args(["netns", "del", &name]), "");
+            remove(&name);
         }
     }
+}
+
+/// Removes a namespace, if it exists.
+fn remove(name: &str) {
+    let _ = pipe(Command::new("ip").args(["netns", "del", name]), "");
+    let _ = fs::remove_dir_all(names::directory(name));
 }
 
 /// Moves this thread into a network namespace.
@@ -294,7 +306,7 @@ fn sweep() {
             name.strip_prefix(PREFIX).and_then(|rest| rest.strip_prefix('-')).and_then(|rest| rest.split('-').next());
         if maker.is_some_and(|pid| pid.parse::<u32>().is_ok() && !Path::new("/proc").join(pid).exists()) {
             // Another test process may have removed it already.
-            let _ = pipe(Command::new("ip").args(["netns", "del", &name]), "");
+            remove(&name);
         }
     }
 }

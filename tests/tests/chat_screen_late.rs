@@ -42,6 +42,11 @@ fn scroll_to(ann: &Terminal, text: &str) {
     }
 }
 
+/// The transcript without its receipts, which appear at some time after the two have met.
+fn unmarked(screen: &distchat_tests::Screen) -> Vec<String> {
+    transcript(screen).iter().map(|row| row.trim_end_matches([' ', '✓']).to_owned()).collect()
+}
+
 /// Starts Bob again where he finds Ann.
 fn meet(bob: &mut Chat, here: &Machine) {
     let run = here.directory().join("run").display().to_string();
@@ -54,10 +59,10 @@ fn a_late_message_does_not_move_what_is_read_and_can_be_gone_to() {
     let (here, mut bob) = apart();
     let mut ann = sit(here.chat("ann"), SIZE);
     scroll_to(&ann, "and then?");
-    let before = transcript(&ann.screen());
+    let before = unmarked(&ann.screen());
     meet(&mut bob, &here);
     let screen = ann.wait("the word of it", |screen| screen.row(0).ends_with("▲ 1 earlier message arrived"));
-    assert_eq!(transcript(&screen), before, "{screen}");
+    assert_eq!(unmarked(&screen), before, "{screen}");
 
     ann.key(Key::Alt('e'));
     let screen = ann.wait("it, marked", |screen| screen.contains(LATE) && !screen.row(0).contains("earlier"));
@@ -78,10 +83,10 @@ fn a_late_message_does_not_move_what_is_read_and_can_be_gone_to() {
 fn a_late_message_above_the_screen_is_told_of_and_a_click_goes_there() {
     let (here, mut bob) = apart();
     let ann = sit(here.chat("ann"), SIZE);
-    let before = transcript(&ann.screen());
+    let before = unmarked(&ann.screen());
     meet(&mut bob, &here);
     let screen = ann.wait_text("1 earlier message arrived");
-    assert_eq!(transcript(&screen), before, "{screen}");
+    assert_eq!(unmarked(&screen), before, "{screen}");
     let (column, row) = screen.find("1 earlier message arrived").expect("it is on the screen");
     ann.click(column, row);
     ann.wait_text(LATE);

@@ -15,6 +15,8 @@ use tokio::sync::oneshot;
 const WELL: i32 = 0;
 const WARNINGS: i32 = 10;
 const APART: i32 = 11;
+/// The packets by which nodes find each other.
+const DISCOVERY: &str = "udp dport { 5353, 7651 }";
 
 /// The result of a diagnosis.
 #[derive(Debug)]
@@ -97,6 +99,7 @@ fn a_healthy_lan_has_nothing_to_complain_of() {
     assert_eq!(found.the("multicast-passes")["interface"], "eth0");
     assert_eq!(found.the("peer")["peer"], lan.address(1));
     found.the("clock");
+    found.the("transfer");
 
     // A running node of the same profile is no obstacle, and keeps running.
     let ann = doctor(&lan).start();
@@ -113,7 +116,7 @@ fn a_healthy_lan_has_nothing_to_complain_of() {
 #[test]
 fn own_firewall_drops_mdns_coming_in() {
     let Some((lan, _bob)) = lan() else { return };
-    lan.firewall(0, "in", "udp dport 5353");
+    lan.firewall(0, "in", DISCOVERY);
     let found = Diagnosis::of(told(&lan));
     found.only(APART, &["multicast-in-blocked"]);
     found.names("multicast-in-blocked", "eth0", "in", "this machine's own firewall drops incoming UDP to port 5353");
@@ -122,7 +125,7 @@ fn own_firewall_drops_mdns_coming_in() {
 #[test]
 fn own_firewall_drops_mdns_going_out() {
     let Some((lan, _bob)) = lan() else { return };
-    lan.firewall(0, "out", "udp dport 5353");
+    lan.firewall(0, "out", DISCOVERY);
     let found = Diagnosis::of(told(&lan));
     found.only(APART, &["multicast-out-blocked"]);
     found.names("multicast-out-blocked", "eth0", "out", "this machine's own firewall drops outgoing UDP to port 5353");
@@ -131,7 +134,7 @@ fn own_firewall_drops_mdns_going_out() {
 #[test]
 fn the_others_firewall_drops_mdns_coming_in() {
     let Some((lan, _bob)) = lan() else { return };
-    lan.firewall(1, "in", "udp dport 5353");
+    lan.firewall(1, "in", DISCOVERY);
     let found = Diagnosis::of(told(&lan));
     found.only(APART, &["multicast-peer-in-blocked"]);
     let cause = format!("the firewall of {} drops incoming UDP to port 5353 on eth0", lan.address(1));
@@ -151,7 +154,7 @@ fn the_others_firewall_drops_mdns_coming_in() {
 #[test]
 fn the_others_firewall_drops_mdns_going_out() {
     let Some((lan, _bob)) = lan() else { return };
-    lan.firewall(1, "out", "udp dport 5353");
+    lan.firewall(1, "out", DISCOVERY);
     let found = Diagnosis::of(told(&lan));
     found.only(APART, &["multicast-peer-out-blocked"]);
     let cause = format!("the firewall of {} drops outgoing UDP to port 5353 on eth0", lan.address(1));
@@ -162,10 +165,60 @@ fn the_others_firewall_drops_mdns_going_out() {
 fn something_between_keeps_clients_apart() {
     let Some((lan, _bob)) = lan() else { return };
     // Like an access point that forwards packets for a single host, but no multicasts.
-    lan.firewall(1, "in", &format!("ip saddr {} ip daddr 224.0.0.251", lan.address(0)));
+    lan.firewall(1, "in", &format!("ip saddr {} ip daddr {{ 224.0.0.251, 10.77.0.255 }}", lan.address(0)));
+    lan.firewall(1, "in", "meta nfproto ipv6");
     let found = Diagnosis::of(told(&lan));
     found.only(APART, &["multicast-lost"]);
     found.names("multicast-lost", "eth0", "out", "client isolation");
+}
+
+#[test]
+fn blocked_mdns_is_only_a_warning_if_broadcasts_pass() {
+    let Some((lan, _bob)) = lan() else { return };
+    lan.firewall(0, "in", "udp dport 5353");
+    let found = Diagnosis::of(doctor(&lan));
+    found.only(WARNINGS, &["multicast-in-blocked"]);
+    found.names("multicast-in-blocked", "eth0", "in", "10.77.0.2 is found all the same");
+}
+
+#[test]
+fn blockage_is_only_a_warning_while_the_chats_are_connected() {
+    let Some((lan, _bob)) = lan() else { return };
+    lan.firewall(0, "in", DISCOVERY);
+    let ann = told(&lan).start();
+    ann.wait_peers(1);
+    let found = Diagnosis::of(told(&lan));
+    found.only(WARNINGS, &["multicast-in-blocked"]);
+    found.names("multicast-in-blocked", "eth0", "in", "connected with 10.77.0.2 all the same");
+}
+
+#[test]
+fn another_subnet_on_the_link_is_no_firewall() {
+    let Some(lan) = skip::lan_or_skip(2) else { return };
+    lan.move_to(1, "10.77.2.1");
+    let _bob = on_4001(lan.host(1).chat("bob")).start();
+    let found = Diagnosis::of(doctor(&lan));
+    found.only(WELL, &[]);
+    assert_eq!(found.the("transfer")["peer"], "10.77.2.1");
+}
+
+#[test]
+fn connections_that_make_no_progress_are_reported() {
+    let Some((lan, _bob)) = lan() else { return };
+    // Like a tunnel that loses long packets.
+    lan.firewall(1, "in", "meta length > 1300");
+    let found = Diagnosis::of(doctor(&lan));
+    found.only(APART, &["transfer-stalled"]);
+}
+
+#[test]
+fn connections_that_keep_dropping_are_reported() {
+    let Some((lan, _bob)) = lan() else { return };
+    // Like a filter that resets each connection after a while.
+    let chain = "add table inet filter; add chain inet filter in { type filter hook input priority 0; }";
+    lan.nft(1, &format!("{chain}; add rule inet filter in tcp dport 4001 ct bytes > 100000 reject with tcp reset\n"));
+    let found = Diagnosis::of(doctor(&lan));
+    found.only(APART, &["transfer-dropped"]);
 }
 
 #[test]
@@ -174,13 +227,13 @@ fn own_port_is_closed_by_a_firewall() {
     lan.firewall(0, "in", "tcp dport 4001");
     let found = Diagnosis::of(doctor(&lan));
     found.only(WARNINGS, &["tcp-in-blocked"]);
-    found.names("tcp-in-blocked", "eth0", "in", "this machine's own firewall blocks port 4001");
+    found.names("tcp-in-blocked", "eth0", "in", "on this machine or on the way, blocks port 4001");
 
     // The same with the port of a running node.
     let ann = doctor(&lan).start();
     ann.wait_peers(1);
     let found = Diagnosis::of(lan.host(0).chat("second"));
-    found.names("tcp-in-blocked", "eth0", "in", "this machine's own firewall blocks port 4001");
+    found.names("tcp-in-blocked", "eth0", "in", "on this machine or on the way, blocks port 4001");
 }
 
 #[test]
@@ -189,12 +242,12 @@ fn the_others_ports_are_closed() {
     lan.firewall(1, "in", "tcp dport 4001");
     let found = Diagnosis::of(doctor(&lan));
     found.only(WARNINGS, &["peer-port-closed"]);
-    found.names("peer-port-closed", "eth0", "out", "its firewall drops packets to that port");
+    found.names("peer-port-closed", "eth0", "out", "there or on the way, drops packets to that port");
 
     lan.firewall(1, "in", "udp dport 4001");
     let found = Diagnosis::of(doctor(&lan));
     found.only(APART, &["peer-unreachable"]);
-    found.names("peer-unreachable", "eth0", "out", "its firewall drops packets to");
+    found.names("peer-unreachable", "eth0", "out", "get no answer: a firewall drops them");
 }
 
 #[test]
@@ -394,7 +447,7 @@ fn of_another_version(listening: &SyncSender<()>, stopped: oneshot::Receiver<()>
 #[test]
 fn people_are_told_in_words() {
     let Some((lan, _bob)) = lan() else { return };
-    lan.firewall(0, "in", "udp dport 5353");
+    lan.firewall(0, "in", DISCOVERY);
     let finished = told(&lan).plain().options(["doctor"]).run(b"");
     assert_eq!(finished.code, Some(APART));
     let text = finished.stdout.join("\n");

@@ -114,8 +114,8 @@ fn bad_frames_are_refused_and_cost_nothing() {
 /// connections, not even the length of a request is ever complete.
 const CONNECTIONS: usize = 10;
 const OF_EACH: usize = 50;
-/// How long the node waits for a request of a mebibyte whose length came at once, and for a length.
-const LIMITS: [Duration; 2] = [Duration::from_secs(14), Duration::from_secs(3)];
+/// How long the node waits for the next piece of a request whose length came at once, and for a length.
+const LIMITS: [Duration; 2] = [Duration::from_secs(12), Duration::from_secs(3)];
 /// How much later than this a busy computer may end a stream.
 const LATE: Duration = Duration::from_secs(10);
 

@@ -40,7 +40,7 @@ fn hosts_on_a_direct_cable_meet_at_link_local_addresses() {
 #[test]
 fn mdns_send_that_keeps_failing_is_reported() {
     let Some(lan) = skip::lan_or_skip(1) else { return };
-    lan.firewall(0, "out", "udp dport 5353");
+    lan.firewall(0, "out", "udp dport { 5353, 7651 }");
     let ann = lan.host(0).chat("ann").room("general").start();
     let warning = ann.wait_for("a warning", PATIENCE, |event| event["code"] == "mdns-unsent");
     assert!(warning["message"].as_str().unwrap().contains("cannot send on eth0"), "{warning}");

@@ -5,6 +5,10 @@
 //! | --- | --- |
 //! | `lan_itself` | the virtual LAN does what the other tests rely on |
 //! | `lan_chat` | nodes meet on a LAN, on a computer without a network, and by address |
+//! | `addresses` | addresses as people write them; ports and addresses that are remembered |
+//! | `discovery` | nodes meet without multicast, without IPv4, and across subnets; a crowd stays quiet |
+//! | `routed` | members behind routers and NATs: who is present, and who is left when a node goes |
+//! | `slow_link` | catching up and chatting on a link of little bandwidth |
 //! | `lan_faults` | cables pulled, power cut, the LAN split, while everybody writes: one history in the end |
 //! | `network_changes` | cables out and in, new addresses and interfaces, a long sleep: connected again within seconds |
 //! | `room_limit` | a room that has reached its size limit |
@@ -83,6 +87,7 @@ macro_rules! skipped {
 mod carry;
 mod common;
 mod configuring;
+mod discovery;
 mod documented;
 mod hostile_clocks;
 mod input;
@@ -95,9 +100,13 @@ mod receipts;
 mod released_api;
 mod room_limit;
 mod rooms;
+mod routed;
 mod security;
+mod slow_link;
 mod verifying;
 
+#[cfg(unix)]
+mod addresses;
 #[cfg(unix)]
 mod chat_screen;
 #[cfg(unix)]
@@ -158,7 +167,7 @@ mod released;
 mod terminal;
 #[cfg(not(unix))]
 skipped!("skipped: needs the signals, terminals or sockets of Unix":
-    chat_screen_commands, chat_screen_hostile, chat_screen_late, chat_screen_leaving, chat_screen_long,
+    addresses, chat_screen_commands, chat_screen_hostile, chat_screen_late, chat_screen_leaving, chat_screen_long,
     chat_screen_memory, chat_screen_names, chat_screen_options, chat_screen_rooms, chat_screen_sizes,
     chat_screen_status, chat_screen_typing, clocks, commands, daemon, damage, doctor, identity, kills, lan_faults,
     leaving, network_changes, other_build,

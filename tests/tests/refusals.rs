@@ -42,7 +42,7 @@ fn options_that_make_no_sense() {
 #[test]
 fn an_address_that_is_none() {
     for option in ["--connect", "--listen"] {
-        let finished = Machine::loopback().chat("ann").options([option, "nonsense"]).refused();
+        let finished = Machine::loopback().chat("ann").options([option, "nonsense!"]).refused();
         assert!(matches!(finished.code, Some(USAGE | NETWORK)), "{option}: {finished:?}");
         assert!(finished.stderr.concat().contains("nonsense"), "it says which: {finished:?}");
     }

@@ -1,0 +1,38 @@
+//! Catching up and chatting on a link of little bandwidth. `examples/figures` measures the speed.
+
+use distchat_tests::{PATIENCE, is, is_message, skip};
+
+use crate::common::wait_reported;
+
+/// A mebibyte of messages, which takes 17 s at this rate: longer than any timeout of a request that makes no progress.
+const MESSAGES: usize = 1000;
+const KILOBITS: u64 = 512;
+
+#[test]
+fn slow_link_catches_up_without_waste_while_people_chat() {
+    let Some(lan) = skip::lan_or_skip(2) else { return };
+    let ann = lan.host(0).chat("ann").start();
+    let lines: Vec<String> = (0..MESSAGES).map(|n| format!("{n:.<1000}")).collect();
+    let mark = ann.mark();
+    lines.iter().for_each(|line| ann.say(line));
+    wait_reported(&ann, mark, &lines.iter().map(String::as_str).collect::<Vec<_>>());
+    lan.limit(0, KILOBITS);
+
+    let bob = lan.host(1).chat("bob").start();
+    bob.wait_text(&lines[MESSAGES * 3 / 4]);
+    ann.say("live");
+    bob.wait_for("the live message", PATIENCE, |event| is_message(event, "live"));
+    assert!(bob.reported().len() < MESSAGES / 2, "it overtakes the history");
+    bob.wait_text(&lines[0]);
+    crate::common::ask_until(&bob, "/rooms", "rooms", |rooms| {
+        rooms["rooms"][0]["messages"].as_u64() > Some(MESSAGES as u64)
+    });
+    assert_eq!(bob.fingerprint(), ann.fingerprint());
+
+    let received = lan.received(1);
+    assert!(received < 1400 * MESSAGES as u64, "{received} bytes: messages came twice");
+    for chat in [&ann, &bob] {
+        let trouble = |event: &serde_json::Value| is(event, "error") || event["state"] == "disconnected";
+        assert!(!chat.events().iter().any(|event| trouble(event)), "{}", chat.report());
+    }
+}
