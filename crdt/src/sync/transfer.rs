@@ -11,8 +11,8 @@
 //!
 //! *New messages go first.* A message that arrives by gossip is stored behind everything that arrived before it. So
 //! while gossip brings new messages, only one full page is requested at a time, besides what is under way on a long
-//! link, and not before the previous one is on disk. New messages then wait for one page at most, and the replica still catches up with a room that fills faster than
-//! anybody can read.
+//! link, and not before the previous one is on disk. New messages then wait for one page at most, and the replica still
+//! catches up with a room that fills faster than anybody can read.
 
 use std::{
     collections::{BTreeMap, BTreeSet},

@@ -38,6 +38,10 @@ use super::{
 const SETUP: Duration = Duration::from_secs(5);
 /// How long a connection may go without a sign of life from the other host, or without accepting any written data.
 const PATIENCE: Duration = Duration::from_secs(9);
+/// A connection is congested if its first bytes, the handshake and a little more, take this long. Its limits are then
+/// multiplied, because TCP's pauses between retransmissions soon exceed [`PATIENCE`] there.
+const CONGESTED: (usize, Duration) = (512, Duration::from_millis(1500));
+const CONGESTED_TIMES: u32 = 6;
 /// Where the system watches TCP connections: after how much silence it sends probes, how many, and how far apart. Together
 /// that takes no longer than [`PATIENCE`]. A probe and its answer are 132 bytes, a ping with everything that goes with it is
 /// 350, and in a quiet room with 25 hosts there is hardly any other traffic.
@@ -64,7 +68,7 @@ pub(super) fn build(
     let tcp = OrTransport::new(LinkLocal, tcp::tokio::Transport::new(tcp::Config::default().nodelay(true)))
         .map(move |stream, _| {
             let stream = stream.into_inner();
-            watch_over(&stream.0);
+            stream.watch_over(PATIENCE);
             let lifeline = lifeline(&ends, &stream.0);
             Impatient::new(stream, SILENCE, PATIENCE, lifeline)
         })
@@ -91,21 +95,24 @@ fn lifeline(ends: &Ends, stream: &TcpStream) -> Option<Lifeline> {
     Some(ends.note(stream.local_addr().ok()?.ip(), stream.peer_addr().ok()?))
 }
 
-/// Makes the system notice that the other host is gone, whether or not there is data to send.
-#[cfg(target_os = "linux")]
-fn watch_over(stream: &TcpStream) {
-    let (idle, retries, interval) = PROBES;
-    let keepalive = TcpKeepalive::new().with_time(idle).with_retries(retries).with_interval(interval);
-    let socket = SockRef::from(stream);
-    let watched = socket.set_tcp_keepalive(&keepalive).and_then(|()| socket.set_tcp_user_timeout(Some(PATIENCE)));
-    if let Err(error) = watched {
-        tracing::warn!(%error, "cannot set TCP keepalive: a lost connection will be noticed late");
-    }
+trait Socket {
+    /// Makes the system notice that the other host is gone, whether or not there is data to send. Only Linux does this;
+    /// elsewhere pings do.
+    fn watch_over(&self, _patience: Duration) {}
 }
 
-/// On other systems, pings do this.
-#[cfg(not(target_os = "linux"))]
-fn watch_over(_: &TcpStream) {}
+impl Socket for tcp::tokio::TcpStream {
+    #[cfg(target_os = "linux")]
+    fn watch_over(&self, patience: Duration) {
+        let (idle, retries, interval) = PROBES;
+        let keepalive = TcpKeepalive::new().with_time(idle).with_retries(retries).with_interval(interval);
+        let socket = SockRef::from(&self.0);
+        let watched = socket.set_tcp_keepalive(&keepalive).and_then(|()| socket.set_tcp_user_timeout(Some(patience)));
+        if let Err(error) = watched {
+            tracing::warn!(%error, "cannot set TCP keepalive: a lost connection will be noticed late");
+        }
+    }
+}
 
 /// A stream that fails if nothing is read from it for too long, if it accepts no data for too long, or if its lifeline is
 /// cut.
@@ -119,25 +126,48 @@ struct Impatient<S> {
     stall_limit: Duration,
     /// When data was last read.
     heard: Instant,
+    /// When the stream was opened, and how many of its first bytes are still to come: see [`CONGESTED`].
+    opened: (Instant, usize),
     silence: Pin<Box<Sleep>>,
     /// Runs while the stream accepts no data.
     stall: Option<Pin<Box<Sleep>>>,
     lifeline: Option<Lifeline>,
 }
 
-impl<S> Impatient<S> {
+impl<S: Socket> Impatient<S> {
     fn new(stream: S, silence_limit: Duration, stall_limit: Duration, lifeline: Option<Lifeline>) -> Self {
         let silence = Box::pin(sleep(silence_limit));
-        Self { stream, silence_limit, stall_limit, heard: Instant::now(), silence, stall: None, lifeline }
+        Self {
+            stream,
+            silence_limit,
+            stall_limit,
+            heard: Instant::now(),
+            opened: (Instant::now(), CONGESTED.0),
+            silence,
+            stall: None,
+            lifeline,
+        }
     }
 
     fn is_cut(&mut self, cx: &mut Context<'_>) -> bool {
         self.lifeline.as_mut().is_some_and(|lifeline| lifeline.poll_cut(cx).is_ready())
     }
 
-    fn after_read<T>(&mut self, cx: &mut Context<'_>, result: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
-        if result.is_ready() {
+    fn note_first_bytes(&mut self, bytes: usize) {
+        let (opened, left) = self.opened;
+        self.opened.1 = left.saturating_sub(bytes);
+        if left > 0 && self.heard - opened > CONGESTED.1 {
+            self.opened.1 = 0;
+            self.stall_limit *= CONGESTED_TIMES;
+            self.silence_limit = self.silence_limit.max(self.stall_limit);
+            self.stream.watch_over(self.stall_limit);
+        }
+    }
+
+    fn after_read(&mut self, cx: &mut Context<'_>, result: Poll<io::Result<usize>>) -> Poll<io::Result<usize>> {
+        if let Poll::Ready(read) = &result {
             self.heard = Instant::now();
+            self.note_first_bytes(read.as_ref().map_or(0, |bytes| *bytes));
             return result;
         }
         if self.is_cut(cx) {
@@ -165,7 +195,7 @@ impl<S> Impatient<S> {
     }
 }
 
-impl<S: AsyncRead + Unpin> AsyncRead for Impatient<S> {
+impl<S: AsyncRead + Socket + Unpin> AsyncRead for Impatient<S> {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut [u8]) -> Poll<io::Result<usize>> {
         let result = Pin::new(&mut self.stream).poll_read(cx, buf);
         self.after_read(cx, result)
@@ -181,7 +211,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for Impatient<S> {
     }
 }
 
-impl<S: AsyncWrite + Unpin> AsyncWrite for Impatient<S> {
+impl<S: AsyncWrite + Socket + Unpin> AsyncWrite for Impatient<S> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
         let result = Pin::new(&mut self.stream).poll_write(cx, buf);
         self.after_write(cx, result)
@@ -219,6 +249,8 @@ mod tests {
 
     /// Accepts `.0` bytes, and yields `.1` bytes one at a time. After that it blocks.
     struct Narrow(usize, usize);
+
+    impl Socket for Narrow {}
 
     impl AsyncRead for Narrow {
         fn poll_read(mut self: Pin<&mut Self>, _: &mut Context<'_>, buf: &mut [u8]) -> Poll<io::Result<usize>> {
@@ -268,6 +300,18 @@ mod tests {
         let mut byte = [0; 1];
         let (read, ()) = futures::join!(narrow.read(&mut byte), async { ends.cut_from(here) });
         assert_eq!(read.unwrap_err().kind(), io::ErrorKind::ConnectionAborted);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn slow_handshake_earns_longer_limits() {
+        for (handshake, limit) in [(Duration::ZERO, PATIENCE), (2 * CONGESTED.1, CONGESTED_TIMES * PATIENCE)] {
+            let mut narrow = Impatient::new(Narrow(0, 1000), PATIENCE, PATIENCE, None);
+            sleep(handshake).await;
+            narrow.read_exact(&mut [0; 1000]).await.unwrap();
+            let heard = narrow.heard;
+            assert_eq!(narrow.read(&mut [0; 1]).await.unwrap_err().kind(), io::ErrorKind::TimedOut);
+            assert_eq!(heard.elapsed().as_secs(), limit.as_secs());
+        }
     }
 
     #[tokio::test]

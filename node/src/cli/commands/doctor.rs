@@ -11,9 +11,9 @@ use crate::doctor::{self, worst};
 /// Find out why nodes do not connect, and what to do.
 ///
 /// Tests multicast in both directions on each network interface, and a real transfer. Looks for firewalls, tunnels,
-/// other versions, wrong clocks, and problems with the profile's files. Other nodes on the network help with this. If none is found,
-/// pass the address of one, which `distchat peers` prints there, as ADDR or with --connect. A running node is not
-/// disturbed.
+/// other versions, wrong clocks, and problems with the profile's files. Other nodes on the network help with this. If
+/// none is found, pass the address of one, which `distchat peers` prints there, as ADDR or with --connect. A running
+/// node is not disturbed.
 ///
 /// Exits with 0 if there are no problems, 10 if there are warnings, 11 if something keeps nodes from connecting. With
 /// --json, prints one object per finding.

@@ -24,6 +24,9 @@ pub(super) const MAX_UNSURE: usize = 16;
 /// more handshakes at once would only time out.
 const MAX_UNSURE_LATER: usize = 2;
 const WELL_CONNECTED: usize = 8;
+/// Such a node also pauses after each new connection: for this many times as long as that took, and at most. So a crowd
+/// fills its mesh no faster than its machines and its network can, and chats meanwhile.
+const REST: (u32, Duration) = (20, Duration::from_secs(10));
 /// A connection that ends sooner than this was refused. The pause after it doubles each time, up to [`REFUSED_PAUSE`].
 const BRIEF: Duration = Duration::from_secs(1);
 const REFUSED_PAUSE: Duration = Duration::from_secs(60);
@@ -43,6 +46,8 @@ pub(super) struct Founds {
     doubts: Doubts,
     /// The hosts that are being dialled though they may have no peer, and the peer that was announced there.
     unsure: BTreeMap<IpAddr, PeerId>,
+    /// The end of the pause: see [`REST`].
+    rest_until: Option<Instant>,
     dropped: u64,
 }
 
@@ -61,6 +66,8 @@ struct Found {
     /// How many connections in a row ended at once.
     refusals: u32,
     dialing: bool,
+    /// When the last dial began, until its outcome is known.
+    dialled_at: Option<Instant>,
 }
 
 #[derive(Debug)]
@@ -73,7 +80,14 @@ struct Address {
 
 impl Founds {
     pub(super) fn new(me: PeerId) -> Self {
-        Self { me, peers: BTreeMap::new(), doubts: Doubts::default(), unsure: BTreeMap::new(), dropped: 0 }
+        Self {
+            me,
+            peers: BTreeMap::new(),
+            doubts: Doubts::default(),
+            unsure: BTreeMap::new(),
+            rest_until: None,
+            dropped: 0,
+        }
     }
 
     pub(super) fn take_dropped(&mut self) -> u64 {
@@ -120,6 +134,7 @@ impl Founds {
             met: connected.contains(&peer).then_some(now),
             refusals: 0,
             dialing: false,
+            dialled_at: None,
         });
         found.seen = now;
         if let Some(known) = found.addresses.iter_mut().find(|known| known.address == address) {
@@ -146,6 +161,9 @@ impl Founds {
             found.pause = PAUSE.0;
             found.tried = 0;
             found.vain = 0;
+            if let Some(began) = found.dialled_at.take() {
+                self.rest_until = Some(now + (now.saturating_duration_since(began) * REST.0).min(REST.1));
+            }
         }
     }
 
@@ -191,7 +209,7 @@ impl Founds {
         }
         let polite = self.politeness(peer);
         let Some(found) = self.peers.get_mut(peer) else { return };
-        found.dialing = false;
+        (found.dialing, found.dialled_at) = (false, None);
         match failure {
             Failure::OtherPeer | Failure::Myself => found.addresses.retain(|known| known.address != *address),
             // Moved to the end, so that the next address is tried first.
@@ -234,7 +252,8 @@ impl Founds {
         if let Some(ip) = ip(&address).filter(|_| !sure) {
             self.unsure.insert(ip, peer);
         }
-        self.peers.get_mut(&peer)?.dialing = true;
+        let found = self.peers.get_mut(&peer)?;
+        (found.dialing, found.dialled_at) = (true, Some(now));
         Some(Dial { target: Target::Found(peer), peer: Some(peer), address })
     }
 
@@ -254,11 +273,9 @@ impl Founds {
             if busy || self.unsure.len() >= max_unsure {
                 return None;
             }
-            Some((
-                self.doubts.until(&address.address).map_or(found.next, |until| until.max(found.next)),
-                address,
-                false,
-            ))
+            let rest_until = self.rest_until.filter(|_| connected >= WELL_CONNECTED);
+            let until = self.doubts.until(&address.address).max(rest_until);
+            Some((until.map_or(found.next, |until| until.max(found.next)), address, false))
         });
         // If several addresses can be dialled at the same time, this returns the first.
         ready.min_by_key(|(at, ..)| *at)

@@ -1,9 +1,9 @@
 //! Decides which peers to dial, and when. It does no I/O and has no clock of its own.
 //!
 //! There are two kinds of targets:
-//! * [`found`] peers were announced by the network, the run directory or a room's member. Of two that see each other, the one with the lower
-//!   peer id dials at once and the other after a while, so that they do not end up with two connections. A lost peer is
-//!   dialled again, and forgotten when nothing has been heard of it for long.
+//! * [`found`] peers were announced by the network, the run directory or a room's member. Of two that see each other,
+//!   the one with the lower peer id dials at once and the other after a while, so that they do not end up with two
+//!   connections. A lost peer is dialled again, and forgotten when nothing has been heard of it for long.
 //! * [`wanted`] addresses were given by the user, or are remembered. They are dialled for ever.
 //!
 //! Announcements from the network may be forged to have somebody dialled who is no peer. So if this node has never reached a

@@ -405,3 +405,18 @@ fn peer_that_closes_at_once_is_dialled_ever_less() {
     }
     assert!(now > start + 120 * SECOND);
 }
+
+#[test]
+fn well_connected_node_pauses_after_a_slow_handshake() {
+    let (mut dialer, start, ..) = setup();
+    for n in 0..20 {
+        dialer.seen(start, Source::Network, PeerId::random(), &addr(&format!("/ip4/10.0.0.{}/tcp/1", n + 1)));
+    }
+    let mut now = start + 10 * SECOND;
+    for _ in 0..8 {
+        let dial = dialer.next(now).unwrap();
+        now += SECOND / 10;
+        meet(&mut dialer, now, &dial);
+    }
+    assert_eq!(dialer.deadline(now), Some(now + 2 * SECOND));
+}

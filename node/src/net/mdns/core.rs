@@ -130,9 +130,7 @@ impl Core {
             }
             Some(Said::Resolves) => state.voice.announce(now, &mut self.random),
             Some(Said::Tells(told)) => {
-                if told.iter().any(|(peer, _)| self.connected.contains(peer)) {
-                    state.voice.heard_answer();
-                }
+                state.voice.heard_answer(told.iter().any(|(peer, _)| self.connected.contains(peer)));
                 // Two hosts that both have IPv4 meet over that, so that they do not connect twice.
                 let has_ipv4 = told.iter().any(|(_, address)| ip(address).is_some_and(|ip| ip.is_ipv4()));
                 if from.is_ipv6() && has_ipv4 && on.announced.iter().any(IpAddr::is_ipv4) {

@@ -8,6 +8,8 @@
 //!   asked for half a minute (section 7.3).
 //! * It answers after a random delay, at most once a second (section 6), and not at all once several of its peers have
 //!   answered. An asker needs only a few nodes: the others dial it, or are introduced by these.
+//! * The more answers it hears, the longer it pauses between its own. This limits a crowd that starts together, in which
+//!   nobody has peers yet.
 
 use std::time::{Duration, Instant};
 
@@ -25,6 +27,8 @@ const HELD_BACK: std::ops::Range<u64> = 20..120;
 const SPREAD: Duration = Duration::from_millis(5);
 /// The least time between two answers.
 const ANSWERS: Duration = Duration::from_secs(1);
+/// How much longer that is for each answer heard meanwhile, and at most.
+const CROWDED: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(20));
 /// How many answers of its peers make a node's own answer unnecessary.
 const ENOUGH: usize = 8;
 /// The pause between announcements: at least, and for each peer.
@@ -47,12 +51,14 @@ pub(super) struct Voice {
     /// When to answer a question, and how many peers have answered it.
     answer: Option<(Instant, usize)>,
     answered: Option<Instant>,
+    /// How many answers were heard since then.
+    heard: u32,
 }
 
 impl Voice {
     pub(super) fn new(now: Instant, random: &mut StdRng) -> Self {
         let at = now + held_back(random);
-        Self { ask_at: at, asked: 0, announce_at: at, answer: None, answered: None }
+        Self { ask_at: at, asked: 0, announce_at: at, answer: None, answered: None, heard: 0 }
     }
 
     /// Begins discovery anew: other nodes may have come or gone, or may have missed a packet.
@@ -64,13 +70,13 @@ impl Voice {
 
     /// Schedules an answer for which no other node's can stand in.
     pub(super) fn announce(&mut self, now: Instant, random: &mut StdRng) {
-        self.announce_at = self.announce_at.min(self.not_before(now + held_back(random)));
+        self.announce_at = self.announce_at.min(now + held_back(random));
     }
 
     /// Schedules the answer to a question that is put to all nodes.
     pub(super) fn answer(&mut self, now: Instant, peers: usize, random: &mut StdRng) {
         let spread = SPREAD.mul_f64(peers as f64 * random.random::<f64>());
-        let at = self.not_before(now + held_back(random) + spread);
+        let at = now + held_back(random) + spread;
         self.answer = Some((self.answer.map_or(at, |(due, _)| due.min(at)), 0));
     }
 
@@ -82,9 +88,11 @@ impl Voice {
         }
     }
 
-    /// Handles the answer of a connected peer.
-    pub(super) fn heard_answer(&mut self) {
-        self.answer = self.answer.map(|(at, others)| (at, others + 1)).filter(|(_, others)| *others < ENOUGH);
+    /// Handles the answer of another node.
+    pub(super) fn heard_answer(&mut self, is_peer: bool) {
+        self.heard = self.heard.saturating_add(1);
+        let counted = self.answer.map(|(at, others)| (at, others + usize::from(is_peer)));
+        self.answer = counted.filter(|(_, others)| *others < ENOUGH);
     }
 
     pub(super) fn next(&mut self, now: Instant, peers: usize, random: &mut StdRng) -> Option<Say> {
@@ -104,7 +112,7 @@ impl Voice {
         if self.answer_at() <= now {
             let pause = ANNOUNCE.0.max(ANNOUNCE.1 * peers as u32);
             self.announce_at = now + pause.mul_f64(random.random_range(0.5..1.5));
-            (self.answer, self.answered) = (None, Some(now));
+            (self.answer, self.answered, self.heard) = (None, Some(now), 0);
             return Some(Say::Answer);
         }
         None
@@ -115,11 +123,9 @@ impl Voice {
     }
 
     fn answer_at(&self) -> Instant {
-        self.answer.map_or(self.announce_at, |(at, _)| at.min(self.announce_at))
-    }
-
-    fn not_before(&self, at: Instant) -> Instant {
-        self.answered.map_or(at, |answered| at.max(answered + ANSWERS))
+        let at = self.answer.map_or(self.announce_at, |(at, _)| at.min(self.announce_at));
+        let crowded = CROWDED.0.saturating_mul(self.heard.saturating_sub(ENOUGH as u32)).min(CROWDED.1);
+        self.answered.map_or(at, |answered| at.max(answered + ANSWERS + crowded))
     }
 }
 
@@ -182,6 +188,18 @@ mod tests {
         let answers = times(&run(30, 1, |_| 10), Say::Answer);
         assert!(pauses(&answers).iter().all(|pause| *pause >= 1000), "{answers:?}");
         assert!((27..=30).contains(&answers.len()), "{answers:?}");
+    }
+
+    #[test]
+    fn answers_of_a_crowd_delay_the_next_answer() {
+        let (start, mut random) = (Instant::now(), StdRng::seed_from_u64(7));
+        let mut voice = Voice::new(start, &mut random);
+        let now = start + Duration::from_millis(HELD_BACK.end);
+        while voice.next(now, 0, &mut random).is_some() {}
+        voice.heard_question(now, 0, &mut random);
+        assert_eq!(voice.answer_at(), now + ANSWERS);
+        (0..200).for_each(|_| voice.heard_answer(false));
+        assert_eq!(voice.answer_at(), now + ANSWERS + CROWDED.1, "strangers delay it, but cannot suppress it");
     }
 
     #[test]
