@@ -31,6 +31,11 @@ pub(crate) fn of_joining(history: &Path) -> Result<Joining> {
     Ok(Joining { bytes: blobs.iter().map(Vec::len).sum(), decoding, inserting: insert(history, &messages)? })
 }
 
+/// Returns the size of all messages of a history.
+pub(crate) fn bytes(history: &Path) -> Result<u64> {
+    Ok(bodies(history, usize::MAX)?.iter().map(|body| body.len() as u64).sum())
+}
+
 /// Computes the least CPU time of one broadcast to `nodes` nodes: one signature, decoding on all other nodes, and
 /// inserting on all.
 pub(crate) fn of_broadcasts(history: &Path, nodes: usize) -> Result<Duration> {

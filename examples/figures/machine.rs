@@ -48,15 +48,6 @@ pub(crate) fn resident() -> u64 {
     kib.unwrap_or_default() * 1024
 }
 
-/// The bytes and packets that went over loopback so far, including headers. Zero if the system does not report them in
-/// `/proc`.
-pub(crate) fn loopback() -> (u64, u64) {
-    let devices = fs::read_to_string("/proc/self/net/dev").unwrap_or_default();
-    let line = devices.lines().find_map(|line| line.trim().strip_prefix("lo:")).unwrap_or_default();
-    let mut received = line.split_whitespace().map(|number| number.parse().unwrap_or_default());
-    (received.next().unwrap_or_default(), received.next().unwrap_or_default())
-}
-
 /// The time that `percent` percent of these times do not exceed.
 pub(crate) fn percentile(times: &mut [Duration], percent: usize) -> Duration {
     times.sort_unstable();

@@ -1,8 +1,8 @@
 //! Measures what a node costs. Where there is a baseline, it is measured in the same run.
 //!
 //! `cargo run --release --example figures -- ROW... [--messages N] [--keep DIR] [--times N]` measures the named rows,
-//! or all of them. Everything is signed, verified and on disk. The nodes use loopback TCP only, and do not look for
-//! others. The program ends by itself.
+//! or all of them. Everything is signed, verified and on disk. The nodes use loopback TCP or a virtual LAN, and
+//! nothing else. The program ends by itself.
 //!
 //! Data is in a temporary directory. With `--keep`, the histories that rows start from are kept in `DIR` for the next
 //! run.
@@ -16,23 +16,24 @@
 //! | `joiner-death` | the same, and the first of the three shuts down when half of the messages have arrived |
 //! | `opening` | a node starts on a room of `--messages`: first screen, fingerprint, memory |
 //! | `echo` | the program on a terminal, from a key to its echo: joining `--messages`, idle, and at 5,000 a second |
-//! | `idle` | 25 nodes in 10 rooms: CPU and bytes a second for each |
+//! | `slow-link` | `--joiners` nodes fetch `--messages` over one link of `--kbit` and `--round-trip` ms; so does raw TCP |
+//! | `crowd` | `--hosts` programs start together on a LAN: first message, idle traffic and CPU, a newcomer |
 //!
-//! `idle` reads the loopback counters of the whole machine. So run it while nothing else uses loopback, or in a network
-//! namespace.
+//! The last two need root, for network namespaces. `--round-trip` needs the programs of Debian's package `vde2`.
 
 #![allow(clippy::print_stdout, reason = "it prints figures")]
 
 #[cfg(unix)]
 mod cores;
+mod crowd;
 #[cfg(unix)]
 mod echo;
 mod history;
-mod idle;
 mod joiner;
 mod least;
 mod machine;
 mod opening;
+mod slow_link;
 mod talk;
 #[cfg(unix)]
 mod typist;
@@ -40,8 +41,10 @@ mod typist;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
+use tokio::task::block_in_place;
 
-const ROWS: [&str; 8] = ["latency", "broadcasts", "joiner", "joiner-three", "joiner-death", "opening", "echo", "idle"];
+const ROWS: [&str; 9] =
+    ["latency", "broadcasts", "joiner", "joiner-three", "joiner-death", "opening", "echo", "slow-link", "crowd"];
 
 /// The command line's options.
 struct Options {
@@ -51,16 +54,25 @@ struct Options {
     /// How often a row is measured.
     times: usize,
     keep: Option<PathBuf>,
+    link: slow_link::Link,
+    hosts: usize,
 }
 
 impl Options {
     fn parse(mut args: impl Iterator<Item = String>) -> Result<Self> {
-        let mut options = Self { rows: Vec::new(), messages: 100_000, times: 1, keep: None };
+        let link = slow_link::Link { kilobits: 10_000, round_trip_ms: 0, joiners: 1 };
+        let mut options = Self { rows: Vec::new(), messages: 100_000, times: 1, keep: None, link, hosts: 60 };
         while let Some(arg) = args.next() {
             let mut value = || args.next().with_context(|| format!("{arg} wants a value"));
             match &*arg {
                 "--messages" => options.messages = value()?.parse().context("--messages takes a number")?,
                 "--times" => options.times = value()?.parse().context("--times takes a number")?,
+                "--kbit" => options.link.kilobits = value()?.parse().context("--kbit takes a number")?,
+                "--round-trip" => {
+                    options.link.round_trip_ms = value()?.parse().context("--round-trip takes a number")?
+                }
+                "--joiners" => options.link.joiners = value()?.parse().context("--joiners takes a number")?,
+                "--hosts" => options.hosts = value()?.parse().context("--hosts takes a number")?,
                 "--keep" => options.keep = Some(value()?.into()),
                 row if ROWS.contains(&row) => options.rows.push(arg),
                 other => bail!("{other} is no row: there are {}", ROWS.join(", ")),
@@ -99,7 +111,11 @@ async fn main() -> Result<()> {
                 "echo" => println!("  skipped: needs the pseudo-terminals of Unix"),
                 #[cfg(unix)]
                 "echo" => echo::run(&history::of(kept, options.messages).await?, &empty).await?,
-                _ => idle::run().await?,
+                "slow-link" => {
+                    let history = history::of(kept, options.messages).await?;
+                    block_in_place(|| slow_link::run(&history, &empty, options.link))?;
+                }
+                _ => block_in_place(|| crowd::run(options.hosts))?,
             }
             std::fs::remove_dir_all(&empty)?;
         }

@@ -19,7 +19,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-pub use links::Delay;
+pub use links::SlowLink;
 
 use crate::{Machine, PATIENCE, machine::scratch};
 

@@ -62,7 +62,7 @@ pub mod transcript;
 pub use disk::SmallDisk;
 pub use event::{Fingerprint, Message, is, is_message, is_room};
 pub use keys::{Key, Modifier, Mouse};
-pub use lan::{Delay, Lan};
+pub use lan::{Lan, SlowLink};
 pub use launch::{Finished, Launch};
 pub use link::Link;
 pub use log::Mark;

@@ -16,7 +16,7 @@ fn slow_link_catches_up_without_waste_while_people_chat() {
     let mark = ann.mark();
     lines.iter().for_each(|line| ann.say(line));
     wait_reported(&ann, mark, &lines.iter().map(String::as_str).collect::<Vec<_>>());
-    lan.limit(0, KILOBITS);
+    let _link = lan.slow_link(0, KILOBITS, 0);
 
     let bob = lan.host(1).chat("bob").start();
     bob.wait_text(&lines[MESSAGES * 3 / 4]);

@@ -7,35 +7,36 @@ use std::{
 
 use super::{Lan, cable, ip, pipe};
 
-/// The programs that delay a host's packets. Dropping this cuts the host off.
-pub struct Delay(Child);
+/// A link of little bandwidth. Dropping it may cut its host off.
+pub struct SlowLink {
+    delay: Option<Child>,
+}
 
 impl Lan {
-    /// Limits both directions of a host's cable, with a queue of 100 ms as in a modem.
-    pub fn limit(&self, host: usize, kilobits: u64) {
-        let burst = (kilobits * 2).max(4096);
-        let queue = format!("root tbf rate {kilobits}kbit burst {burst} latency 100ms");
-        for (namespace, device) in [(self.name(host), "eth0".to_owned()), (self.bridge(), cable(host))] {
-            let mut tc = Command::new("tc");
-            pipe(tc.args(["-n", &namespace, "-batch", "-"]), &format!("qdisc replace dev {device} {queue}\n"))
-                .unwrap_or_else(|error| panic!("{error}"));
-        }
+    /// Puts one host behind a link of this rate in each direction, with a queue of 100 ms as in a modem. A round trip
+    /// above 0 needs the programs of Debian's package `vde2`.
+    pub fn slow_link(&self, host: usize, kilobits: u64, round_trip_ms: u64) -> SlowLink {
+        // The link is between two switches. A queue on the host itself would tell its TCP of each drop at once.
+        let switch = self.bridge();
+        let ends = match round_trip_ms {
+            0 => "link add near type veth peer name far",
+            _ => "tuntap add near mode tap\ntuntap add far mode tap",
+        };
+        let joins = "link set near master br1 txqueuelen 10000 up\nlink set far master br0 txqueuelen 10000 up";
+        let bridge = format!("link add br1 up type bridge mcast_snooping 0\nlink set {} master br1", cable(host));
+        ip(Some(&switch), &format!("{ends}\n{bridge}\n{joins}\n"));
+        let queue = format!("root tbf rate {kilobits}kbit burst {} latency 100ms", (kilobits * 2).max(4096));
+        let queues = format!("qdisc add dev near {queue}\nqdisc add dev far {queue}\n");
+        pipe(Command::new("tc").args(["-n", &switch, "-batch", "-"]), &queues)
+            .unwrap_or_else(|error| panic!("{error}"));
         // Otherwise the kernel passes segments of 64 KiB as one packet.
         (0..self.hosts.len()).for_each(|host| self.ip(host, "link set eth0 gso_max_segs 1"));
-    }
-
-    /// Adds this many milliseconds to each round trip of one host. Needs the programs of Debian's package `vde2`.
-    pub fn delay(&self, host: usize, round_trip_ms: u64) -> Delay {
-        let switch = self.bridge();
-        let taps = "tuntap add near mode tap\ntuntap add far mode tap\nlink add br1 type bridge mcast_snooping 0\n";
-        let joins = "link set near master br1 txqueuelen 10000 up\nlink set far master br0 txqueuelen 10000 up\n";
-        ip(Some(&switch), &format!("{taps}{joins}link set {} master br1\nlink set br1 up\n", cable(host)));
         let wire = format!("dpipe vde_plug tap://near = wirefilter -d {} = vde_plug tap://far", round_trip_ms / 2);
         let mut command = Command::new("ip");
         command.args(["netns", "exec", &switch]).args(wire.split(' ')).stdin(Stdio::null()).stderr(Stdio::null());
-        let delay = Delay(command.spawn().expect("ip runs"));
+        let link = SlowLink { delay: (round_trip_ms > 0).then(|| command.spawn().expect("ip runs")) };
         self.settle();
-        delay
+        link
     }
 
     /// Makes the switch drop multicasts, as some access points do. It passes broadcasts, and so ARP.
@@ -73,10 +74,12 @@ impl Lan {
     }
 }
 
-impl Drop for Delay {
+impl Drop for SlowLink {
     fn drop(&mut self) {
-        // `dpipe` leads a process group, in which the other programs are.
-        let _ = Command::new("sh").args(["-c", &format!("kill -TERM -{}", self.0.id())]).status();
-        let _ = self.0.wait();
+        if let Some(dpipe) = &mut self.delay {
+            // It leads a process group, in which the other programs are.
+            let _ = Command::new("sh").args(["-c", &format!("kill -TERM -{}", dpipe.id())]).status();
+            let _ = dpipe.wait();
+        }
     }
 }

@@ -1,0 +1,89 @@
+//! Many hosts of one LAN start together, each with the real program, and then have nothing to say.
+
+use std::{
+    thread::sleep,
+    time::{Duration, Instant},
+};
+
+use anyhow::{Context, Error, Result, ensure};
+use distchat_tests::{Chat, Lan, binary, gauge, is, is_message, skip};
+
+/// For how long no connection may have been opened before the hosts count as idle.
+const SETTLE: Duration = Duration::from_secs(20);
+const MEASURE: Duration = Duration::from_secs(60);
+const PATIENCE: Duration = Duration::from_secs(300);
+
+/// Measures the start, the idle time, and a newcomer.
+pub(crate) fn run(hosts: usize) -> Result<()> {
+    skip::namespaces_available().map_err(Error::msg)?;
+    let lan = Lan::new(hosts + 1);
+    (0..hosts).for_each(|host| lan.count(host, "udp dport { 5353, 7651 }"));
+    let launch = |host| lan.host(host).chat("user");
+    // This may build the program, which must not be timed.
+    binary::distchat();
+    let greeted = |chat: &Chat| drop(chat.wait_for("the first message", PATIENCE, |event| is_message(event, "first")));
+
+    let start = Instant::now();
+    let chats: Vec<Chat> = (0..hosts).map(|host| Chat::start(launch(host))).collect();
+    chats.first().context("no hosts")?.say("first");
+    chats.iter().for_each(greeted);
+    println!("  {hosts} hosts: the first message is everywhere after {:.1?}", start.elapsed());
+    let mut connects = 0;
+    while std::mem::replace(&mut connects, peer_events(&chats, "connected")) < connects {
+        ensure!(start.elapsed() < 2 * PATIENCE, "they never settle");
+        sleep(SETTLE);
+    }
+    println!("  no new connection after {:.0?}", start.elapsed().saturating_sub(SETTLE));
+
+    let before = Tally::of(&lan, &chats);
+    sleep(MEASURE);
+    let after = Tally::of(&lan, &chats);
+    let seconds = (after.at - before.at).as_secs_f64();
+    println!(
+        "  idle: {:.2} discovery packets/s on the LAN; {:.0} B/s received by each; {:.2} cores in all; {} disconnects ({} before); {} peers each",
+        (after.packets - before.packets) as f64 / seconds,
+        (after.bytes - before.bytes) as f64 / seconds / hosts as f64,
+        (after.cpu - before.cpu).as_secs_f64() / seconds,
+        after.disconnects - before.disconnects,
+        before.disconnects,
+        after.connects.saturating_sub(after.disconnects) / hosts,
+    );
+    let start = Instant::now();
+    greeted(&Chat::start(launch(hosts)));
+    println!("  a newcomer shows that message {:.2?} after its start", start.elapsed());
+    Ok(())
+}
+
+/// Counts the peers that have been in this state, over all hosts.
+fn peer_events(chats: &[Chat], state: &str) -> usize {
+    let count = |chat: &Chat| {
+        let events = chat.events();
+        let events = events.iter().filter(|event| is(event, "peer") && event["state"] == state);
+        // A connection is reported again once its author is known.
+        events.filter(|event| state != "connected" || event["author"].is_null()).count()
+    };
+    chats.iter().map(count).sum()
+}
+
+/// Sums over all hosts since their start.
+struct Tally {
+    at: Instant,
+    packets: u64,
+    bytes: u64,
+    cpu: Duration,
+    connects: usize,
+    disconnects: usize,
+}
+
+impl Tally {
+    fn of(lan: &Lan, chats: &[Chat]) -> Self {
+        Self {
+            at: Instant::now(),
+            cpu: chats.iter().map(|chat| gauge::cpu(chat.pid())).sum(),
+            bytes: (0..chats.len()).map(|host| lan.received(host)).sum(),
+            packets: (0..chats.len()).map(|host| lan.counted(host)).sum(),
+            connects: peer_events(chats, "connected"),
+            disconnects: peer_events(chats, "disconnected"),
+        }
+    }
+}
