@@ -315,7 +315,7 @@ impl Session {
                 continue;
             }
             let (Filter::Except(list) | Filter::Only(list)) = &want.range.filter;
-            let fits = shorts + list.len() <= MAX_SHORTS.min(limit / 2)
+            let fits = shorts + list.len() <= MAX_SHORTS.min(limit / 16)
                 && asked.len() < RANGES_AT_ONCE.min(limit / RANGE_YIELD);
             if !asked.is_empty() && !fits {
                 self.wants.insert(place, want);

@@ -44,6 +44,8 @@ pub(super) struct Window {
     quickest: Option<(Duration, usize)>,
     /// How long the last answer of some length took.
     latency: Duration,
+    /// The same, but it falls only slowly: on a congested link, quick answers alternate with long stalls.
+    longest: Duration,
     /// The length of the last page that was over its limit. Release 0.4 does not know page limits.
     oversize: usize,
     /// How many bytes have been delivered in either direction.
@@ -89,7 +91,7 @@ impl Window {
 
     /// How much longer than usual to wait for this peer, because its answers have been slow.
     pub(super) fn slack(&self) -> Duration {
-        (self.latency.saturating_sub(self.target()) * 2).min(MAX_SLACK)
+        (self.longest.saturating_sub(self.target()) * 4).min(MAX_SLACK)
     }
 
     pub(super) fn sent(&mut self, now: Duration, id: u64, request: &Request) {
@@ -119,13 +121,16 @@ impl Window {
         let in_flight = self.delivered.wrapping_sub(sent.delivered);
         if bytes >= MIN_PAGE / 2 {
             self.latency = took;
+            self.longest = took.max(self.longest * 7 / 8);
             if !matches!(response, Response::Nodes(_)) {
                 self.quickest = self.quickest.filter(|(quickest, _)| *quickest <= took).or(Some((took, in_flight)));
             }
         }
         let target = self.target();
         self.bytes = if took > target {
-            self.bytes.min(scale(sent.window, target, took))
+            // A lost packet delays all answers behind it by a round trip or two, which says nothing about the queue.
+            let queued = took.saturating_sub(2 * self.round_trip()).max(target);
+            if queued > target { self.bytes.min(scale(sent.window, target, queued)) } else { self.bytes }
         } else {
             // Twice the bytes in the same time: the link is not what takes that time.
             let is_idle = self.quickest.is_some_and(|(time, then)| took <= time * 9 / 8 && in_flight >= 2 * then);

@@ -5,7 +5,7 @@
 //! * A new node announces itself a few times (RFC 6762, section 8.3), so everybody learns of it. After that, the pause
 //!   between its announcements grows with the number of its peers.
 //! * It asks at once, and with growing pauses while it has no peers (section 5.2). Later it asks only if nobody else has
-//!   asked for half a minute (section 7.3).
+//!   asked for half a minute, or longer in a crowd (section 7.3).
 //! * It answers after a random delay, at most once a second (section 6), and not at all once several of its peers have
 //!   answered. An asker needs only a few nodes: the others dial it, or are introduced by these.
 //! * The more answers it hears, the longer it pauses between its own. This limits a crowd that starts together, in which
@@ -17,8 +17,8 @@ use rand::{RngExt, rngs::StdRng};
 
 /// The pauses in seconds after the first questions on a link.
 const FIRST: [u64; 4] = [1, 2, 4, 8];
-/// The pause after all other questions.
-const EVERY: Duration = Duration::from_secs(30);
+/// The pause after all other questions: at least, and for each peer.
+const EVERY: (Duration, Duration) = (Duration::from_secs(30), Duration::from_secs(2));
 /// The same while the node has no peers.
 const EVERY_ALONE: Duration = Duration::from_secs(10);
 /// How long an answer is delayed, in milliseconds.
@@ -32,7 +32,7 @@ const CROWDED: (Duration, Duration) = (Duration::from_millis(200), Duration::fro
 /// How many answers of its peers make a node's own answer unnecessary.
 const ENOUGH: usize = 8;
 /// The pause between announcements: at least, and for each peer.
-const ANNOUNCE: (Duration, Duration) = (Duration::from_secs(60), Duration::from_secs(2));
+const ANNOUNCE: (Duration, Duration) = (Duration::from_secs(60), Duration::from_secs(4));
 
 /// What to send now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -135,7 +135,7 @@ fn held_back(random: &mut StdRng) -> Duration {
 
 /// The pause before the next question. It is random, so that nodes that were started together do not always ask together.
 fn every(peers: usize, random: &mut StdRng) -> Duration {
-    let pause = if peers == 0 { EVERY_ALONE } else { EVERY };
+    let pause = if peers == 0 { EVERY_ALONE } else { EVERY.0.max(EVERY.1 * peers as u32) };
     pause.mul_f64(random.random_range(0.75..1.0))
 }
 
