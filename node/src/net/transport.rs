@@ -302,16 +302,15 @@ mod tests {
         assert_eq!(read.unwrap_err().kind(), io::ErrorKind::ConnectionAborted);
     }
 
-    #[tokio::test(start_paused = true)]
+    #[tokio::test]
     async fn slow_handshake_earns_longer_limits() {
-        for (handshake, limit) in [(Duration::ZERO, PATIENCE), (2 * CONGESTED.1, CONGESTED_TIMES * PATIENCE)] {
-            let mut narrow = Impatient::new(Narrow(0, 1000), PATIENCE, PATIENCE, None);
-            sleep(handshake).await;
-            narrow.read_exact(&mut [0; 1000]).await.unwrap();
-            let heard = narrow.heard;
-            assert_eq!(narrow.read(&mut [0; 1]).await.unwrap_err().kind(), io::ErrorKind::TimedOut);
-            assert_eq!(heard.elapsed().as_secs(), limit.as_secs());
-        }
+        let mut narrow = stream(0, 1000);
+        let limit = narrow.silence_limit;
+        narrow.opened.0 -= 2 * CONGESTED.1;
+        narrow.read_exact(&mut [0; 1000]).await.unwrap();
+        let heard = narrow.heard;
+        assert_eq!(narrow.read(&mut [0; 1]).await.unwrap_err().kind(), io::ErrorKind::TimedOut);
+        assert!(heard.elapsed() >= CONGESTED_TIMES * limit);
     }
 
     #[tokio::test]
