@@ -3,7 +3,10 @@
 use std::{
     collections::BTreeMap,
     net::SocketAddr,
-    sync::atomic::{AtomicUsize, Ordering},
+    sync::{
+        MutexGuard,
+        atomic::{AtomicUsize, Ordering},
+    },
     thread,
     time::{Duration, Instant},
 };
@@ -11,7 +14,7 @@ use std::{
 use distchat_tests::{Chat, Lan, Machine, gauge, is};
 use tokio::{runtime::Builder, sync::oneshot};
 
-use crate::common::{Heavy, heavy, pair};
+use crate::common::{heavy, pair};
 
 /// How long others may wait for each other's messages, as the 99th percentile.
 pub(crate) const GOAL: Duration = Duration::from_millis(100);
@@ -131,10 +134,10 @@ pub(crate) fn wait_counter(chat: &Chat, name: &str, enough: usize) -> u64 {
     }
 }
 
-/// Two chats that talk in a room on one machine, while few other heavy tests run, and Ann's memory before anything
+/// Two chats that talk in a room on one machine, while no other heavy test runs, and Ann's memory before anything
 /// hostile begins.
 pub(crate) struct Scene {
-    pub(crate) _alone: Heavy,
+    pub(crate) _alone: MutexGuard<'static, ()>,
     pub(crate) _machine: Machine,
     pub(crate) ann: Chat,
     pub(crate) bob: Chat,

@@ -128,8 +128,9 @@ impl Window {
         }
         let target = self.target();
         self.bytes = if took > target {
-            // A lost packet delays all answers behind it by a round trip or two, which says nothing about the queue.
-            let queued = took.saturating_sub(2 * self.round_trip()).max(target);
+            // A large window overflows short queues. The lost packet delays all answers behind it by a round trip or two.
+            let recovery = if self.bytes > LONG_LINK_PAGE { 2 * self.round_trip() } else { Duration::ZERO };
+            let queued = took.saturating_sub(recovery);
             if queued > target { self.bytes.min(scale(sent.window, target, queued)) } else { self.bytes }
         } else {
             // Twice the bytes in the same time: the link is not what takes that time.

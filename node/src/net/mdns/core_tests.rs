@@ -150,7 +150,7 @@ fn who_is_left_alone_asks_anew() {
 }
 
 #[test]
-fn idle_crowd_sends_about_a_packet_a_second_and_finds_a_newcomer() {
+fn idle_crowd_sends_few_packets_and_finds_a_newcomer() {
     const HOSTS: u32 = 60;
     let start = Instant::now();
     let host = |n: u32| Ipv4Addr::from(0x0a00_0001 + n);
@@ -170,7 +170,7 @@ fn idle_crowd_sends_about_a_packet_a_second_and_finds_a_newcomer() {
         }
         now = nodes.iter().filter_map(|(_, node)| node.deadline(now)).min().unwrap();
     }
-    assert!((40..150).contains(&packets), "{packets} packets in 120 s");
+    assert!((10..60).contains(&packets), "{packets} packets in 120 s");
 
     nodes.push((host(HOSTS), node(now, host(HOSTS), 99)));
     let found = talk(now, 0..1500, &mut nodes);
