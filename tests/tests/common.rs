@@ -2,7 +2,7 @@
 
 use std::{
     collections::BTreeSet,
-    sync::{Condvar, Mutex},
+    sync::{Mutex, MutexGuard, PoisonError},
     thread,
     time::{Duration, Instant},
 };
@@ -10,24 +10,11 @@ use std::{
 use distchat_tests::{Chat, Machine, Mark, PATIENCE, is};
 use serde_json::Value;
 
-/// How many tests that keep a core busy are running, and a signal that one has ended.
-static HEAVY: (Mutex<usize>, Condvar) = (Mutex::new(0), Condvar::new());
-
-/// The place of a test that keeps a core busy.
-pub(crate) struct Heavy(());
-
-/// Waits until fewer such tests run than there are cores.
-pub(crate) fn heavy() -> Heavy {
-    let cores = thread::available_parallelism().map_or(1, usize::from);
-    *HEAVY.1.wait_while(HEAVY.0.lock().unwrap(), |running| *running >= cores).unwrap() += 1;
-    Heavy(())
-}
-
-impl Drop for Heavy {
-    fn drop(&mut self) {
-        *HEAVY.0.lock().unwrap() -= 1;
-        HEAVY.1.notify_one();
-    }
+/// Returns a lock for tests that keep the whole computer busy, so that only one of them runs at a time.
+pub(crate) fn heavy() -> MutexGuard<'static, ()> {
+    static HEAVY: Mutex<()> = Mutex::new(());
+    // A heavy test that has failed is over, too, so a poisoned lock is fine.
+    HEAVY.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Starts two chats on one machine, in these rooms, and waits until they are connected.
@@ -82,6 +69,7 @@ pub(crate) fn ask_until(chat: &Chat, command: &str, kind: &str, wanted: impl Fn(
 /// Checks that what each of two chats says reaches the other.
 pub(crate) fn talk(one: &Chat, other: &Chat, about: &str) {
     for (from, to, text) in [(one, other, format!("{about}?")), (other, one, format!("{about}!"))] {
-        assert_eq!(from.say_and_wait(&text), to.wait_text(&text));
+        // The author's nick may arrive after the message.
+        assert_eq!(from.say_and_wait(&text).id, to.wait_text(&text).id);
     }
 }
