@@ -100,7 +100,6 @@ mod receipts;
 mod released_api;
 mod room_limit;
 mod rooms;
-mod routed;
 mod security;
 mod slow_link;
 mod verifying;
@@ -164,6 +163,8 @@ mod refusals;
 #[cfg(unix)]
 mod released;
 #[cfg(unix)]
+mod routed;
+#[cfg(unix)]
 mod terminal;
 #[cfg(not(unix))]
 skipped!("skipped: needs the signals, terminals or sockets of Unix":
@@ -171,7 +172,7 @@ skipped!("skipped: needs the signals, terminals or sockets of Unix":
     chat_screen_memory, chat_screen_names, chat_screen_options, chat_screen_rooms, chat_screen_sizes,
     chat_screen_status, chat_screen_typing, clocks, commands, daemon, damage, doctor, identity, kills, lan_faults,
     leaving, network_changes, other_build,
-    paths, profiles, refusals, released, terminal
+    paths, profiles, refusals, released, routed, terminal
 );
 
 #[cfg(target_os = "linux")]
