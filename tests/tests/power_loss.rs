@@ -253,15 +253,20 @@ fn judge_all(script: &Script, lots: u64, mut wanted: impl FnMut() -> bool) -> u6
     count
 }
 
+fn seeded() -> Random {
+    let seed = std::env::var("DISTCHAT_SEED").ok().and_then(|seed| seed.parse().ok());
+    let seed = seed.unwrap_or_else(|| u64::from(std::process::id()) ^ 0x5eed);
+    eprintln!("DISTCHAT_SEED={seed}");
+    Random(seed)
+}
+
 #[test]
 fn whatever_was_shown_outlasts_a_power_cut() {
     let machine = Machine::loopback();
     let Some(script) = perform(&machine, 3, 10) else { return };
-    let seed = std::env::var("DISTCHAT_SEED").ok().and_then(|seed| seed.parse().ok());
-    let seed = seed.unwrap_or_else(|| u64::from(std::process::id()) ^ 0x5eed);
     let all = states(&script, 3);
-    let mut random = Random(seed);
-    eprintln!("seed {seed}: some of {all} states");
+    let mut random = seeded();
+    eprintln!("some of {all} states");
     let judged = judge_all(&script, 3, || random.below(all) < 120);
     assert!(judged > 60, "{judged} of {all}");
 }
@@ -290,9 +295,20 @@ fn a_first_start_that_was_cut_off_before_there_was_anything_leaves_nothing_in_th
     assert!(judged > 50, "{judged}");
 }
 
-/// The content of the damaged file is taken over, the file is kept as it was, and the user is told at some start.
 #[test]
 fn a_power_cut_while_a_damaged_history_is_moved_aside_loses_nothing() {
+    cut_power_while_moving_aside(Some(100));
+}
+
+#[test]
+#[ignore = "minutes; `.ci/full power` runs it"]
+fn no_power_cut_while_a_damaged_history_is_moved_aside_loses_anything() {
+    cut_power_while_moving_aside(None);
+}
+
+/// The content of the damaged file is taken over, the file is kept as it was, and the user is told at some start.
+/// Judges about `sample` states of the move itself, or all of them.
+fn cut_power_while_moving_aside(sample: Option<u64>) {
     let machine = Machine::loopback();
     let Some(disk) = skip::faulty_disk_or_skip(&machine) else { return };
     let launch = ROOMS.iter().fold(machine.chat("ann"), |launch, room| launch.room(room));
@@ -348,11 +364,15 @@ fn a_power_cut_while_a_damaged_history_is_moved_aside_loses_nothing() {
         damaged: Some(damaged.clone()),
     };
     // How many states come before the damage, and before the new history is begun.
-    let [sound, making] = [&[][..], &after[..made]].map(|after| states(&script(after), 3));
-    let (mut random, mut number) = (Random(u64::from(std::process::id())), 0);
+    let [sound, making, all] = [&[][..], &after[..made], &after].map(|after| states(&script(after), 3));
+    let (mut random, mut number) = (seeded(), 0);
     let wanted = || {
         number += 1;
-        number > making || number > sound && random.below(making - sound) < 30
+        if number > making {
+            sample.is_none_or(|sample| random.below(all - making) < sample)
+        } else {
+            number > sound && random.below(making - sound) < 30
+        }
     };
     let judged = judge_all(&script(&after), 3, wanted);
     eprintln!("{judged} states, {sound} before it was damaged, {making} before the new history was finished");
