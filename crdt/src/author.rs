@@ -6,19 +6,6 @@ use crate::ranges::Ranges;
 /// not grow with the number of messages.
 ///
 /// Cloning is cheap, and so is a change after it: if there are many ranges, the clones continue to share most of them.
-///
-/// ```
-/// # use std::sync::Arc;
-/// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-/// # let ana = Keypair::from_seed([1; 32]);
-/// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-/// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-/// let (_, said) = room.say(&ana, &clock, vec![(kind::TEXT, b"one".to_vec()), (kind::TEXT, b"two".to_vec())]);
-/// said?;
-/// let log = &room.authors()[&ana.author()];
-/// assert_eq!((log.ranges().next(), log.count(), log.is_forked()), (Some((0, 1)), 2, false));
-/// # Ok::<(), distchat_crdt::DecodeError>(())
-/// ```
 #[derive(Clone, Debug, Default)]
 pub struct AuthorLog {
     ranges: Held,
@@ -53,14 +40,6 @@ impl Eq for AuthorLog {}
 
 impl AuthorLog {
     /// Restores a log from its parts. Returns `None` unless the ranges ascend and neither overlap nor touch.
-    ///
-    /// ```
-    /// use distchat_crdt::AuthorLog;
-    ///
-    /// let log = AuthorLog::from_parts(vec![(0, 4), (6, 9)], false, 9);
-    /// assert!(log.is_some_and(|log| log.count() == 9));
-    /// assert_eq!(AuthorLog::from_parts(vec![(0, 4), (5, 9)], false, 10), None, "these touch, so they are one range");
-    /// ```
     pub fn from_parts(ranges: Vec<(u64, u64)>, forked: bool, count: u64) -> Option<Self> {
         let ordered = ranges.iter().all(|(low, high)| low <= high)
             && ranges.windows(2).all(|pair| pair[0].1.checked_add(1).is_some_and(|next| next < pair[1].0));
@@ -73,23 +52,6 @@ impl AuthorLog {
     }
 
     /// Returns the held sequence numbers as inclusive ranges, ascending, neither overlapping nor touching.
-    ///
-    /// ```
-    /// # use distchat_crdt::{Draft, Keypair, Room, RoomId, Signer, Timestamp, Zip215};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), std::sync::Arc::new(Zip215::new([9; 32])));
-    /// # let draft = |seq, prev| Draft {
-    /// #     room: RoomId([7; 32]), seq, time: Timestamp(1 + seq), prev, seen: Vec::new(), kind: 0, body: Vec::new(),
-    /// # };
-    /// let zero = draft(0, None).sign(&ana)?;
-    /// let one = draft(1, Some(zero.key())).sign(&ana)?;
-    /// let two = draft(2, Some(one.key())).sign(&ana)?;
-    /// room.merge(vec![zero, two]);
-    /// assert!(room.authors()[&ana.author()].ranges().eq([(0, 0), (2, 2)]));
-    /// room.merge(vec![one]);
-    /// assert!(room.authors()[&ana.author()].ranges().eq([(0, 2)]));
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
     pub fn ranges(&self) -> impl Iterator<Item = (u64, u64)> + '_ {
         let (one, many) = match &self.ranges {
             Held::One(one) => (*one, None),
@@ -99,13 +61,6 @@ impl AuthorLog {
     }
 
     /// Returns how many ranges there are. A chain without gaps is one range.
-    ///
-    /// ```
-    /// use distchat_crdt::AuthorLog;
-    ///
-    /// let log = AuthorLog::from_parts(vec![(0, 4), (6, 9)], false, 9);
-    /// assert_eq!(log.map(|log| log.range_count()), Some(2));
-    /// ```
     pub fn range_count(&self) -> usize {
         match &self.ranges {
             Held::One(one) => usize::from(one.is_some()),
@@ -114,33 +69,11 @@ impl AuthorLog {
     }
 
     /// Returns whether two of the held messages have the same sequence number.
-    ///
-    /// ```
-    /// # use distchat_crdt::{Draft, Keypair, Room, RoomId, Signer, Timestamp, Zip215, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), std::sync::Arc::new(Zip215::new([9; 32])));
-    /// # let first = |body: &[u8]| Draft {
-    /// #     room: RoomId([7; 32]), seq: 0, time: Timestamp(1), prev: None, seen: Vec::new(), kind: 0, body: body.to_vec(),
-    /// # };
-    /// // One key on two machines, neither of which knows of the other.
-    /// room.merge(vec![first(b"from the laptop").sign(&ana)?, first(b"from the desk").sign(&ana)?]);
-    /// assert!(room.authors()[&ana.author()].is_forked());
-    /// assert_eq!(room.index().len(), 2, "both are kept");
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
     pub fn is_forked(&self) -> bool {
         self.forked
     }
 
     /// Returns how many messages are held.
-    ///
-    /// ```
-    /// use distchat_crdt::AuthorLog;
-    ///
-    /// // Three messages, two of which share a sequence number.
-    /// let forked = AuthorLog::from_parts(vec![(0, 1)], true, 3);
-    /// assert_eq!(forked.map(|log| log.count()), Some(3));
-    /// ```
     pub fn count(&self) -> u64 {
         self.count
     }

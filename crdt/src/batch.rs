@@ -3,22 +3,6 @@
 use crate::{AuthorId, Key, Message, author::AuthorLog};
 
 /// The changes of one merge. A store must write them in one transaction, all or nothing.
-///
-/// ```
-/// # use std::sync::Arc;
-/// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-/// # let ana = Keypair::from_seed([1; 32]);
-/// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-/// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-/// let (first, said) = room.say(&ana, &clock, vec![(kind::TEXT, b"one".to_vec())]);
-/// said?;
-/// let (second, said) = room.say(&ana, &clock, vec![(kind::TEXT, b"two".to_vec())]);
-/// said?;
-/// assert_eq!(second.messages.len(), 1);
-/// assert_eq!(second.heads_added, [second.messages[0].key()]);
-/// assert_eq!(second.heads_removed, [first.messages[0].key()], "the second message follows it");
-/// # Ok::<(), distchat_crdt::DecodeError>(())
-/// ```
 #[derive(Clone, Debug, Default)]
 pub struct Commit {
     /// New messages, in order of acceptance: each message comes after the one that vouched for it.
@@ -36,25 +20,6 @@ pub struct Commit {
 }
 
 /// An author's claim that a message exists: a reference to a message that is not held.
-///
-/// ```
-/// # use std::sync::Arc;
-/// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-/// # let ana = Keypair::from_seed([1; 32]);
-/// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-/// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-/// use distchat_crdt::Claim;
-///
-/// let one = room.sign(&ana, &clock, kind::TEXT, b"one".to_vec())?;
-/// room.merge(vec![one.clone()]);
-/// let two = room.sign(&ana, &clock, kind::TEXT, b"two".to_vec())?;
-/// # let mut other = Room::new(room.id(), ana.author(), Arc::new(Zip215::new([9; 32])));
-/// // Elsewhere the second message comes without the first.
-/// let merge = other.merge(vec![two]);
-/// let claim = Claim { key: one.key(), author: ana.author(), vouched_seq: Some(0) };
-/// assert_eq!(merge.commit.claims_added, [claim]);
-/// # Ok::<(), distchat_crdt::DecodeError>(())
-/// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Claim {
     /// The key of the message that is not held.

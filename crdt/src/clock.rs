@@ -45,18 +45,6 @@ pub const CLOCK_OFF_MS: u64 = 30 * 1000;
 const QUORUM: usize = 3;
 
 /// The current time, as passed in by the code that drives this crate.
-///
-/// ```
-/// use distchat_crdt::clock::Now;
-/// use std::time::{Duration, Instant, SystemTime};
-///
-/// let start = Instant::now();
-/// // As a driver fills it in whenever something happens, if the computer never sleeps:
-/// let since_1970 = SystemTime::UNIX_EPOCH.elapsed()?;
-/// let now = Now { mono: start.elapsed(), wall_ms: since_1970.as_millis().try_into()? };
-/// assert!(now.mono < Duration::from_secs(3600) && now.wall_ms > 1_700_000_000_000);
-/// # Ok::<(), Box<dyn std::error::Error>>(())
-/// ```
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Now {
     /// Time since some fixed moment, from a monotonic clock that also counts the time the computer was asleep.
@@ -69,15 +57,6 @@ pub struct Now {
 }
 
 /// The time, as estimated from a node's own clock and the clocks of its peers.
-///
-/// ```
-/// use distchat_crdt::{Timestamp, clock::{Clocks, FUTURE_LIMIT_MS, Now}};
-///
-/// let clock = Clocks::default().read(Now { wall_ms: 1_790_000_000_000, ..Now::default() });
-/// assert_eq!(clock.stamp_ms, 1_790_000_000_000);
-/// assert_eq!(clock.horizon, Timestamp::end_of_millis(1_790_000_000_000 + FUTURE_LIMIT_MS));
-/// assert!(clock.follow < clock.follow_own && clock.follow_own < clock.horizon);
-/// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Clock {
     /// The time for new messages, in milliseconds since 1970.
@@ -94,19 +73,6 @@ pub struct Clock {
 
 /// The clocks of the peers, as offsets from this node's monotonic clock. So they tick on correctly when the system
 /// clock is set.
-///
-/// ```
-/// use distchat_crdt::{clock::{Clocks, Now}, sync::Peer};
-///
-/// // The own clock is an hour fast, and three peers agree on another time.
-/// let now = Now { wall_ms: 1_790_003_600_000, ..Now::default() };
-/// let mut clocks = Clocks::default();
-/// for peer in [b"bob", b"cat", b"dan"] {
-///     clocks.heard(now, &Peer::new(peer), 1_790_000_000_000);
-/// }
-/// let clock = clocks.read(now);
-/// assert_eq!((clock.stamp_ms, clock.off_ms), (1_790_000_000_000, Some(3_600_000)));
-/// ```
 #[derive(Clone, Debug, Default)]
 pub struct Clocks {
     offsets_ms: BTreeMap<Peer, i64>,
@@ -114,18 +80,6 @@ pub struct Clocks {
 
 impl Clocks {
     /// Records the time that a peer's clock shows.
-    ///
-    /// ```
-    /// use distchat_crdt::{clock::{Clocks, Now}, sync::Peer};
-    ///
-    /// let (now, bob) = (Now { wall_ms: 10_000, ..Now::default() }, Peer::new(b"bob"));
-    /// let mut clocks = Clocks::default();
-    /// clocks.heard(now, &bob, 10_250);
-    /// assert_eq!(clocks.offset_ms(now, &bob), Some(250));
-    /// // What it told last counts.
-    /// clocks.heard(now, &bob, 9_000);
-    /// assert_eq!(clocks.offset_ms(now, &bob), Some(-1_000));
-    /// ```
     pub fn heard(&mut self, now: Now, peer: &Peer, clock_ms: u64) {
         // No message can have a later time than this, so a clock beyond it is meaningless.
         let clock_ms = clock_ms.min(Timestamp::MAX.millis());
@@ -134,50 +88,16 @@ impl Clocks {
     }
 
     /// Removes the clock of a peer that is gone.
-    ///
-    /// ```
-    /// use distchat_crdt::{clock::{Clocks, Now}, sync::Peer};
-    ///
-    /// let (now, bob) = (Now { wall_ms: 10_000, ..Now::default() }, Peer::new(b"bob"));
-    /// let mut clocks = Clocks::default();
-    /// clocks.heard(now, &bob, 2_000);
-    /// assert_eq!(clocks.read(now).stamp_ms, 2_000);
-    /// clocks.forget(&bob);
-    /// assert_eq!(clocks.read(now).stamp_ms, 10_000);
-    /// ```
     pub fn forget(&mut self, peer: &Peer) {
         self.offsets_ms.remove(peer);
     }
 
     /// Keeps only the clocks of peers that are still there.
-    ///
-    /// ```
-    /// use distchat_crdt::{clock::{Clocks, Now}, sync::Peer};
-    ///
-    /// let (now, bob, cat) = (Now { wall_ms: 10_000, ..Now::default() }, Peer::new(b"bob"), Peer::new(b"cat"));
-    /// let mut clocks = Clocks::default();
-    /// clocks.heard(now, &bob, 2_000);
-    /// clocks.heard(now, &cat, 9_000);
-    /// clocks.keep(|peer| *peer == cat);
-    /// assert_eq!(clocks.read(now).stamp_ms, 9_000);
-    /// ```
     pub fn keep(&mut self, there: impl Fn(&Peer) -> bool) {
         self.offsets_ms.retain(|peer, _| there(peer));
     }
 
     /// Returns how far the peer's clock is ahead of this node's system clock, in milliseconds.
-    ///
-    /// ```
-    /// use distchat_crdt::{clock::{Clocks, Now}, sync::Peer};
-    /// use std::time::Duration;
-    ///
-    /// let mut clocks = Clocks::default();
-    /// clocks.heard(Now { mono: Duration::from_secs(1), wall_ms: 10_000 }, &Peer::new(b"bob"), 10_000);
-    /// // Five seconds later, the system's clock has been set back by two.
-    /// let later = Now { mono: Duration::from_secs(6), wall_ms: 13_000 };
-    /// assert_eq!(clocks.offset_ms(later, &Peer::new(b"bob")), Some(2_000));
-    /// assert_eq!(clocks.offset_ms(later, &Peer::new(b"somebody else")), None);
-    /// ```
     pub fn offset_ms(&self, now: Now, peer: &Peer) -> Option<i64> {
         let clock = self.offsets_ms.get(peer)?.saturating_add(mono_ms(now));
         Some(clock - i64::try_from(now.wall_ms).unwrap_or(i64::MAX))
@@ -193,18 +113,6 @@ impl Clocks {
     /// other's messages as future-dated. Which messages are followed depends on the node's own clock only. So the node
     /// with the slower clock may not follow what the other one wrote before they met, and then its answers come before
     /// that.
-    ///
-    /// ```
-    /// use distchat_crdt::{Timestamp, clock::{Clocks, FUTURE_LIMIT_MS, Now}, sync::Peer};
-    ///
-    /// // Two nodes a year apart: nobody can tell which is wrong.
-    /// let (year, now) = (365 * 24 * 3_600_000, Now { wall_ms: 1_790_000_000_000, ..Now::default() });
-    /// let mut clocks = Clocks::default();
-    /// clocks.heard(now, &Peer::new(b"bob"), now.wall_ms - year);
-    /// let clock = clocks.read(now);
-    /// assert_eq!(clock.stamp_ms, now.wall_ms - year, "stamped with the earliest");
-    /// assert_eq!(clock.horizon, Timestamp::end_of_millis(now.wall_ms + FUTURE_LIMIT_MS), "judged by the latest");
-    /// ```
     pub fn read(&self, now: Now) -> Clock {
         let own = now.wall_ms.min(Timestamp::MAX.millis());
         let mono = mono_ms(now);

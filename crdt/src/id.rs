@@ -70,37 +70,16 @@ macro_rules! fixed_bytes {
 
         impl $name {
             /// The bytes themselves.
-            ///
-            /// ```
-            #[doc = concat!(" use distchat_crdt::", stringify!($name), ";")]
-            ///
-            #[doc = concat!(" let bytes = [7; ", stringify!($len), "];")]
-            #[doc = concat!(" assert_eq!(", stringify!($name), "(bytes).as_bytes(), &bytes);")]
-            /// ```
             pub fn as_bytes(&self) -> &[u8; $len] {
                 &self.0
             }
 
             /// Parses the hex form that `Display` writes, in upper or lower case. Returns `None` for anything else.
-            ///
-            /// ```
-            #[doc = concat!(" use distchat_crdt::", stringify!($name), ";")]
-            ///
-            #[doc = concat!(" let sevens = ", stringify!($name), "([0x77; ", stringify!($len), "]);")]
-            #[doc = concat!(" assert_eq!(", stringify!($name), "::from_hex(&sevens.to_string()), Some(sevens));")]
-            #[doc = concat!(" assert_eq!(", stringify!($name), "::from_hex(\"77\"), None, \"too short\");")]
-            /// ```
             pub fn from_hex(text: &str) -> Option<Self> {
                 parse_hex(text).map(Self)
             }
 
             /// Returns the first 8 hex digits: enough to tell a handful of values apart, but no more.
-            ///
-            /// ```
-            #[doc = concat!(" use distchat_crdt::", stringify!($name), ";")]
-            ///
-            #[doc = concat!(" assert_eq!(", stringify!($name), "([0xab; ", stringify!($len), "]).short(), \"abababab\");")]
-            /// ```
             pub fn short(&self) -> String {
                 let [a, b, c, d, ..] = self.0;
                 hex(&[a, b, c, d])
@@ -140,119 +119,42 @@ macro_rules! fixed_bytes {
 
 fixed_bytes!(
     /// A room's id: SHA-256 over a domain tag and the normalised name. Anyone who knows the name can compute it.
-    ///
-    /// ```
-    /// use distchat_crdt::{RoomId, RoomName};
-    ///
-    /// assert_eq!(RoomId::of(&RoomName::parse("General ")?), RoomId::of(&RoomName::parse("general")?));
-    /// assert_ne!(RoomId::of(&RoomName::parse("whales")?), RoomId::of(&RoomName::parse("general")?));
-    /// # Ok::<(), distchat_crdt::RoomNameError>(())
-    /// ```
     RoomId,
     32
 );
 fixed_bytes!(
     /// A room's name on the network: a hash of the room's id, so that the topic does not reveal the id.
-    ///
-    /// ```
-    /// use distchat_crdt::{RoomId, Topic};
-    ///
-    /// // As the gossip of the room is called: its hex digits.
-    /// let called = RoomId([7; 32]).topic().to_string();
-    /// assert_eq!(Topic::from_hex(&called), Some(RoomId([7; 32]).topic()));
-    /// ```
     Topic,
     32
 );
 fixed_bytes!(
     /// An author's id: an Ed25519 public key (RFC 8032). The bytes are not checked until a signature is verified with them.
-    ///
-    /// ```
-    /// use distchat_crdt::{AuthorId, Keypair, Signer, Verifier, Zip215};
-    ///
-    /// let ana = Keypair::from_seed([1; 32]);
-    /// let signature = ana.sign(b"hello");
-    /// let verifier = Zip215::new([9; 32]);
-    /// assert!(verifier.verify(&ana.author(), b"hello", &signature));
-    /// assert!(!verifier.verify(&AuthorId([7; 32]), b"hello", &signature));
-    /// ```
     AuthorId,
     32
 );
 fixed_bytes!(
     /// A message's id: SHA-256 over all its bytes, including the signature.
-    ///
-    /// ```
-    /// # use distchat_crdt::{Draft, Keypair, MessageId, RoomId, Timestamp};
-    /// # let draft = Draft {
-    /// #     room: RoomId([7; 32]), seq: 0, time: Timestamp(1), prev: None, seen: Vec::new(), kind: 0, body: Vec::new(),
-    /// # };
-    /// use sha2::{Digest, Sha256};
-    ///
-    /// let message = draft.sign(&Keypair::from_seed([1; 32]))?;
-    /// assert_eq!(message.id(), MessageId(Sha256::digest(message.bytes()).into()));
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
     MessageId,
     32
 );
 fixed_bytes!(
     /// A 32-byte hash of a room's whole transcript. Two fingerprints are equal if and only if the transcripts are.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let [mut here, mut there] =
-    /// #     [(); 2].map(|()| Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32]))));
-    /// # let clock = Clocks::default().read(Now::default());
-    /// let (commit, said) = here.say(&ana, &clock, vec![(kind::TEXT, b"hello".to_vec())]);
-    /// said?;
-    /// assert_ne!(here.fingerprint(), there.fingerprint());
-    /// there.merge(commit.messages);
-    /// assert_eq!(here.fingerprint(), there.fingerprint());
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
     Fingerprint,
     32
 );
 fixed_bytes!(
     /// An Ed25519 signature (RFC 8032), verified by the rules of ZIP 215.
-    ///
-    /// ```
-    /// use distchat_crdt::{Keypair, Signature, Signer};
-    ///
-    /// let signature = Keypair::from_seed([1; 32]).sign(b"hello");
-    /// assert_eq!(signature.as_bytes().len(), 64);
-    /// assert_ne!(signature, Signature([0; 64]));
-    /// ```
     Signature,
     64
 );
 
 impl RoomId {
     /// Returns the id of the room with this name.
-    ///
-    /// ```
-    /// use distchat_crdt::{RoomId, RoomName};
-    ///
-    /// let general = RoomId::of(&RoomName::parse("general")?);
-    /// assert_eq!(general.short(), "d863366c");
-    /// # Ok::<(), distchat_crdt::RoomNameError>(())
-    /// ```
     pub fn of(name: &RoomName) -> Self {
         Self(sha256(&[b"distchat/1/room\0", name.as_str().as_bytes()]))
     }
 
     /// Returns the room's name on the network.
-    ///
-    /// ```
-    /// use distchat_crdt::RoomId;
-    ///
-    /// let room = RoomId([7; 32]);
-    /// assert_ne!(room.topic().as_bytes(), room.as_bytes());
-    /// assert_eq!(room.topic(), RoomId([7; 32]).topic());
-    /// ```
     pub fn topic(&self) -> Topic {
         Topic(sha256(&[b"distchat/1/topic\0", &self.0]))
     }
@@ -260,12 +162,6 @@ impl RoomId {
 
 impl Fingerprint {
     /// Returns the first 16 hex digits in groups of four, for people to read to each other.
-    ///
-    /// ```
-    /// use distchat_crdt::Fingerprint;
-    ///
-    /// assert_eq!(Fingerprint([0xab; 32]).grouped(), "abab abab abab abab");
-    /// ```
     pub fn grouped(&self) -> String {
         let groups: Vec<String> =
             self.0.chunks(2).take(4).map(|pair| pair.iter().map(|byte| format!("{byte:02x}")).collect()).collect();

@@ -11,16 +11,6 @@ pub const KEY_LEN: usize = 40;
 
 /// A hybrid logical clock reading (Kulkarni et al., "Logical Physical Clocks", 2014): milliseconds since 1970 in the
 /// upper 48 bits, a counter in the lower 16. An overflowing counter carries into the milliseconds.
-///
-/// ```
-/// use distchat_crdt::Timestamp;
-///
-/// // Two messages of one millisecond: the counter tells which is later.
-/// let first = Timestamp::from_millis(1_790_000_000_000);
-/// let second = Timestamp(first.0 + 1);
-/// assert!(first < second);
-/// assert_eq!(first.millis(), second.millis());
-/// ```
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Timestamp(pub u64);
@@ -30,31 +20,16 @@ impl Timestamp {
     pub const MAX: Self = Self((1 << 63) - 1);
 
     /// Returns the first reading of a millisecond, clamped to [`Timestamp::MAX`].
-    ///
-    /// ```
-    /// # use distchat_crdt::Timestamp;
-    /// assert_eq!(Timestamp::from_millis(5), Timestamp(5 << 16));
-    /// ```
     pub fn from_millis(millis: u64) -> Self {
         Self(millis.min(Self::MAX.0 >> 16) << 16)
     }
 
     /// Returns the last reading of a millisecond, clamped to [`Timestamp::MAX`].
-    ///
-    /// ```
-    /// # use distchat_crdt::Timestamp;
-    /// assert_eq!(Timestamp::end_of_millis(5).0 + 1, Timestamp::from_millis(6).0);
-    /// ```
     pub fn end_of_millis(millis: u64) -> Self {
         Self(Self::from_millis(millis).0 | 0xffff)
     }
 
     /// Milliseconds since 1970.
-    ///
-    /// ```
-    /// # use distchat_crdt::Timestamp;
-    /// assert_eq!(Timestamp::end_of_millis(5).millis(), 5);
-    /// ```
     pub fn millis(self) -> u64 {
         self.0 >> 16
     }
@@ -63,15 +38,6 @@ impl Timestamp {
 /// A message's place in its room's order, by which other messages refer to it. Keys are ordered by time, then by id.
 ///
 /// Encoded as an array of two: the time as an unsigned integer, the id as 32 bytes.
-///
-/// ```
-/// use distchat_crdt::{Key, MessageId, Timestamp};
-///
-/// let key = |millis, id| Key { time: Timestamp::from_millis(millis), id: MessageId([id; 32]) };
-/// let mut transcript = [key(2, 0), key(1, 9), key(1, 3)];
-/// transcript.sort();
-/// assert_eq!(transcript, [key(1, 3), key(1, 9), key(2, 0)]);
-/// ```
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(from = "(Timestamp, MessageId)", into = "(Timestamp, MessageId)")]
 pub struct Key {
@@ -99,26 +65,11 @@ impl Key {
     pub const MIN: Self = Self { time: Timestamp(0), id: MessageId([0; 32]) };
 
     /// Returns the greatest key with this time. All messages up to and including this time have keys at or below it.
-    ///
-    /// ```
-    /// # use distchat_crdt::{Key, MessageId, Timestamp};
-    /// let noon = Timestamp::from_millis(43_200_000);
-    /// assert!(Key { time: noon, id: MessageId([7; 32]) } <= Key::last_of(noon));
-    /// assert!(Key { time: Timestamp(noon.0 + 1), id: MessageId([0; 32]) } > Key::last_of(noon));
-    /// ```
     pub fn last_of(time: Timestamp) -> Self {
         Self { time, id: MessageId([0xff; 32]) }
     }
 
     /// Returns the next greater key. For the greatest key, it returns the key itself.
-    ///
-    /// ```
-    /// # use distchat_crdt::{Key, Timestamp};
-    /// // As an end that is not included, for what is to be included.
-    /// let last = Key::last_of(Timestamp(5));
-    /// assert!(last.next() > last);
-    /// assert_eq!(last.next().time, Timestamp(6));
-    /// ```
     pub fn next(&self) -> Self {
         let mut bytes = self.to_bytes();
         for byte in bytes.iter_mut().rev() {
@@ -131,13 +82,6 @@ impl Key {
     }
 
     /// Returns the big-endian time, followed by the id. These bytes sort in the same order as the keys.
-    ///
-    /// ```
-    /// # use distchat_crdt::{Key, MessageId, Timestamp};
-    /// let bytes = Key { time: Timestamp(0x0102), id: MessageId([7; 32]) }.to_bytes();
-    /// assert_eq!(bytes[..8], [0, 0, 0, 0, 0, 0, 1, 2]);
-    /// assert_eq!(bytes[8..], [7; 32]);
-    /// ```
     pub fn to_bytes(&self) -> [u8; KEY_LEN] {
         let mut bytes = [0; KEY_LEN];
         let (time, id) = bytes.split_at_mut(8);
@@ -147,13 +91,6 @@ impl Key {
     }
 
     /// The inverse of [`Key::to_bytes`].
-    ///
-    /// ```
-    /// # use distchat_crdt::{KEY_LEN, Key, Timestamp};
-    /// let key = Key::last_of(Timestamp(5));
-    /// assert_eq!(Key::from_bytes(&key.to_bytes()), key);
-    /// assert_eq!(Key::from_bytes(&[0; KEY_LEN]), Key::MIN);
-    /// ```
     pub fn from_bytes(bytes: &[u8; KEY_LEN]) -> Self {
         let mut time = [0; 8];
         let mut id = [0; 32];

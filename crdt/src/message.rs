@@ -43,21 +43,6 @@ const AT_ONCE: usize = 128;
 const SIGN_TAG: &[u8] = b"distchat/1/message\0";
 
 /// Why bytes are not a well-formed message.
-///
-/// ```
-/// # use std::sync::Arc;
-/// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-/// # let ana = Keypair::from_seed([1; 32]);
-/// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-/// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-/// use distchat_crdt::{DecodeError, MAX_BODY, Message};
-///
-/// let message = room.sign(&ana, &clock, kind::TEXT, b"hello".to_vec())?;
-/// assert_eq!(Message::decode(&[message.bytes(), &[0]].concat()), Err(DecodeError::Trailing(1)));
-/// let too_long = room.sign(&ana, &clock, kind::TEXT, vec![0; MAX_BODY + 1]);
-/// assert_eq!(too_long, Err(DecodeError::Limit("body")), "nobody signs what others would refuse");
-/// # Ok::<(), distchat_crdt::DecodeError>(())
-/// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum DecodeError {
     /// Not the canonical CBOR of a message.
@@ -89,22 +74,6 @@ pub enum DecodeError {
 /// A well-formed message. Whether it is authentic is a separate question, which [`crate::Room`] decides.
 ///
 /// Cloning is cheap: the content is shared.
-///
-/// ```
-/// # use std::sync::Arc;
-/// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-/// # let ana = Keypair::from_seed([1; 32]);
-/// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-/// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-/// use distchat_crdt::Message;
-///
-/// let message = room.sign(&ana, &clock, kind::TEXT, b"hello".to_vec())?;
-/// // These bytes are all there is to it, here and wherever it goes.
-/// let received = Message::decode(message.bytes())?;
-/// assert_eq!(received, message);
-/// assert_eq!((received.author(), received.body()), (ana.author(), &b"hello"[..]));
-/// # Ok::<(), distchat_crdt::DecodeError>(())
-/// ```
 #[derive(Clone)]
 pub struct Message(Arc<Content>);
 
@@ -199,19 +168,6 @@ impl<'a> Parsed<'a> {
 impl Message {
     /// Decodes bytes that hold one message and nothing else.
     ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-    /// # use distchat_crdt::Message;
-    /// let message = room.sign(&ana, &clock, kind::TEXT, b"hello".to_vec())?;
-    /// assert_eq!(Message::decode(message.bytes())?.id(), message.id());
-    /// assert!(Message::decode(b"hello").is_err());
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
-    ///
     /// # Errors
     /// If the bytes are not a well-formed message; the error says which rule they break. Limits are checked before
     /// anything is allocated.
@@ -221,22 +177,6 @@ impl Message {
     }
 
     /// Decodes any number of concatenated messages.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-    /// # use distchat_crdt::Message;
-    /// let (commit, said) = room.say(&ana, &clock, vec![(kind::TEXT, b"one".to_vec()), (kind::TEXT, b"two".to_vec())]);
-    /// said?;
-    /// let run: Vec<u8> = commit.messages.iter().flat_map(|message| message.bytes()).copied().collect();
-    /// assert_eq!(Message::decode_all(&run)?, commit.messages);
-    /// assert_eq!(Message::decode_all(b"")?, []);
-    /// assert!(Message::decode_all(&run[1..]).is_err());
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
     ///
     /// # Errors
     /// If any of the messages is not well-formed. Then all are refused, because one peer put them together and answers
@@ -260,20 +200,6 @@ impl Message {
     }
 
     /// Decodes separate messages, each like [`Message::decode`], and returns the results in the same order.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-    /// # use distchat_crdt::Message;
-    /// let message = room.sign(&ana, &clock, kind::TEXT, b"hello".to_vec())?;
-    /// let decoded = Message::decode_each(&[b"damaged", message.bytes()]);
-    /// assert!(decoded[0].is_err());
-    /// assert_eq!(decoded[1], Ok(message), "it does not suffer from the other");
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
     pub fn decode_each<B: AsRef<[u8]>>(items: &[B]) -> Vec<Result<Self, DecodeError>> {
         let mut decoded = Vec::with_capacity(items.len());
         for group in items.chunks(AT_ONCE) {
@@ -291,20 +217,6 @@ impl Message {
 
     /// Decodes the message at the front of the input. Returns it and the remaining bytes.
     ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-    /// # use distchat_crdt::Message;
-    /// let message = room.sign(&ana, &clock, kind::TEXT, b"hello".to_vec())?;
-    /// let bytes = [message.bytes(), b"and more"].concat();
-    /// let (first, rest) = Message::decode_first(&bytes)?;
-    /// assert_eq!((first, rest), (message, &b"and more"[..]));
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
-    ///
     /// # Errors
     /// As for [`Message::decode`], except that other bytes may follow the message.
     pub fn decode_first(input: &[u8]) -> Result<(Self, &[u8]), DecodeError> {
@@ -314,34 +226,11 @@ impl Message {
     }
 
     /// Returns the whole encoded message, including the signature.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-    /// let message = room.sign(&ana, &clock, kind::TEXT, b"hello".to_vec())?;
-    /// assert!(message.bytes().ends_with(message.signature().as_bytes()));
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
     pub fn bytes(&self) -> &[u8] {
         &self.0.bytes
     }
 
     /// Returns the message's place in the room's order, by which other messages refer to it.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-    /// let message = room.sign(&ana, &clock, kind::TEXT, b"hello".to_vec())?;
-    /// room.merge(vec![message.clone()]);
-    /// assert!(room.index().contains(&message.key()));
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
     pub fn key(&self) -> Key {
         self.0.key
     }
@@ -352,229 +241,67 @@ impl Message {
     }
 
     /// Returns the message's id, the SHA-256 of all its bytes.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-    /// let one = room.sign(&ana, &clock, kind::TEXT, b"one".to_vec())?;
-    /// let two = room.sign(&ana, &clock, kind::TEXT, b"two".to_vec())?;
-    /// assert_ne!(one.id(), two.id());
-    /// assert_eq!(one.id(), one.key().id);
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
     pub fn id(&self) -> MessageId {
         self.0.key.id
     }
 
     /// Returns the time that the author gave the message.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-    /// let message = room.sign(&ana, &clock, kind::TEXT, b"hello".to_vec())?;
-    /// assert_eq!(message.time().millis(), clock.stamp_ms);
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
     pub fn time(&self) -> Timestamp {
         self.0.key.time
     }
 
     /// Returns the room that the message belongs to.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-    /// let message = room.sign(&ana, &clock, kind::TEXT, b"hello".to_vec())?;
-    /// assert_eq!(message.room(), room.id());
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
     pub fn room(&self) -> RoomId {
         RoomId(self.field(ROOM_AT))
     }
 
     /// Returns the author that the message names. Decoding does not check whether this is true.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-    /// let message = room.sign(&ana, &clock, kind::TEXT, b"hello".to_vec())?;
-    /// assert_eq!(message.author(), ana.author());
-    /// assert!(room.verifier().verify_one(&message), "and it is true");
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
     pub fn author(&self) -> AuthorId {
         AuthorId(self.field(AUTHOR_AT))
     }
 
     /// Returns the message's sequence number: how many messages precede it on its branch of the author's chain in the room.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-    /// let (commit, said) = room.say(&ana, &clock, vec![(kind::TEXT, b"one".to_vec()), (kind::TEXT, b"two".to_vec())]);
-    /// said?;
-    /// assert_eq!(commit.messages.iter().map(|message| message.seq()).collect::<Vec<_>>(), [0, 1]);
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
     pub fn seq(&self) -> u64 {
         self.0.seq
     }
 
     /// Returns the key of the author's previous message.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-    /// let (commit, said) = room.say(&ana, &clock, vec![(kind::TEXT, b"one".to_vec()), (kind::TEXT, b"two".to_vec())]);
-    /// said?;
-    /// assert_eq!(commit.messages[0].prev(), None);
-    /// assert_eq!(commit.messages[1].prev(), Some(commit.messages[0].key()));
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
     pub fn prev(&self) -> Option<Key> {
         self.0.prev
     }
 
     /// Returns the other heads that the author held: messages of other authors, or of the author's other branches.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-    /// # let bob = Keypair::from_seed([2; 32]);
-    /// # let other = Room::new(room.id(), bob.author(), Arc::new(Zip215::new([9; 32])));
-    /// let hello = other.sign(&bob, &clock, kind::TEXT, b"hello".to_vec())?;
-    /// room.merge(vec![hello.clone()]);
-    /// let answer = room.sign(&ana, &clock, kind::TEXT, b"hello bob".to_vec())?;
-    /// assert_eq!(answer.seen(), [hello.key()]);
-    /// assert_eq!(answer.prev(), None, "ana has said nothing before");
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
     pub fn seen(&self) -> &[Key] {
         self.0.seen.as_slice()
     }
 
     /// Returns all references: `prev`, then `seen`.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-    /// # let bob = Keypair::from_seed([2; 32]);
-    /// # let other = Room::new(room.id(), bob.author(), Arc::new(Zip215::new([9; 32])));
-    /// let own = room.sign(&ana, &clock, kind::TEXT, b"anybody here?".to_vec())?;
-    /// let bobs = other.sign(&bob, &clock, kind::TEXT, b"hello".to_vec())?;
-    /// room.merge(vec![own.clone(), bobs.clone()]);
-    /// let answer = room.sign(&ana, &clock, kind::TEXT, b"hello bob".to_vec())?;
-    /// assert_eq!(answer.refs().collect::<Vec<_>>(), [own.key(), bobs.key()]);
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
     pub fn refs(&self) -> impl Iterator<Item = Key> + '_ {
         self.0.prev.into_iter().chain(self.seen().iter().copied())
     }
 
     /// Returns the message's kind, which says what the body means; see [`crate::kind`].
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-    /// let message = room.sign(&ana, &clock, kind::ACTION, b"waves".to_vec())?;
-    /// assert_eq!(message.kind(), kind::ACTION);
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
     pub fn kind(&self) -> u32 {
         self.0.kind
     }
 
     /// Returns the body as raw bytes.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-    /// let message = room.sign(&ana, &clock, kind::TEXT, b"hello".to_vec())?;
-    /// assert_eq!(std::str::from_utf8(message.body()), Ok("hello"));
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
     pub fn body(&self) -> &[u8] {
         let end = self.0.bytes.len() - SIGNATURE_ITEM;
         self.0.bytes.get(self.0.body_at..end).unwrap_or_default()
     }
 
     /// Returns the offset of the body in [`Message::bytes`]. The body ends 66 bytes before their end.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-    /// let message = room.sign(&ana, &clock, kind::TEXT, b"hello".to_vec())?;
-    /// let end = message.bytes().len() - 66;
-    /// assert_eq!(&message.bytes()[message.body_at()..end], b"hello");
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
     pub fn body_at(&self) -> usize {
         self.0.body_at
     }
 
     /// Returns the author's signature.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-    /// let message = room.sign(&ana, &clock, kind::TEXT, b"hello".to_vec())?;
-    /// assert_eq!(message.signature(), ana.sign(&message.signed_bytes()));
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
     pub fn signature(&self) -> Signature {
         Signature(self.field(self.0.bytes.len() - 64))
     }
 
     /// Returns the bytes that the signature covers: a domain tag, and all bytes before the signature.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-    /// let message = room.sign(&ana, &clock, kind::TEXT, b"hello".to_vec())?;
-    /// let signed = message.signed_bytes();
-    /// assert!(signed.starts_with(b"distchat/1/message\0"));
-    /// assert!(room.verifier().verify(&ana.author(), &signed, &message.signature()));
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
     pub fn signed_bytes(&self) -> Vec<u8> {
         let end = self.0.bytes.len() - SIGNATURE_ITEM;
         signed_bytes(self.0.bytes.get(..end).unwrap_or_default())
@@ -645,22 +372,6 @@ fn read_seen(reader: &mut Reader<'_>, prev: Option<Key>) -> Result<Seen, DecodeE
 }
 
 /// A message that is not signed yet. [`crate::Room::sign`] also determines its place in the room.
-///
-/// ```
-/// use distchat_crdt::{DecodeError, Draft, Keypair, RoomId, Timestamp, kind};
-///
-/// let draft = Draft {
-///     room: RoomId([7; 32]),
-///     seq: 1,
-///     time: Timestamp::from_millis(1_790_000_000_000),
-///     prev: None,
-///     seen: Vec::new(),
-///     kind: kind::TEXT,
-///     body: b"hello".to_vec(),
-/// };
-/// let refused = draft.sign(&Keypair::from_seed([1; 32]));
-/// assert_eq!(refused, Err(DecodeError::PrevAndSeq), "which message did it follow?");
-/// ```
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Draft {
     /// The room that the message is for.
@@ -681,17 +392,6 @@ pub struct Draft {
 
 impl Draft {
     /// Encodes and signs the message.
-    ///
-    /// ```
-    /// # use distchat_crdt::{Draft, Keypair, RoomId, Signer, Timestamp, kind};
-    /// # let (room, time, ana) = (RoomId([7; 32]), Timestamp::from_millis(5000), Keypair::from_seed([1; 32]));
-    /// let body = b"hello".to_vec();
-    /// let draft = Draft { room, seq: 0, time, prev: None, seen: Vec::new(), kind: kind::TEXT, body };
-    /// let message = draft.sign(&ana)?;
-    /// assert_eq!((message.author(), message.time()), (ana.author(), time));
-    /// assert_eq!(draft.sign(&ana)?.id(), message.id(), "the same draft is the same message");
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
     ///
     /// # Errors
     /// If the draft breaks a rule of the format. So nobody can sign a message that others would refuse.

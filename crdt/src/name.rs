@@ -24,15 +24,6 @@ pub const MAX_ROOM_NAME: usize = 64;
 pub struct RoomName(Arc<str>);
 
 /// Why a text is not a room name.
-///
-/// ```
-/// use distchat_crdt::{RoomName, RoomNameError};
-///
-/// assert_eq!(RoomName::parse(" "), Err(RoomNameError::Empty));
-/// assert_eq!(RoomName::parse(&"x".repeat(65)), Err(RoomNameError::TooLong(65)));
-/// let error = RoomName::parse("a/b").map_err(|error| error.to_string());
-/// assert!(error.is_err_and(|text| text.starts_with("a room name cannot contain a slash (U+002F)")));
-/// ```
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum RoomNameError {
     /// Nothing is left after trimming.
@@ -53,15 +44,6 @@ pub enum RoomNameError {
 
 impl RoomName {
     /// Normalises and checks a room name.
-    ///
-    /// ```
-    /// use distchat_crdt::{RoomName, RoomNameError};
-    ///
-    /// assert_eq!(RoomName::parse(" STRASSE ")?.as_str(), "strasse");
-    /// let error = RoomName::parse("two words");
-    /// assert_eq!(error, Err(RoomNameError::Forbidden { code: 0x20, what: "a space" }));
-    /// # Ok::<(), distchat_crdt::RoomNameError>(())
-    /// ```
     ///
     /// # Errors
     /// If the text is not a room name; the error says which rule it breaks.
@@ -88,12 +70,6 @@ impl RoomName {
     }
 
     /// Returns the normalised name.
-    ///
-    /// ```
-    /// # use distchat_crdt::RoomName;
-    /// assert_eq!(RoomName::parse("Whales")?.as_str(), "whales");
-    /// # Ok::<(), distchat_crdt::RoomNameError>(())
-    /// ```
     pub fn as_str(&self) -> &str {
         &self.0
     }

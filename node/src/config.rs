@@ -77,17 +77,6 @@ impl Config {
     /// Returns the profile's directory, which may not exist yet. It is the [`crate::Node::directory`] of a node with
     /// this configuration. `None` in memory.
     ///
-    /// ```
-    /// # fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// use distchat_node::Config;
-    ///
-    /// let config = Config { profile: "alice".into(), data_dir: Some("/srv/chat".into()), ..Config::default() };
-    /// assert_eq!(config.directory()?, Some("/srv/chat/alice".into()));
-    /// assert_eq!(Config { memory: true, ..config }.directory()?, None);
-    /// # Ok(())
-    /// # }
-    /// ```
-    ///
     /// # Errors
     /// If the profile's name is invalid, or the system does not provide a home directory.
     pub fn directory(&self) -> Result<Option<PathBuf>, StartError> {

@@ -6,18 +6,6 @@ use thiserror::Error;
 use crate::{net::NetError, profile::ProfileError, store::StoreError};
 
 /// Why a node did not start. Nothing was changed, except that directories and a key may have been created.
-///
-/// ```
-/// # #[tokio::main]
-/// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// use distchat_node::{Config, Node};
-///
-/// let config = Config { profile: "../alice".into(), memory: true, offline: true, ..Config::default() };
-/// let error = Node::start(config).await.unwrap_err();
-/// assert!(error.to_string().contains("is not a valid profile name"));
-/// # Ok(())
-/// # }
-/// ```
 #[derive(Debug, Error)]
 #[error(transparent)]
 pub struct StartError(#[from] StartErrorKind);
@@ -45,21 +33,6 @@ impl StartError {
     /// - 4: its key cannot be used
     /// - 5: its history cannot be used
     /// - 6: an address cannot be used
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// use distchat_node::{Config, Node};
-    ///
-    /// # let directory = tempfile::tempdir()?;
-    /// let config = Config { data_dir: Some(directory.path().into()), offline: true, ..Config::default() };
-    /// let node = Node::start(config.clone()).await?;
-    /// let error = Node::start(config).await.unwrap_err();
-    /// assert_eq!(error.exit_code(), 3, "{error}"); // the profile is in use
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
     pub fn exit_code(&self) -> u8 {
         match &self.0 {
             StartErrorKind::Profile(ProfileError::BadName(_)) | StartErrorKind::Nick(_) => 2,
@@ -90,43 +63,11 @@ start_error_from!(ProfileError, StoreError, NetError, NickError);
 
 /// An invalid nick: without the blanks around it, it does not have 1 to 32 characters, or it contains a control
 /// character.
-///
-/// ```
-/// # #[tokio::main]
-/// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// # use distchat_node::{Config, Node};
-/// use distchat_node::{NickError, RoomError};
-///
-/// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-/// # let room = node.open_room(&"general".parse()?).await?;
-/// assert_eq!(room.set_nick("  ").await, Err(RoomError::Nick(NickError)));
-/// assert_eq!(room.set_nick("ana").await, Ok(()));
-/// # node.shutdown().await;
-/// # Ok(())
-/// # }
-/// ```
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error("a nick has 1 to {max} characters, and no control characters: choose another", max = crate::room::MAX_NICK)]
 pub struct NickError;
 
 /// Why a room did not do what it was asked to. Nothing was changed.
-///
-/// ```
-/// # #[tokio::main]
-/// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// # use distchat_node::{Config, Node};
-/// use distchat_node::{MAX_BODY, RoomError};
-///
-/// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-/// # let room = node.open_room(&"general".parse()?).await?;
-/// let novel = "x".repeat(MAX_BODY + 1);
-/// assert_eq!(room.broadcast(&novel).await, Err(RoomError::TooLong { len: MAX_BODY + 1, max: MAX_BODY }));
-/// node.leave_room(room.name()).await?;
-/// assert_eq!(room.broadcast("hello").await, Err(RoomError::Left(room.name().clone())));
-/// # node.shutdown().await;
-/// # Ok(())
-/// # }
-/// ```
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum RoomError {
     /// The text is longer than a message's body can be.
@@ -192,19 +133,6 @@ pub enum RoomError {
 
 impl RoomError {
     /// A short name for programs.
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # use distchat_node::{Config, Node};
-    /// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-    /// # let room = node.open_room(&"general".parse()?).await?;
-    /// let error = room.set_nick("tab\tstop").await.unwrap_err();
-    /// assert_eq!(error.code(), "bad-nick");
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
     pub fn code(&self) -> &'static str {
         match self {
             Self::TooLong { .. } => "too-long",
@@ -234,21 +162,6 @@ impl From<StoreError> for RoomError {
 }
 
 /// Why a search failed. Nothing was changed.
-///
-/// ```
-/// # #[tokio::main]
-/// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// # use distchat_node::{Config, Node};
-/// use distchat_node::SearchError;
-///
-/// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-/// # let room = node.open_room(&"general".parse()?).await?;
-/// assert_eq!(node.search("?!", 10).await, Err(SearchError::Empty));
-/// assert_eq!(node.search(&"many ".repeat(33), 10).await, Err(SearchError::TooMany { max: 32 }));
-/// # node.shutdown().await;
-/// # Ok(())
-/// # }
-/// ```
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum SearchError {
     /// There is no word to search for.
@@ -276,19 +189,6 @@ pub enum SearchError {
 
 impl SearchError {
     /// A short name for programs.
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # use distchat_node::{Config, Node};
-    /// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-    /// # let room = node.open_room(&"general".parse()?).await?;
-    /// let error = node.search("?!", 10).await.unwrap_err();
-    /// assert_eq!(error.code(), "no-words");
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
     pub fn code(&self) -> &'static str {
         match self {
             Self::Empty => "no-words",

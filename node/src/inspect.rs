@@ -30,23 +30,6 @@ use crate::{
 };
 
 /// The state of a history.
-///
-/// ```
-/// use std::time::Duration;
-///
-/// use distchat_node::inspect::{History, history};
-///
-/// # fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// # let directory = tempfile::tempdir()?;
-/// # let file = directory.path().join("history.sqlite3");
-/// std::fs::write(&file, "Dear diary, this is not a database.")?;
-/// match history(&file, Duration::from_secs(5)) {
-///     History::Damaged(why) => println!("{why}"),
-///     other => panic!("{other:?}"),
-/// }
-/// # Ok(())
-/// # }
-/// ```
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum History {
     /// It does not exist yet.
@@ -62,24 +45,6 @@ pub enum History {
 }
 
 /// Checks a history, even if a node has it open. Blocks, but not much longer than `patience`.
-///
-/// ```
-/// # #[tokio::main]
-/// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// use std::time::Duration;
-///
-/// use distchat_node::{Config, Node, inspect::{History, history}};
-///
-/// # let directory = tempfile::tempdir()?;
-/// let config = Config { data_dir: Some(directory.path().into()), offline: true, ..Config::default() };
-/// let node = Node::start(config).await?;
-/// let file = node.directory().ok_or("on disk")?.join("history.sqlite3");
-/// let state = tokio::task::spawn_blocking(move || history(&file, Duration::from_secs(5))).await?;
-/// assert_eq!(state, History::Sound);
-/// # node.shutdown().await;
-/// # Ok(())
-/// # }
-/// ```
 pub fn history(path: &Path, patience: Duration) -> History {
     match store::check(path, patience) {
         // Not before the check: if the file is gone, its log may still hold everything.
@@ -92,20 +57,6 @@ pub fn history(path: &Path, patience: Duration) -> History {
 }
 
 /// Returns the nodes of this user on this machine, with their addresses. Blocks for a moment.
-///
-/// ```
-/// # fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// use distchat_node::{Config, inspect::neighbours};
-///
-/// # let directory = tempfile::tempdir()?;
-/// let config = Config { run_dir: Some(directory.path().into()), ..Config::default() };
-/// for (peer, addresses) in neighbours(&config)? {
-///     println!("{peer} listens at {addresses:?}");
-/// }
-/// assert_eq!(neighbours(&config)?, []); // nobody has come to this directory
-/// # Ok(())
-/// # }
-/// ```
 ///
 /// # Errors
 /// If the directory where they find each other cannot be used. The text says where it is, why, and what to do.

@@ -40,23 +40,6 @@ pub use rooms::{SeenRoom, StoredRoom};
 const QUEUE: usize = 256;
 
 /// A running node. Cloning is cheap; the node runs until [`Node::shutdown`].
-///
-/// ```
-/// # #[tokio::main]
-/// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// use distchat_node::{Config, Node};
-///
-/// # let config = Config { memory: true, offline: true, ..Config::default() };
-/// let node = Node::start(config).await?;
-/// node.open_room(&"general".parse()?).await?.broadcast("hello").await?;
-///
-/// let elsewhere = node.clone(); // the same node
-/// let room = elsewhere.room(&"general".parse()?).ok_or("it is open")?;
-/// assert_eq!(room.messages(10).await?.len(), 1);
-/// node.shutdown().await;
-/// # Ok(())
-/// # }
-/// ```
 #[derive(Clone)]
 pub struct Node(Arc<Inner>);
 
@@ -218,63 +201,16 @@ impl Node {
     }
 
     /// The author whose key this node's profile holds.
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # use distchat_node::{Config, Node};
-    /// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-    /// # let room = node.open_room(&"general".parse()?).await?;
-    /// let message = room.broadcast("hello").await?;
-    /// assert_eq!(message.author, node.author());
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
     pub fn author(&self) -> AuthorId {
         self.0.author
     }
 
     /// The node's transport identity, fresh for every process.
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// use distchat_node::{Config, Node};
-    ///
-    /// # let config = |profile: &str| Config {
-    /// #     profile: profile.into(),
-    /// #     memory: true,
-    /// #     mdns: false,
-    /// #     same_machine: false,
-    /// #     listen: vec!["/ip4/127.0.0.1/tcp/0".parse().unwrap()],
-    /// #     ..Config::default()
-    /// # };
-    /// let node = Node::start(config("alice")).await?;
-    /// let address = node.listeners().remove(0).to_string();
-    /// assert!(address.ends_with(&format!("/p2p/{}", node.peer_id())));
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
     pub fn peer_id(&self) -> PeerId {
         self.0.shared.network.peer_id()
     }
 
     /// The profile's name.
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// use distchat_node::{Config, Node};
-    ///
-    /// let config = Config { profile: "alice".into(), memory: true, offline: true, ..Config::default() };
-    /// let node = Node::start(config).await?;
-    /// assert_eq!(node.profile(), "alice");
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
     pub fn profile(&self) -> &str {
         &self.0.profile
     }
@@ -283,20 +219,6 @@ impl Node {
     ///
     /// No other process uses the directory while the node runs. So a client may keep data there that belongs to the
     /// profile, such as how far its user has read.
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// use distchat_node::{Config, Node};
-    ///
-    /// # let directory = tempfile::tempdir()?;
-    /// let config = Config { data_dir: Some(directory.path().into()), offline: true, ..Config::default() };
-    /// let node = Node::start(config.clone()).await?;
-    /// assert_eq!(node.directory().map(Into::into), config.directory()?);
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
     pub fn directory(&self) -> Option<&Path> {
         self.0.directory.as_deref()
     }
@@ -305,26 +227,6 @@ impl Node {
     ///
     /// Findings about a damaged history are kept until this is called for the first time. If a start fails before that,
     /// or the process is killed, the next start reports them.
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// use distchat_node::{Config, Node};
-    ///
-    /// # let directory = tempfile::tempdir()?;
-    /// let config = Config { data_dir: Some(directory.path().into()), offline: true, ..Config::default() };
-    /// let node = Node::start(config.clone()).await?;
-    /// assert!(node.warnings().is_empty());
-    /// let key = node.directory().ok_or("on disk")?.join("key");
-    /// node.shutdown().await;
-    ///
-    /// std::fs::remove_file(key)?;
-    /// let node = Node::start(config).await?;
-    /// assert!(node.warnings()[0].ends_with("was missing: you are now a new author"));
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
     pub fn warnings(&self) -> &[String] {
         self.0.shared.store.told();
         &self.0.warnings
@@ -332,32 +234,6 @@ impl Node {
 
     /// The addresses that the node listens on. Each ends in `/p2p/` and the peer id, ready for [`Node::connect`] on
     /// another node.
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// use distchat_node::{Config, Event, Node};
-    ///
-    /// # let config = |profile: &str| Config {
-    /// #     profile: profile.into(),
-    /// #     memory: true,
-    /// #     mdns: false,
-    /// #     same_machine: false,
-    /// #     listen: vec!["/ip4/127.0.0.1/tcp/0".parse().unwrap()],
-    /// #     ..Config::default()
-    /// # };
-    /// let [alice, bob] = [Node::start(config("alice")).await?, Node::start(config("bob")).await?];
-    /// let mut events = alice.events();
-    /// for address in bob.listeners() {
-    ///     alice.connect(address).await?;
-    /// }
-    /// let Some(Event::Peer { peer_id, .. }) = events.next().await else { return Err("nobody".into()) };
-    /// assert_eq!(peer_id, bob.peer_id());
-    /// # alice.shutdown().await;
-    /// # bob.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
     pub fn listeners(&self) -> Vec<Multiaddr> {
         self.0.shared.network.listeners()
     }
@@ -374,24 +250,6 @@ impl Node {
     ///
     /// Idle rooms cost next to nothing, so thousands may be open. If more than a few dozen are, the idle ones are put
     /// to sleep. They wake when something happens in them, or when they are used.
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// use distchat_node::{Config, Node, RoomName};
-    ///
-    /// # let config = Config { memory: true, offline: true, ..Config::default() };
-    /// let node = Node::start(config).await?;
-    /// let name: RoomName = "general".parse()?;
-    /// let room = node.open_room(&name).await?;
-    /// room.broadcast("hello").await?;
-    /// let same = node.open_room(&name).await?;
-    /// assert_eq!(same.messages(10).await?.len(), 1);
-    /// assert_eq!(node.rooms().len(), 1);
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
     ///
     /// # Errors
     /// If the room's history cannot be read, the node has shut down, or too many rooms are open.
@@ -428,41 +286,12 @@ impl Node {
     }
 
     /// Returns the open room with this name.
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # use distchat_node::{Config, Node};
-    /// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-    /// let name = "general".parse()?;
-    /// assert!(node.room(&name).is_none());
-    /// node.open_room(&name).await?;
-    /// assert!(node.room(&name).is_some());
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
     pub fn room(&self, name: &RoomName) -> Option<Room> {
         let slot = self.0.rooms().get(name)?.clone();
         Some(Room::new(slot, self.0.restarts.clone()))
     }
 
     /// The open rooms, in the order in which they were opened. A failed room is still open.
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # use distchat_node::{Config, Node};
-    /// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-    /// for name in ["whales", "general"] {
-    ///     node.open_room(&name.parse()?).await?;
-    /// }
-    /// let names: Vec<String> = node.rooms().iter().map(|room| room.name.to_string()).collect();
-    /// assert_eq!(names, ["whales", "general"]);
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
     pub fn rooms(&self) -> Vec<RoomInfo> {
         self.0.rooms().iter().map(|slot| slot.info()).collect()
     }
@@ -471,25 +300,6 @@ impl Node {
     ///
     /// Rooms are opened and left one after the other. Once it is this room's turn, it is left even if the caller stops
     /// waiting.
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # use distchat_node::{Config, Node};
-    /// use distchat_node::RoomError;
-    ///
-    /// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-    /// # let room = node.open_room(&"general".parse()?).await?;
-    /// room.broadcast("hello").await?;
-    /// node.leave_room(room.name()).await?;
-    /// assert_eq!(room.messages(10).await, Err(RoomError::Left(room.name().clone())));
-    ///
-    /// let again = node.open_room(room.name()).await?;
-    /// assert_eq!(again.messages(10).await?.len(), 1);
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
     ///
     /// # Errors
     /// If the room is not open.
@@ -587,34 +397,6 @@ impl Node {
     }
 
     /// The connected peers.
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// use distchat_node::{Config, Event, Node};
-    ///
-    /// # let config = |profile: &str| Config {
-    /// #     profile: profile.into(),
-    /// #     memory: true,
-    /// #     mdns: false,
-    /// #     same_machine: false,
-    /// #     listen: vec!["/ip4/127.0.0.1/tcp/0".parse().unwrap()],
-    /// #     ..Config::default()
-    /// # };
-    /// let [alice, bob] = [Node::start(config("alice")).await?, Node::start(config("bob")).await?];
-    /// let mut events = alice.events();
-    /// assert!(alice.peers().is_empty());
-    /// alice.connect(bob.listeners().remove(0)).await?;
-    /// while !matches!(events.next().await, Some(Event::Peer { connected: true, .. })) {}
-    ///
-    /// let peers = alice.peers();
-    /// assert_eq!((peers.len(), peers[0].peer_id), (1, bob.peer_id()));
-    /// assert_eq!(peers[0].author, None); // they are in no room together, so it has proven nothing
-    /// # alice.shutdown().await;
-    /// # bob.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
     pub fn peers(&self) -> Vec<PeerInfo> {
         let slots = open_slots(&self.0.rooms);
         let unknown =
@@ -635,19 +417,6 @@ impl Node {
 
     /// Returns how much the network dropped, refused or found wrong since the start. No message is lost for good by
     /// this: anti-entropy brings what gossip could not.
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// use distchat_node::{Config, Counters, Node};
-    ///
-    /// # let config = Config { memory: true, offline: true, ..Config::default() };
-    /// let node = Node::start(config).await?;
-    /// assert_eq!(node.counters(), Counters::default()); // nothing yet
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
     pub fn counters(&self) -> Counters {
         self.0.shared.network.counters()
     }
@@ -657,26 +426,6 @@ impl Node {
     ///
     /// It may still get the event of a message that was written just before: [`Room::broadcast`] returns before that
     /// event is sent.
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// use distchat_node::{Config, Event, Node};
-    ///
-    /// # let config = Config { memory: true, offline: true, ..Config::default() };
-    /// let node = Node::start(config).await?;
-    /// let mut events = node.events();
-    /// node.open_room(&"general".parse()?).await?.broadcast("hello").await?;
-    /// while let Some(event) = events.next().await {
-    ///     if let Event::Message { room, message } = event {
-    ///         assert_eq!((room.as_str(), &*message.text), ("general", "hello"));
-    ///         break;
-    ///     }
-    /// }
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
     pub fn events(&self) -> Events {
         self.0.shared.events.subscribe()
     }
@@ -685,22 +434,6 @@ impl Node {
     /// profile for the next process.
     ///
     /// This completes even if the caller stops waiting. Later calls wait for the same shutdown.
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # use distchat_node::{Config, Node};
-    /// use distchat_node::RoomError;
-    ///
-    /// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-    /// # let room = node.open_room(&"general".parse()?).await?;
-    /// room.broadcast("hello").await?;
-    /// node.shutdown().await;
-    /// assert_eq!(node.open_room(&"whales".parse()?).await.err(), Some(RoomError::Closed));
-    /// node.shutdown().await; // once more does nothing
-    /// # Ok(())
-    /// # }
-    /// ```
     pub async fn shutdown(&self) {
         let tasks = self.0.tasks.lock().unwrap_or_else(PoisonError::into_inner).take();
         if let Some(tasks) = tasks {

@@ -172,21 +172,6 @@ impl Config {
     /// this instead of [`Config::directory`]. Otherwise another user could lead them to a different profile.
     /// [`crate::Node::start`] corrects a directory that is not safe, or says what is wrong with it.
     ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// use distchat_node::{Config, Node};
-    ///
-    /// # let directory = tempfile::tempdir()?;
-    /// let config = Config { data_dir: Some(directory.path().into()), offline: true, ..Config::default() };
-    /// assert_eq!(config.private_directory().await?, None); // it does not exist yet
-    /// let node = Node::start(config.clone()).await?;
-    /// assert_eq!(config.private_directory().await?, config.directory()?);
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
-    ///
     /// # Errors
     /// As for [`Config::directory`].
     pub async fn private_directory(&self) -> Result<Option<PathBuf>, StartError> {

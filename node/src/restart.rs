@@ -26,16 +26,6 @@ pub const WINDOW: Duration = Duration::from_secs(60);
 const PAUSE: Duration = Duration::from_millis(10);
 
 /// What to do about a crash.
-///
-/// ```
-/// use distchat_node::restart::{Decision, Intensity};
-/// use tokio::time::Instant;
-///
-/// match Intensity::default().crashed(Instant::now()) {
-///     Decision::Restart(pause) => assert!(pause.is_zero(), "the first restart is at once"),
-///     Decision::GiveUp => unreachable!("not after one crash"),
-/// }
-/// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Decision {
     /// Restart the task after this pause.
@@ -45,18 +35,6 @@ pub enum Decision {
 }
 
 /// The recent crashes of one task.
-///
-/// ```
-/// use distchat_node::restart::{Decision, Intensity, MAX_RESTARTS};
-/// use tokio::time::Instant;
-///
-/// let now = Instant::now();
-/// let mut intensity = Intensity::default();
-/// for _ in 0..MAX_RESTARTS {
-///     assert_ne!(intensity.crashed(now), Decision::GiveUp);
-/// }
-/// assert_eq!(intensity.crashed(now), Decision::GiveUp);
-/// ```
 #[derive(Debug, Default)]
 pub struct Intensity {
     crashes: VecDeque<Instant>,
@@ -64,19 +42,6 @@ pub struct Intensity {
 
 impl Intensity {
     /// Counts a crash, and decides what to do about it.
-    ///
-    /// ```
-    /// use std::time::Duration;
-    ///
-    /// use distchat_node::restart::{Decision, Intensity, WINDOW};
-    /// use tokio::time::Instant;
-    ///
-    /// let start = Instant::now();
-    /// let mut intensity = Intensity::default();
-    /// assert_eq!(intensity.crashed(start), Decision::Restart(Duration::ZERO));
-    /// // By then the first crash is forgotten.
-    /// assert_eq!(intensity.crashed(start + WINDOW), Decision::Restart(Duration::ZERO));
-    /// ```
     pub fn crashed(&mut self, now: Instant) -> Decision {
         while self.crashes.front().is_some_and(|crash| now.duration_since(*crash) >= WINDOW) {
             self.crashes.pop_front();

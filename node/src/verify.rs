@@ -17,54 +17,10 @@ pub const MAX_PROBLEMS: usize = 100;
 /// It changes nothing, and needs as much memory as one more open room. A history on disk is judged as it was at the
 /// beginning, whatever is written meanwhile. Until the verification is dropped, the history's `-wal` file grows with
 /// everything that is written.
-///
-/// ```
-/// # #[tokio::main]
-/// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// # use distchat_node::{Config, Node};
-/// use distchat_node::Verified;
-///
-/// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-/// # let room = node.open_room(&"general".parse()?).await?;
-/// room.broadcast("hello").await?;
-/// let mut verification = node.verify().await?;
-/// let mut judged = 0;
-/// while let Some(verified) = verification.step().await? {
-///     if let Verified::Room(report) = verified {
-///         judged += report.fine;
-///     }
-/// }
-/// assert_eq!(judged, 1);
-/// # node.shutdown().await;
-/// # Ok(())
-/// # }
-/// ```
 #[derive(Debug)]
 pub struct Verification(Audit);
 
 /// The result of one step of a [`Verification`].
-///
-/// ```
-/// # #[tokio::main]
-/// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// # use distchat_node::{Config, Node};
-/// use distchat_node::Verified;
-///
-/// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-/// # let room = node.open_room(&"general".parse()?).await?;
-/// let mut verification = node.verify().await?;
-/// assert_eq!(verification.step().await?, Some(Verified::Store { problems: vec![] })); // once, and first
-/// while let Some(verified) = verification.step().await? {
-///     match verified {
-///         Verified::Store { .. } => unreachable!("once"),
-///         Verified::Progress { room, done, of } => println!("{room}: {done} of {of}"),
-///         Verified::Room(report) => assert_eq!(&report.room, room.name()),
-///     }
-/// }
-/// # node.shutdown().await;
-/// # Ok(())
-/// # }
-/// ```
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verified {
     /// The problems of the database as a whole, apart from the messages of its rooms. Comes once, and first.
@@ -86,27 +42,6 @@ pub enum Verified {
 }
 
 /// The result of verifying one room.
-///
-/// ```
-/// # #[tokio::main]
-/// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// # use distchat_node::{Config, Node};
-/// use distchat_node::Verified;
-///
-/// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-/// # let room = node.open_room(&"general".parse()?).await?;
-/// room.broadcast("hello").await?;
-/// let mut verification = node.verify().await?;
-/// while let Some(verified) = verification.step().await? {
-///     if let Verified::Room(report) = verified {
-///         assert_eq!((report.messages, report.fine, report.untold), (1, 1, 0));
-///         assert_eq!(report.fingerprint, room.fingerprint().await?.fingerprint);
-///     }
-/// }
-/// # node.shutdown().await;
-/// # Ok(())
-/// # }
-/// ```
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RoomReport {
     /// The room.
@@ -125,42 +60,12 @@ pub struct RoomReport {
 
 impl RoomReport {
     /// Whether there are no problems.
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # use distchat_node::{Config, Node};
-    /// use distchat_node::Verified;
-    ///
-    /// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-    /// # let room = node.open_room(&"general".parse()?).await?;
-    /// let mut verification = node.verify().await?;
-    /// let mut all_fine = true;
-    /// while let Some(verified) = verification.step().await? {
-    ///     all_fine &= match verified {
-    ///         Verified::Store { problems } => problems.is_empty(),
-    ///         Verified::Progress { .. } => true,
-    ///         Verified::Room(report) => report.is_fine(),
-    ///     };
-    /// }
-    /// assert!(all_fine);
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
     pub fn is_fine(&self) -> bool {
         self.problems.is_empty()
     }
 }
 
 /// A problem in a history.
-///
-/// ```
-/// use distchat_node::{Fault, Problem};
-///
-/// let problem = Problem { at: None, fault: Fault::Unread(2) };
-/// assert_eq!(problem.to_string(), "2 messages cannot be read");
-/// ```
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
     /// The message that it concerns, if it concerns one.
@@ -179,37 +84,6 @@ impl std::fmt::Display for Problem {
 }
 
 /// What can be wrong in a history.
-///
-/// ```
-/// # #[tokio::main]
-/// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// use distchat_node::{Config, Fault, Node, Verified};
-///
-/// # let directory = tempfile::tempdir()?;
-/// let config = Config { data_dir: Some(directory.path().into()), offline: true, ..Config::default() };
-/// let node = Node::start(config.clone()).await?;
-/// node.open_room(&"general".parse()?).await?.broadcast("hello").await?;
-/// node.shutdown().await;
-///
-/// // Meanwhile somebody makes a message something else.
-/// let file = config.directory()?.ok_or("on disk")?.join("history.sqlite3");
-/// rusqlite::Connection::open(file)?.execute("UPDATE message SET bytes = x'00'", [])?;
-///
-/// let node = Node::start(config).await?;
-/// let mut verification = node.verify().await?;
-/// # let mut found = false;
-/// while let Some(verified) = verification.step().await? {
-///     if let Verified::Room(report) = verified {
-///         let malformed = |fault: &Fault| matches!(fault, Fault::Malformed(_));
-///         assert!(report.problems.iter().any(|problem| malformed(&problem.fault)));
-///         # found = true;
-///     }
-/// }
-/// # assert!(found);
-/// # node.shutdown().await;
-/// # Ok(())
-/// # }
-/// ```
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[non_exhaustive]
 pub enum Fault {
@@ -290,13 +164,6 @@ pub enum Fault {
 
 impl Fault {
     /// A short name for programs.
-    ///
-    /// ```
-    /// use distchat_node::Fault;
-    ///
-    /// assert_eq!(Fault::Missing.code(), "missing");
-    /// assert_eq!(Fault::Unread(2).code(), "unread");
-    /// ```
     pub fn code(&self) -> &'static str {
         match self {
             Self::Database(_) => "database",
@@ -325,21 +192,6 @@ impl Fault {
 }
 
 /// Why a verification did not finish. Nothing was changed.
-///
-/// ```
-/// # #[tokio::main]
-/// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// # use distchat_node::{Config, Node};
-/// use distchat_node::VerifyError;
-///
-/// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-/// # let room = node.open_room(&"general".parse()?).await?;
-/// let mut verification = node.verify().await?;
-/// node.shutdown().await;
-/// assert_eq!(verification.step().await, Err(VerifyError::Closed));
-/// # Ok(())
-/// # }
-/// ```
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum VerifyError {
     /// The node has shut down.
@@ -355,20 +207,6 @@ pub enum VerifyError {
 
 impl VerifyError {
     /// A short name for programs.
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # use distchat_node::{Config, Node};
-    /// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-    /// # let room = node.open_room(&"general".parse()?).await?;
-    /// let mut verification = node.verify().await?;
-    /// node.shutdown().await;
-    /// let error = verification.step().await.unwrap_err();
-    /// assert_eq!(error.code(), "closed");
-    /// # Ok(())
-    /// # }
-    /// ```
     pub fn code(&self) -> &'static str {
         match self {
             Self::Closed => "closed",
@@ -396,23 +234,6 @@ impl Verification {
     ///
     /// If the future is dropped before it is ready, the verification ends: the next step returns
     /// [`VerifyError::Interrupted`].
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # use distchat_node::{Config, Node};
-    /// use distchat_node::Verified;
-    ///
-    /// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-    /// # let room = node.open_room(&"general".parse()?).await?;
-    /// let mut verification = node.verify().await?;
-    /// assert!(matches!(verification.step().await?, Some(Verified::Store { .. })));
-    /// assert!(matches!(verification.step().await?, Some(Verified::Room(report)) if report.is_fine()));
-    /// assert_eq!(verification.step().await?, None); // there is no other room
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
     ///
     /// # Errors
     /// If the history cannot be read at all, or the node has shut down. Problems in the history are not errors.

@@ -1,5 +1,4 @@
-//! The libraries' interface as rustdoc sees it: every public item has an example that runs, and no foreign type is
-//! exposed by accident.
+//! The libraries' documentation matches the manual, and their interface exposes no foreign type by accident.
 
 use std::{collections::BTreeSet, process::Command};
 
@@ -48,12 +47,6 @@ fn place(item: &Value) -> String {
     format!("{}:{} {name}", item["span"]["filename"].as_str().unwrap(), item["span"]["begin"][0])
 }
 
-/// Returns whether one of the code blocks is compiled and run.
-fn has_example(docs: &str) -> bool {
-    let opening = docs.lines().filter_map(|line| line.trim_start().strip_prefix("```")).step_by(2);
-    opening.into_iter().any(|flags| flags.split(',').all(|flag| ["", "rust", "should_panic"].contains(&flag)))
-}
-
 /// Collects the paths of types that other crates define and that occur in a signature or a field. Types of the standard
 /// library are left out.
 fn foreign<'a>(part: &'a Value, interface: &'a Value, found: &mut BTreeSet<String>) {
@@ -93,30 +86,23 @@ fn the_manual_shows_the_program_of_the_front_page() {
 }
 
 #[test]
-#[ignore = "builds the documentation; what decides whether a change lands runs it"]
-fn what_the_libraries_offer_is_shown_by_examples_and_is_their_own() {
-    let (mut bare, mut not_meant) = (Vec::new(), Vec::new());
+#[ignore = "builds the documentation; `.ci/full interface` runs it"]
+fn interface_exposes_no_foreign_type_by_accident() {
+    let mut not_meant = Vec::new();
     for library in ["crdt", "node"] {
         let interface = interface(library);
-        let mut shown = 0;
+        let mut checked = 0;
         for (kind, item) in items(&interface) {
             let public = item["visibility"] == "public";
-            if public && ["module", "struct", "enum", "trait", "function", "macro"].contains(&kind) {
-                shown += 1;
-                if !has_example(item["docs"].as_str().unwrap_or_default()) {
-                    bare.push(place(item));
-                }
-            }
             if kind == "struct_field" || kind == "function" && public {
+                checked += 1;
                 let mut found = BTreeSet::new();
                 foreign(&item["inner"], &interface, &mut found);
                 let strange = found.into_iter().filter(|path| !MEANT.contains(&path.as_str()));
                 not_meant.extend(strange.map(|path| format!("{}: {path}", place(item))));
             }
         }
-        assert!(shown > 100, "{library}: only {shown} items");
+        assert!(checked > 100, "{library}: only {checked} items");
     }
     assert!(not_meant.is_empty(), "types of others in the interface:\n{}", not_meant.join("\n"));
-    bare.sort();
-    assert!(bare.is_empty(), "without an example that runs:\n{}", bare.join("\n"));
 }

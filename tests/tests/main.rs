@@ -95,6 +95,7 @@ mod lan_chat;
 mod lan_itself;
 mod layering;
 mod library;
+mod library_api;
 mod random;
 mod receipts;
 mod released_api;

@@ -28,21 +28,6 @@ const MESSAGE: [u8; 4] = [0x8a, 0x01, 0x58, 0x20];
 const MAX_ORPHANS: usize = 8 * MAX_BUNDLE_CONTENT;
 
 /// A piece of a bundle, as the reader returns it.
-///
-/// ```
-/// use distchat_crdt::{RoomName, bundle::{Part, Reader, Writer}};
-///
-/// let general = RoomName::parse("general")?;
-/// let mut writer = Writer::new(Vec::new(), general.clone());
-/// writer.push(b"all the bytes of a message")?;
-/// let file = writer.finish()?;
-///
-/// let mut reader = Reader::new(&file[..]);
-/// let messages = vec![b"all the bytes of a message".to_vec()];
-/// assert_eq!(reader.next_part()?, Some(Part::Messages { room: general.clone(), messages }));
-/// assert_eq!(reader.next_part()?, Some(Part::End { room: general, messages: 1 }));
-/// # Ok::<(), Box<dyn std::error::Error>>(())
-/// ```
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Part {
     /// Messages that belong to the room, according to the bundle. Nobody has verified them yet.
@@ -63,20 +48,6 @@ pub enum Part {
 }
 
 /// The condition of a bundle.
-///
-/// ```
-/// use distchat_crdt::{RoomName, bundle::{Reader, Tally, Writer}};
-///
-/// let mut writer = Writer::new(Vec::new(), RoomName::parse("general")?);
-/// writer.push(b"one")?;
-/// let file = writer.finish()?;
-///
-/// let mut reader = Reader::new(&file[..]);
-/// while reader.next_part()?.is_some() {}
-/// // The frame of the message, and that of the end.
-/// assert_eq!(*reader.tally(), Tally { intact: 2, messages: 1, stated: Some(1), ..Tally::default() });
-/// # Ok::<(), Box<dyn std::error::Error>>(())
-/// ```
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Tally {
     /// Intact frames. If there are none, and no messages either, the input is not a bundle.
@@ -95,15 +66,6 @@ pub struct Tally {
 
 impl Tally {
     /// Returns whether everything that was written could be read, unchanged.
-    ///
-    /// ```
-    /// use distchat_crdt::bundle::Tally;
-    ///
-    /// let whole = Tally { intact: 2, messages: 7, stated: Some(7), ..Tally::default() };
-    /// assert!(whole.is_whole());
-    /// assert!(!Tally { stated: None, ..whole }.is_whole(), "the end is missing");
-    /// assert!(!Tally { damaged: 1, ..whole }.is_whole());
-    /// ```
     pub fn is_whole(&self) -> bool {
         (self.damaged, self.lost, self.newer) == (0, 0, 0) && self.stated == Some(self.messages)
     }
@@ -112,21 +74,6 @@ impl Tally {
 /// Reads a bundle. Damaged input never causes an error; [`Reader::tally`] reports the damage.
 ///
 /// Memory: some 200 KiB, the returned messages, and up to 512 KiB if frames are damaged.
-///
-/// ```
-/// use distchat_crdt::{RoomName, bundle::{Part, Reader, Writer}};
-///
-/// let mut writer = Writer::new(Vec::new(), RoomName::parse("general")?);
-/// writer.push(b"one")?;
-/// let mut file = writer.finish()?;
-/// // Something has come in front of it.
-/// file.splice(..0, *b"junk");
-///
-/// let mut reader = Reader::new(&file[..]);
-/// assert!(matches!(reader.next_part()?, Some(Part::Messages { messages, .. }) if messages == [b"one"]));
-/// assert_eq!(reader.tally().lost, 4);
-/// # Ok::<(), Box<dyn std::error::Error>>(())
-/// ```
 #[derive(Debug)]
 pub struct Reader<R> {
     from: R,
@@ -149,14 +96,6 @@ pub struct Reader<R> {
 
 impl<R: Read> Reader<R> {
     /// Creates a reader that reads `from` in pieces of 64 KiB.
-    ///
-    /// ```
-    /// use distchat_crdt::bundle::Reader;
-    ///
-    /// let mut reader = Reader::new(std::io::empty());
-    /// assert_eq!(reader.next_part()?, None);
-    /// # Ok::<(), std::io::Error>(())
-    /// ```
     pub fn new(from: R) -> Self {
         Self {
             from,
@@ -173,39 +112,11 @@ impl<R: Read> Reader<R> {
     }
 
     /// Returns the condition of the bundle, as far as it has been read.
-    ///
-    /// ```
-    /// use distchat_crdt::bundle::Reader;
-    ///
-    /// let mut reader = Reader::new(&b"no bundle at all"[..]);
-    /// assert_eq!(reader.next_part()?, None);
-    /// assert_eq!((reader.tally().intact, reader.tally().lost), (0, 16));
-    /// # Ok::<(), std::io::Error>(())
-    /// ```
     pub fn tally(&self) -> &Tally {
         &self.tally
     }
 
     /// Returns the next part, or `None` at the end.
-    ///
-    /// ```
-    /// use distchat_crdt::{RoomName, bundle::{Part, Reader, Writer}};
-    ///
-    /// // Bundles may stand one behind the other.
-    /// let mut file = Vec::new();
-    /// for name in ["general", "whales"] {
-    ///     file = Writer::new(file, RoomName::parse(name)?).finish()?;
-    /// }
-    /// let mut reader = Reader::new(&file[..]);
-    /// let mut ended = Vec::new();
-    /// while let Some(part) = reader.next_part()? {
-    ///     if let Part::End { room, .. } = part {
-    ///         ended.push(room.to_string());
-    ///     }
-    /// }
-    /// assert_eq!(ended, ["general", "whales"]);
-    /// # Ok::<(), Box<dyn std::error::Error>>(())
-    /// ```
     ///
     /// # Errors
     /// If the source fails. The call can be repeated if the source permits it.

@@ -8,24 +8,6 @@ use crate::{MAX_MESSAGE, RoomName};
 /// Writes a bundle of one room. Without [`Writer::finish`] the bundle has no end, and readers treat it as cut off.
 ///
 /// Memory: one frame's content, some 64 KiB, and as much again while the frame is written.
-///
-/// ```
-/// # use std::sync::Arc;
-/// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-/// # let ana = Keypair::from_seed([1; 32]);
-/// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-/// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-/// use distchat_crdt::{Message, RoomName, bundle::{Part, Reader, Writer}};
-///
-/// let message = room.sign(&ana, &clock, kind::TEXT, b"hello".to_vec())?;
-/// let mut writer = Writer::new(Vec::new(), RoomName::parse("general")?);
-/// writer.push(message.bytes())?;
-/// let file = writer.finish()?;
-///
-/// let Some(Part::Messages { messages, .. }) = Reader::new(&file[..]).next_part()? else { unreachable!() };
-/// assert_eq!(Message::decode(&messages[0])?, message);
-/// # Ok::<(), Box<dyn std::error::Error>>(())
-/// ```
 #[derive(Debug)]
 pub struct Writer<W> {
     to: W,
@@ -37,32 +19,12 @@ pub struct Writer<W> {
 
 impl<W: Write> Writer<W> {
     /// Creates a writer for a bundle of this room. It writes whole frames, so `to` needs no buffer.
-    ///
-    /// ```
-    /// use distchat_crdt::{RoomName, bundle::Writer};
-    ///
-    /// let file = Writer::new(Vec::new(), RoomName::parse("general")?).finish()?;
-    /// assert!(!file.is_empty(), "a bundle of no messages still has an end");
-    /// # Ok::<(), Box<dyn std::error::Error>>(())
-    /// ```
     pub fn new(to: W, room: RoomName) -> Self {
         Self { to, room, content: Vec::with_capacity(MAX_BUNDLE_CONTENT), messages: 0 }
     }
 
     /// Adds a message, given as its encoded bytes. It is best to add the newest messages first: if the file is cut off,
     /// each message that can be read is still vouched for by one that was read before it.
-    ///
-    /// ```
-    /// use distchat_crdt::{MAX_MESSAGE, RoomName, bundle::Writer};
-    /// use std::io::ErrorKind;
-    ///
-    /// let mut writer = Writer::new(Vec::new(), RoomName::parse("general")?);
-    /// writer.push(&[0; MAX_MESSAGE])?;
-    /// let too_long = writer.push(&[0; MAX_MESSAGE + 1]);
-    /// assert!(too_long.is_err_and(|error| error.kind() == ErrorKind::InvalidInput));
-    /// assert_eq!(writer.messages(), 1);
-    /// # Ok::<(), Box<dyn std::error::Error>>(())
-    /// ```
     ///
     /// # Errors
     /// [`io::ErrorKind::InvalidInput`] if the bytes are longer than a message can be; then nothing was added. Any other
@@ -82,40 +44,12 @@ impl<W: Write> Writer<W> {
     }
 
     /// Returns how many messages have been added.
-    ///
-    /// ```
-    /// use distchat_crdt::{RoomName, bundle::Writer};
-    ///
-    /// let mut writer = Writer::new(Vec::new(), RoomName::parse("general")?);
-    /// writer.push(b"one")?;
-    /// writer.push(b"two")?;
-    /// assert_eq!(writer.messages(), 2);
-    /// # Ok::<(), Box<dyn std::error::Error>>(())
-    /// ```
     pub fn messages(&self) -> u64 {
         self.messages
     }
 
     /// Writes the remaining messages and the end, flushes, and returns the underlying writer. It does not fsync: that
     /// is up to the caller.
-    ///
-    /// ```
-    /// use distchat_crdt::{RoomName, bundle::{Reader, Writer}};
-    ///
-    /// let mut file = Vec::new();
-    /// let mut writer = Writer::new(&mut file, RoomName::parse("general")?);
-    /// writer.push(b"one")?;
-    /// drop(writer); // Not finished: the message was still waiting for its frame to be full.
-    /// assert!(file.is_empty());
-    ///
-    /// let mut writer = Writer::new(&mut file, RoomName::parse("general")?);
-    /// writer.push(b"one")?;
-    /// writer.finish()?;
-    /// let mut reader = Reader::new(&file[..]);
-    /// while reader.next_part()?.is_some() {}
-    /// assert!(reader.tally().is_whole());
-    /// # Ok::<(), Box<dyn std::error::Error>>(())
-    /// ```
     ///
     /// # Errors
     /// If the underlying writer fails.

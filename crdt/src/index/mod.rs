@@ -53,21 +53,6 @@ use node::Node;
 pub use prefix::Prefix;
 
 /// The root node of a subtree that is limited to the keys at or below an upper key.
-///
-/// ```
-/// use distchat_crdt::{Key, MessageId, Timestamp, index::{Index, Part, Prefix}};
-///
-/// let key = |time| Key { time: Timestamp(time), id: MessageId([0; 32]) };
-/// let end = Key::last_of(Timestamp::MAX);
-/// let few: Index = [key(1), key(2)].into_iter().collect();
-/// assert_eq!(few.part(&Prefix::EMPTY, &end), Part::Leaf(vec![key(1), key(2)]));
-///
-/// // 64 keys whose times differ in the last two digits only: the node stands where they part.
-/// let many: Index = (0..64).map(key).collect();
-/// let Part::Inner { prefix, children } = many.part(&Prefix::EMPTY, &end) else { unreachable!() };
-/// assert_eq!(prefix.digits::<4>(), 14);
-/// assert_eq!(children.iter().map(|(digit, _)| *digit).collect::<Vec<_>>(), [0, 1, 2, 3]);
-/// ```
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Part {
     /// At most `LEAF` keys, perhaps none, in ascending order.
@@ -91,18 +76,6 @@ pub const LEAF_KEYS: usize = 16;
 /// `index_shape` bench compares them with other values.
 ///
 /// Rust does not infer these defaults. Where nothing else determines the type, name it: `let index: Index = ..`.
-///
-/// ```
-/// use distchat_crdt::{Key, MessageId, Timestamp, index::Index};
-///
-/// let keys: Vec<Key> = (0..1000).map(|n| Key { time: Timestamp(n), id: MessageId([0; 32]) }).collect();
-/// let ascending: Index = keys.iter().copied().collect();
-/// let mut descending: Index = Index::default();
-/// for key in keys.iter().rev() {
-///     descending.insert(*key);
-/// }
-/// assert_eq!(ascending.root(), descending.root(), "the order in which they came does not matter");
-/// ```
 #[derive(Clone, Debug)]
 pub struct Index<const BITS: usize = 4, const LEAF: usize = LEAF_KEYS> {
     root: Node<BITS, LEAF>,
@@ -116,41 +89,16 @@ impl<const BITS: usize, const LEAF: usize> Default for Index<BITS, LEAF> {
 
 impl<const BITS: usize, const LEAF: usize> Index<BITS, LEAF> {
     /// Returns how many keys there are.
-    ///
-    /// ```
-    /// # use distchat_crdt::{Key, index::Index};
-    /// let mut index: Index = Index::default();
-    /// index.insert(Key::MIN);
-    /// index.insert(Key::MIN);
-    /// assert_eq!(index.len(), 1);
-    /// ```
     pub fn len(&self) -> u64 {
         self.root.len()
     }
 
     /// Returns whether there are no keys.
-    ///
-    /// ```
-    /// # use distchat_crdt::{Key, index::Index};
-    /// let mut index: Index = Index::default();
-    /// assert!(index.is_empty());
-    /// index.insert(Key::MIN);
-    /// assert!(!index.is_empty());
-    /// ```
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
     /// Adds a key. Returns whether it is new.
-    ///
-    /// ```
-    /// # use distchat_crdt::{Key, index::Index};
-    /// let mut index: Index = Index::default();
-    /// let empty = index.root();
-    /// assert!(index.insert(Key::MIN));
-    /// assert_ne!(index.root(), empty);
-    /// assert!(!index.insert(Key::MIN), "it was there");
-    /// ```
     pub fn insert(&mut self, key: Key) -> bool {
         self.root.insert(key, &key.to_bytes())
     }
@@ -160,72 +108,28 @@ impl<const BITS: usize, const LEAF: usize> Index<BITS, LEAF> {
     /// This is several times as fast as adding them one by one, and new nodes take no more memory than they need. A
     /// store can add its keys a few thousand at a time while it reads them. Keys that do not ascend are a bug in the
     /// caller: debug builds panic, and in other builds the index is unusable afterwards.
-    ///
-    /// ```
-    /// # use distchat_crdt::{Key, MessageId, Timestamp, index::Index};
-    /// # let key = |time| Key { time: Timestamp(time), id: MessageId([0; 32]) };
-    /// let mut index: Index = Index::default();
-    /// assert_eq!(index.insert_ascending(&[key(1), key(2), key(3)]), 3);
-    /// assert_eq!(index.insert_ascending(&[key(2), key(5)]), 1);
-    /// assert_eq!(index.len(), 4);
-    /// ```
     pub fn insert_ascending(&mut self, run: &[Key]) -> u64 {
         debug_assert!(run.is_sorted_by(|a, b| a < b), "keys that ascend strictly");
         self.root.insert_run(run)
     }
 
     /// Returns whether the key is in the index.
-    ///
-    /// ```
-    /// # use distchat_crdt::{Key, MessageId, Timestamp, index::Index};
-    /// # let key = |time| Key { time: Timestamp(time), id: MessageId([0; 32]) };
-    /// let index: Index = [key(1), key(3)].into_iter().collect();
-    /// assert!(index.contains(&key(3)) && !index.contains(&key(2)));
-    /// ```
     pub fn contains(&self, key: &Key) -> bool {
         self.root.contains(key)
     }
 
     /// Returns the hash of all keys.
-    ///
-    /// ```
-    /// # use distchat_crdt::{Key, MessageId, Timestamp, index::Index};
-    /// # let key = |time| Key { time: Timestamp(time), id: MessageId([0; 32]) };
-    /// let mut here: Index = [key(1), key(3)].into_iter().collect();
-    /// let there: Index = [key(1), key(2), key(3)].into_iter().collect();
-    /// assert_ne!(here.root(), there.root());
-    /// here.insert(key(2));
-    /// assert_eq!(here.root(), there.root());
-    /// ```
     pub fn root(&self) -> Fingerprint {
         Fingerprint(self.root.hash())
     }
 
     /// Returns how many keys are at or below `upper`, and their hash.
-    ///
-    /// ```
-    /// # use distchat_crdt::{Key, MessageId, Timestamp, index::Index};
-    /// # let key = |time| Key { time: Timestamp(time), id: MessageId([0; 32]) };
-    /// // One has gone on while the two were compared: up to the key that was agreed on they are equal.
-    /// let here: Index = (0..100).map(key).collect();
-    /// let there: Index = (0..107).map(key).collect();
-    /// assert_eq!(there.root_to(&key(99)), (100, here.root()));
-    /// ```
     pub fn root_to(&self, upper: &Key) -> (u64, Fingerprint) {
         let (count, hash) = self.root.cut(upper).summary();
         (count, Fingerprint(hash))
     }
 
     /// Returns the hash of the `count` smallest keys, or of all keys if there are fewer.
-    ///
-    /// ```
-    /// # use distchat_crdt::{Key, MessageId, Timestamp, index::Index};
-    /// # let key = |time| Key { time: Timestamp(time), id: MessageId([0; 32]) };
-    /// // Whoever says to hold 90 keys and has this root lacks just the last ten.
-    /// let here: Index = (0..100).map(key).collect();
-    /// let there: Index = (0..90).map(key).collect();
-    /// assert_eq!(here.root_of_first(there.len()), there.root());
-    /// ```
     pub fn root_of_first(&self, count: u64) -> Fingerprint {
         match count.checked_sub(1) {
             None => Fingerprint(hash_leaf(&[])),
@@ -234,89 +138,33 @@ impl<const BITS: usize, const LEAF: usize> Index<BITS, LEAF> {
     }
 
     /// Returns the key that has `rank` keys before it.
-    ///
-    /// ```
-    /// # use distchat_crdt::{Key, MessageId, Timestamp, index::Index};
-    /// # let key = |time| Key { time: Timestamp(time), id: MessageId([0; 32]) };
-    /// let index: Index = [key(10), key(20), key(30)].into_iter().collect();
-    /// assert_eq!(index.select(0), Some(key(10)));
-    /// assert_eq!(index.select(2), Some(key(30)));
-    /// assert_eq!(index.select(3), None);
-    /// ```
     pub fn select(&self, rank: u64) -> Option<Key> {
         self.root.select(rank)
     }
 
     /// Returns how many keys are below this one.
-    ///
-    /// ```
-    /// # use distchat_crdt::{Key, MessageId, Timestamp, index::Index};
-    /// # let key = |time| Key { time: Timestamp(time), id: MessageId([0; 32]) };
-    /// let index: Index = [key(10), key(20), key(30)].into_iter().collect();
-    /// assert_eq!(index.rank(&key(20)), 1);
-    /// assert_eq!(index.rank(&key(21)), 2, "it need not be there");
-    /// ```
     pub fn rank(&self, key: &Key) -> u64 {
         self.root.rank(key)
     }
 
     /// Returns the greatest key at or below `upper`.
-    ///
-    /// ```
-    /// # use distchat_crdt::{Key, MessageId, Timestamp, index::Index};
-    /// # let key = |time| Key { time: Timestamp(time), id: MessageId([0; 32]) };
-    /// let index: Index = [key(10), key(20), key(30)].into_iter().collect();
-    /// assert_eq!(index.last_to(&key(20)), Some(key(20)));
-    /// assert_eq!(index.last_to(&key(19)), Some(key(10)));
-    /// assert_eq!(index.last_to(&key(9)), None);
-    /// ```
     pub fn last_to(&self, upper: &Key) -> Option<Key> {
         let rank = self.rank(upper) + u64::from(self.contains(upper));
         self.select(rank.checked_sub(1)?)
     }
 
     /// Returns how many keys of a region are at or below `upper`, and their hash; `None` if there are none.
-    ///
-    /// ```
-    /// # use distchat_crdt::{Key, MessageId, Timestamp, index::{Index, Prefix}};
-    /// # let key = |time| Key { time: Timestamp(time), id: MessageId([0; 32]) };
-    /// let here: Index = (0..64).map(key).collect();
-    /// let there: Index = (0..64).filter(|time| *time != 42).map(key).collect();
-    /// let region_of = |time| Prefix::of::<4>(&key(time), 15);
-    /// let end = Key::last_of(Timestamp::MAX);
-    /// assert_eq!(here.region(&region_of(7), &end), there.region(&region_of(7), &end));
-    /// assert_ne!(here.region(&region_of(42), &end), there.region(&region_of(42), &end));
-    /// assert_eq!(here.region(&region_of(64), &end), None);
-    /// ```
     pub fn region(&self, region: &Prefix, upper: &Key) -> Option<(u64, [u8; 32])> {
         let (count, hash) = self.root.find(region).cut(upper).summary();
         (count > 0).then_some((count, hash))
     }
 
     /// Returns the root node of a region's subtree, limited to the keys at or below `upper`.
-    ///
-    /// ```
-    /// # use distchat_crdt::{Key, MessageId, Timestamp, index::{Index, Part, Prefix}};
-    /// # let key = |time| Key { time: Timestamp(time), id: MessageId([0; 32]) };
-    /// let index: Index = (0..64).map(key).collect();
-    /// let region = Prefix::of::<4>(&key(0x20), 15);
-    /// assert_eq!(index.part(&region, &key(0x22)), Part::Leaf(vec![key(0x20), key(0x21), key(0x22)]));
-    /// ```
     pub fn part(&self, region: &Prefix, upper: &Key) -> Part {
         self.root.find(region).cut(upper).part()
     }
 
     /// Returns at most `limit` keys in `from..below`, the greatest first.
-    ///
-    /// ```
-    /// # use distchat_crdt::{Key, MessageId, Timestamp, index::Index};
-    /// # let key = |time| Key { time: Timestamp(time), id: MessageId([0; 32]) };
-    /// let index: Index = (0..100).map(key).collect();
-    /// // A screen of three, and the one before it.
-    /// let screen = index.newest(&Key::MIN, &key(100), 3);
-    /// assert_eq!(screen, [key(99), key(98), key(97)]);
-    /// assert_eq!(index.newest(&Key::MIN, &screen[2], 3), [key(96), key(95), key(94)]);
-    /// ```
     pub fn newest(&self, from: &Key, below: &Key, limit: usize) -> Vec<Key> {
         let count = self.rank(below).saturating_sub(self.rank(from));
         let mut keys = Vec::with_capacity(limit.min(usize::try_from(count).unwrap_or(usize::MAX)));
@@ -330,18 +178,6 @@ impl<const BITS: usize, const LEAF: usize> Index<BITS, LEAF> {
     }
 
     /// Calls `visit` with the keys in `from..below`, the greatest first, until it returns false.
-    ///
-    /// ```
-    /// # use distchat_crdt::{Key, MessageId, Timestamp, index::Index};
-    /// # let key = |time| Key { time: Timestamp(time), id: MessageId([0; 32]) };
-    /// let index: Index = (0..100).map(key).collect();
-    /// let mut seen = Vec::new();
-    /// index.descend(&key(50), &key(60), &mut |key| {
-    ///     seen.push(key.time.0);
-    ///     key.time.0 > 57
-    /// });
-    /// assert_eq!(seen, [59, 58, 57]);
-    /// ```
     pub fn descend(&self, from: &Key, below: &Key, visit: &mut dyn FnMut(Key) -> bool) {
         self.root.descend(from, below, visit);
     }

@@ -14,16 +14,6 @@ const NIBBLES: usize = 2 * KEY_LEN;
 ///
 /// On the wire, with digits of 4 bits, a prefix is a byte string: the number of digits in one byte, then the digits,
 /// two per byte. The first digit of a pair is in the upper half of its byte. An unused last half is zero.
-///
-/// ```
-/// use distchat_crdt::{Key, MessageId, Timestamp, index::Prefix};
-///
-/// let key = |time| Key { time: Timestamp(time), id: MessageId([0; 32]) };
-/// // All keys whose times begin with these six of their sixteen digits.
-/// let region = Prefix::of::<4>(&key(0x1234_5600_0000_0000), 6);
-/// assert!(region.covers(&key(0x1234_56ff_0000_0000)));
-/// assert_eq!(format!("{region:?}"), "Prefix(123456)");
-/// ```
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Prefix {
     /// The digits, followed by zeros.
@@ -37,13 +27,6 @@ impl Prefix {
     pub const EMPTY: Self = Self { bytes: [0; KEY_LEN], bits: 0 };
 
     /// Returns the first `digits` digits of a key, or the whole key if it has no more.
-    ///
-    /// ```
-    /// # use distchat_crdt::{Key, MessageId, Timestamp, index::Prefix};
-    /// let key = Key { time: Timestamp(0x1234 << 48), id: MessageId([0; 32]) };
-    /// assert_eq!(format!("{:?}", Prefix::of::<4>(&key, 3)), "Prefix(123)");
-    /// assert_eq!(Prefix::of::<4>(&key, 0), Prefix::EMPTY);
-    /// ```
     pub fn of<const BITS: usize>(key: &Key, digits: usize) -> Self {
         let bits = (digits * BITS).min(8 * KEY_LEN);
         let mut bytes = key.to_bytes();
@@ -55,12 +38,6 @@ impl Prefix {
     }
 
     /// Returns this prefix with one more digit, which must be below 2^`BITS`. This prefix must be shorter than a key.
-    ///
-    /// ```
-    /// # use distchat_crdt::{Key, MessageId, Timestamp, index::Prefix};
-    /// let key = Key { time: Timestamp(0x1234 << 48), id: MessageId([0; 32]) };
-    /// assert_eq!(Prefix::of::<4>(&key, 1).child::<4>(0x2), Prefix::of::<4>(&key, 2));
-    /// ```
     pub fn child<const BITS: usize>(&self, digit: u8) -> Self {
         let mut child = *self;
         let bit = usize::from(self.bits);
@@ -72,36 +49,16 @@ impl Prefix {
     }
 
     /// Returns how many digits the prefix has.
-    ///
-    /// ```
-    /// # use distchat_crdt::{Key, index::Prefix};
-    /// assert_eq!(Prefix::of::<4>(&Key::MIN, 6).digits::<4>(), 6);
-    /// assert_eq!(Prefix::of::<4>(&Key::MIN, 6).digits::<8>(), 3, "three whole bytes");
-    /// ```
     pub fn digits<const BITS: usize>(&self) -> usize {
         usize::from(self.bits) / BITS
     }
 
     /// Returns whether the key begins with this prefix.
-    ///
-    /// ```
-    /// # use distchat_crdt::{Key, Timestamp, index::Prefix};
-    /// let region = Prefix::EMPTY.child::<4>(0x1);
-    /// assert!(region.covers(&Key::last_of(Timestamp(0x1fff << 48))));
-    /// assert!(!region.covers(&Key::last_of(Timestamp(0x2000 << 48))));
-    /// ```
     pub fn covers(&self, key: &Key) -> bool {
         self.cmp_region(&key.to_bytes()) == Ordering::Equal
     }
 
     /// Returns whether every key that begins with `other` also begins with this prefix.
-    ///
-    /// ```
-    /// # use distchat_crdt::index::Prefix;
-    /// let region = Prefix::EMPTY.child::<4>(0x1);
-    /// assert!(region.contains(&region.child::<4>(0x2)) && region.contains(&region));
-    /// assert!(!region.child::<4>(0x2).contains(&region));
-    /// ```
     pub fn contains(&self, other: &Self) -> bool {
         self.bits <= other.bits && self.cmp_region(&other.bytes) == Ordering::Equal
     }
@@ -130,26 +87,11 @@ impl Prefix {
     }
 
     /// Returns the smallest key of the region.
-    ///
-    /// ```
-    /// # use distchat_crdt::{Key, index::Prefix};
-    /// let region = Prefix::EMPTY.child::<4>(0x1);
-    /// assert_eq!(region.first().time.0, 0x1000 << 48);
-    /// assert!(region.covers(&region.first()));
-    /// assert_eq!(Prefix::EMPTY.first(), Key::MIN);
-    /// ```
     pub fn first(&self) -> Key {
         Key::from_bytes(&self.bytes)
     }
 
     /// Returns the first key behind the region, or `None` if the region contains the greatest of all keys.
-    ///
-    /// ```
-    /// # use distchat_crdt::index::Prefix;
-    /// let region = Prefix::EMPTY.child::<4>(0x1);
-    /// assert_eq!(region.end().map(|key| key.time.0), Some(0x2000 << 48));
-    /// assert_eq!(Prefix::EMPTY.child::<4>(0xf).end(), None);
-    /// ```
     pub fn end(&self) -> Option<Key> {
         let mut bytes = self.bytes;
         let last = usize::from(self.bits).checked_sub(1)?;

@@ -65,20 +65,6 @@ pub struct Room {
 }
 
 /// The result of a merge.
-///
-/// ```
-/// # use std::sync::Arc;
-/// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-/// # let ana = Keypair::from_seed([1; 32]);
-/// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-/// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-/// # let elsewhere = Room::new(RoomId([8; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-/// let hello = room.sign(&ana, &clock, kind::TEXT, b"hello".to_vec())?;
-/// let strange = elsewhere.sign(&ana, &clock, kind::TEXT, b"hello".to_vec())?;
-/// let merge = room.merge(vec![hello.clone(), hello, strange]);
-/// assert_eq!((merge.commit.messages.len(), merge.duplicates, merge.foreign), (1, 1, 1));
-/// # Ok::<(), distchat_crdt::DecodeError>(())
-/// ```
 #[derive(Debug, Default)]
 pub struct Merge {
     /// The changes, for the store. If they contain no messages, nothing has changed.
@@ -96,17 +82,6 @@ pub struct Merge {
 
 impl Room {
     /// Creates an empty room on a node whose author is `own`.
-    ///
-    /// ```
-    /// use distchat_crdt::{Keypair, Room, RoomId, RoomName, Signer, Zip215};
-    /// use std::sync::Arc;
-    ///
-    /// let ana = Keypair::from_seed([1; 32]);
-    /// let id = RoomId::of(&RoomName::parse("general")?);
-    /// let room = Room::new(id, ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// assert!(room.index().is_empty());
-    /// # Ok::<(), distchat_crdt::RoomNameError>(())
-    /// ```
     pub fn new(id: RoomId, own: AuthorId, verifier: Arc<dyn Verifier>) -> Self {
         Self {
             id,
@@ -120,25 +95,6 @@ impl Room {
     }
 
     /// Restores the room from what a store kept.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-    /// use distchat_crdt::Snapshot;
-    ///
-    /// let message = room.sign(&ana, &clock, kind::TEXT, b"hello".to_vec())?;
-    /// room.merge(vec![message.clone()]);
-    /// let key = message.key();
-    /// let authors = room.authors().iter().map(|(author, log)| (*author, log.clone())).collect();
-    /// let snapshot = Snapshot { keys: vec![key], heads: vec![key], authors, own: vec![(key, 0)], ..Snapshot::default() };
-    /// let restored = Room::restore(room.id(), ana.author(), Arc::new(Zip215::new([9; 32])), snapshot);
-    /// assert_eq!(restored.fingerprint(), room.fingerprint());
-    /// assert_eq!((restored.heads(), restored.authors()), (room.heads(), room.authors()));
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
     pub fn restore(id: RoomId, own: AuthorId, verifier: Arc<dyn Verifier>, mut snapshot: Snapshot) -> Self {
         let mut index = Index::default();
         index.insert_ascending(&std::mem::take(&mut snapshot.keys));
@@ -146,20 +102,6 @@ impl Room {
     }
 
     /// Like [`Room::restore`], for a store that builds the index while it reads the keys. [`Snapshot::keys`] is ignored.
-    ///
-    /// ```
-    /// use distchat_crdt::{Key, Keypair, MessageId, Room, RoomId, Signer, Snapshot, Timestamp, Zip215, index::Index};
-    /// use std::sync::Arc;
-    ///
-    /// let stored = (1..=2000).map(|time| Key { time: Timestamp(time), id: MessageId([0; 32]) });
-    /// let mut index = Index::default();
-    /// for page in stored.collect::<Vec<_>>().chunks(1000) {
-    ///     index.insert_ascending(page);
-    /// }
-    /// let (ana, verifier) = (Keypair::from_seed([1; 32]).author(), Arc::new(Zip215::new([9; 32])));
-    /// let room = Room::restore_indexed(RoomId([7; 32]), ana, verifier, index, Snapshot::default());
-    /// assert_eq!(room.index().len(), 2000);
-    /// ```
     pub fn restore_indexed(
         id: RoomId,
         own: AuthorId,
@@ -189,42 +131,11 @@ impl Room {
     ///
     /// Call this before doing anything else with the room. The keys must ascend strictly, as for
     /// [`Index::insert_ascending`].
-    ///
-    /// ```
-    /// use distchat_crdt::{Key, Keypair, MessageId, Room, RoomId, Signer, Snapshot, Timestamp, Zip215};
-    /// use std::sync::Arc;
-    ///
-    /// let keys: Vec<Key> = (1..=30).map(|time| Key { time: Timestamp(time), id: MessageId([0; 32]) }).collect();
-    /// let snapshot = Snapshot { keys: keys[..10].to_vec(), ..Snapshot::default() };
-    /// let (ana, verifier) = (Keypair::from_seed([1; 32]).author(), Arc::new(Zip215::new([9; 32])));
-    /// let mut room = Room::restore(RoomId([7; 32]), ana, verifier, snapshot);
-    /// for page in keys[10..].chunks(10) {
-    ///     room.restore_keys(page);
-    /// }
-    /// assert_eq!(room.index().len(), 30);
-    /// ```
     pub fn restore_keys(&mut self, keys: &[Key]) {
         self.index.insert_ascending(keys);
     }
 
     /// Merges messages of any origin, in any order.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-    /// # let mut other = Room::new(room.id(), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// let (commit, said) = room.say(&ana, &clock, vec![(kind::TEXT, b"one".to_vec()), (kind::TEXT, b"two".to_vec())]);
-    /// said?;
-    /// for message in commit.messages.into_iter().rev() {
-    ///     let merge = other.merge(vec![message]);
-    ///     assert_eq!((merge.commit.messages.len(), merge.unauthentic), (1, 0));
-    /// }
-    /// assert_eq!(other.fingerprint(), room.fingerprint());
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
     pub fn merge(&mut self, messages: Vec<Message>) -> Merge {
         let given = messages.len();
         let mut candidates = messages;
@@ -264,20 +175,6 @@ impl Room {
 
     /// Signs what this node's author says, and adds it to the room: one message for each kind and body in `said`.
     ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-    /// use distchat_crdt::{DecodeError, MAX_BODY};
-    ///
-    /// let said = vec![(kind::TEXT, b"hello".to_vec()), (kind::TEXT, vec![0; MAX_BODY + 1])];
-    /// let (commit, result) = room.say(&ana, &clock, said);
-    /// assert_eq!(commit.messages[0].body(), b"hello", "what was said before stands");
-    /// assert_eq!(result, Err(DecodeError::Limit("body")));
-    /// ```
-    ///
     /// # Errors
     /// As for [`Room::sign`]. The commit then contains the messages before the one that failed. The failed one and the
     /// rest are not added.
@@ -306,21 +203,6 @@ impl Room {
 
     /// Signs the next message of this node's author, but does not add it to the room. The message refers to the newest
     /// heads and is dated after all held messages, except future-dated ones.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-    /// let first = room.sign(&ana, &clock, kind::TEXT, b"hello".to_vec())?;
-    /// assert!(room.index().is_empty(), "it is not taken in");
-    /// room.merge(vec![first.clone()]);
-    /// let second = room.sign(&ana, &clock, kind::TEXT, b"anybody here?".to_vec())?;
-    /// assert_eq!((second.seq(), second.prev()), (1, Some(first.key())));
-    /// assert!(second.time() > first.time(), "even within one millisecond");
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
     ///
     /// # Errors
     /// If the body is longer than [`crate::MAX_BODY`]. Also if the time or the sequence number has reached its limit,
@@ -352,215 +234,61 @@ impl Room {
     }
 
     /// Returns the room's id.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-    /// assert_eq!(room.id(), RoomId([7; 32]));
-    /// ```
     pub fn id(&self) -> RoomId {
         self.id
     }
 
     /// Returns the author whose node this is.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-    /// assert_eq!(room.own_author(), ana.author());
-    /// ```
     pub fn own_author(&self) -> AuthorId {
         self.own.author()
     }
 
     /// Returns the verifier that checks signatures for this room.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-    /// let signature = ana.sign(b"hello");
-    /// assert!(room.verifier().verify(&ana.author(), b"hello", &signature));
-    /// ```
     pub fn verifier(&self) -> &dyn Verifier {
         self.verifier.as_ref()
     }
 
     /// Returns the index, which contains the keys of all accepted messages.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-    /// use distchat_crdt::{Key, Timestamp};
-    ///
-    /// let (commit, said) = room.say(&ana, &clock, vec![(kind::TEXT, b"one".to_vec()), (kind::TEXT, b"two".to_vec())]);
-    /// said?;
-    /// let newest = room.index().newest(&Key::MIN, &Key::last_of(Timestamp::MAX), 1);
-    /// assert_eq!(newest, [commit.messages[1].key()]);
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
     pub fn index(&self) -> &Index {
         &self.index
     }
 
     /// Returns the room's fingerprint. It is equal to another replica's if and only if the transcripts are equal.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-    /// let before = room.fingerprint();
-    /// room.say(&ana, &clock, vec![(kind::TEXT, b"hello".to_vec())]).1?;
-    /// assert_ne!(room.fingerprint(), before);
-    /// assert_eq!(room.fingerprint(), room.index().root());
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
     pub fn fingerprint(&self) -> Fingerprint {
         self.index.root()
     }
 
     /// Returns the heads: accepted messages that no other accepted message refers to.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-    /// let (commit, said) = room.say(&ana, &clock, vec![(kind::TEXT, b"one".to_vec()), (kind::TEXT, b"two".to_vec())]);
-    /// said?;
-    /// assert!(room.heads().iter().eq([&commit.messages[1].key()]), "the second refers to the first");
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
     pub fn heads(&self) -> &BTreeSet<Key> {
         &self.heads
     }
 
     /// Returns how many messages are referred to but not held.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-    /// # let mut other = Room::new(room.id(), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// let (commit, said) = room.say(&ana, &clock, vec![(kind::TEXT, b"one".to_vec()), (kind::TEXT, b"two".to_vec())]);
-    /// said?;
-    /// let [one, two] = [0, 1].map(|at| commit.messages[at].clone());
-    /// other.merge(vec![two]);
-    /// assert_eq!(other.missing(), 1);
-    /// other.merge(vec![one]);
-    /// assert_eq!(other.missing(), 0);
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
     pub fn missing(&self) -> u64 {
         self.holes.len() as u64
     }
 
     /// Returns how many messages this author refers to that are not held.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-    /// # let mut other = Room::new(room.id(), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// let (commit, said) = room.say(&ana, &clock, vec![(kind::TEXT, b"one".to_vec()), (kind::TEXT, b"two".to_vec())]);
-    /// said?;
-    /// other.merge(vec![commit.messages[1].clone()]);
-    /// let bob = Keypair::from_seed([2; 32]);
-    /// assert_eq!((other.missing_by(&ana.author()), other.missing_by(&bob.author())), (1, 0));
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
     pub fn missing_by(&self, author: &AuthorId) -> u64 {
         self.holes.of(author) as u64
     }
 
     /// Returns whether the message is referred to but not held.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-    /// # let mut other = Room::new(room.id(), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// let (commit, said) = room.say(&ana, &clock, vec![(kind::TEXT, b"one".to_vec()), (kind::TEXT, b"two".to_vec())]);
-    /// said?;
-    /// let [one, two] = [0, 1].map(|at| commit.messages[at].clone());
-    /// other.merge(vec![two.clone()]);
-    /// assert!(other.is_missing(&one.key()));
-    /// assert!(!other.is_missing(&two.key()), "it is here");
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
     pub fn is_missing(&self, key: &Key) -> bool {
         self.holes.contains(key)
     }
 
     /// Returns the messages that are referred to but not held, ascending, with the authors that refer to each.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-    /// # let mut other = Room::new(room.id(), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// let (commit, said) = room.say(&ana, &clock, vec![(kind::TEXT, b"one".to_vec()), (kind::TEXT, b"two".to_vec())]);
-    /// said?;
-    /// let [one, two] = [0, 1].map(|at| commit.messages[at].clone());
-    /// other.merge(vec![two]);
-    /// let holes: Vec<_> = other.holes().map(|claim| (claim.key, claim.author)).collect();
-    /// assert_eq!(holes, [(one.key(), ana.author())], "ana says that there is one");
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
     pub fn holes(&self) -> impl Iterator<Item = Claim> + '_ {
         self.holes.claims()
     }
 
     /// Returns how many claims were dropped because there were too many. This is zero unless somebody makes up references.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-    /// room.say(&ana, &clock, vec![(kind::TEXT, b"hello".to_vec())]).1?;
-    /// assert_eq!(room.claims_forgotten(), 0);
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
     pub fn claims_forgotten(&self) -> u64 {
         self.holes.forgotten()
     }
 
     /// Returns the authors, and which messages are held of each.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::{Clocks, Now}, kind};
-    /// # let ana = Keypair::from_seed([1; 32]);
-    /// # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let clock = Clocks::default().read(Now { wall_ms: 5000, ..Now::default() });
-    /// room.say(&ana, &clock, vec![(kind::TEXT, b"one".to_vec()), (kind::TEXT, b"two".to_vec())]).1?;
-    /// assert_eq!(room.authors().get(&ana.author()).map(|log| log.count()), Some(2));
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
     pub fn authors(&self) -> &BTreeMap<AuthorId, AuthorLog> {
         &self.authors
     }

@@ -8,16 +8,6 @@ use crate::{Key, MessageId, Timestamp};
 
 impl Fetch {
     /// How many bytes of messages the asker wants at most. A page has its first message in any case.
-    ///
-    /// ```
-    /// use distchat_crdt::{Key, Timestamp, sync::{Fetch, List, MAX_PAGE, Wanted}};
-    ///
-    /// let fetch = |key| Fetch { handle: 1, upper: Timestamp::MAX, nonce: 0, items: List::cut(vec![Wanted::Key(key)]) };
-    /// assert_eq!(fetch(Key::MIN).page_limit(), MAX_PAGE);
-    /// let mut limit = Key::MIN;
-    /// limit.id.0[..4].copy_from_slice(&8192_u32.to_be_bytes());
-    /// assert_eq!(fetch(limit).page_limit(), 8192);
-    /// ```
     pub fn page_limit(&self) -> usize {
         let Some(Wanted::Key(Key { time: Timestamp(0), id: MessageId([a, b, c, d, ..]) })) = self.items.last() else {
             return MAX_PAGE;

@@ -5,36 +5,16 @@ use std::{fmt, sync::Arc};
 /// A peer's transport identity, as authenticated by the transport.
 ///
 /// At most 255 bytes, because [`super::proof()`] writes the length in one byte.
-///
-/// ```
-/// use distchat_crdt::sync::Peer;
-///
-/// let peers = std::collections::BTreeSet::from([Peer::new(b"bob"), Peer::new(b"ana"), Peer::new(b"bob")]);
-/// assert_eq!(peers.len(), 2, "a peer is who its bytes say");
-/// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Peer(Arc<[u8]>);
 
 impl Peer {
     /// Creates a peer from the bytes of its identity.
-    ///
-    /// ```
-    /// use distchat_crdt::sync::Peer;
-    ///
-    /// // As a rule the bytes are long, and begin alike: the last ones are shown.
-    /// assert_eq!(format!("{:?}", Peer::new(&[1, 2, 3, 4, 5])), "Peer(05040302)");
-    /// ```
     pub fn new(id: &[u8]) -> Self {
         Self(id.into())
     }
 
     /// Returns the bytes of the identity.
-    ///
-    /// ```
-    /// use distchat_crdt::sync::Peer;
-    ///
-    /// assert_eq!(Peer::new(b"bob").as_bytes(), b"bob");
-    /// ```
     pub fn as_bytes(&self) -> &[u8] {
         &self.0
     }

@@ -26,25 +26,6 @@ use crate::{
 pub(super) const MAX_UNCOMMITTED: usize = 8 * 1024 * 1024;
 
 /// The configuration of a new replica.
-///
-/// ```
-/// use distchat_crdt::{Key, Keypair, Room, RoomId, Signer, Timestamp, Zip215, clock::Now};
-/// use distchat_crdt::sync::{Peer, Replica, ReplicaConfig};
-/// use std::sync::Arc;
-///
-/// let ana = Keypair::from_seed([1; 32]);
-/// let room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-/// // Said before the room's task was started anew: receipts for it still count.
-/// let said = Key::last_of(Timestamp(5));
-/// let config = ReplicaConfig {
-///     me: Peer::new(b"ana"),
-///     handle: 1,
-///     signer: Arc::new(ana),
-///     seed: [3; 32],
-///     said: vec![said],
-/// };
-/// assert!(Replica::new(room, config, Now::default()).is_said(said));
-/// ```
 pub struct ReplicaConfig {
     /// This node's transport identity.
     pub me: Peer,
@@ -63,28 +44,6 @@ pub struct ReplicaConfig {
 ///
 /// Memory use: the room itself, a bounded amount per peer, and at most 8 MiB of messages on their way to the store.
 /// Beyond that the replica stops requesting more.
-///
-/// ```
-/// # use std::sync::Arc;
-/// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::Now, kind, sync::*};
-/// # let now = Now::default();
-/// # let [mut ana, mut bob] = [1, 2].map(|n| {
-/// #     let (keys, verifier) = (Keypair::from_seed([n; 32]), Arc::new(Zip215::new([9; 32])));
-/// #     let room = Room::new(RoomId([7; 32]), keys.author(), verifier);
-/// #     let signer = Arc::new(keys);
-/// #     Replica::new(room, ReplicaConfig { me: Peer::new(&[n]), handle: 1, signer, seed: [n; 32], said: Vec::new() }, now)
-/// # });
-/// for output in ana.handle(now, Input::Say { ticket: 1, said: vec![(kind::TEXT, b"hello".to_vec())] }) {
-///     let Output::Commit { number, .. } = output else { continue };
-///     // It is on ana's disk: now it is spread, and bob's node gets it.
-///     for output in ana.handle(now, Input::Committed { through: number }) {
-///         let Output::Publish { frame } = output else { continue };
-///         bob.handle(now, Input::Frame { peer: Peer::new(&[1]), ticket: 1, bytes: frame });
-///     }
-/// }
-/// assert_eq!(bob.room().index().len(), 1);
-/// assert_eq!(bob.room().fingerprint(), ana.room().fingerprint());
-/// ```
 pub struct Replica {
     pub(super) room: Room,
     pub(super) me: Peer,
@@ -136,18 +95,6 @@ pub(super) enum Origin {
 
 impl Replica {
     /// Creates a replica without peers.
-    ///
-    /// ```
-    /// use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::Now};
-    /// use distchat_crdt::sync::{Peer, Replica, ReplicaConfig, SyncState};
-    /// use std::sync::Arc;
-    ///
-    /// let (ana, me) = (Keypair::from_seed([1; 32]), Peer::new(b"ana"));
-    /// let room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// let config = ReplicaConfig { me, handle: 1, signer: Arc::new(ana), seed: [3; 32], said: Vec::new() };
-    /// let replica = Replica::new(room, config, Now::default());
-    /// assert_eq!(replica.sync_state(), SyncState::Alone);
-    /// ```
     pub fn new(room: Room, config: ReplicaConfig, now: Now) -> Self {
         let mut rng = StdRng::from_seed(config.seed);
         Self {
@@ -176,21 +123,6 @@ impl Replica {
     }
 
     /// Handles an input, and returns what the driver must do, in this order.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::Now, kind, sync::*};
-    /// # let (keys, me, now) = (Keypair::from_seed([1; 32]), Peer::new(b"ana"), Now::default());
-    /// # let room = Room::new(RoomId([7; 32]), keys.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let config = ReplicaConfig { me, handle: 1, signer: Arc::new(keys), seed: [3; 32], said: Vec::new() };
-    /// # let mut replica = Replica::new(room, config, now);
-    /// let frame = Input::Frame { peer: Peer::new(b"bob"), ticket: 1, bytes: b"no message".to_vec() };
-    /// let outputs = replica.handle(now, frame);
-    /// assert!(matches!(
-    ///     outputs[..],
-    ///     [Output::Verdict { ticket: 1, verdict: Verdict::Reject }, Output::Offence { .. }]
-    /// ));
-    /// ```
     pub fn handle(&mut self, now: Now, input: Input) -> Vec<Output> {
         self.now = now;
         match input {
@@ -213,124 +145,31 @@ impl Replica {
     /// When to call [`Replica::handle`] with [`Input::Tick`] at the latest, on the clock of [`Now::mono`].
     ///
     /// `None` if nothing is due before another input. Every call of [`Replica::handle`] may change the deadline.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::Now, kind, sync::*};
-    /// # let (keys, me, now) = (Keypair::from_seed([1; 32]), Peer::new(b"ana"), Now::default());
-    /// # let room = Room::new(RoomId([7; 32]), keys.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let config = ReplicaConfig { me, handle: 1, signer: Arc::new(keys), seed: [3; 32], said: Vec::new() };
-    /// # let mut replica = Replica::new(room, config, now);
-    /// # use distchat_crdt::{Key, Timestamp};
-    /// # let (bob, id) = (Keypair::from_seed([2; 32]), RoomId([7; 32]));
-    /// # let (peer, me) = (Peer::new(b"bob"), Peer::new(b"ana"));
-    /// # let (proof, signature) = (proof(&id, &peer, &me), sign_peer(&bob, &peer));
-    /// # let enter = Request::Enter(Enter { topic: id.topic(), handle: 2, proof, author: bob.author(), signature });
-    /// # replica.handle(now, Input::Asked { peer, ticket: 1, request: enter });
-    /// // A driver sleeps until then, unless something happens before.
-    /// let deadline = replica.next_deadline();
-    /// assert!(deadline.is_some_and(|at| at > now.mono));
-    /// let later = Now { mono: deadline.unwrap_or_default(), ..now };
-    /// replica.handle(later, Input::Tick);
-    /// assert_ne!(replica.next_deadline(), deadline, "what was due is done");
-    /// ```
     pub fn next_deadline(&self) -> Option<Duration> {
         self.deadline()
     }
 
     /// The room, with its set of messages.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::Now, kind, sync::*};
-    /// # let (keys, me, now) = (Keypair::from_seed([1; 32]), Peer::new(b"ana"), Now::default());
-    /// # let room = Room::new(RoomId([7; 32]), keys.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let config = ReplicaConfig { me, handle: 1, signer: Arc::new(keys), seed: [3; 32], said: Vec::new() };
-    /// # let mut replica = Replica::new(room, config, now);
-    /// replica.handle(now, Input::Say { ticket: 1, said: vec![(kind::TEXT, b"hello".to_vec())] });
-    /// assert_eq!(replica.room().index().len(), 1);
-    /// ```
     pub fn room(&self) -> &Room {
         &self.room
     }
 
     /// The current time, judged by this node's clock and those of its peers.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::Now, kind, sync::*};
-    /// # let (keys, me, now) = (Keypair::from_seed([1; 32]), Peer::new(b"ana"), Now::default());
-    /// # let room = Room::new(RoomId([7; 32]), keys.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let config = ReplicaConfig { me, handle: 1, signer: Arc::new(keys), seed: [3; 32], said: Vec::new() };
-    /// # let mut replica = Replica::new(room, config, now);
-    /// let now = Now { wall_ms: 1_790_000_000_000, ..now };
-    /// assert_eq!(replica.clock(now).stamp_ms, now.wall_ms, "alone the own clock is the time");
-    /// ```
     pub fn clock(&self, now: Now) -> Clock {
         self.clocks.read(now)
     }
 
     /// The peers that have entered the room, and their authors.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::Now, kind, sync::*};
-    /// # let (keys, me, now) = (Keypair::from_seed([1; 32]), Peer::new(b"ana"), Now::default());
-    /// # let room = Room::new(RoomId([7; 32]), keys.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let config = ReplicaConfig { me, handle: 1, signer: Arc::new(keys), seed: [3; 32], said: Vec::new() };
-    /// # let mut replica = Replica::new(room, config, now);
-    /// # use distchat_crdt::{Key, Timestamp};
-    /// # let (bob, id) = (Keypair::from_seed([2; 32]), RoomId([7; 32]));
-    /// # let (peer, me) = (Peer::new(b"bob"), Peer::new(b"ana"));
-    /// # let (proof, signature) = (proof(&id, &peer, &me), sign_peer(&bob, &peer));
-    /// # let enter = Request::Enter(Enter { topic: id.topic(), handle: 2, proof, author: bob.author(), signature });
-    /// # replica.handle(now, Input::Asked { peer, ticket: 1, request: enter });
-    /// // Bob's node has shown that it knows the room.
-    /// assert!(replica.peers().eq([(&Peer::new(b"bob"), bob.author())]));
-    /// replica.handle(now, Input::PeerDown(Peer::new(b"bob")));
-    /// assert_eq!(replica.peers().count(), 0);
-    /// ```
     pub fn peers(&self) -> impl Iterator<Item = (&Peer, AuthorId)> + '_ {
         self.peers.iter().filter_map(|(peer, state)| Some((peer, state.entered.as_ref()?.author)))
     }
 
     /// How far a peer's clock is ahead of this node's clock, in milliseconds.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::Now, kind, sync::*};
-    /// # let (keys, me, now) = (Keypair::from_seed([1; 32]), Peer::new(b"ana"), Now::default());
-    /// # let room = Room::new(RoomId([7; 32]), keys.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let config = ReplicaConfig { me, handle: 1, signer: Arc::new(keys), seed: [3; 32], said: Vec::new() };
-    /// # let mut replica = Replica::new(room, config, now);
-    /// # use distchat_crdt::{Key, Timestamp};
-    /// # let (bob, id) = (Keypair::from_seed([2; 32]), RoomId([7; 32]));
-    /// # let (peer, me) = (Peer::new(b"bob"), Peer::new(b"ana"));
-    /// # let (proof, signature) = (proof(&id, &peer, &me), sign_peer(&bob, &peer));
-    /// # let enter = Request::Enter(Enter { topic: id.topic(), handle: 2, proof, author: bob.author(), signature });
-    /// # replica.handle(now, Input::Asked { peer, ticket: 1, request: enter });
-    /// let room = RoomHello { handle: 1, upper: Timestamp::MAX, count: 0, root: replica.room().fingerprint() };
-    /// let hello = Request::Hello(Hello { clock: now.wall_ms + 1500, rooms: List::cut(vec![room]) });
-    /// replica.handle(now, Input::Asked { peer: Peer::new(b"bob"), ticket: 2, request: hello });
-    /// assert_eq!(replica.clock_offset_ms(now, &Peer::new(b"bob")), Some(1500));
-    /// ```
     pub fn clock_offset_ms(&self, now: Now, peer: &Peer) -> Option<i64> {
         self.clocks.offset_ms(now, peer)
     }
 
     /// Whether some author's node has confirmed that it has on disk every message written here since the start.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::Now, kind, sync::*};
-    /// # let (keys, me, now) = (Keypair::from_seed([1; 32]), Peer::new(b"ana"), Now::default());
-    /// # let room = Room::new(RoomId([7; 32]), keys.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let config = ReplicaConfig { me, handle: 1, signer: Arc::new(keys), seed: [3; 32], said: Vec::new() };
-    /// # let mut replica = Replica::new(room, config, now);
-    /// assert!(replica.delivered(), "nothing was said");
-    /// replica.handle(now, Input::Say { ticket: 1, said: vec![(kind::TEXT, b"hello".to_vec())] });
-    /// assert!(!replica.delivered(), "nobody else has it yet");
-    /// ```
     pub fn delivered(&self) -> bool {
         self.receipts.delivered()
     }
@@ -340,41 +179,11 @@ impl Replica {
     ///
     /// This node's own author is included if it confirmed the message from another machine. Peers are asked about
     /// messages written here before the start, or by others, only on request: see [`Input::WatchReceipts`].
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::Now, kind, sync::*};
-    /// # let (keys, me, now) = (Keypair::from_seed([1; 32]), Peer::new(b"ana"), Now::default());
-    /// # let room = Room::new(RoomId([7; 32]), keys.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let config = ReplicaConfig { me, handle: 1, signer: Arc::new(keys), seed: [3; 32], said: Vec::new() };
-    /// # let mut replica = Replica::new(room, config, now);
-    /// replica.handle(now, Input::Say { ticket: 1, said: vec![(kind::TEXT, b"hello".to_vec())] });
-    /// let key = replica.room().index().select(0).ok_or("nothing was said")?;
-    /// assert_eq!(replica.holders(key).map(|holders| holders.count()), Some(0), "nobody else has it yet");
-    /// assert!(replica.holders(key.next()).is_none(), "there is no such message");
-    /// # Ok::<(), Box<dyn std::error::Error>>(())
-    /// ```
     pub fn holders(&self, key: Key) -> Option<impl Iterator<Item = AuthorId> + '_> {
         self.room.index().contains(&key).then(|| self.receipts.holders(key))
     }
 
     /// Whether the message was written here since the start and is covered by receipts: see [`super::MAX_RECEIPTS`].
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::Now, kind, sync::*};
-    /// # let (keys, me, now) = (Keypair::from_seed([1; 32]), Peer::new(b"ana"), Now::default());
-    /// # let room = Room::new(RoomId([7; 32]), keys.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let config = ReplicaConfig { me, handle: 1, signer: Arc::new(keys), seed: [3; 32], said: Vec::new() };
-    /// # let mut replica = Replica::new(room, config, now);
-    /// # let bob = Keypair::from_seed([2; 32]);
-    /// let bobs = replica.room().sign(&bob, &replica.clock(now), kind::TEXT, b"hello".to_vec())?;
-    /// replica.handle(now, Input::Frame { peer: Peer::new(b"bob"), ticket: 1, bytes: bobs.bytes().to_vec() });
-    /// replica.handle(now, Input::Say { ticket: 1, said: vec![(kind::TEXT, b"hello bob".to_vec())] });
-    /// let key = replica.room().index().select(1).ok_or("nothing was said")?;
-    /// assert!(replica.is_said(key) && !replica.is_said(bobs.key()));
-    /// # Ok::<(), Box<dyn std::error::Error>>(())
-    /// ```
     pub fn is_said(&self, key: Key) -> bool {
         self.receipts.is_said(key)
     }
@@ -384,32 +193,6 @@ impl Replica {
     /// An answer always contains at least the first item. The peer asks again for what did not fit. So a driver that
     /// limits the cost of a peer can shrink answers instead of refusing requests. Does nothing if the peer is not
     /// connected.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::Now, kind, sync::*};
-    /// # let (keys, me, now) = (Keypair::from_seed([1; 32]), Peer::new(b"ana"), Now::default());
-    /// # let room = Room::new(RoomId([7; 32]), keys.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let config = ReplicaConfig { me, handle: 1, signer: Arc::new(keys), seed: [3; 32], said: Vec::new() };
-    /// # let mut replica = Replica::new(room, config, now);
-    /// # use distchat_crdt::{Fingerprint, Timestamp};
-    /// # let (bob, id) = (Keypair::from_seed([2; 32]), RoomId([7; 32]));
-    /// # let (peer, me) = (Peer::new(b"bob"), Peer::new(b"ana"));
-    /// # let (proof, signature) = (proof(&id, &peer, &me), sign_peer(&bob, &peer));
-    /// # let enter = Request::Enter(Enter { topic: id.topic(), handle: 2, proof, author: bob.author(), signature });
-    /// # replica.handle(now, Input::Asked { peer: peer.clone(), ticket: 1, request: enter });
-    /// # replica.handle(now, Input::Say { ticket: 2, said: vec![(kind::TEXT, b"hello".to_vec())] });
-    /// # let number = u64::MAX;
-    /// # replica.handle(now, Input::Committed { through: number });
-    /// replica.limit_answers(&peer, 16 * 1024);
-    /// let room = RoomHello { handle: 1, upper: Timestamp::MAX, count: 0, root: Fingerprint([0; 32]) };
-    /// let hello = Request::Hello(Hello { clock: now.wall_ms, rooms: List::cut(vec![room]) });
-    /// let outputs = replica.handle(now, Input::Asked { peer, ticket: 3, request: hello });
-    /// assert!(outputs.iter().all(|output| match output {
-    ///     Output::Read { max_bytes, .. } => *max_bytes <= 16 * 1024,
-    ///     _ => true,
-    /// }));
-    /// ```
     pub fn limit_answers(&mut self, peer: &Peer, bytes: usize) {
         if let Some(state) = self.peers.get_mut(peer) {
             state.answer_limit = Some(bytes);
@@ -417,23 +200,6 @@ impl Replica {
     }
 
     /// How many bytes of the last judged gossip frame were new and authentic, whatever the verdict was.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::Now, kind, sync::*};
-    /// # let (keys, me, now) = (Keypair::from_seed([1; 32]), Peer::new(b"ana"), Now::default());
-    /// # let room = Room::new(RoomId([7; 32]), keys.author(), Arc::new(Zip215::new([9; 32])));
-    /// # let config = ReplicaConfig { me, handle: 1, signer: Arc::new(keys), seed: [3; 32], said: Vec::new() };
-    /// # let mut replica = Replica::new(room, config, now);
-    /// let bob = Keypair::from_seed([2; 32]);
-    /// let message = replica.room().sign(&bob, &replica.clock(now), kind::TEXT, b"hello".to_vec())?;
-    /// let frame = || Input::Frame { peer: Peer::new(b"bob"), ticket: 1, bytes: message.bytes().to_vec() };
-    /// replica.handle(now, frame());
-    /// assert_eq!(replica.new_in_frame(), message.bytes().len());
-    /// replica.handle(now, frame());
-    /// assert_eq!(replica.new_in_frame(), 0, "it is known by now");
-    /// # Ok::<(), distchat_crdt::DecodeError>(())
-    /// ```
     pub fn new_in_frame(&self) -> usize {
         self.new_in_frame
     }

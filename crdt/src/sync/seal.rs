@@ -17,27 +17,11 @@ const NONCE_LEN: usize = 24;
 pub const SEAL_LEN: usize = NONCE_LEN + 16;
 
 /// The key that encrypts a room's gossip with XChaCha20-Poly1305 (draft-irtf-cfrg-xchacha-03, RFC 8439).
-///
-/// ```
-/// use distchat_crdt::{RoomId, sync::GossipKey};
-///
-/// let [whales, birds] = [7, 8].map(|n| GossipKey::of(&RoomId([n; 32])));
-/// let sealed = whales.seal(b"hello").unwrap();
-/// assert_eq!(whales.open(&sealed).as_deref(), Some(&b"hello"[..]));
-/// assert_eq!(birds.open(&sealed), None);
-/// ```
 #[derive(Clone)]
 pub struct GossipKey([u8; 32]);
 
 impl GossipKey {
     /// Derives the key of a room.
-    ///
-    /// ```
-    /// use distchat_crdt::{RoomId, sync::GossipKey};
-    ///
-    /// let [here, there] = [(); 2].map(|()| GossipKey::of(&RoomId([7; 32])));
-    /// assert!(there.open(&here.seal(b"hello").unwrap()).is_some(), "it follows from the room");
-    /// ```
     pub fn of(room: &RoomId) -> Self {
         Self(sha256(&[b"distchat/1/gossip\0", room.as_bytes()]))
     }
@@ -46,15 +30,6 @@ impl GossipKey {
     ///
     /// The nonce is derived from the frame. So the same frame always seals to the same bytes, and no two different
     /// frames share a nonce, even if the machine's random numbers are bad or repeat those of a cloned machine.
-    ///
-    /// ```
-    /// use distchat_crdt::{RoomId, sync::{GossipKey, MAX_GOSSIP, SEAL_LEN}};
-    ///
-    /// let key = GossipKey::of(&RoomId([7; 32]));
-    /// assert_eq!(key.seal(b"hello"), key.seal(b"hello"));
-    /// assert_eq!(key.seal(&[1; MAX_GOSSIP]).unwrap().len(), MAX_GOSSIP + SEAL_LEN);
-    /// assert_eq!(key.seal(&[1; MAX_GOSSIP + 1]), None);
-    /// ```
     pub fn seal(&self, frame: &[u8]) -> Option<Vec<u8>> {
         if frame.len() > MAX_GOSSIP {
             return None;
@@ -68,15 +43,6 @@ impl GossipKey {
 
     /// Decrypts a sealed frame. Returns `None` if it was not sealed under this key, or if its content exceeds
     /// [`MAX_GOSSIP`] bytes.
-    ///
-    /// ```
-    /// use distchat_crdt::{RoomId, sync::GossipKey};
-    ///
-    /// let key = GossipKey::of(&RoomId([7; 32]));
-    /// let mut sealed = key.seal(b"hello").unwrap();
-    /// *sealed.last_mut().unwrap() ^= 1;
-    /// assert_eq!(key.open(&sealed), None);
-    /// ```
     pub fn open(&self, sealed: &[u8]) -> Option<Vec<u8>> {
         if sealed.len() > MAX_GOSSIP + SEAL_LEN {
             return None;

@@ -215,16 +215,6 @@ impl Replica {
     ///
     /// In the driver's queue, messages from other peers can still overtake that input. Behind the messages that wait
     /// for the store, they no longer can. Input from this node's user is always accepted.
-    ///
-    /// ```
-    /// # use std::sync::Arc;
-    /// use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::Now, sync::{Peer, Replica, ReplicaConfig}};
-    ///
-    /// let ana = Keypair::from_seed([1; 32]);
-    /// let room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
-    /// let config = ReplicaConfig { me: Peer::new(b"ana"), handle: 1, signer: Arc::new(ana), seed: [1; 32], said: Vec::new() };
-    /// assert!(!Replica::new(room, config, Now::default()).is_behind());
-    /// ```
     pub fn is_behind(&self) -> bool {
         self.uncommitted_bytes >= self.most_uncommitted()
     }

@@ -1,5 +1,6 @@
 //! Integration tests of the crate through its public interface.
 //!
+//! - `api`: edge cases of small public functions
 //! - `exchange`: replicas exchange messages until they are equal, and what that costs
 //! - `importing`: messages imported from a file are accepted by the same rules as those from a peer
 //! - `pausing`: a replica that accepts no messages for a while
@@ -19,6 +20,7 @@
 
 #![allow(missing_docs, unreachable_pub, clippy::print_stdout, clippy::unwrap_used)]
 
+mod api;
 mod besieged;
 mod cuts;
 mod endless;

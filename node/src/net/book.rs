@@ -25,19 +25,6 @@ const LIFETIME: Duration = Duration::from_secs(30 * 24 * 3600);
 const REFRESH: Duration = Duration::from_secs(3600);
 
 /// An address at which a node was reached, and which is dialled again in later runs.
-///
-/// ```
-/// # #[tokio::main]
-/// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// # use distchat_node::{Config, Node};
-/// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-/// for remembered in node.remembered() {
-///     println!("{} expires at {} ms since 1970", remembered.address, remembered.expires_ms);
-/// }
-/// # node.shutdown().await;
-/// # Ok(())
-/// # }
-/// ```
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Remembered {

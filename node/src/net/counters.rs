@@ -7,21 +7,6 @@ use serde::{Deserialize, Serialize};
 macro_rules! counters {
     ($($(#[$doc:meta])* $name:ident),+ $(,)?) => {
         /// How much gossip arrived since the start, and how much the network task dropped, refused or found wrong.
-        ///
-        /// ```
-        /// # #[tokio::main]
-        /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-        /// # use distchat_node::{Config, Node};
-        /// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-        /// let before = node.counters();
-        /// let general = node.open_room(&"general".parse()?).await?;
-        /// general.broadcast("hello").await?;
-        /// let after = node.counters();
-        /// assert_eq!(after.malformed, before.malformed); // nobody broke the protocol meanwhile
-        /// # node.shutdown().await;
-        /// # Ok(())
-        /// # }
-        /// ```
         #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
         #[serde(default)]
         #[non_exhaustive]

@@ -15,21 +15,6 @@ use crate::{
 mod tests;
 
 /// A room in the history.
-///
-/// ```
-/// # #[tokio::main]
-/// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// # use distchat_node::{Config, Node};
-/// use distchat_node::StoredRoom;
-///
-/// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-/// # let room = node.open_room(&"general".parse()?).await?;
-/// room.broadcast("hello").await?;
-/// assert_eq!(node.stored_rooms().await?, [StoredRoom { name: room.name().clone(), messages: 1 }]);
-/// # node.shutdown().await;
-/// # Ok(())
-/// # }
-/// ```
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct StoredRoom {
     /// The room's name.
@@ -39,37 +24,6 @@ pub struct StoredRoom {
 }
 
 /// A room that connected peers take part in.
-///
-/// ```
-/// # #[tokio::main]
-/// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// use distchat_node::{Config, Node, RoomId};
-///
-/// # let config = |profile: &str| Config {
-/// #     profile: profile.into(),
-/// #     memory: true,
-/// #     mdns: false,
-/// #     same_machine: false,
-/// #     listen: vec!["/ip4/127.0.0.1/tcp/0".parse().unwrap()],
-/// #     ..Config::default()
-/// # };
-/// let [alice, bob] = [Node::start(config("alice")).await?, Node::start(config("bob")).await?];
-/// let secret = bob.open_room(&"secret".parse()?).await?;
-/// alice.connect(bob.listeners().remove(0)).await?;
-/// # let pause = std::time::Duration::from_millis(2);
-/// let seen = loop {
-///     if let Some(seen) = alice.seen_rooms(10).await?.pop() {
-///         break seen;
-///     }
-///     tokio::time::sleep(pause).await; // no event tells of it
-/// };
-/// assert_eq!((seen.name, seen.peers), (None, vec![bob.peer_id()])); // what it is called is not told
-/// assert_eq!(seen.topic, RoomId::of(secret.name()).topic());
-/// # alice.shutdown().await;
-/// # bob.shutdown().await;
-/// # Ok(())
-/// # }
-/// ```
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SeenRoom {
     /// The room's topic on the network. [`Topic::short`] is enough to tell a handful of rooms apart.
@@ -83,23 +37,6 @@ pub struct SeenRoom {
 impl Node {
     /// The rooms in the history, open or not, sorted by name.
     ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # use distchat_node::{Config, Node};
-    /// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-    /// for name in ["whales", "general"] {
-    ///     let room = node.open_room(&name.parse()?).await?;
-    ///     room.broadcast("hello").await?;
-    ///     node.leave_room(room.name()).await?;
-    /// }
-    /// let stored: Vec<_> = node.stored_rooms().await?.into_iter().map(|room| room.name.to_string()).collect();
-    /// assert_eq!(stored, ["general", "whales"]);
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
-    ///
     /// # Errors
     /// If the history cannot be read or the node has shut down.
     pub async fn stored_rooms(&self) -> Result<Vec<StoredRoom>, RoomError> {
@@ -112,37 +49,6 @@ impl Node {
     /// Rooms whose name this profile knows come first, sorted by name. The others follow, those with the most peers
     /// first. A subscription proves nothing: peers that have proved that they know an open room are in [`Node::peers`].
     /// No event reports changes of this list.
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// use distchat_node::{Config, Event, Node};
-    ///
-    /// # let config = |profile: &str| Config {
-    /// #     profile: profile.into(),
-    /// #     memory: true,
-    /// #     mdns: false,
-    /// #     same_machine: false,
-    /// #     listen: vec!["/ip4/127.0.0.1/tcp/0".parse().unwrap()],
-    /// #     ..Config::default()
-    /// # };
-    /// let [alice, bob] = [Node::start(config("alice")).await?, Node::start(config("bob")).await?];
-    /// let mut events = alice.events();
-    /// let room = alice.open_room(&"general".parse()?).await?;
-    /// assert!(alice.seen_rooms(10).await?.is_empty()); // nobody else is in it
-    ///
-    /// bob.open_room(room.name()).await?;
-    /// alice.connect(bob.listeners().remove(0)).await?;
-    /// while !matches!(events.next().await, Some(Event::Synced { .. })) {}
-    /// # let pause = std::time::Duration::from_millis(2);
-    /// # while alice.seen_rooms(10).await?.is_empty() { tokio::time::sleep(pause).await; }
-    /// let seen = alice.seen_rooms(10).await?;
-    /// assert_eq!((seen[0].name.as_ref(), &*seen[0].peers), (Some(room.name()), &[bob.peer_id()][..]));
-    /// # alice.shutdown().await;
-    /// # bob.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
     ///
     /// # Errors
     /// If the history cannot be read or the node has shut down.

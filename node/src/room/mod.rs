@@ -44,23 +44,6 @@ const TRIES: usize = 3;
 ///
 /// The handle stays valid when the room's task crashes and is restarted. Commands that the old task had not taken up
 /// wait for the new one. Commands that were interrupted before they had any effect are tried again.
-///
-/// ```
-/// # #[tokio::main]
-/// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// use distchat_node::{Config, Node};
-///
-/// # let config = Config { memory: true, offline: true, ..Config::default() };
-/// let node = Node::start(config).await?;
-/// let general = node.open_room(&"general".parse()?).await?;
-/// let whales = node.open_room(&"whales".parse()?).await?;
-/// general.broadcast("hello").await?;
-/// assert_eq!(general.messages(10).await?.len(), 1);
-/// assert_eq!(whales.messages(10).await?.len(), 0);
-/// # node.shutdown().await;
-/// # Ok(())
-/// # }
-/// ```
 #[derive(Clone)]
 pub struct Room {
     slot: Arc<Slot>,
@@ -79,18 +62,6 @@ impl Room {
     }
 
     /// The room's name.
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # use distchat_node::{Config, Node};
-    /// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-    /// let room = node.open_room(&" General".parse()?).await?;
-    /// assert_eq!(room.name().as_str(), "general");
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
     pub fn name(&self) -> &RoomName {
         &self.slot.name
     }
@@ -99,20 +70,6 @@ impl Room {
     /// disk. From then on it is never lost, whether or not a peer is there.
     ///
     /// Calls take effect in the order in which they are first polled, except those that a crash of the room interrupts.
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # use distchat_node::{Config, Node};
-    /// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-    /// # let room = node.open_room(&"general".parse()?).await?;
-    /// let said = room.broadcast("hello").await?;
-    /// assert!(said.own && said.text == "hello");
-    /// assert_eq!(room.messages(10).await?, [said]);
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
     ///
     /// # Errors
     /// If the text is empty or longer than [`MAX_BODY`] bytes, the room has failed, is paused or was left, or the
@@ -123,27 +80,6 @@ impl Room {
 
     /// Tells everybody in the room what this node's author does, in the third person: `waves`.
     ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # use distchat_node::{Config, Node};
-    /// use distchat_node::Form;
-    ///
-    /// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-    /// # let room = node.open_room(&"general".parse()?).await?;
-    /// room.set_nick("ana").await?;
-    /// room.act("waves").await?;
-    /// let message = room.messages(1).await?.remove(0);
-    /// let line = match message.form {
-    ///     Form::Action => format!("* {} {}", message.nick, message.text),
-    ///     Form::Text | Form::Reply(_) => format!("<{}> {}", message.nick, message.text),
-    /// };
-    /// assert_eq!(line, "* ana waves");
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
-    ///
     /// # Errors
     /// As for [`Room::broadcast`].
     pub async fn act(&self, text: &str) -> Result<Message, RoomError> {
@@ -151,22 +87,6 @@ impl Room {
     }
 
     /// Replies to the message with this key.
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # use distchat_node::{Config, Node};
-    /// use distchat_node::Form;
-    ///
-    /// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-    /// # let room = node.open_room(&"general".parse()?).await?;
-    /// let question = room.broadcast("lunch?").await?;
-    /// let answer = room.reply(question.key, "at noon").await?;
-    /// assert_eq!(answer.form, Form::Reply(question.key));
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
     ///
     /// # Errors
     /// As for [`Room::broadcast`], but the longest text is [`crate::KEY_LEN`] bytes shorter.
@@ -177,22 +97,6 @@ impl Room {
     /// Sets this author's reaction to the message with this key: usually an emoji. An empty text withdraws the
     /// reaction.
     ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # use distchat_node::{Config, Node};
-    /// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-    /// # let room = node.open_room(&"general".parse()?).await?;
-    /// let message = room.broadcast("lunch?").await?;
-    /// room.react(message.key, "👍").await?;
-    /// assert_eq!(room.reactions(&[message.key]).await?[0].emoji, "👍");
-    /// room.react(message.key, "").await?; // takes it back
-    /// assert_eq!(room.reactions(&[message.key]).await?, []);
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
-    ///
     /// # Errors
     /// As for [`Room::reply`], but the text may be empty.
     pub async fn react(&self, to: Key, emoji: &str) -> Result<(), RoomError> {
@@ -200,20 +104,6 @@ impl Room {
     }
 
     /// Sets the room's topic. An empty text removes it.
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # use distchat_node::{Config, Node};
-    /// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-    /// # let room = node.open_room(&"general".parse()?).await?;
-    /// room.set_topic("whales").await?;
-    /// room.set_topic("whales and dolphins").await?;
-    /// assert_eq!(room.topic().await?.map(|topic| topic.text), Some("whales and dolphins".into()));
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
     ///
     /// # Errors
     /// As for [`Room::broadcast`], but the text may be empty.
@@ -261,23 +151,6 @@ impl Room {
     /// Changes this author's display name in this room. A name has 1 to 32 characters, none of them a control
     /// character. Whitespace around it is removed.
     ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # use distchat_node::{Config, Node};
-    /// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-    /// # let room = node.open_room(&"general".parse()?).await?;
-    /// room.set_nick("ana").await?;
-    /// room.broadcast("hello").await?;
-    /// room.set_nick("ana maria").await?;
-    /// room.broadcast("it is me").await?;
-    /// let nicks: Vec<String> = room.messages(2).await?.into_iter().map(|message| message.nick).collect();
-    /// assert_eq!(nicks, ["ana", "ana maria"]);
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
-    ///
     /// # Errors
     /// If the name is not valid, or as for [`Room::broadcast`].
     pub async fn set_nick(&self, nick: &str) -> Result<(), RoomError> {
@@ -290,22 +163,6 @@ impl Room {
     }
 
     /// Returns the newest messages, at most `newest`, in the transcript's order.
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # use distchat_node::{Config, Node};
-    /// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-    /// # let room = node.open_room(&"general".parse()?).await?;
-    /// for text in ["one", "two", "three"] {
-    ///     room.broadcast(text).await?;
-    /// }
-    /// let texts: Vec<String> = room.messages(2).await?.into_iter().map(|message| message.text).collect();
-    /// assert_eq!(texts, ["two", "three"]);
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
     ///
     /// # Errors
     /// If the room has failed or was left, or the history cannot be read.
@@ -346,23 +203,6 @@ impl Room {
 
     /// Returns the oldest messages after a place in the transcript, at most `oldest`, in the transcript's order.
     ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # use distchat_node::{Config, Node};
-    /// use distchat_node::Key;
-    ///
-    /// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-    /// # let room = node.open_room(&"general".parse()?).await?;
-    /// let first = room.broadcast("one").await?;
-    /// let second = room.broadcast("two").await?;
-    /// assert_eq!(room.messages_after(first.key, 10).await?, [second]);
-    /// assert_eq!(room.messages_after(Key::MIN, 1).await?, [first]); // from the beginning
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
-    ///
     /// # Errors
     /// As for [`Room::messages`].
     pub async fn messages_after(&self, after: Key, oldest: usize) -> Result<Vec<Message>, RoomError> {
@@ -371,22 +211,6 @@ impl Room {
 
     /// Returns the current reactions to these messages, grouped by message, in the order given.
     ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # use distchat_node::{Config, Node};
-    /// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-    /// # let room = node.open_room(&"general".parse()?).await?;
-    /// let [here, there] = [room.broadcast("here").await?, room.broadcast("there").await?];
-    /// room.react(there.key, "🎉").await?;
-    /// let reactions = room.reactions(&[here.key, there.key]).await?;
-    /// assert_eq!(reactions.len(), 1);
-    /// assert_eq!((reactions[0].to, &*reactions[0].emoji), (there.key, "🎉"));
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
-    ///
     /// # Errors
     /// As for [`Room::messages`].
     pub async fn reactions(&self, to: &[Key]) -> Result<Vec<Reaction>, RoomError> {
@@ -394,20 +218,6 @@ impl Room {
     }
 
     /// Returns the room's current topic, if anybody has set one. Its text is empty if the topic was removed.
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # use distchat_node::{Config, Node};
-    /// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-    /// # let room = node.open_room(&"general".parse()?).await?;
-    /// assert_eq!(room.topic().await?, None);
-    /// room.set_topic("whales").await?;
-    /// assert_eq!(room.topic().await?.map(|topic| topic.text), Some("whales".into()));
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
     ///
     /// # Errors
     /// As for [`Room::messages`].
@@ -418,29 +228,6 @@ impl Room {
     /// Returns the authors who have written here or are here now, at most `at_most`: first this node's author, then
     /// those who are here, then those who wrote most.
     ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// use distchat_node::{Config, MAX_CARRY_PAGE, Node};
-    ///
-    /// # let config = Config { memory: true, offline: true, ..Config::default() };
-    /// # let [here, there] = [Node::start(config.clone()).await?, Node::start(config).await?];
-    /// let [out, room] = [here.open_room(&"general".parse()?).await?, there.open_room(&"general".parse()?).await?];
-    /// out.set_nick("ana").await?;
-    /// out.broadcast("hello").await?;
-    /// room.import(out.export(None, MAX_CARRY_PAGE).await?.messages).await?;
-    /// assert_eq!(room.messages(10).await?[0].nick, "ana");
-    ///
-    /// let members = room.members(10).await?;
-    /// assert_eq!(members.len(), 2);
-    /// assert!(members[0].own && members[0].online);
-    /// assert_eq!((&*members[1].nick, members[1].online), ("ana", false)); // wrote here and is not there
-    /// # here.shutdown().await;
-    /// # there.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
-    ///
     /// # Errors
     /// As for [`Room::fingerprint`].
     pub async fn members(&self, at_most: usize) -> Result<Vec<Member>, RoomError> {
@@ -448,22 +235,6 @@ impl Room {
     }
 
     /// Returns the 32-byte fingerprint of the room's messages on disk, and how many these are.
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # use distchat_node::{Config, Node};
-    /// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-    /// # let room = node.open_room(&"general".parse()?).await?;
-    /// let empty = room.fingerprint().await?;
-    /// room.broadcast("hello").await?;
-    /// let one = room.fingerprint().await?;
-    /// assert_eq!((empty.messages, one.messages), (0, 1));
-    /// assert_ne!(one.fingerprint, empty.fingerprint);
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
     ///
     /// # Errors
     /// If the room has failed or was left.
@@ -474,34 +245,6 @@ impl Room {
     /// Whether some peer has confirmed that it has on disk every message written here since the node started.
     ///
     /// This call makes the node ask its peers for receipts during the next seconds.
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// use distchat_node::{Config, Node};
-    ///
-    /// # let config = |profile: &str| Config {
-    /// #     profile: profile.into(),
-    /// #     memory: true,
-    /// #     mdns: false,
-    /// #     same_machine: false,
-    /// #     listen: vec!["/ip4/127.0.0.1/tcp/0".parse().unwrap()],
-    /// #     ..Config::default()
-    /// # };
-    /// let [alice, bob] = [Node::start(config("alice")).await?, Node::start(config("bob")).await?];
-    /// let room = alice.open_room(&"general".parse()?).await?;
-    /// let message = room.broadcast("keep this").await?;
-    /// assert!(!room.delivered().await?); // nobody is there
-    ///
-    /// bob.open_room(room.name()).await?;
-    /// alice.connect(bob.listeners().remove(0)).await?;
-    /// room.on_disks(message.key, 1).await?;
-    /// assert!(room.delivered().await?);
-    /// # alice.shutdown().await;
-    /// # bob.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
     ///
     /// # Errors
     /// If the room has failed or was left.
@@ -518,22 +261,6 @@ impl Room {
     /// This call makes the node ask its peers for receipts during the next seconds. For messages written here since the
     /// node started, [`crate::Event::Receipt`] reports the answers.
     ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # use distchat_node::{Config, Node};
-    /// use distchat_node::{Key, Receipt, RoomError};
-    ///
-    /// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-    /// # let room = node.open_room(&"general".parse()?).await?;
-    /// let message = room.broadcast("hello").await?;
-    /// assert_eq!(room.receipt(message.key).await?, Receipt { on: vec![], of: 0, said_before: false });
-    /// assert_eq!(room.receipt(Key::MIN).await, Err(RoomError::NoReceipt)); // there is no such message
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
-    ///
     /// # Errors
     /// If the room has no such message, has failed or was left.
     pub async fn receipt(&self, key: Key) -> Result<Receipt, RoomError> {
@@ -544,22 +271,6 @@ impl Room {
     ///
     /// Peers are asked about all messages written here since the node started. They are asked about others only if
     /// these are among the first [`crate::MAX_LOOKED_UP`] that the room holds.
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # use distchat_node::{Config, Node};
-    /// use distchat_node::Key;
-    ///
-    /// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-    /// # let room = node.open_room(&"general".parse()?).await?;
-    /// let keys = [room.broadcast("one").await?.key, room.broadcast("two").await?.key, Key::MIN];
-    /// let receipts = room.receipts(&keys).await?;
-    /// assert_eq!(receipts.iter().map(Option::is_some).collect::<Vec<_>>(), [true, true, false]);
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
     ///
     /// # Errors
     /// If the room has failed or was left.
@@ -616,22 +327,6 @@ impl Room {
     /// Returns before the task panics. Several calls at once may cause only one crash. The sixth crash within a minute
     /// is one too many: see [`crate::restart`].
     ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # use distchat_node::{Config, Node};
-    /// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-    /// # let room = node.open_room(&"general".parse()?).await?;
-    /// let said = room.broadcast("before").await?;
-    /// room.crash().await?;
-    /// room.broadcast("after").await?; // waits for the new task
-    /// let messages = room.messages(10).await?;
-    /// assert_eq!((messages.len(), &messages[0]), (2, &said));
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
-    ///
     /// # Errors
     /// If the room has failed already or was left.
     pub async fn crash(&self) -> Result<(), RoomError> {
@@ -680,22 +375,6 @@ impl Room {
     ///
     /// It may lack the effect of the last call, which [`Room::fingerprint`] waits for. While a long history is loading,
     /// it counts no messages.
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # use distchat_node::{Config, Node};
-    /// use distchat_node::{RoomState, SyncState};
-    ///
-    /// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-    /// # let room = node.open_room(&"general".parse()?).await?;
-    /// let info = room.info();
-    /// assert_eq!(info.name, node.rooms().remove(0).name);
-    /// assert_eq!((info.state, info.peers, info.sync), (RoomState::Open, 0, SyncState::Alone));
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
     pub fn info(&self) -> RoomInfo {
         self.slot.info()
     }

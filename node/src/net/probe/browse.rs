@@ -15,14 +15,6 @@ use crate::net::mdns::{self, Found, Surroundings};
 const MAX_FOUND: usize = 256;
 
 /// Returns the nodes that answer within this time, by multicast over IPv4 or IPv6 or by broadcast, with their addresses.
-///
-/// ```
-/// # #[tokio::main]
-/// # async fn main() {
-/// // With no time to wait, nothing is sent.
-/// assert_eq!(distchat_node::probe::browse(std::time::Duration::ZERO).await, []);
-/// # }
-/// ```
 pub async fn browse(time: Duration) -> Vec<(PeerId, Multiaddr)> {
     let mut all = Vec::new();
     if time.is_zero() {

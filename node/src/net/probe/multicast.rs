@@ -24,16 +24,6 @@ const HEADER: [u8; 12] = [0, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0];
 const TAIL: &[u8] = b"\x0f_distchat-probe\x04_udp\x05local\0\0\x10\0\x01";
 
 /// An IPv4 address of this machine, and its interface.
-///
-/// ```
-/// # fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// use distchat_node::probe::Link;
-///
-/// let link = Link { name: "eth0".into(), index: Some(2), address: "192.168.1.7".parse()?, prefix: 24 };
-/// assert!(link.holds("192.168.1.200".parse()?));
-/// # Ok(())
-/// # }
-/// ```
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Link {
     /// The interface's name, such as `eth0`.
@@ -48,18 +38,6 @@ pub struct Link {
 
 impl Link {
     /// Whether this address is on the link's network.
-    ///
-    /// ```
-    /// # fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// use distchat_node::probe::Link;
-    ///
-    /// let link = Link { name: "eth0".into(), index: None, address: "10.1.2.3".parse()?, prefix: 8 };
-    /// assert!(link.holds("10.200.0.1".parse()?));
-    /// assert!(!link.holds("192.168.1.1".parse()?));
-    /// assert!(!link.holds("::1".parse()?)); // IPv6 is on no link
-    /// # Ok(())
-    /// # }
-    /// ```
     pub fn holds(&self, other: IpAddr) -> bool {
         let IpAddr::V4(other) = other else { return false };
         let mask = u32::MAX.checked_shl(32 - u32::from(self.prefix.min(32))).unwrap_or(0);
@@ -68,17 +46,6 @@ impl Link {
 }
 
 /// Returns the IPv4 addresses of all interfaces that are up. Blocks for a moment.
-///
-/// ```
-/// # fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// let links = distchat_node::probe::links()?;
-/// for link in &links {
-///     println!("{}: {}/{}", link.name, link.address, link.prefix);
-/// }
-/// assert!(links.iter().any(|link| link.holds("127.0.0.1".parse().unwrap())));
-/// # Ok(())
-/// # }
-/// ```
 ///
 /// # Errors
 /// If the system does not report its interfaces.
@@ -100,16 +67,6 @@ fn link(interface: if_addrs::Interface) -> Option<Link> {
 
 /// Returns this machine's address from which packets to that address leave. Sends nothing.
 ///
-/// ```
-/// # fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// use std::net::{IpAddr, Ipv4Addr};
-///
-/// let here = IpAddr::V4(Ipv4Addr::LOCALHOST);
-/// assert_eq!(distchat_node::probe::route(here)?, here);
-/// # Ok(())
-/// # }
-/// ```
-///
 /// # Errors
 /// If there is no route.
 pub fn route(to: IpAddr) -> io::Result<IpAddr> {
@@ -121,32 +78,6 @@ pub fn route(to: IpAddr) -> io::Result<IpAddr> {
 
 /// Listens for multicasts that arrive on this link: everything sent to mDNS, not only [`packet`]s. Call it within a tokio
 /// runtime.
-///
-/// ```
-/// # #[tokio::main]
-/// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// use distchat_node::probe::{call, links, listen, nonce_of, packet};
-///
-/// let loopback = links()?.into_iter().find(|link| link.address.is_loopback()).ok_or("no loopback")?;
-/// let socket = listen(&loopback)?;
-/// let hears = async {
-///     let mut bytes = [0; 512];
-///     loop {
-///         let (length, from) = socket.recv_from(&mut bytes).await?;
-///         // Others speak mDNS, too.
-///         if nonce_of(&bytes[..length]) == Some(0xcafe) {
-///             return Ok::<_, std::io::Error>(from);
-///         }
-///     }
-/// };
-/// let packet = packet(0xcafe);
-/// tokio::select! {
-///     from = hears => assert_eq!(from?.ip(), loopback.address),
-///     called = call(&loopback, &packet) => panic!("nothing was heard: {called:?}"),
-/// }
-/// # Ok(())
-/// # }
-/// ```
 ///
 /// # Errors
 /// If another program has the port for itself, or if the interface has no multicast.
@@ -201,18 +132,6 @@ pub(in crate::net) fn send(socket: SockRef<'_>, from: Ipv4Addr, packet: &[u8]) -
 
 /// Sends a packet on this link [`CALLS`] times, which takes less than [`PERIOD`].
 ///
-/// ```
-/// # #[tokio::main]
-/// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// use distchat_node::probe::{Link, call, packet};
-///
-/// // A link that is gone: no interface has this address any more.
-/// let gone = Link { name: "wlan0".into(), index: None, address: "192.0.2.1".parse()?, prefix: 24 };
-/// assert!(call(&gone, &packet(7)).await.is_err());
-/// # Ok(())
-/// # }
-/// ```
-///
 /// # Errors
 /// If the system refuses to send any of them, because a firewall of this machine blocks it or there is no route.
 pub async fn call(link: &Link, packet: &[u8]) -> io::Result<()> {
@@ -232,14 +151,6 @@ pub async fn call(link: &Link, packet: &[u8]) -> io::Result<()> {
 }
 
 /// Returns the packet with this nonce.
-///
-/// ```
-/// use distchat_node::probe::{nonce_of, packet};
-///
-/// let bytes = packet(0xcafe);
-/// assert_eq!(bytes.len(), 61);
-/// assert_eq!(nonce_of(&bytes), Some(0xcafe));
-/// ```
 pub fn packet(nonce: u64) -> Vec<u8> {
     let mut packet = HEADER.to_vec();
     packet.push(16);
@@ -249,13 +160,6 @@ pub fn packet(nonce: u64) -> Vec<u8> {
 }
 
 /// Returns the nonce of such a packet, or `None` for any other.
-///
-/// ```
-/// use distchat_node::probe::{nonce_of, packet};
-///
-/// assert_eq!(nonce_of(&packet(7)), Some(7));
-/// assert_eq!(nonce_of(b"a question about a printer"), None);
-/// ```
 pub fn nonce_of(packet: &[u8]) -> Option<u64> {
     let digits = packet.strip_prefix(&HEADER)?.strip_prefix(&[16])?.strip_suffix(TAIL)?;
     if digits.len() != 16 || !digits.iter().all(|digit| b"0123456789abcdef".contains(digit)) {

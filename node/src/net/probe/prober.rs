@@ -31,32 +31,6 @@ const ECHO_PAUSE: Duration = Duration::from_millis(200);
 const ECHO_TIME: Duration = Duration::from_secs(10);
 
 /// A connection to one peer, made to test the network.
-///
-/// ```
-/// # #[tokio::main]
-/// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// use distchat_node::{Config, Node, probe::{Answer, Outcome, Prober, Request, Via}};
-///
-/// # let config = |profile: &str| Config {
-/// #     profile: profile.into(),
-/// #     memory: true,
-/// #     mdns: false,
-/// #     same_machine: false,
-/// #     listen: vec!["/ip4/127.0.0.1/tcp/0".parse().unwrap()],
-/// #     ..Config::default()
-/// # };
-/// let node = Node::start(config("alice")).await?;
-/// let mut prober = Prober::new()?;
-/// prober.meet(&node.listeners()[0]).await?;
-///
-/// // Can it come to a port of this machine?
-/// let door = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
-/// let answer = prober.ask(Request::Dial(Via::Tcp, door.local_addr()?.port(), 0)).await?;
-/// assert_eq!(answer, Answer::Dial(Outcome::Done));
-/// # node.shutdown().await;
-/// # Ok(())
-/// # }
-/// ```
 pub struct Prober {
     swarm: Swarm<Behaviour>,
     peer: Option<PeerId>,
@@ -70,11 +44,6 @@ struct Behaviour {
 }
 
 /// The result of [`Prober::transfer`].
-///
-/// ```
-/// let transfer = distchat_node::probe::Transfer::default();
-/// assert_eq!((transfer.bytes, transfer.stalled, transfer.dropped), (0, false, false));
-/// ```
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Transfer {
@@ -89,28 +58,6 @@ pub struct Transfer {
 }
 
 /// A peer that has identified itself.
-///
-/// ```
-/// # #[tokio::main]
-/// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// use distchat_node::{Config, Node, probe::Prober};
-///
-/// # let config = |profile: &str| Config {
-/// #     profile: profile.into(),
-/// #     memory: true,
-/// #     mdns: false,
-/// #     same_machine: false,
-/// #     listen: vec!["/ip4/127.0.0.1/tcp/0".parse().unwrap()],
-/// #     ..Config::default()
-/// # };
-/// let node = Node::start(config("alice")).await?;
-/// let met = Prober::new()?.meet(&node.listeners()[0]).await?;
-/// assert_eq!(met.peer, node.peer_id());
-/// assert!(met.agent.starts_with("distchat/") && met.family == "/distchat/1");
-/// # node.shutdown().await;
-/// # Ok(())
-/// # }
-/// ```
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Met {
     /// The peer's id, which changes whenever it is restarted.
@@ -129,20 +76,6 @@ pub struct Met {
 }
 
 /// Why a peer could not be met.
-///
-/// ```
-/// # #[tokio::main]
-/// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// use distchat_node::probe::{Prober, Unmet};
-///
-/// // A port that was free a moment ago: nobody listens there.
-/// let address = std::net::TcpListener::bind("127.0.0.1:0")?.local_addr()?;
-/// let address = format!("/ip4/{}/tcp/{}", address.ip(), address.port()).parse()?;
-/// let unmet: Unmet = Prober::new()?.meet(&address).await.unwrap_err();
-/// assert_eq!(unmet, Unmet::Refused);
-/// # Ok(())
-/// # }
-/// ```
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum Unmet {
     /// Nothing listens on that port, or a firewall says so.
@@ -166,18 +99,6 @@ pub enum Unmet {
 }
 
 /// Why there is no answer.
-///
-/// ```
-/// # #[tokio::main]
-/// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// use distchat_node::probe::{AskError, Prober, Request};
-///
-/// let mut prober = Prober::new()?;
-/// let asked = prober.ask(Request::Who).await; // and it has met nobody
-/// assert!(matches!(asked, Err(AskError::Lost(_))));
-/// # Ok(())
-/// # }
-/// ```
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum AskError {
     /// The peer does not speak the probe protocol.
@@ -190,18 +111,6 @@ pub enum AskError {
 
 impl Prober {
     /// Creates a peer that does not listen.
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// use distchat_node::probe::{Prober, Unmet};
-    ///
-    /// let mut prober = Prober::new()?;
-    /// let met = prober.meet(&"/dns4/example.org/tcp/4001".parse()?).await; // names are not looked up
-    /// assert!(matches!(met, Err(Unmet::Failed(_))));
-    /// # Ok(())
-    /// # }
-    /// ```
     ///
     /// # Errors
     /// If the keys cannot be created.
@@ -229,31 +138,6 @@ impl Prober {
 
     /// Connects to a peer, and waits until it has identified itself, for 8 seconds at most. Use a new prober for each peer,
     /// and for each address of a peer.
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// use distchat_node::{Config, Node, PeerId, probe::{Prober, Unmet}};
-    ///
-    /// # let config = |profile: &str| Config {
-    /// #     profile: profile.into(),
-    /// #     memory: true,
-    /// #     mdns: false,
-    /// #     same_machine: false,
-    /// #     listen: vec!["/ip4/127.0.0.1/tcp/0".parse().unwrap()],
-    /// #     ..Config::default()
-    /// # };
-    /// let node = Node::start(config("alice")).await?;
-    /// let address = node.listeners().remove(0);
-    /// assert!(Prober::new()?.meet(&address).await?.helps);
-    ///
-    /// // The same address with the name of somebody else.
-    /// let wrong = address.to_string().replace(&node.peer_id().to_string(), &PeerId::random().to_string()).parse()?;
-    /// assert_eq!(Prober::new()?.meet(&wrong).await, Err(Unmet::Other(node.peer_id())));
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
     ///
     /// # Errors
     /// If the connection fails, or if the peer does not identify itself.
@@ -297,29 +181,6 @@ impl Prober {
 
     /// Sends a request to the peer that was met, and waits for the answer, for 16 seconds at most.
     ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// use distchat_node::{Config, Node, probe::{Answer, Prober, Request}};
-    ///
-    /// # let config = |profile: &str| Config {
-    /// #     profile: profile.into(),
-    /// #     memory: true,
-    /// #     mdns: false,
-    /// #     same_machine: false,
-    /// #     listen: vec!["/ip4/127.0.0.1/tcp/0".parse().unwrap()],
-    /// #     ..Config::default()
-    /// # };
-    /// let node = Node::start(config("alice")).await?;
-    /// let mut prober = Prober::new()?;
-    /// prober.meet(&node.listeners()[0]).await?;
-    /// let Answer::Who(who) = prober.ask(Request::Who).await? else { return Err("another answer".into()) };
-    /// assert!(who.clock_ms.abs_diff(Prober::now_ms()) < 60_000, "the clocks agree");
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
-    ///
     /// # Errors
     /// If there is no answer, or if no peer was met.
     pub async fn ask(&mut self, request: Request) -> Result<Answer, AskError> {
@@ -349,21 +210,6 @@ impl Prober {
 
     /// Sends data to the peer that was met, and has it sent back, for about this time. Returns `None` if no peer was met,
     /// or if it is of release 0.4, which cannot take part.
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # use distchat_node::{Config, Node, probe::Prober};
-    /// # let listen = vec!["/ip4/127.0.0.1/tcp/0".parse()?];
-    /// # let node = Node::start(Config { memory: true, mdns: false, same_machine: false, listen, ..Config::default() }).await?;
-    /// let mut prober = Prober::new()?;
-    /// prober.meet(&node.listeners()[0]).await?;
-    /// let transfer = prober.transfer(std::time::Duration::from_millis(100)).await.ok_or("an old node")?;
-    /// assert!(transfer.bytes > 0 && !transfer.stalled && !transfer.dropped);
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
     pub async fn transfer(&mut self, time: Duration) -> Option<Transfer> {
         let (peer, began, mut transfer) = (self.peer?, Instant::now(), Transfer::default());
         while transfer.took < time && !transfer.stalled && !transfer.dropped {
@@ -397,15 +243,6 @@ impl Prober {
 
     /// Returns the addresses that an address with a host name stands for, or the address itself if it has no name.
     ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// let addresses = distchat_node::probe::Prober::resolve(&"/dns4/localhost/tcp/7650".parse()?).await?;
-    /// assert_eq!(addresses[0].to_string(), "/ip4/127.0.0.1/tcp/7650");
-    /// # Ok(())
-    /// # }
-    /// ```
-    ///
     /// # Errors
     /// If the system's resolver does not know the name.
     pub async fn resolve(address: &Multiaddr) -> io::Result<Vec<Multiaddr>> {
@@ -413,30 +250,12 @@ impl Prober {
     }
 
     /// Returns where an address leads, if this program can dial it.
-    ///
-    /// ```
-    /// # fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// use distchat_node::probe::Prober;
-    ///
-    /// let (ip, peer) = Prober::destination(&"/ip4/192.168.1.7/tcp/4001".parse()?).ok_or("not to be dialled")?;
-    /// assert_eq!((ip.to_string(), peer), ("192.168.1.7".into(), None));
-    /// assert_eq!(Prober::destination(&"/dns4/example.org/tcp/4001".parse()?), None);
-    /// # Ok(())
-    /// # }
-    /// ```
     pub fn destination(address: &Multiaddr) -> Option<(IpAddr, Option<PeerId>)> {
         let dialable = address::dialable(address)?;
         Some((address::ip(&dialable.address)?, dialable.peer))
     }
 
     /// Returns this machine's calendar clock, in milliseconds since 1970.
-    ///
-    /// ```
-    /// use distchat_node::probe::Prober;
-    ///
-    /// let since = std::time::UNIX_EPOCH.elapsed().map_or(0, |since| since.as_millis());
-    /// assert!(u128::from(Prober::now_ms()) >= since);
-    /// ```
     pub fn now_ms() -> u64 {
         book::now_ms()
     }
