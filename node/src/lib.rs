@@ -36,40 +36,30 @@
 //! that speaks libp2p uses them to identify and address peers. They are re-exported here, so programs that embed this
 //! library need not depend on libp2p.
 
-mod boxed;
-mod config;
-mod disk;
-mod durable;
-mod error;
-mod event;
-pub mod inspect;
-mod look;
+mod model;
 mod net;
 mod node;
-mod private;
-mod profile;
-pub mod restart;
 mod room;
-mod search;
-mod serial;
 mod store;
-mod supervisor;
-mod verify;
+mod util;
 
-pub use config::Config;
 pub use distchat_crdt::{
     AuthorId, Fingerprint, KEY_LEN, Key, MAX_BODY, MessageId, RoomId, RoomName, RoomNameError, Timestamp, Topic,
     bundle,
     sync::{Imported, MAX_LOOKED_UP, SyncState},
 };
-pub use error::{NickError, RoomError, SearchError, StartError};
-pub use event::{
+pub use libp2p::{Multiaddr, PeerId};
+pub use model::error::{NickError, RoomError, SearchError};
+pub use model::event::{
     Event, Events, FingerprintInfo, Form, Member, Message, PeerInfo, Reaction, Receipt, RoomInfo, RoomState, RoomTopic,
 };
-pub use libp2p::{Multiaddr, PeerId};
-pub use look::look;
+pub use model::lookalike::look;
+pub use model::search::{Found, Hit, Indexing};
+pub use model::verify::{Fault, MAX_PROBLEMS, Problem, RoomReport, Verified, VerifyError};
 pub use net::{ConnectError, Counters, DEFAULT_PORT, Remembered, probe};
-pub use node::{Node, SeenRoom, StoredRoom};
+pub use node::config::Config;
+pub use node::error::StartError;
+pub use node::verification::Verification;
+pub use node::{Node, SeenRoom, StoredRoom, inspect};
 pub use room::{ExportPage, MAX_CARRY_PAGE, Room};
-pub use search::{Found, Hit, Indexing};
-pub use verify::{Fault, MAX_PROBLEMS, Problem, RoomReport, Verification, Verified, VerifyError};
+pub use util::restart;

@@ -62,35 +62,25 @@
 //! ```
 
 mod answer;
-mod asking;
-mod entering;
-mod importing;
 mod io;
-mod leaving;
 mod offers;
 mod page_limit;
-mod pausing;
 mod peer;
 mod proof;
-mod receipts;
 mod replica;
-mod schedule;
 mod seal;
-mod serving;
 mod session;
 mod short;
-mod state;
-mod transfer;
 mod want;
 mod window;
 mod wire;
 
-pub use importing::Imported;
 pub use io::{Input, Output, Ticket, Verdict};
 pub use peer::Peer;
 pub use proof::{proof, sign_peer, verify_peer};
-pub use receipts::{MAX_LOOKED_UP, MAX_RECEIPTS};
+pub use replica::importing::Imported;
+pub use replica::receipts::{MAX_LOOKED_UP, MAX_RECEIPTS};
+pub use replica::state::SyncState;
 pub use replica::{Replica, ReplicaConfig};
 pub use seal::{GossipKey, SEAL_LEN};
-pub use state::SyncState;
 pub use wire::*;

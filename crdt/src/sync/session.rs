@@ -22,9 +22,11 @@ use super::{
     RoomHello, SHORT_LEN, Summaries, Summary, Wanted,
     answer::{self, lacking},
     offers::Offers,
-    replica::Gain,
+    replica::{
+        Gain,
+        transfer::{self, Piece},
+    },
     short::{Short, Shortener, shorts},
-    transfer::{self, Piece},
     want::Want,
 };
 use crate::{

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use super::{
     Blob, Filter, Range,
+    replica::transfer::{OVERTAKEN, Piece},
     session::{Session, last_key},
     short::{Shortener, shorts},
-    transfer::{OVERTAKEN, Piece},
 };
 use crate::{Key, Message, Room, Timestamp, index::Prefix};
 

@@ -34,7 +34,7 @@ fn room() -> Room {
     Room::new(ROOM, ana().author(), Arc::new(Zip215::new([9; 32])))
 }
 
-fn text(text: &str) -> (u64, Vec<u8>) {
+fn text(text: &str) -> (u32, Vec<u8>) {
     (kind::TEXT, text.into())
 }
 

@@ -12,70 +12,22 @@
 //! requests.
 //!
 //! # Modules
-//! * The task: [`swarm`] is its loop, [`events`] handles libp2p's events, [`requests`] passes on requests and responses.
-//!   [`mod@start`] starts it, [`kept`] restarts it after a crash, [`deaf`] retries addresses it could not listen on,
-//!   [`farewell`] shuts it down.
-//! * Protocols: [`behaviour`], [`transport`], [`codec`] and [`gossip`] define and configure them. [`muxer`] multiplexes
-//!   streams over a TCP connection, and [`frames`] checks their frames.
-//! * Discovery: [`mdns`] finds nodes on the LAN, [`rundir`] those on the same machine. [`members`] passes on where a
-//!   room's members are. [`book`] remembers addresses, and the node's own [`port`].
-//! * Routing: [`route`] decides which room gets what, [`fair`] in which order. [`inbox`] is a room's queue and wakes the
-//!   room. [`peers`] knows who is connected.
-//! * Limits: [`allowance`] and [`budget`] limit what a peer's requests may cost, [`long_reads`] their memory while they are
-//!   read, [`gossip`] how much members may publish.
-//! * Connections: [`dial`] decides which peers to dial and when, [`address`] which addresses can be dialled at all.
-//!   [`dialling`] does it, with [`resolver`] and [`link_local`]. [`ends`] closes connections that lead nowhere any more.
-//! * [`mod@offline`] replaces the task in a node without a network.
-//! * [`probe`] tests the network between two nodes; [`probed`] is the task's part in helping others to do so.
+//! * [`swarm`]: the task, its start and its supervision. [`mod@offline`] replaces it in a node without a network.
+//! * [`discovery`] finds peers, [`transport`] connects to them, [`limits`] bounds what they may cost.
+//! * The protocols: [`gossip`], [`sync`], and [`probe`], which tests the network between two nodes.
 
 mod address;
-mod admission;
-mod allowance;
-mod behaviour;
-mod book;
-mod budget;
-mod codec;
 mod counters;
-mod deaf;
-mod dial;
-mod dialling;
-mod door;
-mod ends;
+mod discovery;
 mod entered;
 mod error;
-mod events;
-mod fair;
-mod farewell;
-mod foreign;
-mod frames;
 mod gossip;
-mod inbox;
-mod kept;
-mod leaving;
 mod limits;
-mod link_local;
-mod long_reads;
-mod mdns;
-mod members;
-mod muxer;
 mod offline;
-mod origin;
-mod own;
-mod peers;
-mod pieces;
-mod port;
 pub mod probe;
-mod probed;
-mod requests;
-mod resolver;
-mod route;
-mod rundir;
-mod short_frames;
-mod stall;
-mod start;
 mod swarm;
+mod sync;
 mod transport;
-mod unread;
 
 #[cfg(test)]
 mod tests;
@@ -89,26 +41,26 @@ use distchat_crdt::{
 use libp2p::{Multiaddr, PeerId};
 use tokio::sync::{mpsc, oneshot, watch};
 
-pub use book::Remembered;
-pub(crate) use book::{Book, Saver};
-pub(crate) use budget::Offence;
 pub use counters::Counters;
+pub use discovery::address_book::Remembered;
+pub(crate) use discovery::address_book::{AddressBook, Saver};
+pub(crate) use discovery::members::Present;
+pub use discovery::port::DEFAULT_PORT;
+pub(crate) use discovery::rundir::look as neighbours;
 pub use error::ConnectError;
 pub(crate) use error::{Closed, NetError, RequestError};
 pub(crate) use gossip::{GossipTicket, MAX_TOPICS};
-pub(crate) use inbox::{Doorbell, Inbox, InputSender, Inputs, inputs};
-pub(crate) use members::Present;
+pub(crate) use limits::budget::Offence;
 pub(crate) use offline::offline;
-pub use port::DEFAULT_PORT;
-pub(crate) use rundir::look as neighbours;
-pub(crate) use start::start;
+pub(crate) use swarm::start::start;
+pub(crate) use sync::inbox::{Doorbell, Inbox, InputSender, Inputs, inputs};
 
 use counters::Counting;
-use dial::Reason;
+use discovery::dial::Reason;
+use discovery::members::Members;
 use entered::Entered;
-use members::Members;
-use own::Publisher;
-use route::Outgoing;
+use gossip::publish_queue::Publisher;
+use sync::routing::Outgoing;
 
 /// Configuration of the network task.
 #[derive(Clone, Debug, Default)]
@@ -116,7 +68,7 @@ pub(crate) struct NetConfig {
     /// The addresses to listen on. If empty: all interfaces, on the first of `ports` that is free, or on another one.
     pub(crate) listen: Vec<Multiaddr>,
     pub(crate) ports: Vec<u16>,
-    pub(crate) book: Book,
+    pub(crate) book: AddressBook,
     /// Addresses to which a connection is always kept.
     pub(crate) connect: Vec<Multiaddr>,
     /// Whether to find nodes on the LAN by mDNS.
@@ -294,7 +246,7 @@ impl Network {
 
     /// The members of that room whose records are here. Of several records of one author, the last counts.
     pub(crate) fn present(&self, handle: u32) -> Vec<Present> {
-        self.members.roster().present(handle, book::now_ms())
+        self.members.roster().present(handle, crate::util::time::now_ms())
     }
 
     /// Joins a room's topic. The inbox is told of every connected peer at once, unless the room is parked. Returns the

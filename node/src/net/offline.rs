@@ -11,18 +11,18 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    Book, Command, ConnectError, Network, address::dialable_or_named, counters::Counting, entered::Entered,
-    members::Members, own,
+    AddressBook, Command, ConnectError, Network, address::dialable_or_named, counters::Counting,
+    discovery::members::Members, entered::Entered, gossip::publish_queue,
 };
 
 /// How many commands may wait. They are processed at once.
 const QUEUE: usize = 64;
 
 /// Starts the task. It ends when `shutdown` is cancelled, or when the last [`Network`] handle is dropped.
-pub(crate) fn offline(book: Book, shutdown: CancellationToken) -> (Network, JoinHandle<()>) {
+pub(crate) fn offline(book: AddressBook, shutdown: CancellationToken) -> (Network, JoinHandle<()>) {
     let me = Keypair::generate_ed25519().public().to_peer_id();
     let (commands, mut command_queue) = mpsc::channel(QUEUE);
-    let (publisher, mut publications) = own::queue();
+    let (publisher, mut publications) = publish_queue::queue();
     // No frames arrive, so there are no verdicts.
     let (judged, _) = mpsc::channel(1);
     // These never change.
@@ -49,7 +49,7 @@ pub(crate) fn offline(book: Book, shutdown: CancellationToken) -> (Network, Join
     )
 }
 
-fn take(command: Command, last: &mut u32, book: &Book, members: &Members) {
+fn take(command: Command, last: &mut u32, book: &AddressBook, members: &Members) {
     // Here and below, this fails if the caller no longer waits for the result.
     match command {
         Command::Connect { done, .. } => {

@@ -7,7 +7,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::Node;
 use crate::{
-    event::Event,
+    model::event::Event,
     net::{ConnectError, Remembered, Saver},
     room::Shared,
 };

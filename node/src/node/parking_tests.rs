@@ -126,7 +126,7 @@ async fn a_room_that_sleeps_in_between_does_not_crash_more_often() {
     let node = start("alice").await;
     let room = node.open_room(&name("general")).await.unwrap();
     let mut events = node.events();
-    for _ in 0..=crate::restart::MAX_RESTARTS {
+    for _ in 0..=crate::util::restart::MAX_RESTARTS {
         node.until_asleep("general").await;
         room.crash().await.unwrap();
         let told = |event: &Event| matches!(event, Event::Room { state, .. } if *state != RoomState::Open);

@@ -5,11 +5,8 @@ use std::{cmp::Reverse, collections::BTreeMap};
 use distchat_crdt::{RoomId, RoomName, Topic};
 use libp2p::PeerId;
 
-use super::Node;
-use crate::{
-    error::RoomError,
-    verify::{Verification, VerifyError},
-};
+use super::{Node, verification::Verification};
+use crate::model::{error::RoomError, verify::VerifyError};
 
 #[cfg(test)]
 mod tests;

@@ -23,7 +23,7 @@ async fn damaged(what: &str) -> (tempfile::TempDir, Config) {
         room.broadcast(&format!("line {number}")).await.unwrap();
     }
     let [from, to] = [&running, &killed].map(|dir| dir.path().join("alice"));
-    crate::private::create_dir(&to).unwrap();
+    crate::util::private::create_dir(&to).unwrap();
     for name in ["key", "history.sqlite3", "history.sqlite3-wal"] {
         fs::copy(from.join(name), to.join(name)).unwrap();
     }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use distchat_crdt::AuthorId;
 
 use super::task::Task;
-use crate::event::Member;
+use crate::model::event::Member;
 
 impl Task {
     /// The authors who have written here or are here now, at most `at_most`, in the order of [`super::Room::members`].

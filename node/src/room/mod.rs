@@ -1,15 +1,14 @@
 //! Rooms: the handle [`Room`] for users, and in the submodules the task behind it.
 
-mod bell;
-mod carry;
 mod clock;
-mod closely;
+mod export;
 mod members;
 mod opening;
+mod parking;
 mod pausing;
 mod perform;
-mod said;
-pub(crate) mod short;
+mod quarantine;
+mod sent;
 mod slot;
 mod task;
 mod view;
@@ -19,21 +18,24 @@ use std::{sync::Arc, time::Duration};
 use distchat_crdt::{Content, Key, MAX_BODY, RoomName};
 use tokio::sync::{mpsc, oneshot};
 
+use crate::model::limits::MAX_NICK;
 use crate::{
-    error::{NickError, RoomError},
-    event::{FingerprintInfo, Form, Member, Message, Reaction, Receipt, RoomInfo, RoomState, RoomTopic},
+    model::{
+        error::{NickError, RoomError},
+        event::{FingerprintInfo, Form, Member, Message, Reaction, Receipt, RoomInfo, RoomState, RoomTopic},
+    },
     store::Lines,
 };
-pub(crate) use bell::Wakes;
-pub use carry::{ExportPage, MAX_CARRY_PAGE};
+pub use export::{ExportPage, MAX_CARRY_PAGE};
 pub(crate) use opening::glance;
+pub(crate) use parking::Wakes;
 pub(crate) use pausing::stand_in;
-pub(crate) use said::Said;
+pub(crate) use sent::Said;
 pub(crate) use slot::{Command, Slot};
 pub(crate) use task::{RoomFailure, Shared, run};
+pub(crate) use view::shown;
 #[cfg(test)]
 pub(crate) use view::{CRASHES, CRASHES_OTHERS};
-pub(crate) use view::{MAX_NICK, shown};
 
 /// How often [`Room::on_disks`] asks for receipts again. Each time, the room asks its peers for longer than this.
 const ASK_AGAIN: Duration = Duration::from_secs(5);
@@ -250,7 +252,7 @@ impl Room {
     /// If the room has failed or was left.
     pub async fn delivered(&self) -> Result<bool, RoomError> {
         // A sleeping room need not be woken if the answer is known.
-        if self.usable().is_ok() && self.slot.bell().sleeps_delivered() {
+        if self.usable().is_ok() && self.slot.parking().sleeps_delivered() {
             return Ok(true);
         }
         self.call(|reply| Command::Delivered { reply }).await
@@ -325,7 +327,7 @@ impl Room {
     /// Makes the room's task panic, to see that nothing is lost.
     ///
     /// Returns before the task panics. Several calls at once may cause only one crash. The sixth crash within a minute
-    /// is one too many: see [`crate::restart`].
+    /// is one too many: see [`crate::util::restart`].
     ///
     /// # Errors
     /// If the room has failed already or was left.

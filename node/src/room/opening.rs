@@ -5,15 +5,14 @@ use std::{collections::VecDeque, sync::Arc};
 use distchat_crdt::{Key, Room, RoomName, clock::Clocks};
 
 use super::{
-    bell::{Parked, Resumed},
-    closely,
+    parking::{Parked, Resumed},
+    quarantine,
     slot::{Command, Mailbox, Slot},
     task::{RoomFailure, Shared, Task},
     view::View,
 };
 use crate::{
-    error::RoomError,
-    event::Event,
+    model::{error::RoomError, event::Event},
     store::{Loaded, Mended, StoreError},
 };
 
@@ -48,7 +47,7 @@ pub(super) async fn open(
     // was told that its message is on disk will read it here, with its author's name.
     shared.store.reload(slot.number).await?;
     if slot.take_suspicion() {
-        closely::look(&slot, &shared).await?;
+        quarantine::look(&slot, &shared).await?;
     }
     let own = shared.signer.author();
     let withheld = shared.store.withheld(slot.number).await?;

@@ -15,8 +15,10 @@ use super::{
     task::{RoomFailure, Shared, Task},
 };
 use crate::{
-    error::RoomError,
-    event::{Event, EventHub, RoomState},
+    model::{
+        error::RoomError,
+        event::{Event, EventHub, RoomState},
+    },
     net::NetInput,
     store::StoreError,
 };
@@ -36,7 +38,7 @@ impl Slot {
     /// Lets the room go on if it sleeps and was paused until the disk works again. Waking it for this would cost more
     /// than it is worth: thousands may have paused.
     pub(crate) fn disk_works(&self, events: &EventHub) {
-        if self.bell().disk_works() && self.set_paused(false) {
+        if self.parking().disk_works() && self.set_paused(false) {
             events.emit(self.event());
         }
     }

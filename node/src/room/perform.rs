@@ -16,8 +16,7 @@ use super::{
     view::Shown,
 };
 use crate::{
-    error::RoomError,
-    event::Event,
+    model::{error::RoomError, event::Event},
     net::Offence,
     store::{CommitJob, Frontier},
 };

@@ -21,19 +21,23 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    bell::{Bell, Parked, Wakes},
-    carry::ExportPage,
-    said::Said,
-    task::wall_ms,
+    export::ExportPage,
+    parking::{Parked, Parking, Wakes},
+    sent::Said,
 };
 use crate::{
-    boxed,
-    disk::Patience,
-    error::RoomError,
-    event::{self, FingerprintInfo, RoomInfo, RoomState},
+    model::{
+        error::RoomError,
+        event::{self, FingerprintInfo, RoomInfo, RoomState},
+    },
     net::{self, Doorbell, Inbox, InputSender, Inputs, Network},
-    restart::{Decision, Intensity},
     store::{Frontier, Lines, RoomNo},
+    util::{
+        backoff::Backoff,
+        boxed,
+        restart::{Decision, Intensity},
+        time::now_ms,
+    },
 };
 
 /// How many commands the mailbox holds. When it is full, callers wait.
@@ -56,7 +60,7 @@ pub(crate) struct Slot {
     /// Held during an import, so that one page at a time is in memory.
     pub(super) importing: tokio::sync::Mutex<()>,
     inputs: InputSender,
-    bell: Arc<Bell>,
+    parking: Arc<Parking>,
     /// The receiving ends. The task holds the lock while it runs. If it crashes, the next task takes what is left in
     /// the mailbox.
     pub(crate) mailbox: tokio::sync::Mutex<Mailbox>,
@@ -71,7 +75,7 @@ pub(crate) struct Slot {
     /// The recent crashes of the room's task, including those before it last slept.
     intensity: Mutex<Intensity>,
     /// How long to wait before the history is read again from a disk that has failed.
-    patience: Mutex<Patience>,
+    backoff: Mutex<Backoff>,
     /// The handle by which the network knows the room. It changes each time the room joins.
     handle: AtomicU32,
     /// Whether users have been told that the room is open.
@@ -193,7 +197,7 @@ impl Slot {
         let id = RoomId::of(&name);
         Self {
             id,
-            bell: Arc::new(Bell::new(me, id, slot, wakes)),
+            parking: Arc::new(Parking::new(me, id, slot, wakes)),
             name,
             number,
             commands,
@@ -206,7 +210,7 @@ impl Slot {
             receipts: watch::Sender::new(0),
             stop,
             intensity: Mutex::default(),
-            patience: Mutex::default(),
+            backoff: Mutex::default(),
             handle: AtomicU32::new(0),
             opened: AtomicBool::new(false),
             suspect: AtomicBool::new(false),
@@ -226,7 +230,7 @@ impl Slot {
         tokio::task::unconstrained(async {
             let _turn = self.turn.lock().await;
             self.commands.send(Box::new(command)).await.map_err(|_| RoomError::Closed)?;
-            self.bell.ring();
+            self.parking.ring();
             Ok(())
         })
         .await
@@ -234,37 +238,37 @@ impl Slot {
 
     /// The mailbox's sending end for the network.
     pub(crate) fn inbox(&self) -> Inbox {
-        Inbox::new(self.inputs.clone(), self.bell.clone())
+        Inbox::new(self.inputs.clone(), self.parking.clone())
     }
 
     /// The bell that wakes the room when something is in its mailbox.
-    pub(super) fn bell(&self) -> &Bell {
-        &self.bell
+    pub(super) fn parking(&self) -> &Parking {
+        &self.parking
     }
 
     /// Marks the room as awake, because it is about to get its first task.
     pub(crate) fn start(&self) {
-        self.bell.awake();
+        self.parking.awake();
     }
 
     /// Whether the room has a task, or is about to get one.
     pub(crate) fn is_awake(&self) -> bool {
-        self.bell.is_awake()
+        self.parking.is_awake()
     }
 
     /// Marks the room as left. Nothing put into its mailbox from now on has any effect.
     pub(crate) fn close(&self) {
-        self.bell.close();
+        self.parking.close();
     }
 
     /// Parks a room that has no task yet. Returns `false` if something is in its mailbox.
     pub(crate) async fn rest(&self, parked: Parked) -> bool {
-        self.bell.park(&*self.mailbox.lock().await, parked)
+        self.parking.park(&*self.mailbox.lock().await, parked)
     }
 
     /// Removes a disconnected peer from the status of a parked room. A room that is awake does this itself.
     pub(crate) fn peer_gone(&self, peer: &PeerId) {
-        if !self.bell.is_awake() {
+        if !self.parking.is_awake() {
             self.status.send_if_modified(|status| {
                 let before = status.peers.len();
                 status.peers.retain(|known| known.peer != *peer);
@@ -278,7 +282,7 @@ impl Slot {
 
     /// Notes that the disk failed while the history was loaded. Returns how long to wait before the next try.
     pub(crate) fn failed_by_disk(&self, now: Instant) -> Duration {
-        self.patience.lock().unwrap_or_else(PoisonError::into_inner).failed(now)
+        self.backoff.lock().unwrap_or_else(PoisonError::into_inner).failed(now)
     }
 
     /// Counts a crash of the task, and decides what to do about it.
@@ -315,7 +319,7 @@ impl Slot {
             nick: status.own_nick.clone(),
             sync: status.sync,
             missing: status.missing,
-            horizon: Timestamp::from_millis(wall_ms().saturating_add_signed(status.horizon_ms)),
+            horizon: Timestamp::from_millis(now_ms().saturating_add_signed(status.horizon_ms)),
         }
     }
 

@@ -3,7 +3,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
     sync::{Arc, Mutex, PoisonError},
-    time::{Duration, SystemTime, UNIX_EPOCH},
+    time::Duration,
 };
 
 use distchat_crdt::{
@@ -13,26 +13,27 @@ use distchat_crdt::{
     sync::{Input, Peer, Replica, ReplicaConfig, Request, Response, RoomGreeting, Ticket},
 };
 use futures::{StreamExt, future::BoxFuture, stream::FuturesUnordered};
-#[cfg(any(target_os = "linux", target_vendor = "apple"))]
-use rustix::time::{ClockId, clock_gettime};
 use tokio::{
     sync::{oneshot, watch},
     time::Instant,
 };
 
 use super::{
-    bell::{Parked, Resumed, Wakes},
-    carry::{ExportPage, Imports},
     clock::ToldClock,
+    export::{ExportPage, Imports},
     opening,
+    parking::{Parked, Resumed, Wakes},
     perform::Waiting,
-    said::Said,
+    sent::Said,
     slot::{Command, Mailbox, Reply, RoomPeer, Slot},
     view::View,
 };
+use crate::util::time::{now_ms, since_boot};
 use crate::{
-    error::RoomError,
-    event::{EventHub, FingerprintInfo, Receipt},
+    model::{
+        error::RoomError,
+        event::{EventHub, FingerprintInfo, Receipt},
+    },
     net::{GossipTicket, NetInput, Network, RequestError},
     store::{Frontier, Loaded, Store, StoreError},
 };
@@ -85,7 +86,7 @@ impl Shared {
     }
 
     pub(crate) fn now(&self) -> Now {
-        Now { mono: since_boot().unwrap_or_else(|| self.epoch.elapsed()), wall_ms: wall_ms() }
+        Now { mono: since_boot().unwrap_or_else(|| self.epoch.elapsed()), wall_ms: now_ms() }
     }
 
     /// Converts a time on the clock of [`Now::mono`]. The result is right until this computer sleeps, because timers
@@ -94,28 +95,6 @@ impl Shared {
         let left = mono.saturating_sub(self.now().mono);
         Instant::now() + left
     }
-}
-
-/// This computer's clock, in milliseconds since 1970.
-pub(super) fn wall_ms() -> u64 {
-    let wall = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    u64::try_from(wall.as_millis()).unwrap_or(u64::MAX)
-}
-
-/// How long ago this computer was started, including the time asleep, which [`Instant`] does not count on Linux and
-/// macOS. Without it, the peers' clocks would be slow when the computer wakes up.
-#[cfg(any(target_os = "linux", target_vendor = "apple"))]
-fn since_boot() -> Option<Duration> {
-    #[cfg(target_os = "linux")]
-    const CLOCK: ClockId = ClockId::Boottime;
-    #[cfg(target_vendor = "apple")]
-    const CLOCK: ClockId = ClockId::Monotonic;
-    clock_gettime(CLOCK).try_into().ok()
-}
-
-#[cfg(not(any(target_os = "linux", target_vendor = "apple")))]
-fn since_boot() -> Option<Duration> {
-    None
 }
 
 /// Why a room's task ended by itself. It is started again from the store, as after a crash.
@@ -205,7 +184,7 @@ pub(super) struct Task {
 pub(crate) async fn run(slot: Arc<Slot>, shared: Arc<Shared>) -> Result<(), RoomFailure> {
     let mut mailbox = slot.mailbox.lock().await;
     let mailbox = &mut *mailbox;
-    if slot.bell().is_closed() {
+    if slot.parking().is_closed() {
         return Ok(());
     }
     let opened = opening::open(slot.clone(), shared, mailbox).await;
@@ -290,7 +269,7 @@ impl Task {
         };
         let mut replica = Replica::new(room, config, shared.now());
         replica.remember_receipts(confirmed);
-        let Resumed { mut clocks, synced, frontier: resumed } = slot.bell().resumed().unwrap_or_default();
+        let Resumed { mut clocks, synced, frontier: resumed } = slot.parking().resumed().unwrap_or_default();
         let there: BTreeSet<Peer> = shared.network.peers().iter().map(|(peer, _)| peer_of(peer)).collect();
         clocks.keep(|peer| there.contains(peer));
         replica.remember_clocks(clocks);
@@ -348,7 +327,7 @@ impl Task {
             awaits_disk: self.awaits_disk(),
             ..Parked::of(self.replica.room(), self.replica.delivered(), resumed)
         };
-        let parks = self.slot.bell().park(mailbox, parked);
+        let parks = self.slot.parking().park(mailbox, parked);
         if parks && self.disk.borrow().is_none() {
             // The disk may have recovered after this task last looked, but before the room was parked.
             self.slot.disk_works(&self.shared.events);
@@ -618,22 +597,3 @@ fn brings_messages(response: &Result<Response, impl Sized>) -> bool {
         _ => false,
     }
 }
-
-#[cfg(all(test, target_os = "linux"))]
-mod tests {
-    use super::*;
-
-    /// `/proc/uptime` counts the time asleep.
-    #[test]
-    fn monotonic_time_goes_on_while_the_computer_sleeps() {
-        let uptime = || std::fs::read_to_string("/proc/uptime").unwrap().split(' ').next().unwrap().parse().unwrap();
-        let before: f64 = uptime();
-        let mono = since_boot().unwrap().as_secs_f64();
-        assert!((before - 0.1..uptime() + 0.1).contains(&mono), "{mono} s, but {before} s");
-    }
-}
-
-#[cfg(not(target_os = "linux"))]
-#[test]
-#[ignore = "skipped: needs Linux"]
-fn tests() {}

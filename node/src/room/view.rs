@@ -11,15 +11,14 @@ use std::{
 
 use distchat_crdt::{AuthorId, Content, Key, Timestamp, kind};
 
-use super::short::{NICK_BYTES, emoji};
 use crate::{
-    event::{Form, Message, Reaction, RoomTopic},
-    look::{is_like_a_key, look, look_of_key},
+    model::{
+        event::{Form, Message, Reaction, RoomTopic},
+        limits::{MAX_NICK, NICK_BYTES, emoji},
+        lookalike::{is_like_a_key, look, look_of_key},
+    },
     store::{Frontier, MAX_NAMES, StoredMessage},
 };
-
-/// The longest display name, in characters. Longer ones, which other programs may send, are cut.
-pub(crate) const MAX_NICK: usize = 32;
 
 /// The text shown instead of a message that crashes the program.
 const WITHHELD: &[u8] = b"[a message that is hidden because it crashed the program]";

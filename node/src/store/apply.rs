@@ -8,8 +8,9 @@ use rusqlite::{Connection, params};
 use super::{
     CommitJob, Frontier, RoomNo, authors,
     error::StoreError,
-    keys, size,
-    sums::{self, Change, Sums},
+    keys,
+    repair::checksums::{self, Change, Checksums},
+    size,
 };
 
 /// A message, with its room and what its job says about it.
@@ -84,7 +85,7 @@ pub(super) fn apply<'a>(conn: &Connection, jobs: impl Iterator<Item = &'a Commit
     jobs.for_each(|job| merged.take(job));
     // A stable sort: if a message came twice, the first arrival counts.
     merged.rows.sort_by_key(|row| (row.room, row.message.key()));
-    let mut changes: BTreeMap<RoomNo, Sums> = BTreeMap::new();
+    let mut changes: BTreeMap<RoomNo, Checksums> = BTreeMap::new();
 
     let mut insert = conn.prepare_cached("INSERT OR IGNORE INTO message VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)")?;
     let mut grown: BTreeMap<(RoomNo, AuthorId), usize> = BTreeMap::new();
@@ -156,5 +157,5 @@ pub(super) fn apply<'a>(conn: &Connection, jobs: impl Iterator<Item = &'a Commit
         authors::write(conn, *room, author, log, &new, sums)?;
     }
     size::grow(conn, &grown)?;
-    sums::add(conn, changes)
+    checksums::add(conn, changes)
 }

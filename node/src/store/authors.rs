@@ -16,7 +16,7 @@ use super::{
     RoomNo,
     error::StoreError,
     ranges,
-    sums::{Change, Sums},
+    repair::checksums::{Change, Checksums},
 };
 
 /// How many ranges an author's row holds at most.
@@ -38,7 +38,7 @@ pub(super) fn write(
     author: &AuthorId,
     log: &AuthorLog,
     new: &[u64],
-    sums: &mut Sums,
+    sums: &mut Checksums,
 ) -> Result<(), StoreError> {
     let few = log.range_count() <= FEW;
     let mut before = conn.prepare_cached("SELECT forked, count, ranges FROM author WHERE room = ? AND author = ?")?;
@@ -77,7 +77,7 @@ fn count_pages(
     room: RoomNo,
     author: &AuthorId,
     change: Change,
-    sums: &mut Sums,
+    sums: &mut Checksums,
 ) -> Result<(), StoreError> {
     let mut pages = conn.prepare_cached("SELECT first, ranges FROM author_page WHERE room = ? AND author = ?")?;
     let mut rows = pages.query(params![room.0, author.0])?;
@@ -88,7 +88,13 @@ fn count_pages(
 }
 
 /// Adds numbers to the pages where they belong.
-fn add(conn: &Connection, room: RoomNo, author: &AuthorId, new: &[u64], sums: &mut Sums) -> Result<(), StoreError> {
+fn add(
+    conn: &Connection,
+    room: RoomNo,
+    author: &AuthorId,
+    new: &[u64],
+    sums: &mut Checksums,
+) -> Result<(), StoreError> {
     let mut new = new.to_vec();
     new.sort_unstable();
     let mut new = &new[..];
@@ -126,7 +132,7 @@ fn write_pages<'a>(
     author: &AuthorId,
     begin: i64,
     pages: impl Iterator<Item = &'a [(u64, u64)]>,
-    sums: &mut Sums,
+    sums: &mut Checksums,
 ) -> Result<(), StoreError> {
     let mut replace = conn.prepare_cached("INSERT OR REPLACE INTO author_page VALUES (?, ?, ?, ?)")?;
     for (n, page) in pages.enumerate() {
@@ -154,7 +160,7 @@ fn join(ranges: &mut Vec<(u64, u64)>) {
 pub(super) fn load(
     conn: &Connection,
     room: RoomNo,
-    sums: &mut Sums,
+    sums: &mut Checksums,
 ) -> Result<Vec<(AuthorId, Option<AuthorLog>)>, StoreError> {
     let mut statement = conn.prepare_cached("SELECT author, forked, count, ranges FROM author WHERE room = ?")?;
     let mut rows = statement.query([room.0])?;
@@ -227,13 +233,13 @@ mod tests {
             batches in prop::collection::vec((0..600_u64, 1..4_u64, prop::collection::vec(0..600_u64, 1..200)), 1..20)
         ) {
             let conn = schema::open_writer(None).unwrap();
-            let (mut held, mut sums) = (BTreeSet::new(), Sums::default());
+            let (mut held, mut sums) = (BTreeSet::new(), Checksums::default());
             for (at, step, offsets) in batches {
                 let new: Vec<u64> = offsets.into_iter().map(|offset| at + step * offset).collect();
                 held.extend(&new);
                 let now = log(&held);
                 write(&conn, ROOM, &ANN, &now, &new, &mut sums).unwrap();
-                let mut loaded = Sums::default();
+                let mut loaded = Checksums::default();
                 prop_assert_eq!(load(&conn, ROOM, &mut loaded).unwrap(), [(ANN, Some(now))]);
                 prop_assert_eq!(loaded, sums);
                 prop_assert!(longest(&conn) <= MAX_PAGE);
@@ -245,7 +251,7 @@ mod tests {
     fn a_gap_at_every_number_costs_one_page_a_commit() {
         let conn = schema::open_writer(None).unwrap();
         let mut held: BTreeSet<u64> = (0..100_000).map(|n| 2 * n).collect();
-        let mut sums = Sums::default();
+        let mut sums = Checksums::default();
         write(&conn, ROOM, &ANN, &log(&held), &held.iter().copied().collect::<Vec<_>>(), &mut sums).unwrap();
         for number in [200_000, 200_002, 77, 100_001, 5_000_000_000] {
             held.insert(number);
@@ -254,6 +260,6 @@ mod tests {
             // The author's row, and one page, or the two that it was split into.
             assert!(conn.total_changes() - before <= 3);
         }
-        assert_eq!(load(&conn, ROOM, &mut Sums::default()).unwrap(), [(ANN, Some(log(&held)))]);
+        assert_eq!(load(&conn, ROOM, &mut Checksums::default()).unwrap(), [(ANN, Some(log(&held)))]);
     }
 }

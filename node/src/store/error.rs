@@ -9,6 +9,8 @@ use std::{
 use rusqlite::{ErrorCode, ffi};
 use thiserror::Error;
 
+use crate::model::{error::RoomError, verify::VerifyError};
+
 /// Why the store could not do what it was asked to.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub(crate) enum StoreError {
@@ -142,6 +144,24 @@ impl From<rusqlite::Error> for StoreError {
             Some(_) => Self::Failed { place, detail },
             // Not from SQLite, but from reading a row: the value has a type or size that this program does not write.
             None => Self::Row { place, detail },
+        }
+    }
+}
+
+impl From<StoreError> for RoomError {
+    fn from(error: StoreError) -> Self {
+        match error {
+            StoreError::Closed => Self::Closed,
+            error => Self::Store(error.to_string()),
+        }
+    }
+}
+
+impl From<StoreError> for VerifyError {
+    fn from(error: StoreError) -> Self {
+        match error {
+            StoreError::Closed => Self::Closed,
+            error => Self::Store(error.to_string()),
         }
     }
 }

@@ -7,7 +7,7 @@
 use distchat_crdt::{KEY_LEN, Key, MessageId, Timestamp, index::Index};
 use rusqlite::{Connection, OptionalExtension, Row, params};
 
-use super::{RoomNo, error::StoreError, sums::Sums};
+use super::{RoomNo, error::StoreError, repair::checksums::Checksums};
 
 /// How many keys a page holds at most. Four such rows fill a database page, and none needs an overflow page.
 const MAX_KEYS: usize = 48;
@@ -46,12 +46,12 @@ pub(super) fn insert(conn: &Connection, room: RoomNo, mut new: &[Key]) -> Result
 }
 
 /// Rebuilds a room's pages from its messages, and returns the checksums of the keys.
-pub(super) fn rebuild(conn: &Connection, room: RoomNo) -> Result<Sums, StoreError> {
+pub(super) fn rebuild(conn: &Connection, room: RoomNo) -> Result<Checksums, StoreError> {
     conn.execute("DELETE FROM key_page WHERE room = ?", [room.0])?;
     let mut statement = conn.prepare_cached("SELECT time, id FROM message WHERE room = ? ORDER BY time, id")?;
     let mut rows = statement.query([room.0])?;
     let mut page = Page { begin: Key::MIN, keys: Vec::with_capacity(MAX_KEYS) };
-    let mut sums = Sums::default();
+    let mut sums = Checksums::default();
     while let Some(row) = rows.next()? {
         let key = begin(row)?;
         sums.message(&key);
@@ -68,12 +68,12 @@ pub(super) fn rebuild(conn: &Connection, room: RoomNo) -> Result<Sums, StoreErro
 
 /// Builds the index of all the room's keys, hashes included, and returns it with the checksums of the keys. Returns
 /// `None` if the room has messages but no pages.
-pub(super) fn load(conn: &Connection, room: RoomNo) -> Result<Option<(Index, Sums)>, StoreError> {
+pub(super) fn load(conn: &Connection, room: RoomNo) -> Result<Option<(Index, Checksums)>, StoreError> {
     let mut index = <Index>::default();
     let mut statement = conn.prepare_cached("SELECT keys FROM key_page WHERE room = ? ORDER BY time, id")?;
     let mut rows = statement.query([room.0])?;
     let mut run = Vec::with_capacity(RUN + MAX_KEYS);
-    let mut sums = Sums::default();
+    let mut sums = Checksums::default();
     while let Some(row) = rows.next()? {
         let page = decode(row.get_ref(0)?.as_blob().map_err(rusqlite::Error::from)?)?;
         run.extend(page.inspect(|key| sums.message(key)));
@@ -243,8 +243,8 @@ mod tests {
         Key { time: Timestamp(time), id: MessageId([time as u8; 32]) }
     }
 
-    fn rebuilt(held: &BTreeSet<Key>) -> Sums {
-        let mut sums = Sums::default();
+    fn rebuilt(held: &BTreeSet<Key>) -> Checksums {
+        let mut sums = Checksums::default();
         held.iter().for_each(|key| sums.message(key));
         sums
     }

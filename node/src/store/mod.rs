@@ -4,26 +4,19 @@
 //! through bounded queues; a caller waits while the queue is full.
 
 mod apply;
-mod audit;
 mod authors;
-mod carry;
-mod check;
 mod disk;
-mod doubts;
 mod error;
+mod export;
 mod guard;
-mod indexes;
 mod keys;
-mod mend;
 mod query;
 mod ranges;
 mod reader;
-mod salvage;
+mod repair;
 mod schema;
-mod scrub;
 mod search;
 mod size;
-mod sums;
 #[cfg(test)]
 mod tests;
 mod writer;
@@ -44,16 +37,16 @@ use distchat_crdt::{AuthorId, Commit, Key, RoomName, Snapshot, Timestamp, index:
 use rusqlite::Connection;
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 
-use crate::{
+use crate::model::{
     error::SearchError,
     event::{Reaction, RoomTopic},
 };
-pub(crate) use audit::Audit;
-pub(crate) use check::check;
 pub(crate) use error::{Closed, StoreError};
-pub(crate) use mend::Mended;
 pub(crate) use query::MAX_NAMES;
-pub(crate) use salvage::open;
+pub(crate) use repair::audit::Audit;
+pub(crate) use repair::check::check;
+pub(crate) use repair::mend::Mended;
+pub(crate) use repair::salvage::open;
 pub(crate) use search::{Found, Question};
 
 /// How many jobs may wait for the writer, and for the readers. Further callers wait for a free place.
@@ -151,7 +144,7 @@ struct Inner {
     search: search::Search,
     disk: Arc<disk::Disk>,
     patience: guard::Patience,
-    doubts: doubts::Doubts,
+    doubts: repair::doubts::Doubts,
     /// Rooms that have been scrubbed to the end, or found damaged, since the store was opened. A scrub holds the lock,
     /// so only one runs at a time.
     looked_through: tokio::sync::Mutex<BTreeSet<RoomNo>>,
@@ -175,7 +168,7 @@ impl Store {
         let conn = schema::open_writer(path)?;
         let reading = path.map(|path| [(); READERS].map(|()| schema::open_reader(path)));
         let (writer, queue) = mpsc::channel(QUEUE);
-        let (doubts, patience) = (doubts::Doubts::default(), guard::Patience::default());
+        let (doubts, patience) = (repair::doubts::Doubts::default(), guard::Patience::default());
         let (search, search_thread) = start_search(path, &writer, pace, doubts.clone(), patience.clone())?;
         let disk = Arc::new(disk::Disk::new(None));
         let work = writer::Writer::new(conn, path, disk.clone(), patience.clone(), search.clone());
@@ -217,7 +210,7 @@ impl Store {
     pub(crate) fn told(&self) {
         let Some(path) = self.0.path.clone() else { return };
         if self.0.untold.swap(false, Ordering::Relaxed) {
-            let forget = Box::new(move |_: &Connection| salvage::told(&path));
+            let forget = Box::new(move |_: &Connection| repair::salvage::told(&path));
             // If the writer's queue is full, the next delivery removes them, or the next start repeats them.
             let forgotten = self.0.writer.try_send(writer::Task::Run(forget));
             self.0.untold.store(forgotten.is_err(), Ordering::Relaxed);
@@ -256,13 +249,13 @@ impl Store {
         if let Some(loaded) = loaded {
             return Ok(loaded);
         }
-        let judged = self.on_reader(move |conn| mend::judge(conn, room, own)).await?;
-        let lacking = self.on_reader(move |conn| indexes::lacking(conn, room, None)).await?;
+        let judged = self.on_reader(move |conn| repair::mend::judge(conn, room, own)).await?;
+        let lacking = self.on_reader(move |conn| repair::indexes::lacking(conn, room, None)).await?;
         for index in lacking {
             // Rebuilding reads the messages of all rooms, so the others can commit in between.
-            self.on_writer(move |conn| indexes::rebuild(conn, index)).await?;
+            self.on_writer(move |conn| repair::indexes::rebuild(conn, index)).await?;
         }
-        let mended = self.on_writer(move |conn| mend::rewrite(conn, room, own, &judged)).await?;
+        let mended = self.on_writer(move |conn| repair::mend::rewrite(conn, room, own, &judged)).await?;
         // Only now: if the disk fails before the rewrite is done, the room has yet to be judged. Damage that was
         // noticed in the meantime has been judged as well.
         self.0.doubts.settle(room);
@@ -305,7 +298,7 @@ impl Store {
                     if !std::mem::replace(&mut told, true) {
                         tracing::warn!(room = room.0, %error, "part of the history cannot be read: trying again");
                     }
-                    tokio::time::sleep(scrub::UNREADABLE).await;
+                    tokio::time::sleep(repair::scrub::UNREADABLE).await;
                 }
                 done => return done,
             }
@@ -318,24 +311,25 @@ impl Store {
         while !looked_through.contains(&room) {
             let begun = Instant::now();
             let at = *from;
-            let step = self.on_reader(move |conn| scrub::step(conn, room, own, at));
-            let step =
-                step.await.or_else(|error| Ok::<_, StoreError>(error.if_row()?.unwrap_or(scrub::Step::Wrong(None))))?;
+            let step = self.on_reader(move |conn| repair::scrub::step(conn, room, own, at));
+            let step = step
+                .await
+                .or_else(|error| Ok::<_, StoreError>(error.if_row()?.unwrap_or(repair::scrub::Step::Wrong(None))))?;
             match step {
-                scrub::Step::To(next) => *from = next,
-                scrub::Step::End => _ = looked_through.insert(room),
-                scrub::Step::Wrong(key) => {
+                repair::scrub::Step::To(next) => *from = next,
+                repair::scrub::Step::End => _ = looked_through.insert(room),
+                repair::scrub::Step::Wrong(key) => {
                     // The whole room will be judged, so there is no need to go on.
                     looked_through.insert(room);
                     self.0.doubts.raise(room, key.as_ref());
                 }
             }
-            tokio::time::sleep(begun.elapsed() * scrub::REST).await;
+            tokio::time::sleep(begun.elapsed() * repair::scrub::REST).await;
         }
         Ok(())
     }
 
-    fn doubts(&self) -> doubts::Doubts {
+    fn doubts(&self) -> repair::doubts::Doubts {
         self.0.doubts.clone()
     }
 
@@ -550,7 +544,7 @@ impl Store {
             if !sender.is_closed() {
                 let result = guard::guarded(conn, work).map_err(|error| error.at(path.as_deref()));
                 if let (Err(error), Some(path)) = (&result, &path) {
-                    salvage::note(path, error);
+                    repair::salvage::note(path, error);
                 }
                 // The caller may have stopped waiting.
                 let _ = sender.send(result);
@@ -565,7 +559,7 @@ fn start_search(
     path: Option<&Path>,
     writer: &mpsc::Sender<writer::Task>,
     pace: search::Pace,
-    doubts: doubts::Doubts,
+    doubts: repair::doubts::Doubts,
     patience: guard::Patience,
 ) -> Result<(search::Search, io::Result<JoinHandle<()>>), StoreError> {
     let source = match path {

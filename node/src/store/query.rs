@@ -9,13 +9,17 @@ use rusqlite::{Connection, OptionalExtension, Row, params};
 
 use super::{
     Lines, Loaded, RoomNo, StoredMessage, authors,
-    doubts::Doubts,
     error::StoreError,
     keys,
-    sums::{self, Change, Sums},
+    repair::{
+        checksums::{self, Change, Checksums},
+        doubts::Doubts,
+    },
 };
-use crate::event::{Reaction, RoomTopic};
-use crate::room::short::{self, EMOJI_BYTES, NICK_BYTES};
+use crate::model::{
+    event::{Reaction, RoomTopic},
+    limits::{self, EMOJI_BYTES, NICK_BYTES},
+};
 
 /// How many unwanted rows to step over before looking up the next key instead. Measured: a step costs 0.6 us, a lookup
 /// 3 to 9 us.
@@ -94,7 +98,7 @@ pub(super) fn room(conn: &Connection, name: &RoomName) -> Result<RoomNo, StoreEr
             // judged.
             let known = conn.prepare_cached("SELECT 1 FROM message WHERE room = ?")?.exists([no])?;
             if !known {
-                sums::write(conn, RoomNo(no), Sums::default())?;
+                checksums::write(conn, RoomNo(no), Checksums::default())?;
                 keys::rebuild(conn, RoomNo(no))?;
             }
             no
@@ -108,7 +112,7 @@ pub(super) fn room(conn: &Connection, name: &RoomName) -> Result<RoomNo, StoreEr
 pub(super) fn load(conn: &Connection, room: RoomNo, own: AuthorId) -> Result<Option<Loaded>, StoreError> {
     // One transaction, so that all tables are read in the same state.
     let tx = conn.unchecked_transaction()?;
-    let Some(kept) = sums::read(&tx, room)? else { return Ok(None) };
+    let Some(kept) = checksums::read(&tx, room)? else { return Ok(None) };
     let Some((index, mut sums)) = keys::load(&tx, room)? else { return Ok(None) };
     let mut snapshot = Snapshot { heads: heads(&tx, room)?, claims: claims(&tx, room)?, ..Snapshot::default() };
     snapshot.heads.iter().for_each(|key| sums.head(Change::Added, key));
@@ -338,7 +342,7 @@ pub(super) fn reactions(
         let mut of_author = BTreeMap::new();
         while let Some(row) = rows.next()? {
             if is_sound(row, 4, room, doubts)?
-                && let Some(emoji) = short::emoji(&row.get::<_, Vec<u8>>(3)?)
+                && let Some(emoji) = limits::emoji(&row.get::<_, Vec<u8>>(3)?)
             {
                 // The rows come newest first, so the first one of an author counts.
                 of_author.entry(AuthorId(row.get(2)?)).or_insert((read_key(row)?, emoji.to_owned()));

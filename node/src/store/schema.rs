@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, fs::OpenOptions, path::Path, time::Duration};
 use rusqlite::{Connection, OpenFlags, TransactionBehavior, config::DbConfig};
 
 use super::error::StoreError;
-use crate::private;
+use crate::util::private;
 
 /// Marks the file as a history of this program ("DCht"), for `file` and for our own check.
 const APPLICATION: i64 = 0x4443_6874;

@@ -16,7 +16,7 @@ use super::{
     disk::{self, Disk},
     error::StoreError,
     guard::{Patience, guarded, unwound},
-    salvage,
+    repair::salvage,
     search::Search,
 };
 

@@ -4,26 +4,30 @@
 //! `.ci/fuzz SECONDS` looks for new inputs, guided by coverage. The inputs in `corpus/` were found in this way, or come
 //! from PROTOCOL.md, and every `cargo test` runs them again.
 //!
-//! The program's own modules are included here as in `node/src/main.rs`, because no other crate can depend on that.
+//! The program's own modules are included here as in `node/app/main.rs`, because no other crate can depend on that.
 // The modules' own tests run in their own crate.
 #![cfg(not(test))]
 #![allow(dead_code, unreachable_pub, reason = "the program's modules are not all used here")]
 #![allow(clippy::duplicate_mod, reason = "a target that needs what is private to a module is beside it")]
 
-#[path = "../../../node/src/attach/mod.rs"]
-mod attach;
-#[path = "../../../node/src/chat/mod.rs"]
-mod chat;
-#[path = "../../../node/src/cli/mod.rs"]
+#[path = "../../../node/src/net/sync/buffer.rs"]
+mod buffer;
+#[path = "../../../node/app/cli/mod.rs"]
 mod cli;
-#[path = "../../../node/src/net/codec.rs"]
+#[path = "../../../node/app/client/mod.rs"]
+mod client;
+#[path = "../../../node/src/net/sync/codec.rs"]
 mod codec;
-#[path = "../../../node/src/doctor/mod.rs"]
+#[path = "../../../node/app/doctor/mod.rs"]
 mod doctor;
-#[path = "../../../node/src/net/long_reads.rs"]
+#[path = "../../../node/app/lines/mod.rs"]
+mod lines;
+#[path = "../../../node/src/net/sync/long_reads.rs"]
 mod long_reads;
-#[path = "../../../node/src/net/pieces.rs"]
-mod pieces;
+#[path = "../../../node/app/process/mod.rs"]
+mod process;
 mod targets;
+#[path = "../../../node/app/tui/mod.rs"]
+mod tui;
 
 pub use targets::{Target, target};

@@ -18,8 +18,8 @@ use std::{
 };
 
 use super::{
-    pace::{Rate, Share},
-    portions::size,
+    chunks::size,
+    read_limit::{Rate, Share},
 };
 
 /// How many control messages of a frame are processed.

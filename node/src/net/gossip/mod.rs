@@ -15,15 +15,16 @@ use libp2p::{
 };
 use ring::digest;
 
+mod author_limits;
+mod author_rates;
+mod behaviour;
+mod chunks;
 mod control;
-mod loudness;
-mod pace;
-mod paced;
-mod portions;
-mod shares;
+pub(super) mod publish_queue;
+mod read_limit;
 mod topics;
 
-pub(super) use paced::{Gossip, Taken};
+pub(super) use behaviour::{Gossip, Taken};
 
 /// How many topics a node may subscribe to. gossipsub names all of them to a new peer in one frame, and never again. A peer
 /// that rejected that frame would not hear of any room.

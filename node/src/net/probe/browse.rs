@@ -9,7 +9,7 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-use crate::net::mdns::{self, Found, Surroundings};
+use crate::net::discovery::mdns::{self, Found, Surroundings};
 
 /// How many addresses are returned at most.
 const MAX_FOUND: usize = 256;

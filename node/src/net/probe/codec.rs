@@ -4,7 +4,7 @@ use distchat_crdt::sync::Blob;
 use libp2p::StreamProtocol;
 
 use super::wire::{Answer, MAX_FRAME, PROBE_PROTOCOL, Request};
-use crate::net::short_frames::ShortFrames;
+use crate::net::sync::short_frames::ShortFrames;
 
 /// The protocol whose response is its request.
 pub(in crate::net) const ECHO_PROTOCOL: StreamProtocol = StreamProtocol::new("/distchat/echo/1");

@@ -13,11 +13,11 @@ use tokio::{
 };
 use tracing::debug;
 
-use super::{
-    multicast::{CALLS, Link, PERIOD, call, links, listen, nonce_of, packet, route},
-    wire::{Answer, Heard, Outcome, Refusal, Request, Via, Who, short},
+use super::wire::{Answer, Heard, Outcome, Refusal, Request, Via, Who, short};
+use crate::{
+    net::discovery::multicast::{CALLS, Link, PERIOD, call, links, listen, nonce_of, packet, route},
+    util::time::now_ms,
 };
-use crate::net::book::now_ms;
 
 /// How long a dial may take.
 const DIAL: Duration = Duration::from_secs(3);

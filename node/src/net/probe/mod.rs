@@ -59,16 +59,14 @@
 mod browse;
 mod codec;
 pub(super) mod helper;
-mod multicast;
 mod prober;
 mod rate;
 mod wire;
 
+pub use super::discovery::multicast::{CALLS, Link, PERIOD, call, links, listen, nonce_of, packet, route};
 pub use browse::browse;
 pub(super) use codec::{ECHO_PROTOCOL, Echo, EchoCodec, ProbeCodec, protocol};
 pub use distchat_crdt::sync::SYNC_PROTOCOL;
-pub(super) use multicast::send;
-pub use multicast::{CALLS, Link, PERIOD, call, links, listen, nonce_of, packet, route};
 pub use prober::{AskError, Met, Prober, Transfer, Unmet};
 pub(super) use rate::Rates;
 pub use wire::{Answer, Heard, Outcome, PROBE_PROTOCOL, Refusal, Request, Via, Who};

@@ -17,7 +17,11 @@ use super::{
     codec::{ECHO_PROTOCOL, Echo, EchoCodec, MAX_ECHO, ProbeCodec, protocol},
     wire::{Answer, PROBE_PROTOCOL, Request},
 };
-use crate::net::{address, book, ends::Ends, resolver, transport};
+use crate::net::{
+    address,
+    discovery::resolver,
+    transport::{self, teardown::Teardown},
+};
 
 /// The protocol version in identify.
 const PROTOCOL_VERSION: &str = "/distchat/1";
@@ -116,7 +120,7 @@ impl Prober {
     /// If the keys cannot be created.
     pub fn new() -> io::Result<Self> {
         let keypair = Keypair::generate_ed25519();
-        let transport = transport::build(&keypair, Ends::default(), Arc::default()).map_err(io::Error::other)?;
+        let transport = transport::build(&keypair, Teardown::default(), Arc::default()).map_err(io::Error::other)?;
         let identify = identify::Config::new(PROTOCOL_VERSION.to_owned(), keypair.public())
             .with_agent_version(concat!("distchat-doctor/", env!("CARGO_PKG_VERSION")).to_owned())
             .with_cache_size(0);
@@ -257,7 +261,7 @@ impl Prober {
 
     /// Returns this machine's calendar clock, in milliseconds since 1970.
     pub fn now_ms() -> u64 {
-        book::now_ms()
+        crate::util::time::now_ms()
     }
 }
 

@@ -7,7 +7,7 @@ use libp2p::{Multiaddr, PeerId};
 use tokio::{sync::mpsc, task::JoinHandle, time::timeout};
 use tokio_util::sync::CancellationToken;
 
-use crate::net::{Inputs, NetConfig, NetEvent, NetInput, Network, inbox::tests::inbox, start};
+use crate::net::{Inputs, NetConfig, NetEvent, NetInput, Network, start, sync::inbox::tests::inbox};
 
 /// Longer than any step takes on a busy machine.
 const PATIENCE: Duration = Duration::from_secs(60);

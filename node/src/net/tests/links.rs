@@ -9,8 +9,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::help::{Node, quiet, soon, until};
 use crate::{
-    net::{ConnectError, NetConfig, NetEvent, NetInput, inbox::tests::inbox, start},
-    restart::MAX_RESTARTS,
+    net::{ConnectError, NetConfig, NetEvent, NetInput, start, sync::inbox::tests::inbox},
+    util::restart::MAX_RESTARTS,
 };
 
 #[tokio::test]

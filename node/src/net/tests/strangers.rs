@@ -13,7 +13,11 @@ use libp2p::{
 };
 
 use super::help::{Node, quiet, soon, until};
-use crate::net::{NetInput, RequestError, codec, ends::Ends, transport};
+use crate::net::{
+    NetInput, RequestError,
+    sync::codec,
+    transport::{self, teardown::Teardown},
+};
 
 /// A codec that sends and receives raw bytes.
 #[derive(Clone, Default)]
@@ -76,9 +80,9 @@ fn stranger(protocol: StreamProtocol) -> Swarm<Strange> {
         ping: ping::Behaviour::default(),
     };
     let config =
-        libp2p::swarm::Config::with_tokio_executor().with_idle_connection_timeout(super::super::behaviour::IDLE);
+        libp2p::swarm::Config::with_tokio_executor().with_idle_connection_timeout(crate::net::swarm::behaviour::IDLE);
     Swarm::new(
-        transport::build(&keypair, Ends::default(), Arc::default()).unwrap(),
+        transport::build(&keypair, Teardown::default(), Arc::default()).unwrap(),
         behaviour,
         keypair.public().to_peer_id(),
         config,

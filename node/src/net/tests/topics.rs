@@ -5,7 +5,7 @@ use std::time::Duration;
 use distchat_crdt::{AuthorId, RoomId};
 
 use super::help::{Node, quiet, soon};
-use crate::net::{Inputs, MAX_TOPICS, NetInput, inbox::tests::inbox};
+use crate::net::{Inputs, MAX_TOPICS, NetInput, sync::inbox::tests::inbox};
 
 fn room(n: usize) -> RoomId {
     let mut room = [0; 32];

@@ -2,8 +2,9 @@
 
 use std::sync::mpsc::sync_channel;
 
+use crate::node::config::Config;
 use crate::node::tests::config;
-use crate::{Config, ConnectError, Event, Imported, Node, Room, RoomError, RoomState, Verified};
+use crate::{ConnectError, Event, Imported, Node, Room, RoomError, RoomState, Verified};
 
 async fn offline(name: &str) -> (Node, Room) {
     let node = Node::start(Config { offline: true, ..config(name) }).await.unwrap();

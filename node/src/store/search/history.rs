@@ -11,7 +11,12 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::index::Tally;
 use crate::store::{
-    RoomNo, StoreError, StoredMessage, doubts::Doubts, error::Closed, guard::Patience, keys, query, salvage, writer,
+    RoomNo, StoreError, StoredMessage,
+    error::Closed,
+    guard::Patience,
+    keys, query,
+    repair::{doubts::Doubts, salvage},
+    writer,
 };
 
 /// A line that was found, with everything needed to show it.

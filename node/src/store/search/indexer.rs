@@ -18,7 +18,7 @@ use super::{
     work::{Trouble, Work},
 };
 use crate::{
-    error::SearchError,
+    model::error::SearchError,
     store::{RoomNo, StoreError},
 };
 

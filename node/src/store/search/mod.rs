@@ -30,7 +30,7 @@ use distchat_crdt::{Key, Message};
 use tokio::sync::{mpsc, oneshot};
 
 use super::RoomNo;
-use crate::{error::SearchError, search::Indexing};
+use crate::model::{error::SearchError, search::Indexing};
 #[cfg(test)]
 pub(super) use history::HIT;
 pub(crate) use history::StoredHit;

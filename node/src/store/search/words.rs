@@ -1,6 +1,6 @@
 //! Turning a user's words into an FTS5 query. The words cannot inject query syntax.
 
-use crate::error::SearchError;
+use crate::model::error::SearchError;
 
 /// The maximum number of words in a query. Each is looked up separately.
 const MAX_WORDS: usize = 32;

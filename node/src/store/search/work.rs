@@ -13,7 +13,7 @@ use super::{
     words::Question,
 };
 use crate::{
-    search::Indexing,
+    model::search::Indexing,
     store::{RoomNo, StoreError},
 };
 

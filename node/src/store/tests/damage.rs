@@ -11,7 +11,7 @@ use distchat_crdt::{Room, Snapshot, Zip215, clock::Clock, kind};
 use rusqlite::params;
 
 use super::*;
-use crate::store::salvage::{self, log::State};
+use crate::store::repair::salvage::{self, log::State};
 
 pub(super) const ME: u8 = 0;
 /// The size of a page in a log, with its header.

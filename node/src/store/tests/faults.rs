@@ -9,6 +9,7 @@ use std::{
 use rusqlite::params;
 
 use super::*;
+use crate::store::repair::{audit, indexes};
 
 const CHILD: &str = "DISTCHAT_TEST_STORE_TO_KILL";
 
@@ -377,7 +378,7 @@ fn the_indexes_are_used() {
         (keys::AT, "USING PRIMARY KEY (room=? AND (time,id)<(?,?))"),
         (keys::BEHIND, "USING PRIMARY KEY (room=? AND (time,id)>(?,?))"),
         (query::DOWN, "USING PRIMARY KEY (room=? AND (time,id)<(?,?))"),
-        (carry::BEFORE, "USING PRIMARY KEY (room=? AND (time,id)<(?,?))"),
+        (export::BEFORE, "USING PRIMARY KEY (room=? AND (time,id)<(?,?))"),
         (audit::DOWN, "USING PRIMARY KEY (room=? AND (time,id)<(?,?))"),
         (indexes::LACKING, "SEARCH m USING PRIMARY KEY (room=? AND (time,id)>(?,?) AND (time,id)<(?,?))"),
         (
@@ -411,7 +412,7 @@ fn the_indexes_are_used() {
 #[test]
 fn plans_are_made_once() {
     let conn = schema::open_writer(None).unwrap();
-    for query in [keys::AT, keys::BEHIND, query::DOWN, carry::BEFORE, audit::DOWN] {
+    for query in [keys::AT, keys::BEHIND, query::DOWN, export::BEFORE, audit::DOWN] {
         let mut statement = conn.prepare(query).unwrap();
         for time in 0..5 {
             let mut rows = statement.query(params![1, time, [time as u8; 32]]).unwrap();

@@ -10,7 +10,7 @@ use super::{
     rolled_back::{go_on, over},
     *,
 };
-use crate::store::salvage::log::State;
+use crate::store::repair::salvage::log::State;
 
 /// How many messages the last transaction has.
 const MANY: u64 = 25;

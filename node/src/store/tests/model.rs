@@ -7,7 +7,7 @@ use distchat_crdt::{Claim, MAX_OWN_TIPS, Snapshot, kind};
 use proptest::prelude::*;
 
 use super::*;
-use crate::room::short::NICK_BYTES;
+use crate::model::limits::NICK_BYTES;
 
 const ROOMS: usize = 2;
 const POOL: usize = 60;

@@ -7,7 +7,7 @@ use super::{
     damage::{FRAME, history, last_transaction, state, talk, with_log},
     *,
 };
-use crate::store::salvage::log::State;
+use crate::store::repair::salvage::log::State;
 
 /// Continues a history from its file and its log, and returns the log as a kill would leave it.
 pub(super) async fn go_on(path: &Path, log: &[u8], commits: &[&[Message]], script: &'static str) -> Vec<u8> {

@@ -4,7 +4,7 @@ use distchat_crdt::{Content, kind};
 use proptest::prelude::*;
 
 use super::*;
-use crate::{search::Indexing, store::search::StoredHit};
+use crate::{model::search::Indexing, store::search::StoredHit};
 
 pub(super) fn said(author: u8, time: u64, content: Content<'_>) -> Message {
     message(author, 0, time, content.kind(), &content.body())

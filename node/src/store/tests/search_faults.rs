@@ -6,7 +6,7 @@ use super::{
     search::{complete, find, lines, text},
     *,
 };
-use crate::{error::SearchError, search::Indexing};
+use crate::model::{error::SearchError, search::Indexing};
 
 const INDEX: &str = "search.sqlite3";
 const MANY: u64 = 300;

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use distchat_node::RoomName;
 
-use crate::cli::{
-    command::{self, Typed},
-    input::{Input, Splitter},
+use crate::{
+    client::slash::{self, Typed},
+    process::input::{Input, Splitter},
 };
 
 /// Each line must mean something, or be refused with a reason.
@@ -20,7 +20,7 @@ pub(super) fn run(bytes: &[u8]) {
     for line in found {
         let Input::Line(line) = line else { continue };
         assert!(!line.contains('\n'));
-        match command::read(line.clone()) {
+        match slash::read(line.clone()) {
             Typed::Nothing => assert!(line.is_empty()),
             Typed::Text(text) => assert!(line == text || line == format!("/{text}")),
             Typed::Command(_) => assert!(line.starts_with('/')),

@@ -1,6 +1,6 @@
 //! mDNS packets, which anybody on the network can send.
 
-#[path = "../../../../node/src/net/mdns/wire.rs"]
+#[path = "../../../../node/src/net/discovery/mdns/wire.rs"]
 mod wire;
 
 use wire::Said;

@@ -1,6 +1,6 @@
 //! Updates of member records, which every member of a room can send.
 
-#[path = "../../../../node/src/net/members/wire.rs"]
+#[path = "../../../../node/src/net/discovery/members/wire.rs"]
 mod wire;
 
 use distchat_crdt::{AuthorId, RoomId, Signature, Verifier};

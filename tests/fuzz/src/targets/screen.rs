@@ -2,9 +2,9 @@
 
 use ratatui::{buffer::Buffer, layout::Rect, text::Line, widgets::Widget};
 
-use crate::cli::escape;
+use crate::process::escape;
 
-#[path = "../../../../node/src/chat/gate.rs"]
+#[path = "../../../../node/app/tui/terminal/gate.rs"]
 mod gate;
 
 /// Nothing may act on the terminal, reorder the text or be invisible, neither in a line nor in a frame of the chat.

@@ -1,10 +1,10 @@
 //! Lines on the socket of a running node, in both directions.
 
-#[path = "../../../../node/src/attach/carried.rs"]
+#[path = "../../../../node/app/client/rpc/carried.rs"]
 mod carried;
-#[path = "../../../../node/src/attach/problem.rs"]
+#[path = "../../../../node/app/client/rpc/problem.rs"]
 mod problem;
-#[path = "../../../../node/src/attach/wire.rs"]
+#[path = "../../../../node/app/client/rpc/wire.rs"]
 mod wire;
 
 use std::fmt::Debug;

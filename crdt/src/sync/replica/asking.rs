@@ -1,0 +1,400 @@
+//! What a replica knows about its peers, and how it handles their answers.
+
+use std::{
+    collections::{BTreeMap, VecDeque},
+    time::Duration,
+};
+
+use super::{
+    Foreign, Gain, Origin,
+    receipts::AskedReceipts,
+    schedule::{CATCHING_UP, SOON},
+    transfer::Transfer,
+};
+use crate::{
+    AuthorId, Fingerprint, Key, Message, Timestamp,
+    sync::{
+        Blob, Filter, Greeting, Offer, Output, Page, Peer, Refusal, Replica, Request, Response, RoomGreeting,
+        session::{self, Abort, Asked, Met, Session, last_key},
+        want::Want,
+        window::Window,
+    },
+};
+
+/// How long an answer may take, unless the link is known to be slow.
+const ANSWER_TIME: Duration = Duration::from_secs(15);
+/// By how many messages a peer must be behind to be left to catch up by itself.
+const FAR_BEHIND: u64 = 256;
+/// How many times over a peer can credibly take all messages of the room. It may need them again if its disk was
+/// damaged.
+const TAKEN_TWICE: u64 = 2;
+
+/// What is known about a connected peer.
+#[derive(Debug, Default)]
+pub(super) struct PeerState {
+    /// Set once the peer has proven that it belongs to the room.
+    pub(super) entered: Option<EnteredPeer>,
+    /// Whether the peer does not know, or no longer knows, that this node entered the room: its room was restarted, or
+    /// it has left. The answer to another enter shows which.
+    pub(super) forgot: bool,
+    /// How often that happened, or an enter was refused or not answered, since the peer last answered a hello.
+    pub(super) refused: u32,
+    pub(super) session: Option<Session>,
+    /// When to say hello next, apart from the rounds.
+    pub(super) meet_at: Option<Duration>,
+    /// Whether the next hello is the first one.
+    pub(super) meeting: bool,
+    /// Rounds skip the peer until then, because a session led nowhere or because it has had its turn.
+    pub(super) avoid_until: Duration,
+    /// How many sessions in a row led nowhere.
+    pub(super) nowhere: u32,
+    /// Until then, the peer is asked for one thing at a time, strictly newest first.
+    ///
+    /// This follows after much of what it sent was neither validly signed nor vouched for. In any other order, that
+    /// also happens with a correct peer.
+    pub(super) careful_until: Duration,
+    /// How many offered messages the peer says were new to it.
+    given: u64,
+    /// Until then, the peer is not asked to help with transfers, because it was of no help.
+    pub(super) no_help_until: Duration,
+    /// How many messages the peer says it holds.
+    pub(super) count: u64,
+    /// The fingerprint of the room when both sides were last found to hold the same.
+    pub(super) agreed: Option<Fingerprint>,
+    /// When the peer last requested nodes or ranges for a session of its own.
+    pub(super) asking_at: Option<Duration>,
+    /// Until then, the peer is taken to be fetching what it lacks.
+    pub(super) fetching_until: Duration,
+    /// How many fewer messages than this replica the peer held when it was last greeted.
+    behind_by: u64,
+    pub(super) window: Window,
+    /// How many messages said here the peer confirmed in its last answer.
+    pub(super) last_confirmed: usize,
+    /// When the peer entered the room, when it was last greeted, and when it last had the turn to move messages.
+    pub(super) since: Duration,
+    pub(super) greeted_at: Duration,
+    pub(super) turn_at: Duration,
+    /// The longest answer to send to the peer, in bytes.
+    pub(super) answer_limit: Option<usize>,
+    /// The peer's debt in bytes at the time `owed_at`. A session in progress keeps its own count.
+    pub(super) owed: usize,
+    pub(super) owed_at: Duration,
+}
+
+impl PeerState {
+    /// The peer's handle for the room, if both sides know that the other one has entered.
+    pub(super) fn handle(&self) -> Option<u32> {
+        self.entered.as_ref().filter(|_| !self.forgot).map(|entered| entered.handle)
+    }
+
+    /// When to greet the peer next, apart from the rounds. While the peer is avoided, nothing it does brings this
+    /// forward.
+    pub(super) fn meets_at(&self) -> Option<Duration> {
+        let at = self.meet_at.filter(|_| self.session.is_none())?;
+        Some(if self.entered.is_some() { at.max(self.avoid_until).max(self.fetching_until) } else { at })
+    }
+}
+
+#[derive(Debug)]
+pub(super) struct EnteredPeer {
+    /// The peer's handle for the room.
+    pub(super) handle: u32,
+    pub(super) author: AuthorId,
+}
+
+/// A request in flight.
+#[derive(Debug)]
+pub(super) enum InFlight {
+    Enter,
+    Session(Asked),
+    /// Messages that others refer to, in descending order of their keys.
+    Claims(Vec<Key>),
+    Have(AskedReceipts),
+}
+
+/// The state of the asking side, apart from that of each peer.
+pub(super) struct Asking {
+    pub(super) in_flight: BTreeMap<u64, (Peer, Duration, InFlight)>,
+    /// The only transfer in progress. Two at once would deliver the same messages twice.
+    pub(super) transfer: Option<Transfer>,
+    /// Whether some peer may hold something else.
+    pub(super) dirty: bool,
+    pub(super) next_round: Duration,
+    /// Whether the last turn, while many waited, went to one of the peers that have been here longest.
+    pub(super) longest_had_it: bool,
+    /// When gossip last brought something new.
+    pub(super) heard_at: Option<Duration>,
+    pub(super) hole_asks: VecDeque<(Duration, Peer, Vec<Key>)>,
+}
+
+impl Replica {
+    pub(super) fn ask(&mut self, peer: &Peer, what: InFlight, request: Request) {
+        let id = self.number();
+        let mut until = self.now.mono + ANSWER_TIME;
+        if let Some(state) = self.peers.get_mut(peer) {
+            state.window.sent(self.now.mono, id, &request);
+            until += state.window.slack();
+        }
+        self.asking.in_flight.insert(id, (peer.clone(), until, what));
+        self.out.push(Output::Ask { peer: peer.clone(), id, request });
+    }
+
+    pub(super) fn answered(&mut self, peer: &Peer, id: u64, response: Option<Response>) {
+        if let Some(state) = self.peers.get_mut(peer) {
+            match &response {
+                Some(response) => state.window.answered(self.now.mono, id, response),
+                None => state.window.lost(),
+            }
+        }
+        // The answer is too late or from another peer, so nothing waits for it.
+        if self.asking.in_flight.get(&id).is_none_or(|(asked, ..)| asked != peer) {
+            return;
+        }
+        let Some((_, _, what)) = self.asking.in_flight.remove(&id) else { return };
+        let asked = match what {
+            InFlight::Enter => return self.answered_enter(peer, response),
+            InFlight::Claims(asked) => {
+                if let Some(Response::Page(page)) = response {
+                    self.took_claims(peer, &asked, &page);
+                }
+                return;
+            }
+            InFlight::Have(asked) => {
+                let bits = if let Some(Response::Have(bits)) = &response { Some(&**bits) } else { None };
+                return self.answered_have(peer, asked, bits);
+            }
+            InFlight::Session(asked) => asked,
+        };
+        if let Some(session) = self.peers.get_mut(peer).and_then(|state| state.session.as_mut()) {
+            session.in_flight -= 1;
+        } else {
+            return;
+        }
+        let now = self.now.mono;
+        if let (Asked::Piece(piece), false) = (&asked, matches!(response, Some(Response::Page(_))))
+            && let Some(transfer) = &mut self.asking.transfer
+        {
+            transfer.add(*piece);
+        }
+        let taken = match (asked, response) {
+            (Asked::Hello, Some(Response::Hello(greeting))) => self.greeted(peer, greeting),
+            (Asked::Nodes(regions), Some(Response::Nodes(answer))) => {
+                self.with_session(peer, |session, room| session.summarized(room, regions, &answer))
+            }
+            (Asked::Fetch(wants), Some(Response::Page(page))) => self.paged(peer, wants, &page),
+            (Asked::Piece(piece), Some(Response::Page(page))) => self.took_piece(peer, piece, &page),
+            (Asked::Offer(offered), Some(Response::Offered(taken))) => {
+                let credible = self.gave(peer, taken);
+                self.with_session(peer, |session, _| session.gave(now, offered, taken, credible))
+            }
+            // The peer takes no offers now, but may still deliver what it has.
+            (Asked::Offer(_), Some(Response::Refused(Refusal::Busy))) => self.with_session(peer, |session, _| {
+                session.offers.refused();
+                Ok(())
+            }),
+            (_, None | Some(Response::Refused(Refusal::Busy))) => {
+                self.put_off(peer);
+                return self.pump();
+            }
+            (_, Some(Response::Refused(Refusal::Unknown))) => return self.not_entered(peer),
+            (_, Some(_)) => Err(Abort::Offence("an answer of another kind than the question")),
+        };
+        match taken {
+            Ok(()) => self.pump(),
+            Err(abort) => self.abort(peer, abort),
+        }
+    }
+
+    fn with_session(
+        &mut self,
+        peer: &Peer,
+        f: impl FnOnce(&mut Session, &crate::Room) -> Result<(), Abort>,
+    ) -> Result<(), Abort> {
+        match self.peers.get_mut(peer).and_then(|state| state.session.as_mut()) {
+            Some(session) => f(session, &self.room),
+            None => Ok(()),
+        }
+    }
+
+    /// Counts the messages that the peer says were new to it, and returns whether the total is credible.
+    fn gave(&mut self, peer: &Peer, taken: u32) -> bool {
+        let there_are = self.room.index().len();
+        self.peers.get_mut(peer).is_some_and(|state| {
+            state.given = state.given.saturating_add(taken.into());
+            state.given <= TAKEN_TWICE * there_are
+        })
+    }
+
+    fn greeted(&mut self, peer: &Peer, greeting: Greeting) -> Result<(), Abort> {
+        self.clocks.heard(self.now, peer, greeting.clock);
+        let [greeting] = &*greeting.rooms else { return Err(Abort::Offence("a greeting for other rooms")) };
+        match greeting {
+            RoomGreeting::Refused(Refusal::Unknown) => {
+                self.not_entered(peer);
+                return Ok(());
+            }
+            RoomGreeting::Refused(_) => {
+                self.put_off(peer);
+                return Ok(());
+            }
+            RoomGreeting::Equal(_) | RoomGreeting::Differs(_) => {}
+        }
+        let held = self.room.index().len();
+        let free = self.asking.transfer.as_ref().is_none_or(|transfer| transfer.leader == *peer);
+        let now = self.now.mono;
+        let Some(state) = self.peers.get_mut(peer) else { return Ok(()) };
+        state.refused = 0;
+        state.count = if let RoomGreeting::Differs(difference) = greeting { difference.count } else { held };
+        // If both sides discover the difference at once, they would do the same work twice. So the peer that has
+        // already begun continues; otherwise the one that holds less goes first. But a side that is merely behind does
+        // not wait, because only it has work to do.
+        let asking = state.asking_at.is_some_and(|at| now < at + SOON);
+        let behind = matches!(greeting, RoomGreeting::Differs(difference) if difference.tail.is_some());
+        let Some(session) = state.session.as_mut() else { return Ok(()) };
+        // The peer's count ends at the session's upper end, too.
+        let covered = self.room.index().rank(&last_key(session.upper).next());
+        let less = (state.count, peer) < (covered, &self.me);
+        let theirs = if asking { session.is_new() || *peer < self.me } else { session.meeting && !behind && less };
+        let behind_by = covered.saturating_sub(state.count);
+        let gained = behind_by < std::mem::replace(&mut state.behind_by, behind_by);
+        let catching_up = session.is_new() && behind_by > FAR_BEHIND && (gained || now < state.fetching_until);
+        let met = session.greeted(&self.room, greeting)?;
+        if let RoomGreeting::Differs(difference) = greeting
+            && let Some(tail) = &difference.tail
+        {
+            let answered = Want::all(session.beyond_told());
+            self.take_page(peer, &tail.messages, &[answered])?;
+        }
+        match met {
+            Met::Equal => self.synced(peer),
+            Met::Again => self.say_hello(peer, Timestamp::MAX),
+            Met::Leave => {
+                self.end_session(peer);
+                self.meet_later(peer, SOON);
+            }
+            // Offers would bring the peer what it is already getting, and it alone knows how fast its link is.
+            Met::Differs if catching_up => {
+                self.end_session(peer);
+                if let Some(state) = self.peers.get_mut(peer) {
+                    state.fetching_until = state.fetching_until.max(now + CATCHING_UP);
+                }
+                self.meet_later(peer, SOON);
+            }
+            Met::Differs if free && !theirs => self.start_transfer(peer),
+            Met::Differs if free => {
+                self.end_session(peer);
+                self.meet_later(peer, SOON);
+            }
+            // Another peer leads a transfer. The rounds come back to this one when that is over.
+            Met::Differs => self.end_session(peer),
+        }
+        Ok(())
+    }
+
+    fn paged(&mut self, peer: &Peer, wants: Vec<Want>, page: &Page) -> Result<(), Abort> {
+        let cuts = self.cuts(page);
+        let Some(session) = self.peers.get_mut(peer).and_then(|state| state.session.as_mut()) else { return Ok(()) };
+        let answered = session.paged(wants, page, cuts)?;
+        self.collect_pieces(peer);
+        self.take_page(peer, &page.messages, &answered)?;
+        let partial = answered.last().filter(|_| !cuts.is_empty());
+        self.with_session(peer, |session, room| {
+            partial.inspect(|partial| session.want_lacks(room, partial));
+            Ok(())
+        })
+    }
+
+    /// Merges the messages of a page or a tail, and charges the peer for what was not new.
+    ///
+    /// `answered` are the ranges that were answered, without the parts that remain to be fetched. Others may have
+    /// delivered some of their messages since the ranges were found. The peer is not charged for delivering these as
+    /// well. That happens only once, because an answered range is not asked for again.
+    pub(super) fn take_page(&mut self, peer: &Peer, bytes: &[u8], answered: &[Want]) -> Result<(), Abort> {
+        let messages = decode(bytes)?;
+        let session = self.peers.get(peer).and_then(|state| state.session.as_ref());
+        let excused = session.map_or(0, |session| session.overtaken_bytes(&self.room, answered, &messages));
+        let gain = self
+            .merge(messages, Origin::Peer(peer.clone()))
+            .map_err(|Foreign| Abort::Offence("a page of another room's messages"))?;
+        // Of a list, others may have delivered nothing: it may not have been compared with what is held here. If that
+        // counted as progress, a peer that takes nothing would be offered the same again and again.
+        let overtaken = excused > 0 && answered.iter().any(|want| matches!(want.range.filter, Filter::Except(_)));
+        if overtaken {
+            self.overtaken();
+        }
+        let now = self.now.mono;
+        self.with_session(peer, |session, _| {
+            if overtaken {
+                // The peer may be about to become the leader: this may be its greeting.
+                session.overtaken = true;
+                session.waited(now);
+            }
+            session.brought(now, bytes.len().saturating_sub(excused), gain)
+        })
+    }
+
+    /// Merges messages that others refer to. This is not part of a session, so bytes that were not requested are
+    /// charged at once.
+    fn took_claims(&mut self, peer: &Peer, asked: &[Key], page: &Page) {
+        let Ok(mut messages) = Message::decode_all(&page.messages) else {
+            return self.offence(peer, "a page of malformed messages");
+        };
+        messages.retain(|message| asked.binary_search_by(|key| message.key().cmp(key)).is_ok());
+        let came: BTreeMap<Key, usize> =
+            messages.iter().map(|message| (message.key(), message.bytes().len())).collect();
+        if self.merge(messages, Origin::Peer(peer.clone())).is_err() {
+            return self.offence(peer, "a page of another room's messages");
+        }
+        // The peer is not to blame if it has none of the messages, if others have delivered them by now, or if the
+        // messages that vouch for them have not arrived yet.
+        let wasted = page.messages.len().saturating_sub(came.values().sum());
+        let now = self.now.mono;
+        if let Some(state) = self.peers.get_mut(peer).filter(|_| wasted > 0) {
+            state.owe(now, wasted + session::ANSWER_COST);
+            if session::is_too_much(state.owed) {
+                state.paid(now);
+            }
+        }
+    }
+
+    /// Ends a session that found both sides to hold the same messages.
+    fn synced(&mut self, peer: &Peer) {
+        let root = self.room.fingerprint();
+        let helped = self.asking.transfer.as_ref().filter(|transfer| transfer.leader == *peer);
+        let helped = helped.map_or(0, |transfer| transfer.helped);
+        if let Some(state) = self.peers.get_mut(peer) {
+            state.nowhere = 0;
+            if let Some(session) = &state.session {
+                let (fingerprint, unchanged) = session.agreed(&self.room);
+                if unchanged {
+                    state.agreed = Some(root);
+                }
+                let (received, sent) = (session.received + helped, session.offers.taken);
+                self.out.push(Output::Synced { peer: peer.clone(), received, sent, fingerprint });
+            }
+        }
+        self.end_turn(peer);
+    }
+
+    /// Offers messages that have been read from the store: as many as fit into a page.
+    pub(super) fn offer_read(&mut self, peer: &Peer, nonce: u64, keys: &[Key], bodies: Vec<Vec<u8>>) {
+        let session = self.peers.get_mut(peer).and_then(|state| state.session.as_mut());
+        // The session that wanted to offer them may be over, and another one may have begun.
+        let Some(session) = session.filter(|session| session.nonce() == nonce) else { return };
+        let handle = session.handle;
+        let (fit, rest) = keys.split_at(bodies.len().min(keys.len()));
+        if fit.is_empty() {
+            self.end_session(peer);
+            return self.meet_later(peer, SOON);
+        }
+        session.offers.again(rest);
+        let offered = Gain { messages: fit.len(), bytes: bodies.iter().map(Vec::len).sum(), unvouched: 0 };
+        let messages = Blob::cut(bodies.into_iter().rev().collect::<Vec<_>>().concat());
+        let request = Request::Offer(Offer { handle, messages });
+        self.ask(peer, InFlight::Session(Asked::Offer(offered)), request);
+    }
+}
+
+fn decode(page: &[u8]) -> Result<Vec<Message>, Abort> {
+    Message::decode_all(page).map_err(|_| Abort::Offence("a page of malformed messages"))
+}

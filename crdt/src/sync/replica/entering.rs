@@ -1,0 +1,116 @@
+//! Connecting, disconnecting, and proving to each other that both peers belong to the room.
+
+use super::{
+    asking::{EnteredPeer, InFlight},
+    schedule::SOON,
+};
+use crate::{
+    AuthorId,
+    sync::{Enter, Output, Peer, Refusal, Replica, Request, Response, proof, verify_peer},
+};
+
+/// The longest wait before a peer that does not answer an enter is asked again, in units of [`SOON`].
+const MAX_ENTER_WAIT: u32 = 30;
+
+impl Replica {
+    pub(super) fn peer_up(&mut self, peer: Peer) {
+        if !self.peers.contains_key(&peer) {
+            self.peers.insert(peer.clone(), Box::default());
+            self.enter(&peer);
+        }
+    }
+
+    pub(super) fn peer_down(&mut self, peer: &Peer) {
+        self.end_session(peer);
+        self.peers.remove(peer);
+        self.pump();
+        self.clocks.forget(peer);
+        self.asking.hole_asks.retain(|(_, asked, _)| asked != peer);
+        let gone: Vec<u64> =
+            self.asking.in_flight.iter().filter(|(_, (asked, ..))| asked == peer).map(|(id, _)| *id).collect();
+        for id in gone {
+            if let Some((_, _, InFlight::Have(asked))) = self.asking.in_flight.remove(&id) {
+                self.answered_have(peer, asked, None);
+            }
+        }
+    }
+
+    pub(super) fn enter(&mut self, peer: &Peer) {
+        let room = self.room_id();
+        let enter = Enter {
+            topic: room.topic(),
+            handle: self.handle,
+            proof: proof(&room, &self.me, peer),
+            author: self.signer.author(),
+            signature: self.peer_signature,
+        };
+        self.ask(peer, InFlight::Enter, Request::Enter(enter));
+    }
+
+    /// Notes that the peer has proven that it belongs to the room. It makes no difference whether it did so as asker or
+    /// answerer.
+    pub(super) fn entered(&mut self, peer: &Peer, handle: u32, author: AuthorId) {
+        // One enter is enough for both directions. The answer to another one may be from before the peer was here.
+        self.asking.in_flight.retain(|_, (asked, _, what)| asked != peer || !matches!(what, InFlight::Enter));
+        let state = self.peers.entry(peer.clone()).or_default();
+        let new = state.entered.as_ref().is_none_or(|entered| (entered.handle, entered.author) != (handle, author));
+        if state.entered.is_none() {
+            (state.since, state.greeted_at, state.turn_at) = (self.now.mono, self.now.mono, self.now.mono);
+        }
+        state.entered = Some(EnteredPeer { handle, author });
+        let forgot = std::mem::take(&mut state.forgot);
+        if new {
+            self.out.push(Output::Entered { peer: peer.clone(), author });
+        }
+        if new || forgot {
+            self.meet(peer, true);
+        }
+    }
+
+    pub(super) fn answered_enter(&mut self, peer: &Peer, response: Option<Response>) {
+        match response {
+            Some(Response::Entered(answer)) => {
+                let proven = answer.proof == proof(&self.room_id(), peer, &self.me)
+                    && verify_peer(self.room.verifier(), &answer.author, peer, &answer.signature);
+                if proven {
+                    self.entered(peer, answer.handle, answer.author);
+                } else {
+                    self.offence(peer, "an answer to an enter without proof");
+                }
+            }
+            Some(Response::Refused(Refusal::Unknown)) => self.not_here(peer),
+            None | Some(Response::Refused(_)) => {
+                let Some(state) = self.peers.get_mut(peer) else { return };
+                state.refused = state.refused.saturating_add(1);
+                let wait = SOON * state.refused.min(MAX_ENTER_WAIT);
+                self.meet_later(peer, wait);
+            }
+            Some(_) => self.offence(peer, "an answer of another kind than the question"),
+        }
+    }
+
+    /// Notes that the peer is not in the room, or has left it. If it opens the room later, it enters by itself.
+    fn not_here(&mut self, peer: &Peer) {
+        self.clocks.forget(peer);
+        if let Some(state) = self.peers.get_mut(peer) {
+            (state.entered, state.forgot) = (None, false);
+            (state.agreed, state.count) = (None, 0);
+        }
+    }
+
+    /// Enters the room again, because the peer no longer knows that this node has entered: its room was restarted, or
+    /// it has left the room.
+    ///
+    /// Until the answer shows that it has left, what the peer has proven remains valid. If this side forgot that in
+    /// return, two peers that were both restarted would keep on forgetting each other.
+    pub(super) fn not_entered(&mut self, peer: &Peer) {
+        self.end_session(peer);
+        let Some(state) = self.peers.get_mut(peer) else { return };
+        state.forgot = true;
+        state.refused = state.refused.saturating_add(1);
+        match state.refused {
+            0..=2 => self.enter(peer),
+            refused => self.meet_later(peer, SOON * refused.min(MAX_ENTER_WAIT)),
+        }
+    }
+}

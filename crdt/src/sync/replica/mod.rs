@@ -1,0 +1,391 @@
+//! A replica of one room: its set of messages, what it knows about its peers, and its open work.
+
+mod asking;
+mod debt;
+mod entering;
+pub(super) mod importing;
+mod pausing;
+pub(super) mod receipts;
+mod schedule;
+mod serving;
+pub(super) mod state;
+pub(super) mod transfer;
+
+use std::{
+    collections::{BTreeMap, BTreeSet, VecDeque},
+    sync::Arc,
+    time::Duration,
+};
+
+use rand::{RngExt, SeedableRng, rngs::StdRng};
+
+use self::{
+    asking::{Asking, PeerState},
+    receipts::Receipts,
+    serving::Reading,
+};
+use super::{Input, MAX_GOSSIP, Output, Peer, Response, Ticket, Verdict};
+use crate::{
+    AuthorId, Commit, DecodeError, Key, Message, Room, RoomId, Signature,
+    clock::{Clock, Clocks, Now},
+    plant::Bug,
+    sign::Signer,
+    sync::proof::sign_peer,
+};
+
+/// How many bytes of accepted messages may wait for the store before nothing more is fetched.
+pub(super) const MAX_UNCOMMITTED: usize = 8 * 1024 * 1024;
+
+/// The configuration of a new replica.
+pub struct ReplicaConfig {
+    /// This node's transport identity.
+    pub me: Peer,
+    /// This node's handle for the room, which peers use in their requests.
+    pub handle: u32,
+    /// Signs messages with this node's author key.
+    pub signer: Arc<dyn Signer>,
+    /// The seed of the random number generator, which chooses peers, jitter and nonces.
+    pub seed: [u8; 32],
+    /// The messages written here since the node started, by an earlier replica of this room. Receipts for them still
+    /// count.
+    pub said: Vec<Key>,
+}
+
+/// One room on one node, and its side of every exchange with peers. See [`crate::sync`].
+///
+/// Memory use: the room itself, a bounded amount per peer, and at most 8 MiB of messages on their way to the store.
+/// Beyond that the replica stops requesting more.
+pub struct Replica {
+    room: Room,
+    me: Peer,
+    handle: u32,
+    signer: Arc<dyn Signer>,
+    /// The signature over `me` with this node's author key.
+    peer_signature: Signature,
+    clocks: Clocks,
+    rng: StdRng,
+    now: Now,
+    out: Vec<Output>,
+    /// Boxed, because a map allocates space for eleven entries, and most rooms have one peer.
+    peers: BTreeMap<Peer, Box<PeerState>>,
+    asking: Asking,
+    reading: BTreeMap<u64, (Peer, Reading)>,
+    /// Reads that wait until the commit with this number is on disk. Never more than there are in `reading`.
+    unread: Vec<(u64, Output)>,
+    receipts: Receipts,
+    /// Whether the replica currently accepts no messages. See [`Input::Pause`].
+    paused: bool,
+    next_number: u64,
+    /// See [`Self::new_in_frame`].
+    new_in_frame: usize,
+    uncommitted: VecDeque<Uncommitted>,
+    uncommitted_bytes: usize,
+    uncommitted_keys: BTreeSet<Key>,
+}
+
+/// A commit on its way to the store, and the origin of its messages.
+struct Uncommitted {
+    number: u64,
+    messages: Vec<Message>,
+    bytes: usize,
+    origin: Origin,
+}
+
+/// Where messages came from.
+#[derive(Clone, Debug)]
+pub(super) enum Origin {
+    /// Written here, for this ticket. The error says why the rest of the input could not be written.
+    Said(Ticket, Option<DecodeError>),
+    /// Relayed by a peer, or requested from it.
+    Peer(Peer),
+    /// Offered by a peer, which waits for the answer.
+    Offer(Peer, Ticket),
+    /// Imported from a file.
+    Import,
+}
+
+impl Replica {
+    /// Creates a replica without peers.
+    pub fn new(room: Room, config: ReplicaConfig, now: Now) -> Self {
+        let mut rng = StdRng::from_seed(config.seed);
+        Self {
+            room,
+            peer_signature: sign_peer(config.signer.as_ref(), &config.me),
+            me: config.me,
+            handle: config.handle,
+            signer: config.signer,
+            clocks: Clocks::default(),
+            now,
+            out: Vec::new(),
+            peers: BTreeMap::new(),
+            asking: Asking::new(now, &mut rng),
+            paused: false,
+            // Starting at a random number keeps late answers to an earlier replica's requests from matching this one's.
+            next_number: rng.random::<u64>() >> 1,
+            new_in_frame: 0,
+            rng,
+            reading: BTreeMap::new(),
+            unread: Vec::new(),
+            receipts: Receipts::new(config.said),
+            uncommitted: VecDeque::new(),
+            uncommitted_bytes: 0,
+            uncommitted_keys: BTreeSet::new(),
+        }
+    }
+
+    /// Handles an input, and returns what the driver must do, in this order.
+    pub fn handle(&mut self, now: Now, input: Input) -> Vec<Output> {
+        self.now = now;
+        match input {
+            Input::PeerUp(peer) => self.peer_up(peer),
+            Input::PeerDown(peer) => self.peer_down(&peer),
+            Input::Asked { peer, ticket, request } => self.asked(peer, ticket, request),
+            Input::Answered { peer, id, response } => self.answered(&peer, id, response),
+            Input::Frame { peer, ticket, bytes } => self.frame(peer, ticket, &bytes),
+            Input::Say { ticket, said } => self.say(ticket, said),
+            Input::Import { ticket, messages } => self.import(ticket, &messages),
+            Input::Read { id, bodies } => self.read(id, bodies),
+            Input::Committed { through } => self.committed(through),
+            Input::WatchReceipts { of } => self.watch_receipts(&of),
+            Input::Pause(paused) => self.pause(paused),
+            Input::Tick => self.tick(),
+        }
+        std::mem::take(&mut self.out)
+    }
+
+    /// When to call [`Replica::handle`] with [`Input::Tick`] at the latest, on the clock of [`Now::mono`].
+    ///
+    /// `None` if nothing is due before another input. Every call of [`Replica::handle`] may change the deadline.
+    pub fn next_deadline(&self) -> Option<Duration> {
+        self.deadline()
+    }
+
+    /// The room, with its set of messages.
+    pub fn room(&self) -> &Room {
+        &self.room
+    }
+
+    /// The current time, judged by this node's clock and those of its peers.
+    pub fn clock(&self, now: Now) -> Clock {
+        self.clocks.read(now)
+    }
+
+    /// The peers that have entered the room, and their authors.
+    pub fn peers(&self) -> impl Iterator<Item = (&Peer, AuthorId)> + '_ {
+        self.peers.iter().filter_map(|(peer, state)| Some((peer, state.entered.as_ref()?.author)))
+    }
+
+    /// How far a peer's clock is ahead of this node's clock, in milliseconds.
+    pub fn clock_offset_ms(&self, now: Now, peer: &Peer) -> Option<i64> {
+        self.clocks.offset_ms(now, peer)
+    }
+
+    /// Whether some author's node has confirmed that it has on disk every message written here since the start.
+    pub fn delivered(&self) -> bool {
+        self.receipts.delivered()
+    }
+
+    /// The authors whose nodes have confirmed that they have a message on disk, or `None` if this room does not hold
+    /// it.
+    ///
+    /// This node's own author is included if it confirmed the message from another machine. Peers are asked about
+    /// messages written here before the start, or by others, only on request: see [`Input::WatchReceipts`].
+    pub fn holders(&self, key: Key) -> Option<impl Iterator<Item = AuthorId> + '_> {
+        self.room.index().contains(&key).then(|| self.receipts.holders(key))
+    }
+
+    /// Whether the message was written here since the start and is covered by receipts: see [`super::MAX_RECEIPTS`].
+    pub fn is_said(&self, key: Key) -> bool {
+        self.receipts.is_said(key)
+    }
+
+    /// Limits the length of each further answer to a peer, in bytes of messages or tree nodes.
+    ///
+    /// An answer always contains at least the first item. The peer asks again for what did not fit. So a driver that
+    /// limits the cost of a peer can shrink answers instead of refusing requests. Does nothing if the peer is not
+    /// connected.
+    pub fn limit_answers(&mut self, peer: &Peer, bytes: usize) {
+        if let Some(state) = self.peers.get_mut(peer) {
+            state.answer_limit = Some(bytes);
+        }
+    }
+
+    /// How many bytes of the last judged gossip frame were new and authentic, whatever the verdict was.
+    pub fn new_in_frame(&self) -> usize {
+        self.new_in_frame
+    }
+
+    pub(super) fn room_id(&self) -> RoomId {
+        self.room.id()
+    }
+
+    pub(super) fn number(&mut self) -> u64 {
+        self.next_number += 1;
+        self.next_number
+    }
+
+    pub(super) fn offence(&mut self, peer: &Peer, why: &'static str) {
+        self.out.push(Output::Offence { peer: peer.clone(), why });
+    }
+
+    fn say(&mut self, ticket: Ticket, said: Vec<(u32, Vec<u8>)>) {
+        let clock = self.clocks.read(self.now);
+        let (commit, result) = self.room.say(self.signer.as_ref(), &clock, said);
+        if commit.messages.is_empty() {
+            self.out.push(Output::Said { ticket, messages: Vec::new(), error: result.err() });
+            return;
+        }
+        for message in &commit.messages {
+            self.receipts.said(message.key());
+        }
+        self.commit(commit, Origin::Said(ticket, result.err()));
+    }
+
+    fn frame(&mut self, peer: Peer, ticket: Ticket, bytes: &[u8]) {
+        if self.paused {
+            self.new_in_frame = 0;
+            self.out.push(Output::Verdict { ticket, verdict: Verdict::Ignore });
+            return;
+        }
+        let messages =
+            if bytes.len() > MAX_GOSSIP { Err(DecodeError::Limit("a frame")) } else { Message::decode_all(bytes) };
+        let is_run = |messages: &[Message]| messages.windows(2).all(|pair| pair[0].author() == pair[1].author());
+        let (verdict, new) = match messages {
+            Err(_) => (Verdict::Reject, 0),
+            // No correct node publishes messages of others, so it never mixes authors. Such a frame would spread
+            // through the mesh, charged to the author of its first message.
+            Ok(messages) if !is_run(&messages) => {
+                let is_foreign = messages.iter().any(|message| message.room() != self.room_id());
+                (if is_foreign { Verdict::Reject } else { Verdict::Ignore }, 0)
+            }
+            Ok(messages) => match self.merge(messages, Origin::Peer(peer.clone())) {
+                Ok(Gain { messages: 0, .. }) => (Verdict::Ignore, 0),
+                Ok(gain) => {
+                    self.asking.heard_at = Some(self.now.mono);
+                    // Otherwise one new message could carry a frame full of old ones through the whole mesh.
+                    let verdict = if 2 * gain.bytes >= bytes.len() { Verdict::Accept } else { Verdict::Ignore };
+                    (verdict, gain.bytes)
+                }
+                Err(Foreign) => (Verdict::Reject, 0),
+            },
+        };
+        self.new_in_frame = new;
+        self.out.push(Output::Verdict { ticket, verdict });
+        if verdict == Verdict::Reject {
+            self.offence(&peer, "a malformed frame of gossip");
+        }
+    }
+
+    /// Merges messages from a peer, and returns how much was new.
+    pub(super) fn merge(&mut self, messages: Vec<Message>, origin: Origin) -> Result<Gain, Foreign> {
+        let merged = self.merge_any(messages, origin);
+        if merged.foreign > 0 { Err(Foreign) } else { Ok(merged.gain) }
+    }
+
+    /// Merges messages. All messages that were not written here enter the room through this function.
+    pub(super) fn merge_any(&mut self, messages: Vec<Message>, origin: Origin) -> Merged {
+        let merge = self.room.merge(messages);
+        let new = &merge.commit.messages;
+        let bytes = new.iter().map(|message| message.bytes().len()).sum();
+        let gain = Gain { messages: new.len(), bytes, unvouched: merge.unauthentic_bytes };
+        if let (Origin::Peer(peer), false) = (&origin, merge.commit.claims_added.is_empty()) {
+            let claims = merge.commit.claims_added.iter().map(|claim| claim.key).collect();
+            self.ask_for_claims(peer.clone(), claims);
+        }
+        if gain.messages > 0 {
+            self.commit(merge.commit, origin);
+        }
+        Merged { gain, duplicates: merge.duplicates, unauthentic: merge.unauthentic, foreign: merge.foreign }
+    }
+
+    /// The number of the newest commit that is still on its way to the store, or 0.
+    pub(super) fn last_commit(&self) -> u64 {
+        self.uncommitted.back().map_or(0, |commit| commit.number)
+    }
+
+    /// Hands a commit to the store.
+    fn commit(&mut self, commit: Commit, origin: Origin) {
+        let number = self.number();
+        let bytes = commit.messages.iter().map(|message| message.bytes().len()).sum();
+        self.uncommitted_bytes += bytes;
+        self.uncommitted_keys.extend(commit.messages.iter().map(Message::key));
+        self.asking.changed(self.now, &mut self.rng);
+        self.uncommitted.push_back(Uncommitted { number, messages: commit.messages.clone(), bytes, origin });
+        self.out.push(Output::Commit { number, commit });
+        if Bug::AcknowledgesUnsynced.is_planted() {
+            self.committed(number);
+        }
+    }
+
+    /// Handles commits that are now on disk: answers those who wait for them, and publishes own messages, which must
+    /// not leave the node any earlier.
+    fn committed(&mut self, through: u64) {
+        let mut own = Vec::new();
+        while let Some(commit) = self.uncommitted.pop_front_if(|commit| commit.number <= through) {
+            self.uncommitted_bytes -= commit.bytes;
+            for message in &commit.messages {
+                self.uncommitted_keys.remove(&message.key());
+            }
+            let from = match commit.origin {
+                Origin::Said(ticket, error) => {
+                    own.extend_from_slice(&commit.messages);
+                    self.receipts.stored(self.now.mono, commit.messages.len());
+                    self.out.push(Output::Said { ticket, messages: commit.messages.clone(), error });
+                    None
+                }
+                Origin::Import => None,
+                Origin::Peer(peer) => Some(peer),
+                Origin::Offer(peer, ticket) => {
+                    let response = Response::Offered(u32::try_from(commit.messages.len()).unwrap_or(u32::MAX));
+                    self.out.push(Output::Answer { ticket, response });
+                    Some(peer)
+                }
+            };
+            self.out.push(Output::Stored { messages: commit.messages, from });
+        }
+        self.publish(&own);
+        self.release_reads(through);
+        self.pump();
+    }
+
+    /// Publishes own messages in as few frames as possible. The signature of a frame's last message vouches for the
+    /// rest.
+    fn publish(&mut self, own: &[Message]) {
+        let mut frame = Vec::new();
+        for message in own {
+            if !frame.is_empty() && frame.len() + message.bytes().len() > MAX_GOSSIP {
+                self.out.push(Output::Publish { frame: std::mem::take(&mut frame) });
+            }
+            frame.extend_from_slice(message.bytes());
+        }
+        if !frame.is_empty() {
+            self.out.push(Output::Publish { frame });
+        }
+    }
+
+    pub(super) fn random(&mut self) -> u64 {
+        self.rng.random()
+    }
+}
+
+/// How many messages were new, and how many bytes they have.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Gain {
+    pub(super) messages: usize,
+    pub(super) bytes: usize,
+    /// How many bytes were not accepted, because the messages were neither validly signed nor vouched for.
+    pub(super) unvouched: usize,
+}
+
+/// The outcome of merging messages.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Merged {
+    pub(super) gain: Gain,
+    pub(super) duplicates: usize,
+    pub(super) unauthentic: usize,
+    pub(super) foreign: usize,
+}
+
+/// Some of the merged messages belong to another room.
+#[derive(Debug)]
+pub(super) struct Foreign;

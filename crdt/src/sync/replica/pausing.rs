@@ -1,0 +1,30 @@
+//! Pausing: a replica accepts no messages for a while, because its store cannot write.
+//!
+//! While it is paused, no message enters the room, so there is nothing to commit. It still serves what it holds. Gossip
+//! frames are neither accepted nor relayed, because a node that relays a message must be able to serve a copy of it.
+//! Offers are refused as busy. The replica requests no messages either, since it would have to discard them. When it
+//! resumes, it says hello to every peer, which finds whatever it missed.
+
+use super::asking::InFlight;
+use crate::sync::{Peer, Replica};
+
+impl Replica {
+    pub(super) fn pause(&mut self, paused: bool) {
+        if std::mem::replace(&mut self.paused, paused) == paused {
+            return;
+        }
+        let entered = self.peers.iter().filter(|(_, state)| state.entered.is_some());
+        let peers: Vec<Peer> = entered.map(|(peer, _)| peer.clone()).collect();
+        if paused {
+            for peer in &peers {
+                self.end_session(peer);
+            }
+            self.asking.hole_asks.clear();
+            self.asking.in_flight.retain(|_, (_, _, what)| !matches!(what, InFlight::Claims(_)));
+        } else {
+            for peer in &peers {
+                self.meet(peer, true);
+            }
+        }
+    }
+}

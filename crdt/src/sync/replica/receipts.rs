@@ -1,0 +1,286 @@
+//! Receipts: which other nodes have the messages written here on disk.
+//!
+//! Only the answer to a *have* request counts as a receipt, because it is given from committed data only. It counts for
+//! the author whose key signed the peer's id when the peer entered the room, so several processes of one author count
+//! as one.
+//!
+//! Peers are asked about messages written here since the start in the order of writing. So a single position per author
+//! is all that needs to be remembered. Peers are asked by key about anything else that somebody wants to know about,
+//! such as older messages.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+use super::asking::InFlight;
+use crate::{
+    AuthorId, Key,
+    sync::{Have, List, MAX_HAVE_KEYS, Output, Peer, Replica, Request, short::bit},
+};
+
+/// How many of the messages written here receipts are kept for. If more are written in one run, delivery cannot be
+/// confirmed, and the program waits for the whole linger time when it ends.
+pub const MAX_RECEIPTS: usize = 1 << 18;
+/// How many other messages peers are asked about at a time: a few screenfuls. Beyond that, the message that was
+/// requested longest ago is dropped.
+pub const MAX_LOOKED_UP: usize = 256;
+/// How many authors receipts are kept for. The limit is needed because anybody can invent authors.
+const MAX_HOLDERS: usize = 1 << 14;
+/// How many authors' receipts are kept for each message that is looked up by key.
+const MAX_LOOKED_UP_HOLDERS: usize = 1 << 8;
+/// For how long peers are asked after somebody last wanted to know.
+const WATCH: Duration = Duration::from_secs(10);
+/// How long to wait before asking again those peers that lacked something: at first, and at most. The wait doubles each
+/// time that nobody has confirmed anything new.
+const PATIENCE: Duration = Duration::from_millis(25);
+const MAX_PATIENCE: Duration = Duration::from_secs(2);
+/// How many messages said here a peer is asked about at first, and while it lacks them. Long lists, repeated while it catches
+/// up, would fill a slow link.
+const FEW_ASKED: usize = 16;
+
+#[derive(Debug, Default)]
+pub(super) struct Receipts {
+    /// The messages written here since the start, in the order of writing. This can differ from the order of their
+    /// keys, because the clock may have been corrected.
+    said: Vec<Key>,
+    /// The position of each message in `said`.
+    places: BTreeMap<Key, usize>,
+    /// How many of them are on this node's disk. Nobody else has seen the others yet.
+    stored: usize,
+    /// Whether more messages were written than are remembered.
+    overflowed: bool,
+    /// How many messages of `said`, counted from the first, each author's node has confirmed.
+    confirmed: BTreeMap<AuthorId, usize>,
+    /// The other messages that somebody wants to know about.
+    looked_up: BTreeMap<Key, LookedUp>,
+    /// How many of these each author's node has confirmed.
+    looked_up_on: BTreeMap<AuthorId, usize>,
+    /// How many lookups there have been.
+    wanted: u64,
+    watched_until: Duration,
+    next: Duration,
+    /// How many times in a row peers were asked without confirming anything new.
+    in_vain: u32,
+    /// Peers that have been asked and have not answered yet.
+    asked: BTreeSet<Peer>,
+}
+
+/// A message that peers are asked about by key.
+#[derive(Debug, Default)]
+struct LookedUp {
+    /// The number of the lookup that last requested it.
+    wanted: u64,
+    /// The authors whose nodes have it on disk.
+    on: BTreeSet<AuthorId>,
+}
+
+impl LookedUp {
+    fn is_open(&self, author: &AuthorId) -> bool {
+        self.on.len() < MAX_LOOKED_UP_HOLDERS && !self.on.contains(author)
+    }
+}
+
+impl Receipts {
+    /// Starts with the messages written by an earlier replica of this room.
+    pub(super) fn new(said: Vec<Key>) -> Self {
+        let overflowed = said.len() > MAX_RECEIPTS;
+        let places = said.iter().enumerate().map(|(place, key)| (*key, place)).collect();
+        Self { stored: said.len(), said, places, overflowed, ..Self::default() }
+    }
+
+    /// Takes over what each author's node has confirmed to an earlier replica: everything up to this message.
+    pub(super) fn remember(&mut self, receipts: impl IntoIterator<Item = (AuthorId, Key)>) {
+        let counted = receipts.into_iter().filter_map(|(author, key)| Some((author, self.places.get(&key)? + 1)));
+        self.confirmed = counted.collect();
+    }
+
+    pub(super) fn said(&mut self, key: Key) {
+        if self.said.len() < MAX_RECEIPTS {
+            self.places.insert(key, self.said.len());
+            self.said.push(key);
+        } else {
+            self.overflowed = true;
+        }
+    }
+
+    /// Notes that `messages` more of the messages written here are on disk, and on their way to the peers.
+    pub(super) fn stored(&mut self, now: Duration, messages: usize) {
+        self.stored = (self.stored + messages).min(self.said.len());
+        self.in_vain = 0;
+        self.next = self.next.min(now + PATIENCE);
+    }
+
+    pub(super) fn delivered(&self) -> bool {
+        let all = self.said.len();
+        all == 0 || (!self.overflowed && self.confirmed.values().any(|confirmed| *confirmed == all))
+    }
+
+    /// Adds messages that somebody wants to know about, and that were not written here since the start.
+    fn look_up(&mut self, keys: Vec<Key>) {
+        self.wanted += 1;
+        for key in keys {
+            let new = !self.looked_up.contains_key(&key);
+            self.looked_up.entry(key).or_default().wanted = self.wanted;
+            if new && self.looked_up.len() > MAX_LOOKED_UP {
+                self.make_room();
+            }
+            if new {
+                // Peers have not been asked about this message yet, so there is no reason to wait.
+                self.in_vain = 0;
+                self.next = Duration::ZERO;
+            }
+        }
+    }
+
+    /// Drops the message that was requested longest ago.
+    fn make_room(&mut self) {
+        let oldest = self.looked_up.iter().min_by_key(|(_, looked_up)| looked_up.wanted).map(|(key, _)| *key);
+        let forgotten = oldest.and_then(|key| self.looked_up.remove(&key)).unwrap_or_default();
+        for author in forgotten.on {
+            if let Some(count) = self.looked_up_on.get_mut(&author) {
+                *count -= 1;
+            }
+        }
+        self.looked_up_on.retain(|_, count| *count > 0);
+    }
+
+    /// Notes that an author's node has these messages on disk, and returns those for which this is new.
+    fn hold(&mut self, author: AuthorId, mut keys: Vec<Key>) -> Vec<Key> {
+        keys.retain(|key| self.looked_up.get_mut(key).is_some_and(|looked_up| looked_up.on.insert(author)));
+        if !keys.is_empty() {
+            *self.looked_up_on.entry(author).or_default() += keys.len();
+        }
+        keys
+    }
+
+    /// Whether the message was written here since the start and is remembered.
+    pub(super) fn is_said(&self, key: Key) -> bool {
+        self.places.contains_key(&key)
+    }
+
+    /// The authors whose nodes have confirmed that they have the message, as far as they were asked.
+    pub(super) fn holders(&self, key: Key) -> impl Iterator<Item = AuthorId> + '_ {
+        let at = self.places.get(&key).copied();
+        let of_said = at.into_iter().flat_map(|at| {
+            self.confirmed.iter().filter(move |(_, confirmed)| **confirmed > at).map(|(author, _)| *author)
+        });
+        of_said.chain(self.looked_up.get(&key).into_iter().flat_map(|looked_up| looked_up.on.iter().copied()))
+    }
+
+    /// Whether the author's node could still confirm anything.
+    fn is_open(&self, author: &AuthorId) -> bool {
+        let looked_up_on = self.looked_up_on.get(author).copied().unwrap_or_default();
+        self.settled(author) < self.stored || looked_up_on < self.looked_up.len()
+    }
+
+    /// How many messages of `said`, counted from the first, the author's node need not be asked about: those that it
+    /// has confirmed. If there is no space for another author's receipts, a new author is not asked about any.
+    fn settled(&self, author: &AuthorId) -> usize {
+        let of_new = if self.confirmed.len() < MAX_HOLDERS { 0 } else { self.stored };
+        self.confirmed.get(author).copied().unwrap_or(of_new)
+    }
+}
+
+/// What a peer was asked to confirm.
+#[derive(Clone, Debug)]
+pub(super) struct AskedReceipts {
+    author: AuthorId,
+    /// The position of the first message in `Receipts::said`.
+    from: usize,
+    /// How many messages from that position on.
+    count: usize,
+    /// The messages looked up by key.
+    others: Vec<Key>,
+}
+
+impl Replica {
+    /// When to ask again. `None` if nobody wants to know, or no peer could confirm anything more.
+    pub(super) fn receipts_deadline(&self) -> Option<Duration> {
+        let receipts = &self.receipts;
+        let watched = self.now.mono < receipts.watched_until;
+        (watched && self.peers().any(|(peer, author)| !receipts.asked.contains(peer) && receipts.is_open(&author)))
+            .then_some(receipts.next)
+    }
+
+    pub(super) fn watch_receipts(&mut self, of: &[Key]) {
+        self.receipts.watched_until = self.now.mono + WATCH;
+        let is_other = |key: &&Key| self.room.index().contains(key) && !self.receipts.is_said(**key);
+        let others: Vec<Key> = of.iter().filter(is_other).take(MAX_LOOKED_UP).copied().collect();
+        self.receipts.look_up(others);
+        self.ask_receipts();
+    }
+
+    /// Asks every peer in the room about the messages that it has not confirmed yet.
+    pub(super) fn ask_receipts(&mut self) {
+        let now = self.now.mono;
+        if self.receipts_deadline().is_none_or(|next| next > now) {
+            return;
+        }
+        self.receipts.next = now + (PATIENCE * (1 << self.receipts.in_vain.min(8))).min(MAX_PATIENCE);
+        self.receipts.in_vain += 1;
+        let peers: Vec<(Peer, u32, AuthorId, usize)> = self
+            .peers
+            .iter()
+            .filter(|(peer, _)| !self.receipts.asked.contains(peer))
+            .filter_map(|(peer, state)| {
+                let entered = state.entered.as_ref()?;
+                Some((peer.clone(), entered.handle, entered.author, state.last_confirmed))
+            })
+            .collect();
+        for (peer, handle, author, confirmed) in peers {
+            let from = self.receipts.settled(&author);
+            let waiting = self.receipts.said.iter().take(self.receipts.stored).skip(from);
+            let mut keys: Vec<Key> = waiting.take((4 * confirmed).clamp(FEW_ASKED, MAX_HAVE_KEYS)).copied().collect();
+            let count = keys.len();
+            let looked_up = self.receipts.looked_up.iter().filter(|(_, looked_up)| looked_up.is_open(&author));
+            let others: Vec<Key> = looked_up.map(|(key, _)| *key).take(MAX_HAVE_KEYS - count).collect();
+            keys.extend_from_slice(&others);
+            if keys.is_empty() {
+                continue;
+            }
+            self.receipts.asked.insert(peer.clone());
+            let asked = AskedReceipts { author, from, count, others };
+            self.ask(&peer, InFlight::Have(asked), Request::Have(Have { handle, keys: List::cut(keys) }));
+        }
+    }
+
+    /// Handles the answer to a have request: one bit per key, or `None` if the peer will not answer.
+    pub(super) fn answered_have(&mut self, peer: &Peer, asked: AskedReceipts, bits: Option<&[u8]>) {
+        self.receipts.asked.remove(peer);
+        let Some(bits) = bits else { return };
+        let AskedReceipts { author, from, count, others } = asked;
+        let held = (0..count).take_while(|at| bit(bits, *at)).count();
+        let through = from + held;
+        if let Some(state) = self.peers.get_mut(peer) {
+            state.last_confirmed = held;
+        }
+        // Another process of the same author may already have confirmed as much.
+        if through > self.receipts.settled(&author)
+            && let Some(key) = self.receipts.said.get(through - 1).copied()
+        {
+            self.receipts.confirmed.insert(author, through);
+            self.receipts.in_vain = 0;
+            self.out.push(Output::Receipt { author, through: key });
+        }
+        let others = others.iter().enumerate().filter(|(at, _)| bit(bits, count + at)).map(|(_, key)| *key);
+        // Answers about messages that have been dropped in the meantime do not count.
+        let keys = self.receipts.hold(author, others.collect());
+        if !keys.is_empty() {
+            self.receipts.in_vain = 0;
+            self.out.push(Output::Holds { author, keys });
+        }
+        let agreed = self.peers.get(peer).and_then(|state| state.agreed);
+        if held < count {
+            if agreed != Some(self.room.fingerprint()) {
+                // Gossip did not deliver the messages there, so do not wait for the next round. (If both sides agreed,
+                // the peer only waits for its disk.)
+                self.meet(peer, false);
+            }
+        } else if count > 0 {
+            // Ask about the next messages at once.
+            self.receipts.next = self.now.mono;
+            self.ask_receipts();
+        }
+    }
+}

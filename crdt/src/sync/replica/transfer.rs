@@ -1,0 +1,501 @@
+//! Transfers: fetching missing messages from several peers at once.
+//!
+//! One peer *leads* a transfer: the session with it determines what differs, and offers the messages that the leader
+//! lacks. What remains to be fetched in pages is divided into pieces, which any peer can deliver. Other peers in the
+//! room that are known to hold about as many messages *help*, each fetching one page after another. A helper that
+//! disconnects, or lacks the messages, gives its piece back. If the leader disconnects, a helper takes over. When no
+//! piece is left, the leader is asked whether anything still differs, so nothing depends on what the helpers say.
+//!
+//! Memory use is bounded: only so many pages are in flight over all peers, nothing more is requested while too many
+//! bytes wait for the store, and ranges are not divided any further while many pieces wait.
+//!
+//! *New messages go first.* A message that arrives by gossip is stored behind everything that arrived before it. So
+//! while gossip brings new messages, only one full page is requested at a time, besides what is under way on a long
+//! link, and not before the previous one is on disk. New messages then wait for one page at most, and the replica still
+//! catches up with a room that fills faster than anybody can read.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+use super::{MAX_UNCOMMITTED, asking::InFlight, schedule::PEERS_A_ROUND};
+use crate::{
+    Key, Room, Timestamp,
+    sync::{
+        Fetch, Filter, MAX_PAGE, Page, Peer, Range, Replica, Request, Wanted,
+        session::{Abort, Asked, Session, last_key},
+        want::Want,
+        window::MAX_WINDOW,
+    },
+};
+
+/// How many pieces must wait for another peer to be asked to help.
+const PIECES_FOR_HELPER: usize = 2;
+/// How many peers can help with a transfer.
+const MAX_HELPERS: usize = 2;
+/// How long a transfer continues while other peers wait that may hold something else, and how long its peers are left
+/// alone afterwards. Otherwise a peer that delivers little at a time could keep the others away.
+const TURN: Duration = Duration::from_secs(20);
+const REST: Duration = Duration::from_secs(4);
+/// How long all turns take together while more than [`PEERS_A_ROUND`] peers wait. But no turn is shorter than
+/// [`SHORT_TURN`].
+const OF_MANY: Duration = Duration::from_secs(80);
+const SHORT_TURN: Duration = Duration::from_secs(2);
+/// For how long after gossip brought something new the room counts as talking. Meanwhile, new messages take precedence
+/// over fetching history.
+const TALKING: Duration = Duration::from_secs(1);
+/// How many bytes may wait for the store in a talking room before nothing more is fetched, and before offers are
+/// refused. The next new message is stored behind them.
+const UNCOMMITTED_WHILE_TALKING: usize = 128 * 1024;
+const OFFERED_WHILE_TALKING: usize = 2 * 1024 * 1024;
+
+/// While this many pieces wait, what remains of a range is not divided, but stays in one piece.
+///
+/// All peers together fetch far fewer at a time. Without the limit, a peer could name ever more pieces within pieces.
+const MAX_PIECES: usize = 64;
+/// A range is no longer fetched as a whole once others have delivered this many of its messages since it was found.
+pub(crate) const OVERTAKEN: u64 = 64;
+
+/// A range of about one page, of which all messages are to be fetched.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Piece {
+    pub(crate) from: Key,
+    pub(crate) below: Key,
+}
+
+impl Piece {
+    /// How many messages of the piece this replica holds.
+    pub(crate) fn held(&self, room: &Room) -> u64 {
+        room.index().rank(&self.below).saturating_sub(room.index().rank(&self.from))
+    }
+}
+
+/// The transfer in progress.
+#[derive(Debug)]
+pub(super) struct Transfer {
+    pub(super) leader: Peer,
+    helpers: BTreeSet<Peer>,
+    since: Duration,
+    /// The upper end of the leader's session.
+    upper: Timestamp,
+    /// Pieces that no peer has been asked for yet. Maps the start of each to its end.
+    pieces: BTreeMap<Key, Key>,
+    /// How many messages came from helpers that have finished.
+    pub(super) helped: u64,
+    /// The value of `helped` at the last hello.
+    helped_before: u64,
+}
+
+impl Transfer {
+    fn new(leader: Peer, upper: Timestamp, since: Duration) -> Self {
+        let (helpers, pieces) = (BTreeSet::new(), BTreeMap::new());
+        Self { leader, helpers, since, upper, pieces, helped: 0, helped_before: 0 }
+    }
+
+    pub(super) fn includes(&self, peer: &Peer) -> bool {
+        self.leader == *peer || self.helpers.contains(peer)
+    }
+
+    pub(super) fn peers(&self) -> Vec<Peer> {
+        std::iter::once(&self.leader).chain(&self.helpers).cloned().collect()
+    }
+
+    /// Adds a piece for which a peer has yet to be asked.
+    pub(super) fn add(&mut self, piece: Piece) {
+        let below = self.pieces.entry(piece.from).or_insert(piece.below);
+        *below = piece.below.max(*below);
+    }
+
+    /// Whether finished helpers have delivered anything since the last call.
+    pub(super) fn was_helped(&mut self) -> bool {
+        std::mem::replace(&mut self.helped_before, self.helped) < self.helped
+    }
+
+    /// Takes the newest piece.
+    fn take(&mut self) -> Option<Piece> {
+        self.pieces.pop_last().map(|(from, below)| Piece { from, below })
+    }
+}
+
+impl Replica {
+    /// Makes a peer the leader of a transfer, or continues the transfer that it leads.
+    pub(super) fn start_transfer(&mut self, leader: &Peer) {
+        let session = self.peers.get(leader).and_then(|state| state.session.as_ref());
+        let upper = session.map_or(Timestamp::MAX, |session| session.upper);
+        match &mut self.asking.transfer {
+            // The transfer continues after another hello.
+            Some(transfer) if transfer.leader == *leader => transfer.upper = upper,
+            transfer => {
+                *transfer = Some(Transfer::new(leader.clone(), upper, self.now.mono));
+                if let Some(state) = self.peers.get_mut(leader) {
+                    state.turn_at = self.now.mono;
+                }
+            }
+        }
+        self.collect_pieces(leader);
+    }
+
+    /// Moves the pieces found by the leader's session into the transfer, so that any peer can deliver them.
+    pub(super) fn collect_pieces(&mut self, peer: &Peer) {
+        let Some(session) = self.peers.get_mut(peer).and_then(|state| state.session.as_mut()) else { return };
+        if let Some(transfer) = self.asking.transfer.as_mut().filter(|transfer| transfer.leader == *peer) {
+            session.pieces.drain(..).for_each(|piece| transfer.add(piece));
+        }
+    }
+
+    /// The cuts of a page by which the rest of a range is to be divided.
+    pub(super) fn cuts<'a>(&self, page: &'a Page) -> &'a [Key] {
+        let many = self.asking.transfer.as_ref().is_some_and(|transfer| transfer.pieces.len() >= MAX_PIECES);
+        if many { undivided(&page.cuts) } else { &page.cuts }
+    }
+
+    /// Handles a page of a piece. What remains of the piece goes back into the transfer.
+    pub(super) fn took_piece(&mut self, peer: &Peer, piece: Piece, page: &Page) -> Result<(), Abort> {
+        let leads = self.asking.transfer.as_ref().is_some_and(|transfer| transfer.leader == *peer);
+        let rest = remaining(piece, page, self.cuts(page), leads);
+        let taken = match &rest {
+            Ok(rest) => {
+                // The page has answered the part of the piece above the rest.
+                let from = rest.first().map_or(piece.from, |newest| newest.below);
+                self.take_page(peer, &page.messages, &[Want::all(Piece { from, ..piece })])
+            }
+            Err(abort) => Err(*abort),
+        };
+        if let Some(transfer) = &mut self.asking.transfer {
+            rest.unwrap_or_else(|_| vec![piece]).into_iter().for_each(|piece| transfer.add(piece));
+        }
+        taken
+    }
+
+    /// Sends the next requests of the transfer, as far as the store keeps up.
+    pub(super) fn pump(&mut self) {
+        let Some(transfer) = &self.asking.transfer else { return };
+        let leader = transfer.leader.clone();
+        self.pump_leader(&leader);
+        self.recruit();
+        let Some(transfer) = &self.asking.transfer else { return };
+        for helper in transfer.helpers.clone() {
+            self.pump_helper(&helper);
+        }
+        self.finish_transfer();
+    }
+
+    /// How many session requests are in flight to a peer.
+    fn flying(&self, peer: &Peer) -> usize {
+        self.peers.get(peer).and_then(|state| state.session.as_ref()).map_or(0, |session| session.in_flight)
+    }
+
+    /// Whether one more request may be sent to the peer.
+    fn may_ask(&self, peer: &Peer) -> bool {
+        let (Some(transfer), Some(state)) = (&self.asking.transfer, self.peers.get(peer)) else { return false };
+        let bytes = |peer: &Peer| self.peers.get(peer).map_or(0, |state| state.window.expected()) * self.flying(peer);
+        let peers = transfer.peers();
+        let (window, here, all) = (&state.window, bytes(peer), peers.iter().map(bytes).sum::<usize>());
+        let requests = if self.is_careful(peer) && peers.len() == 1 { 1 } else { window.requests() };
+        let most = if self.is_talked() { MAX_PAGE.max(window.under_way()) } else { MAX_WINDOW };
+        self.flying(peer) < requests
+            && here + window.expected() <= MAX_WINDOW / peers.len()
+            && all + window.expected() <= most
+            && self.uncommitted_bytes < self.most_uncommitted()
+    }
+
+    /// Whether gossip has brought something new within the last [`TALKING`].
+    fn is_talked(&self) -> bool {
+        self.asking.heard_at.is_some_and(|at| self.now.mono < at + TALKING)
+    }
+
+    /// How many bytes may wait for the store before offers are refused.
+    pub(super) fn most_offered(&self) -> usize {
+        if self.is_talked() { OFFERED_WHILE_TALKING } else { MAX_UNCOMMITTED }
+    }
+
+    /// Whether so many received messages wait for the store that the driver should not pass on further input from
+    /// peers.
+    ///
+    /// In the driver's queue, messages from other peers can still overtake that input. Behind the messages that wait
+    /// for the store, they no longer can. Input from this node's user is always accepted.
+    pub fn is_behind(&self) -> bool {
+        self.uncommitted_bytes >= self.most_uncommitted()
+    }
+
+    /// How many bytes may wait for the store before nothing more is requested.
+    fn most_uncommitted(&self) -> usize {
+        if self.is_talked() { UNCOMMITTED_WHILE_TALKING } else { MAX_UNCOMMITTED }
+    }
+
+    /// Whether the peer must be sent one request at a time, without helpers.
+    fn is_careful(&self, peer: &Peer) -> bool {
+        let session = self.peers.get(peer).and_then(|state| state.session.as_ref());
+        session.is_some_and(|session| session.careful)
+    }
+
+    fn pump_leader(&mut self, peer: &Peer) {
+        while self.may_ask(peer) {
+            let Some(state) = self.peers.get_mut(peer) else { return };
+            let (Some(session), page) = (&mut state.session, state.window.page()) else { return };
+            let newest_piece = self
+                .asking
+                .transfer
+                .as_ref()
+                .and_then(|transfer| transfer.pieces.last_key_value())
+                .map(|(from, _)| *from);
+            let first_search = session.careful && session.is_newest_a_region(newest_piece);
+            if first_search && let Some((asked, request)) = session.next_nodes(&self.room, page) {
+                session.in_flight += 1;
+                self.ask(peer, InFlight::Session(asked), request);
+            } else if newest_piece > session.newest_want() {
+                self.ask_piece(peer);
+            } else if let Some((asked, request)) = session.next_fetch(&self.room, page) {
+                session.in_flight += 1;
+                self.ask(peer, InFlight::Session(asked), request);
+            } else if session.offers.may_go() {
+                let keys = session.offers.next(&self.room, page);
+                if !keys.is_empty() {
+                    session.in_flight += 1;
+                    let nonce = session.nonce();
+                    self.read_offer(peer, nonce, keys, page);
+                }
+            } else if let Some((asked, request)) = session.next_nodes(&self.room, page) {
+                session.in_flight += 1;
+                self.ask(peer, InFlight::Session(asked), request);
+            } else if session.newest_want().is_none() {
+                // Nothing is left to request. Otherwise `next_nodes` has turned its regions into ranges, which the next
+                // iteration fetches.
+                return;
+            }
+        }
+    }
+
+    fn pump_helper(&mut self, peer: &Peer) {
+        while self.may_ask(peer) && self.asking.transfer.as_ref().is_some_and(|transfer| !transfer.pieces.is_empty()) {
+            self.ask_piece(peer);
+        }
+        if self.flying(peer) == 0 && self.uncommitted_bytes < MAX_UNCOMMITTED {
+            // The helper has no open request and gets no further one: release it.
+            self.end_session(peer);
+        }
+    }
+
+    fn ask_piece(&mut self, peer: &Peer) {
+        let Some(transfer) = &mut self.asking.transfer else { return };
+        let Some(piece) = transfer.take() else { return };
+        // None of the piece was held when it was found, so others have delivered part of it. The next hello finds what
+        // is still missing.
+        if piece.held(&self.room) >= OVERTAKEN {
+            return self.overtaken();
+        }
+        let Some(state) = self.peers.get_mut(peer) else { return };
+        let Some(session) = &mut state.session else { return };
+        session.in_flight += 1;
+        let items = vec![Wanted::Range(Want::all(piece).range)];
+        let fetch = Fetch::limited(session.handle, transfer.upper, session.nonce(), items, state.window.page());
+        self.ask(peer, InFlight::Session(Asked::Piece(piece)), Request::Fetch(fetch));
+    }
+
+    /// Notes that others have delivered some of the transfer's messages, so that the leader is not blamed for bringing
+    /// less.
+    pub(super) fn overtaken(&mut self) {
+        let leader = self.asking.transfer.as_ref().map(|transfer| &transfer.leader);
+        let leader = leader.and_then(|leader| self.peers.get_mut(leader));
+        if let Some(session) = leader.and_then(|state| state.session.as_mut()) {
+            session.overtaken = true;
+        }
+    }
+
+    /// Asks other peers to help, as long as there are enough pieces for them.
+    fn recruit(&mut self) {
+        loop {
+            let Some(transfer) = &self.asking.transfer else { return };
+            let busy = transfer.helpers.len();
+            let one_by_one = self.is_talked() || self.is_careful(&transfer.leader);
+            if busy >= MAX_HELPERS || transfer.pieces.len() < PIECES_FOR_HELPER || one_by_one {
+                return;
+            }
+            let now = self.now.mono;
+            let enough = self.peers.get(&transfer.leader).map_or(0, |state| state.count / 16 * 15);
+            let able: Vec<Peer> = self
+                .peers
+                .iter()
+                .filter(|(_, state)| state.handle().is_some() && state.session.is_none())
+                .filter(|(_, state)| state.count >= enough && state.avoid_until <= now && state.no_help_until <= now)
+                .map(|(peer, _)| peer.clone())
+                .collect();
+            let chosen = self.random() as usize % able.len().max(1);
+            let Some(helper) = able.get(chosen).cloned() else { return };
+            let nonce = self.random();
+            let upper = self.asking.transfer.as_ref().map_or(Timestamp::MAX, |transfer| transfer.upper);
+            if let Some(state) = self.peers.get_mut(&helper)
+                && let Some(handle) = state.handle()
+                && let Some(transfer) = &mut self.asking.transfer
+            {
+                let owed = state.take_bill(now);
+                state.session = Some(Session::new(handle, nonce, upper, owed, now));
+                transfer.helpers.insert(helper);
+            }
+        }
+    }
+
+    /// Once all known differences are settled, asks the leader whether there are others.
+    fn finish_transfer(&mut self) {
+        let Some(transfer) = &self.asking.transfer else { return };
+        if !transfer.pieces.is_empty() || !transfer.helpers.is_empty() {
+            return;
+        }
+        let leader = transfer.leader.clone();
+        let session = self.peers.get(&leader).and_then(|state| state.session.as_ref());
+        if session.is_some_and(Session::is_done) {
+            self.finish_round(&leader);
+        }
+    }
+
+    /// Takes a peer out of the transfer because its session is over. Its unfinished pieces go back, so that other peers
+    /// are asked for them. If it was the leader, a helper takes over.
+    pub(super) fn leave_transfer(&mut self, peer: &Peer, received: u64, unfinished: Vec<Piece>) {
+        let Some(transfer) = &mut self.asking.transfer else { return };
+        if !transfer.includes(peer) {
+            return;
+        }
+        unfinished.into_iter().for_each(|piece| transfer.add(piece));
+        if transfer.helpers.remove(peer) {
+            transfer.helped += received;
+            return;
+        }
+        match transfer.helpers.pop_first() {
+            Some(helper) => transfer.leader = helper,
+            None => self.asking.transfer = None,
+        }
+    }
+
+    /// Ends a transfer that has had its turn, if other peers are waiting. Nothing is lost, because all progress is in
+    /// the set.
+    pub(super) fn take_turns(&mut self) {
+        let now = self.now.mono;
+        let transfer = self.asking.transfer.as_ref().filter(|transfer| transfer.since + SHORT_TURN <= now);
+        let Some((since, peers)) = transfer.map(|transfer| (transfer.since, transfer.peers())) else { return };
+        let waiting = self.waiting();
+        let many = waiting.len() > PEERS_A_ROUND;
+        let turn = if many { (OF_MANY / waiting.len() as u32).max(SHORT_TURN) } else { TURN };
+        if waiting.is_empty() || now < since + turn {
+            return;
+        }
+        for peer in &peers {
+            self.end_session(peer);
+        }
+        self.pass_turn(&peers, waiting);
+    }
+
+    /// The peers without a session that may hold something else.
+    pub(super) fn waiting(&self) -> Vec<Peer> {
+        let (now, root) = (self.now.mono, self.room.fingerprint());
+        let able = self
+            .peers
+            .iter()
+            .filter(|(_, state)| state.handle().is_some() && state.session.is_none() && state.avoid_until <= now);
+        able.filter(|(_, state)| state.agreed != Some(root)).map(|(peer, _)| peer.clone()).collect()
+    }
+
+    /// Gives the next turn to one of the waiting peers, and leaves those alone that have just had theirs.
+    pub(super) fn pass_turn(&mut self, had: &[Peer], mut waiting: Vec<Peer>) {
+        let until = self.now.mono + REST;
+        for peer in had {
+            if let Some(state) = self.peers.get_mut(peer) {
+                state.avoid_until = state.avoid_until.max(until);
+            }
+        }
+        let next = if waiting.len() > PEERS_A_ROUND {
+            // Every other turn goes to one of the peers that have been here longest, because the many may all belong to
+            // one attacker.
+            self.asking.longest_had_it = !self.asking.longest_had_it;
+            let longest = self.asking.longest_had_it;
+            self.next_of(&waiting, longest, |state| state.turn_at)
+        } else {
+            self.random() as usize % waiting.len()
+        };
+        let next = waiting.swap_remove(next);
+        if let Some(state) = self.peers.get_mut(&next) {
+            state.turn_at = self.now.mono;
+        }
+        self.start_session(&next);
+    }
+
+    /// Ends a session. If its peer led the transfer and many others wait, also chooses which of them is next. Otherwise
+    /// the turn would go to whichever peer answers first.
+    pub(super) fn end_turn(&mut self, peer: &Peer) {
+        let had = self.asking.transfer.as_ref().is_some_and(|transfer| transfer.leader == *peer);
+        self.end_session(peer);
+        if had && self.asking.transfer.is_none() {
+            let mut waiting = self.waiting();
+            waiting.retain(|other| other != peer);
+            if waiting.len() > PEERS_A_ROUND {
+                self.pass_turn(&[], waiting);
+            }
+        }
+    }
+
+    /// Ends the sessions of a transfer that makes no progress, so that other peers get their turn.
+    pub(super) fn leave_stuck(&mut self) {
+        let peers = self.asking.transfer.as_ref().map(Transfer::peers).unwrap_or_default();
+        // While this node's store is behind, the lack of progress is not the peers' fault.
+        if self.uncommitted_bytes >= self.most_uncommitted() {
+            for peer in peers {
+                if let Some(session) = self.peers.get_mut(&peer).and_then(|state| state.session.as_mut()) {
+                    session.waited(self.now.mono);
+                }
+            }
+            return;
+        }
+        for peer in peers {
+            let session = self.peers.get(&peer).and_then(|state| Some((state.session.as_ref()?, state.window.slack())));
+            if session.is_none_or(|(session, slack)| session.is_stuck(self.now.mono, slack)) {
+                self.abort(&peer, Abort::Fruitless);
+            }
+        }
+    }
+}
+
+/// What remains of a piece after a page, divided by these cuts. `leads` tells whether the page came from the leader.
+fn remaining(piece: Piece, page: &Page, cuts: &[Key], leads: bool) -> Result<Vec<Piece>, Abort> {
+    if page.messages.is_empty() {
+        // Some peer claimed that there are messages, but this one has none of them. As a helper it is useless. A leader
+        // may have taken over from the peer that made the claim, so it is not to blame, and the closing hello asks it
+        // anyway.
+        return if leads { Ok(Vec::new()) } else { Err(Abort::Fruitless) };
+    }
+    match page.done {
+        0 if cuts.is_empty() => Ok(vec![piece]),
+        0 => pieces(piece, cuts),
+        // The page limit counts as an item.
+        1 | 2 => Ok(Vec::new()),
+        _ => Err(Abort::Offence("a page of more than was asked")),
+    }
+}
+
+/// Only the first cut, which leaves what remains of a range in one piece.
+pub(crate) fn undivided(cuts: &[Key]) -> &[Key] {
+    cuts.get(..1).unwrap_or(cuts)
+}
+
+/// Divides what remains of a range below its cuts into pieces.
+pub(crate) fn pieces(whole: Piece, cuts: &[Key]) -> Result<Vec<Piece>, Abort> {
+    let mut above = whole.below;
+    let mut pieces = Vec::new();
+    for (n, cut) in cuts.iter().enumerate() {
+        if *cut > above || (n > 0 && *cut == above) {
+            return Err(Abort::Offence("cuts that do not descend"));
+        }
+        above = *cut;
+        let from = cuts.get(n + 1).copied().unwrap_or(whole.from).max(whole.from);
+        if from < *cut {
+            pieces.push(Piece { from, below: *cut });
+        }
+    }
+    Ok(pieces)
+}
+
+/// Returns the range as a piece, cut off at the session's upper end, if all of its messages are wanted.
+pub(crate) fn whole(range: &Range, upper: Timestamp) -> Option<Piece> {
+    let (from, below) = range.bounds(last_key(upper));
+    let plain = matches!(&range.filter, Filter::Except(list) if list.is_empty());
+    plain.then_some(Piece { from, below })
+}

@@ -1,0 +1,30 @@
+//! `distchat addresses`: the addresses that this profile remembers.
+
+use clap::Args;
+use distchat_node::Multiaddr;
+
+use super::Context;
+use crate::client::report::Report;
+use crate::client::{address, execute};
+use crate::process::exit::Failure;
+
+/// List the remembered addresses, or forget one.
+///
+/// An address that has worked with /connect is dialled again in later runs, and so is that of a member on another network.
+/// It is forgotten when it has not worked for 30 days.
+#[derive(Args, Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Addresses {
+    /// Forget this address, and stop dialling it
+    #[arg(long, value_name = "ADDR", value_parser = address::remote)]
+    forget: Option<Multiaddr>,
+}
+
+impl Addresses {
+    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+        let report = match &self.forget {
+            Some(address) => execute::forget(&context.client, address.clone()).await?,
+            None => Report::Addresses(context.client.remembered().await?),
+        };
+        context.say(&report).await
+    }
+}

@@ -1,0 +1,174 @@
+//! What a command works with: the node, the options, and the output.
+
+use std::time::Duration;
+
+use distchat_node::RoomName;
+
+use crate::cli::args::Args;
+use crate::client::printer::Printer;
+use crate::client::report::Report;
+use crate::client::rpc::{Client, Room};
+use crate::client::session;
+use crate::process::exit::Failure;
+use crate::process::output::Closed;
+
+/// The node, options and output of a command.
+pub(crate) struct Context {
+    pub(crate) client: Client,
+    pub(crate) args: Args,
+    pub(super) printer: Printer,
+}
+
+impl Context {
+    pub(crate) fn new(client: Client, args: Args, printer: Printer) -> Self {
+        Self { client, args, printer }
+    }
+
+    /// Tells the user something, and waits until the text is on its way. So a command never runs ahead of a slow
+    /// reader.
+    pub(super) async fn say(&mut self, report: &Report) -> Result<(), Failure> {
+        self.tell(report).await.map_err(ended_by)
+    }
+
+    /// Like [`Self::say`], for commands that do more than print: they continue even if nobody reads their output.
+    pub(super) async fn mention(&mut self, report: &Report) -> Result<(), Failure> {
+        match self.tell(report).await {
+            Err(Closed::ByReader) => {
+                // Discard it, since much more may follow.
+                self.printer.stdout.forget();
+                Ok(())
+            }
+            told => told.map_err(ended_by),
+        }
+    }
+
+    async fn tell(&mut self, report: &Report) -> Result<(), Closed> {
+        self.printer.say(report);
+        while self.printer.stdout.is_pending() {
+            self.printer.stdout.send().await?;
+        }
+        Ok(())
+    }
+
+    /// Shows the warnings about the profile. If another program runs the node, that one has shown them.
+    pub(crate) async fn warn(&mut self) -> Result<(), Failure> {
+        if self.client.attached_to().is_none() {
+            for message in self.client.warnings() {
+                self.mention(&Report::Error { code: "profile".into(), message }).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Opens a room to read its history, which it must have here. This is only a visit: what a user only reads does not
+    /// stay in their chats.
+    pub(super) async fn open_stored(&mut self, name: &RoomName) -> Result<Room, Failure> {
+        let stored = self.client.stored_rooms().await?;
+        if !stored.iter().any(|room| room.name == *name) {
+            let message = format!("this profile has no room {name}: `distchat rooms` lists its rooms");
+            self.say(&Report::Error { code: "no-such-room".into(), message }).await?;
+            return Err(Failure::nothing());
+        }
+        Ok(self.client.visit_room(name).await?)
+    }
+
+    /// Gives others time to fetch what was sent, if the node ends with this command.
+    pub(super) async fn linger(&self) {
+        if self.client.attached_to().is_none() {
+            // Either way, the messages are on disk, and are sent when this profile runs again.
+            let _ = tokio::time::timeout(self.args.linger, session::delivered(self.client.clone())).await;
+        }
+    }
+
+    /// Gives a node that was started for this command time to find others.
+    pub(super) async fn look_around(&self) {
+        const LOOK: Duration = Duration::from_millis(50);
+        if self.client.attached_to().is_none() {
+            let found = async {
+                while self.client.peers().is_empty() {
+                    tokio::time::sleep(LOOK).await;
+                }
+                // Other nodes answer at about the same time.
+                tokio::time::sleep(self.args.linger.min(Duration::from_secs(1))).await;
+            };
+            let _ = tokio::time::timeout(self.args.linger, found).await;
+        }
+    }
+
+    /// Stops the node if it runs in this process, and waits until all output has been written.
+    pub(crate) async fn close(mut self) -> Result<(), Failure> {
+        self.client.shutdown().await;
+        self.printer.stdout.finish().await.map_err(ended_by)
+    }
+}
+
+/// Returns what the end of the output means for a command.
+fn ended_by(closed: Closed) -> Failure {
+    match closed {
+        Closed::ByReader => Failure::unread(),
+        Closed::Failed(error) => Failure::unexpected(format!("cannot write to stdout: {error}")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::ffi::OsString;
+    use std::io::{ErrorKind, Write};
+
+    use distchat_node::Config;
+
+    use super::*;
+    use crate::cli::args;
+    use crate::client::printer::View;
+    use crate::client::rpc::Face;
+    use crate::client::testing::room_name;
+    use crate::process::diagnostics::Diagnostics;
+    use crate::process::exit::UNCONFIRMED;
+    use crate::process::output::Output;
+
+    /// A pipe whose reader has gone.
+    struct Unread;
+
+    impl Write for Unread {
+        fn write(&mut self, _bytes: &[u8]) -> std::io::Result<usize> {
+            Err(ErrorKind::BrokenPipe.into())
+        }
+
+        fn flush(&mut self) -> std::io::Result<()> {
+            Ok(())
+        }
+    }
+
+    /// Returns a command, and a desk whose output nobody reads.
+    async fn unread(line: &str) -> (Context, crate::cli::commands::Verb) {
+        let line = line.split(' ').map(OsString::from).collect::<Vec<_>>();
+        let args = args::of(&args::parse(&line).unwrap()).unwrap();
+        let verb = args.verb.clone().unwrap();
+        let config = Config { memory: true, offline: true, ..Config::default() };
+        let client = Client::start(config, Face::Command).await.unwrap();
+        let mut printer = Printer::to(Output::to(Unread), View::Json, Diagnostics::kept(1).0);
+        printer.stdout.push("somebody reads this, and goes");
+        printer.stdout.finish().await.unwrap_err();
+        printer.stdout.forget();
+        (Context::new(client, args, printer), verb)
+    }
+
+    #[tokio::test]
+    async fn what_is_said_is_waited_for_though_nobody_reads_about_it() {
+        let (mut context, verb) = unread("distchat --json send general --wait 1 --timeout 0.01 hello").await;
+        let failure = verb.run(&mut context).await.unwrap_err();
+        assert_eq!(failure.code, UNCONFIRMED, "{failure:?}");
+        let room = context.client.open_room(&room_name("general")).await.unwrap();
+        assert_eq!(room.messages(10).await.unwrap().len(), 1);
+        assert!(!context.printer.stdout.is_pending());
+        assert_eq!(context.close().await.unwrap_err().code, 0);
+    }
+
+    #[tokio::test]
+    async fn a_history_is_judged_to_its_end_though_nobody_reads_about_it() {
+        let (mut context, verb) = unread("distchat --json verify").await;
+        context.client.open_room(&room_name("general")).await.unwrap().broadcast("hello").await.unwrap();
+        verb.run(&mut context).await.unwrap();
+        context.client.shutdown().await;
+    }
+}

@@ -1,0 +1,40 @@
+//! `distchat daemon`: runs a node for other programs.
+
+use super::Context;
+use crate::client::report::Report;
+use crate::client::rpc::Told;
+use crate::client::session;
+use crate::process::exit::Failure;
+use distchat_node::Event;
+
+/// Runs until a signal ends it. Prints only that it runs, and what a person should know.
+pub(super) async fn run(context: &mut Context) -> Result<(), Failure> {
+    let mut events = context.client.events().await;
+    let outcome = session::open(context.client.clone(), context.args.rooms.clone(), None).await;
+    context
+        .say(&Report::Ready {
+            author: context.client.author(),
+            peer_id: context.client.peer_id(),
+            name: context.client.profile().to_owned(),
+            listen: context.client.listeners(),
+        })
+        .await?;
+    for report in &outcome.reports {
+        context.say(report).await?;
+    }
+    if let Some(failure) = outcome.failure {
+        return Err(Failure::unexpected(failure));
+    }
+    while let Some(told) = events.next().await {
+        let worth_telling = matches!(
+            &told,
+            Told::Event(Event::Room { .. } | Event::ClockOff { .. } | Event::Forked { .. } | Event::Warning { .. })
+        );
+        if let Told::Event(event) = told
+            && worth_telling
+        {
+            context.say(&Report::Event(event)).await?;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,149 @@
+//! `distchat export`: writes a room to a file.
+
+use std::fs::File;
+use std::io::{BufWriter, ErrorKind, IsTerminal, Write};
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use distchat_node::RoomName;
+use distchat_node::bundle::Writer;
+
+use super::Context;
+use super::progress::Progress;
+use crate::client::report::Report;
+use crate::client::rpc::{Bytes, Room};
+use crate::process::exit::Failure;
+
+/// Write a room to a file, for example to carry it on a USB stick.
+///
+/// The messages are signed, so an import accepts only what their authors wrote.
+#[derive(Args, Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Export {
+    /// The room to export
+    #[arg(value_name = "ROOM", value_parser = RoomName::parse)]
+    target: RoomName,
+
+    /// Write to this file instead of stdout; an existing file is replaced once everything is written
+    #[arg(short, long, value_name = "FILE")]
+    output: Option<PathBuf>,
+}
+
+/// Where the bundle is written: to a temporary file beside the final one, or to stdout.
+enum To {
+    File { file: BufWriter<File>, path: PathBuf, part: PathBuf },
+    Stdout(BufWriter<std::io::Stdout>),
+}
+
+impl Write for To {
+    fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
+        match self {
+            Self::File { file, .. } => file.write(bytes),
+            Self::Stdout(stdout) => stdout.write(bytes),
+        }
+    }
+
+    fn flush(&mut self) -> std::io::Result<()> {
+        match self {
+            Self::File { file, .. } => file.flush(),
+            Self::Stdout(stdout) => stdout.flush(),
+        }
+    }
+}
+
+impl To {
+    fn open(path: Option<&Path>) -> std::io::Result<Self> {
+        let Some(path) = path else { return Ok(Self::Stdout(BufWriter::new(std::io::stdout()))) };
+        let mut part = path.as_os_str().to_owned();
+        part.push(".part");
+        let part = PathBuf::from(part);
+        Ok(Self::File { file: BufWriter::new(File::create(&part)?), path: path.to_owned(), part })
+    }
+
+    /// Moves the file into place once it is on disk. When this returns, its name is on disk as well.
+    fn finish(self) -> std::io::Result<()> {
+        match self {
+            Self::File { file, path, part } => {
+                file.into_inner().map_err(std::io::IntoInnerError::into_error)?.sync_all()?;
+                std::fs::rename(part, &path)?;
+                sync_name(&path)
+            }
+            Self::Stdout(mut stdout) => stdout.flush(),
+        }
+    }
+}
+
+/// Makes the name of a file durable. Some file systems cannot do that, and some directories cannot be opened although
+/// they can be written to. The file is there all the same.
+fn sync_name(path: &Path) -> std::io::Result<()> {
+    if !cfg!(unix) {
+        return Ok(());
+    }
+    let directory = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    match File::open(directory).and_then(|directory| directory.sync_all()) {
+        Err(error)
+            if matches!(
+                error.kind(),
+                ErrorKind::InvalidInput | ErrorKind::Unsupported | ErrorKind::PermissionDenied
+            ) =>
+        {
+            tracing::debug!(directory = %directory.display(), %error, "a directory cannot be synced");
+            Ok(())
+        }
+        synced => synced,
+    }
+}
+
+impl Export {
+    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+        if self.output.is_none() && std::io::stdout().is_terminal() {
+            return Err(Failure::usage("the output is binary: write it to a file with -o FILE".to_owned()));
+        }
+        let room = context.open_stored(&self.target).await?;
+        let path = self.output.clone();
+        let failed = |error: std::io::Error| match (&self.output, error.kind()) {
+            (None, std::io::ErrorKind::BrokenPipe) => Failure::unread(),
+            (None, _) => Failure::unexpected(format!("cannot write to stdout: {error}")),
+            (Some(path), _) => Failure::unexpected(format!("{} cannot be written: {error}", path.display())),
+        };
+        let to = blocking(move || To::open(path.as_deref())).await.map_err(failed)?;
+        let messages = self.write(&room, to).await?.map_err(failed)?;
+        // In JSON this report would go to stdout, where the bundle is.
+        let file = self.output.as_ref().map(|path| path.display().to_string());
+        if file.is_some() || !context.args.json {
+            context.say(&Report::Exported { room: self.target.clone(), messages, file }).await?;
+        }
+        Ok(())
+    }
+
+    /// Writes all pages, and returns the number of messages.
+    async fn write(&self, room: &Room, to: To) -> Result<std::io::Result<u64>, Failure> {
+        let of = room.fingerprint().await?.messages;
+        let progress = Progress::new(self.target.as_str(), of);
+        let (mut writer, mut before) = (Writer::new(to, self.target.clone()), None);
+        loop {
+            let page = room.export(before).await?;
+            let written = blocking(move || {
+                for Bytes(message) in &page.messages {
+                    writer.push(message)?;
+                }
+                Ok(writer)
+            });
+            writer = match written.await {
+                Ok(writer) => writer,
+                Err(error) => return Ok(Err(error)),
+            };
+            progress.set(writer.messages(), of.max(writer.messages()));
+            before = page.next;
+            if before.is_none() {
+                let messages = writer.messages();
+                let finished = blocking(move || writer.finish()?.finish().map(|()| messages)).await;
+                return Ok(finished);
+            }
+        }
+    }
+}
+
+/// Does blocking I/O without holding up other tasks.
+async fn blocking<T: Send + 'static>(work: impl FnOnce() -> std::io::Result<T> + Send + 'static) -> std::io::Result<T> {
+    tokio::task::spawn_blocking(work).await.unwrap_or_else(|error| Err(std::io::Error::other(error)))
+}

@@ -1,0 +1,16 @@
+//! `distchat id`: prints who the user is.
+
+use super::Context;
+use crate::client::report::Report;
+use crate::process::exit::Failure;
+
+pub(super) async fn run(context: &mut Context) -> Result<(), Failure> {
+    let client = &context.client;
+    let report = Report::Id {
+        author: client.author(),
+        profile: client.profile().to_owned(),
+        directory: client.directory().map(ToOwned::to_owned),
+        process: client.attached_to(),
+    };
+    context.say(&report).await
+}

@@ -1,0 +1,67 @@
+//! `distchat peers`: the nodes that are connected.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use clap::Args;
+use distchat_node::{RoomId, RoomName};
+
+use super::Context;
+use super::rooms::SEEN;
+use crate::client::execute;
+use crate::client::report::Report;
+use crate::process::exit::Failure;
+use crate::tui;
+
+/// How often to check whether the peers have proven who they are.
+const LOOK: Duration = Duration::from_millis(50);
+
+/// List the connected peers.
+///
+/// If no node is running, this starts one, which looks for peers for up to --linger seconds. You see who a peer is only
+/// if you are in a room together. So this node visits the rooms given with --room, or else those that you were in when you
+/// last closed the chat.
+#[derive(Args, Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Peers {}
+
+impl Peers {
+    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+        context.look_around().await;
+        // A node that was running before has the rooms open that its user wants.
+        if context.client.attached_to().is_none() {
+            meet(context).await?;
+        }
+        let peers = execute::peers(&context.client).await;
+        context.say(&peers).await
+    }
+}
+
+/// Visits those of the user's rooms that peers are in: only there do they prove who they are. They see the user come, so
+/// a room that the user has left is not visited.
+async fn meet(context: &mut Context) -> Result<(), Failure> {
+    let rooms = match context.client.directory() {
+        _ if context.args.rooms_are_given => context.args.rooms.clone(),
+        Some(directory) => tui::open_rooms(directory).await,
+        None => Vec::new(),
+    };
+    let by_topic = rooms.into_iter().map(|name| (RoomId::of(&name).topic().short(), name));
+    let mut rooms: BTreeMap<String, RoomName> = by_topic.collect();
+    let mut shared = Vec::new();
+    for seen in context.client.seen_rooms(SEEN).await? {
+        let Some(name) = rooms.remove(&seen.topic) else { continue };
+        match context.client.visit_room(&name).await {
+            Ok(_) => shared.push((name, seen.peers)),
+            Err(problem) => context.say(&Report::from(problem)).await?,
+        }
+    }
+    let client = &context.client;
+    let met = |(name, peers): &(_, usize)| client.room_info(name).is_some_and(|info| info.peers >= *peers);
+    let meeting = async {
+        while !shared.iter().all(met) {
+            tokio::time::sleep(LOOK).await;
+        }
+    };
+    // Somebody may only pretend to be in a room.
+    let _ = tokio::time::timeout(context.args.linger, meeting).await;
+    Ok(())
+}

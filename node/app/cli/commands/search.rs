@@ -1,0 +1,70 @@
+//! `distchat search`: finding messages in all rooms.
+
+use std::time::{Duration, Instant};
+
+use clap::Args;
+use distchat_node::Found;
+
+use super::Context;
+use super::progress::Progress;
+use crate::client::report::Report;
+use crate::client::rpc::MAX_FOUND;
+use crate::process::exit::Failure;
+
+/// How often to check whether the index is complete.
+const LOOK: Duration = Duration::from_millis(100);
+/// How long to wait for an index that makes no progress: the disk may be full.
+const PATIENCE: Duration = Duration::from_secs(10);
+
+/// Find messages in all rooms.
+///
+/// If messages have yet to be indexed, for example after an import, this waits until they are. A node that is running
+/// already indexes them in the background: then this prints what is found so far.
+#[derive(Args, Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Search {
+    /// Words that a message must all contain; of the last one, the beginning is enough
+    #[arg(required = true)]
+    words: Vec<String>,
+
+    /// Print only the newest N messages found, at most 1000
+    #[arg(short = 'n', value_name = "N", default_value_t = 50)]
+    newest: usize,
+}
+
+impl Search {
+    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+        let found = self.find(context).await?;
+        let (nothing, incomplete) = (found.hits.is_empty(), found.indexing.is_some());
+        let cut = self.newest > MAX_FOUND && found.hits.len() == MAX_FOUND;
+        context.say(&Report::Found(found)).await?;
+        if cut {
+            let message = format!("only the newest {MAX_FOUND} are shown: add words to find others");
+            context.say(&Report::Notice(message)).await?;
+        }
+        match (nothing, incomplete) {
+            (true, true) => Err(Failure::unexpected("nothing was found so far; try again later".to_owned())),
+            (true, false) => Err(Failure::nothing()),
+            (false, _) => Ok(()),
+        }
+    }
+
+    /// Searches. A node that was started for this command has only begun to build the index, and would never get further
+    /// if each command ended at once, so this waits until the index is complete. Any other node completes it by itself,
+    /// which may take long while much is written there.
+    async fn find(&self, context: &Context) -> Result<Found, Failure> {
+        let words = self.words.join(" ");
+        let waits = context.client.attached_to().is_none();
+        let (mut progress, mut done, mut since) = (None, 0, Instant::now());
+        loop {
+            let found = context.client.search(&words, self.newest).await?;
+            let Some(indexing) = found.indexing.filter(|_| waits) else { return Ok(found) };
+            if indexing.done != done {
+                (done, since) = (indexing.done, Instant::now());
+            } else if since.elapsed() > PATIENCE {
+                return Ok(found);
+            }
+            progress.get_or_insert_with(|| Progress::new("indexing", indexing.of)).set(done, indexing.of);
+            tokio::time::sleep(LOOK).await;
+        }
+    }
+}

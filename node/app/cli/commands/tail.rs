@@ -1,0 +1,243 @@
+//! `distchat tail`: prints the newest messages of a room, and those that follow.
+
+use std::collections::{BTreeSet, HashSet};
+use std::sync::Arc;
+
+use clap::Args;
+use distchat_node::{Event, Key, Message, MessageId, RoomName, Timestamp};
+
+use super::Context;
+use super::catch_up::CatchUp;
+use super::history::{show, since_then};
+use super::span::Moment;
+use crate::client::report::Report;
+use crate::client::rpc::{Room, Told};
+use crate::process::exit::Failure;
+
+/// How many messages are kept that a new node reports before it is ready. Further ones are printed at once.
+const BETWEEN: usize = 4096;
+/// How many printed messages with a date in the future are remembered. Beyond that, the latest are printed again after
+/// a gap.
+const AHEAD: usize = 4096;
+/// How many messages are read at once in search of one that is not dated in the future.
+const LOOK: usize = 256;
+const BEFORE_ALL: Key = Key { time: Timestamp(0), id: MessageId([0; 32]) };
+
+/// Print the newest messages of a room, and with -f also new ones as they arrive.
+#[derive(Args, Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Tail {
+    /// The room to read
+    #[arg(value_name = "ROOM", value_parser = RoomName::parse)]
+    target: RoomName,
+
+    /// Start with the newest N messages
+    #[arg(short = 'n', value_name = "N", default_value_t = 10, conflicts_with = "since")]
+    newest: usize,
+
+    /// Start with all messages since WHEN, such as 2h (ago) or 2026-11-23
+    #[arg(long, value_name = "WHEN", value_parser = Moment::parse)]
+    since: Option<Moment>,
+
+    /// Keep printing new messages, in the order in which they arrive
+    #[arg(short, long)]
+    follow: bool,
+
+    #[command(flatten)]
+    catch_up: CatchUp,
+}
+
+impl Tail {
+    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+        // Subscribe before reading anything, so that no message is missed in between.
+        let events = context.client.events().await;
+        let (room, caught_up) = if self.follow && !self.catch_up.sync {
+            // It need not be stored here yet: somebody may begin to write in it.
+            (context.client.visit_room(&self.target).await?, Ok(()))
+        } else {
+            self.catch_up.open(context, &self.target).await?
+        };
+        // What was fetched meanwhile is history, and not to be followed.
+        let events = if self.catch_up.sync { context.client.events().await } else { events };
+        let mut printed = Printed::default();
+        match self.since {
+            Some(since) => {
+                printed.last = since.place();
+                since_then(context, &room, since.place(), None, |message| printed.read(message)).await?;
+            }
+            None => {
+                // Read at least one message, even if none is to be printed: it tells where to continue.
+                let messages = room.messages(self.newest.max(1)).await?;
+                if self.follow {
+                    printed.last = newest_before_now(&room, &messages).await?;
+                }
+                messages.iter().for_each(|message| _ = printed.read(message));
+                let messages = if self.newest == 0 { Vec::new() } else { messages };
+                show(context, &room, messages).await?;
+            }
+        }
+        if self.follow { follow(context, &room, events, printed).await } else { caught_up }
+    }
+}
+
+/// Returns the key of the newest message that is not dated in the future. `newest` holds the newest messages of the
+/// room.
+async fn newest_before_now(room: &Room, newest: &[Message]) -> Result<Key, Failure> {
+    let mut older;
+    let mut page = newest;
+    loop {
+        if let Some(message) = page.iter().rfind(|message| !message.future) {
+            return Ok(message.key);
+        }
+        let Some(first) = page.first() else { return Ok(BEFORE_ALL) };
+        older = room.messages_before(first.key, LOOK).await?;
+        page = &older;
+    }
+}
+
+/// What has been printed of a room.
+#[derive(Debug)]
+struct Printed {
+    /// The last printed message, from which to continue after a gap. Never one dated in the future: everything that is
+    /// written until its time comes stands before it.
+    last: Key,
+    /// Printed messages after `last`, which are dated in the future.
+    ahead: BTreeSet<Key>,
+    /// Messages that were read from the room, and whose events may still come.
+    read: HashSet<MessageId>,
+}
+
+impl Default for Printed {
+    fn default() -> Self {
+        Self { last: BEFORE_ALL, ahead: BTreeSet::new(), read: HashSet::new() }
+    }
+}
+
+impl Printed {
+    /// Notes a message that was read from the room. Returns whether to print it.
+    fn read(&mut self, message: &Message) -> bool {
+        self.read.insert(message.id);
+        self.go_on(message)
+    }
+
+    /// Notes a message that an event reports. Returns whether to print it.
+    fn told(&mut self, message: &Message) -> bool {
+        !self.read.remove(&message.id) && self.go_on(message)
+    }
+
+    /// Marks a message as printed. Returns whether it was not printed before.
+    fn go_on(&mut self, message: &Message) -> bool {
+        let new = !self.ahead.contains(&message.key);
+        if message.future {
+            self.ahead.insert(message.key);
+            if self.ahead.len() > AHEAD {
+                self.ahead.pop_last();
+            }
+        } else if message.key > self.last {
+            self.last = message.key;
+            self.ahead = self.ahead.split_off(&message.key);
+            self.ahead.remove(&message.key);
+        }
+        new
+    }
+}
+
+/// Prints messages as they arrive, until the node ends.
+async fn follow(
+    context: &mut Context,
+    room: &Room,
+    mut events: crate::client::rpc::Events,
+    mut printed: Printed,
+) -> Result<(), Failure> {
+    // What a new node reports is held back until the messages missed before it have been read.
+    let mut between: Option<Vec<Arc<Message>>> = None;
+    while let Some(told) = events.next().await {
+        match told {
+            Told::Event(Event::Message { room: name, message }) if name == *room.name() => {
+                if let Some(between) = between.as_mut().filter(|between| between.len() < BETWEEN) {
+                    between.push(message);
+                } else if printed.told(&message) {
+                    context.say(&Report::Message { room: name, message }).await?;
+                }
+            }
+            // Read what was missed after the last printed message. Missed messages that were written before it are only
+            // in the history.
+            Told::Back | Told::Event(Event::Lagged { .. }) => {
+                printed.read.clear();
+                since_then(context, room, printed.last, None, |message| printed.read(message)).await?;
+                for message in between.take().into_iter().flatten() {
+                    if printed.told(&message) {
+                        context.say(&Report::Message { room: room.name().clone(), message }).await?;
+                    }
+                }
+            }
+            Told::Gone => between = Some(Vec::new()),
+            Told::Event(_) => {}
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use distchat_node::Config;
+
+    use super::*;
+    use crate::client::rpc::{Client, Face};
+    use crate::client::testing::message;
+
+    fn future(n: u8) -> Message {
+        Message { future: true, ..message(n, "eve", "from the future") }
+    }
+
+    #[test]
+    fn what_is_dated_in_the_future_hides_nothing_that_comes_after_it() {
+        let mut printed = Printed::default();
+        let [first, second, third] = [1, 2, 3].map(|n| message(n, "ann", "hi"));
+        assert!(printed.read(&first) && printed.read(&future(9)));
+        // A message that was read is not printed again when its event arrives. Another one is.
+        assert!(!printed.told(&first) && printed.told(&future(8)));
+        assert_eq!(printed.last, first.key);
+
+        // Events were missed, so everything after `last` is read again. Only what is new is printed.
+        printed.read.clear();
+        assert!(
+            printed.read(&second) && printed.read(&third) && !printed.read(&future(8)) && !printed.read(&future(9))
+        );
+        assert_eq!(printed.last, third.key);
+
+        // The time of message 8 has come.
+        printed.read.clear();
+        assert!(!printed.read(&message(8, "eve", "from the past")) && printed.read(&message(10, "ann", "hi")));
+        assert_eq!(printed.last, message(10, "ann", "hi").key);
+        assert!(printed.ahead.is_empty());
+        // A late message is printed, but `last` does not go back to it.
+        assert!(printed.told(&message(4, "bob", "late")));
+        assert_eq!(printed.last, message(10, "ann", "hi").key);
+    }
+
+    #[test]
+    fn a_flood_from_the_future_takes_no_memory_for_good() {
+        let mut printed = Printed::default();
+        for n in 0..=AHEAD {
+            let mut message = future(1);
+            message.key.time = Timestamp::from_millis(n as u64);
+            assert!(printed.told(&message));
+        }
+        assert_eq!(printed.ahead.len(), AHEAD);
+    }
+
+    #[tokio::test]
+    async fn the_place_to_go_on_from_is_found_behind_any_number_of_them() {
+        let config = Config { memory: true, offline: true, ..Config::default() };
+        let client = Client::start(config, Face::Command).await.unwrap();
+        let room = client.open_room(&RoomName::parse("general").unwrap()).await.unwrap();
+        assert_eq!(newest_before_now(&room, &[]).await.unwrap(), BEFORE_ALL);
+        let said = room.broadcast("now").await.unwrap();
+        assert_eq!(newest_before_now(&room, std::slice::from_ref(&said)).await.unwrap(), said.key);
+        let mut ahead = future(1);
+        ahead.key.time = Timestamp::MAX;
+        assert_eq!(newest_before_now(&room, &[said.clone(), ahead.clone()]).await.unwrap(), said.key);
+        assert_eq!(newest_before_now(&room, &[ahead]).await.unwrap(), said.key);
+        client.shutdown().await;
+    }
+}

@@ -1,0 +1,256 @@
+//! The command line: reads the options, starts a front end or runs a command, and sets the exit code.
+//!
+//! [`settings`] collects the options of [`args`] from all sources. [`commands`] has one file for each command.
+
+pub(crate) mod args;
+mod commands;
+mod settings;
+
+use std::convert::Infallible;
+use std::io::{IsTerminal, Write};
+use std::process::ExitCode;
+
+use distchat_node::{Config, Event};
+use tokio::sync::mpsc;
+
+use self::args::Args;
+use self::commands::{Context, Verb};
+use crate::client::printer::{Printer, View};
+use crate::client::rpc::{Client, Events, Face, Told};
+use crate::lines::Session;
+use crate::process::diagnostics::Diagnostics;
+use crate::process::exit::{Failure, UNEXPECTED, USAGE};
+use crate::process::input::Stdin;
+use crate::process::signals::Signals;
+use crate::tui;
+
+/// The program's user interface.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Mode {
+    /// One JSON object a line.
+    Json,
+    /// One message a line.
+    Lines,
+    /// A full-screen chat.
+    Terminal,
+}
+
+impl Mode {
+    fn of(args: &Args) -> Self {
+        if args.json {
+            return Self::Json;
+        }
+        if args.verb.is_some() {
+            return Self::Lines;
+        }
+        if std::io::stdin().is_terminal() && std::io::stdout().is_terminal() && tui::terminal::screen::is_supported() {
+            Self::Terminal
+        } else {
+            Self::Lines
+        }
+    }
+}
+
+/// Runs the program.
+pub(crate) fn main() -> ExitCode {
+    let settings = match settings::load(std::env::args_os(), &|name| std::env::var_os(name), settings::read) {
+        Ok(settings) => settings,
+        Err(args::Refusal::Asked(text)) => return answer(&text),
+        Err(args::Refusal::Wrong(reason)) => return complain(&reason, USAGE),
+    };
+    match &settings.args.verb {
+        Some(Verb::Config) => return answer(&settings.show()),
+        Some(verb) => {
+            if let Some(text) = verb.answer() {
+                return answer(&text);
+            }
+        }
+        None => {}
+    }
+    let args = settings.args;
+    let mut builder = tokio::runtime::Builder::new_multi_thread();
+    if Mode::of(&args) == Mode::Terminal {
+        // The chat itself runs on this thread, the node on those of the runtime.
+        crate::process::priority::give_way(&mut builder);
+    }
+    let runtime = match builder.enable_all().build() {
+        Ok(runtime) => runtime,
+        Err(error) => return complain(&format!("the program cannot start its threads: {error}"), UNEXPECTED),
+    };
+    let result = runtime.block_on(Box::pin(run(args)));
+    // Do not wait for threads that are still blocked, for example by a DNS lookup.
+    runtime.shutdown_background();
+    match result {
+        Ok(()) => ExitCode::SUCCESS,
+        // The reason has already been reported.
+        Err(failure) if failure.message.is_empty() => ExitCode::from(failure.code),
+        Err(failure) => complain(&failure.message, failure.code),
+    }
+}
+
+/// Prints a text that the user asked for instead of a chat.
+fn answer(text: &str) -> ExitCode {
+    let mut stdout = std::io::stdout().lock();
+    match stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush()) {
+        Ok(()) => ExitCode::SUCCESS,
+        // The reader has closed the pipe, as `head` does. That is no error.
+        Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe => ExitCode::SUCCESS,
+        Err(error) => complain(&format!("cannot write to stdout: {error}"), UNEXPECTED),
+    }
+}
+
+/// Prints in one line why the program ends. `eprintln!` would panic if stderr were closed.
+fn complain(message: &str, code: u8) -> ExitCode {
+    let line = format!("distchat: {}\n", crate::process::escape::visible(message));
+    let _ = std::io::stderr().lock().write_all(line.as_bytes());
+    ExitCode::from(code)
+}
+
+async fn run(args: Args) -> Result<(), Failure> {
+    let mode = Mode::of(&args);
+    let (diagnostics, logs) = Diagnostics::start(&args.log, mode == Mode::Terminal, tui::terminal::screen::restore)
+        .map_err(|error| Failure::unexpected(format!("the program cannot start its threads: {error}")))?;
+    let result = start(&args, mode, diagnostics.clone(), logs).await;
+    diagnostics.finish().await;
+    result
+}
+
+/// Starts the node and the user interface. `logs` receives the lines of the log if the chat shows them.
+async fn start(
+    args: &Args,
+    mode: Mode,
+    diagnostics: Diagnostics,
+    mut logs: Option<mpsc::Receiver<String>>,
+) -> Result<(), Failure> {
+    let mut signals = Signals::listen(mode == Mode::Terminal)
+        .map_err(|error| Failure::unexpected(format!("the program cannot listen for signals: {error}")))?;
+    if let Some(Verb::Doctor(doctor)) = &args.verb {
+        return tokio::select! {
+            result = doctor.run(config(args), mode == Mode::Json) => result,
+            () = signals.recv() => Verb::Doctor(doctor.clone()).interrupted(),
+        };
+    }
+    let face = args.verb.as_ref().map_or(Face::Chat, Verb::face);
+    // This runs in a task of its own, since it may wait for the disk, and a signal must end the program at once.
+    let starting = tokio::spawn(open(config(args), face));
+    let client = tokio::select! {
+        client = starting => client,
+        () = signals.recv() => return args.verb.as_ref().map_or(Ok(()), Verb::interrupted),
+    };
+    let failure = match client {
+        Ok(Ok(client)) => {
+            return match mode {
+                Mode::Terminal => {
+                    let options = tui::Options {
+                        session: args.session(&client),
+                        theme: args.theme,
+                        mouse: !args.no_mouse,
+                        notify: args.notify,
+                    };
+                    Box::pin(tui::run(client, &options, signals, logs)).await
+                }
+                Mode::Json => Box::pin(serve(client, args, View::Json, signals, diagnostics)).await,
+                Mode::Lines => Box::pin(serve(client, args, View::text(), signals, diagnostics)).await,
+            };
+        }
+        Ok(Err(failure)) => failure,
+        Err(error) => Failure::unexpected(format!("starting failed: {error}; this is a bug in distchat")),
+    };
+    // Log lines that were meant for the chat may explain the failure.
+    while let Some(line) = logs.as_mut().and_then(|logs| logs.try_recv().ok()) {
+        let _ = std::io::stderr().lock().write_all(line.as_bytes());
+    }
+    Err(failure)
+}
+
+/// Uses the node that runs for this profile, or starts one. A daemon always starts its own.
+async fn open(config: Config, face: Face) -> Result<Client, Failure> {
+    let connect = config.connect.clone();
+    let client = match face {
+        Face::Daemon => Client::start(config, face).await?,
+        Face::Chat | Face::Command => Client::open(config, face).await?,
+    };
+    if client.attached_to().is_some() && !connect.is_empty() {
+        // The warning about an address may come before the front end reads events.
+        client.keep_events().await;
+        for address in connect {
+            client.connect(address).await?;
+        }
+    }
+    Ok(client)
+}
+
+/// Runs a command, or else a chat in lines or JSON.
+async fn serve(
+    client: Client,
+    args: &Args,
+    view: View,
+    mut signals: Signals,
+    diagnostics: Diagnostics,
+) -> Result<(), Failure> {
+    let threads = |error| Failure::unexpected(format!("the program cannot start its threads: {error}"));
+    let printer = match Printer::open(view, diagnostics.clone()) {
+        Ok(printer) => printer,
+        Err(error) => {
+            client.shutdown().await;
+            return Err(threads(error));
+        }
+    };
+    let Some(verb) = args.verb.clone() else {
+        let stdin = match Stdin::start() {
+            Ok(stdin) => stdin,
+            Err(error) => {
+                client.shutdown().await;
+                return Err(threads(error));
+            }
+        };
+        let options = args.session(&client);
+        return Session::new(client, stdin, printer, signals, options, args.stay).await.run().await;
+    };
+    // A daemon reports warnings itself, and so does another process whose node this command only uses.
+    let shows_warnings = verb != Verb::Daemon && (client.attached_to().is_none() || !args.connect.is_empty());
+    let warnings = if shows_warnings { Some(client.events().await) } else { None };
+    let mut context = Context::new(client, args.clone(), printer);
+    let work = async {
+        context.warn().await?;
+        verb.run(&mut context).await
+    };
+    let result = tokio::select! {
+        never = show_warnings(warnings, &diagnostics) => match never {},
+        result = work => result,
+        () = signals.recv() => verb.interrupted(),
+    };
+    let closed = tokio::select! {
+        closed = context.close() => closed,
+        () = signals.recv() => Ok(()),
+    };
+    result.and(closed)
+}
+
+/// Writes the node's warnings to stderr while a command runs.
+async fn show_warnings(events: Option<Events>, diagnostics: &Diagnostics) -> Infallible {
+    if let Some(mut events) = events {
+        while let Some(told) = events.next().await {
+            if let Told::Event(Event::Warning { message, .. }) = told {
+                diagnostics.say(&format!("* {}", crate::process::escape::visible(&message)));
+            }
+        }
+    }
+    std::future::pending().await
+}
+
+/// Returns the library's configuration.
+fn config(args: &Args) -> Config {
+    Config {
+        profile: args.name.clone(),
+        data_dir: args.data_dir.clone(),
+        room_limit: args.room_limit,
+        run_dir: args.run_dir.clone(),
+        memory: args.memory,
+        nick: args.nick.clone(),
+        listen: args.listen.clone(),
+        connect: args.connect.clone(),
+        mdns: !args.no_mdns,
+        ..Config::default()
+    }
+}

@@ -1,0 +1,192 @@
+//! Collects the options from all sources: flags, then the environment, then the file, then the defaults.
+//!
+//! Values from the environment and the file are inserted into the command line, as the flags that they stand for, and
+//! the result is parsed. So there is one parser and one check of each value, and an option that is added to [`Args`]
+//! can be given in every way without any code here. A stronger source replaces what a weaker one says, even for options
+//! that may be repeated.
+//!
+//! The caller passes functions that read the environment and the disk. Tests pass their own, because the environment of
+//! a process must not be changed while other threads use it.
+
+mod check;
+mod file;
+mod show;
+#[cfg(test)]
+mod tests;
+
+use std::any::TypeId;
+use std::collections::HashMap;
+use std::ffi::{OsStr, OsString};
+use std::io;
+use std::path::{Path, PathBuf};
+
+use clap::parser::ValueSource;
+use clap::{Arg, ArgAction, Command};
+
+use self::file::Place;
+use super::args::{self, Args, Refusal};
+
+pub(crate) use self::file::read;
+
+/// The option that cannot be in the file, because it says which one that is.
+const CONFIG: &str = "config";
+
+/// Reads an environment variable.
+type Env<'a> = &'a dyn Fn(&str) -> Option<OsString>;
+
+/// The options, and where each was found.
+#[derive(Debug)]
+pub(crate) struct Settings {
+    pub(crate) args: Args,
+    file: Place,
+    options: Vec<Setting>,
+}
+
+/// An option in force.
+#[derive(Debug)]
+struct Setting {
+    key: String,
+    help: String,
+    /// Empty if the option is not set.
+    values: Vec<OsString>,
+    kind: Kind,
+    source: Source,
+}
+
+/// How an option's values are written down.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Kind {
+    Bool,
+    Number,
+    Text,
+    List,
+}
+
+/// Where an option was found.
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum Source {
+    Flag,
+    /// In this variable.
+    Environment(String),
+    /// In this line.
+    File(usize),
+    Default,
+    Unset,
+}
+
+/// Collects the options. `line` is the command line, which begins with the program's name.
+pub(crate) fn load(
+    line: impl IntoIterator<Item = OsString>,
+    env: Env<'_>,
+    read: impl Fn(&Path) -> io::Result<Vec<u8>>,
+) -> Result<Settings, Refusal> {
+    let mut line: Vec<OsString> = line.into_iter().collect();
+    let flags = args::parse(&line)?;
+    args::check_room(&flags)?;
+    let command = args::command();
+    let named = flags.get_one::<PathBuf>(CONFIG).cloned().or_else(|| in_env(env, CONFIG).map(|(_, path)| path.into()));
+    let (file, entries) = file::find(named, env, read).map_err(Refusal::Wrong)?;
+    check::file(&command, file.path.as_deref(), &entries).map_err(Refusal::Wrong)?;
+
+    let mut sources = HashMap::new();
+    let mut added = Vec::new();
+    for (key, arg) in options(&command) {
+        if flags.value_source(arg.get_id().as_str()) == Some(ValueSource::CommandLine) {
+            sources.insert(key, Source::Flag);
+            continue;
+        }
+        let mut values = from_env(&command, env, key, arg).map_err(Refusal::Wrong)?;
+        if values.is_none() {
+            let entry = entries.iter().find(|entry| entry.key == key);
+            values = entry.map(|entry| (Source::File(entry.line), entry.value.texts().map(OsString::from).collect()));
+        }
+        if let Some((source, values)) = values.filter(|(_, values)| !values.is_empty()) {
+            sources.insert(key, source);
+            added.extend(values.iter().map(|value| flag(key, value)));
+        }
+    }
+    // Insert them before everything that was typed: after a `--` they would not be taken for flags.
+    let printer = line.len().min(1);
+    line.splice(printer..printer, added);
+    let matches = args::parse(&line)?;
+    let setting = |(key, arg): (&str, &Arg)| {
+        let id = arg.get_id().as_str();
+        let values: Vec<OsString> = matches.get_raw(id).into_iter().flatten().map(OsStr::to_owned).collect();
+        let kind = Kind::of(arg);
+        Setting {
+            key: key.to_owned(),
+            help: arg.get_help().map(ToString::to_string).unwrap_or_default(),
+            source: sources.get(key).cloned().unwrap_or(if values.is_empty() {
+                Source::Unset
+            } else {
+                Source::Default
+            }),
+            values: match matches.try_get_one::<bool>(id) {
+                // Normalize the value: there are many ways to write it, and a bare flag has no text at all.
+                Ok(Some(value)) if kind == Kind::Bool => vec![value.to_string().into()],
+                _ => values,
+            },
+            kind,
+        }
+    };
+    let options = options(&command).map(setting).collect();
+    let nick_is_new = matches!(sources.get("nick"), Some(Source::Flag | Source::Environment(_)));
+    let rooms_are_given = sources.contains_key("room");
+    Ok(Settings { args: Args { nick_is_new, rooms_are_given, ..args::of(&matches)? }, file, options })
+}
+
+/// Returns the options that can be given in every way, with their names.
+fn options(command: &Command) -> impl Iterator<Item = (&str, &Arg)> {
+    let named = command.get_arguments().filter_map(|arg| Some((arg.get_long()?, arg)));
+    named.filter(|(key, arg)| *key != CONFIG && matches!(arg.get_action(), ArgAction::Set | ArgAction::Append))
+}
+
+impl Kind {
+    fn of(arg: &Arg) -> Self {
+        let default = arg.get_default_values().first().and_then(|value| value.to_str());
+        if matches!(arg.get_action(), ArgAction::Append) {
+            Self::List
+        } else if arg.get_value_parser().type_id() == TypeId::of::<bool>() {
+            Self::Bool
+        } else if default.is_some_and(file::is_number) {
+            Self::Number
+        } else {
+            Self::Text
+        }
+    }
+}
+
+fn flag(key: &str, value: &OsStr) -> OsString {
+    let mut flag = OsString::from(format!("--{key}="));
+    flag.push(value);
+    flag
+}
+
+fn variable(key: &str) -> String {
+    format!("DISTCHAT_{}", key.to_uppercase().replace('-', "_"))
+}
+
+/// Returns the variable of an option, and its value. An empty one counts as unset.
+fn in_env(env: Env<'_>, key: &str) -> Option<(String, OsString)> {
+    let variable = variable(key);
+    let value = env(&variable).filter(|value| !value.is_empty())?;
+    Some((variable, value))
+}
+
+fn from_env(command: &Command, env: Env<'_>, key: &str, arg: &Arg) -> Result<Option<(Source, Vec<OsString>)>, String> {
+    let Some((variable, value)) = in_env(env, key) else { return Ok(None) };
+    let values = match value.to_str() {
+        Some(text) if Kind::of(arg) == Kind::List => {
+            // A room with a comma in its name has to be given as a flag or in the file.
+            let words = text.split(|c: char| c == ',' || c.is_whitespace());
+            words.filter(|word| !word.is_empty()).map(OsString::from).collect()
+        }
+        // The option decides about a value that is not Unicode: a directory may be one.
+        _ => vec![value],
+    };
+    for value in &values {
+        check::value(command, key, value, &variable).map_err(|reason| format!("environment: {reason}"))?;
+    }
+    // Nothing but commas counts as unset.
+    Ok(Some((Source::Environment(variable), values)).filter(|(_, values)| !values.is_empty()))
+}

@@ -1,0 +1,294 @@
+//! Carrying out commands.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use distchat_node::{Message, Multiaddr, RoomInfo, RoomName};
+
+use super::report::Report;
+use super::rpc::{Client, Problem, Room};
+use super::slash::Command;
+
+/// What a command starts from.
+pub(crate) struct Context {
+    pub(crate) node: Client,
+    /// The room that lines go to.
+    pub(crate) current: Option<RoomName>,
+    /// The nick chosen since the start. Rooms that are opened later use it, too.
+    pub(crate) nick: Option<String>,
+}
+
+/// The result of a command.
+#[derive(Debug, Default)]
+pub(crate) struct Outcome {
+    pub(crate) reports: Vec<Report>,
+    /// The room that lines go to from now on.
+    pub(crate) current: Option<RoomName>,
+    /// The room that the user has entered.
+    pub(crate) entered: Option<RoomName>,
+    /// The room that was left, or could not be opened.
+    pub(crate) closed: Option<RoomName>,
+    /// The nick chosen.
+    pub(crate) nick: Option<String>,
+    /// Whether the user wants to leave.
+    pub(crate) quit: bool,
+    /// Why it makes no sense to go on.
+    pub(crate) failure: Option<String>,
+}
+
+fn only_on_screen() -> Problem {
+    Problem::new("only-on-screen", "muting works only in the full-screen chat; here, filter the output instead")
+}
+
+/// Returns the error that there is no room for typed lines.
+pub(crate) fn no_room() -> Problem {
+    Problem::new("room-not-open", "no room is open; /join ROOM opens one")
+}
+
+/// Carries out a command. Errors are part of the outcome.
+pub(crate) async fn execute(context: Context, command: Command) -> Outcome {
+    let mut outcome = Outcome { current: context.current.clone(), ..Outcome::default() };
+    if let Err(problem) = try_to(&context, command, &mut outcome).await {
+        outcome.reports.push(problem.into());
+    }
+    outcome
+}
+
+async fn try_to(context: &Context, command: Command, outcome: &mut Outcome) -> Result<(), Problem> {
+    let reports = &mut outcome.reports;
+    match command {
+        Command::Join(name) => join(context, name, outcome).await?,
+        Command::Leave => {
+            let name = context.current.clone().ok_or_else(no_room)?;
+            match context.node.leave_room(&name).await {
+                // Another program has left it, or it has not been opened yet.
+                Err(problem) if problem.code == "room-not-open" => {}
+                left => left?,
+            }
+            outcome.current = context.node.rooms().pop().map(|room| room.name);
+            outcome.closed = Some(name);
+        }
+        Command::Me(text) => {
+            context.room(None)?.act(&text).await?;
+        }
+        Command::Reply(text) => {
+            let room = context.room(None)?;
+            let to = newest_of_others(&room).await?;
+            room.reply(to.key, &text).await?;
+        }
+        Command::React(emoji) => {
+            let room = context.room(None)?;
+            let to = newest_of_others(&room).await?;
+            room.react(to.key, &emoji).await?;
+        }
+        Command::Topic(Some(text)) => context.room(None)?.set_topic(&text).await?,
+        Command::Topic(None) => {
+            let room = context.room(None)?;
+            let topic = room.topic().await?.map(|topic| topic.text).filter(|topic| !topic.is_empty());
+            reports.push(Report::Notice(match topic {
+                Some(topic) => format!("topic of {}: {topic}", room.name()),
+                None => format!("{} has no topic; /topic TEXT sets one", room.name()),
+            }));
+        }
+        Command::Search(words) => {
+            let found = context.node.search(&words, FOUND).await?;
+            reports.push(Report::Found(found));
+        }
+        Command::Who => {
+            let room = context.room(None)?;
+            reports.push(Report::Members { room: room.name().clone(), members: room.members(MEMBERS).await? });
+        }
+        Command::Mute(_) | Command::Unmute(_) => return Err(only_on_screen()),
+        Command::Rooms => {
+            reports.push(Report::Rooms { rooms: context.node.rooms(), current: context.current.clone() });
+        }
+        Command::Peers => reports.push(peers(&context.node).await),
+        Command::Counters => reports.push(Report::Counters(context.node.counters().await?)),
+        Command::Connect(address) => connect(context, address, reports).await?,
+        Command::Addresses => reports.push(Report::Addresses(context.node.remembered().await?)),
+        Command::Forget(address) => reports.push(forget(&context.node, address).await?),
+        Command::History(newest) => {
+            let room = context.room(None)?;
+            let messages = room.messages(newest).await?;
+            reports.push(Report::History { room: room.name().clone(), messages });
+        }
+        Command::Fingerprint => {
+            let room = context.room(None)?;
+            let info = room.fingerprint().await?;
+            reports.push(Report::Fingerprint { room: room.name().clone(), info });
+        }
+        Command::Nick(nick) => {
+            go_by(&context.node, context.node.rooms(), &nick, reports).await?;
+            reports.push(Report::Notice(format!("your name is now {nick}")));
+            outcome.nick = Some(nick);
+        }
+        Command::Crash(name) => context.room(name.as_ref())?.crash().await?,
+        Command::Restart(name) => context.room(name.as_ref())?.restart().await?,
+        Command::Help => reports.push(Report::Help),
+        Command::Quit => outcome.quit = true,
+    }
+    Ok(())
+}
+
+impl Context {
+    /// Returns the room `name`, or else the current one.
+    fn room(&self, name: Option<&RoomName>) -> Result<Room, Problem> {
+        let Some(name) = name.or(self.current.as_ref()) else {
+            return Err(no_room());
+        };
+        let closed = || Problem::new("room-not-open", format!("the room {name} is not open; /join {name} opens it"));
+        self.node.room(name).ok_or_else(closed)
+    }
+}
+
+async fn join(context: &Context, name: RoomName, outcome: &mut Outcome) -> Result<(), Problem> {
+    // A room that is open already is entered all the same: it may be open only for as long as somebody reads it.
+    let open = context.node.room_info(&name);
+    let nick = context.nick.as_deref().filter(|_| open.is_none());
+    if let Err(problem) = enter(&context.node, &name, nick).await {
+        // If only the nick was refused, the room is open.
+        outcome.closed = Some(name).filter(|name| context.node.room(name).is_none());
+        return Err(problem);
+    }
+    outcome.reports.extend(open.map(Report::Switched));
+    outcome.entered = Some(name.clone());
+    outcome.current = Some(name);
+    Ok(())
+}
+
+/// Opens a room, and uses this nick there.
+pub(crate) async fn enter(node: &Client, name: &RoomName, nick: Option<&str>) -> Result<Room, Problem> {
+    let room = node.open_room(name).await?;
+    if let Some(nick) = nick {
+        // Another program's node tells the user's name in the room only to clients that want its events.
+        let _events = node.events().await;
+        if node.room_info(name).is_none_or(|info| has_other_name(&info, nick)) {
+            room.set_nick(nick).await?;
+        }
+    }
+    Ok(room)
+}
+
+/// Whether the user has another name than this in a room. A name is a message that stays in the room for good, so it
+/// should not be repeated.
+pub(crate) fn has_other_name(room: &RoomInfo, nick: &str) -> bool {
+    room.nick.as_deref() != Some(nick)
+}
+
+/// Changes the user's nick in these rooms; all others must have it already. A room that has failed does not prevent the
+/// change in the others.
+pub(crate) async fn go_by(
+    node: &Client,
+    rooms: Vec<RoomInfo>,
+    nick: &str,
+    reports: &mut Vec<Report>,
+) -> Result<(), Problem> {
+    let mut problems = Vec::new();
+    for info in rooms {
+        let Some(room) = node.room(&info.name) else { continue };
+        match room.set_nick(nick).await {
+            // The nick would be refused in every room.
+            Err(problem) if problem.code == "bad-nick" => return Err(problem),
+            Err(problem) => problems.push(problem),
+            Ok(()) => {}
+        }
+    }
+    let refused = if problems.len() < node.rooms().len() { None } else { problems.pop() };
+    reports.extend(problems.into_iter().map(Report::from));
+    refused.map_or(Ok(()), Err)
+}
+
+/// Returns who is connected, by the names that they have in the rooms.
+pub(crate) async fn peers(node: &Client) -> Report {
+    let peers = node.peers();
+    let (mut nicks, mut asked) = (BTreeMap::new(), BTreeSet::new());
+    for peer in &peers {
+        for name in peer.rooms.iter().take(NAMED) {
+            if peer.author.is_none_or(|author| nicks.contains_key(&author)) {
+                break;
+            }
+            if let Some(room) = node.room(name).filter(|_| asked.insert(name)) {
+                // A room that cannot answer now leaves people with the digits of their keys.
+                let members = room.members(MEMBERS).await.unwrap_or_default();
+                let named = members.into_iter().filter(|member| member.nick != member.author.short());
+                nicks.extend(named.map(|member| (member.author, member.nick)));
+            }
+        }
+    }
+    Report::Peers { peers, nicks, listen: node.listeners() }
+}
+
+/// How many messages are found at most.
+const FOUND: usize = 200;
+/// How many members are listed at most.
+const MEMBERS: usize = 1_000;
+/// In how many rooms the name of a peer is looked for. There may be thousands, and each has to be loaded for that.
+const NAMED: usize = 16;
+/// How many messages are searched for one by another author.
+const LOOK_BACK: usize = 200;
+
+/// Returns the message to answer or react to, where the user cannot select one.
+async fn newest_of_others(room: &Room) -> Result<Message, Problem> {
+    let messages = room.messages(LOOK_BACK).await?;
+    let of_others = messages.into_iter().rfind(|message| !message.own && !message.future);
+    let message = || format!("there are no recent messages from others in {}", room.name());
+    of_others.ok_or_else(|| Problem::new("nothing-to-answer", message()))
+}
+
+/// Stops dialling an address, and forgets it.
+pub(crate) async fn forget(node: &Client, address: Multiaddr) -> Result<Report, Problem> {
+    let notice = format!("{address} is forgotten; a connection that exists stays until it ends");
+    node.forget(address).await?;
+    Ok(Report::Notice(notice))
+}
+
+async fn connect(context: &Context, address: Multiaddr, reports: &mut Vec<Report>) -> Result<(), Problem> {
+    let text = address.to_string();
+    context.node.remember(address).await?;
+    reports.push(Report::Notice(format!("connecting to {text}; failed attempts are repeated")));
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use distchat_node::{Config, RoomState};
+
+    use super::*;
+    use crate::client::rpc::Face;
+    use crate::client::session;
+    use crate::client::testing::room_name;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_room_that_has_failed_keeps_no_nick_from_the_others() {
+        let config = Config { memory: true, offline: true, ..Config::default() };
+        let node = Client::start(config, Face::Chat).await.unwrap();
+        let [first, failed, last] = ["a", "b", "c"].map(room_name);
+        for room in [&first, &failed, &last] {
+            node.open_room(room).await.unwrap();
+        }
+        let state = |room| node.room_info(room).unwrap().state;
+        while state(&failed) != RoomState::Failed {
+            let _ = node.room(&failed).unwrap().crash().await;
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+        let context = || Context { node: node.clone(), current: Some(first.clone()), nick: None };
+        let outcome = execute(context(), Command::Nick("ann".to_owned())).await;
+        assert_eq!(outcome.nick.as_deref(), Some("ann"));
+        let problems = outcome.reports.iter().filter_map(|report| match report {
+            Report::Error { code, message } => Some((&**code, message.contains("`b`"))),
+            _ => None,
+        });
+        assert_eq!(problems.collect::<Vec<_>>(), [("room-failed", true)]);
+        for room in [&first, &last] {
+            let said = node.room(room).unwrap().broadcast("hi").await.unwrap();
+            assert_eq!(said.nick, "ann", "in {room}");
+        }
+        // At the next start with this name, only the failed room does not have it.
+        let outcome = session::open(node.clone(), Vec::new(), Some("ann".to_owned())).await;
+        assert_eq!((outcome.nick.as_deref(), outcome.reports.len()), (Some("ann"), 1));
+        let outcome = execute(context(), Command::Nick(String::new())).await;
+        assert!(outcome.nick.is_none() && outcome.reports.len() == 1, "{outcome:?}");
+        node.shutdown().await;
+    }
+}

@@ -1,0 +1,25 @@
+//! The exit codes of the node's errors.
+
+use super::rpc::{OpenError, Problem};
+use crate::process::exit::{Failure, IN_USE, NOTHING, UNEXPECTED, USAGE};
+
+impl From<Problem> for Failure {
+    fn from(problem: Problem) -> Self {
+        let code = match problem.code.as_ref() {
+            "too-long" | "empty" | "bad-nick" | "no-words" | "too-many-words" => USAGE,
+            "attach" => IN_USE,
+            "unknown-address" => NOTHING,
+            _ => UNEXPECTED,
+        };
+        Self { message: problem.message, code }
+    }
+}
+
+impl From<OpenError> for Failure {
+    fn from(error: OpenError) -> Self {
+        match error {
+            OpenError::Start(error) => Self { message: error.to_string(), code: error.exit_code() },
+            OpenError::Attach(problem) => problem.into(),
+        }
+    }
+}

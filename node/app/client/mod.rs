@@ -1,0 +1,17 @@
+//! What all front ends share: access to the node, slash commands, the outbox, and reports as text and JSON.
+
+pub(crate) mod execute;
+mod exit;
+mod json;
+pub(crate) mod printer;
+pub(crate) mod report;
+pub(crate) mod rpc;
+pub(crate) mod session;
+
+pub(crate) mod address;
+pub(crate) mod clock;
+mod fold;
+pub(crate) mod slash;
+#[cfg(test)]
+pub(crate) mod testing;
+pub(crate) mod text;

@@ -1,0 +1,77 @@
+//! Formats reports as lines or as JSON, and writes them to stdout and stderr.
+
+use super::clock::Clock;
+use super::json;
+use super::report::{Line, Report};
+use super::text::TextView;
+use crate::process::diagnostics::Diagnostics;
+use crate::process::output::Output;
+
+/// How reports are formatted.
+pub(crate) enum View {
+    Json,
+    Text(Box<TextView>),
+}
+
+impl View {
+    /// Returns a view for people, in their time zone.
+    pub(crate) fn text() -> Self {
+        Self::Text(Box::new(TextView::new(Clock::local())))
+    }
+}
+
+/// The program's output.
+pub(crate) struct Printer {
+    pub(crate) stdout: Output,
+    view: View,
+    diagnostics: Diagnostics,
+}
+
+impl Printer {
+    /// Writes to stdout.
+    pub(crate) fn open(view: View, diagnostics: Diagnostics) -> std::io::Result<Self> {
+        Ok(Self { stdout: Output::start()?, view, diagnostics })
+    }
+
+    /// Writes to another stream.
+    #[cfg(test)]
+    pub(crate) fn to(stdout: Output, view: View, diagnostics: Diagnostics) -> Self {
+        Self { stdout, view, diagnostics }
+    }
+
+    /// Tells the user something.
+    pub(crate) fn say(&mut self, report: &Report) {
+        let lines = match &mut self.view {
+            View::Json => json::render(report),
+            View::Text(view) => view.render(report),
+        };
+        self.push(lines);
+    }
+
+    fn push(&mut self, lines: Vec<Line>) {
+        for line in lines {
+            match line {
+                Line::Data(text) => self.stdout.push(&text),
+                Line::Notice(text) => self.diagnostics.say(&text),
+            }
+        }
+    }
+
+    /// Whether [`Printer::tick`] has to be called about once a second.
+    pub(crate) fn needs_tick(&self) -> bool {
+        matches!(&self.view, View::Text(view) if view.needs_tick())
+    }
+
+    /// Shows what has become due.
+    pub(crate) fn tick(&mut self, now_millis: u64) {
+        if let View::Text(view) = &mut self.view {
+            let lines = view.tick(now_millis);
+            self.push(lines);
+        }
+    }
+
+    /// Whether a person reads the output, who is told more than a program.
+    pub(crate) fn is_text(&self) -> bool {
+        matches!(self.view, View::Text(_))
+    }
+}

@@ -1,0 +1,129 @@
+//! What a user can be told, before it is formatted.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use distchat_node::bundle::Tally;
+use distchat_node::{
+    AuthorId, Counters, Event, FingerprintInfo, Found, Imported, Member, Message, MessageId, Multiaddr, PeerInfo,
+    Receipt, Remembered, RoomInfo, RoomName, RoomState,
+};
+
+use super::clock;
+use super::rpc::{Judged, Problem, Wrong};
+
+/// Something to tell the user.
+#[derive(Clone, Debug)]
+pub(crate) enum Report {
+    /// The node is running.
+    Ready { author: AuthorId, peer_id: String, name: String, listen: Vec<Multiaddr> },
+    /// Something happened in the library.
+    Event(Event),
+    /// A message that a command was asked to print.
+    Message { room: RoomName, message: Arc<Message> },
+    /// A message that a command has sent, and that is on this machine's disk.
+    Said { room: RoomName, message: Message },
+    /// On whose disks that message is.
+    OnDisks { room: RoomName, message: MessageId, receipt: Receipt },
+    /// Who this is, and which process runs the node if it is another one.
+    Id { author: AuthorId, profile: String, directory: Option<PathBuf>, process: Option<u32> },
+    /// The rooms of this profile, and those that others are in.
+    Catalogue { rooms: Vec<Row> },
+    /// What a file contained, and what was imported of it.
+    Imported { file: String, tally: Tally, rooms: Vec<(RoomName, Imported)> },
+    /// A room was written to a file.
+    Exported { room: RoomName, messages: u64, file: Option<String> },
+    /// Problems of the database itself.
+    Damaged { problems: Vec<Wrong> },
+    /// The result of verifying a room.
+    Judged(Judged),
+    /// The newest messages of a room.
+    History { room: RoomName, messages: Vec<Message> },
+    /// A room's fingerprint.
+    Fingerprint { room: RoomName, info: FingerprintInfo },
+    /// Who is connected, what they are called in the rooms, and where this node can be reached.
+    Peers { peers: Vec<PeerInfo>, nicks: BTreeMap<AuthorId, String>, listen: Vec<Multiaddr> },
+    /// The remembered addresses.
+    Addresses(Vec<Remembered>),
+    /// The counters of the network.
+    Counters(Counters),
+    /// Who is in a room, and who was.
+    Members { room: RoomName, members: Vec<Member> },
+    /// The results of a search.
+    Found(Found),
+    /// The open rooms.
+    Rooms { rooms: Vec<RoomInfo>, current: Option<RoomName> },
+    /// The current room is now this one, which was open before.
+    Switched(RoomInfo),
+    /// How many messages of a room are known to exist but are not here.
+    Missing { room: RoomName, missing: u64 },
+    /// The list of commands.
+    Help,
+    /// A text for people only.
+    Notice(String),
+    /// The node that another process ran has ended.
+    Gone,
+    /// There is a node again.
+    Back,
+    /// Something went wrong.
+    Error { code: Cow<'static, str>, message: String },
+}
+
+/// A room of a [`Report::Catalogue`].
+#[derive(Clone, Debug)]
+pub(crate) struct Row {
+    /// `None` if this profile does not know the name.
+    pub(crate) name: Option<RoomName>,
+    /// The first digits of the room's network name.
+    pub(crate) topic: Option<String>,
+    pub(crate) messages: u64,
+    /// How many connected peers are in it.
+    pub(crate) peers: usize,
+    /// `None` if it is not open.
+    pub(crate) state: Option<RoomState>,
+}
+
+impl From<Problem> for Report {
+    fn from(problem: Problem) -> Self {
+        Self::Error { code: problem.code, message: problem.message }
+    }
+}
+
+/// A line on its way to the user.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Line {
+    /// The data that was asked for. It goes to stdout.
+    Data(String),
+    /// A notice about what is going on. It is kept apart from the data.
+    Notice(String),
+}
+
+/// Returns the word for a room's state.
+pub(crate) fn state(state: &RoomState) -> &'static str {
+    match state {
+        RoomState::Open => "open",
+        RoomState::Restarted => "restarted",
+        RoomState::Paused => "paused",
+        RoomState::Failed => "failed",
+        RoomState::Left => "left",
+    }
+}
+
+/// Returns the warning about this computer's clock.
+pub(crate) fn clock_off(offset_ms: i64) -> String {
+    let about = clock::about(offset_ms.unsigned_abs());
+    let direction = if offset_ms < 0 { "behind" } else { "ahead of" };
+    format!("this computer's clock is about {about} {direction} the clocks of other nodes; if it is wrong, set it")
+}
+
+/// Returns the warning about an author who writes from two places.
+pub(crate) fn forked(room: &RoomName, author: &str) -> String {
+    format!("{author} writes to {room} from two places, or from a restored backup; all messages are shown")
+}
+
+/// Returns the warning about events that came too fast.
+pub(crate) fn lagged(missed: u64) -> String {
+    format!("{missed} events came too fast to be shown and were skipped; /history shows the messages")
+}

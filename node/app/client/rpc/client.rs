@@ -1,0 +1,463 @@
+//! The node as its users see it, whichever process runs it.
+
+use std::borrow::Cow;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use distchat_node::{
+    AuthorId, Config, Counters, Found, Multiaddr, Node, PeerInfo, Remembered, RoomInfo, RoomName, StartError,
+    StoredRoom,
+};
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
+use tokio::sync::{oneshot, watch};
+use tokio::task::JoinHandle;
+use tokio::time::Instant;
+
+use super::carried::{Seen, Step};
+use super::dispatch::{Seat, perform};
+use super::events::Events;
+use super::problem::Problem;
+use super::remote::{self, Attached, Left, Order, Remote};
+use super::room::{Room, answered};
+use super::server::Server;
+use super::wire::{Answer, Face, Request, State};
+
+/// How long to wait for a node that holds the profile but has no socket, because it is starting or stopping.
+const BETWEEN: Duration = Duration::from_secs(10);
+/// The pause between two attempts to reach such a node.
+const PAUSE: Duration = Duration::from_millis(25);
+/// How long another process's node may take, at shutdown, to take up the last requests.
+const PARTING: Duration = Duration::from_secs(2);
+/// The library's exit code for a profile that is in use.
+const IN_USE: u8 = 3;
+
+/// The node of a profile, in this process or another. Cloning is cheap.
+#[derive(Clone, Debug)]
+pub(crate) struct Client(Arc<Inner>);
+
+#[derive(Debug)]
+struct Inner {
+    author: AuthorId,
+    profile: String,
+    directory: Option<PathBuf>,
+    /// Warnings in addition to those that a node in this process returns itself.
+    warnings: Vec<String>,
+    /// The process that runs the node, if it is another one.
+    host: Option<u32>,
+    behind: watch::Sender<Behind>,
+    server: Mutex<Option<Server>>,
+    /// The task that maintains the connection to another process's node.
+    keeper: Mutex<Option<JoinHandle<()>>>,
+    /// See [`Client::keep_events`].
+    kept_events: Mutex<Option<Events>>,
+}
+
+/// Where the node is.
+#[derive(Clone, Debug)]
+pub(super) enum Behind {
+    Here(Arc<Seat>),
+    There(Remote),
+    /// This process's node, while it opens the rooms that the previous node had open, and the previous node's last
+    /// state.
+    Coming(Arc<Seat>, State),
+    /// There is no node any more, and this is why.
+    Nowhere(Cow<'static, str>),
+}
+
+/// Why no node can be used.
+#[derive(Debug)]
+pub(crate) enum OpenError {
+    /// The node could not be started.
+    Start(StartError),
+    /// A node is running but cannot be used.
+    Attach(Problem),
+}
+
+impl From<StartError> for OpenError {
+    fn from(error: StartError) -> Self {
+        Self::Start(error)
+    }
+}
+
+impl From<Problem> for OpenError {
+    fn from(problem: Problem) -> Self {
+        Self::Attach(problem)
+    }
+}
+
+impl std::fmt::Display for OpenError {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Start(error) => error.fmt(f),
+            Self::Attach(problem) => problem.fmt(f),
+        }
+    }
+}
+
+/// The node that was found or started.
+enum Got {
+    Here(Node),
+    There(Remote, Box<Attached>),
+}
+
+/// Attaches to the profile's node if it is running, otherwise starts it.
+async fn attach_or_start(config: &Config) -> Result<Got, OpenError> {
+    let until = Instant::now() + BETWEEN;
+    loop {
+        // A socket that another user has prepared could lead to another node of this user, who would then speak there
+        // under the wrong name. So a directory that is not safe is left to the start, which corrects or refuses it.
+        if let Some(directory) = config.private_directory().await?
+            && let Some((remote, attached)) = remote::attach(directory).await?
+        {
+            return Ok(Got::There(remote, Box::new(attached)));
+        }
+        match Node::start(config.clone()).await {
+            Ok(node) => return Ok(Got::Here(node)),
+            // Another process has just begun to start the node, or has not quite stopped it.
+            Err(error) if error.exit_code() == IN_USE && Instant::now() < until => tokio::time::sleep(PAUSE).await,
+            Err(error) => return Err(error.into()),
+        }
+    }
+}
+
+/// Returns the peers of the profile's node, if it is running and answers.
+pub(crate) async fn running_peers(config: &Config) -> Option<Vec<PeerInfo>> {
+    let directory = config.private_directory().await.ok()??;
+    let (remote, _) = remote::attach(directory).await.ok()??;
+    Some(remote.hello.state.peers.clone())
+}
+
+impl Client {
+    /// Uses the profile's node if it is running, otherwise starts it and lets other programs use it.
+    pub(crate) async fn open(config: Config, face: Face) -> Result<Self, OpenError> {
+        Ok(match attach_or_start(&config).await? {
+            Got::Here(node) => Self::host(node, face),
+            Got::There(remote, attached) => Self::guest(remote, attached, config, face),
+        })
+    }
+
+    /// Starts the node in this process and lets other programs use it. Never uses another process's node.
+    pub(crate) async fn start(config: Config, face: Face) -> Result<Self, OpenError> {
+        Ok(Self::host(Node::start(config).await?, face))
+    }
+
+    fn host(node: Node, face: Face) -> Self {
+        let (mut warnings, visits) = (Vec::new(), Arc::default());
+        let server = Server::start(&node, &visits, face).unwrap_or_else(|error| {
+            warnings.push(format!("other programs cannot connect to this node: {error}"));
+            None
+        });
+        Self(Arc::new(Inner {
+            author: node.author(),
+            profile: node.profile().to_owned(),
+            directory: node.directory().map(Path::to_owned),
+            warnings,
+            host: None,
+            behind: watch::Sender::new(Behind::Here(Arc::new(Seat::new(node, visits)))),
+            server: Mutex::new(server),
+            keeper: Mutex::new(None),
+            kept_events: Mutex::new(None),
+        }))
+    }
+
+    fn guest(remote: Remote, attached: Box<Attached>, config: Config, face: Face) -> Self {
+        let hello = Arc::clone(&remote.hello);
+        let client = Self(Arc::new(Inner {
+            author: hello.author,
+            profile: hello.profile.clone(),
+            directory: Some(attached.directory.clone()),
+            warnings: hello.warnings.clone(),
+            host: Some(hello.pid),
+            behind: watch::Sender::new(Behind::There(remote)),
+            server: Mutex::new(None),
+            keeper: Mutex::new(None),
+            kept_events: Mutex::new(None),
+        }));
+        let keeper = tokio::spawn(keep(Arc::clone(&client.0), attached, config, face));
+        *lock(&client.0.keeper) = Some(keeper);
+        client
+    }
+
+    /// Returns the process that runs the node, if it is another one.
+    pub(crate) fn attached_to(&self) -> Option<u32> {
+        self.0.host
+    }
+
+    pub(crate) fn author(&self) -> AuthorId {
+        self.0.author
+    }
+
+    pub(crate) fn profile(&self) -> &str {
+        &self.0.profile
+    }
+
+    pub(crate) fn directory(&self) -> Option<&Path> {
+        self.0.directory.as_deref()
+    }
+
+    /// Returns what the user should know about the profile. The caller must show it: a node in this process forgets its
+    /// findings once it has returned them.
+    pub(crate) fn warnings(&self) -> Vec<String> {
+        let mut warnings = self.look(|node| node.warnings().to_vec(), |_| Vec::new());
+        warnings.extend_from_slice(&self.0.warnings);
+        warnings
+    }
+
+    /// Looks up something that is known without a request.
+    fn look<T: Default>(&self, here: impl FnOnce(&Node) -> T, there: impl FnOnce(&State) -> T) -> T {
+        match &*self.0.behind.borrow() {
+            Behind::Here(seat) => here(&seat.node),
+            Behind::There(remote) => there(&remote.state.borrow()),
+            Behind::Coming(_, state) => there(state),
+            Behind::Nowhere(_) => T::default(),
+        }
+    }
+
+    pub(crate) fn peer_id(&self) -> String {
+        self.look(|node| node.peer_id().to_string(), |state| state.peer_id.clone())
+    }
+
+    pub(crate) fn listeners(&self) -> Vec<Multiaddr> {
+        self.look(Node::listeners, |state| state.listen.clone())
+    }
+
+    pub(crate) fn rooms(&self) -> Vec<RoomInfo> {
+        self.look(Node::rooms, |state| state.rooms.clone())
+    }
+
+    /// Returns a summary of the open room `name`, without building the list of all rooms, which may be thousands.
+    pub(crate) fn room_info(&self, name: &RoomName) -> Option<RoomInfo> {
+        self.look(
+            |node| node.room(name).map(|room| room.info()),
+            |state| state.rooms.iter().find(|room| room.name == *name).cloned(),
+        )
+    }
+
+    pub(crate) fn peers(&self) -> Vec<PeerInfo> {
+        self.look(Node::peers, |state| state.peers.clone())
+    }
+
+    /// Returns the open room `name`.
+    pub(crate) fn room(&self, name: &RoomName) -> Option<Room> {
+        let opened =
+            self.look(|node| node.room(name).is_some(), |state| state.rooms.iter().any(|room| room.name == *name));
+        opened.then(|| Room::new(self.clone(), name.clone()))
+    }
+
+    pub(crate) async fn open_room(&self, name: &RoomName) -> Result<Room, Problem> {
+        self.ask(Request::Open { room: name.clone(), visit: false }).await?;
+        Ok(Room::new(self.clone(), name.clone()))
+    }
+
+    /// Opens a room only to read it. Unless somebody else needs the room, the node leaves it when this program ends.
+    pub(crate) async fn visit_room(&self, name: &RoomName) -> Result<Room, Problem> {
+        self.ask(Request::Open { room: name.clone(), visit: true }).await?;
+        Ok(Room::new(self.clone(), name.clone()))
+    }
+
+    pub(crate) async fn leave_room(&self, name: &RoomName) -> Result<(), Problem> {
+        self.ask(Request::Leave { room: name.clone() }).await.map(drop)
+    }
+
+    pub(crate) async fn search(&self, words: &str, limit: usize) -> Result<Found, Problem> {
+        answered!(self.ask(Request::Search { words: words.to_owned(), limit }).await?, Found)
+    }
+
+    /// Returns the counters of the node's network.
+    pub(crate) async fn counters(&self) -> Result<Counters, Problem> {
+        answered!(self.ask(Request::Counters).await?, Counters)
+    }
+
+    /// Returns the rooms in the history by name, open or not, with their numbers of messages.
+    pub(crate) async fn stored_rooms(&self) -> Result<Vec<StoredRoom>, Problem> {
+        answered!(self.ask(Request::StoredRooms).await?, StoredRooms)
+    }
+
+    /// Returns at most `at_most` of the rooms that connected peers are in.
+    pub(crate) async fn seen_rooms(&self, at_most: usize) -> Result<Vec<Seen>, Problem> {
+        answered!(self.ask(Request::SeenRooms { at_most }).await?, SeenRooms)
+    }
+
+    /// Returns the next step in verifying the whole history, or `None` at its end.
+    pub(crate) async fn verify_step(&self) -> Result<Option<Step>, Problem> {
+        answered!(self.ask(Request::VerifyStep).await?, Verified)
+    }
+
+    pub(crate) async fn connect(&self, address: Multiaddr) -> Result<(), Problem> {
+        self.ask(Request::Connect { address, remember: false }).await.map(drop)
+    }
+
+    /// Connects to an address, and has later runs do so once it has worked.
+    pub(crate) async fn remember(&self, address: Multiaddr) -> Result<(), Problem> {
+        self.ask(Request::Connect { address, remember: true }).await.map(drop)
+    }
+
+    pub(crate) async fn remembered(&self) -> Result<Vec<Remembered>, Problem> {
+        answered!(self.ask(Request::Addresses).await?, Addresses)
+    }
+
+    pub(crate) async fn forget(&self, address: Multiaddr) -> Result<(), Problem> {
+        self.ask(Request::Forget { address }).await.map(drop)
+    }
+
+    /// Sends a request to the node. Requests take effect in the order in which these futures are first polled.
+    pub(super) async fn ask(&self, request: Request) -> Result<Answer, Problem> {
+        loop {
+            let behind = self.0.behind.borrow().clone();
+            match behind {
+                Behind::Here(seat) => return perform(&seat, request).await,
+                Behind::Coming(..) => self.moved().await,
+                Behind::There(remote) => {
+                    let (reply, answer) = oneshot::channel();
+                    if remote.orders.send(Order { request: request.clone(), reply }).await.is_ok() {
+                        return answer.await.unwrap_or_else(|_| Err(closed("disconnected from the node".into())));
+                    }
+                    self.moved().await;
+                }
+                Behind::Nowhere(why) => return Err(closed(why)),
+            }
+        }
+    }
+
+    /// Waits until a node takes requests again, or until it is certain that none will.
+    async fn moved(&self) {
+        let taken = |behind: &Behind| match behind {
+            Behind::Here(_) | Behind::Nowhere(_) => true,
+            Behind::Coming(..) => false,
+            Behind::There(remote) => !remote.orders.is_closed(),
+        };
+        // This cannot fail: the client itself holds the sender.
+        let _ = self.0.behind.subscribe().wait_for(taken).await;
+    }
+
+    /// Keeps the events from now on for the next call of [`Client::events`].
+    pub(crate) async fn keep_events(&self) {
+        let events = self.events().await;
+        *lock(&self.0.kept_events) = Some(events);
+    }
+
+    /// Returns the events from now on.
+    pub(crate) async fn events(&self) -> Events {
+        if let Some(kept) = lock(&self.0.kept_events).take() {
+            return kept;
+        }
+        let events = Events::of(self.0.behind.subscribe());
+        // The result does not matter: a node in this process needs no such request, and a node that comes back gets it
+        // again.
+        let _ = self.ask(Request::Watch).await;
+        events
+    }
+
+    /// Stops the node if it runs in this process; attached programs still get the answers that are under way. Leaves
+    /// another process's node running.
+    pub(crate) async fn shutdown(&self) {
+        if matches!(&*self.0.behind.borrow(), Behind::There(_)) {
+            // Requests are taken up in order. So once this one is answered, all earlier ones have been taken up, and
+            // the node completes them even though this program leaves.
+            let _ = tokio::time::timeout(PARTING, self.ask(Request::Watch)).await;
+        }
+        let keeper = lock(&self.0.keeper).take();
+        if let Some(keeper) = keeper {
+            keeper.abort();
+            // The error only says that the task was aborted.
+            let _ = keeper.await;
+        }
+        let server = lock(&self.0.server).take();
+        if let Some(server) = server {
+            server.stop().await;
+        }
+        let behind = self.0.behind.borrow().clone();
+        match behind {
+            Behind::Here(seat) | Behind::Coming(seat, _) => seat.node.shutdown().await,
+            Behind::There(_) | Behind::Nowhere(_) => {
+                self.0.behind.send_replace(Behind::Nowhere("disconnected from the node".into()));
+            }
+        }
+    }
+}
+
+fn closed(why: Cow<'static, str>) -> Problem {
+    Problem::new("closed", why)
+}
+
+/// Locks a mutex. A poisoned one can be used: nothing that may panic runs while it is locked.
+fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Maintains the node behind the client. When another process's node ends, the next one takes its place, perhaps in
+/// this process.
+async fn keep(inner: Arc<Inner>, attached: Box<Attached>, config: Config, face: Face) {
+    let client = Client(inner);
+    let mut attached = Some(attached);
+    let mut passing_on = FuturesUnordered::new();
+    while let Some(connection) = attached.take() {
+        let next = async {
+            let left = connection.run().await?;
+            Some((left, attach_or_start(&config).await))
+        };
+        // Requests that were passed on to a node that ends too wait for the one after it, so they must keep running
+        // here.
+        let Some((left, got)) = beside(next, &mut passing_on).await else { return };
+        let behind = match got {
+            Ok(Got::Here(node)) => {
+                let visits = Arc::default();
+                match Server::start(&node, &visits, face) {
+                    Ok(server) => *lock(&client.0.server) = server,
+                    Err(error) => tracing::warn!(%error, "other programs cannot connect to this node"),
+                }
+                let seat = Arc::new(Seat::new(node, visits));
+                // From here on, clients get this node's events, and `Client::shutdown` stops it.
+                client.0.behind.send_replace(Behind::Coming(Arc::clone(&seat), left.state.clone()));
+                for open in &left.opened {
+                    if let Err(problem) = perform(&seat, open.clone()).await {
+                        tracing::warn!(%problem, "the new node could not open a room of the previous one");
+                    }
+                }
+                Behind::Here(seat)
+            }
+            Ok(Got::There(remote, mut next)) => {
+                next.succeed(&left);
+                attached = Some(next);
+                Behind::There(remote)
+            }
+            Err(error) => Behind::Nowhere(format!("the node has stopped: {error}").into()),
+        };
+        client.0.behind.send_replace(behind);
+        passing_on.push(pass_on(client.clone(), left));
+    }
+    while passing_on.next().await.is_some() {}
+}
+
+/// Completes a future while the others make progress.
+async fn beside<T>(doing: impl Future<Output = T>, others: &mut FuturesUnordered<impl Future<Output = ()>>) -> T {
+    tokio::pin!(doing);
+    loop {
+        tokio::select! {
+            done = &mut doing => return done,
+            Some(()) = others.next() => {}
+        }
+    }
+}
+
+/// Sends the next node the requests that the previous one did not answer.
+async fn pass_on(client: Client, left: Left) {
+    let Left { mut orders, open, .. } = left;
+    // New requests find the next node by themselves.
+    orders.close();
+    let mut asking = FuturesUnordered::new();
+    for order in open {
+        asking.push(pass(&client, order));
+    }
+    while let Some(order) = orders.recv().await {
+        asking.push(pass(&client, order));
+    }
+    while asking.next().await.is_some() {}
+}
+
+async fn pass(client: &Client, Order { request, reply }: Order) {
+    // The caller may have given up.
+    let _ = reply.send(client.ask(request).await);
+}

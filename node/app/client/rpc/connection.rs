@@ -1,0 +1,255 @@
+//! The node's end of the connection to one attached program.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::time::Duration;
+
+use distchat_node::{Event, Events, Node};
+use futures::{FutureExt, SinkExt, StreamExt};
+use tokio::time::{Instant, MissedTickBehavior};
+use tokio_util::codec::{Framed, LinesCodec, LinesCodecError};
+use tokio_util::sync::CancellationToken;
+
+use super::dispatch::Seat;
+use super::problem::Problem;
+use super::requests::{Answered, Requests};
+use super::socket::Stream;
+use super::visits::Visits;
+use super::wire::{Asked, Face, Hello, MAX_ANSWER, MAX_QUESTION, Request, State, Told, VERSION};
+
+/// How many unanswered requests a program may have.
+const IN_FLIGHT: usize = 256;
+/// How often to check whether the state has changed, for programs that watch it.
+const LOOK: Duration = Duration::from_millis(100);
+/// The minimum time between two state updates in which only times have changed. It grows by the same amount for every
+/// [`FEW_ROOMS`] rooms, because each update lists them all.
+const TIME_GOES_ON: Duration = Duration::from_secs(1);
+const FEW_ROOMS: usize = 256;
+/// How long, at shutdown, requests in progress may take. Some wait for other nodes' disks.
+const ANSWERING: Duration = Duration::from_secs(1);
+/// How many events are written before anything else gets its turn.
+const BATCH: usize = 256;
+
+/// The node, and what kind of program runs it.
+#[derive(Debug)]
+pub(super) struct Host {
+    pub(super) node: Node,
+    pub(super) visits: Arc<Visits>,
+    pub(super) face: Face,
+    pub(super) stop: CancellationToken,
+}
+
+impl Host {
+    fn hello(&self) -> Hello {
+        Hello {
+            distchat: VERSION,
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            face: self.face,
+            pid: std::process::id(),
+            author: self.node.author(),
+            profile: self.node.profile().to_owned(),
+            directory: self.node.directory().map(ToOwned::to_owned),
+            warnings: self.node.warnings().to_vec(),
+            state: state(&self.node),
+        }
+    }
+}
+
+/// Returns the node's current state.
+fn state(node: &Node) -> State {
+    State { peer_id: node.peer_id().to_string(), rooms: node.rooms(), peers: node.peers(), listen: node.listeners() }
+}
+
+struct Connection<'a> {
+    host: &'a Host,
+    lines: Framed<Stream, LinesCodec>,
+    open: Requests,
+    /// Lines to write, in order: one batch at most.
+    out: VecDeque<String>,
+    events: Option<Events>,
+    known: State,
+    told: Instant,
+    /// The number of the last request that was taken up.
+    last: Option<u64>,
+}
+
+/// Serves a program until it disconnects or the node stops, and then completes its requests that change something.
+pub(super) async fn attend(stream: Stream, host: Arc<Host>) {
+    let lines = Framed::new(stream, LinesCodec::new_with_max_length(MAX_QUESTION));
+    let mut connection = Connection {
+        host: &host,
+        lines,
+        open: Requests::new(Seat::new(host.node.clone(), Arc::clone(&host.visits))),
+        out: VecDeque::new(),
+        events: None,
+        known: State::default(),
+        told: Instant::now(),
+        last: None,
+    };
+    // A disconnect is no error: the program may leave at any time.
+    if let Err(error) = connection.run().await {
+        tracing::debug!(%error, "somebody who was attached is gone");
+    }
+    let Connection { open, lines, .. } = connection;
+    // The remaining requests need no socket, but this program keeps its place until they are complete.
+    drop(lines);
+    open.finish().await;
+}
+
+impl Connection<'_> {
+    async fn run(&mut self) -> Result<(), LinesCodecError> {
+        let hello = serde_json::to_string(&self.host.hello()).map_err(std::io::Error::from)?;
+        self.lines.send(hello).await?;
+        let mut looks = tokio::time::interval(LOOK);
+        looks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        loop {
+            self.write().await?;
+            // Events come last, because they may arrive faster than the program reads. They are not held up by the
+            // rest: each answer takes a batch of them along.
+            tokio::select! {
+                biased;
+                () = self.host.stop.cancelled() => return self.part().await,
+                answered = self.open.next() => self.answer(answered),
+                line = self.lines.next(), if self.open.len() < IN_FLIGHT => match line {
+                    Some(line) => self.take_up(&line?),
+                    None => return Ok(()),
+                },
+                _ = looks.tick(), if self.events.is_some() => self.look(),
+                event = next(&mut self.events) => self.take_events(event),
+            }
+        }
+    }
+
+    /// Writes all waiting lines. While the program does not read, this takes no new requests and no events; the library
+    /// then reports how many events were missed.
+    async fn write(&mut self) -> Result<(), LinesCodecError> {
+        while let Some(line) = self.out.pop_front() {
+            self.lines.feed(line).await?;
+        }
+        SinkExt::<String>::flush(&mut self.lines).await
+    }
+
+    fn say(&mut self, told: &Told) {
+        self.out.extend(line(told, MAX_ANSWER));
+    }
+
+    fn answer(&mut self, (id, result): Answered) {
+        // Events that have already happened go before the answer, at most a batch of them, and so does the resulting
+        // state.
+        if let Some(Some(event)) = self.events.as_mut().and_then(|events| events.next().now_or_never()) {
+            self.take_events(Some(event));
+        }
+        self.look();
+        self.say(&match result {
+            Ok(answer) => Told::Answer { id, answer },
+            Err(problem) => Told::Problem { id, problem },
+        });
+    }
+
+    fn take_events(&mut self, first: Option<Event>) {
+        let Some(first) = first else {
+            // The node has stopped. The program learns that from `part`.
+            self.events = None;
+            return;
+        };
+        let mut events = vec![first];
+        while events.len() < BATCH {
+            let next = self.events.as_mut().and_then(|events| tokio::task::unconstrained(events.next()).now_or_never());
+            let Some(Some(event)) = next else { break };
+            events.push(event);
+        }
+        // The state goes before the events: when a program hears that a room was left, the state must no longer list
+        // it. All these events have already happened, so one update covers them.
+        if events.iter().any(|event| matches!(event, Event::Room { .. })) {
+            self.look();
+        }
+        events.into_iter().for_each(|event| self.say(&Told::Event { event }));
+    }
+
+    /// Sends the state if it has changed.
+    fn look(&mut self) {
+        if self.events.is_none() {
+            return;
+        }
+        let state = state(&self.host.node);
+        let pause = TIME_GOES_ON * u32::try_from(1 + state.rooms.len() / FEW_ROOMS).unwrap_or(u32::MAX);
+        let recent = self.told.elapsed() < pause;
+        if state != self.known && !(recent && state.timeless() == self.known.timeless()) {
+            self.told = Instant::now();
+            self.known = state.clone();
+            self.say(&Told::State { state });
+        }
+    }
+
+    fn take_up(&mut self, line: &str) {
+        let asked: Asked = match serde_json::from_str(line) {
+            Ok(asked) => asked,
+            Err(error) => {
+                let id = serde_json::from_str::<Numbered>(line).map_or(0, |numbered| numbered.id);
+                let message = format!("invalid request: {error}");
+                return self.say(&Told::Problem { id, problem: Problem::new("question", message) });
+            }
+        };
+        self.last = Some(asked.id);
+        if asked.request == Request::Watch && self.events.is_none() {
+            self.events = Some(self.host.node.events());
+        }
+        if let Some(answered) = self.open.take_up(asked) {
+            self.answer(answered);
+        }
+    }
+
+    /// Answers the requests in progress, except those that take long, and says good-bye.
+    async fn part(&mut self) -> Result<(), LinesCodecError> {
+        let until = Instant::now() + ANSWERING;
+        while !self.open.is_empty()
+            && let Ok(answered) = tokio::time::timeout_at(until, self.open.next()).await
+        {
+            self.answer(answered);
+            self.write().await?;
+        }
+        self.say(&Told::Bye { bye: self.last });
+        self.write().await
+    }
+}
+
+/// Serializes a line of at most `max` bytes. Over a longer one, the other side would disconnect and ask again.
+fn line(told: &Told, max: usize) -> Option<String> {
+    let line = match serde_json::to_string(told) {
+        Ok(line) => line,
+        Err(error) => {
+            tracing::error!(%error, "a line for a client cannot be encoded");
+            return None;
+        }
+    };
+    if line.len() <= max {
+        return Some(line);
+    }
+    let length = line.len();
+    tracing::warn!(length, "a line for a client is too long");
+    let Told::Answer { id, .. } = told else { return None };
+    let message = format!("the answer has {length} bytes, and the limit is {max}: ask for less");
+    serde_json::to_string(&Told::Problem { id: *id, problem: Problem::new("answer-too-long", message) }).ok()
+}
+
+/// Just the number of a request.
+#[derive(serde::Deserialize)]
+struct Numbered {
+    id: u64,
+}
+
+async fn next(events: &mut Option<Events>) -> Option<Event> {
+    match events {
+        Some(events) => events.next().await,
+        None => std::future::pending().await,
+    }
+}
+
+#[cfg(test)]
+#[cfg(unix)]
+mod tests;
+
+#[cfg(not(unix))]
+#[test]
+#[ignore = "skipped: needs socket pairs"]
+fn tests() {}

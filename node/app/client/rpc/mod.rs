@@ -1,0 +1,37 @@
+//! One node for each profile, shared by all programs that use the profile.
+//!
+//! All user interfaces (chat, commands, service) talk to a [`Client`]. Behind it is the profile's node: in this
+//! process, or in another process that started first and is reached through a [`socket`] in the profile's directory.
+//! [`dispatch`] carries out requests in both cases, so callers need not know which it is. When the other process ends,
+//! the client waits for its node to come back if it was a service, and otherwise starts the node in this process.
+//!
+//! [`wire`] defines what goes over the socket. [`server`], [`connection`] and [`requests`] are the node's end of it,
+//! [`remote`] is the client's end.
+
+mod carried;
+mod client;
+mod connection;
+mod dispatch;
+mod events;
+mod problem;
+mod remote;
+mod requests;
+mod room;
+mod server;
+#[cfg(unix)]
+mod socket;
+#[cfg(windows)]
+#[path = "pipe.rs"]
+mod socket;
+mod visits;
+mod wire;
+
+pub(crate) use carried::{Bytes, Judged, Step, Wrong};
+pub(crate) use client::{Client, OpenError, running_peers};
+pub(crate) use events::{Events, Told};
+pub(crate) use problem::Problem;
+pub(crate) use room::Room;
+pub(crate) use wire::{Face, IMPORT_PAGE, MAX_FOUND};
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,91 @@
+//! A node that ends while its client still writes.
+
+use distchat_node::AuthorId;
+use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
+
+use super::*;
+use crate::client::rpc::socket::Socket;
+
+fn say(text: String) -> Request {
+    Request::Say { room: "general".parse().unwrap(), text }
+}
+
+/// Gives the client a request. Returns where its answer will arrive.
+fn order(remote: &Remote, request: Request) -> oneshot::Receiver<Result<Answer, Problem>> {
+    let (reply, answer) = oneshot::channel();
+    remote.orders.try_send(Order { request, reply }).unwrap();
+    answer
+}
+
+/// Attaches to a node whose end of the connection is in the test's hands.
+async fn attach_to_test() -> (Remote, Attached, BufReader<Stream>) {
+    let directory = tempfile::tempdir().unwrap();
+    let socket = Socket::listen(directory.path()).unwrap();
+    let node = async {
+        let mut stream = socket.accept().await.unwrap();
+        let hello = Hello {
+            distchat: VERSION,
+            version: String::new(),
+            face: Face::Command,
+            pid: 1,
+            author: AuthorId([1; 32]),
+            profile: String::new(),
+            directory: None,
+            warnings: Vec::new(),
+            state: State::default(),
+        };
+        stream.write_all((serde_json::to_string(&hello).unwrap() + "\n").as_bytes()).await.unwrap();
+        BufReader::new(stream)
+    };
+    let (attached, stream) = tokio::join!(attach(directory.path().to_owned()), node);
+    let (remote, attached) = attached.unwrap().unwrap();
+    (remote, attached, stream)
+}
+
+/// Single-threaded, so that the client sees nothing of the node's end before that is complete.
+#[tokio::test]
+async fn what_a_node_says_before_it_ends_is_heard_though_it_takes_no_more() {
+    const TAKEN_UP: u64 = 100;
+    let (remote, attached, mut stream) = attach_to_test().await;
+    let running = tokio::spawn(attached.run());
+
+    let answers: Vec<_> = (0..TAKEN_UP).map(|n| order(&remote, say(n.to_string()))).collect();
+    let mut last_words = String::new();
+    for id in 0..TAKEN_UP {
+        stream.read_line(&mut String::new()).await.unwrap();
+        last_words += &(serde_json::to_string(&Told::Answer { id, answer: Answer::Done }).unwrap() + "\n");
+    }
+    last_words += &(serde_json::to_string(&Told::Bye { bye: Some(TAKEN_UP - 1) }).unwrap() + "\n");
+
+    // These are too long to be written at once. So the client finds the connection closed before it has read all.
+    let later: Vec<_> = (0..9).map(|n| say(n.to_string().repeat(10_000))).collect();
+    let unanswered: Vec<_> = later.iter().map(|request| order(&remote, request.clone())).collect();
+    assert_eq!(stream.get_ref().try_write(last_words.as_bytes()).unwrap(), last_words.len());
+    drop(stream);
+
+    let left = running.await.unwrap().expect("requests for the next node");
+    for answer in answers {
+        assert_eq!(answer.await.unwrap(), Ok(Answer::Done));
+    }
+    assert!(left.open.iter().map(|order| &order.request).eq(&later), "what was not taken up can be repeated");
+    drop(unanswered);
+}
+
+#[tokio::test]
+async fn only_a_good_bye_is_one() {
+    let (remote, attached, mut stream) = attach_to_test().await;
+    let running = tokio::spawn(attached.run());
+    let answer = order(&remote, say("once".to_owned()));
+    stream.read_line(&mut String::new()).await.unwrap();
+    for line in ["{}", r#"{"event":{"of":"another version"}}"#, "not json"] {
+        stream.write_all(format!("{line}\n").as_bytes()).await.unwrap();
+    }
+    drop(stream);
+    // Nobody knows whether the message was stored, so it must not be sent to the next node.
+    assert_eq!(answer.await.unwrap().unwrap_err().code, "node-gone");
+    assert!(running.await.unwrap().expect("there is no other node").open.is_empty());
+
+    let told = |line| serde_json::from_str::<Told>(line);
+    assert!(matches!(told(r#"{"bye":null}"#), Ok(Told::Bye { bye: None })), "it took up nothing");
+    assert!(matches!(told(r#"{"bye":4}"#), Ok(Told::Bye { bye: Some(4) })));
+}

@@ -1,0 +1,74 @@
+//! How a front end begins and ends: opening the rooms, and waiting until others have its messages.
+
+use std::time::Duration;
+
+use distchat_node::RoomName;
+
+use super::execute::{self, Outcome};
+use super::report::Report;
+use super::rpc::Client;
+
+/// How often to check whether the messages have reached somebody.
+const DELIVERY: Duration = Duration::from_millis(50);
+
+/// The options that all chats have.
+#[derive(Clone, Debug)]
+pub(crate) struct Options {
+    pub(crate) rooms: Vec<RoomName>,
+    /// Whether the user has named the rooms for this run.
+    pub(crate) rooms_are_given: bool,
+    /// The nick that was given for this run, if the node was not started with it.
+    pub(crate) nick: Option<String>,
+    /// How long to wait at the end until others have the messages.
+    pub(crate) linger: Duration,
+    /// A notice that another process's node is used.
+    pub(crate) attached: Option<String>,
+}
+
+/// Opens the rooms of the command line. The first one becomes the current room. `nick` is used in all rooms.
+pub(crate) async fn open(node: Client, rooms: impl IntoIterator<Item = RoomName>, nick: Option<String>) -> Outcome {
+    let mut outcome = Outcome::default();
+    let before = node.rooms();
+    for name in rooms {
+        // There is no event for a room that another program has already opened.
+        outcome.reports.extend(before.iter().find(|info| info.name == name).cloned().map(Report::Switched));
+        match node.open_room(&name).await {
+            Ok(_) => {
+                outcome.current.get_or_insert(name);
+            }
+            Err(error) => {
+                outcome.failure.get_or_insert_with(|| format!("no room could be opened: {error}"));
+                outcome.reports.push(error.into());
+            }
+        }
+    }
+    if outcome.current.is_some() {
+        outcome.failure = None;
+    }
+    if let Some(nick) = nick {
+        let mut rooms = node.rooms();
+        rooms.retain(|room| execute::has_other_name(room, &nick));
+        match execute::go_by(&node, rooms, &nick, &mut outcome.reports).await {
+            Ok(()) => outcome.nick = Some(nick),
+            Err(problem) => outcome.reports.push(problem.into()),
+        }
+    }
+    outcome
+}
+
+/// Waits until other nodes have all messages that were written here.
+pub(crate) async fn delivered(node: Client) {
+    loop {
+        let mut all = true;
+        for info in node.rooms() {
+            if let Some(room) = node.room(&info.name) {
+                // A room that cannot answer now may come back.
+                all &= room.delivered().await.unwrap_or(false);
+            }
+        }
+        if all {
+            return;
+        }
+        tokio::time::sleep(DELIVERY).await;
+    }
+}

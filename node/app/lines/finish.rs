@@ -1,0 +1,90 @@
+//! Leaving: waits until somebody has the messages, stops the node, and shows the remaining output.
+
+use std::time::Duration;
+
+use distchat_node::Event;
+use futures::FutureExt;
+use futures::stream::FuturesOrdered;
+use tokio::time::Instant;
+
+use super::{Session, Stop, maybe};
+use crate::client::report::Report;
+use crate::client::rpc::Told;
+use crate::process::exit::Failure;
+use crate::process::output::Closed;
+
+/// How long the node may take to stop while nothing else happens.
+const NODE: Duration = Duration::from_secs(10);
+/// How long to wait for a slow reader after a signal has asked the program to end.
+const READER: Duration = Duration::from_secs(3);
+
+impl Session {
+    /// Stops the node, and shows the remaining output.
+    pub(super) async fn finish(mut self, stop: Stop) -> Result<(), Failure> {
+        let hurried = matches!(stop, Stop::Asked);
+        let mut result = Ok(());
+        let mut readable = true;
+        match stop {
+            Stop::Done | Stop::Asked => {}
+            Stop::Closed(closed) => {
+                readable = false;
+                result = ended_by(closed);
+            }
+            Stop::Failed(message) => result = Err(Failure::unexpected(message)),
+            Stop::NodeGone => result = Err(Failure::unexpected("the node has stopped unexpectedly".to_owned())),
+        }
+        // Do not wait for messages that are not yet acknowledged.
+        self.running = None;
+        self.in_flight = FuturesOrdered::new();
+        let node = self.node.clone();
+        let mut shutdown = Some(async move { node.shutdown().await }.boxed());
+        let mut events = true;
+        while shutdown.is_some() || events || (readable && self.printer.stdout.is_pending()) {
+            let until = Instant::now() + if shutdown.is_some() { NODE } else { READER };
+            let pending = readable && self.printer.stdout.is_pending();
+            tokio::select! {
+                () = maybe(&mut shutdown) => {}
+                sent = self.printer.stdout.send(), if pending => if let Err(closed) = sent {
+                    readable = false;
+                    result = result.and(ended_by(closed));
+                },
+                event = self.events.next(), if events && !pending => match event {
+                    // A person who leaves does not need to be told that the rooms are left.
+                    Some(Told::Event(Event::Room { .. })) if self.printer.is_text() => {}
+                    Some(Told::Event(event)) if readable => self.printer.say(&Report::Event(event)),
+                    Some(_) => {}
+                    None => events = false,
+                },
+                () = self.signals.recv() => {
+                    readable = false;
+                    break;
+                }
+                () = tokio::time::sleep_until(until), if hurried || !pending => {
+                    readable &= !pending;
+                    break;
+                }
+            }
+        }
+        if shutdown.is_some() {
+            result = result.and(Err(Failure::unexpected("the program ended before its node had stopped".to_owned())));
+        }
+        if readable {
+            tokio::select! {
+                finished = self.printer.stdout.finish() => if let Err(closed) = finished {
+                    result = result.and(ended_by(closed));
+                },
+                () = self.signals.recv() => {}
+                () = tokio::time::sleep(READER), if hurried => {}
+            }
+        }
+        result
+    }
+}
+
+/// Returns what the end of the output means for the exit code.
+fn ended_by(closed: Closed) -> Result<(), Failure> {
+    match closed {
+        Closed::ByReader => Ok(()),
+        Closed::Failed(error) => Err(Failure::unexpected(format!("cannot write to stdout: {error}"))),
+    }
+}

@@ -1,0 +1,16 @@
+//! `distchat`: the chat on the command line, a client of the library like any other.
+//!
+//! Imports point down this list: [`cli`]; the front ends [`tui`] and [`lines`]; [`doctor`]; [`client`]; [`process`].
+
+mod cli;
+mod client;
+mod doctor;
+mod lines;
+mod process;
+mod tui;
+
+use std::process::ExitCode;
+
+fn main() -> ExitCode {
+    cli::main()
+}

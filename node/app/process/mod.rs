@@ -1,0 +1,10 @@
+//! The process itself: standard streams, the log, signals and exit codes.
+
+pub(crate) mod diagnostics;
+pub(crate) mod escape;
+pub(crate) mod exit;
+pub(crate) mod input;
+pub(crate) mod output;
+pub(crate) mod priority;
+pub(crate) mod signals;
+pub(crate) mod system;

@@ -1,0 +1,198 @@
+//! Handles the results of the chat's effects.
+
+use std::sync::Arc;
+
+use distchat_node::{Found, Indexing, Key, Member, Message, RoomName, RoomTopic};
+
+use super::popup::Popup;
+use super::status::thousands;
+use super::{App, Effect, Say};
+use crate::client::execute::Outcome;
+use crate::client::report::{Line, Report};
+use crate::client::rpc::Problem;
+use crate::tui::transcript::Loaded;
+use crate::tui::transcript::names::Names;
+use crate::tui::transcript::receipts::Disks;
+
+/// The result of an effect.
+#[derive(Debug)]
+pub(crate) enum Done {
+    Loaded {
+        room: RoomName,
+        number: u64,
+        result: Result<Loaded, Problem>,
+    },
+    /// Messages to count.
+    Counted {
+        room: RoomName,
+        messages: Vec<Message>,
+    },
+    Members {
+        room: RoomName,
+        members: Vec<Member>,
+    },
+    /// On how many other disks messages are.
+    Receipts {
+        room: RoomName,
+        receipts: Vec<(Key, Disks)>,
+    },
+    Looked {
+        room: RoomName,
+        topic: Option<RoomTopic>,
+        future: Vec<Message>,
+    },
+    NotSaid {
+        room: RoomName,
+        what: Say,
+        why: String,
+    },
+    /// A command, given in the room `from`, was carried out.
+    Ran {
+        from: Option<RoomName>,
+        outcome: Outcome,
+    },
+    /// The rooms that are not on the screen were opened at the start.
+    Opened(Outcome),
+    /// There is a node again, and the rooms are open, except for these problems.
+    Back(Vec<String>),
+    /// Something went wrong that the user should know about.
+    Failed(String),
+    Found {
+        words: String,
+        result: Result<Found, String>,
+    },
+}
+
+/// Returns a note that there may be more to find, since messages are still being indexed.
+pub(crate) fn indexing(indexing: Indexing) -> String {
+    format!(" (still being indexed: {} of {})", thousands(indexing.done), thousands(indexing.of))
+}
+
+impl App {
+    /// Handles the result of an effect.
+    pub(crate) fn done(&mut self, done: Done) {
+        match done {
+            Done::Loaded { room: name, number, result } => {
+                // A room that is not open any more leaves the screen by itself.
+                let problem = result.as_ref().err().filter(|problem| problem.code != "room-not-open").cloned();
+                let (looking, now) = (self.focused && self.current.as_ref() == Some(&name), self.now());
+                if let Some(room) = self.room_named(&name) {
+                    room.loaded(number, result.ok(), now);
+                    if looking && room.transcript.is_following() {
+                        room.read_all();
+                    }
+                }
+                if let Some(problem) = problem {
+                    self.notice(&format!("the history cannot be shown: {problem}"), true);
+                }
+            }
+            Done::Counted { room, messages } => {
+                self.counting = false;
+                if let Some(room) = self.room_named(&room) {
+                    room.count_before(&messages);
+                }
+            }
+            Done::Members { room, members } => {
+                if let Some(room) = self.room_named(&room) {
+                    room.names = Names::new(members);
+                }
+            }
+            Done::Receipts { room, receipts } => {
+                if let Some(room) = self.room_named(&room) {
+                    receipts.into_iter().for_each(|(key, disks)| room.transcript.confirmed(key, disks));
+                }
+            }
+            Done::Looked { room, topic, future } => {
+                if let Some(room) = self.room_named(&room) {
+                    room.topic = [room.topic.take(), topic].into_iter().flatten().max_by_key(|topic| topic.key);
+                    future.into_iter().for_each(|message| room.hold(Arc::new(message)));
+                }
+            }
+            Done::NotSaid { room, what, why } => self.not_said(&room, what, &why),
+            Done::Ran { from, outcome } => self.ran(from, outcome),
+            Done::Opened(outcome) => self.ran(None, outcome),
+            Done::Back(problems) => {
+                self.node_back();
+                problems.iter().for_each(|problem| self.notice(problem, true));
+            }
+            Done::Failed(problem) => self.notice(&problem, true),
+            Done::Found { words, result } => match result {
+                Ok(found) if found.hits.is_empty() => {
+                    let so_far = found.indexing.map(indexing).unwrap_or_default();
+                    self.notice(&format!("nothing was found for {words}{so_far}"), false);
+                }
+                Ok(found) => self.popup = Some(Popup::Found { words, found, at: 0 }),
+                Err(problem) => self.notice(&problem, true),
+            },
+        }
+    }
+
+    /// Gives the user back a text that could not be sent, and selects what it answers, unless another text is being
+    /// typed.
+    fn not_said(&mut self, name: &RoomName, what: Say, why: &str) {
+        let (text, to) = match what {
+            Say::Text(text) if text.starts_with('/') => (format!("/{text}"), None),
+            Say::Text(text) => (text, None),
+            Say::Action(text) => (format!("/me {text}"), None),
+            Say::Reply(to, text) => (format!("/reply {text}"), Some(to)),
+            Say::React(to, emoji) => (format!("/react {emoji}"), Some(to)),
+        };
+        let is_current = self.current.as_ref() == Some(name);
+        let Self { rooms, editor, .. } = self;
+        if let Some(room) = rooms.iter_mut().find(|room| room.name == *name) {
+            let is_free = if is_current { editor.is_empty() } else { room.draft.is_empty() };
+            if is_free {
+                // Newer messages may have come, and the text must not answer one of them.
+                room.selected = to.or(room.selected);
+                if is_current { editor.insert(&text) } else { room.draft = text }
+            }
+        }
+        self.notice(&format!("that was not sent: {why}"), true);
+    }
+
+    fn ran(&mut self, from: Option<RoomName>, outcome: Outcome) {
+        let mut data = Vec::new();
+        for report in &outcome.reports {
+            if matches!(report, Report::Switched(_)) {
+                // This is visible.
+                continue;
+            }
+            let error = matches!(report, Report::Error { .. });
+            for line in self.text.render(report) {
+                match line {
+                    Line::Data(text) => data.push(text),
+                    Line::Notice(text) => self.notice(text.trim_start_matches("* "), error),
+                }
+            }
+        }
+        match data.len() {
+            0 => {}
+            1 => self.notice(&data.concat(), false),
+            _ => self.popup = Some(Popup::text("", data)),
+        }
+        if let Some(closed) = &outcome.closed {
+            self.close(closed);
+        }
+        if let Some(entered) = &outcome.entered {
+            // There was no event if another program has opened the room.
+            if self.room_named(entered).is_none() {
+                self.open(entered.clone());
+            }
+            if let Some(room) = self.room_named(entered) {
+                room.wanted = Some(true);
+            }
+        }
+        // If the user has gone to another room in the meantime, they stay there.
+        if let Some(current) = &outcome.current
+            && self.current == from
+        {
+            self.switch(current);
+        }
+        if let Some(problem) = outcome.failure {
+            self.notice(&problem, true);
+        }
+        if outcome.quit {
+            self.effects.push(Effect::Leave);
+        }
+    }
+}

@@ -1,0 +1,168 @@
+//! Handles the events of the library.
+
+use std::sync::Arc;
+
+use distchat_node::{AuthorId, Event, Message, RoomName, RoomState};
+
+use super::{App, Effect};
+use crate::client::report;
+use crate::process::escape::{visible, visible_start};
+use crate::tui::transcript::names;
+
+impl App {
+    /// Handles an event of the library.
+    pub(crate) fn event(&mut self, event: Event) {
+        match event {
+            Event::Room { room, state, .. } => self.room_event(room, state),
+            Event::Message { room, message } => self.message(&room, message),
+            Event::Named { room, author, from, .. } => {
+                if let Some(room) = self.room_named(&room) {
+                    room.names_stale = true;
+                    room.transcript.named(author, from);
+                }
+            }
+            Event::Reacted { room, reaction } => {
+                let own = reaction.author == self.own;
+                if let Some(room) = self.room_named(&room)
+                    && reaction.key < room.horizon()
+                {
+                    room.transcript.reacted(reaction, own);
+                }
+            }
+            // Receipts are looked up once a second, for the messages on the screen.
+            Event::Receipt { .. } => {}
+            Event::Topic { room, topic } => {
+                if let Some(room) = self.room_named(&room)
+                    && room.topic.as_ref().is_none_or(|known| known.key <= topic.key)
+                    && topic.key < room.horizon()
+                {
+                    room.topic = Some(topic);
+                }
+            }
+            Event::Peer { .. } => self.rooms.iter_mut().for_each(|room| room.names_stale = true),
+            Event::Synced { room, .. } => {
+                if let Some(room) = self.room_named(&room) {
+                    room.names_stale = true;
+                }
+            }
+            Event::ClockOff { offset_ms } => {
+                self.clock_off = Some(offset_ms);
+                self.notice(&report::clock_off(offset_ms), true);
+            }
+            Event::Forked { room, author } => {
+                let who = self.who(&room, author);
+                self.notice(&report::forked(&room, &who), true);
+            }
+            // The screen shows the current state, not a list of events. So loading it again recovers everything that
+            // was missed.
+            Event::Lagged { .. } => self.look_anew(),
+            Event::Warning { message, .. } => self.notice(&message, true),
+        }
+    }
+
+    fn look_anew(&mut self) {
+        for room in &mut self.rooms {
+            room.transcript.refresh();
+            room.names_stale = true;
+        }
+    }
+
+    /// The node, which ran in another process, has ended.
+    pub(crate) fn node_gone(&mut self) {
+        self.notice("the node has stopped; waiting for another", true);
+    }
+
+    /// There is a node again.
+    pub(super) fn node_back(&mut self) {
+        self.notice("the node is back", false);
+        self.look_anew();
+    }
+
+    fn who(&mut self, room: &RoomName, author: AuthorId) -> String {
+        let nick = self.room_named(room).and_then(|room| room.names.get(&author).map(|member| member.nick.clone()));
+        match nick {
+            Some(nick) if nick != author.short() => format!("{} ({})", visible_start(&nick, 32), author.short()),
+            _ => author.short(),
+        }
+    }
+
+    fn room_event(&mut self, name: RoomName, state: RoomState) {
+        match state {
+            RoomState::Open => {
+                let was_paused = self
+                    .room_named(&name)
+                    .is_some_and(|room| room.info.as_ref().is_some_and(|info| info.state == RoomState::Paused));
+                if was_paused {
+                    self.notice(&format!("{name} is no longer paused"), false);
+                }
+                self.open(name);
+            }
+            RoomState::Restarted => {
+                self.open(name.clone());
+                self.notice(&format!("{name} crashed and was restarted; nothing was lost"), false);
+            }
+            RoomState::Paused => {
+                self.open(name.clone());
+                self.notice(&format!("{name} is paused: it accepts no new messages, but can be read"), true);
+            }
+            RoomState::Failed => {
+                self.notice(&format!("{name} has failed: it keeps crashing; /restart starts it again"), true);
+            }
+            RoomState::Left => self.close(&name),
+        }
+    }
+
+    /// Takes a message that has arrived, or whose time has come.
+    pub(super) fn message(&mut self, name: &RoomName, message: Arc<Message>) {
+        let looking = self.focused && self.current.as_ref() == Some(name);
+        let Some(room) = self.room_named(name) else { return };
+        if message.future && !message.own {
+            return room.hold(message);
+        }
+        room.names_stale |= room.names.get(&message.author).is_none();
+        room.transcript.arrived(&message);
+        if message.own || room.transcript.muted.contains(&message.author) {
+            if message.own && message.delay.is_none() {
+                // A user who writes has read what is there.
+                room.read = room.read.max(Some(message.key));
+                if looking {
+                    room.read_line.take_if(|line| *line < message.key);
+                }
+            }
+            return;
+        }
+        // When more of a room's history arrives, it is not new. A message that was delayed on its way is, even if the user
+        // has read later ones. In the room on the screen, it is pointed out there.
+        let counts_late = message.delay.is_some() && !looking;
+        if room.read.is_none_or(|read| message.key <= read && !counts_late) {
+            return;
+        }
+        let mentioned = names::mentions(&message.text, room.own_nick());
+        // Until the history is loaded, `read` tells what was read before the start.
+        if looking && room.transcript.is_up_to_date() {
+            room.read = Some(message.key);
+        } else {
+            room.count_new(&message);
+        }
+        if mentioned && !looking {
+            let title = format!("{} in {}", room.names.called(&message), visible(name.as_str()));
+            let text = visible_start(&message.text, 200);
+            self.effects.push(Effect::Notify { title, text });
+        }
+    }
+
+    /// The terminal has gained or lost the focus.
+    pub(crate) fn focus(&mut self, focused: bool) {
+        self.focused = focused;
+        if let Some(room) = self.room_mut()
+            && room.transcript.is_following()
+        {
+            // A line marks the messages that arrive while nobody looks.
+            if !focused && room.unread == 0 && room.is_done_with_line() {
+                room.read_line = room.read;
+            } else if focused {
+                room.read_all();
+            }
+        }
+    }
+}

@@ -1,0 +1,313 @@
+//! Handles keys, the mouse and pastes.
+
+use crossterm::event::{KeyCode, KeyEvent, KeyEventKind, KeyModifiers, MouseButton, MouseEvent, MouseEventKind};
+
+use super::draw::{self, Target};
+use super::popup::Popup;
+use super::{App, Effect};
+use crate::client::slash::{Command, HELP};
+use crate::process::escape::{visible, visible_start};
+use crate::tui::input::completion::{Completion, Known};
+use crate::tui::transcript::page;
+
+/// How many rows the wheel moves.
+const WHEEL: isize = 3;
+/// The user is asked about pastes of more lines than this.
+const PASTE: usize = 3;
+
+/// What `F1` shows besides the commands.
+const KEYS: &[(&str, &str)] = &[
+    ("Enter", "send; Alt-Enter or Ctrl-J starts a new line"),
+    ("Tab", "complete a name, a room or a command"),
+    ("Up, Down", "go through what you typed before"),
+    ("Ctrl-U, Ctrl-Z", "clear the line, undo"),
+    ("PageUp, PageDown", "scroll; Ctrl-Home to the start, Ctrl-End to the newest"),
+    ("Ctrl-Up, Ctrl-Down", "select a message to reply or react to"),
+    ("Alt-E", "go to messages further up that arrived late"),
+    ("Alt-Up, Alt-Down", "previous or next room; Alt-1 to Alt-9 by number"),
+    ("Alt-A", "go to new messages, in other rooms first"),
+    ("Alt-L", "show plain lines to copy; any key returns"),
+    ("F2", "show or hide the members"),
+    ("F3", "show past notices"),
+    ("Ctrl-L", "redraw the screen"),
+    ("Ctrl-D", "leave once another node has your messages; Ctrl-C: now"),
+    ("○ ✓3/5 ✓", "who else has your message on disk: nobody, 3 of 5, all"),
+];
+
+impl App {
+    /// Handles a key.
+    pub(crate) fn key(&mut self, key: KeyEvent) {
+        if key.kind == KeyEventKind::Release {
+            return;
+        }
+        if self.popup.is_some() && self.popup_key(key) {
+            return;
+        }
+        let control = key.modifiers.contains(KeyModifiers::CONTROL);
+        let alt = key.modifiers.contains(KeyModifiers::ALT);
+        let shift = key.modifiers.contains(KeyModifiers::SHIFT);
+        let ends = self.editor.at_ends();
+        let completing = self.completion.take();
+        match (key.code, control, alt) {
+            (KeyCode::Char('c'), true, false) if self.editor.is_empty() => self.effects.push(Effect::LeaveNow),
+            (KeyCode::Char('c'), true, false) => {
+                self.editor.clear();
+                self.notice("cleared; Ctrl-Z restores it, Ctrl-C again leaves", false);
+            }
+            (KeyCode::Char('d'), true, false) if self.editor.is_empty() => self.effects.push(Effect::Leave),
+            (KeyCode::Char('l'), true, false) => self.effects.push(Effect::Redraw),
+            (KeyCode::Enter, false, false) if !shift => self.enter(),
+            (KeyCode::Enter, ..) | (KeyCode::Char('j'), true, false) => self.editor.insert("\n"),
+            (KeyCode::Tab, ..) => self.complete(completing, false),
+            (KeyCode::BackTab, ..) => self.complete(completing, true),
+            (KeyCode::Esc, ..) => self.escape(),
+            (KeyCode::F(1), ..) => self.help(),
+            (KeyCode::F(2), ..) => self.show_members = !self.show_members,
+            (KeyCode::F(3), ..) => {
+                let lines = self.notices.all().map(|notice| notice.text.clone()).collect();
+                let mut popup = Popup::text("notices", lines);
+                // The newest are the last.
+                popup.scroll(isize::MAX);
+                self.popup = Some(popup);
+            }
+            (KeyCode::PageUp, ..) => self.scroll(-self.screenful()),
+            (KeyCode::PageDown, ..) => self.scroll(self.screenful()),
+            (KeyCode::Home, true, _) => self.go(|room| room.transcript.jump_to_start()),
+            (KeyCode::End, true, _) => self.go(|room| room.transcript.follow()),
+            (KeyCode::Up, true, _) => self.select(false),
+            (KeyCode::Down, true, _) => self.select(true),
+            (KeyCode::Up, _, true) | (KeyCode::Char('p'), true, _) => self.switch_by(-1),
+            (KeyCode::Down, _, true) | (KeyCode::Char('n'), true, _) => self.switch_by(1),
+            (KeyCode::Char(digit @ '1'..='9'), false, true) => self.switch_to(digit as usize - '1' as usize),
+            (KeyCode::Char('a'), false, true) => self.go_to_news(),
+            (KeyCode::Char('e'), false, true) => self.go_to_earlier(),
+            (KeyCode::Char('l'), false, true) => self.bare(),
+            (KeyCode::Up, false, false) if ends.0 => {
+                if let Some(line) = self.history.older(&self.editor.text()) {
+                    self.editor.replace(line);
+                }
+            }
+            (KeyCode::Down, false, false) if ends.1 => {
+                if let Some(line) = self.history.newer() {
+                    self.editor.replace(&line);
+                }
+            }
+            _ => {
+                let before = self.editor.text();
+                self.editor.key(key);
+                if before != self.editor.text() {
+                    self.history.leave();
+                }
+            }
+        }
+    }
+
+    /// Moves the reader to another place.
+    pub(super) fn go(&mut self, to: impl FnOnce(&mut crate::tui::room::RoomView)) {
+        let focused = self.focused;
+        if let Some(room) = self.room_mut() {
+            to(room);
+            if focused && room.transcript.is_up_to_date() {
+                room.read_all();
+            }
+        }
+    }
+
+    /// Dismisses the notices and the selection. Without a selection, goes to the newest messages.
+    fn escape(&mut self) {
+        self.dismiss_notices();
+        if let Some(room) = self.room_mut()
+            && room.selected.take().is_none()
+        {
+            self.go(|room| room.transcript.follow());
+        }
+    }
+
+    /// Returns how many rows a page scrolls by: a little less than the screen has, so that some rows stay visible.
+    pub(super) fn screenful(&self) -> isize {
+        isize::try_from(self.mouse_map.height).unwrap_or(0).saturating_sub(2).max(1)
+    }
+
+    /// Scrolls the transcript.
+    pub(crate) fn scroll(&mut self, step: isize) {
+        let (width, height) = (self.mouse_map.width, self.mouse_map.height);
+        draw::with_look(self, width, |transcript, look| page::scroll(transcript, look, step, height));
+        self.go(|_| {});
+    }
+
+    /// Selects the message after the selected one if `down`, otherwise the one before it. Begins on the screen.
+    fn select(&mut self, down: bool) {
+        let (width, height) = (self.mouse_map.width, self.mouse_map.height);
+        let selected = self.room().and_then(|room| room.selected);
+        let next = draw::with_look(self, width, |transcript, look| {
+            // Keys can come faster than frames.
+            page::page(transcript, look, height);
+            let next = transcript.neighbour(selected, down)?;
+            page::reveal(transcript, look, next, height);
+            Some(next)
+        });
+        // After the last message, none is selected.
+        self.go(|room| room.selected = next.flatten().or(selected.filter(|_| !down)));
+    }
+
+    fn go_to_earlier(&mut self) {
+        let Some(room) = self.room_mut() else { return };
+        match room.transcript.jump_to_earlier() {
+            Some(key) => room.selected = Some(key),
+            None => self.notice("there are no late messages that you have not seen", false),
+        }
+    }
+
+    /// Shows the messages on the screen without the layout, so that they can be copied.
+    fn bare(&mut self) {
+        let clock = self.clock.clone();
+        let Some(room) = self.room() else { return };
+        let Some(seen) = room.transcript.seen() else { return };
+        let entries = room.transcript.entries().range(seen.first..=seen.last);
+        let lines = entries.flat_map(|(_, entry)| {
+            let message = &entry.message;
+            let head = format!("{} {}: ", clock.time(message.time.millis()), visible_start(&message.nick, 32));
+            let mut rows: Vec<String> = message.text.lines().map(|line| visible(line).into_owned()).collect();
+            if let Some(first) = rows.first_mut() {
+                first.insert_str(0, &head);
+            }
+            rows
+        });
+        let lines = lines.collect();
+        self.effects.push(Effect::Bare(lines));
+    }
+
+    pub(super) fn help(&mut self) {
+        let row = |(what, does): &(&str, &str)| format!("{what:20} {does}");
+        let mut lines: Vec<String> = KEYS.iter().map(row).collect();
+        lines.push(String::new());
+        lines.extend(HELP.iter().map(row));
+        lines.push(String::new());
+        lines.push("Anything else is a message; // at its start stands for a slash.".to_owned());
+        lines.push("To select text with the mouse, hold Shift.".to_owned());
+        self.popup = Some(Popup::text("help", lines));
+    }
+
+    fn complete(&mut self, under_way: Option<Completion>, back: bool) {
+        let mut completion = under_way;
+        if completion.is_none() {
+            let room = self.room();
+            // People who wrote last are the most likely to be addressed.
+            let mut nicks: Vec<&str> = Vec::new();
+            let speakers = room.iter().flat_map(|room| room.transcript.entries().values().rev().take(200));
+            let members = room.iter().flat_map(|room| room.names.members());
+            let speakers = speakers.filter(|entry| !entry.message.own).map(|entry| &*entry.message.nick);
+            for nick in speakers.chain(members.filter(|member| !member.own).map(|member| &*member.nick)) {
+                // Names that would have to be escaped are not put into a message.
+                if !nicks.contains(&nick) && visible(nick) == nick {
+                    nicks.push(nick);
+                }
+            }
+            let rooms = self.rooms.iter().map(|room| room.name.as_str()).collect();
+            completion = Completion::start(self.editor.before_cursor(), &Known { rooms, nicks });
+        }
+        if let Some(completion) = &mut completion {
+            let (erase, candidate) = completion.step(back);
+            self.editor.replace_before(erase, &candidate);
+        }
+        self.completion = completion;
+    }
+
+    /// Handles a key while a popup is open. Returns whether the popup took it.
+    fn popup_key(&mut self, key: KeyEvent) -> bool {
+        let page = self.screenful();
+        let Some(popup) = &mut self.popup else { return false };
+        match (popup, key.code) {
+            (_, KeyCode::Esc) => self.popup = None,
+            (_, KeyCode::Char('c')) if key.modifiers.contains(KeyModifiers::CONTROL) => self.popup = None,
+            (Popup::Paste { text }, KeyCode::Enter | KeyCode::Char('y')) => {
+                let text = std::mem::take(text);
+                self.editor.insert(&text);
+                self.popup = None;
+            }
+            (Popup::Found { .. }, KeyCode::Enter) => self.jump_to_hit(),
+            (Popup::Paste { .. }, KeyCode::Char('n')) => self.popup = None,
+            (Popup::Paste { .. }, _) => {}
+            (popup, KeyCode::Up) => popup.scroll(-1),
+            (popup, KeyCode::Down) => popup.scroll(1),
+            (popup, KeyCode::PageUp) => popup.scroll(-page),
+            (popup, KeyCode::PageDown) => popup.scroll(page),
+            (popup, KeyCode::Home) => popup.scroll(isize::MIN),
+            (popup, KeyCode::End) => popup.scroll(isize::MAX),
+            (_, KeyCode::Enter | KeyCode::F(_)) => self.popup = None,
+            // Any other key closes the popup, and goes to the chat.
+            _ => {
+                self.popup = None;
+                return false;
+            }
+        }
+        true
+    }
+
+    fn jump_to_hit(&mut self) {
+        let Some((name, key)) = self.popup.take().and_then(|popup| popup.hit()) else { return };
+        if !self.rooms.iter().any(|room| room.name == name) {
+            self.effects.push(Effect::Command(Command::Join(name.clone())));
+        }
+        self.switch(&name);
+        if let Some(room) = self.room_mut() {
+            room.selected = Some(key);
+            room.transcript.jump(key);
+        }
+    }
+
+    /// Handles a pasted text.
+    pub(crate) fn paste(&mut self, text: &str) {
+        let text = text.replace("\r\n", "\n").replace('\r', "\n");
+        let text = text.strip_suffix('\n').unwrap_or(&text);
+        self.completion = None;
+        if text.lines().count() > PASTE {
+            self.popup = Some(Popup::Paste { text: text.to_owned() });
+        } else {
+            self.editor.insert(text);
+        }
+    }
+
+    /// Handles a mouse event.
+    pub(crate) fn mouse(&mut self, event: MouseEvent) {
+        match event.kind {
+            MouseEventKind::ScrollUp | MouseEventKind::ScrollDown => {
+                let step = if event.kind == MouseEventKind::ScrollUp { -WHEEL } else { WHEEL };
+                match &mut self.popup {
+                    Some(popup) => popup.scroll(step),
+                    None => self.scroll(step),
+                }
+            }
+            MouseEventKind::Down(MouseButton::Left) => {
+                let target = self.mouse_map.at(event.column, event.row);
+                if let Some(popup) = &mut self.popup {
+                    match target {
+                        Some(Target::Hit(hit)) => {
+                            popup.select(hit);
+                            self.jump_to_hit();
+                        }
+                        _ => self.popup = None,
+                    }
+                    return;
+                }
+                match target {
+                    Some(Target::Room(name)) => self.switch(&name),
+                    Some(Target::Earlier) => self.go_to_earlier(),
+                    Some(Target::Newest) => self.go(|room| room.transcript.follow()),
+                    Some(Target::Message(key)) => {
+                        if let Some(room) = self.room_mut() {
+                            if room.selected == Some(key) {
+                                self.toggle_selected();
+                            } else {
+                                room.selected = Some(key);
+                            }
+                        }
+                    }
+                    Some(Target::Member(nick)) => self.editor.insert(&format!("{nick} ")),
+                    Some(Target::Hit(_)) | None => {}
+                }
+            }
+            _ => {}
+        }
+    }
+}

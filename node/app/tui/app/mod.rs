@@ -1,0 +1,241 @@
+//! The chat as a state machine: what happens goes in, what is to be done comes out. It does no I/O and reads no clock,
+//! so a test can play any scene.
+
+pub(super) mod done;
+pub(super) mod draw;
+mod events;
+mod keys;
+mod popup;
+mod rooms;
+mod status;
+mod typed;
+
+use distchat_node::{AuthorId, Key, RoomInfo, RoomName};
+
+use self::draw::MouseMap;
+use self::popup::Popup;
+use super::input::completion::Completion;
+use super::input::editor::Editor;
+use super::input::history::History;
+use super::memory::Memory;
+use super::notices::Notices;
+use super::room::RoomView;
+use super::theme::Theme;
+use super::transcript::Load;
+use crate::client::clock::Clock;
+use crate::client::slash::Command;
+use crate::client::text::TextView;
+
+/// How many rooms may be loading for the first time at once. There may be thousands, and loading wakes them.
+const LOOKS: usize = 8;
+
+/// Something that the chat wants to have done.
+#[derive(Debug, PartialEq)]
+pub(super) enum Effect {
+    /// Load a part of a room's transcript.
+    Load { room: RoomName, number: u64, load: Load, horizon: Key },
+    /// Count what is new in a room before that place.
+    Count { room: RoomName, before: Key },
+    /// Find out who is in a room.
+    Members(RoomName),
+    /// Find out on whose disks own messages are.
+    Receipts { room: RoomName, keys: Vec<Key> },
+    /// Find out the topic of a room, and which of its messages are dated in the future.
+    Look { room: RoomName, horizon: Key },
+    /// Say something.
+    Say { room: RoomName, what: Say },
+    /// Carry out a command.
+    Command(Command),
+    /// Search all rooms.
+    Search(String),
+    /// Notify a user who is not looking.
+    Notify { title: String, text: String },
+    /// Redraw the whole screen.
+    Redraw,
+    /// Show these lines as they are, without anything beside them.
+    Bare(Vec<String>),
+    /// Leave once another node has the user's messages.
+    Leave,
+    /// Leave at once.
+    LeaveNow,
+}
+
+/// What to say.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) enum Say {
+    Text(String),
+    Action(String),
+    Reply(Key, String),
+    React(Key, String),
+}
+
+/// The state of the chat.
+pub(super) struct App {
+    pub(super) own: AuthorId,
+    pub(super) theme: Theme,
+    pub(super) clock: Clock,
+    pub(super) rooms: Vec<RoomView>,
+    pub(super) current: Option<RoomName>,
+    /// How many peers are connected.
+    pub(super) peers: usize,
+    pub(super) editor: Editor,
+    pub(super) history: History,
+    pub(super) completion: Option<Completion>,
+    pub(super) popup: Option<Popup>,
+    pub(super) notices: Notices,
+    /// Whether a user without a name is told how others see them. Ends when the user dismisses the notices.
+    pub(super) greets: bool,
+    /// How far the own clock is ahead of the others', in milliseconds, if that is worth telling.
+    pub(super) clock_off: Option<i64>,
+    /// Whether members are shown where there is room for them.
+    pub(super) show_members: bool,
+    /// Whether the terminal has the focus, as far as it reports that.
+    pub(super) focused: bool,
+    pub(super) leaving: bool,
+    pub(super) mouse_map: MouseMap,
+    /// Whether messages are being fetched to be counted.
+    pub(super) counting: bool,
+    /// What is remembered of rooms, including those that are not open.
+    pub(super) memory: Memory,
+    pub(super) text: TextView,
+    now: u64,
+    pub(super) effects: Vec<Effect>,
+}
+
+impl App {
+    /// Creates a chat without rooms. `now` is in milliseconds since 1970.
+    pub(super) fn new(own: AuthorId, theme: Theme, clock: Clock, now: u64) -> Self {
+        Self {
+            own,
+            theme,
+            text: TextView::new(clock.clone()),
+            clock,
+            rooms: Vec::new(),
+            current: None,
+            peers: 0,
+            editor: Editor::default(),
+            history: History::default(),
+            completion: None,
+            popup: None,
+            notices: Notices::default(),
+            greets: true,
+            clock_off: None,
+            show_members: true,
+            focused: true,
+            leaving: false,
+            mouse_map: MouseMap::default(),
+            counting: false,
+            memory: Memory::default(),
+            now,
+            effects: Vec::new(),
+        }
+    }
+
+    pub(super) fn room(&self) -> Option<&RoomView> {
+        let current = self.current.as_ref()?;
+        self.rooms.iter().find(|room| room.name == *current)
+    }
+
+    pub(super) fn room_mut(&mut self) -> Option<&mut RoomView> {
+        let current = self.current.as_ref()?;
+        self.rooms.iter_mut().find(|room| room.name == *current)
+    }
+
+    pub(super) fn room_named(&mut self, name: &RoomName) -> Option<&mut RoomView> {
+        self.rooms.iter_mut().find(|room| room.name == *name)
+    }
+
+    /// Takes over the current state of rooms and peers from the library. `now` is in milliseconds since 1970.
+    pub(super) fn look(&mut self, infos: Vec<RoomInfo>, peers: usize, now: u64) {
+        self.now = now;
+        self.peers = peers;
+        // There may be thousands, and they are nearly always in the same order in both lists.
+        let mut at = 0;
+        let mut due = Vec::new();
+        for info in infos {
+            if self.rooms.get(at).is_none_or(|room| room.name != info.name) {
+                at = self.rooms.iter().position(|room| room.name == info.name).unwrap_or(self.rooms.len());
+            }
+            // Another program that uses the node may have opened it.
+            if at == self.rooms.len() {
+                self.open(info.name.clone());
+            }
+            if let Some(room) = self.rooms.get_mut(at) {
+                room.info = Some(info);
+                due.extend(room.due().into_iter().map(|message| (room.name.clone(), message)));
+            }
+            at += 1;
+        }
+        due.into_iter().for_each(|(room, message)| self.message(&room, message));
+        if self.current.is_none() {
+            self.switch_to(0);
+        }
+        let focused = self.focused;
+        if let Some(room) = self.room_mut()
+            && focused
+            && room.transcript.is_up_to_date()
+        {
+            // The newest message is on the screen.
+            room.read_all();
+        }
+    }
+
+    /// Returns the time of the last [`Self::look`], in milliseconds since 1970.
+    pub(super) fn now(&self) -> u64 {
+        self.now
+    }
+
+    /// Shows a notice.
+    pub(super) fn notice(&mut self, text: &str, error: bool) {
+        self.notices.add(self.now, text, error);
+    }
+
+    /// Hides the notices.
+    pub(super) fn dismiss_notices(&mut self) {
+        self.greets = false;
+        self.notices.dismiss();
+    }
+
+    /// Requests what is missing near the visible part of the current room, the first load of some other rooms, and what
+    /// is still to be counted.
+    pub(super) fn want(&mut self) {
+        let current = self.current.clone();
+        let looking = |room: &&RoomView| !room.transcript.is_loaded() && room.transcript.is_loading();
+        let mut looks = LOOKS.saturating_sub(self.rooms.iter().filter(looking).count());
+        for room in self.rooms.iter_mut().filter(|room| room.is_open()) {
+            if !self.counting
+                && let Some(before) = room.uncounted()
+            {
+                self.counting = true;
+                self.effects.push(Effect::Count { room: room.name.clone(), before });
+            }
+            let (first, is_current) = (!room.transcript.is_loaded(), Some(&room.name) == current.as_ref());
+            if !is_current && (!first || looks == 0 || room.transcript.is_loading()) {
+                continue;
+            }
+            looks = looks.saturating_sub(usize::from(first));
+            let horizon = room.horizon();
+            if let Some((number, load)) = room.transcript.wanted() {
+                if first {
+                    self.effects.push(Effect::Look { room: room.name.clone(), horizon });
+                }
+                self.effects.push(Effect::Load { room: room.name.clone(), number, load, horizon });
+            }
+        }
+    }
+
+    /// Requests what is updated once a second.
+    pub(super) fn tick(&mut self) {
+        let Some(room) = self.room_mut().filter(|room| room.is_open()) else { return };
+        let (name, names_stale) = (room.name.clone(), std::mem::take(&mut room.names_stale));
+        let keys = room.transcript.unconfirmed();
+        let has_peers = room.info.as_ref().is_some_and(|info| info.peers > 0);
+        // No event tells of a member behind a peer, or of the nick of one who has not written.
+        if names_stale || has_peers {
+            self.effects.push(Effect::Members(name.clone()));
+        }
+        if !keys.is_empty() {
+            self.effects.push(Effect::Receipts { room: name, keys });
+        }
+    }
+}

@@ -1,0 +1,174 @@
+//! Popups over the chat: help, lists, search results, and the question about a long paste.
+
+use distchat_node::{Found, Hit, Key, RoomName};
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+use ratatui::style::Style;
+use ratatui::text::{Line, Span};
+use ratatui::widgets::{Clear, Widget};
+
+use super::App;
+use super::done::indexing;
+use super::draw::Target;
+use crate::process::escape::{visible, visible_start};
+use crate::tui::transcript::names::named;
+use crate::tui::wrap::{columns, fit, wrap};
+
+/// How many rows a line can take.
+const ROWS: usize = 1_000;
+/// If fewer columns are left beside the head of a search result, its text gets a row of its own.
+const BESIDE: usize = 30;
+
+/// A popup over the chat.
+#[derive(Debug)]
+pub(super) enum Popup {
+    /// Lines to read, already escaped, and the number of the first row that is shown.
+    Text { title: String, lines: Vec<String>, top: usize },
+    /// The question whether to paste a long text.
+    Paste { text: String },
+    /// Search results, and the index of the selected one.
+    Found { words: String, found: Found, at: usize },
+}
+
+/// A row of a popup, and the index of the search result that it shows.
+type Row = (Line<'static>, Option<usize>);
+
+impl Popup {
+    pub(super) fn text(title: &str, lines: Vec<String>) -> Self {
+        Self::Text { title: title.to_owned(), lines, top: 0 }
+    }
+
+    /// Moves by `step` rows, or search results.
+    pub(crate) fn scroll(&mut self, step: isize) {
+        match self {
+            // The next frame finds out where the last row is.
+            Self::Text { top, .. } => *top = top.saturating_add_signed(step),
+            Self::Found { found, at, .. } => {
+                *at = at.saturating_add_signed(step).min(found.hits.len().saturating_sub(1))
+            }
+            Self::Paste { .. } => {}
+        }
+    }
+
+    /// Selects a search result.
+    pub(super) fn select(&mut self, hit: usize) {
+        if let Self::Found { at, .. } = self {
+            *at = hit;
+        }
+    }
+
+    /// Returns the selected search result.
+    pub(super) fn hit(&self) -> Option<(RoomName, Key)> {
+        match self {
+            Self::Found { found, at, .. } => found.hits.get(*at).map(|hit| (hit.room.clone(), hit.message.key)),
+            _ => None,
+        }
+    }
+
+    /// Returns the title and the rows, of at most `width` columns.
+    fn rows(&self, app: &App, width: usize) -> (String, Vec<Row>) {
+        let wrapped = |line: &str| {
+            let pieces = [(line.to_owned(), Style::new())];
+            let (rows, _) = wrap(Vec::new(), vec![Span::raw("  ")], &pieces, width, ROWS);
+            rows.into_iter().map(|row| (row, None))
+        };
+        match self {
+            Self::Text { title, lines, .. } => {
+                let all_fit = lines.iter().all(|line| columns(line) <= width);
+                // In a narrow popup, the blanks between the columns of a table would take the place of its text.
+                let rows = lines.iter().flat_map(|line| if all_fit { wrapped(line) } else { wrapped(&squeezed(line)) });
+                (title.clone(), rows.collect())
+            }
+            Self::Paste { text } => {
+                let count = text.lines().count();
+                let start = text.lines().take(8).map(|line| visible_start(line, 200));
+                let start = start.chain((count > 8).then(|| "…".to_owned()));
+                let mut rows: Vec<Row> = wrapped(&format!("Paste {count} lines? They become one message.\n")).collect();
+                rows.extend(start.map(|line| (Line::styled(fit(&line, width), app.theme.dim), None)));
+                rows.extend(wrapped("\nEnter pastes them, Esc cancels."));
+                ("paste".to_owned(), rows)
+            }
+            Self::Found { words, found, .. } => {
+                let hits = found.hits.iter().enumerate();
+                let rows =
+                    hits.flat_map(|(at, hit)| result(hit, app, width).into_iter().map(move |row| (row, Some(at))));
+                let so_far = found.indexing.map(indexing).unwrap_or_default();
+                (format!("found: {}{so_far}", visible(words)), rows.collect())
+            }
+        }
+    }
+
+    /// Returns the number of the first row to show, if `most` rows fit on the screen.
+    fn first(&mut self, rows: &[Row], most: usize) -> usize {
+        match self {
+            Self::Text { top, .. } => {
+                *top = (*top).min(rows.len().saturating_sub(most));
+                *top
+            }
+            // Keep the selected result visible.
+            Self::Found { at, .. } => {
+                let last = rows.iter().rposition(|(_, hit)| *hit == Some(*at));
+                last.map_or(0, |last| (last + 1).saturating_sub(most))
+            }
+            Self::Paste { .. } => 0,
+        }
+    }
+
+    /// Draws the popup in the middle of the screen.
+    pub(super) fn draw(&mut self, buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(Rect, Target)>) {
+        // On each side, there are a border and a blank.
+        let (title, rows) = self.rows(app, usize::from(area.width).saturating_sub(4));
+        let widest = rows.iter().map(|(row, _)| row.width()).max().unwrap_or(0).max(columns(&title) + 4);
+        let width = u16::try_from(widest + 4).unwrap_or(u16::MAX).clamp(20.min(area.width), area.width);
+        let height = u16::try_from(rows.len() + 2).unwrap_or(u16::MAX).min(area.height);
+        let window =
+            Rect { x: area.x + (area.width - width) / 2, y: area.y + (area.height - height) / 2, width, height };
+        let most = usize::from(height).saturating_sub(2);
+        let first = self.first(&rows, most);
+        let more = first + most < rows.len();
+        let selected = if let Self::Found { at, .. } = self { Some(*at) } else { None };
+
+        Clear.render(window, buffer);
+        let inside = usize::from(width).saturating_sub(2);
+        let edge = |text: &str| {
+            let text = if text.is_empty() { String::new() } else { fit(&format!("─ {text} "), inside) };
+            format!("{text}{}", "─".repeat(inside.saturating_sub(columns(&text))))
+        };
+        let foot = if more { "▼ PageDown" } else { "" };
+        buffer.set_string(window.x, window.y, format!("┌{}┐", edge(&title)), app.theme.dim);
+        buffer.set_string(window.x, window.bottom() - 1, format!("└{}┘", edge(foot)), app.theme.dim);
+        for ((line, hit), y) in rows.iter().skip(first).take(most).zip(window.y + 1..) {
+            buffer.set_string(window.x, y, "│", app.theme.dim);
+            buffer.set_string(window.right() - 1, y, "│", app.theme.dim);
+            buffer.set_line(window.x + 2, y, line, width.saturating_sub(4));
+            if let Some(hit) = hit {
+                let row = Rect { x: window.x + 1, y, width: width.saturating_sub(2), height: 1 };
+                if selected == Some(*hit) {
+                    buffer.set_style(row, app.theme.selected);
+                }
+                targets.push((row, Target::Hit(*hit)));
+            }
+        }
+    }
+}
+
+/// Leaves two blanks of each longer gap.
+fn squeezed(line: &str) -> String {
+    let parts = line.split("  ").map(str::trim).filter(|part| !part.is_empty());
+    parts.collect::<Vec<_>>().join("  ")
+}
+
+/// Returns the rows of a search result.
+fn result(Hit { room, message }: &Hit, app: &App, width: usize) -> Vec<Line<'static>> {
+    let millis = message.time.millis();
+    let (day, time) = (app.clock.date(millis), app.clock.time(millis));
+    let place = Span::styled(format!("{day} {time} {} ", visible(room.as_str())), app.theme.dim);
+    let who = fit(&named(message.author, &message.nick), width.saturating_sub(place.width()));
+    let mut head = Line::from(vec![place, Span::styled(who, app.theme.nick(message.author))]);
+    let text = visible_start(message.text.lines().next().unwrap_or_default(), 300);
+    if head.width() + BESIDE > width {
+        return vec![head, Line::raw(format!("  {text}"))];
+    }
+    head.push_span(format!(" {text}"));
+    vec![head]
+}

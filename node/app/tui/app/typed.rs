@@ -1,0 +1,152 @@
+//! Handles the lines that are typed.
+
+use distchat_node::Key;
+
+use super::{App, Effect, Say};
+use crate::client::slash::{self, Command, Typed};
+
+const NO_ROOM: &str = "no room is open; /join ROOM opens one";
+
+impl App {
+    /// Sends the typed message, or carries out the typed command.
+    pub(super) fn enter(&mut self) {
+        if self.editor.text().trim().is_empty() {
+            return self.toggle_selected();
+        }
+        if self.leaving {
+            return self.notice("you are leaving, so this is not sent; Ctrl-C leaves at once", true);
+        }
+        let text = self.editor.take();
+        self.dismiss_notices();
+        self.history.add(&text);
+        match slash::read(text) {
+            Typed::Nothing => {}
+            Typed::Text(text) => self.say(Say::Text(text)),
+            Typed::Wrong(complaint) => self.notice(&complaint.message, true),
+            Typed::Command(command) => self.command(command),
+        }
+    }
+
+    pub(super) fn toggle_selected(&mut self) {
+        if let Some(room) = self.room_mut()
+            && let Some(selected) = room.selected
+            && !room.transcript.expanded.remove(&selected)
+        {
+            room.transcript.expanded.insert(selected);
+        }
+    }
+
+    fn say(&mut self, what: Say) {
+        let Some(room) = self.room_mut() else {
+            return self.notice(NO_ROOM, true);
+        };
+        let name = room.name.clone();
+        room.selected = None;
+        room.wanted = Some(true);
+        // A reaction appears beside its message, everything else at the end.
+        if !matches!(what, Say::React(..)) {
+            room.read_line = None;
+            self.go(|room| room.transcript.follow());
+        }
+        self.effects.push(Effect::Say { room: name, what });
+    }
+
+    fn command(&mut self, command: Command) {
+        match command {
+            Command::Me(text) => self.say(Say::Action(text)),
+            Command::Reply(text) => self.answer(format!("/reply {text}"), |to| Say::Reply(to, text)),
+            Command::React(emoji) => self.answer(format!("/react {emoji}"), |to| Say::React(to, emoji)),
+            Command::Join(name) => {
+                // What is typed from now on is meant for that room.
+                self.effects.push(Effect::Command(Command::Join(name.clone())));
+                self.switch(&name);
+                self.want_room(true);
+            }
+            Command::Leave => {
+                self.effects.push(Effect::Command(Command::Leave));
+                self.want_room(false);
+            }
+            Command::Help => self.help(),
+            Command::History(_) => {
+                self.scroll(-self.screenful());
+                self.notice("PageUp and PageDown scroll the history, Ctrl-Home goes to its start", false);
+            }
+            Command::Search(words) => self.effects.push(Effect::Search(words)),
+            Command::Mute(None) => {
+                let muted = self.room().map(|room| room.transcript.muted.clone()).unwrap_or_default();
+                let muted: Vec<String> = muted.iter().map(|author| author.short()).collect();
+                let list = if muted.is_empty() { "nobody".to_owned() } else { muted.join(", ") };
+                self.notice(&format!("muted here: {list}"), false);
+            }
+            Command::Mute(Some(who)) => self.mute(&who, true),
+            Command::Unmute(who) => self.mute(&who, false),
+            other => self.effects.push(Effect::Command(other)),
+        }
+    }
+
+    /// Notes whether the user wants to be in the current room. This is remembered even if they close the chat before the
+    /// command is carried out.
+    fn want_room(&mut self, wanted: bool) {
+        if let Some(room) = self.room_mut() {
+            room.wanted = Some(wanted);
+        }
+    }
+
+    /// Replies or reacts to a message. If it is not clear to which, gives the line back.
+    fn answer(&mut self, line: String, what: impl FnOnce(Key) -> Say) {
+        match self.subject() {
+            Ok(to) => self.say(what(to)),
+            Err(why) => {
+                self.editor.insert(&line);
+                self.notice(why, true);
+            }
+        }
+    }
+
+    /// Returns the message that a reply or a reaction refers to: the selected one, or else the newest by others.
+    /// Everybody sees the answer, so the user must have seen to what.
+    fn subject(&mut self) -> Result<Key, &'static str> {
+        let Some(room) = self.room_mut() else { return Err(NO_ROOM) };
+        match room.selected {
+            Some(selected) if room.transcript.shows(selected) => Ok(selected),
+            Some(selected) => {
+                room.transcript.jump(selected);
+                Err("this is the selected message: Enter answers it, Esc deselects it")
+            }
+            None if room.transcript.is_up_to_date() => {
+                let newest = room.transcript.entries().values().rfind(|entry| !entry.message.own);
+                newest.map(|entry| entry.message.key).ok_or("there are no recent messages by others here")
+            }
+            None => Err("no message is selected: select one with Ctrl-Up"),
+        }
+    }
+
+    fn mute(&mut self, who: &str, mute: bool) {
+        let Some(room) = self.room_mut() else { return };
+        let mut found: Vec<_> = room.names.find(who).into_iter().map(|member| (member.author, member.own)).collect();
+        if found.is_empty() {
+            // Somebody who has just begun to write is not among the names yet.
+            let messages = room.transcript.entries().values().map(|entry| &entry.message);
+            found =
+                messages.filter(|message| message.nick == who).map(|message| (message.author, message.own)).collect();
+            found.sort_unstable();
+            found.dedup();
+        }
+        let text = match found.as_slice() {
+            [] => format!("nobody here is called {who}; /who lists everybody"),
+            [(_, true)] => "that is you".to_owned(),
+            [(author, _)] => {
+                let changed =
+                    if mute { room.transcript.muted.insert(*author) } else { room.transcript.muted.remove(author) };
+                room.transcript.refresh();
+                let what = if mute { "hidden now" } else { "shown again" };
+                if changed { format!("{who}'s messages are {what}") } else { "that changes nothing".to_owned() }
+            }
+            several => {
+                let keys: Vec<String> = several.iter().map(|(author, _)| author.short()).collect();
+                format!("there is more than one {who}: use a key instead, one of {}", keys.join(", "))
+            }
+        };
+        self.notice(&text, found.len() != 1);
+    }
+}

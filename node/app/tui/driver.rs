@@ -1,0 +1,524 @@
+//! The loop that connects the chat, its terminal and the library.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use distchat_node::RoomName;
+use futures::FutureExt;
+use futures::StreamExt;
+use futures::future::BoxFuture;
+use futures::stream::{FuturesOrdered, FuturesUnordered};
+use tokio::sync::mpsc;
+use tokio::time::{Instant, MissedTickBehavior};
+
+use super::Options;
+use super::app::done::Done;
+use super::app::draw;
+use super::app::{App, Effect, Say};
+use super::effects;
+use super::log::LogFile;
+use super::memory::{Kept, Memory};
+use super::terminal::keyboard::Keyboard;
+use super::terminal::notify::{Desktop, Notify};
+use super::terminal::screen::Screen;
+use super::unopened::Unopened;
+use crate::client::clock;
+use crate::client::execute;
+use crate::client::execute::{Context, Outcome};
+use crate::client::rpc::{Client, Events, Told};
+use crate::client::session;
+use crate::client::slash::Command;
+use crate::process::signals::Signals;
+
+/// How long events are handled before anything else gets its turn. If more come than the chat can handle, the library
+/// reports them as missed, and the window is loaded again.
+const BATCH: Duration = Duration::from_millis(3);
+/// How long events accumulate before they are handled. While a long history arrives, there is always another event. If
+/// the chat woke up for each, the scheduler would treat it like any other busy program, and it would have to wait for
+/// the processor at each key.
+const GATHER: Duration = Duration::from_millis(8);
+/// The number of rooms up to which all are updated for each frame, and how often all are updated if there are more.
+const FEW_ROOMS: usize = 256;
+const LOOK: Duration = Duration::from_secs(1);
+/// How long after a frame the next one is drawn, if the user has not pressed a key.
+const FRAME: Duration = Duration::from_millis(33);
+/// How many messages may be on their way to the disk.
+const IN_FLIGHT: usize = 256;
+/// How often the chat's memory is written to disk.
+const REMEMBER: Duration = Duration::from_secs(20);
+/// How long the node may take to carry out what was typed, and then to stop.
+const STOPPING: Duration = Duration::from_secs(10);
+
+/// The chat and everything around it.
+pub(super) struct Chat {
+    node: Client,
+    events: Events,
+    app: App,
+    screen: Screen,
+    keys: Keyboard,
+    signals: Signals,
+    logs: Option<mpsc::Receiver<String>>,
+    /// Where the lines of the log go. A profile in memory has no file, and the lines become notices.
+    log: Option<LogFile>,
+    /// What was last written to disk.
+    memory: Memory,
+    kept: Kept,
+    notify: Notify,
+    desktop: Desktop,
+    /// Messages and commands that wait for their turn.
+    turns: VecDeque<Turn>,
+    /// Whether a command is being carried out.
+    commanding: bool,
+    /// Messages being sent, in the order in which they were typed: the library stores them in the order of their first
+    /// polls.
+    saying: FuturesOrdered<BoxFuture<'static, Option<Done>>>,
+    doing: FuturesUnordered<BoxFuture<'static, Option<Done>>>,
+    /// Opens the other rooms once the one on the screen is open.
+    opening: Option<BoxFuture<'static, Option<Done>>>,
+    unopened: Unopened,
+    leaving: Option<BoxFuture<'static, ()>>,
+    linger: Duration,
+    /// The nick chosen since the start. Rooms that are opened later use it, too.
+    nick: Option<String>,
+    /// The only thing that the screen shows until a key is pressed.
+    bare: Option<Vec<String>>,
+    /// When the chat's memory is written to disk again.
+    remember_due: Instant,
+    events_due: Instant,
+    frame_due: Option<Instant>,
+    drawn: Instant,
+    /// When all rooms were last updated, and how many peers there were.
+    looked: Instant,
+    peers: usize,
+}
+
+/// Something that was typed.
+enum Turn {
+    Say {
+        room: RoomName,
+        what: Say,
+    },
+    /// A command, given in the room `from`.
+    Command {
+        from: Option<RoomName>,
+        command: Command,
+    },
+}
+
+/// Something that happened.
+enum Step {
+    Signal,
+    Key(Option<std::io::Result<crossterm::event::Event>>),
+    Event(Option<Told>),
+    Done(Option<Done>),
+    Log(Option<String>),
+    Tick,
+    Frame,
+    Leave,
+}
+
+impl Chat {
+    /// Creates a chat that has not begun.
+    pub(super) async fn new(
+        node: Client,
+        app: App,
+        (screen, keys): (Screen, Keyboard),
+        signals: Signals,
+        memory: Memory,
+        options: &Options,
+    ) -> Self {
+        let now = Instant::now();
+        Self {
+            events: node.events().await,
+            node,
+            app,
+            screen,
+            keys,
+            signals,
+            logs: None,
+            log: None,
+            kept: Kept::new(memory.clone()),
+            memory,
+            notify: options.notify,
+            desktop: Desktop::default(),
+            turns: VecDeque::new(),
+            // The room on the screen is opened first.
+            commanding: true,
+            saying: FuturesOrdered::new(),
+            doing: FuturesUnordered::new(),
+            opening: None,
+            unopened: Unopened::default(),
+            leaving: None,
+            linger: options.session.linger,
+            nick: None,
+            bare: None,
+            remember_due: now + REMEMBER,
+            events_due: now,
+            frame_due: Some(now),
+            drawn: now,
+            looked: now,
+            peers: 0,
+        }
+    }
+
+    /// Sets where the lines of the log come from, and where they go.
+    pub(super) fn log(&mut self, lines: Option<mpsc::Receiver<String>>, file: Option<LogFile>) {
+        (self.logs, self.log) = (lines, file);
+    }
+
+    /// Opens the rooms, chats, and leaves.
+    pub(super) async fn run(mut self, options: &Options) -> std::io::Result<()> {
+        for warning in self.node.warnings() {
+            self.app.notice(&warning, true);
+        }
+        let rooms = self.app.begin(&options.session.rooms, options.session.rooms_are_given);
+        // The room on the screen is opened separately, so that it is shown before all others are open: there may be
+        // thousands. The others come after it, not beside it: otherwise both might write the user's new name into the
+        // same room.
+        let (first, others): (Vec<_>, Vec<_>) =
+            rooms.into_iter().partition(|room| Some(room) == self.app.current.as_ref());
+        let nick = &options.session.nick;
+        let open = |rooms| {
+            // They are listed already. One that cannot be opened stays in the list: the next time, it may be possible.
+            let opening = session::open(self.node.clone(), rooms, nick.clone());
+            opening.map(|outcome| Outcome { current: None, failure: None, ..outcome })
+        };
+        self.doing.push(open(Unopened::new(first)).map(|outcome| Some(Done::Ran { from: None, outcome })).boxed());
+        if !others.is_empty() {
+            self.unopened = Unopened::new(others);
+            self.opening = Some(open(self.unopened.clone()).map(|outcome| Some(Done::Opened(outcome))).boxed());
+        }
+        let mut ticks = tokio::time::interval(Duration::from_secs(1));
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut result = Ok(());
+        loop {
+            let step = self.wait(&mut ticks).await;
+            match self.see_to(step) {
+                Ok(true) => {}
+                Ok(false) => break,
+                Err(error) => {
+                    result = Err(error);
+                    break;
+                }
+            }
+        }
+        self.finish().await;
+        result
+    }
+
+    async fn wait(&mut self, ticks: &mut tokio::time::Interval) -> Step {
+        let frames = self.screen.frames();
+        let due = self.frame_due;
+        let frame = async {
+            match due {
+                Some(due) => {
+                    // A frame that is already due must not wait for the timer: for that, a worker of the runtime has to
+                    // look at the clock, and it may have a lot to do.
+                    if due > Instant::now() {
+                        tokio::time::sleep_until(due).await;
+                    }
+                    Screen::ready(&frames).await;
+                }
+                None => std::future::pending().await,
+            }
+        };
+        let event = async {
+            tokio::time::sleep_until(self.events_due).await;
+            self.events.next().await
+        };
+        let log = async {
+            match &mut self.logs {
+                Some(logs) => logs.recv().await,
+                None => std::future::pending().await,
+            }
+        };
+        let leaving = async {
+            match &mut self.leaving {
+                Some(leaving) => leaving.await,
+                None => std::future::pending().await,
+            }
+        };
+        tokio::select! {
+            biased;
+            () = self.signals.recv() => Step::Signal,
+            key = self.keys.next() => Step::Key(key),
+            () = frame => Step::Frame,
+            Some(done) = self.saying.next(), if !self.saying.is_empty() => Step::Done(done),
+            Some(done) = self.doing.next(), if !self.doing.is_empty() => Step::Done(done),
+            event = event => Step::Event(event),
+            _ = ticks.tick() => Step::Tick,
+            line = log => Step::Log(line),
+            () = leaving => Step::Leave,
+        }
+    }
+
+    /// Handles what happened. Returns whether to go on.
+    fn see_to(&mut self, step: Step) -> std::io::Result<bool> {
+        let mut urgent = false;
+        match step {
+            Step::Signal | Step::Leave | Step::Event(None) => return Ok(false),
+            Step::Key(None) => return Ok(false),
+            Step::Key(Some(event)) => {
+                urgent = true;
+                self.input(event?)?;
+            }
+            Step::Event(Some(event)) => {
+                let begun = Instant::now();
+                self.told(event);
+                loop {
+                    // This is exempt from tokio's cooperative budget, which is used up long before. The next call
+                    // returns the end again.
+                    let next = tokio::task::unconstrained(self.events.next());
+                    let Some(Some(event)) = next.now_or_never() else { break };
+                    self.told(event);
+                    if begun.elapsed() >= BATCH {
+                        break;
+                    }
+                }
+                self.events_due = Instant::now() + GATHER;
+            }
+            Step::Done(done) => done.into_iter().for_each(|done| self.take(done)),
+            Step::Log(Some(line)) => match &mut self.log {
+                Some(log) => log.write(&line),
+                None => self.app.notice(line.trim(), true),
+            },
+            Step::Log(None) => self.logs = None,
+            Step::Tick => {
+                self.app.tick();
+                self.remember_now_and_then();
+            }
+            Step::Frame => {
+                self.draw()?;
+                self.app.want();
+                return self.perform();
+            }
+        }
+        self.app.want();
+        if self.bare.is_none() {
+            let due = if urgent { Instant::now() } else { self.drawn + FRAME };
+            self.frame_due = Some(self.frame_due.map_or(due, |already| already.min(due)));
+        }
+        self.perform()
+    }
+
+    fn told(&mut self, told: Told) {
+        match told {
+            Told::Event(event) => self.app.event(event),
+            Told::Gone => self.app.node_gone(),
+            Told::Back => {
+                let rooms = self.app.rooms.iter().filter(|room| room.wanted != Some(false));
+                let rooms = rooms.map(|room| room.name.clone()).collect();
+                self.doing.push(effects::open_again(self.node.clone(), rooms).map(Some).boxed());
+            }
+        }
+    }
+
+    fn draw(&mut self) -> std::io::Result<()> {
+        self.frame_due = None;
+        self.drawn = Instant::now();
+        if let Some(lines) = &self.bare {
+            return self.screen.show_bare(lines);
+        }
+        self.look();
+        self.screen.draw(|frame| draw::draw(frame, &mut self.app))
+    }
+
+    /// Updates the state of rooms and peers. If there are very many rooms, only the current one is updated for each
+    /// frame.
+    fn look(&mut self) {
+        let now = clock::now_millis();
+        if self.app.rooms.len() <= FEW_ROOMS || self.looked.elapsed() >= LOOK {
+            self.looked = Instant::now();
+            self.peers = self.node.peers().len();
+            return self.app.look(self.node.rooms(), self.peers, now);
+        }
+        let current = self.app.current.as_ref().and_then(|name| self.node.room_info(name));
+        self.app.look(current.into_iter().collect(), self.peers, now);
+    }
+
+    fn take(&mut self, done: Done) {
+        if let Done::Ran { outcome, .. } = &done {
+            self.commanding = false;
+            // A room may have been opened or left, and another chat of the profile may be started soon.
+            self.remember_due = Instant::now();
+            self.nick = outcome.nick.clone().or(self.nick.take());
+            self.doing.extend(self.opening.take());
+        }
+        self.app.done(done);
+    }
+
+    fn input(&mut self, event: crossterm::event::Event) -> std::io::Result<()> {
+        use crossterm::event::Event;
+        if self.bare.is_some() && matches!(event, Event::Key(_) | Event::Resize(..)) {
+            self.bare = None;
+            return self.screen.resume();
+        }
+        match event {
+            Event::Key(key) => self.app.key(key),
+            Event::Mouse(mouse) => self.app.mouse(mouse),
+            Event::Paste(text) => self.app.paste(&text),
+            Event::FocusGained => self.app.focus(true),
+            Event::FocusLost => self.app.focus(false),
+            // The next frame finds out the terminal's size. Even if it is the same as before, the terminal may have
+            // lost content in between.
+            Event::Resize(..) => self.screen.redraw(),
+        }
+        Ok(())
+    }
+
+    /// Carries out the effects that the chat wants. Returns whether to go on.
+    fn perform(&mut self) -> std::io::Result<bool> {
+        for effect in std::mem::take(&mut self.app.effects) {
+            let node = self.node.clone();
+            match effect {
+                Effect::Load { room, number, load, horizon } => {
+                    self.doing.push(effects::load(node, room, number, load, horizon).map(Some).boxed());
+                }
+                Effect::Count { room, before } => {
+                    self.doing.push(effects::count(node, room, before).map(Some).boxed());
+                }
+                Effect::Members(room) => self.doing.push(effects::members(node, room).boxed()),
+                Effect::Receipts { room, keys } => self.doing.push(effects::receipts(node, room, keys).boxed()),
+                Effect::Look { room, horizon } => self.doing.push(effects::look(node, room, horizon).boxed()),
+                Effect::Say { room, what } if self.turns.len() < IN_FLIGHT => {
+                    self.turns.push_back(Turn::Say { room, what });
+                }
+                Effect::Say { room, what } => {
+                    let why = "earlier messages are still being written to disk; try again soon".to_owned();
+                    self.app.done(Done::NotSaid { room, what, why });
+                }
+                Effect::Command(command) => {
+                    self.turns.push_back(Turn::Command { from: self.app.current.clone(), command });
+                }
+                Effect::Search(words) => self.doing.push(effects::search(node, words).map(Some).boxed()),
+                Effect::Notify { title, text } => match self.notify {
+                    Notify::Off => {}
+                    Notify::Bell => self.screen.ring()?,
+                    Notify::Desktop => {
+                        let shown = self.desktop.clone().show(title, text);
+                        self.doing.push(shown.map(|shown| shown.err().map(Done::Failed)).boxed());
+                    }
+                },
+                Effect::Redraw => self.screen.redraw(),
+                Effect::Bare(lines) => {
+                    self.bare = Some(lines);
+                    self.frame_due = Some(Instant::now());
+                }
+                Effect::LeaveNow => return Ok(false),
+                Effect::Leave if self.app.leaving => return Ok(false),
+                Effect::Leave => self.app.leaving = true,
+            }
+        }
+        self.take_turns();
+        if self.app.leaving && self.leaving.is_none() && self.is_done() {
+            let (linger, delivered) = (self.linger, session::delivered(self.node.clone()));
+            let waiting = async move {
+                // Either way, the messages are on disk, and are sent when this profile runs again.
+                let _ = tokio::time::timeout(linger, delivered).await;
+            };
+            self.leaving = Some(waiting.boxed());
+        }
+        Ok(true)
+    }
+
+    /// Whether everything that was typed has been stored or carried out.
+    fn is_done(&self) -> bool {
+        self.turns.is_empty() && self.saying.is_empty() && !self.commanding
+    }
+
+    /// Processes what was typed, in order. A command waits until all messages before it are on disk, and what was typed
+    /// after the command waits until it is done.
+    fn take_turns(&mut self) {
+        while !self.commanding {
+            let (says, commands) = (self.saying.len() < IN_FLIGHT, self.saying.is_empty());
+            let may = |turn: &mut Turn| if matches!(turn, Turn::Say { .. }) { says } else { commands };
+            match self.turns.pop_front_if(may) {
+                Some(Turn::Say { room, what }) => self.say(room, what),
+                Some(Turn::Command { from, command }) => {
+                    if let (Some(room), Command::Leave) = (&from, &command) {
+                        self.unopened.leave(room);
+                    }
+                    let context = Context { node: self.node.clone(), current: from.clone(), nick: self.nick.clone() };
+                    let ran = execute::execute(context, command).map(|outcome| Some(Done::Ran { from, outcome }));
+                    self.doing.push(ran.boxed());
+                    self.commanding = true;
+                }
+                None => return,
+            }
+        }
+    }
+
+    fn say(&mut self, room: RoomName, what: Say) {
+        // This is exempt from tokio's cooperative budget: with the budget used up, the first poll could return before
+        // the room has seen the message, and the next line would overtake it.
+        let mut saying = tokio::task::unconstrained(effects::say(self.node.clone(), room, what)).boxed();
+        match (&mut saying).now_or_never() {
+            Some(done) => self.saying.push_back(futures::future::ready(done).boxed()),
+            None => self.saying.push_back(saying),
+        }
+    }
+
+    /// Carries out what was typed, stops the node, and restores the terminal.
+    async fn finish(mut self) {
+        self.app.notice("closing", false);
+        // This fails only if the terminal is gone. It is restored all the same.
+        let _ = self.draw();
+        // If this takes too long, the node must still be stopped.
+        let _ = tokio::time::timeout(STOPPING, self.complete()).await;
+        tokio::select! {
+            () = self.node.shutdown() => {}
+            () = self.signals.recv() => {}
+            () = tokio::time::sleep(STOPPING) => {}
+        }
+        if let Some(remembering) = self.remember() {
+            remembering.await;
+        }
+        if let Some(log) = &mut self.log {
+            while let Some(line) = self.logs.as_mut().and_then(|lines| lines.try_recv().ok()) {
+                log.write(&line);
+            }
+            log.finish().await;
+        }
+        self.screen.close().await;
+    }
+
+    /// Carries out what was typed before the user left. Its room may not even be open yet. A message that cannot be sent
+    /// goes back into the input, which is remembered for the next time.
+    async fn complete(&mut self) {
+        // Nobody needs the other rooms any more, and there may be thousands.
+        self.opening = None;
+        self.take_turns();
+        while !self.is_done() {
+            let done = tokio::select! {
+                Some(done) = self.saying.next() => done,
+                Some(done) = self.doing.next() => done,
+                () = self.signals.recv() => return,
+            };
+            done.into_iter().for_each(|done| self.take(done));
+            self.take_turns();
+        }
+    }
+
+    fn remember_now_and_then(&mut self) {
+        if self.remember_due <= Instant::now()
+            && let Some(remembering) = self.remember()
+        {
+            self.doing.push(remembering);
+        }
+    }
+
+    /// Writes the chat's memory to disk if it has changed.
+    fn remember(&mut self) -> Option<BoxFuture<'static, Option<Done>>> {
+        let directory = self.node.directory()?.to_owned();
+        let memory = self.app.memory();
+        if *memory == self.memory && !self.kept.is_behind() {
+            return None;
+        }
+        self.remember_due = Instant::now() + REMEMBER;
+        let memory = memory.clone();
+        self.memory.clone_from(&memory);
+        let kept = self.kept.clone();
+        let written = tokio::task::spawn_blocking(move || kept.write(&memory, &directory));
+        Some(written.map(|written| written.ok()?.err().map(Done::Failed)).boxed())
+    }
+}

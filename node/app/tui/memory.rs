@@ -1,0 +1,280 @@
+//! What the chat remembers from one run to the next: which rooms are open, how far each was read, what was being typed,
+//! and who is muted.
+//!
+//! It is kept in the profile's directory, and is only a convenience: if the file cannot be read, the user is told, and
+//! a new one begins. Several chats of one profile share the file. Each writes what it has changed itself, and leaves
+//! the rest as it is.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::{ErrorKind, Write};
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use distchat_node::{AuthorId, Key, RoomName};
+use serde::{Deserialize, Serialize};
+
+use super::input::history;
+
+const FILE: &str = "chat.cbor";
+/// The lock file. A chat holds its lock while it changes the memory.
+const LOCK: &str = "chat.lock";
+/// The maximum size of the file in bytes. A larger one was not written by this program.
+const MOST: u64 = 16 << 20;
+
+/// What the chat remembers.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Memory {
+    /// The lines that were typed, oldest first.
+    pub(super) typed: Vec<String>,
+    /// The rooms, by name.
+    pub(super) rooms: BTreeMap<String, RoomMemory>,
+    /// The room that was on the screen.
+    pub(super) current: Option<String>,
+}
+
+/// What this chat has last written to the file, and whether the last attempt failed. What is missing is written the
+/// next time.
+#[derive(Clone, Debug)]
+pub(super) struct Kept(Arc<Mutex<Memory>>, Arc<AtomicBool>);
+
+impl Kept {
+    pub(super) fn new(memory: Memory) -> Self {
+        Self(Arc::new(Mutex::new(memory)), Arc::default())
+    }
+
+    /// Whether the last attempt to write failed.
+    pub(super) fn is_behind(&self) -> bool {
+        self.1.load(Ordering::Relaxed)
+    }
+
+    /// Writes what has changed since the last time. Blocks.
+    ///
+    /// # Errors
+    /// If this fails, but only if it did not fail the last time, too: the user is told once.
+    pub(super) fn write(&self, memory: &Memory, directory: &Path) -> Result<(), String> {
+        // A poisoned value can be used: it changes only after everything that may fail.
+        let mut kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let written = memory.write(&kept, directory);
+        if written.is_ok() {
+            kept.clone_from(memory);
+        }
+        let told = self.1.swap(written.is_err(), Ordering::Relaxed);
+        if told { Ok(()) } else { written }
+    }
+}
+
+/// What the chat remembers of a room.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct RoomMemory {
+    /// The place up to which everything was read.
+    pub(super) read: Option<Key>,
+    /// The text that was being typed.
+    pub(super) draft: String,
+    /// The selected message, which the text may answer.
+    pub(super) selected: Option<Key>,
+    pub(super) muted: BTreeSet<AuthorId>,
+    /// The room's place in the list, unless it was left. A room that is not opened for a while keeps its place.
+    pub(super) place: Option<usize>,
+}
+
+impl Memory {
+    /// Returns the rooms that were not left, in the order of the list.
+    pub(super) fn open_rooms(&self) -> Vec<RoomName> {
+        let open = self.rooms.iter().filter_map(|(name, room)| Some((room.place?, RoomName::parse(name).ok()?)));
+        let mut open: Vec<_> = open.collect();
+        open.sort_unstable();
+        open.into_iter().map(|(_, name)| name).collect()
+    }
+
+    /// Reads the memory from `directory`. Blocks.
+    ///
+    /// # Errors
+    /// If the file exists but cannot be read. The text says why.
+    pub(super) fn read(directory: &Path) -> Result<Self, String> {
+        let path = directory.join(FILE);
+        let read = || {
+            let file = std::fs::File::open(&path)?;
+            if file.metadata()?.len() > MOST {
+                return Err(ErrorKind::FileTooLarge.into());
+            }
+            ciborium::from_reader(std::io::BufReader::new(file))
+                .map_err(|error| std::io::Error::other(error.to_string()))
+        };
+        match read() {
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(Self::default()),
+            read => read.map_err(|error| {
+                format!(
+                    "{} cannot be read ({error}): open rooms, read positions, drafts and mutes are lost",
+                    path.display()
+                )
+            }),
+        }
+    }
+
+    /// Writes what has changed since `before`. Whatever happens, either the old or the new file is there afterwards.
+    /// Blocks, also while another chat writes.
+    pub(super) fn write(&self, before: &Self, directory: &Path) -> Result<(), String> {
+        let path = directory.join(FILE);
+        let temporary = directory.join(format!("{FILE}.tmp"));
+        let write = || {
+            let lock = create_private(&directory.join(LOCK))?;
+            lock.lock()?;
+            // If the file cannot be read, the user was told when the chat began. Everything known here replaces it.
+            let memory = Self::read(directory).map_or_else(|_| self.clone(), |kept| self.changed_since(before, kept));
+            let mut bytes = Vec::new();
+            ciborium::into_writer(&memory, &mut bytes).map_err(|error| std::io::Error::other(error.to_string()))?;
+            let written = create_private(&temporary).and_then(|mut file| {
+                file.write_all(&bytes)?;
+                file.sync_all()?;
+                std::fs::rename(&temporary, &path)
+            });
+            if written.is_err() {
+                // An incomplete file is useless, and takes space on a disk that may be full. If it stays, the next
+                // attempt overwrites it.
+                let _ = std::fs::remove_file(&temporary);
+            }
+            written
+        };
+        write().map_err(|error| format!("{} cannot be written: {error}", path.display()))
+    }
+
+    /// Returns `kept`, with the changes made here since `before`.
+    fn changed_since(&self, before: &Self, mut kept: Self) -> Self {
+        kept.typed.extend_from_slice(typed_since(&self.typed, &before.typed));
+        let too_many = kept.typed.len().saturating_sub(history::MOST);
+        kept.typed.drain(..too_many);
+        if self.current != before.current {
+            kept.current.clone_from(&self.current);
+        }
+        let nothing = RoomMemory::default();
+        for (name, room) in &self.rooms {
+            let before = before.rooms.get(name).unwrap_or(&nothing);
+            if room != before {
+                kept.rooms.entry(name.clone()).or_default().change(before, room);
+            }
+        }
+        kept
+    }
+}
+
+impl RoomMemory {
+    fn change(&mut self, before: &Self, after: &Self) {
+        self.read = self.read.max(after.read);
+        if after.draft != before.draft {
+            self.draft.clone_from(&after.draft);
+        }
+        if after.selected != before.selected {
+            self.selected = after.selected;
+        }
+        if after.place != before.place {
+            self.place = after.place;
+        }
+        self.muted.retain(|author| after.muted.contains(author) || !before.muted.contains(author));
+        self.muted.extend(after.muted.difference(&before.muted));
+    }
+}
+
+/// Returns the lines typed since `before`: those of `now` that follow the old ones, of which the first may have been
+/// dropped.
+fn typed_since<'a>(now: &'a [String], before: &[String]) -> &'a [String] {
+    let still_there =
+        (0..=before.len()).find_map(|forgotten| before.get(forgotten..).filter(|rest| now.starts_with(rest)));
+    now.get(still_there.map_or(0, <[String]>::len)..).unwrap_or_default()
+}
+
+fn create_private(path: &PathBuf) -> std::io::Result<std::fs::File> {
+    let mut options = std::fs::OpenOptions::new();
+    options.write(true).create(true).truncate(true);
+    #[cfg(unix)]
+    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+    options.open(path)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::client::testing::{author, message};
+
+    #[test]
+    fn what_is_remembered_is_found_again() {
+        let directory = tempfile::tempdir().unwrap();
+        assert_eq!(Memory::read(directory.path()), Ok(Memory::default()));
+        let room = RoomMemory {
+            read: Some(message(1, "ana", "x").key),
+            draft: "half a".to_owned(),
+            selected: Some(message(1, "ana", "x").key),
+            muted: [author(3)].into(),
+            place: Some(0),
+        };
+        let memory = Memory {
+            typed: vec!["one".to_owned()],
+            rooms: [("general".to_owned(), room)].into(),
+            current: Some("general".to_owned()),
+        };
+        memory.write(&Memory::default(), directory.path()).unwrap();
+        assert_eq!(Memory::read(directory.path()), Ok(memory.clone()));
+        std::fs::write(directory.path().join(FILE), b"\xff").unwrap();
+        assert!(Memory::read(directory.path()).unwrap_err().contains(FILE));
+        memory.write(&Memory::default(), directory.path()).unwrap();
+        assert_eq!(Memory::read(directory.path()), Ok(memory));
+    }
+
+    #[test]
+    fn what_could_not_be_written_is_written_later() {
+        let directory = tempfile::tempdir().unwrap();
+        let typed =
+            |lines: &[&str]| Memory { typed: lines.iter().map(ToString::to_string).collect(), ..Memory::default() };
+        let kept = Kept::new(Memory::default());
+        let blocked = directory.path().join(format!("{FILE}.tmp"));
+        std::fs::create_dir(&blocked).unwrap();
+        assert!(kept.write(&typed(&["one"]), directory.path()).unwrap_err().contains(FILE));
+        assert_eq!(kept.write(&typed(&["one", "two"]), directory.path()), Ok(()), "it is told once");
+        assert!(kept.is_behind());
+        std::fs::remove_dir(&blocked).unwrap();
+        assert_eq!(kept.write(&typed(&["one", "two"]), directory.path()), Ok(()));
+        assert!(!kept.is_behind());
+        assert_eq!(Memory::read(directory.path()), Ok(typed(&["one", "two"])));
+    }
+
+    #[test]
+    fn two_chats_of_one_profile_keep_what_both_remember() {
+        let directory = tempfile::tempdir().unwrap();
+        let room = |read: u8, draft: &str, muted: &[u8]| RoomMemory {
+            read: Some(message(read, "ana", "x").key),
+            draft: draft.to_owned(),
+            selected: None,
+            muted: muted.iter().map(|number| author(*number)).collect(),
+            place: Some(0),
+        };
+        let memory = |typed: &[&str], rooms: &[(&str, RoomMemory)]| Memory {
+            typed: typed.iter().map(ToString::to_string).collect(),
+            rooms: rooms.iter().map(|(name, room)| (name.to_string(), room.clone())).collect(),
+            current: None,
+        };
+        let both = memory(&["one"], &[("a", room(1, "", &[1, 2])), ("b", room(1, "b", &[]))]);
+        both.write(&Memory::default(), directory.path()).unwrap();
+        let mut left = memory(&["one", "left"], &[("a", room(5, "to a", &[2, 3])), ("b", room(1, "b", &[]))]);
+        // One of them leaves a room.
+        left.rooms.get_mut("b").unwrap().place = None;
+        let right = memory(&["one", "right"], &[("a", room(3, "", &[1, 2, 4])), ("b", room(9, "to b", &[]))]);
+        left.write(&both, directory.path()).unwrap();
+        right.write(&both, directory.path()).unwrap();
+        let mut expect =
+            memory(&["one", "left", "right"], &[("a", room(5, "to a", &[2, 3, 4])), ("b", room(9, "to b", &[]))]);
+        expect.rooms.get_mut("b").unwrap().place = None;
+        assert_eq!(Memory::read(directory.path()), Ok(expect));
+    }
+
+    #[test]
+    fn what_was_typed_since_is_found_though_the_first_lines_are_forgotten() {
+        let lines = |lines: &str| lines.chars().map(String::from).collect::<Vec<_>>();
+        for (before, now, since) in
+            [("", "ab", "ab"), ("ab", "ab", ""), ("ab", "abc", "c"), ("abc", "bcd", "d"), ("abc", "xyz", "xyz")]
+        {
+            assert_eq!(typed_since(&lines(now), &lines(before)), lines(since), "{before:?} {now:?}");
+        }
+    }
+}

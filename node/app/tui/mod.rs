@@ -1,0 +1,100 @@
+//! The full-screen chat on a terminal.
+//!
+//! [`app`] is the chat itself, a state machine that also lays out the screen. What it wants done goes to [`effects`], and
+//! the results go in again. [`transcript`] is the window over the history, [`input`] the line that is typed. [`driver`] is
+//! the loop that connects them with the [`terminal`] and the node.
+
+mod app;
+mod driver;
+mod effects;
+mod input;
+mod log;
+mod memory;
+mod notices;
+mod room;
+pub(crate) mod terminal;
+#[cfg(test)]
+mod tests;
+pub(crate) mod theme;
+mod transcript;
+mod unopened;
+mod wrap;
+
+use std::path::Path;
+
+use distchat_node::RoomName;
+use tokio::sync::mpsc;
+
+use self::app::App;
+use self::driver::Chat;
+use self::log::LogFile;
+use self::memory::Memory;
+use self::terminal::keyboard::Keyboard;
+use self::terminal::notify::Notify;
+use self::terminal::screen::Screen;
+use self::theme::{Ground, Theme};
+use crate::client::clock;
+use crate::client::clock::Clock;
+use crate::client::rpc::Client;
+use crate::client::session;
+use crate::process::exit::Failure;
+use crate::process::signals::Signals;
+
+/// The options of the chat.
+pub(crate) struct Options {
+    pub(crate) session: session::Options,
+    pub(crate) theme: Ground,
+    pub(crate) mouse: bool,
+    pub(crate) notify: Notify,
+}
+
+/// Runs the chat until its user leaves.
+pub(crate) async fn run(
+    node: Client,
+    options: &Options,
+    signals: Signals,
+    logs: Option<mpsc::Receiver<String>>,
+) -> Result<(), Failure> {
+    let failed =
+        |error| Failure::unexpected(format!("the terminal cannot be used: {error}; for plain lines, add `| cat`"));
+    let plain = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
+    let ground = if plain { Ground::None } else { options.theme };
+    let mut app = App::new(node.author(), Theme::new(ground), Clock::local(), clock::now_millis());
+    if let Some(text) = &options.session.attached {
+        app.notice(text, false);
+    }
+    let (memory, log) = remembered(&node, &mut app).await;
+    let terminal = Screen::open(options.mouse).and_then(|screen| Ok((screen, Keyboard::open()?)));
+    let terminal = match terminal {
+        Ok(terminal) => terminal,
+        Err(error) => {
+            node.shutdown().await;
+            return Err(failed(error));
+        }
+    };
+    let mut chat = Chat::new(node, app, terminal, signals, memory, options).await;
+    chat.log(logs, log);
+    chat.run(options).await.map_err(failed)
+}
+
+/// Returns the rooms that the user of the profile in `directory` was in when the last chat ended.
+pub(crate) async fn open_rooms(directory: &Path) -> Vec<RoomName> {
+    let directory = directory.to_owned();
+    let read = tokio::task::spawn_blocking(move || Memory::read(&directory)).await;
+    // If the memory cannot be read, the next chat tells the user.
+    read.ok().and_then(Result::ok).unwrap_or_default().open_rooms()
+}
+
+/// Returns what the previous run remembered, and the log file. Shows a notice if there is a problem with either.
+async fn remembered(node: &Client, app: &mut App) -> (Memory, Option<LogFile>) {
+    let Some(directory) = node.directory().map(Path::to_owned) else { return (Memory::default(), None) };
+    let opened = tokio::task::spawn_blocking(move || (Memory::read(&directory), LogFile::open(&directory))).await;
+    let Ok((memory, log)) = opened else { return (Memory::default(), None) };
+    let memory = memory.unwrap_or_else(|problem| {
+        app.notice(&problem, true);
+        Memory::default()
+    });
+    app.remember(memory.clone());
+    let log = log.map_err(|error| app.notice(&format!("the log file cannot be written: {error}"), true));
+    (memory, log.ok())
+}

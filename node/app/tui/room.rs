@@ -1,0 +1,215 @@
+//! The chat's state of a room.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use distchat_node::{Key, Message, MessageId, RoomInfo, RoomName, RoomTopic, Timestamp};
+
+use super::memory::RoomMemory;
+use super::transcript::names;
+use super::transcript::names::Names;
+use super::transcript::{Loaded, Transcript};
+
+/// How many messages dated in the future are kept. Further ones are only counted.
+const FUTURE: usize = 200;
+/// How many messages before the window are searched for new ones. If there are more, the count is too low.
+const COUNTED: usize = 10_000;
+
+/// The chat's state of a room.
+#[derive(Debug)]
+pub(super) struct RoomView {
+    pub(super) name: RoomName,
+    /// The room's state in the library, as of the last update.
+    pub(super) info: Option<RoomInfo>,
+    pub(super) transcript: Transcript,
+    pub(super) names: Names,
+    /// Whether the names have to be fetched again, because somebody came, left, or has another name.
+    pub(super) names_stale: bool,
+    pub(super) topic: Option<RoomTopic>,
+    /// The text that is being typed, while another room is shown.
+    pub(super) draft: String,
+    /// The place up to which everything was read. `None` until it is known.
+    pub(super) read: Option<Key>,
+    /// The message after which the line above new messages stands.
+    pub(super) read_line: Option<Key>,
+    /// The last of these places that the user has seen.
+    seen_line: Option<Key>,
+    pub(super) unread: u64,
+    pub(super) mentions: u64,
+    /// The newest of the messages in `unread`. What is loaded may come as an event, too, and counts only once.
+    counted: BTreeSet<Key>,
+    /// The place before which new messages have not been counted yet, and how many are still searched for them.
+    uncounted: Option<(Key, usize)>,
+    /// Messages dated in the future, hidden until their time comes.
+    pub(super) future: BTreeMap<Key, Arc<Message>>,
+    pub(super) more_future: u64,
+    /// The message that a reply or a reaction refers to.
+    pub(super) selected: Option<Key>,
+    /// Whether the user wants to be in the room, as far as they have shown it in this chat: by entering it, writing in
+    /// it, or leaving it. Other rooms were opened by another program, perhaps only to be read.
+    pub(super) wanted: Option<bool>,
+    /// The place in the list that the previous run remembered. It stays as it is unless `wanted` is known.
+    pub(super) place: Option<usize>,
+}
+
+impl RoomView {
+    pub(super) fn new(name: RoomName) -> Self {
+        Self {
+            name,
+            info: None,
+            transcript: Transcript::default(),
+            names: Names::default(),
+            names_stale: true,
+            topic: None,
+            draft: String::new(),
+            read: None,
+            read_line: None,
+            seen_line: None,
+            unread: 0,
+            mentions: 0,
+            counted: BTreeSet::new(),
+            uncounted: None,
+            future: BTreeMap::new(),
+            more_future: 0,
+            selected: None,
+            wanted: None,
+            place: None,
+        }
+    }
+
+    /// Whether the room has been opened. Before that, it cannot be asked for anything.
+    pub(super) fn is_open(&self) -> bool {
+        self.info.is_some()
+    }
+
+    /// Returns the user's name in this room.
+    pub(super) fn own_nick(&self) -> &str {
+        self.info.as_ref().and_then(|info| info.nick.as_deref()).unwrap_or_default()
+    }
+
+    /// Returns the place from which on messages count as dated in the future.
+    pub(super) fn horizon(&self) -> Key {
+        let horizon = self.info.as_ref().map_or(Timestamp::MAX, |info| info.horizon);
+        Key { time: Timestamp(horizon.0.saturating_add(1)), id: MessageId([0; 32]) }
+    }
+
+    /// Hides a message until its time comes.
+    pub(super) fn hold(&mut self, message: Arc<Message>) {
+        self.future.insert(message.key, message);
+        if self.future.len() > FUTURE && self.future.pop_last().is_some() {
+            self.more_future += 1;
+        }
+    }
+
+    /// Removes and returns the messages whose time has come.
+    pub(super) fn due(&mut self) -> Vec<Arc<Message>> {
+        let later = self.future.split_off(&self.horizon());
+        std::mem::replace(&mut self.future, later)
+            .into_values()
+            .map(|message| Arc::new(Message { future: false, ..Arc::unwrap_or_clone(message) }))
+            .collect()
+    }
+
+    /// Marks everything that has arrived as read.
+    pub(super) fn read_all(&mut self) {
+        if let Some(newest) = self.transcript.newest() {
+            self.read = self.read.max(Some(newest));
+        }
+        self.count_anew();
+        self.uncounted = None;
+    }
+
+    /// Moves the line above new messages to the first unread one, if there is any. A line that the user has not seen
+    /// yet stays where it is.
+    pub(super) fn mark_unread(&mut self) {
+        if self.unread > 0 && self.is_done_with_line() {
+            self.read_line = self.read;
+        }
+    }
+
+    /// Notes whether the line above new messages is on the screen.
+    pub(super) fn see_line(&mut self) {
+        let seen = self.read_line.filter(|line| self.transcript.shows_after(*line));
+        self.seen_line = seen.or(self.seen_line);
+    }
+
+    /// Whether the user has seen the line above new messages, or there is nothing below it.
+    pub(super) fn is_done_with_line(&self) -> bool {
+        self.read_line.is_none_or(|line| self.seen_line == Some(line) || self.transcript.is_last(line))
+    }
+
+    /// Returns what to remember of the room. `at` is its place in the list if it is open.
+    pub(super) fn memory(&self, at: Option<usize>) -> RoomMemory {
+        let (draft, muted) = (self.draft.clone(), self.transcript.muted.clone());
+        let place = self.wanted.map_or(self.place, |wanted| at.filter(|_| wanted));
+        RoomMemory { read: self.read, draft, selected: self.selected, muted, place }
+    }
+
+    /// Takes the result of a load. `None` if it failed. `now` is in milliseconds since 1970.
+    pub(super) fn loaded(&mut self, number: u64, loaded: Option<Loaded>, now: u64) {
+        let first = !self.transcript.is_loaded();
+        self.transcript.loaded(number, loaded);
+        if first && self.transcript.is_loaded() {
+            self.first_look(now);
+        }
+    }
+
+    /// Finds out what is new since the reader's last visit. In a room seen for the first time, nothing is.
+    fn first_look(&mut self, now: u64) {
+        let Some(read) = self.read else {
+            self.read = Some(if self.transcript.is_to_end() {
+                // In an empty room, everything is new from the first message on.
+                self.transcript.newest().unwrap_or(Key::MIN)
+            } else {
+                // The user has gone to an old message, and the newest ones are not loaded.
+                Key::last_of(Timestamp::from_millis(now))
+            });
+            return;
+        };
+        let loaded: Vec<_> = self.transcript.entries().values().map(|entry| Arc::clone(&entry.message)).collect();
+        self.count_anew();
+        loaded.iter().for_each(|message| self.count_if_new(message));
+        self.uncounted = self.transcript.start().filter(|start| *start > read).map(|start| (start, COUNTED));
+        // This is set even if nothing is new yet: what was written in the meantime comes from others, who may not be
+        // connected yet.
+        self.read_line = Some(read);
+    }
+
+    fn count_anew(&mut self) {
+        (self.unread, self.mentions) = (0, 0);
+        self.counted.clear();
+    }
+
+    /// Counts a message that was loaded, if it is new.
+    fn count_if_new(&mut self, message: &Message) {
+        if Some(message.key) > self.read && !message.own && !self.transcript.muted.contains(&message.author) {
+            self.count_new(message);
+        }
+    }
+
+    /// Counts a new message, unless it has been counted already.
+    pub(super) fn count_new(&mut self, message: &Message) {
+        if self.counted.insert(message.key) {
+            self.unread += 1;
+            self.mentions += u64::from(names::mentions(&message.text, self.own_nick()));
+        }
+        if self.counted.len() > COUNTED {
+            self.counted.pop_first();
+        }
+    }
+
+    /// Returns the place before which new messages are still to be counted.
+    pub(super) fn uncounted(&self) -> Option<Key> {
+        self.uncounted.map(|(before, _)| before)
+    }
+
+    /// Counts the new ones among the messages before that place.
+    pub(super) fn count_before(&mut self, messages: &[Message]) {
+        // The user may have read everything in the meantime.
+        let Some((_, left)) = self.uncounted.take() else { return };
+        messages.iter().for_each(|message| self.count_if_new(message));
+        let left = left.saturating_sub(messages.len());
+        let further = messages.first().filter(|first| Some(first.key) > self.read && left > 0);
+        self.uncounted = further.map(|first| (first.key, left));
+    }
+}

@@ -1,0 +1,8 @@
+//! The terminal: keys and pastes come in, frames and notifications go out.
+
+mod backend;
+pub(super) mod gate;
+pub(super) mod keyboard;
+pub(crate) mod notify;
+mod paste;
+pub(crate) mod screen;

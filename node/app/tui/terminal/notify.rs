@@ -1,0 +1,123 @@
+//! Calls users who are not looking at the chat.
+
+use std::process::{Command, Stdio};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use crate::process::system::System;
+
+/// How to call a user who is spoken to and does not look.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub(crate) enum Notify {
+    /// No notifications.
+    Off,
+    /// Ring the terminal's bell.
+    Bell,
+    /// Show a desktop notification.
+    Desktop,
+}
+
+/// Shows desktop notifications, one at a time: ten mentions at once cause a single notification.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Desktop {
+    busy: Arc<AtomicBool>,
+}
+
+impl Desktop {
+    /// Shows a notification.
+    ///
+    /// # Errors
+    /// If it cannot be shown. The text says what to do instead.
+    pub(crate) async fn show(self, title: String, text: String) -> Result<(), String> {
+        if self.busy.swap(true, Ordering::AcqRel) {
+            return Ok(());
+        }
+        let mut command = command(System::CURRENT, &title, &text);
+        let program = command.get_program().display().to_string();
+        let shown = tokio::task::spawn_blocking(move || command.status()).await;
+        self.busy.store(false, Ordering::Release);
+        match shown {
+            Ok(Ok(status)) if status.success() => Ok(()),
+            Ok(Ok(status)) => Err(format!("no notification could be shown ({program}: {status}); try --notify bell")),
+            Ok(Err(error)) => Err(format!("no notification could be shown ({program}: {error}); try --notify bell")),
+            Err(_) => Ok(()),
+        }
+    }
+}
+
+const APPLESCRIPT: [&str; 3] =
+    ["on run argv", "display notification (item 2 of argv) with title (item 1 of argv)", "end run"];
+
+/// Shows a toast under PowerShell's application id: Windows shows none for an id that no installer has registered.
+const POWERSHELL: &str = concat!(
+    "$ErrorActionPreference = 'Stop'; ",
+    "$toasts = [Windows.UI.Notifications.ToastNotificationManager, Windows.UI.Notifications, ContentType = WindowsRuntime]; ",
+    "$xml = $toasts::GetTemplateContent('ToastText02'); ",
+    "$lines = $xml.GetElementsByTagName('text'); ",
+    "$lines.Item(0).InnerText = $env:TOAST_TITLE; ",
+    "$lines.Item(1).InnerText = $env:TOAST_TEXT; ",
+    r"$toasts::CreateToastNotifier('{1AC14E77-02E7-4E5D-B744-2EB1AE5198B7}\WindowsPowerShell\v1.0\powershell.exe')",
+    ".Show([Windows.UI.Notifications.ToastNotification]::new($xml))",
+);
+
+/// Escapes a body for `notify-send`, which expands backslash escapes in it. Many desktops then read it as markup.
+/// <https://specifications.freedesktop.org/notification-spec/latest/markup.html>
+fn escape_body(text: &str) -> String {
+    text.replace('\\', r"\\").replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
+}
+
+/// Returns the command that shows a notification. Title and text come from the network, so they must never be read as
+/// options or as script.
+fn command(system: System, title: &str, text: &str) -> Command {
+    let mut command = Command::new(match system {
+        System::Linux => "notify-send",
+        System::MacOs => "osascript",
+        System::Windows => "powershell.exe",
+    });
+    match system {
+        System::Linux => command.args(["--app-name=distchat", "--", title, &escape_body(text)]),
+        System::MacOs => command.args(APPLESCRIPT.into_iter().flat_map(|line| ["-e", line])).args(["--", title, text]),
+        // PowerShell appends further arguments to its script.
+        System::Windows => command
+            .args(["-NoProfile", "-NonInteractive", "-Command", POWERSHELL])
+            .envs([("TOAST_TITLE", title), ("TOAST_TEXT", text)]),
+    };
+    #[cfg(windows)]
+    {
+        // On the chat's console, PowerShell would change its modes.
+        const CREATE_NO_WINDOW: u32 = 0x0800_0000;
+        std::os::windows::process::CommandExt::creation_flags(&mut command, CREATE_NO_WINDOW);
+    }
+    command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+    command
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TITLE: &str = "-e beep in lobby";
+    const TEXT: &str = r"'; $(x) <b> C:\new \074";
+
+    fn operands(system: System) -> Vec<String> {
+        let command = command(system, TITLE, TEXT);
+        command.get_args().skip_while(|arg| *arg != "--").skip(1).map(|arg| arg.display().to_string()).collect()
+    }
+
+    #[test]
+    fn osascript_gets_foreign_text_as_operands() {
+        assert_eq!(operands(System::MacOs), [TITLE, TEXT]);
+    }
+
+    #[test]
+    fn notify_send_gets_neither_markup_nor_escapes() {
+        assert_eq!(operands(System::Linux), [TITLE, r"'; $(x) &lt;b&gt; C:\\new \\074"]);
+    }
+
+    #[test]
+    fn powershell_gets_foreign_text_only_in_its_environment() {
+        let toast = command(System::Windows, TITLE, TEXT);
+        assert!(toast.get_args().eq(command(System::Windows, "", "").get_args()));
+        assert_eq!(toast.get_envs().filter_map(|(_, value)| value).collect::<Vec<_>>(), [TEXT, TITLE]);
+    }
+}

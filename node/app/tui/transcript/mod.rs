@@ -1,0 +1,530 @@
+//! The part of a room's transcript that is in memory.
+//!
+//! It is a window over the history: `entries` holds all messages in the covered range, in the transcript's order,
+//! except for those of muted authors and those dated in the future. When the reader comes near an end of the window,
+//! more is loaded, and what is far away is dropped. So the window stays small however long the history is.
+//!
+//! A message may arrive anywhere in the transcript. While the user reads older messages, nothing is inserted between
+//! the lines on the screen: it waits in `held` until the reader moves.
+
+pub(super) mod lines;
+pub(super) mod names;
+pub(super) mod page;
+pub(super) mod receipts;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use distchat_node::{AuthorId, Key, Message, MessageId, Reaction, Timestamp};
+
+use self::receipts::Disks;
+
+/// How many messages the window holds before those that are far away are dropped.
+const MOST: usize = 2_000;
+/// How many messages are loaded at once.
+const LOAD: usize = 200;
+/// How many messages are left between the reader and an end of the window when more is loaded.
+const NEAR: usize = 100;
+/// How many messages may arrive during a load, or wait for the reader to move. If there are more, the window is loaded
+/// again.
+const MEANWHILE: usize = 1_024;
+/// Of how many people reactions to one message are kept.
+const REACTIONS: usize = 500;
+/// For how many messages receipts are looked up at once.
+const RECEIPTS: usize = 64;
+/// How many late messages are pointed out.
+const EARLIER: usize = 1_000;
+/// A smaller delay is not mentioned: messages overtake each other on the way.
+const LATE: Duration = Duration::from_secs(2);
+
+/// The place after every message.
+const END: Key = Key { time: Timestamp(u64::MAX), id: MessageId([0xff; 32]) };
+
+/// A message in the window.
+#[derive(Clone, Debug)]
+pub(super) struct Entry {
+    pub(super) message: Arc<Message>,
+    /// The last reaction of each author, even if it takes back the one before.
+    pub(super) reactions: Vec<Reaction>,
+    /// On how many other disks the message is. Only known for the user's own messages.
+    pub(super) disks: Disks,
+}
+
+/// The reader's position.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Position {
+    /// At the newest messages, whatever arrives.
+    Following,
+    /// With a fixed row at the top of the screen: the one at the distance `behind` from the first row of the message
+    /// `top`.
+    At { top: Key, behind: isize },
+}
+
+/// What was on the screen in the last frame.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Seen {
+    pub(super) first: Key,
+    pub(super) last: Key,
+    /// The distance of the first row, as in [`Position::At`].
+    pub(super) behind: isize,
+}
+
+/// A request for messages from the store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Load {
+    /// The newest ones that are not dated in the future.
+    Newest(usize),
+    /// This many before that place.
+    Before(Key, usize),
+    /// This many after that place.
+    After(Key, usize),
+    /// This many up to that place, and this many after it.
+    Around(Key, usize),
+}
+
+/// The result of a [`Load`].
+#[derive(Clone, Debug, Default)]
+pub(super) struct Loaded {
+    /// In the transcript's order.
+    pub(super) messages: Vec<Message>,
+    pub(super) reactions: Vec<Reaction>,
+    /// Whether the room has nothing before these messages, and nothing after them.
+    pub(super) from_start: bool,
+    pub(super) to_end: bool,
+}
+
+/// The part of a room's transcript that is in memory.
+#[derive(Debug)]
+pub(super) struct Transcript {
+    entries: BTreeMap<Key, Entry>,
+    /// The covered range, with both ends. If it extends to [`END`], new messages belong into it.
+    covered: Option<(Key, Key)>,
+    position: Position,
+    seen: Option<Seen>,
+    /// Messages that arrived between the lines on the screen.
+    held: BTreeMap<Key, Arc<Message>>,
+    held_reactions: Vec<Reaction>,
+    /// Whether more has arrived there than can be held back.
+    held_more: bool,
+    /// The places of late messages that the reader has not seen yet.
+    earlier: BTreeSet<Key>,
+    /// How many messages have arrived after those on the screen.
+    pub(super) unseen: u64,
+    loading: Option<(u64, Load)>,
+    loads: u64,
+    /// Messages that arrived during a load, and may be missing in its result.
+    meanwhile: Vec<Arc<Message>>,
+    /// Whether the window no longer matches the history.
+    stale: bool,
+    pub(super) muted: BTreeSet<AuthorId>,
+    /// Long messages that are shown in full.
+    pub(super) expanded: BTreeSet<Key>,
+}
+
+/// Returns how much later than it was written a message arrived, if that is worth mentioning.
+pub(super) fn lateness(message: &Message) -> Option<Duration> {
+    message.delay.filter(|delay| *delay >= LATE)
+}
+
+impl Default for Transcript {
+    fn default() -> Self {
+        Self {
+            entries: BTreeMap::new(),
+            covered: None,
+            position: Position::Following,
+            seen: None,
+            held: BTreeMap::new(),
+            held_reactions: Vec::new(),
+            held_more: false,
+            earlier: BTreeSet::new(),
+            unseen: 0,
+            loading: None,
+            loads: 0,
+            meanwhile: Vec::new(),
+            stale: true,
+            muted: BTreeSet::new(),
+            expanded: BTreeSet::new(),
+        }
+    }
+}
+
+impl Transcript {
+    pub(super) fn entries(&self) -> &BTreeMap<Key, Entry> {
+        &self.entries
+    }
+
+    pub(super) fn position(&self) -> Position {
+        self.position
+    }
+
+    pub(super) fn seen(&self) -> Option<Seen> {
+        self.seen
+    }
+
+    pub(super) fn is_following(&self) -> bool {
+        self.position == Position::Following
+    }
+
+    /// Returns where the window begins, once something has been loaded.
+    pub(super) fn start(&self) -> Option<Key> {
+        self.covered.map(|(from, _)| from)
+    }
+
+    /// Whether the window begins with the first message of the room.
+    pub(super) fn is_from_start(&self) -> bool {
+        self.start() == Some(Key::MIN)
+    }
+
+    /// Whether the window ends with the newest message.
+    pub(super) fn is_to_end(&self) -> bool {
+        self.covered.is_some_and(|(_, to)| to == END)
+    }
+
+    /// Whether the reader is at the newest messages, and they are loaded.
+    pub(super) fn is_up_to_date(&self) -> bool {
+        self.is_following() && self.is_to_end()
+    }
+
+    /// Whether anything has been loaded yet.
+    pub(super) fn is_loaded(&self) -> bool {
+        self.covered.is_some()
+    }
+
+    /// Whether that place is in the covered range. There need not be a message.
+    pub(super) fn covers(&self, key: Key) -> bool {
+        self.covered.is_some_and(|(from, to)| from <= key && key <= to)
+    }
+
+    /// Returns how many late messages the reader has not seen yet.
+    pub(super) fn earlier(&self) -> usize {
+        self.earlier.len()
+    }
+
+    /// Returns the newest message of the window.
+    pub(super) fn newest(&self) -> Option<Key> {
+        self.entries.last_key_value().map(|(key, _)| *key)
+    }
+
+    /// Whether nothing comes after that place.
+    pub(super) fn is_last(&self, key: Key) -> bool {
+        self.is_to_end() && self.newest() <= Some(key)
+    }
+
+    /// Returns the messages that are held back.
+    #[cfg(test)]
+    pub(super) fn held(&self) -> BTreeSet<Key> {
+        self.held.keys().copied().collect()
+    }
+
+    /// Whether the message was on the screen in the last frame.
+    pub(super) fn shows(&self, key: Key) -> bool {
+        self.seen.is_some_and(|seen| seen.first <= key && key <= seen.last)
+    }
+
+    /// Whether the first message after that place was on the screen in the last frame, with the line above it.
+    pub(super) fn shows_after(&self, key: Key) -> bool {
+        let Some((next, _)) = self.entries.range(key.next()..).next().filter(|_| self.covers(key)) else {
+            return false;
+        };
+        self.shows(*next) && self.seen.is_some_and(|seen| seen.first < *next || seen.behind < 0)
+    }
+
+    /// Returns the message after `of` if `down`, otherwise the one before it. If `of` is not on the screen, returns the
+    /// first or the last message there.
+    pub(super) fn neighbour(&self, of: Option<Key>, down: bool) -> Option<Key> {
+        let seen = self.seen?;
+        match of.filter(|key| self.shows(*key)) {
+            Some(key) if down => self.entries.range(key.next()..).next().map(|(key, _)| *key),
+            Some(key) => self.entries.range(..key).next_back().map(|(key, _)| *key),
+            None if !down => Some(seen.last),
+            // Nothing comes after the newest messages.
+            None => Some(seen.first).filter(|_| !self.is_following()),
+        }
+    }
+
+    /// Has the window loaded again, because it no longer matches the history.
+    pub(super) fn refresh(&mut self) {
+        self.stale = true;
+    }
+
+    /// Whether a load is in progress.
+    pub(super) fn is_loading(&self) -> bool {
+        self.loading.is_some()
+    }
+
+    /// Returns what should be loaded now, with a number to pass to [`Self::loaded`]. `None` while a load is in
+    /// progress.
+    pub(super) fn wanted(&mut self) -> Option<(u64, Load)> {
+        if self.loading.is_some() {
+            return None;
+        }
+        let load = if std::mem::take(&mut self.stale) {
+            match self.position {
+                Position::Following => Load::Newest(LOAD),
+                Position::At { top, .. } => Load::Around(top, LOAD),
+            }
+        } else {
+            self.wanted_near()?
+        };
+        self.loads += 1;
+        self.loading = Some((self.loads, load));
+        Some((self.loads, load))
+    }
+
+    /// Returns what is missing near the lines on the screen.
+    fn wanted_near(&self) -> Option<Load> {
+        let (from, to) = self.covered?;
+        let seen = self.seen;
+        let above = |first| self.entries.range(..first).rev().take(NEAR).count();
+        let below = |last| self.entries.range(last..).skip(1).take(NEAR).count();
+        if from != Key::MIN && seen.is_none_or(|seen| above(seen.first) < NEAR) {
+            return Some(Load::Before(from, LOAD));
+        }
+        (to != END && seen.is_none_or(|seen| below(seen.last) < NEAR)).then_some(Load::After(to, LOAD))
+    }
+
+    /// Takes the result of a load. `None` if it failed.
+    pub(super) fn loaded(&mut self, number: u64, loaded: Option<Loaded>) {
+        let Some((_, load)) = self.loading.take_if(|(expected, _)| *expected == number) else { return };
+        let meanwhile = std::mem::take(&mut self.meanwhile);
+        if let Some(loaded) = loaded {
+            self.take(load, loaded);
+        }
+        for message in meanwhile {
+            self.place(message);
+        }
+        self.forget_far();
+    }
+
+    fn take(&mut self, load: Load, loaded: Loaded) {
+        let Loaded { messages, reactions, from_start, to_end } = loaded;
+        let first = messages.first().map(|message| message.key);
+        let last = messages.last().map(|message| message.key);
+        let mut known = BTreeMap::new();
+        let (from, to) = match (load, self.covered) {
+            (Load::Before(edge, _), Some((from, to))) if from == edge => (first.unwrap_or(from), to),
+            (Load::After(edge, _), Some((from, to))) if to == edge => (from, last.unwrap_or(to)),
+            // The window has moved in the meantime.
+            (Load::Before(..) | Load::After(..), _) => return,
+            (Load::Newest(_) | Load::Around(..), _) => {
+                known = std::mem::take(&mut self.entries);
+                self.held.clear();
+                self.held_reactions.clear();
+                (first.unwrap_or(END), last.unwrap_or(Key::MIN))
+            }
+        };
+        let from = if from_start { Key::MIN } else { from };
+        let to = if to_end { END } else { to };
+        self.covered = (from <= to).then_some((from, to));
+        for message in messages {
+            let key = message.key;
+            self.insert(Arc::new(message));
+            if let Some(Entry { disks, .. }) = known.remove(&key) {
+                self.confirmed(key, disks);
+            }
+        }
+        for reaction in reactions {
+            self.think(reaction);
+        }
+    }
+
+    /// Takes a message that has arrived.
+    pub(super) fn arrived(&mut self, message: &Arc<Message>) {
+        if self.loading.is_some() {
+            if self.meanwhile.len() < MEANWHILE {
+                self.meanwhile.push(Arc::clone(message));
+            } else {
+                self.stale = true;
+            }
+        }
+        let key = message.key;
+        if lateness(message).is_some() && !message.own && !self.muted.contains(&message.author) {
+            // If the next frame shows it, it is not pointed out.
+            let below = self.seen.is_some_and(|seen| key > seen.last);
+            if !below && self.earlier.len() < EARLIER {
+                self.earlier.insert(key);
+            }
+        }
+        if !self.is_following() && self.seen.is_some_and(|seen| key > seen.last) {
+            self.unseen += 1;
+        }
+        self.place(Arc::clone(message));
+        self.forget_far();
+    }
+
+    /// Inserts a message if its place is in the window.
+    fn place(&mut self, message: Arc<Message>) {
+        let key = message.key;
+        if !self.covers(key) {
+            return;
+        }
+        let between = self.seen.is_some_and(|seen| {
+            // The line of a new day, or above new messages, belongs to the first message below it. If the screen begins
+            // with such a line, another message inserted just above that one would take the line away.
+            let takes_line =
+                seen.behind < 0 && key < seen.first && self.entries.range(key..seen.first).next().is_none();
+            takes_line || (seen.first < key && key < seen.last)
+        });
+        if between && !self.is_following() && !self.entries.contains_key(&key) {
+            if self.held.len() < MEANWHILE {
+                self.held.insert(key, message);
+            } else {
+                self.held_more = true;
+            }
+        } else {
+            self.insert(message);
+        }
+    }
+
+    fn insert(&mut self, message: Arc<Message>) {
+        if !self.muted.contains(&message.author) {
+            let key = message.key;
+            let (reactions, disks) =
+                self.entries.remove(&key).map(|entry| (entry.reactions, entry.disks)).unwrap_or_default();
+            self.entries.insert(key, Entry { message, reactions, disks });
+        }
+    }
+
+    /// Takes a reaction to a message. The user's own is shown at once.
+    pub(super) fn reacted(&mut self, reaction: Reaction, own: bool) {
+        // The reaction may need a row of its own, which would move the rows below.
+        if self.shows(reaction.to) && !self.is_following() && !own {
+            self.hold_reaction(reaction);
+        } else {
+            self.think(reaction);
+        }
+    }
+
+    fn hold_reaction(&mut self, reaction: Reaction) {
+        if self.held_reactions.len() < MEANWHILE {
+            self.held_reactions.push(reaction);
+        } else {
+            self.held_more = true;
+        }
+    }
+
+    fn think(&mut self, reaction: Reaction) {
+        if self.held.contains_key(&reaction.to) {
+            return self.hold_reaction(reaction);
+        }
+        let Some(entry) = self.entries.get_mut(&reaction.to) else { return };
+        let full = entry.reactions.len() >= REACTIONS;
+        match entry.reactions.iter_mut().find(|known| known.author == reaction.author) {
+            Some(known) if known.key < reaction.key => *known = reaction,
+            Some(_) => {}
+            None if full => {}
+            None => entry.reactions.push(reaction),
+        }
+    }
+
+    /// Returns the user's messages on the screen that others may not have on disk yet, up to a limit.
+    pub(super) fn unconfirmed(&self) -> Vec<Key> {
+        let Some(Seen { first, last, .. }) = self.seen else { return Vec::new() };
+        let open = |entry: &Entry| entry.message.own && entry.disks.is_open();
+        self.entries.range(first..=last).filter(|(_, entry)| open(entry)).map(|(key, _)| *key).take(RECEIPTS).collect()
+    }
+
+    /// Notes on how many other disks a message of the user is.
+    pub(super) fn confirmed(&mut self, key: Key, disks: Disks) {
+        if let Some(entry) = self.entries.get_mut(&key) {
+            entry.disks = disks;
+        }
+    }
+
+    /// An author has another name from that place on.
+    pub(super) fn named(&mut self, author: AuthorId, from: Key) {
+        let concerns = |(_, entry): (&Key, &Entry)| entry.message.author == author;
+        // Only the history knows up to which place the name holds.
+        self.stale |= self.entries.range(from..).any(concerns);
+    }
+
+    /// Drops messages that are far from the reader.
+    fn forget_far(&mut self) {
+        let Some((from, to)) = self.covered else { return };
+        // Do this only now and then, since it walks through the whole window.
+        if self.entries.len() <= MOST + LOAD {
+            return;
+        }
+        let top = match self.position {
+            Position::Following => END,
+            Position::At { top, .. } => top,
+        };
+        let above = self.entries.range(..top).count();
+        if above > MOST / 2 {
+            let keep = self.entries.keys().nth(self.entries.len() - MOST).copied().unwrap_or(from).min(top);
+            self.entries = self.entries.split_off(&keep);
+            self.covered = Some((keep, to));
+        } else if let Some(last) = self.entries.keys().nth(MOST - 1).copied() {
+            drop(self.entries.split_off(&last.next()));
+            self.covered = Some((from, last));
+        }
+    }
+
+    /// Notes what is on the screen now.
+    pub(super) fn shown(&mut self, seen: Option<Seen>, position: Position) {
+        self.seen = seen;
+        self.position = position;
+        if let Some(Seen { first, last, .. }) = seen {
+            if self.is_following() {
+                self.unseen = 0;
+                self.release();
+            }
+            let held = &self.held;
+            self.earlier.retain(|key| held.contains_key(key) || *key < first || *key > last);
+        }
+    }
+
+    /// Inserts everything that was held back. For when the reader moves.
+    pub(super) fn release(&mut self) {
+        self.stale |= std::mem::take(&mut self.held_more);
+        for message in std::mem::take(&mut self.held).into_values() {
+            self.insert(message);
+        }
+        for reaction in std::mem::take(&mut self.held_reactions) {
+            self.think(reaction);
+        }
+    }
+
+    /// Moves the reader to that position.
+    pub(super) fn look_at(&mut self, position: Position) {
+        self.release();
+        self.position = position;
+    }
+
+    /// Moves the reader to the newest messages.
+    pub(super) fn follow(&mut self) {
+        self.look_at(Position::Following);
+        self.unseen = 0;
+        if !self.is_to_end() {
+            self.leave_window();
+        }
+    }
+
+    /// Moves the reader to that message.
+    pub(super) fn jump(&mut self, to: Key) {
+        self.look_at(Position::At { top: to, behind: -3 });
+        if !self.covers(to) {
+            self.leave_window();
+        }
+    }
+
+    /// Moves the reader to the first message of the room.
+    pub(super) fn jump_to_start(&mut self) {
+        self.jump(Key::MIN);
+    }
+
+    /// Moves the reader to the first late message that they have not seen yet, and returns it.
+    pub(super) fn jump_to_earlier(&mut self) -> Option<Key> {
+        let key = self.earlier.pop_first()?;
+        self.jump(key);
+        Some(key)
+    }
+
+    /// What the reader wants to see is outside the window. A load in progress is of no use any more.
+    fn leave_window(&mut self) {
+        self.stale = true;
+        self.loading = None;
+        self.meanwhile.clear();
+    }
+}

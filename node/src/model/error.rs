@@ -1,0 +1,134 @@
+//! Errors, worded so that users know what to do.
+
+use distchat_crdt::RoomName;
+use thiserror::Error;
+
+/// An invalid nick: without the blanks around it, it does not have 1 to 32 characters, or it contains a control
+/// character.
+#[derive(Clone, Debug, PartialEq, Eq, Error)]
+#[error("a nick has 1 to {max} characters, and no control characters: choose another", max = super::limits::MAX_NICK)]
+pub struct NickError;
+
+/// Why a room did not do what it was asked to. Nothing was changed.
+#[derive(Clone, Debug, PartialEq, Eq, Error)]
+pub enum RoomError {
+    /// The text is longer than a message's body can be.
+    #[error("the message has {len} bytes, and the limit is {max}: send it in parts")]
+    TooLong {
+        /// The text's length in bytes.
+        len: usize,
+        /// The maximum length in bytes.
+        max: usize,
+    },
+    /// The text is empty.
+    #[error("the message is empty")]
+    Empty,
+    /// The nick is invalid.
+    #[error(transparent)]
+    Nick(#[from] NickError),
+    /// These are more bytes than can be imported at once.
+    #[error("these messages have {bytes} bytes, and the limit is {max}: import them in parts")]
+    PageTooLong {
+        /// How many bytes there are.
+        bytes: usize,
+        /// The maximum number of bytes.
+        max: usize,
+    },
+    /// No more rooms can be open at the same time.
+    #[error("{max} rooms are open, which is the limit: leave one before you join another")]
+    TooManyRooms {
+        /// The maximum number of open rooms.
+        max: usize,
+    },
+    /// The room's task crashed too often.
+    #[error("room `{0}` has failed: `/restart {0}` starts it again, and no messages are lost")]
+    Failed(RoomName),
+    /// The room is paused, and takes in nothing new. A message that it refuses does not appear when the room resumes.
+    /// There is one exception: if the disk fails without saying what it has saved, and the process is killed before the
+    /// room resumes, the message may be there after all.
+    #[error("room `{room}` accepts no new messages for now: {why}")]
+    Paused {
+        /// The room.
+        room: RoomName,
+        /// Why, and what to do.
+        why: String,
+    },
+    /// The room was left, or never opened.
+    #[error("room `{0}` is not open: join it first")]
+    Left(RoomName),
+    /// The room's task crashed again and again while doing this.
+    #[error("room `{0}` crashed on this request: it was not carried out")]
+    Crashed(RoomName),
+    /// Receipts were requested for a message that this node does not have.
+    #[error("there are no receipts for this message, because this node does not have it")]
+    NoReceipt,
+    /// The node has shut down.
+    #[error("the node has shut down")]
+    Closed,
+    /// The system's clock is out of range, so no message can be dated.
+    #[error("this machine's clock is out of range: set it")]
+    Clock,
+    /// The history could not be read or written.
+    #[error("{0}")]
+    Store(String),
+}
+
+impl RoomError {
+    /// A short name for programs.
+    pub fn code(&self) -> &'static str {
+        match self {
+            Self::TooLong { .. } => "too-long",
+            Self::Empty => "empty",
+            Self::Nick(_) => "bad-nick",
+            Self::PageTooLong { .. } => "page-too-long",
+            Self::TooManyRooms { .. } => "too-many-rooms",
+            Self::Failed(_) => "room-failed",
+            Self::Paused { .. } => "room-paused",
+            Self::Left(_) => "room-not-open",
+            Self::Crashed(_) => "room-crashed",
+            Self::NoReceipt => "no-receipt",
+            Self::Closed => "closed",
+            Self::Clock => "clock",
+            Self::Store(_) => "store",
+        }
+    }
+}
+
+/// Why a search failed. Nothing was changed.
+#[derive(Clone, Debug, PartialEq, Eq, Error)]
+pub enum SearchError {
+    /// There is no word to search for.
+    #[error("there is no word to search for: give at least one that contains a letter or a digit")]
+    Empty,
+    /// There are too many words.
+    #[error("these are more than {max} words: search for fewer")]
+    TooMany {
+        /// The maximum number of words.
+        max: usize,
+    },
+    /// The search index's thread has crashed.
+    #[error("the search index has crashed: restart the node; no messages are lost")]
+    Stopped,
+    /// The node has shut down.
+    #[error("the node has shut down")]
+    Closed,
+    /// The index or the history could not be read or written.
+    #[error(
+        "the search index cannot be used ({0}): check that there is space on the disk and that the files in the \
+             profile's directory belong to you; if the error persists, delete search.sqlite3: no messages are lost"
+    )]
+    Failed(String),
+}
+
+impl SearchError {
+    /// A short name for programs.
+    pub fn code(&self) -> &'static str {
+        match self {
+            Self::Empty => "no-words",
+            Self::TooMany { .. } => "too-many-words",
+            Self::Stopped => "search-crashed",
+            Self::Closed => "closed",
+            Self::Failed(_) => "search",
+        }
+    }
+}

@@ -1,0 +1,47 @@
+//! Limits on how much is read of texts that are usually short, but may be as long as any others, wherever they come
+//! from.
+
+/// The longest display name, in characters. Longer ones, which other programs may send, are cut.
+pub(crate) const MAX_NICK: usize = 32;
+/// How many bytes of a name are read. At most [`self::MAX_NICK`] characters of them are shown.
+pub(crate) const NICK_BYTES: usize = 512;
+/// How many bytes of a reaction are read. The longest emoji have 35.
+pub(crate) const EMOJI_BYTES: usize = 256;
+
+/// Returns the text of a reaction, or `None` if it is not valid UTF-8.
+///
+/// `text` has the message's bytes after the key; no more than the first [`EMOJI_BYTES`] are needed. A character that is
+/// cut off there is left out.
+pub(crate) fn emoji(text: &[u8]) -> Option<&str> {
+    let start = text.get(..EMOJI_BYTES).unwrap_or(text);
+    match std::str::from_utf8(start) {
+        Ok(whole) => Some(whole),
+        Err(error) if start.len() == EMOJI_BYTES && error.error_len().is_none() => {
+            start.get(..error.valid_up_to()).and_then(|start| std::str::from_utf8(start).ok())
+        }
+        Err(_) => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reaction_is_text_and_not_long() {
+        let long = "👍".repeat(1000);
+        for (text, expect) in [
+            ("👍".as_bytes(), Some("👍")),
+            (b"", Some("")),
+            (b"\xff", None),
+            // Cut off by its author.
+            ("👍".as_bytes().get(..3).unwrap(), None),
+            (long.as_bytes(), Some(long.get(..EMOJI_BYTES).unwrap())),
+        ] {
+            assert_eq!(emoji(text), expect);
+        }
+        let odd = format!("x{long}");
+        assert_eq!(emoji(odd.as_bytes()), odd.get(..EMOJI_BYTES - 3));
+        assert_eq!(emoji(odd.as_bytes().get(..EMOJI_BYTES).unwrap()), odd.get(..EMOJI_BYTES - 3));
+    }
+}

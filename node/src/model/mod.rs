@@ -1,0 +1,9 @@
+//! Plain data: messages, events, errors, reports and limits.
+
+pub(crate) mod error;
+pub(crate) mod event;
+pub(crate) mod limits;
+pub(crate) mod lookalike;
+pub(crate) mod search;
+mod serial;
+pub(crate) mod verify;

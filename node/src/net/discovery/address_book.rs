@@ -1,0 +1,169 @@
+//! The address book: the node's own port and the addresses that have worked, kept in the profile from one run to the next.
+
+use std::{
+    collections::BTreeMap,
+    fs, io,
+    path::{Path, PathBuf},
+    time::Duration,
+};
+
+use libp2p::Multiaddr;
+use serde::{Deserialize, Serialize};
+use tokio::{sync::watch, task::spawn_blocking};
+use tokio_util::sync::CancellationToken;
+
+use crate::util::durable;
+use crate::util::time::now_ms;
+
+const FILE: &str = "addresses.cbor";
+/// How many addresses are remembered. Beyond that, the one that worked longest ago is forgotten.
+const MAX_ADDRESSES: usize = 32;
+/// Addresses of members are added only while there are fewer than this, so that they never displace the user's.
+const MAX_LEARNED: usize = 16;
+/// How long an address is remembered after it last worked.
+const LIFETIME: Duration = Duration::from_secs(30 * 24 * 3600);
+/// How often the file is written for an address that keeps working.
+const REFRESH: Duration = Duration::from_secs(3600);
+
+/// An address at which a node was reached, and which is dialled again in later runs.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Remembered {
+    /// The address, without a peer id.
+    pub address: Multiaddr,
+    /// When it last worked, to the hour, in milliseconds since 1970.
+    pub worked_ms: u64,
+    /// When it is forgotten unless it works again, in milliseconds since 1970.
+    pub expires_ms: u64,
+}
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+struct Content {
+    port: Option<u16>,
+    /// When each address last worked, in milliseconds since 1970.
+    addresses: BTreeMap<Multiaddr, u64>,
+}
+
+/// A handle to the address book. Changes reach the disk through a [`Saver`].
+#[derive(Clone, Debug, Default)]
+pub(crate) struct AddressBook(watch::Sender<Content>);
+
+impl AddressBook {
+    /// Reads the book of a profile. This blocks. The error is a warning for the user.
+    pub(crate) fn load(directory: &Path) -> Result<Self, String> {
+        let path = directory.join(FILE);
+        let content = match fs::read(&path) {
+            Ok(bytes) => ciborium::from_reader(&*bytes).map_err(|error| error.to_string()),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Content::default()),
+            Err(error) => Err(error.to_string()),
+        };
+        let unreadable = |why| format!("{} cannot be read ({why}): addresses have to be given again", path.display());
+        let book = Self(watch::Sender::new(content.map_err(unreadable)?));
+        book.expire(now_ms());
+        Ok(book)
+    }
+
+    /// Returns what writes each change from now on to a profile.
+    pub(crate) fn saver(&self, directory: &Path) -> Saver {
+        Saver { path: directory.join(FILE), changes: self.0.subscribe() }
+    }
+
+    pub(crate) fn port(&self) -> Option<u16> {
+        self.0.borrow().port
+    }
+
+    pub(crate) fn set_port(&self, port: u16) {
+        self.0.send_if_modified(|content| content.port.replace(port) != Some(port));
+    }
+
+    pub(crate) fn addresses(&self) -> Vec<Remembered> {
+        let remembered = |(address, worked_ms): (&Multiaddr, &u64)| Remembered {
+            address: address.clone(),
+            worked_ms: *worked_ms,
+            expires_ms: expiry(*worked_ms),
+        };
+        self.0.borrow().addresses.iter().map(remembered).collect()
+    }
+
+    /// Whether there is a place for an address that the user did not give.
+    pub(crate) fn can_learn(&self) -> bool {
+        self.0.borrow().addresses.len() < MAX_LEARNED
+    }
+
+    pub(crate) fn worked(&self, now_ms: u64, address: &Multiaddr) {
+        self.0.send_if_modified(|Content { addresses, .. }| {
+            if addresses.get(address).is_some_and(|at| now_ms.abs_diff(*at) < REFRESH.as_millis() as u64) {
+                return false;
+            }
+            if addresses.len() >= MAX_ADDRESSES && !addresses.contains_key(address) {
+                let oldest = addresses.iter().min_by_key(|(_, at)| **at).map(|(address, _)| address.clone());
+                addresses.retain(|address, _| Some(address) != oldest.as_ref());
+            }
+            addresses.insert(address.clone(), now_ms);
+            true
+        });
+    }
+
+    /// Returns whether the address was in the book.
+    pub(crate) fn forget(&self, address: &Multiaddr) -> bool {
+        self.0.send_if_modified(|content| content.addresses.remove(address).is_some())
+    }
+
+    /// Removes and returns the addresses that have not worked for too long.
+    pub(crate) fn expire(&self, now_ms: u64) -> Vec<Multiaddr> {
+        let mut expired = Vec::new();
+        self.0.send_if_modified(|content| {
+            expired.extend(content.addresses.extract_if(.., |_, at| expiry(*at) <= now_ms).map(|(address, _)| address));
+            !expired.is_empty()
+        });
+        expired
+    }
+}
+
+fn expiry(worked_ms: u64) -> u64 {
+    worked_ms.saturating_add(LIFETIME.as_millis() as u64)
+}
+
+/// Writes the changes of a book to its file.
+#[derive(Debug)]
+pub(crate) struct Saver {
+    path: PathBuf,
+    changes: watch::Receiver<Content>,
+}
+
+impl Saver {
+    /// Runs until `stop`, and passes failures to `warn`.
+    pub(crate) async fn run(mut self, stop: CancellationToken, warn: impl Fn(String)) {
+        loop {
+            tokio::select! {
+                biased;
+                Ok(()) = self.changes.changed() => {}
+                () = stop.cancelled() => return,
+            }
+            if let Err(error) = self.write().await {
+                warn(format!("addresses cannot be remembered in {}: {error}", self.path.display()));
+            }
+        }
+    }
+
+    async fn write(&mut self) -> io::Result<()> {
+        let (path, mut bytes) = (self.path.clone(), Vec::new());
+        ciborium::into_writer(&*self.changes.borrow_and_update(), &mut bytes).map_err(io::Error::other)?;
+        spawn_blocking(move || durable::write(&path, &bytes)).await?
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn full_book_forgets_the_address_that_worked_longest_ago() {
+        let (book, address) = (AddressBook::default(), |n: u64| format!("/ip4/10.0.0.{n}/tcp/1").parse().unwrap());
+        (0..=MAX_ADDRESSES as u64).for_each(|n| book.worked(n, &address(n)));
+        assert_eq!(book.addresses().len(), MAX_ADDRESSES);
+        assert!(!book.forget(&address(0)) && !book.can_learn());
+        assert_eq!(book.expire(expiry(1)), [address(1)]);
+    }
+}

@@ -1,0 +1,285 @@
+//! Decides which peers to dial, and when. It does no I/O and has no clock of its own.
+//!
+//! There are two kinds of targets:
+//! * [`found`] peers were announced by the network, the run directory or a room's member. Of two that see each other,
+//!   the one with the lower peer id dials at once and the other after a while, so that they do not end up with two
+//!   connections. A lost peer is dialled again, and forgotten when nothing has been heard of it for long.
+//! * [`wanted`] addresses were given by the user, or are remembered. They are dialled for ever.
+//!
+//! Announcements from the network may be forged to have somebody dialled who is no peer. So if this node has never reached a
+//! peer at its address, three limits apply. Few dials go to that address, whichever peer is announced there ([`doubt`]).
+//! Only one dial at a time goes to that host. And such dials never take up all the places, so that they do not delay other
+//! peers.
+//!
+//! A node dials only so many found peers. At that limit it keeps its connections, and now and then trades one for a peer
+//! that waits, so that a crowd does not stay divided.
+//!
+//! Every dial tries one address. Trying several at once would be faster if some of them are dead. But each one that succeeds
+//! is a connection that the other side must process, and all but one would be closed again at once.
+
+mod doubt;
+mod found;
+mod wanted;
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::{Duration, Instant},
+};
+
+use libp2p::{Multiaddr, PeerId};
+use rand::{RngExt, SeedableRng, rngs::StdRng, seq::IteratorRandom};
+
+use self::{found::Founds, wanted::Wanteds};
+use crate::net::{
+    address::{Dialable, dialable, dialable_or_named},
+    error::ConnectError,
+};
+
+pub(crate) use wanted::{MAX_WANTED, Reason};
+
+/// How many dials may be in progress.
+const MAX_IN_FLIGHT: usize = 24;
+/// How many connections to found peers a node opens. With those that others open, 200 nodes form a full mesh.
+pub(crate) const MAX_FOUND_DIALLED: usize = 128;
+/// How often one of them is traded at that limit.
+const ROTATION: Duration = Duration::from_secs(10 * 60);
+/// How many refused peers are remembered.
+const MAX_REFUSED: usize = 256;
+
+/// What a dial is for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Target {
+    /// A found peer.
+    Found(PeerId),
+    /// A wanted address, without a peer id.
+    Wanted(Multiaddr),
+}
+
+/// A dial to be made now.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Dial {
+    pub(crate) target: Target,
+    pub(crate) peer: Option<PeerId>,
+    pub(crate) address: Multiaddr,
+}
+
+/// Where an announcement of a peer came from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Source {
+    /// The run directory of this machine, where no other user can write.
+    Machine,
+    /// The network, where anybody can announce anything.
+    Network,
+    /// A member record, in which a member can name any address.
+    Member,
+}
+
+/// Why a dial did not lead to a connection.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Failure {
+    /// Nobody answers there, or not in time.
+    Unreachable,
+    /// Another peer answers there.
+    OtherPeer,
+    /// The address belongs to this node itself.
+    Myself,
+    /// The peer is already connected or being dialled, or this node has too many connections to dial at all.
+    Unneeded,
+}
+
+/// The state of the dialling policy. It uses `BTreeMap`s, so that the same events lead to the same dials.
+#[derive(Debug)]
+pub(crate) struct Dialer {
+    me: PeerId,
+    found: Founds,
+    wanted: Wanteds,
+    connected: BTreeSet<PeerId>,
+    /// The found peers that this node has dialled, and when it next trades one of them.
+    dialled: BTreeSet<PeerId>,
+    rotate_at: Option<Instant>,
+    refused: BTreeMap<PeerId, Instant>,
+    in_flight: usize,
+    random: StdRng,
+    /// The cached result of [`Dialer::deadline`], which the network task needs in every iteration. Any event clears it.
+    due: Option<Option<Instant>>,
+}
+
+impl Dialer {
+    pub(crate) fn new(me: PeerId, seed: u64) -> Self {
+        Self {
+            me,
+            found: Founds::new(me),
+            wanted: Wanteds::default(),
+            connected: BTreeSet::new(),
+            dialled: BTreeSet::new(),
+            rotate_at: None,
+            refused: BTreeMap::new(),
+            in_flight: 0,
+            random: StdRng::seed_from_u64(seed),
+            due: None,
+        }
+    }
+
+    /// Returns how many found peers were forgotten since the last call because the list was full.
+    pub(crate) fn take_dropped(&mut self) -> u64 {
+        self.found.take_dropped()
+    }
+
+    /// Adds an address to which the user always wants a connection.
+    pub(crate) fn want(&mut self, now: Instant, address: &Multiaddr, reason: Reason) -> Result<(), ConnectError> {
+        let Dialable { address: bare, peer } =
+            dialable_or_named(address).ok_or_else(|| ConnectError::Unsupported(address.clone()))?;
+        if peer == Some(self.me) {
+            return Err(ConnectError::Own(address.clone()));
+        }
+        self.due = None;
+        self.wanted.want(now, bare, peer, reason)
+    }
+
+    /// Stops dialling an address without a peer id. Returns whether it was wanted.
+    pub(crate) fn unwant(&mut self, bare: &Multiaddr) -> bool {
+        self.due = None;
+        self.wanted.remove(bare)
+    }
+
+    /// The wanted addresses whose peers are connected.
+    pub(crate) fn working(&self) -> impl Iterator<Item = (&Multiaddr, PeerId, Reason)> {
+        self.wanted.peers().filter(|(_, peer, _)| self.connected.contains(peer))
+    }
+
+    /// Returns a peer to disconnect from, if it is time to trade a connection.
+    pub(crate) fn rotate(&mut self, now: Instant) -> Option<PeerId> {
+        if self.dialled.len() < MAX_FOUND_DIALLED || !self.found.any_untried(&self.connected) {
+            self.rotate_at = None;
+            return None;
+        }
+        if now < *self.rotate_at.get_or_insert_with(|| now + jittered(&mut self.random, ROTATION)) {
+            return None;
+        }
+        self.rotate_at = None;
+        let peer = *self.dialled.iter().choose(&mut self.random)?;
+        // Otherwise it would be dialled again first.
+        self.found.remove(&peer);
+        Some(peer)
+    }
+
+    fn may_dial_found(&self) -> bool {
+        self.dialled.len() + self.in_flight < MAX_FOUND_DIALLED
+    }
+
+    /// Handles the announcement that this peer is at this address.
+    pub(crate) fn seen(&mut self, now: Instant, source: Source, peer: PeerId, address: &Multiaddr) {
+        let Some(Dialable { address, .. }) = dialable(address) else { return };
+        if peer == self.me || self.refused.get(&peer).is_some_and(|until| *until > now) {
+            return;
+        }
+        self.due = None;
+        self.found.seen(now, source, peer, address, &self.connected);
+    }
+
+    /// Whether the peer was announced by the network or this machine.
+    pub(crate) fn has_found(&self, peer: &PeerId) -> bool {
+        self.found.has(peer)
+    }
+
+    /// Stops dialling a peer until the given time, because it speaks another protocol or has misbehaved.
+    pub(crate) fn refuse(&mut self, now: Instant, peer: PeerId, until: Instant) {
+        self.refused.retain(|_, until| *until > now);
+        if self.refused.len() >= MAX_REFUSED {
+            // The one whose refusal ends first.
+            let first = self.refused.iter().min_by_key(|(_, until)| **until).map(|(peer, _)| *peer);
+            first.map(|peer| self.refused.remove(&peer));
+        }
+        self.refused.insert(peer, until);
+        self.due = None;
+        self.found.remove(&peer);
+        self.wanted.refuse(&peer, until);
+    }
+
+    /// Notes a new connection to this peer, whichever side dialled. `address` is its remote address.
+    pub(crate) fn connected(&mut self, now: Instant, peer: PeerId, address: &Multiaddr) {
+        self.connected.insert(peer);
+        self.due = None;
+        self.found.connected(now, &peer, address);
+        self.wanted.connected(&peer);
+    }
+
+    /// Notes that the last connection to this peer has ended.
+    pub(crate) fn disconnected(&mut self, now: Instant, peer: PeerId) {
+        self.connected.remove(&peer);
+        self.dialled.remove(&peer);
+        self.due = None;
+        self.found.disconnected(now, &peer, &mut self.random);
+        self.wanted.disconnected(now, &peer, &mut self.random);
+    }
+
+    /// Notes that a dial has led to this peer. [`Dialer::connected`] is called as well.
+    pub(crate) fn reached(&mut self, target: &Target, peer: PeerId, address: &Multiaddr) {
+        self.in_flight = self.in_flight.saturating_sub(1);
+        self.due = None;
+        let bare = dialable(address).map_or_else(|| address.clone(), |dialable| dialable.address);
+        match target {
+            Target::Found(expected) => {
+                self.dialled.insert(peer);
+                self.found.reached(expected, &bare);
+            }
+            Target::Wanted(wanted) => self.wanted.reached(wanted, peer),
+        }
+    }
+
+    /// Notes that a dial has failed. Returns true if the user should be told, which happens once for each wanted address and
+    /// loss.
+    pub(crate) fn failed(&mut self, now: Instant, target: &Target, address: &Multiaddr, failure: Failure) -> bool {
+        self.in_flight = self.in_flight.saturating_sub(1);
+        self.due = None;
+        match target {
+            Target::Found(peer) => {
+                self.found.failed(now, peer, address, failure, &mut self.random);
+                false
+            }
+            Target::Wanted(wanted) => self.wanted.failed(now, wanted, failure, &mut self.random),
+        }
+    }
+
+    /// Returns the next dial to make now.
+    pub(crate) fn next(&mut self, now: Instant) -> Option<Dial> {
+        if self.deadline(now).is_none_or(|due| due > now) {
+            return None;
+        }
+        self.due = None;
+        let dial = match self.wanted.next(now, &self.connected) {
+            Some(dial) => dial,
+            None if self.may_dial_found() => self.found.next(now, &self.connected)?,
+            None => return None,
+        };
+        self.in_flight += 1;
+        Some(dial)
+    }
+
+    /// When [`Dialer::next`] may have a dial, if nothing else happens before.
+    pub(crate) fn deadline(&mut self, now: Instant) -> Option<Instant> {
+        if self.in_flight >= MAX_IN_FLIGHT {
+            return None;
+        }
+        let may_dial_found = self.may_dial_found();
+        let Self { found, wanted, connected, .. } = self;
+        let found = || may_dial_found.then(|| found.deadline(now, connected)).flatten();
+        let due = || [found(), wanted.deadline(connected)].into_iter().flatten().min();
+        *self.due.get_or_insert_with(due)
+    }
+
+    /// Forgets found peers of which nothing was heard for long, and old failures.
+    pub(crate) fn forget(&mut self, now: Instant) {
+        self.due = None;
+        self.found.forget(now, &self.connected);
+    }
+}
+
+/// Returns between three and five quarters of the pause, so that nodes that lost each other at the same moment do not stay
+/// in step.
+fn jittered(random: &mut StdRng, pause: Duration) -> Duration {
+    pause.mul_f64(random.random_range(0.75..1.25))
+}
+
+#[cfg(test)]
+mod tests;

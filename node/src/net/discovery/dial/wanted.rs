@@ -1,0 +1,150 @@
+//! The addresses to which the user wants a connection.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::{Duration, Instant},
+};
+
+use libp2p::{Multiaddr, PeerId};
+use rand::rngs::StdRng;
+
+use super::{Dial, Failure, Target, jittered};
+use crate::net::error::ConnectError;
+
+/// How many addresses the user can give.
+pub(crate) const MAX_WANTED: usize = 64;
+/// The first and the longest pause between attempts.
+const PAUSE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(15));
+/// The pause after a connection was lost.
+const LOST: Duration = Duration::from_millis(500);
+
+/// The longest pause for an address that is only remembered. Its host may be on another network for weeks.
+const REMEMBERED_PAUSE: Duration = Duration::from_secs(60);
+
+/// Why an address is dialled.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Reason {
+    /// The user gave it for this run.
+    Given,
+    /// It is in the address book. The user is not told if it fails.
+    Remembered,
+    /// The user gave it, and it goes into the address book once it works.
+    GivenToRemember,
+}
+
+/// All wanted addresses.
+#[derive(Debug, Default)]
+pub(super) struct Wanteds(BTreeMap<Multiaddr, Wanted>);
+
+#[derive(Debug)]
+struct Wanted {
+    /// The peer id that was given with the address, or that of the peer reached there.
+    peer: Option<PeerId>,
+    next: Instant,
+    pause: Duration,
+    dialing: bool,
+    /// The user has been told that nobody answers there.
+    told: bool,
+    reason: Reason,
+}
+
+impl Wanteds {
+    pub(super) fn want(
+        &mut self,
+        now: Instant,
+        bare: Multiaddr,
+        peer: Option<PeerId>,
+        reason: Reason,
+    ) -> Result<(), ConnectError> {
+        if !self.0.contains_key(&bare) && self.0.len() >= MAX_WANTED {
+            return Err(ConnectError::TooMany(MAX_WANTED));
+        }
+        let fresh = Wanted { peer, next: now, pause: PAUSE.0, dialing: false, told: false, reason };
+        let wanted = self.0.entry(bare).or_insert(fresh);
+        if wanted.reason != reason {
+            wanted.reason = Reason::GivenToRemember;
+        }
+        wanted.told = false;
+        wanted.next = now;
+        if peer.is_some() && !wanted.dialing {
+            wanted.peer = peer;
+        }
+        Ok(())
+    }
+
+    pub(super) fn remove(&mut self, bare: &Multiaddr) -> bool {
+        self.0.remove(bare).is_some()
+    }
+
+    /// The addresses whose peers are known.
+    pub(super) fn peers(&self) -> impl Iterator<Item = (&Multiaddr, PeerId, Reason)> {
+        self.0.iter().filter_map(|(address, wanted)| Some((address, wanted.peer?, wanted.reason)))
+    }
+
+    fn of(&mut self, peer: &PeerId) -> impl Iterator<Item = &mut Wanted> {
+        self.0.values_mut().filter(move |wanted| wanted.peer.as_ref() == Some(peer))
+    }
+
+    pub(super) fn refuse(&mut self, peer: &PeerId, until: Instant) {
+        self.of(peer).for_each(|wanted| wanted.next = until);
+    }
+
+    pub(super) fn connected(&mut self, peer: &PeerId) {
+        for wanted in self.of(peer) {
+            wanted.pause = PAUSE.0;
+            wanted.told = false;
+        }
+    }
+
+    pub(super) fn disconnected(&mut self, now: Instant, peer: &PeerId, random: &mut StdRng) {
+        let next = now + jittered(random, LOST);
+        self.of(peer).for_each(|wanted| wanted.next = wanted.next.max(next));
+    }
+
+    pub(super) fn reached(&mut self, address: &Multiaddr, peer: PeerId) {
+        if let Some(wanted) = self.0.get_mut(address) {
+            wanted.dialing = false;
+            wanted.peer = Some(peer);
+        }
+    }
+
+    pub(super) fn failed(&mut self, now: Instant, address: &Multiaddr, failure: Failure, random: &mut StdRng) -> bool {
+        let Some(wanted) = self.0.get_mut(address) else { return false };
+        wanted.dialing = false;
+        if failure == Failure::OtherPeer {
+            // Accept the peer that is there now, because a node has a new peer id after every start.
+            wanted.peer = None;
+            wanted.next = now;
+            return false;
+        }
+        if failure == Failure::Myself {
+            // In another network, the address may be that of a peer again.
+            wanted.pause = PAUSE.1;
+        }
+        wanted.next = now + jittered(random, wanted.pause);
+        if failure == Failure::Unneeded {
+            return false;
+        }
+        let is_given = wanted.reason != Reason::Remembered;
+        wanted.pause = (wanted.pause * 2).min(if is_given { PAUSE.1 } else { REMEMBERED_PAUSE });
+        is_given && !std::mem::replace(&mut wanted.told, true)
+    }
+
+    pub(super) fn next(&mut self, now: Instant, connected: &BTreeSet<PeerId>) -> Option<Dial> {
+        let due = self.0.iter_mut().filter(|(_, wanted)| wanted.idle(connected) && wanted.next <= now);
+        let (address, wanted) = due.min_by_key(|(_, wanted)| wanted.next)?;
+        wanted.dialing = true;
+        let target = Target::Wanted(address.clone());
+        Some(Dial { target, peer: wanted.peer, address: address.clone() })
+    }
+
+    pub(super) fn deadline(&self, connected: &BTreeSet<PeerId>) -> Option<Instant> {
+        self.0.values().filter(|wanted| wanted.idle(connected)).map(|wanted| wanted.next).min()
+    }
+}
+
+impl Wanted {
+    fn idle(&self, connected: &BTreeSet<PeerId>) -> bool {
+        !self.dialing && !self.peer.is_some_and(|peer| connected.contains(&peer))
+    }
+}

@@ -1,0 +1,360 @@
+//! Carries packets between [`Core`] and the network interfaces. It decides only which sockets are open.
+
+use std::{
+    future::poll_fn,
+    io,
+    net::SocketAddr,
+    sync::Arc,
+    task::Poll,
+    time::{Duration, Instant, SystemTime},
+};
+
+use libp2p::{Multiaddr, PeerId};
+use tokio::{
+    io::ReadBuf,
+    net::UdpSocket,
+    sync::{mpsc, watch},
+    task::spawn_blocking,
+    time::{MissedTickBehavior, interval, sleep_until},
+};
+use tokio_util::sync::CancellationToken;
+use tracing::{debug, error};
+
+use super::{
+    Found,
+    core::{Core, Output},
+    failures::SendFailures,
+    link::{Link, Subnets, links},
+    renewal::{Due, Renewal},
+    socket,
+    wire::MAX_PACKET,
+};
+use crate::{
+    net::{
+        NetEvent,
+        address::{dialable, ip},
+        counters::Counting,
+    },
+    util::restart::{Decision, Intensity},
+};
+
+/// How often the machine's interfaces are checked.
+const LOOK: Duration = Duration::from_secs(2);
+/// How many links are served.
+const MAX_LINKS: usize = 96;
+/// How many packets are read from a socket before others have their turn.
+const BATCH: usize = 32;
+
+/// What the driver needs from the rest of the node.
+#[derive(Clone)]
+pub(crate) struct Surroundings {
+    pub(crate) me: PeerId,
+    pub(crate) listeners: watch::Receiver<Vec<Multiaddr>>,
+    pub(crate) peers: watch::Receiver<Vec<(PeerId, Multiaddr)>>,
+    pub(crate) found: mpsc::Sender<Vec<Found>>,
+    pub(crate) subnets: watch::Sender<Subnets>,
+    pub(crate) events: mpsc::Sender<NetEvent>,
+    pub(crate) counting: Arc<Counting>,
+    pub(crate) shutdown: CancellationToken,
+}
+
+/// Runs mDNS until cancelled. After a panic, it is restarted.
+pub(crate) async fn run(surroundings: Surroundings) {
+    let mut intensity = Intensity::default();
+    loop {
+        let failure = match tokio::spawn(Driver::new(surroundings.clone()).run()).await {
+            Ok(()) => return,
+            Err(failure) => failure,
+        };
+        match intensity.crashed(tokio::time::Instant::now()) {
+            Decision::Restart(pause) => {
+                error!(%failure, ?pause, "mDNS crashed and is being restarted");
+                tokio::time::sleep(pause).await;
+            }
+            Decision::GiveUp => {
+                surroundings.warn("mDNS crashed too often");
+                return;
+            }
+        }
+    }
+}
+
+impl Surroundings {
+    /// Warns the user that mDNS does not work.
+    fn warn(&self, why: &str) {
+        let message =
+            format!("nodes on this network cannot be discovered ({why}): give their addresses with --connect");
+        self.report("mdns-off", message);
+    }
+
+    fn report(&self, code: &'static str, message: String) {
+        if self.events.try_send(NetEvent::Warning { code, message }).is_err() {
+            self.counting.events_dropped.add();
+        }
+    }
+}
+
+struct Driver {
+    around: Surroundings,
+    core: Core,
+    ports: Vec<Port>,
+    /// The index of the port that is read first the next time.
+    turn: usize,
+    /// The links that the system reports as working, without loopback.
+    links: Vec<Link>,
+    /// The links that could not be served.
+    failed: Vec<Link>,
+    renewal: Renewal,
+    send_failures: SendFailures,
+    /// The user has been told that no interface can be used.
+    told: bool,
+}
+
+/// A socket, with the links that use it.
+struct Port {
+    links: Vec<Link>,
+    socket: UdpSocket,
+}
+
+impl Driver {
+    fn new(around: Surroundings) -> Self {
+        let now = Instant::now();
+        Self {
+            core: Core::new(now, around.me, rand::random()),
+            around,
+            ports: Vec::new(),
+            turn: 0,
+            links: Vec::new(),
+            failed: Vec::new(),
+            renewal: Renewal::new(now, SystemTime::now()),
+            send_failures: SendFailures::default(),
+            told: false,
+        }
+    }
+
+    async fn run(mut self) {
+        let mut look = interval(LOOK);
+        look.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let shutdown = self.around.shutdown.clone();
+        let mut buffer = vec![0; MAX_PACKET];
+        self.note_peers();
+        loop {
+            let deadline = self.core.deadline(Instant::now());
+            tokio::select! {
+                () = shutdown.cancelled() => return,
+                _ = look.tick() => self.look().await,
+                changed = self.around.listeners.changed() => {
+                    if changed.is_err() {
+                        return;
+                    }
+                    self.look().await;
+                }
+                changed = self.around.peers.changed() => {
+                    if changed.is_err() {
+                        return;
+                    }
+                    self.note_peers();
+                }
+                (port, heard) = hear(&self.ports, &mut self.turn, &mut buffer) => self.heard(port, heard, &mut buffer),
+                () = sleep_until(deadline.unwrap_or_else(Instant::now).into()), if deadline.is_some() => {}
+            }
+            self.perform();
+        }
+    }
+
+    fn note_peers(&mut self) {
+        let peers = self.around.peers.borrow_and_update().iter().map(|(peer, _)| *peer).collect();
+        self.core.connected(Instant::now(), peers);
+    }
+
+    /// Checks the interfaces, and serves those that there are.
+    async fn look(&mut self) {
+        match spawn_blocking(if_addrs::get_if_addrs).await.map_err(io::Error::other).flatten() {
+            Ok(interfaces) => {
+                let mut links = links(interfaces);
+                links.truncate(MAX_LINKS);
+                self.send_failures.watch(links.iter().filter(|link| link.essential).map(|link| &link.interface));
+                self.around.subnets.send_replace(Subnets(links.clone()));
+                self.links = links;
+            }
+            Err(error) => debug!(%error, "the system does not tell its interfaces"),
+        }
+        let alone = self.around.peers.borrow().is_empty();
+        let ailing = self.missing().next().is_some();
+        let due = self.renewal.due(Instant::now(), SystemTime::now(), alone, ailing);
+        if due != Due::Nothing {
+            self.around.counting.mdns_renewed.add();
+        }
+        if due == Due::Renew {
+            self.ports.clear();
+            self.core.begin(Instant::now());
+        }
+        self.serve(due != Due::Nothing);
+    }
+
+    /// The links that have no socket.
+    fn missing(&self) -> impl Iterator<Item = &Link> {
+        self.links.iter().filter(|link| !self.ports.iter().any(|port| port.links.contains(link)))
+    }
+
+    /// Closes the sockets of interfaces that have changed, and opens sockets for new ones. Interfaces that failed before are
+    /// only tried again if `again` is set.
+    fn serve(&mut self, again: bool) {
+        let Self { ports, links, .. } = self;
+        ports.retain(|port| port.links.first().is_some_and(|link| beside(links, link) == port.links));
+        let mut failure = None;
+        for link in self.links.clone() {
+            let served = self.ports.iter().any(|port| port.links.contains(&link));
+            if served || (!again && self.failed.contains(&link)) {
+                continue;
+            }
+            match Port::open(beside(&self.links, &link)) {
+                Ok(port) => self.ports.push(port),
+                Err(error) => {
+                    debug!(%error, interface = link.interface, "mDNS cannot use an interface");
+                    failure = Some(error);
+                }
+            }
+        }
+        self.failed = self.missing().cloned().collect();
+        if let Some(error) = failure
+            && self.ports.is_empty()
+            && !std::mem::replace(&mut self.told, true)
+        {
+            self.around.warn(&error.to_string());
+        }
+        let now = Instant::now();
+        let served: Vec<Link> = self.ports.iter().flat_map(|port| port.links.clone()).collect();
+        let listening = self.around.listeners.borrow_and_update().clone();
+        let own = listening.iter().filter_map(|address| Some(dialable(address)?.address));
+        self.core.listening(now, own.filter(|address| ip(address).is_some_and(|ip| !ip.is_loopback())).collect());
+        self.core.links(now, &served);
+    }
+
+    /// Handles the first packet from a port, and others that already wait there.
+    fn heard(&mut self, at: usize, first: io::Result<(usize, SocketAddr)>, buffer: &mut [u8]) {
+        let mut next = Some(first);
+        let mut more = 1..BATCH;
+        while let Some(heard) = next.take() {
+            let port = &self.ports[at];
+            match heard {
+                Ok((length, from)) => {
+                    let looked_at = socket::link_of(&port.links, from)
+                        .is_some_and(|link| self.core.hears(Instant::now(), link, from.ip(), &buffer[..length]));
+                    if !looked_at {
+                        self.around.counting.mdns_ignored.add();
+                    }
+                }
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => return,
+                Err(error) => {
+                    debug!(%error, interface = port.name(), "mDNS cannot hear any more");
+                    self.failed.extend(self.ports.remove(at).links);
+                    return self.serve(false);
+                }
+            }
+            next = more.next().map(|_| self.ports[at].socket.try_recv_from(buffer));
+        }
+    }
+
+    /// Does what is due. All results are passed on together, so that the best of a peer's addresses can be chosen.
+    fn perform(&mut self) {
+        let mut found = Vec::new();
+        while let Some(output) = self.core.next(Instant::now()) {
+            match output {
+                Output::Send(link, packet) => self.send(&link, &packet),
+                Output::Found(peer, address) => found.push(Found { peer, address }),
+            }
+        }
+        let count = found.len() as u64;
+        if count > 0 && self.around.found.try_send(found).is_err() {
+            self.around.counting.mdns_dropped.add_all(count);
+        }
+    }
+
+    fn send(&mut self, link: &Link, packet: &[u8]) {
+        let Some(port) = self.ports.iter().find(|port| port.links.contains(link)) else { return };
+        let interface = &link.interface;
+        let Err(error) = socket::send(&port.socket, link, packet) else {
+            if link.essential {
+                self.send_failures.succeeded(interface);
+            }
+            return;
+        };
+        debug!(%error, ?link, "mDNS cannot send");
+        self.around.counting.mdns_unsent.add();
+        if link.essential && self.send_failures.failed(interface) {
+            let message = format!(
+                "mDNS cannot send on {interface} ({error}), so nodes there may not find this one: run `distchat doctor`"
+            );
+            self.around.report("mdns-unsent", message);
+        }
+    }
+}
+
+impl Port {
+    fn open(links: Vec<Link>) -> io::Result<Self> {
+        let link = links.first().ok_or(io::ErrorKind::AddrNotAvailable)?;
+        let socket = socket::open(link)?;
+        Ok(Self { links, socket })
+    }
+
+    fn name(&self) -> &str {
+        self.links.first().map_or("?", |link| &link.interface)
+    }
+}
+
+/// Returns the next packet, and the index of its port. The following port has the next `turn`, so a flood on one port does
+/// not delay the others.
+async fn hear(ports: &[Port], turn: &mut usize, buffer: &mut [u8]) -> (usize, io::Result<(usize, SocketAddr)>) {
+    poll_fn(|cx| {
+        for (at, port) in ports.iter().enumerate().cycle().skip(*turn).take(ports.len()) {
+            let mut into = ReadBuf::new(buffer);
+            if let Poll::Ready(from) = port.socket.poll_recv_from(cx, &mut into) {
+                let length = into.filled().len();
+                *turn = (at + 1) % ports.len();
+                return Poll::Ready((at, from.map(|from| (length, from))));
+            }
+        }
+        Poll::Pending
+    })
+    .await
+}
+
+/// Returns all links that use the same socket as this one.
+fn beside(links: &[Link], link: &Link) -> Vec<Link> {
+    links.iter().filter(|other| other.shares_socket(link)).cloned().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_flood_of_one_port_keeps_no_other_waiting() {
+        const PORTS: usize = 3;
+        let (sender, mut buffer, mut turn) = (UdpSocket::bind(("127.0.0.1", 0)).await.unwrap(), vec![0; 100], 0);
+        // Flood two of the ports, in every combination; the third gets a single packet.
+        for quiet in 0..PORTS {
+            let mut ports = Vec::new();
+            for _ in 0..PORTS {
+                ports.push(Port { links: Vec::new(), socket: UdpSocket::bind(("127.0.0.1", 0)).await.unwrap() });
+            }
+            let send = async |at: usize, count: usize| {
+                for _ in 0..count {
+                    sender.send_to(&[at as u8], ports[at].socket.local_addr().unwrap()).await.unwrap();
+                }
+            };
+            for flooded in (0..PORTS).filter(|at| *at != quiet) {
+                send(flooded, 50).await;
+            }
+            send(quiet, 1).await;
+            let mut heard = Vec::new();
+            for _ in 0..PORTS {
+                let (at, length) = hear(&ports, &mut turn, &mut buffer).await;
+                assert_eq!(&buffer[..length.unwrap().0], &[at as u8]);
+                heard.push(at);
+            }
+            assert!(heard.contains(&quiet), "{heard:?}");
+        }
+    }
+}

@@ -1,0 +1,98 @@
+//! The links on which a node announces itself.
+
+use std::net::{IpAddr, Ipv4Addr};
+
+use if_addrs::{IfAddr, Interface};
+
+/// How packets reach the other hosts of a link.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Medium {
+    Multicast,
+    /// The same packets as IPv4 broadcasts, for networks that drop multicast.
+    Broadcast,
+}
+
+/// An address of this machine, and one way to send from it.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Link {
+    pub(super) medium: Medium,
+    pub(super) interface: String,
+    pub(super) index: Option<u32>,
+    pub(super) address: IpAddr,
+    pub(super) prefix: u8,
+    /// The addresses to announce here: this one for IPv4, and all of the interface for IPv6.
+    pub(super) announced: Vec<IpAddr>,
+    /// Whether the user is warned if sends keep failing. Most VPNs carry no multicast, and fallbacks may fail.
+    pub(super) essential: bool,
+}
+
+impl Link {
+    /// Whether an address is on this link's subnet.
+    pub(super) fn holds(&self, other: IpAddr) -> bool {
+        let differing = match (self.address, other) {
+            (IpAddr::V4(own), IpAddr::V4(other)) => (own.to_bits() ^ other.to_bits()).leading_zeros(),
+            (IpAddr::V6(own), IpAddr::V6(other)) => (own.to_bits() ^ other.to_bits()).leading_zeros(),
+            _ => return false,
+        };
+        differing >= u32::from(self.prefix)
+    }
+
+    /// The subnet's broadcast address.
+    pub(super) fn broadcast(&self) -> Option<Ipv4Addr> {
+        let IpAddr::V4(address) = self.address else { return None };
+        (self.prefix <= 30).then(|| Ipv4Addr::from_bits(address.to_bits() | u32::MAX >> self.prefix))
+    }
+
+    /// Whether two links use the same socket. There is one for each interface and IP version, and one for broadcasts.
+    pub(super) fn shares_socket(&self, other: &Self) -> bool {
+        let place = |link: &Self| (link.index, link.address.is_ipv4());
+        self.medium == other.medium
+            && (self.medium == Medium::Broadcast || (self.interface == other.interface && place(self) == place(other)))
+    }
+}
+
+/// Returns the links of the interfaces on which packets can pass, IPv4 multicast first.
+pub(super) fn links(mut interfaces: Vec<Interface>) -> Vec<Link> {
+    interfaces.retain(|interface| interface.is_oper_up() && !interface.is_loopback());
+    // IPv6 multicasts are sent from the link-local address, so that one stands for its interface.
+    interfaces
+        .sort_by_key(|interface| (interface.ip().is_ipv6(), interface.ip().is_ipv6() && !interface.is_link_local()));
+    let mut links: Vec<Link> = Vec::new();
+    for interface in &interfaces {
+        let all: Vec<IpAddr> =
+            interfaces.iter().filter(|other| other.name == interface.name).map(Interface::ip).collect();
+        let (prefix, announced) = match &interface.addr {
+            IfAddr::V4(v4) => (v4.prefixlen, vec![interface.ip()]),
+            IfAddr::V6(v6) => (v6.prefixlen, all),
+        };
+        let is_main = interface.ip().is_ipv4() || announced.iter().all(IpAddr::is_ipv6);
+        let link = Link {
+            medium: Medium::Multicast,
+            interface: interface.name.clone(),
+            index: interface.index,
+            address: interface.ip(),
+            prefix,
+            announced,
+            essential: is_main && !interface.is_p2p(),
+        };
+        if link.address.is_ipv4() || !links.iter().any(|other| other.shares_socket(&link)) {
+            links.push(link);
+        }
+    }
+    let broadcasts = links.iter().filter(|link| link.essential && link.broadcast().is_some());
+    let broadcasts: Vec<Link> =
+        broadcasts.map(|link| Link { medium: Medium::Broadcast, essential: false, ..link.clone() }).collect();
+    links.extend(broadcasts);
+    links.sort_by_key(|link| link.address.is_ipv6());
+    links
+}
+
+/// The subnets on which this node looks for others.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Subnets(pub(super) Vec<Link>);
+
+impl Subnets {
+    pub(crate) fn hold(&self, address: IpAddr) -> bool {
+        self.0.iter().any(|link| link.holds(address))
+    }
+}

@@ -1,0 +1,36 @@
+//! Finds the nodes on a LAN with multicast DNS, as libp2p specifies it, over IPv4 and IPv6. The same packets are also
+//! broadcast, for networks that drop multicast.
+//!
+//! Anybody on the network can send any packet, in anybody's name. So the design starts from two questions: what may a packet
+//! cost, and against whom can it be used?
+//!
+//! * Parsing a packet takes a bounded time and memory, and packets are parsed at a limited rate ([`heard`]).
+//! * A packet is believed only about the host that sent it ([`core`]).
+//! * The most that a packet can cause is a dial, and [`dial`](super::dial) remembers failed ones.
+//! * Answers go to the whole multicast group, at most once a second ([`voice`]), so they cannot be directed at a victim.
+//! * Nothing waits for mDNS: its results go to the network task through a queue, and are dropped if it is full.
+//!
+//! [`core`] combines the parts and does no I/O. [`wire`] encodes and decodes the packets, [`driver`] is the task with a
+//! [`socket`] for each [`link`], and [`renewal`] tells it when to reopen them.
+
+mod core;
+mod driver;
+mod failures;
+mod heard;
+mod link;
+mod renewal;
+mod socket;
+mod voice;
+mod wire;
+
+use libp2p::{Multiaddr, PeerId};
+
+pub(crate) use driver::{Surroundings, run};
+pub(crate) use link::Subnets;
+
+/// A claim that this peer is at this address.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Found {
+    pub(crate) peer: PeerId,
+    pub(crate) address: Multiaddr,
+}

@@ -1,0 +1,293 @@
+//! The member records of one room: those that peers have sent, and those that they were sent.
+
+use std::{collections::BTreeSet, net::IpAddr, sync::Arc};
+
+use distchat_crdt::{
+    AuthorId, RoomId, Signer, Verifier,
+    sync::{Blob, List},
+};
+use libp2p::{Multiaddr, PeerId};
+
+use super::wire::{Record, Update};
+
+/// How long a record is valid, in milliseconds. It is renewed after half of that, so clocks may differ by hours.
+const LIFETIME_MS: u64 = 24 * 3600 * 1000;
+/// How many peers are watched in any case, and how many if each further one is on another network.
+const WATCHED: usize = 4;
+const MAX_WATCHED: usize = 12;
+/// How many records a watched peer may relay: more than it can have connections.
+const MAX_RELAYED: usize = 384;
+/// How many records any other peer may relay: of members that its user has connected to by address.
+const MAX_INTRODUCED: usize = 2;
+/// How many updates in a row a peer may refuse. It then gets none until it sends one.
+const MAX_REFUSALS: u32 = 5;
+
+/// A member that is in a room now.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Present {
+    pub(crate) author: AuthorId,
+    /// Not checked in any way. Empty if the author has none.
+    pub(crate) nick: Vec<u8>,
+    /// Whether the record came through another member.
+    pub(crate) relayed: bool,
+}
+
+/// What this node says about itself in all rooms.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Own<'a> {
+    pub(super) peer: PeerId,
+    pub(super) addresses: &'a [Multiaddr],
+    /// The peers that the user has connected to by address.
+    pub(super) introduced: &'a BTreeSet<PeerId>,
+    pub(super) now_ms: u64,
+}
+
+/// What an update has changed.
+#[derive(Debug, Default)]
+pub(crate) struct Applied {
+    /// The sender's own record is new.
+    pub(super) changed: bool,
+    pub(crate) relayed: Vec<Arc<Record>>,
+    /// How many records were invalid, or beyond a limit.
+    pub(crate) dropped: u64,
+}
+
+pub(super) struct Room {
+    id: RoomId,
+    signer: Arc<dyn Signer>,
+    nick: String,
+    /// Signed when it is first needed.
+    own: Option<Arc<Record>>,
+    /// The peers that have entered. Not a map, because there may be thousands of rooms with one peer each.
+    peers: Vec<Neighbour>,
+}
+
+#[derive(Debug)]
+struct Neighbour {
+    peer: PeerId,
+    record: Option<Arc<Record>>,
+    /// The records of members that it is connected to.
+    relayed: Vec<Arc<Record>>,
+    /// Its network, once it has sent an update.
+    network: Option<IpAddr>,
+    /// Whether it wants all records from this node, and this node from it.
+    watches: bool,
+    watched: bool,
+    /// The records that it has from this node, and whether it was told that it is watched.
+    sent: Vec<Arc<Record>>,
+    sent_watch: bool,
+    refusals: u32,
+}
+
+impl Room {
+    pub(super) fn new(id: RoomId, signer: Arc<dyn Signer>) -> Self {
+        Self { id, signer, nick: String::new(), own: None, peers: Vec::new() }
+    }
+
+    /// Returns whether the nick has changed.
+    pub(super) fn set_nick(&mut self, nick: &str) -> bool {
+        let changed = self.nick != nick;
+        if changed {
+            (self.nick, self.own) = (nick.to_owned(), None);
+        }
+        changed
+    }
+
+    /// Drops this node's record if `always`, or if it is due for renewal. Returns whether it did.
+    pub(super) fn outdate(&mut self, now_ms: u64, always: bool) -> bool {
+        let is_fresh = |own: &Record| (LIFETIME_MS / 2..=LIFETIME_MS).contains(&own.expires_ms.saturating_sub(now_ms));
+        self.own.take_if(|own| always || !is_fresh(own)).is_some()
+    }
+
+    pub(super) fn peers(&self) -> impl Iterator<Item = PeerId> {
+        self.peers.iter().map(|neighbour| neighbour.peer)
+    }
+
+    /// The peers whose last update is out of date now that a member has come, changed or gone.
+    pub(super) fn concerned(&self, for_all: bool) -> impl Iterator<Item = PeerId> {
+        let concerned = move |other: &&Neighbour| {
+            for_all || other.watches || other.sent.len() > 1 || other.watched != other.sent_watch
+        };
+        self.peers.iter().filter(concerned).map(|other| other.peer)
+    }
+
+    pub(super) fn enter(&mut self, peer: PeerId) {
+        match self.get(&peer) {
+            // Its room is a new one, which has none of the records.
+            Some(neighbour) => neighbour.begin_anew(),
+            None => {
+                self.peers.reserve_exact(1);
+                self.peers.push(Neighbour::new(peer));
+            }
+        }
+    }
+
+    /// Returns whether the peer was here.
+    pub(super) fn leave(&mut self, peer: &PeerId) -> bool {
+        let Some(at) = self.peers.iter().position(|neighbour| neighbour.peer == *peer) else { return false };
+        self.peers.remove(at);
+        self.choose_watched();
+        true
+    }
+
+    /// Notes the outcome of an update. Returns whether to send another one.
+    pub(super) fn acknowledged(&mut self, peer: &PeerId, accepted: bool) -> bool {
+        let Some(neighbour) = self.get(peer) else { return false };
+        neighbour.refusals = if accepted { 0 } else { neighbour.refusals + 1 };
+        if !accepted {
+            neighbour.sent.clear();
+        }
+        neighbour.refusals < MAX_REFUSALS
+    }
+
+    /// Returns the next update for a peer, with at most `space` records and departures, if anything has changed.
+    pub(super) fn update_for(&mut self, peer: &PeerId, own: Own<'_>, space: usize) -> Option<Update> {
+        let at = self.peers.iter().position(|neighbour| neighbour.peer == *peer)?;
+        if self.own.is_none() {
+            let expires_ms = own.now_ms.saturating_add(LIFETIME_MS);
+            let signed =
+                Record::sign(&self.id, &*self.signer, own.peer, expires_ms, self.nick.as_bytes(), own.addresses);
+            self.own = signed.map(Arc::new);
+        }
+        let watches = self.peers[at].watches;
+        let others = self.peers.iter().filter(|other| other.peer != *peer);
+        let others = others.filter(|other| watches || own.introduced.contains(&other.peer));
+        let others =
+            others.filter_map(|other| other.record.as_ref()).take(if watches { MAX_RELAYED } else { MAX_INTRODUCED });
+        let due: Vec<Arc<Record>> = self.own.iter().chain(others).cloned().collect();
+
+        let neighbour = &mut self.peers[at];
+        let reset = neighbour.sent.is_empty();
+        let staying: BTreeSet<&PeerId> = due.iter().map(|record| &record.peer).collect();
+        let gone: Vec<_> = neighbour.sent.extract_if(.., |sent| !staying.contains(&sent.peer)).take(space).collect();
+        let sent: BTreeSet<*const Record> = neighbour.sent.iter().map(Arc::as_ptr).collect();
+        let new = due.iter().filter(|record| !sent.contains(&Arc::as_ptr(record))).take(space - gone.len());
+        let new: Vec<Arc<Record>> = new.cloned().collect();
+        if new.is_empty() && gone.is_empty() && neighbour.sent_watch == neighbour.watched {
+            return None;
+        }
+        new.iter().for_each(|record| replace(&mut neighbour.sent, record));
+        neighbour.sent_watch = neighbour.watched;
+        Some(Update {
+            topic: self.id.topic(),
+            reset,
+            resend: reset && neighbour.record.is_none(),
+            watch: neighbour.watched,
+            records: List::cut(new.iter().map(|record| record.signed.clone()).collect()),
+            gone: List::cut(gone.iter().map(|record| Blob::cut(record.peer.to_bytes())).collect()),
+        })
+    }
+
+    /// Applies the update of a peer that has entered. At most `space` further relayed records are kept.
+    pub(super) fn apply(
+        &mut self,
+        (peer, network): (PeerId, IpAddr),
+        update: Update,
+        verifier: &dyn Verifier,
+        mut space: usize,
+    ) -> Applied {
+        let mut applied = Applied::default();
+        // In a full mesh most records are known already, and need no second check.
+        let known = |signed: &_| {
+            self.peers.iter().filter_map(|other| other.record.as_ref()).find(|known| known.signed == *signed)
+        };
+        let check =
+            |signed| known(&signed).cloned().or_else(|| Record::verify(&self.id, verifier, signed).map(Arc::new));
+        let records: Vec<Option<Arc<Record>>> = update.records.into_inner().into_iter().map(check).collect();
+        if self.get(&peer).is_none() {
+            self.enter(peer);
+        }
+        let Some(neighbour) = self.get(&peer) else { return applied };
+        (neighbour.network, neighbour.watches, neighbour.refusals) = (Some(network), update.watch, 0);
+        if update.resend {
+            neighbour.sent.clear();
+        }
+        let gone: BTreeSet<PeerId> = update.gone.iter().filter_map(|peer| PeerId::from_bytes(peer).ok()).collect();
+        neighbour.relayed.retain(|record| !update.reset && !gone.contains(&record.peer));
+        let most = if neighbour.watched { MAX_RELAYED } else { MAX_INTRODUCED };
+        for record in records {
+            match record {
+                Some(record) if record.peer == peer => {
+                    applied.changed |= neighbour.record.as_ref() != Some(&record);
+                    neighbour.record = Some(record);
+                }
+                Some(record) if space > 0 && (neighbour.relayed.len() < most || neighbour.relays(&record.peer)) => {
+                    space -= 1;
+                    replace(&mut neighbour.relayed, &record);
+                    applied.relayed.push(record);
+                }
+                _ => applied.dropped += 1,
+            }
+        }
+        self.choose_watched();
+        applied
+    }
+
+    pub(super) fn relayed(&self) -> impl Iterator<Item = &Arc<Record>> {
+        self.peers.iter().flat_map(|neighbour| &neighbour.relayed)
+    }
+
+    pub(super) fn count_relayed(&self) -> usize {
+        self.peers.iter().map(|neighbour| neighbour.relayed.len()).sum()
+    }
+
+    /// The members whose records are here, those that are connected last.
+    pub(super) fn present(&self, now_ms: u64) -> Vec<Present> {
+        // The connection shows that a peer's own record is current, whatever the clocks say.
+        let direct = self.peers.iter().filter_map(|neighbour| Some((neighbour.record.as_ref()?, false)));
+        let relayed = self.relayed().filter(|record| record.expires_ms > now_ms).map(|record| (record, true));
+        let present = |(record, relayed): (&Arc<Record>, bool)| Present {
+            author: record.author,
+            nick: record.nick.clone(),
+            relayed,
+        };
+        relayed.chain(direct).map(present).collect()
+    }
+
+    /// Watches a few peers, and one on each further network: these know members that this node does not.
+    fn choose_watched(&mut self) {
+        let watched = self.peers.iter().filter(|neighbour| neighbour.watched);
+        let mut networks: Vec<Option<IpAddr>> = watched.map(|neighbour| neighbour.network).collect();
+        for neighbour in self.peers.iter_mut().filter(|neighbour| !neighbour.watched && neighbour.network.is_some()) {
+            if networks.len() < WATCHED || (networks.len() < MAX_WATCHED && !networks.contains(&neighbour.network)) {
+                neighbour.watched = true;
+                networks.push(neighbour.network);
+            }
+        }
+    }
+
+    fn get(&mut self, peer: &PeerId) -> Option<&mut Neighbour> {
+        self.peers.iter_mut().find(|neighbour| neighbour.peer == *peer)
+    }
+}
+
+impl Neighbour {
+    fn new(peer: PeerId) -> Self {
+        Self {
+            peer,
+            record: None,
+            relayed: Vec::new(),
+            network: None,
+            watches: false,
+            watched: false,
+            sent: Vec::new(),
+            sent_watch: false,
+            refusals: 0,
+        }
+    }
+
+    fn begin_anew(&mut self) {
+        self.sent.clear();
+        self.refusals = 0;
+    }
+
+    fn relays(&self, peer: &PeerId) -> bool {
+        self.relayed.iter().any(|record| record.peer == *peer)
+    }
+}
+
+/// Puts a record into a list, in place of an earlier one of its peer.
+fn replace(records: &mut Vec<Arc<Record>>, record: &Arc<Record>) {
+    records.retain(|other| other.peer != record.peer);
+    records.push(Arc::clone(record));
+}

@@ -1,0 +1,233 @@
+//! The member records of all rooms, and when each peer gets its next update. It does no I/O.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::IpAddr,
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+use distchat_crdt::{RoomId, Signer, Zip215, sync::List};
+use libp2p::{Multiaddr, PeerId};
+
+use super::{
+    room::{Applied, Own, Present, Room},
+    wire::{MAX_ADDRESSES, MAX_ITEMS, Record, Update, Updates},
+};
+use crate::net::address::is_routable;
+
+/// How long a peer waits for its next update, for each connected peer. In a crowd, changes then travel in batches.
+const PAUSE: Duration = Duration::from_millis(25);
+/// How long it waits after an update has failed.
+const RETRY: Duration = Duration::from_secs(1);
+/// How many records of a peer are checked between two calls of [`Roster::tick`]. Nodes send fewer than half as many.
+const CHECKS: usize = 512;
+/// How many relayed records are kept in all rooms together.
+const MAX_RELAYED: usize = 32 * 1024;
+
+pub(crate) struct Roster {
+    me: PeerId,
+    verifier: Zip215,
+    addresses: Vec<Multiaddr>,
+    introduced: BTreeSet<PeerId>,
+    rooms: BTreeMap<u32, Room>,
+    /// The connected peers that speak this protocol.
+    channels: BTreeMap<PeerId, Channel>,
+    /// Whether any channel may have an update to send.
+    busy: bool,
+    /// At least the number of relayed records.
+    relayed: usize,
+}
+
+/// The flow of updates to and from one peer.
+#[derive(Debug)]
+struct Channel {
+    network: IpAddr,
+    /// The rooms in which something may have changed for the peer, and those of the request in flight.
+    pending: BTreeSet<u32>,
+    in_flight: Vec<u32>,
+    not_before: Instant,
+    checks: usize,
+}
+
+impl std::fmt::Debug for Roster {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Roster").field("rooms", &self.rooms.len()).finish_non_exhaustive()
+    }
+}
+
+impl Roster {
+    pub(super) fn new(me: PeerId) -> Self {
+        Self {
+            me,
+            verifier: Zip215::new(rand::random()),
+            addresses: Vec::new(),
+            introduced: BTreeSet::new(),
+            rooms: BTreeMap::new(),
+            channels: BTreeMap::new(),
+            busy: false,
+            relayed: 0,
+        }
+    }
+
+    /// Sets who this node is in a room.
+    pub(crate) fn introduce(&mut self, handle: u32, id: RoomId, signer: Arc<dyn Signer>, nick: &str) {
+        if self.rooms.entry(handle).or_insert_with(|| Room::new(id, signer)).set_nick(nick) {
+            self.changed(handle, true);
+        }
+    }
+
+    pub(crate) fn close(&mut self, handle: u32) {
+        self.rooms.remove(&handle);
+    }
+
+    /// Sets the addresses on which this node listens.
+    pub(crate) fn listening<'a>(&mut self, now_ms: u64, addresses: impl Iterator<Item = &'a Multiaddr>) {
+        let mut addresses: Vec<Multiaddr> = addresses.filter(|address| is_routable(address)).cloned().collect();
+        // IPv4 comes before IPv6, and TCP before QUIC.
+        addresses.sort_by_key(|address| (address.iter().count(), address.clone()));
+        addresses.truncate(MAX_ADDRESSES);
+        if self.addresses != addresses {
+            self.addresses = addresses;
+            self.renew(now_ms, true);
+        }
+    }
+
+    /// Signs this node's records anew: all, or those that expire soon.
+    pub(crate) fn renew(&mut self, now_ms: u64, all: bool) {
+        let outdated = self.rooms.iter_mut().filter_map(|(handle, room)| room.outdate(now_ms, all).then_some(*handle));
+        outdated.collect::<Vec<_>>().into_iter().for_each(|handle| self.changed(handle, true));
+    }
+
+    /// Does the work of each second. `introduced` are the peers that the user has connected to by address.
+    pub(crate) fn tick(&mut self, introduced: BTreeSet<PeerId>) {
+        self.channels.values_mut().for_each(|channel| channel.checks = 0);
+        if self.relayed > MAX_RELAYED / 2 {
+            self.relayed = self.rooms.values().map(Room::count_relayed).sum();
+        }
+        if self.introduced != introduced {
+            self.introduced = introduced;
+            self.handles().into_iter().for_each(|handle| self.changed(handle, true));
+        }
+    }
+
+    /// Notes that a peer at this address speaks the protocol.
+    pub(crate) fn connected(&mut self, now: Instant, peer: PeerId, address: IpAddr) {
+        let network = match address {
+            IpAddr::V4(ip) => IpAddr::V4((ip.to_bits() >> 8 << 8).into()),
+            IpAddr::V6(ip) => IpAddr::V6((ip.to_bits() >> 64 << 64).into()),
+        };
+        let entered = self.rooms.iter().filter(|(_, room)| room.peers().any(|other| other == peer));
+        let pending = entered.map(|(handle, _)| *handle).collect();
+        self.channels.insert(peer, Channel { network, pending, in_flight: Vec::new(), not_before: now, checks: 0 });
+        self.busy = true;
+    }
+
+    pub(crate) fn disconnected(&mut self, peer: &PeerId) {
+        self.channels.remove(peer);
+        self.handles().into_iter().for_each(|handle| self.left(handle, peer));
+    }
+
+    pub(crate) fn entered(&mut self, handle: u32, peer: PeerId) {
+        if let Some(room) = self.rooms.get_mut(&handle) {
+            room.enter(peer);
+            self.mark(handle, peer);
+        }
+    }
+
+    pub(crate) fn left(&mut self, handle: u32, peer: &PeerId) {
+        if self.rooms.get_mut(&handle).is_some_and(|room| room.leave(peer)) {
+            self.changed(handle, false);
+        }
+    }
+
+    pub(crate) fn present(&self, handle: u32, now_ms: u64) -> Vec<Present> {
+        self.rooms.get(&handle).map(|room| room.present(now_ms)).unwrap_or_default()
+    }
+
+    /// All relayed records.
+    pub(crate) fn relayed(&self) -> impl Iterator<Item = &Arc<Record>> {
+        self.rooms.values().flat_map(Room::relayed)
+    }
+
+    /// Whether [`Roster::due`] has to be called.
+    pub(crate) fn is_busy(&self) -> bool {
+        self.busy
+    }
+
+    /// Returns the requests to send now. The outcome of each must be reported to [`Roster::acknowledged`].
+    pub(crate) fn due(&mut self, now: Instant, now_ms: u64) -> Vec<(PeerId, Updates)> {
+        let own = Own { peer: self.me, addresses: &self.addresses, introduced: &self.introduced, now_ms };
+        let pause = PAUSE * self.channels.len() as u32;
+        let mut due = Vec::new();
+        for (peer, channel) in &mut self.channels {
+            if !channel.in_flight.is_empty() || now < channel.not_before {
+                continue;
+            }
+            let (mut updates, mut space) = (Vec::new(), MAX_ITEMS);
+            while space > 0
+                && let Some(handle) = channel.pending.pop_first()
+            {
+                if let Some(update) = self.rooms.get_mut(&handle).and_then(|room| room.update_for(peer, own, space)) {
+                    space -= (update.records.len() + update.gone.len()).max(1);
+                    channel.in_flight.push(handle);
+                    updates.push(update);
+                }
+            }
+            if !updates.is_empty() {
+                channel.not_before = if space == 0 { now } else { now + pause };
+                due.push((*peer, List::cut(updates)));
+            }
+        }
+        self.busy = self.channels.values().any(|channel| !channel.pending.is_empty());
+        due
+    }
+
+    /// Notes which updates of the request in flight a peer has accepted. Those without an answer count as refused.
+    pub(crate) fn acknowledged(&mut self, now: Instant, peer: &PeerId, accepted: &[bool]) {
+        let Some(channel) = self.channels.get_mut(peer) else { return };
+        for (n, handle) in std::mem::take(&mut channel.in_flight).into_iter().enumerate() {
+            let accepted = accepted.get(n) == Some(&true);
+            if !accepted {
+                channel.not_before = now + RETRY;
+            }
+            // After a success, too, more may be left than did fit.
+            if self.rooms.get_mut(&handle).is_some_and(|room| room.acknowledged(peer, accepted)) {
+                channel.pending.insert(handle);
+                self.busy = true;
+            }
+        }
+    }
+
+    /// Applies the update of a peer that has entered this room. Returns `None` if it is refused.
+    pub(crate) fn apply(&mut self, handle: u32, peer: PeerId, update: Update) -> Option<Applied> {
+        let channel = self.channels.get_mut(&peer).filter(|channel| channel.checks < CHECKS)?;
+        channel.checks += update.records.len().max(1);
+        let space = MAX_RELAYED.saturating_sub(self.relayed);
+        let applied = self.rooms.get_mut(&handle)?.apply((peer, channel.network), update, &self.verifier, space);
+        self.relayed += applied.relayed.len();
+        self.mark(handle, peer);
+        if applied.changed {
+            self.changed(handle, self.introduced.contains(&peer));
+        }
+        Some(applied)
+    }
+
+    /// Notes a change in a room, which concerns all of its peers or only those that get the records of others.
+    fn changed(&mut self, handle: u32, for_all: bool) {
+        let concerned: Vec<PeerId> =
+            self.rooms.get(&handle).into_iter().flat_map(|room| room.concerned(for_all)).collect();
+        concerned.into_iter().for_each(|peer| self.mark(handle, peer));
+    }
+
+    fn mark(&mut self, handle: u32, peer: PeerId) {
+        if let Some(channel) = self.channels.get_mut(&peer) {
+            channel.pending.insert(handle);
+            self.busy = true;
+        }
+    }
+
+    fn handles(&self) -> Vec<u32> {
+        self.rooms.keys().copied().collect()
+    }
+}

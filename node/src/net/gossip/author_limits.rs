@@ -1,0 +1,269 @@
+//! Limits how much gossip is accepted of each author, and of all.
+//!
+//! Gossip is for what people say to each other. An author who says more than anybody can read is not refused. But what
+//! exceeds the author's share is left to anti-entropy, which fetches it after everybody else's messages, from any node that
+//! has it. It is not forwarded either, so it costs the mesh no more than one node. An author's messages count whichever peer
+//! sends them. Only messages that were verified count, so nobody can use up another author's share.
+//!
+//! An author's share depends on what the others say (see [`super::author_rates`]).
+//!
+//! A node respects the same limits when it publishes, as far as it knows whom other nodes hear. What its own author says
+//! beyond them waits. A peer that sends more than any node publishes does so on purpose ([`OwnWords`]).
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Range,
+    time::{Duration, Instant},
+};
+
+use distchat_crdt::AuthorId;
+
+use super::{
+    author_rates::{AUTHOR, AuthorRates, Speaker},
+    read_limit::{Rate, Share},
+};
+
+/// The fixed cost of a frame, in addition to its bytes.
+const COST: u64 = 512;
+/// The limit for all authors together.
+const ALL: Rate = Rate { bytes: 12 * 1024 * 1024, burst: 4 * 1024 * 1024 };
+/// How many eighths of its own author's share a node publishes. It is less than others accept, because their clocks differ.
+const OWN: u64 = 7;
+/// While many authors are connected, each may have an equal part of the total, times this factor, because not all talk at
+/// once.
+const EQUAL_PARTS: u64 = 2;
+/// How many authors are remembered.
+pub(super) const MAX_AUTHORS: usize = 1024;
+/// The position of the author in a message, and so in a frame (PROTOCOL.md, section 3).
+const AUTHOR_AT: Range<usize> = 38..70;
+
+/// What is left of each limit.
+#[derive(Debug)]
+pub(super) struct AuthorLimits {
+    authors: BTreeMap<AuthorId, Share>,
+    all: Share,
+    own: Share,
+    /// The authors of connected peers.
+    here: BTreeSet<AuthorId>,
+    loudness: AuthorRates,
+}
+
+impl AuthorLimits {
+    pub(super) fn new(now: Instant) -> Self {
+        let (authors, here) = (BTreeMap::new(), BTreeSet::new());
+        Self {
+            authors,
+            all: Share::full(ALL, now),
+            own: Share::full(AUTHOR, now),
+            here,
+            loudness: AuthorRates::new(now),
+        }
+    }
+
+    /// Sets the authors of the connected peers.
+    pub(super) fn are_here(&mut self, authors: BTreeSet<AuthorId>) {
+        self.here = authors;
+    }
+
+    /// Whether a frame of this author may be processed. When the common limit is used up, only authors who are connected
+    /// themselves and have said little are still heard. An attacker can invent thousands of authors, but not as many
+    /// connections.
+    pub(super) fn may(&mut self, now: Instant, author: &AuthorId) -> bool {
+        let all_spent = self.all.wait(now).is_some();
+        let rate = self.rate(now, Some(*author));
+        match self.authors.get_mut(author) {
+            None => !all_spent || self.here.contains(author),
+            Some(share) => {
+                share.rate = rate;
+                share.wait(now).is_none() && (!all_spent || (self.here.contains(author) && share.is_hardly_used()))
+            }
+        }
+    }
+
+    /// Accounts for a frame by this author that brought something new.
+    pub(super) fn spend(&mut self, now: Instant, author: AuthorId, bytes: usize) {
+        let cost = bytes as u64 + COST;
+        self.all.spend(now, cost);
+        if self.authors.len() >= MAX_AUTHORS && !self.authors.contains_key(&author) {
+            // Forget the author with the most left, who loses the least by it.
+            let left = self.authors.iter_mut().map(|(author, share)| (share.left(now), *author));
+            let fullest = left.max();
+            fullest.map(|(_, fullest)| self.authors.remove(&fullest));
+        }
+        self.loudness.count(now, Some(author), cost);
+        let rate = self.rate(now, Some(author));
+        self.authors.entry(author).or_insert_with(|| Share::full(rate, now)).spend(now, cost);
+    }
+
+    /// How long to wait until a frame of this node's author may be published. `None` if it may be now.
+    pub(super) fn publishes_in(&mut self, now: Instant) -> Option<Duration> {
+        let Rate { bytes, burst } = self.rate(now, None);
+        self.own.rate = Rate { bytes: bytes * OWN / 8, burst: burst * OWN / 8 };
+        self.own.wait(now)
+    }
+
+    /// Accounts for a published frame of this node's author.
+    pub(super) fn spend_own(&mut self, now: Instant, bytes: usize) {
+        let cost = bytes as u64 + COST;
+        self.loudness.count(now, None, cost);
+        self.own.spend(now, cost);
+    }
+
+    fn rate(&mut self, now: Instant, speaker: Speaker) -> Rate {
+        let part = EQUAL_PARTS * ALL.bytes / (self.here.len() as u64).max(1);
+        let Rate { bytes, burst } = self.loudness.rate(now, speaker);
+        Rate { bytes: part.min(bytes), burst }
+    }
+}
+
+/// Compares what a peer sends of its own author with the most that a node ever publishes, which is less than an author who
+/// talks alone may say.
+#[derive(Debug)]
+pub(super) struct OwnWords(Share);
+
+impl OwnWords {
+    pub(super) fn new(now: Instant) -> Self {
+        Self(Share::full(AUTHOR, now))
+    }
+
+    /// Accounts for a frame of this many bytes. Returns whether the peer had already sent more than any node publishes.
+    pub(super) fn are_too_many(&mut self, now: Instant, bytes: usize) -> bool {
+        let too_many = self.0.wait(now).is_some();
+        self.0.spend(now, bytes as u64 + COST);
+        too_many
+    }
+}
+
+/// Returns the author that a frame claims to have.
+pub(super) fn author_of(frame: &[u8]) -> Option<AuthorId> {
+    frame.get(AUTHOR_AT)?.try_into().ok().map(AuthorId)
+}
+
+#[cfg(test)]
+mod tests {
+    use distchat_crdt::{Draft, Keypair, RoomId, Signer, Timestamp};
+
+    use super::*;
+    use crate::net::gossip::author_rates::{AMONG_OTHERS, LOUDER};
+
+    const SECOND: Duration = Duration::from_secs(1);
+    const FRAME: usize = 64 * 1024;
+
+    fn author(n: u16) -> AuthorId {
+        let mut id = [0; 32];
+        id[..2].copy_from_slice(&n.to_be_bytes());
+        AuthorId(id)
+    }
+
+    /// Returns how many frames of an author are accepted at once, if the author sends as many as possible.
+    fn heard(shares: &mut AuthorLimits, now: Instant, author: AuthorId) -> usize {
+        (0..100_000)
+            .take_while(|_| shares.may(now, &author).then(|| shares.spend(now, author, FRAME)).is_some())
+            .count()
+    }
+
+    #[test]
+    fn the_author_of_a_frame_is_where_it_is_looked_for() {
+        let keys = Keypair::from_seed([1; 32]);
+        let (room, time) = (RoomId([7; 32]), Timestamp(5));
+        let draft = Draft { room, seq: 0, time, prev: None, seen: Vec::new(), kind: 0, body: b"hello".to_vec() };
+        assert_eq!(author_of(draft.sign(&keys).unwrap().bytes()), Some(keys.author()));
+        assert_eq!(author_of(b"short"), None);
+    }
+
+    #[test]
+    fn who_says_too_much_waits_and_others_do_not() {
+        let now = Instant::now();
+        let mut shares = AuthorLimits::new(now);
+        let burst = heard(&mut shares, now, author(1));
+        assert_eq!(burst, 16);
+        assert!(!shares.may(now, &author(1)));
+        assert!(shares.may(now, &author(2)));
+        let later = heard(&mut shares, now + SECOND, author(1));
+        assert!((16..=17).contains(&later), "it goes on, and never more at once: {later}");
+    }
+
+    /// Returns how many bytes of an author are accepted in ten seconds, while another says this much every hundredth of a
+    /// second.
+    fn said_in_ten_seconds(other: usize) -> u64 {
+        let start = Instant::now();
+        let mut shares = AuthorLimits::new(start);
+        let mut said = 0;
+        for now in (0..1000).map(|n| start + SECOND * n / 100) {
+            if other > 0 {
+                shares.spend(now, author(2), other);
+            }
+            said += heard(&mut shares, now, author(1));
+        }
+        (said * FRAME) as u64
+    }
+
+    #[test]
+    fn nobody_is_much_louder_than_the_next_one() {
+        for (other, rate) in [(0, AUTHOR.bytes), (100, AMONG_OTHERS), (10_000, LOUDER * 100 * (10_000 + COST))] {
+            let said = said_in_ten_seconds(other);
+            assert!(said.abs_diff(10 * rate) < 3 * AUTHOR.burst, "{other}: {said} and not {}", 10 * rate);
+        }
+    }
+
+    #[test]
+    fn a_thousand_authors_do_not_keep_out_one_who_is_here() {
+        let now = Instant::now();
+        let mut shares = AuthorLimits::new(now);
+        shares.are_here(BTreeSet::from([author(5000)]));
+        let heard: usize = (0..1000).map(|n| heard(&mut shares, now, author(n))).sum();
+        assert!(heard as u64 * FRAME as u64 <= ALL.burst + FRAME as u64, "{heard}");
+        assert!(!shares.may(now, &author(4000)), "nobody else is heard");
+        assert!(shares.may(now, &author(5000)));
+        for n in 0..200 {
+            let at = now + SECOND * n / 200;
+            assert!(shares.may(at, &author(5000)));
+            shares.spend(at, author(5000), 300);
+        }
+        for n in 0..3000 {
+            shares.spend(now + SECOND, author(n), 100);
+        }
+        assert!(shares.authors.len() <= MAX_AUTHORS);
+    }
+
+    /// The author talks in a room where nobody else does. This node accepts less, because it hears other authors elsewhere.
+    #[test]
+    fn who_cannot_know_that_it_says_too_much_does_not_flood() {
+        let start = Instant::now();
+        let (mut theirs, mut ours, mut words) =
+            (AuthorLimits::new(start), AuthorLimits::new(start), OwnWords::new(start));
+        let (mut said, mut heard) = (0, 0);
+        for now in (0..6000).map(|n| start + SECOND * n / 100) {
+            ours.spend(now, author(2), 200);
+            while theirs.publishes_in(now).is_none() {
+                theirs.spend_own(now, FRAME);
+                said += 1;
+                assert!(!words.are_too_many(now, FRAME), "after {said} frames");
+                if ours.may(now, &author(1)) {
+                    ours.spend(now, author(1), FRAME);
+                    heard += 1;
+                }
+            }
+        }
+        assert!(heard < said / 2, "{heard} of {said}");
+        let end = start + 60 * SECOND;
+        assert!((0..100).any(|_| words.are_too_many(end, FRAME)), "and who does flood is found out");
+    }
+
+    #[test]
+    fn a_node_publishes_less_than_others_take() {
+        let now = Instant::now();
+        let (mut shares, mut others) = (AuthorLimits::new(now), AuthorLimits::new(now));
+        for n in 0..60 {
+            let at = now + SECOND * n;
+            for _ in 0..1000 {
+                if shares.publishes_in(at).is_some() {
+                    break;
+                }
+                shares.spend_own(at, FRAME);
+                assert!(others.may(at, &author(1)));
+                others.spend(at, author(1), FRAME);
+            }
+        }
+    }
+}

@@ -1,0 +1,85 @@
+//! The queue of this node's own gossip frames. They are published as fast as other nodes accept them.
+
+use std::sync::Arc;
+
+use distchat_crdt::Topic;
+use tokio::sync::{
+    OwnedSemaphorePermit, Semaphore,
+    mpsc::{self, error::TryRecvError},
+};
+
+/// How many bytes of frames may wait. Frames that would wait longer are useless, because anti-entropy is faster.
+const MOST_BYTES: usize = 4 * 1024 * 1024;
+/// How many frames may wait.
+const MOST_FRAMES: usize = 1024;
+
+/// An encrypted frame to be published.
+#[derive(Debug)]
+pub(crate) struct Publication {
+    pub(crate) topic: Topic,
+    pub(crate) sealed: Vec<u8>,
+    /// The frame's share of [`MOST_BYTES`], which is free again when the frame is dropped.
+    _place: OwnedSemaphorePermit,
+}
+
+/// The sending end of the queue.
+#[derive(Clone, Debug)]
+pub(crate) struct Publisher {
+    queue: mpsc::Sender<Publication>,
+    places: Arc<Semaphore>,
+}
+
+/// The receiving end of the queue.
+#[derive(Debug)]
+pub(crate) struct Publications(mpsc::Receiver<Publication>);
+
+pub(crate) fn queue() -> (Publisher, Publications) {
+    let (queue, publications) = mpsc::channel(MOST_FRAMES);
+    (Publisher { queue, places: Arc::new(Semaphore::new(MOST_BYTES)) }, Publications(publications))
+}
+
+impl Publisher {
+    /// Adds a frame. Returns false if too many are waiting.
+    pub(crate) fn publish(&self, topic: Topic, sealed: Vec<u8>) -> bool {
+        let bytes = u32::try_from(sealed.len()).unwrap_or(u32::MAX);
+        let place = Arc::clone(&self.places).try_acquire_many_owned(bytes);
+        place.is_ok_and(|place| self.queue.try_send(Publication { topic, sealed, _place: place }).is_ok())
+    }
+}
+
+impl Publications {
+    /// Returns the next frame, or `None` if there will be none.
+    pub(crate) async fn recv(&mut self) -> Option<Publication> {
+        self.0.recv().await
+    }
+
+    /// Returns the next frame if there is one already.
+    pub(crate) fn try_recv(&mut self) -> Result<Publication, TryRecvError> {
+        self.0.try_recv()
+    }
+
+    /// Closes the queue, so that no more frames can be added.
+    pub(crate) fn close(&mut self) {
+        self.0.close();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn so_many_bytes_wait_and_no_more() {
+        const LONG: usize = 64 * 1024;
+        let (publisher, mut publications) = queue();
+        let frame = || vec![0; LONG];
+        let taken = (0..1000).take_while(|_| publisher.publish(Topic([1; 32]), frame())).count();
+        assert_eq!(taken, MOST_BYTES / LONG);
+        drop(publications.try_recv());
+        assert!(publisher.publish(Topic([1; 32]), frame()), "there is a place again");
+        assert!(!publisher.publish(Topic([1; 32]), frame()));
+        publications.close();
+        while publications.try_recv().is_ok() {}
+        assert!(!publisher.publish(Topic([1; 32]), frame()), "nobody takes it out any more");
+    }
+}

@@ -1,0 +1,245 @@
+//! Limits how fast gossip is read from each connection.
+//!
+//! A peer that sends more than its share is read more slowly. Its frames stay in its own memory, and in the buffers in
+//! between, until they are due, so nothing is lost. Nobody else has to wait, because each connection has a share of its own.
+//! Only the peers that have entered no room have an additional limit in common.
+
+use std::{
+    sync::{
+        Arc, Mutex, PoisonError,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::{Duration, Instant},
+};
+
+/// The fixed cost of a frame, in addition to its bytes, for hashing, lookups and announcements.
+pub(super) const COST: u64 = 2 * 1024;
+/// The additional cost of a frame that was not worth forwarding.
+pub(super) const USELESS: u64 = 4 * 1024;
+/// The limit for a peer that has entered a room. It is much more than a node publishes, and forwards of what it accepts
+/// itself (see [`super::author_limits`]).
+const MEMBER: Rate = Rate { bytes: 24 * 1024 * 1024, burst: 48 * 1024 * 1024 };
+/// The limit for a peer that has not. A new peer sends its topics, and gossip until it has entered.
+const STRANGER: Rate = Rate { bytes: 256 * 1024, burst: 2 * 1024 * 1024 };
+/// The limit for all of the latter together.
+const STRANGERS: Rate = Rate { bytes: 2 * 1024 * 1024, burst: 16 * 1024 * 1024 };
+/// A peer that has used more than half of its share for this long is neither new nor merely sending a lot at once.
+const PATIENCE: Duration = Duration::from_secs(10);
+
+/// A rate limit: this many bytes a second, and this many at once.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Rate {
+    pub(super) bytes: u64,
+    pub(super) burst: u64,
+}
+
+/// What is left of a rate limit. It may go below zero, because the cost of a frame is known only after it has been read.
+#[derive(Debug)]
+pub(super) struct Share {
+    pub(super) rate: Rate,
+    left: i64,
+    at: Instant,
+    /// Since when less than half has been left.
+    low_since: Option<Instant>,
+}
+
+impl Share {
+    pub(super) fn full(rate: Rate, now: Instant) -> Self {
+        Self { rate, left: rate.burst as i64, at: now, low_since: None }
+    }
+
+    fn fill(&mut self, now: Instant) {
+        let passed = now.saturating_duration_since(self.at).min(Duration::from_secs(60));
+        let gained = (passed.as_micros() * u128::from(self.rate.bytes) / 1_000_000) as i64;
+        if gained > 0 {
+            self.left = self.left.saturating_add(gained).min(self.rate.burst as i64);
+            self.at = now;
+        }
+        if self.left >= self.rate.burst as i64 / 2 {
+            self.low_since = None;
+        }
+    }
+
+    pub(super) fn spend(&mut self, now: Instant, bytes: u64) {
+        self.fill(now);
+        // The debt is limited to the burst. Otherwise a single frame would block the following ones for too long.
+        self.left = self.left.saturating_sub(bytes as i64).max(-(self.rate.burst as i64));
+        if self.left < self.rate.burst as i64 / 2 {
+            self.low_since.get_or_insert(now);
+        }
+    }
+
+    /// Returns what is left.
+    pub(super) fn left(&mut self, now: Instant) -> i64 {
+        self.fill(now);
+        self.left
+    }
+
+    /// Whether more than three quarters are left.
+    pub(super) fn is_hardly_used(&self) -> bool {
+        self.left > self.rate.burst as i64 / 4 * 3
+    }
+
+    /// How long to wait until something is left. `None` if something is left now.
+    pub(super) fn wait(&mut self, now: Instant) -> Option<Duration> {
+        self.fill(now);
+        let debt = u64::try_from(-self.left).ok()?;
+        Some(Duration::from_micros((debt * 1_000_000).div_ceil(self.rate.bytes).max(1000)))
+    }
+}
+
+/// The limit that all peers without a room have in common.
+#[derive(Clone, Debug)]
+pub(super) struct Strangers(Arc<Mutex<Share>>);
+
+impl Strangers {
+    pub(super) fn new(now: Instant) -> Self {
+        Self(Arc::new(Mutex::new(Share::full(STRANGERS, now))))
+    }
+}
+
+/// The read limit of one connection.
+#[derive(Debug)]
+pub(super) struct ReadLimit {
+    own: Mutex<Share>,
+    /// What is left of the same share if only that is counted for which the peer is to blame. A room member may forward what
+    /// is new to it, but not to this node.
+    blame: Mutex<Share>,
+    member: AtomicBool,
+    ended: AtomicBool,
+    strangers: Strangers,
+}
+
+/// Nothing panics while the lock is held, and the numbers would be valid in any case.
+fn locked(share: &Mutex<Share>) -> std::sync::MutexGuard<'_, Share> {
+    share.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl ReadLimit {
+    pub(super) fn new(now: Instant, strangers: Strangers) -> Self {
+        let [own, blame] = [(); 2].map(|()| Mutex::new(Share::full(STRANGER, now)));
+        Self { own, blame, member: AtomicBool::new(false), ended: AtomicBool::new(false), strangers }
+    }
+
+    /// Notes that the peer has entered a room.
+    pub(super) fn is_member(&self, now: Instant) {
+        if !self.member.swap(true, Ordering::Relaxed) {
+            *locked(&self.own) = Share::full(MEMBER, now);
+            *locked(&self.blame) = Share::full(MEMBER, now);
+        }
+    }
+
+    /// Accounts for a frame of this many bytes.
+    pub(super) fn spend(&self, now: Instant, bytes: u64) {
+        locked(&self.blame).spend(now, COST + bytes);
+        self.slow(now, bytes);
+    }
+
+    /// Accounts for what a frame has cost in addition, without blaming a room member for it.
+    pub(super) fn slow(&self, now: Instant, bytes: u64) {
+        locked(&self.own).spend(now, COST + bytes);
+        if !self.member.load(Ordering::Relaxed) {
+            locked(&self.strangers.0).spend(now, COST + bytes);
+        }
+    }
+
+    /// How long to wait before the next frame may be read. `None` if it may be now.
+    pub(super) fn wait(&self, now: Instant) -> Option<Duration> {
+        let own = locked(&self.own).wait(now);
+        if self.member.load(Ordering::Relaxed) {
+            return own;
+        }
+        own.max(locked(&self.strangers.0).wait(now))
+    }
+
+    /// Notes that gossipsub reads and writes nothing more on the connection.
+    pub(super) fn ended(&self) {
+        self.ended.store(true, Ordering::Relaxed);
+    }
+
+    pub(super) fn has_ended(&self) -> bool {
+        self.ended.load(Ordering::Relaxed)
+    }
+
+    /// Whether the peer keeps sending more than its share although it is read slowly.
+    pub(super) fn floods(&self, now: Instant) -> bool {
+        let mut blame = locked(&self.blame);
+        blame.fill(now);
+        blame.low_since.is_some_and(|since| now.saturating_duration_since(since) >= PATIENCE)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SECOND: Duration = Duration::from_secs(1);
+
+    /// Reads frames of this length from an endless stream for some time. Returns how many were read.
+    fn read_in(pace: &ReadLimit, start: Instant, time: Duration, length: u64) -> u64 {
+        let (mut now, mut count) = (start, 0);
+        while now < start + time {
+            match pace.wait(now) {
+                Some(wait) => now += wait,
+                None => {
+                    pace.spend(now, length);
+                    count += 1;
+                }
+            }
+        }
+        count
+    }
+
+    #[test]
+    fn a_stranger_is_read_at_its_rate_and_a_member_at_a_higher_one() {
+        let now = Instant::now();
+        let pace = ReadLimit::new(now, Strangers::new(now));
+        let frame = 1024;
+        let expected = (STRANGER.burst + 10 * STRANGER.bytes) / (COST + frame);
+        assert!(read_in(&pace, now, 10 * SECOND, frame).abs_diff(expected) < 20);
+        pace.is_member(now + 10 * SECOND);
+        let expected = (MEMBER.burst + 10 * MEMBER.bytes) / (COST + frame);
+        assert!(read_in(&pace, now + 10 * SECOND, 10 * SECOND, frame).abs_diff(expected) < expected / 50);
+    }
+
+    #[test]
+    fn strangers_have_a_share_in_common() {
+        let now = Instant::now();
+        let strangers = Strangers::new(now);
+        let paces: Vec<_> = (0..100).map(|_| ReadLimit::new(now, strangers.clone())).collect();
+        let read: u64 = paces.iter().map(|pace| read_in(pace, now, SECOND, 0)).sum();
+        assert!(read * COST <= STRANGERS.burst + 2 * STRANGERS.bytes, "{read}");
+        let member = ReadLimit::new(now, strangers);
+        member.is_member(now);
+        assert_eq!(member.wait(now), None, "members do not wait for strangers");
+    }
+
+    #[test]
+    fn who_does_not_stop_is_told_from_who_has_much_to_say_at_once() {
+        let now = Instant::now();
+        let pace = ReadLimit::new(now, Strangers::new(now));
+        pace.spend(now, STRANGER.burst);
+        assert!(!pace.floods(now + PATIENCE - SECOND));
+        assert!(!pace.floods(now + PATIENCE + SECOND), "by then its share is full again");
+        read_in(&pace, now + 2 * PATIENCE, PATIENCE + SECOND, 1024);
+        assert!(pace.floods(now + 3 * PATIENCE + SECOND));
+        pace.is_member(now + 3 * PATIENCE + SECOND);
+        assert!(!pace.floods(now + 3 * PATIENCE + SECOND), "a member has more");
+        read_in(&pace, now + 4 * PATIENCE, PATIENCE + 4 * SECOND, 60_000);
+        assert!(pace.floods(now + 5 * PATIENCE + 4 * SECOND), "and not all that there is");
+    }
+
+    #[test]
+    fn a_member_is_not_blamed_for_what_others_have_delivered() {
+        let now = Instant::now();
+        let pace = ReadLimit::new(now, Strangers::new(now));
+        pace.is_member(now);
+        for second in 0..60 {
+            let now = now + second * SECOND;
+            pace.slow(now, MEMBER.bytes);
+            pace.spend(now, MEMBER.bytes / 4);
+        }
+        assert!(pace.wait(now + 60 * SECOND).is_some(), "it is read slowly");
+        assert!(!pace.floods(now + 60 * SECOND), "and not refused");
+    }
+}

@@ -1,0 +1,281 @@
+//! Decides which incoming connections are accepted, and which one is closed when there are too many.
+//!
+//! The number of incoming connections is limited. If the first ones could keep their places, a stranger with two hundred
+//! keys would shut everybody else out, and two nodes besieged like that could never meet. So a newcomer takes the place of
+//! another connection: of a peer that has entered no room for a while, or else of a peer from the address with the most
+//! connections. Among equals chance decides. Some connections are never closed: those of the room members that have stayed
+//! longest, each from another address.
+//!
+//! The number of connection attempts from each address is limited before that, because a handshake is work.
+
+use std::{
+    collections::{BTreeMap, BTreeSet, VecDeque},
+    convert::Infallible,
+    net::IpAddr,
+    sync::Arc,
+    task::{Context, Poll, Waker},
+    time::{Duration, Instant},
+};
+
+use libp2p::{
+    Multiaddr, PeerId,
+    core::{Endpoint, transport::PortUse},
+    multiaddr::Protocol,
+    swarm::{
+        CloseConnection, ConnectionClosed, ConnectionDenied, ConnectionId, FromSwarm, ListenFailure, NetworkBehaviour,
+        THandlerInEvent, THandlerOutEvent, ToSwarm, dummy,
+    },
+};
+use rand::{RngExt, SeedableRng, rngs::SmallRng};
+use thiserror::Error;
+
+use super::origin::Origin;
+use crate::net::{counters::Counting, entered::Entered};
+
+/// How many connections opened by others there may be.
+pub(crate) const MAX_GUESTS: usize = 192;
+/// How many of them may be over QUIC. Its implementation keeps up to 10 MB for each until the peer has confirmed their arrival
+/// (quinn-proto 0.11, `send_window`), which a peer may put off for ever. Nodes that can also connect over TCP prefer that.
+pub(super) const MAX_OVER_QUIC: usize = 32;
+/// How many of them may come from one address. Many machines may share one (containers, a router).
+const MAX_OF_ONE: usize = 64;
+/// How long a peer may stay without entering a room before its connection is the first to be closed.
+const WELCOME: Duration = Duration::from_secs(5);
+/// How many connections of room members are never closed.
+const KEPT: usize = 16;
+/// How often a member that is alone at its address makes way for a newcomer. It would dial again and displace the next
+/// one, so without a limit a crowd would never settle.
+const ROTATION: Duration = Duration::from_secs(60);
+/// How many handshakes an address may begin at once, and how many a second after that.
+const KNOCKS: u32 = 64;
+const KNOCKS_A_SECOND: u32 = 8;
+/// How many addresses are remembered for that.
+const MAX_KNOCKERS: usize = 1024;
+
+/// Why a connection is refused.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
+enum Denied {
+    #[error("this address opens too many connections at once")]
+    Knocks,
+    #[error("too many connections from this address")]
+    OfOne,
+    #[error("too many connections")]
+    Full,
+}
+
+/// Limits the connection attempts of each address with a token bucket.
+#[derive(Debug, Default)]
+struct Knocks(BTreeMap<Origin, (u32, Instant)>);
+
+impl Knocks {
+    /// Whether this address may begin another handshake.
+    fn may(&mut self, now: Instant, origin: Origin) -> bool {
+        let full_after = Duration::from_secs(u64::from(KNOCKS / KNOCKS_A_SECOND));
+        if self.0.len() >= MAX_KNOCKERS && !self.0.contains_key(&origin) {
+            self.0.retain(|_, (_, at)| now.saturating_duration_since(*at) < full_after);
+            if self.0.len() >= MAX_KNOCKERS {
+                // So many addresses at once can only be an attack. A forgotten address starts with a full bucket again.
+                let oldest = self.0.iter().min_by_key(|(_, (_, at))| *at).map(|(origin, _)| *origin);
+                oldest.map(|oldest| self.0.remove(&oldest));
+            }
+        }
+        let (left, at) = self.0.entry(origin).or_insert((KNOCKS, now));
+        let gained = now.saturating_duration_since(*at).as_millis() * u128::from(KNOCKS_A_SECOND) / 1000;
+        if gained > 0 {
+            *left = left.saturating_add(u32::try_from(gained).unwrap_or(KNOCKS)).min(KNOCKS);
+            *at = now;
+        }
+        let may = *left > 0;
+        *left = left.saturating_sub(1);
+        may
+    }
+}
+
+/// An incoming connection.
+#[derive(Clone, Copy, Debug)]
+struct Guest {
+    peer: PeerId,
+    origin: Origin,
+    is_quic: bool,
+    since: Instant,
+}
+
+/// The incoming connections.
+#[derive(Debug)]
+struct Guests {
+    places: usize,
+    guests: BTreeMap<ConnectionId, Guest>,
+    /// When such a member last made way: see [`ROTATION`].
+    rotated: Option<Instant>,
+    rng: SmallRng,
+}
+
+impl Guests {
+    /// Admits a connection. Returns the connection that must be closed in exchange, if any.
+    fn take_in(
+        &mut self,
+        id: ConnectionId,
+        guest: Guest,
+        entered: impl Fn(&PeerId) -> bool,
+    ) -> Result<Option<(PeerId, ConnectionId)>, Denied> {
+        let mut of: BTreeMap<Origin, usize> = BTreeMap::new();
+        for guest in self.guests.values() {
+            *of.entry(guest.origin).or_default() += 1;
+        }
+        let count = |origin: &Origin| of.get(origin).copied().unwrap_or(0);
+        if count(&guest.origin) >= MAX_OF_ONE {
+            return Err(Denied::OfOne);
+        }
+        let mut leaves = None;
+        let too_much_quic =
+            guest.is_quic && self.guests.values().filter(|other| other.is_quic).count() >= MAX_OVER_QUIC;
+        if self.guests.len() >= self.places || too_much_quic {
+            let kept = self.kept(&entered);
+            let rank = |other: &Guest| {
+                let late = guest.since.saturating_duration_since(other.since) >= WELCOME && !entered(&other.peer);
+                (late, count(&other.origin))
+            };
+            let others = self.guests.iter();
+            let others = others.filter(|(id, other)| !kept.contains(id) && (other.is_quic || !too_much_quic));
+            let worst = others.clone().map(|(_, other)| rank(other)).max().ok_or(Denied::Full)?;
+            // If no address has more connections than the newcomer's own, the newcomer itself is the one too many. The places
+            // over QUIC may all be taken by honest peers from an address each, which must not displace each other for ever.
+            let own = count(&guest.origin) + usize::from(too_much_quic);
+            if !worst.0 && own >= worst.1 {
+                return Err(Denied::Full);
+            }
+            let mut equals: Vec<_> = others.filter(|(_, other)| rank(other) == worst).collect();
+            if worst == (false, 1) {
+                if self.rotated.is_some_and(|at| guest.since.saturating_duration_since(at) < ROTATION) {
+                    equals.retain(|(_, other)| !entered(&other.peer));
+                } else {
+                    self.rotated = Some(guest.since);
+                }
+            }
+            if equals.is_empty() {
+                return Err(Denied::Full);
+            }
+            let at = self.rng.random_range(0..equals.len());
+            leaves = equals.get(at).map(|(id, other)| (other.peer, **id));
+        }
+        if let Some((_, leaving)) = leaves {
+            self.guests.remove(&leaving);
+        }
+        self.guests.insert(id, guest);
+        Ok(leaves)
+    }
+
+    /// The connections that are never closed: those of the longest-staying room members, one from each address.
+    fn kept(&self, entered: impl Fn(&PeerId) -> bool) -> BTreeSet<ConnectionId> {
+        let mut members: Vec<_> = self.guests.iter().filter(|(_, guest)| entered(&guest.peer)).collect();
+        members.sort_by_key(|(_, guest)| guest.since);
+        let mut origins = BTreeSet::new();
+        members.into_iter().filter(|(_, guest)| origins.insert(guest.origin)).take(KEPT).map(|(id, _)| *id).collect()
+    }
+}
+
+/// The behaviour that admits incoming connections. It must come before the behaviours that record connections, and after
+/// those that may deny them.
+pub(crate) struct Admission {
+    entered: Entered,
+    counting: Arc<Counting>,
+    knocks: Knocks,
+    guests: Guests,
+    leaving: VecDeque<(PeerId, ConnectionId)>,
+    waker: Option<Waker>,
+}
+
+impl Admission {
+    pub(crate) fn new(entered: Entered, counting: Arc<Counting>, seed: u64) -> Self {
+        let rng = SmallRng::seed_from_u64(seed);
+        Self {
+            entered,
+            counting,
+            knocks: Knocks::default(),
+            guests: Guests { places: MAX_GUESTS, guests: BTreeMap::new(), rotated: None, rng },
+            leaving: VecDeque::new(),
+            waker: None,
+        }
+    }
+
+    fn deny(&self, why: Denied) -> ConnectionDenied {
+        self.counting.not_admitted.add();
+        ConnectionDenied::new(why)
+    }
+}
+
+impl NetworkBehaviour for Admission {
+    type ConnectionHandler = dummy::ConnectionHandler;
+    type ToSwarm = Infallible;
+
+    fn handle_pending_inbound_connection(
+        &mut self,
+        _: ConnectionId,
+        _: &Multiaddr,
+        remote: &Multiaddr,
+    ) -> Result<(), ConnectionDenied> {
+        let may = Origin::of(remote).is_none_or(|origin| self.knocks.may(Instant::now(), origin));
+        if may { Ok(()) } else { Err(self.deny(Denied::Knocks)) }
+    }
+
+    fn handle_established_inbound_connection(
+        &mut self,
+        id: ConnectionId,
+        peer: PeerId,
+        _: &Multiaddr,
+        remote: &Multiaddr,
+    ) -> Result<dummy::ConnectionHandler, ConnectionDenied> {
+        // Every transport here has IP addresses, so the fallback is never used.
+        let origin = Origin::of(remote).unwrap_or(Origin(IpAddr::from([0, 0, 0, 0])));
+        let is_quic = remote.iter().any(|part| part == Protocol::QuicV1);
+        let guest = Guest { peer, origin, is_quic, since: Instant::now() };
+        let entered = self.entered.clone();
+        let leaves = self.guests.take_in(id, guest, |peer| entered.any(peer)).map_err(|why| self.deny(why))?;
+        if let Some(leaves) = leaves {
+            self.counting.evicted.add();
+            self.leaving.push_back(leaves);
+            if let Some(waker) = self.waker.take() {
+                waker.wake();
+            }
+        }
+        Ok(dummy::ConnectionHandler)
+    }
+
+    fn handle_established_outbound_connection(
+        &mut self,
+        _: ConnectionId,
+        _: PeerId,
+        _: &Multiaddr,
+        _: Endpoint,
+        _: PortUse,
+    ) -> Result<dummy::ConnectionHandler, ConnectionDenied> {
+        Ok(dummy::ConnectionHandler)
+    }
+
+    fn on_swarm_event(&mut self, event: FromSwarm<'_>) {
+        match event {
+            FromSwarm::ConnectionClosed(ConnectionClosed { connection_id, .. })
+            // This never concerns an admitted connection, because no behaviour after this one denies any.
+            | FromSwarm::ListenFailure(ListenFailure { connection_id, .. }) => {
+                self.guests.guests.remove(&connection_id);
+            }
+            _ => {}
+        }
+    }
+
+    fn on_connection_handler_event(&mut self, _: PeerId, _: ConnectionId, event: THandlerOutEvent<Self>) {
+        match event {}
+    }
+
+    fn poll(&mut self, cx: &mut Context<'_>) -> Poll<ToSwarm<Infallible, THandlerInEvent<Self>>> {
+        if let Some((peer_id, connection)) = self.leaving.pop_front() {
+            return Poll::Ready(ToSwarm::CloseConnection { peer_id, connection: CloseConnection::One(connection) });
+        }
+        self.waker = Some(cx.waker().clone());
+        Poll::Pending
+    }
+}
+
+#[cfg(test)]
+#[path = "admission_tests.rs"]
+mod tests;

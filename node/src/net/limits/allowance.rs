@@ -1,0 +1,205 @@
+//! Limits the length of a peer's answers to what it has earned.
+//!
+//! A request of a hundred bytes may ask for a mebibyte. Nobody should be able to make a node send a lot of data that the
+//! asker does not even read. So each connection begins with a small allowance and earns more: with the bytes that it sends,
+//! and with those that it has taken by the time it asks again. A peer that catches up is at full speed after a few round
+//! trips. An answer that would be too long is shortened instead of refused, and the peer asks again for the rest.
+//!
+//! A connection gets at most [`START`] bytes, plus [`FOR_ASKING`] for each byte of its requests, plus [`FOR_TAKING`] for
+//! each byte that it has taken before it asked again. Two things come on top: the first message of each answer, which is
+//! never cut, and [`A_SECOND`] bytes a second, so that no peer is stuck. The initial allowance comes out of a fund for the
+//! connection's address (see [`Funds`]), so reconnecting gains nothing.
+
+use std::{
+    collections::BTreeMap,
+    time::{Duration, Instant},
+};
+
+use distchat_crdt::sync::{Filter, Request, Wanted};
+
+use super::origin::Origin;
+
+/// What a connection begins with, and the minimum when the fund of its address is used up.
+const START: u64 = 256 * 1024;
+const LEAST_START: u64 = 64 * 1024;
+/// How many bytes of answers are earned by each byte of a request, and by each byte of an answer that was taken.
+const FOR_ASKING: u64 = 16;
+const FOR_TAKING: u64 = 3;
+/// How many bytes are earned each second, up to what a connection begins with.
+const A_SECOND: u64 = 16 * 1024;
+/// How much may be saved up.
+const MOST: i64 = 64 * 1024 * 1024;
+/// The greatest length limit of an answer, whatever was earned: a page. And the smallest one.
+const MAX_ANSWER: u64 = 1024 * 1024;
+const LEAST_ANSWER: u64 = 4 * 1024;
+/// How many bytes an address's fund holds, and how many a second it regains.
+const FUND: u64 = 2 * 1024 * 1024;
+const FUND_A_SECOND: u64 = 64 * 1024;
+/// How many addresses have a fund of their own.
+const MAX_FUNDS: usize = 1024;
+
+/// What one peer has earned.
+#[derive(Debug)]
+pub(crate) struct Allowance {
+    /// Below zero if the first message of an answer was longer than the limit.
+    left: i64,
+    /// How many bytes the peer has taken since its last request.
+    taken: u64,
+    at: Instant,
+}
+
+impl Allowance {
+    pub(crate) fn new(now: Instant, start: u64) -> Self {
+        Self { left: start as i64, taken: 0, at: now }
+    }
+
+    /// Handles a request of this many bytes, for at most `wanted` bytes. Returns the length limit of its answer, or `None`
+    /// if the peer has to wait.
+    pub(crate) fn ask(&mut self, now: Instant, bytes: u64, wanted: u64) -> Option<u64> {
+        let passed = now.saturating_duration_since(self.at).min(Duration::from_secs(60));
+        let gained = (passed.as_micros() * u128::from(A_SECOND) / 1_000_000) as i64;
+        if gained > 0 {
+            self.at = now;
+            self.left = self.left.max(self.left.saturating_add(gained).min(START as i64));
+        }
+        let earned = FOR_ASKING.saturating_mul(bytes).saturating_add(FOR_TAKING.saturating_mul(self.taken));
+        self.left = self.left.saturating_add_unsigned(earned).min(MOST);
+        self.taken = 0;
+        let left = u64::try_from(self.left).ok().filter(|left| *left >= LEAST_ANSWER)?;
+        // The peer may send more requests before this one is answered.
+        let limit = (left / 2).min(wanted).clamp(LEAST_ANSWER, MAX_ANSWER);
+        self.left -= limit as i64;
+        Some(limit)
+    }
+
+    /// Replaces the reserved limit of an answer by its real cost.
+    pub(crate) fn answered(&mut self, limit: u64, cost: u64) {
+        self.left = self.left.saturating_add_unsigned(limit).saturating_sub_unsigned(cost);
+    }
+
+    /// Notes that the peer has taken this many bytes of an answer.
+    pub(crate) fn took(&mut self, bytes: u64) {
+        self.taken = self.taken.saturating_add(bytes);
+    }
+}
+
+/// The initial allowances that are left for each address.
+#[derive(Debug, Default)]
+pub(crate) struct Funds(BTreeMap<Origin, (u64, Instant)>);
+
+impl Funds {
+    /// Returns the initial allowance of a new connection from this address.
+    pub(crate) fn start(&mut self, now: Instant, origin: Option<Origin>) -> u64 {
+        let Some(origin) = origin else { return LEAST_START };
+        let full_after = Duration::from_secs(FUND.div_ceil(FUND_A_SECOND));
+        if self.0.len() >= MAX_FUNDS && !self.0.contains_key(&origin) {
+            self.0.retain(|_, (_, at)| now.saturating_duration_since(*at) < full_after);
+            if self.0.len() >= MAX_FUNDS {
+                return LEAST_START;
+            }
+        }
+        let (left, at) = self.0.entry(origin).or_insert((FUND, now));
+        let passed = now.saturating_duration_since(*at).min(full_after);
+        *left = left.saturating_add(passed.as_millis() as u64 * FUND_A_SECOND / 1000).min(FUND);
+        *at = now;
+        let start = START.min(*left);
+        *left -= start;
+        start.max(LEAST_START)
+    }
+}
+
+/// Returns the approximate length of a request on the wire, never more than the real one.
+pub(crate) fn length(request: &Request) -> u64 {
+    let bytes: usize = match request {
+        Request::Enter(_) => 160,
+        Request::Hello(hello) => 12 + 40 * hello.rooms.len(),
+        Request::Nodes(nodes) => 16 + nodes.items.iter().map(|item| 8 + item.branch.hashes.len()).sum::<usize>(),
+        Request::Fetch(fetch) => {
+            let item = |item: &Wanted| match item {
+                Wanted::Key(_) => 36,
+                Wanted::Range(range) => {
+                    let (Filter::Except(filter) | Filter::Only(filter)) = &range.filter;
+                    12 + filter.len()
+                }
+            };
+            16 + fetch.items.iter().map(item).sum::<usize>()
+        }
+        Request::Offer(offer) => 8 + offer.messages.len(),
+        Request::Have(have) => 8 + 36 * have.keys.len(),
+    };
+    bytes as u64
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SECOND: Duration = Duration::from_secs(1);
+    const REQUEST: u64 = 100;
+
+    fn origin(n: u8) -> Option<Origin> {
+        Origin::of(&format!("/ip4/10.0.0.{n}/tcp/1").parse().unwrap())
+    }
+
+    #[test]
+    fn who_takes_nothing_gets_what_it_began_with_and_a_multiple_of_what_it_sends() {
+        let now = Instant::now();
+        let mut allowance = Allowance::new(now, START);
+        let mut out = 0;
+        for _ in 0..1000 {
+            let Some(limit) = allowance.ask(now, REQUEST, MAX_ANSWER) else { continue };
+            allowance.answered(limit, limit);
+            out += limit;
+        }
+        assert!(out <= START + FOR_ASKING * 1000 * REQUEST, "{out}");
+        assert!(out >= START, "{out}");
+    }
+
+    #[test]
+    fn who_takes_what_it_asked_for_is_at_full_speed_after_a_few_answers() {
+        let now = Instant::now();
+        let mut allowance = Allowance::new(now, START);
+        let limits: Vec<u64> = (0..8)
+            .map(|_| {
+                let limit = allowance.ask(now, REQUEST, MAX_ANSWER).unwrap();
+                allowance.answered(limit, limit);
+                allowance.took(limit);
+                limit
+            })
+            .collect();
+        assert!(limits[4..].iter().all(|limit| *limit == MAX_ANSWER), "{limits:?}");
+    }
+
+    #[test]
+    fn six_may_be_asked_for_at_once_from_the_start() {
+        let now = Instant::now();
+        let mut allowance = Allowance::new(now, START);
+        assert!((0..6).all(|_| allowance.ask(now, REQUEST, MAX_ANSWER).is_some()));
+    }
+
+    #[test]
+    fn nobody_is_stuck_for_good() {
+        let now = Instant::now();
+        let mut allowance = Allowance::new(now, LEAST_START);
+        while let Some(limit) = allowance.ask(now, 0, MAX_ANSWER) {
+            allowance.answered(limit, 2 * limit);
+        }
+        assert_eq!(allowance.ask(now, 0, MAX_ANSWER), None);
+        assert!(allowance.ask(now + 30 * SECOND, 0, MAX_ANSWER).is_some());
+    }
+
+    #[test]
+    fn connecting_again_renews_nothing() {
+        let now = Instant::now();
+        let mut funds = Funds::default();
+        let given: u64 = (0..100).map(|_| funds.start(now, origin(1))).sum();
+        assert!(given <= FUND + 100 * LEAST_START);
+        assert_eq!(funds.start(now, origin(1)), LEAST_START);
+        assert_eq!(funds.start(now, origin(2)), START, "of another address that is no concern");
+        assert_eq!(funds.start(now + 60 * SECOND, origin(1)), START);
+        for n in 0..2000 {
+            funds.start(now, Origin::of(&format!("/ip4/10.1.{}.{}/tcp/1", n / 250, n % 250).parse().unwrap()));
+        }
+        assert!(funds.0.len() <= MAX_FUNDS);
+    }
+}

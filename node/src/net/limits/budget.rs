@@ -1,0 +1,249 @@
+//! Limits what a peer may cost: the bytes of its answers, and its offences.
+
+use std::{
+    collections::BTreeMap,
+    fmt,
+    time::{Duration, Instant},
+};
+
+use distchat_crdt::{
+    MAX_MESSAGE,
+    sync::{Response, RoomGreeting, Summary},
+};
+use libp2p::PeerId;
+
+/// How many bytes of answers a peer may get at once, and how many a second after that.
+const BURST: u64 = 64 * 1024 * 1024;
+/// The minimum cost of an answer in bytes: looking it up is work even if it is short.
+const LEAST: u64 = 1024;
+/// The factor by which an offer's bytes are charged if they brought nothing new. A bad signature must be checked
+/// individually, and a mebibyte holds thousands. So a peer can afford two mebibytes of them a second.
+const USELESS_OFFER: u64 = 32;
+/// How many offences are tolerated.
+const LIMIT: u32 = 8;
+/// How long it takes until one offence is forgiven.
+const FORGIVEN: Duration = Duration::from_secs(60);
+/// How long a peer is refused after too many offences.
+pub(crate) const REFUSED: Duration = Duration::from_secs(10 * 60);
+/// How many offenders are remembered.
+const MAX_OFFENDERS: usize = 1024;
+
+/// A token bucket of bytes.
+///
+/// It may go below zero, because an answer's length is known only once the answer exists. The debt is paid off before the
+/// next answer.
+#[derive(Debug)]
+pub(crate) struct Bucket {
+    bytes: i64,
+    at: Instant,
+}
+
+impl Bucket {
+    pub(crate) fn new(now: Instant) -> Self {
+        Self { bytes: BURST as i64, at: now }
+    }
+
+    /// Whether another answer may be given now.
+    pub(crate) fn open(&mut self, now: Instant) -> bool {
+        let passed = now.saturating_duration_since(self.at).min(Duration::from_secs(60));
+        let gained = (passed.as_micros() * u128::from(BURST) / 1_000_000) as i64;
+        if gained > 0 {
+            self.bytes = self.bytes.saturating_add(gained).min(BURST as i64);
+            self.at = now;
+        }
+        self.bytes > 0
+    }
+
+    /// Deducts the cost of an answer.
+    pub(crate) fn spend(&mut self, bytes: u64) {
+        self.bytes = self.bytes.saturating_sub(bytes.min(BURST) as i64);
+    }
+}
+
+/// Returns the approximate length of an answer on the wire. It is exact for long ones.
+pub(crate) fn cost(response: &Response) -> u64 {
+    let bytes = match response {
+        Response::Entered(_) | Response::Offered(_) | Response::Refused(_) => 0,
+        Response::Hello(greeting) => greeting.rooms.iter().map(greeting_len).sum(),
+        Response::Nodes(nodes) => nodes.summaries.iter().map(summary_len).sum(),
+        Response::Page(page) => page.messages.len() + page.cuts.len() * KEY + page.lacks.len(),
+        Response::Have(bits) => bits.len(),
+    };
+    LEAST.max(bytes as u64)
+}
+
+/// Returns the additional cost of an offer with this many bytes. Bytes that brought new messages are free.
+pub(crate) fn cost_of_offer(bytes: u64, response: &Response) -> u64 {
+    let Response::Offered(new) = response else { return bytes };
+    USELESS_OFFER * bytes.saturating_sub(u64::from(*new) * MAX_MESSAGE as u64)
+}
+
+/// The length of an encoded key in bytes, including what surrounds it.
+const KEY: usize = 48;
+
+fn greeting_len(greeting: &RoomGreeting) -> usize {
+    match greeting {
+        RoomGreeting::Differs(difference) => {
+            LEAST as usize + difference.tail.as_ref().map_or(0, |tail| tail.messages.len() + tail.cuts.len() * KEY)
+        }
+        RoomGreeting::Equal(_) | RoomGreeting::Refused(_) => 0,
+    }
+}
+
+fn summary_len(summary: &Summary) -> usize {
+    match summary {
+        Summary::Keys(_, shorts) => shorts.len() + KEY,
+        Summary::Branch(_, branch) => branch.hashes.len() + 2 * KEY,
+    }
+}
+
+/// What a peer is charged for: only what no correct program does, since anything else may be an accident.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Offence {
+    /// A request or response that does not decode, or a response that does not fit its request.
+    Frame,
+    /// A gossip frame that does not decrypt or decode.
+    Gossip,
+    /// A message that is not well-formed.
+    Message,
+}
+
+impl fmt::Display for Offence {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Frame => "malformed frames",
+            Self::Gossip => "malformed gossip frames",
+            Self::Message => "malformed messages",
+        })
+    }
+}
+
+/// Counts the offences of each peer, and remembers which peers are refused.
+#[derive(Debug, Default)]
+pub(crate) struct Offences {
+    charged: BTreeMap<PeerId, (u32, Instant)>,
+    refused: BTreeMap<PeerId, Instant>,
+}
+
+impl Offences {
+    /// Charges a peer with one offence. Returns true if that was one too many.
+    pub(crate) fn charge(&mut self, now: Instant, peer: PeerId) -> bool {
+        if !self.charged.contains_key(&peer) && self.charged.len() >= MAX_OFFENDERS {
+            let oldest = self.charged.iter().min_by_key(|(_, (_, at))| *at).map(|(peer, _)| *peer);
+            oldest.map(|peer| self.charged.remove(&peer));
+        }
+        let (count, at) = self.charged.entry(peer).or_insert((0, now));
+        let forgiven = now.saturating_duration_since(*at).as_secs() / FORGIVEN.as_secs();
+        if forgiven > 0 {
+            *count = count.saturating_sub(u32::try_from(forgiven).unwrap_or(u32::MAX));
+            *at = now;
+        }
+        *count += 1;
+        let too_many = *count > LIMIT;
+        if too_many {
+            self.charged.remove(&peer);
+        }
+        too_many
+    }
+
+    /// Notes that a peer is refused from now on. If the list is full, returns the peer that is no longer refused in
+    /// exchange.
+    pub(crate) fn refuse(&mut self, now: Instant, peer: PeerId) -> Option<PeerId> {
+        let full = !self.refused.contains_key(&peer) && self.refused.len() >= MAX_OFFENDERS;
+        let oldest =
+            if full { self.refused.iter().min_by_key(|(_, until)| **until).map(|(peer, _)| *peer) } else { None };
+        if let Some(oldest) = oldest {
+            self.refused.remove(&oldest);
+        }
+        self.refused.insert(peer, now + REFUSED);
+        oldest
+    }
+
+    /// Removes and returns the peers whose refusal is over.
+    pub(crate) fn pardon(&mut self, now: Instant) -> Vec<PeerId> {
+        let over: Vec<PeerId> =
+            self.refused.iter().filter(|(_, until)| **until <= now).map(|(peer, _)| *peer).collect();
+        for peer in &over {
+            self.refused.remove(peer);
+        }
+        over
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use distchat_crdt::sync::{Blob, Page, Refusal};
+
+    use super::*;
+
+    #[test]
+    fn a_bucket_empties_and_fills_again() {
+        let start = Instant::now();
+        let mut bucket = Bucket::new(start);
+        assert!(bucket.open(start));
+        bucket.spend(BURST / 2);
+        assert!(bucket.open(start));
+        bucket.spend(BURST);
+        assert!(!bucket.open(start), "in debt");
+        assert!(!bucket.open(start + Duration::from_millis(400)));
+        assert!(bucket.open(start + Duration::from_millis(600)));
+        assert!(bucket.open(start + Duration::from_secs(9999)));
+        bucket.spend(BURST);
+        assert!(!bucket.open(start + Duration::from_secs(9999)), "never more than a burst");
+    }
+
+    #[test]
+    fn what_is_long_costs_its_length() {
+        let page = Page {
+            done: 0,
+            messages: Blob::cut(vec![0; 5000]),
+            cuts: Default::default(),
+            lacks: Blob::cut(vec![0; 100]),
+        };
+        assert_eq!(cost(&Response::Page(page)), 5100);
+        assert_eq!(cost(&Response::Refused(Refusal::Busy)), LEAST);
+    }
+
+    #[test]
+    fn an_offer_is_paid_for_unless_it_brought_something() {
+        let page = 1024 * 1024;
+        assert_eq!(cost_of_offer(page, &Response::Offered(100)), 0);
+        assert_eq!(cost_of_offer(page, &Response::Refused(Refusal::Busy)), page);
+        let start = Instant::now();
+        let mut bucket = Bucket::new(start);
+        assert!((0..2).all(|_| {
+            let open = bucket.open(start);
+            bucket.spend(cost_of_offer(page, &Response::Offered(0)));
+            open
+        }));
+        assert!(!bucket.open(start), "two at once");
+        assert!(bucket.open(start + Duration::from_secs(1)), "and two a second");
+    }
+
+    #[test]
+    fn eight_offences_are_borne_and_one_a_minute_is_forgiven() {
+        let start = Instant::now();
+        let peer = PeerId::random();
+        let mut offences = Offences::default();
+        assert!((0..LIMIT).all(|_| !offences.charge(start, peer)));
+        assert!(offences.charge(start, peer), "the ninth");
+        assert!((0..LIMIT).all(|_| !offences.charge(start, peer)), "counted from the start again");
+        assert!(!offences.charge(start + FORGIVEN, peer), "one was forgiven");
+        assert!(offences.charge(start + FORGIVEN, peer));
+    }
+
+    #[test]
+    fn refusal_ends() {
+        let start = Instant::now();
+        let mut offences = Offences::default();
+        let first = PeerId::random();
+        assert_eq!(offences.refuse(start, first), None);
+        for _ in 1..MAX_OFFENDERS {
+            assert_eq!(offences.refuse(start + Duration::from_secs(1), PeerId::random()), None);
+        }
+        let released = offences.refuse(start + Duration::from_secs(2), PeerId::random());
+        assert_eq!(released, Some(first), "the oldest makes room");
+        assert_eq!(offences.pardon(start + REFUSED).len(), 0);
+        assert_eq!(offences.pardon(start + REFUSED + Duration::from_secs(2)).len(), MAX_OFFENDERS);
+    }
+}

@@ -1,0 +1,172 @@
+//! The protocols of a node: gossip, sync, and those that keep connections in order.
+
+use std::{sync::Arc, time::Duration};
+
+use libp2p::{
+    StreamProtocol,
+    allow_block_list::{self, BlockedPeers},
+    identify,
+    identity::Keypair,
+    ping,
+    request_response::{self, ProtocolSupport},
+    swarm::NetworkBehaviour,
+};
+
+use crate::net::{
+    counters::Counting,
+    discovery::members::{self, MembersCodec},
+    entered::Entered,
+    gossip::Gossip,
+    limits::{admission::Admission, connections::Limits},
+    probe::{self, ECHO_PROTOCOL, EchoCodec, ProbeCodec},
+    sync::codec::{self, Codec},
+    transport::PING_INTERVAL,
+};
+
+/// The protocol version in identify.
+const PROTOCOL_VERSION: &str = "/distchat/1";
+/// How long a request may take, including the reading of the response. A room gives up sooner, unless it has found the
+/// link to be slow.
+pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
+/// The same for the protocols with short frames.
+const SHORT_TIMEOUT: Duration = Duration::from_secs(15);
+/// How many requests may be open on a connection, in both directions together.
+const MAX_REQUESTS: usize = 64;
+/// How long a ping may take. [`crate::net::transport`] ends connections that give no sign of life for longer.
+const PING_TIMEOUT: Duration = Duration::from_secs(6);
+/// How long a connection may be idle: practically for ever, since a quiet room is no reason to disconnect.
+pub(in crate::net) const IDLE: Duration = Duration::from_secs(365 * 24 * 3600);
+
+/// The node's libp2p behaviours. Their order matters: those that may deny a connection come first, because the later ones
+/// record it at once, and would keep the record of a connection that is then denied. Admission is the last one that may
+/// deny, because it may close another connection in exchange for the one that it admits.
+#[derive(NetworkBehaviour)]
+pub(super) struct Behaviour {
+    pub(super) refused: allow_block_list::Behaviour<BlockedPeers>,
+    limits: Limits,
+    admission: Admission,
+    pub(super) gossip: Gossip,
+    pub(super) sync: request_response::Behaviour<Codec>,
+    pub(super) probe: request_response::Behaviour<ProbeCodec>,
+    pub(super) echo: request_response::Behaviour<EchoCodec>,
+    pub(super) members: request_response::Behaviour<MembersCodec>,
+    identify: identify::Behaviour,
+    ping: ping::Behaviour,
+}
+
+impl Behaviour {
+    pub(super) fn new(keypair: &Keypair, entered: Entered, counting: Arc<Counting>) -> Result<Self, String> {
+        let identify = identify::Config::new(PROTOCOL_VERSION.to_owned(), keypair.public())
+            .with_agent_version(concat!("distchat/", env!("CARGO_PKG_VERSION")).to_owned())
+            // The addresses that peers claim to have are never dialled. A machine may have so many that its message would be
+            // too long, and others would take it for a node that does not identify itself.
+            .with_hide_listen_addrs(true)
+            .with_cache_size(0);
+        let sync = request_response::Config::default()
+            .with_request_timeout(REQUEST_TIMEOUT)
+            .with_max_concurrent_streams(MAX_REQUESTS);
+        Ok(Self {
+            refused: allow_block_list::Behaviour::default(),
+            limits: Limits::new(Arc::clone(&counting)),
+            admission: Admission::new(entered, counting, rand::random()),
+            gossip: Gossip::new()?,
+            sync: request_response::Behaviour::with_codec(
+                Codec::default(),
+                [(codec::protocol(), ProtocolSupport::Full)],
+                sync,
+            ),
+            probe: short_requests(probe::protocol()),
+            echo: short_requests(ECHO_PROTOCOL),
+            members: short_requests(StreamProtocol::new(members::PROTOCOL)),
+            identify: identify::Behaviour::new(identify),
+            ping: ping::Behaviour::new(ping::Config::new().with_interval(PING_INTERVAL).with_timeout(PING_TIMEOUT)),
+        })
+    }
+}
+
+fn short_requests<C>(protocol: StreamProtocol) -> request_response::Behaviour<C>
+where
+    C: request_response::Codec<Protocol = StreamProtocol> + Default + Clone + Send + 'static,
+{
+    let config = request_response::Config::default().with_request_timeout(SHORT_TIMEOUT).with_max_concurrent_streams(4);
+    request_response::Behaviour::new([(protocol, ProtocolSupport::Full)], config)
+}
+
+#[cfg(test)]
+mod tests {
+    use libp2p::{
+        Multiaddr, PeerId,
+        core::ConnectedPoint,
+        swarm::{ConnectionId, FromSwarm, behaviour::ConnectionEstablished},
+    };
+
+    use super::*;
+    use crate::net::limits::admission::MAX_GUESTS;
+
+    /// A node with as many incoming connections as it admits, each from another address.
+    struct Besieged {
+        behaviour: Behaviour,
+        counting: Arc<Counting>,
+        came: usize,
+    }
+
+    impl Besieged {
+        fn begin() -> Self {
+            let counting = Arc::<Counting>::default();
+            let keypair = Keypair::generate_ed25519();
+            let behaviour = Behaviour::new(&keypair, Entered::default(), Arc::clone(&counting)).unwrap();
+            let mut besieged = Self { behaviour, counting, came: 0 };
+            for _ in 0..MAX_GUESTS {
+                assert!(besieged.comes(PeerId::random()));
+            }
+            assert_eq!(besieged.evicted(), 0);
+            besieged
+        }
+
+        /// Opens a connection from a new address. Returns whether it is admitted.
+        fn comes(&mut self, peer: PeerId) -> bool {
+            let from = format!("/ip4/10.0.{}.{}/tcp/1", self.came / 256, self.came % 256);
+            let (local_addr, send_back_addr) = ("/ip4/10.1.0.1/tcp/1".parse().unwrap(), from.parse().unwrap());
+            let connection_id = ConnectionId::new_unchecked(self.came);
+            self.came += 1;
+            let accepted =
+                self.behaviour.handle_established_inbound_connection(connection_id, peer, &local_addr, &send_back_addr);
+            if accepted.is_err() {
+                return false;
+            }
+            let failed_addresses: &[Multiaddr] = &[];
+            self.behaviour.on_swarm_event(FromSwarm::ConnectionEstablished(ConnectionEstablished {
+                peer_id: peer,
+                connection_id,
+                endpoint: &ConnectedPoint::Listener { local_addr, send_back_addr },
+                failed_addresses,
+                other_established: 0,
+            }));
+            true
+        }
+
+        /// How many connections were closed to make way for others.
+        fn evicted(&self) -> u64 {
+            self.counting.snapshot().evicted
+        }
+    }
+
+    #[test]
+    fn who_is_refused_displaces_nobody() {
+        let (mut besieged, refused) = (Besieged::begin(), PeerId::random());
+        besieged.behaviour.refused.block_peer(refused);
+        for _ in 0..100 {
+            assert!(!besieged.comes(refused));
+        }
+        assert_eq!(besieged.evicted(), 0);
+        assert!(besieged.comes(PeerId::random()), "for others there is a place");
+        assert_eq!(besieged.evicted(), 1);
+    }
+
+    #[test]
+    fn who_has_too_many_connections_displaces_nobody() {
+        let (mut besieged, one) = (Besieged::begin(), PeerId::random());
+        let let_in = (0..100).filter(|_| besieged.comes(one)).count() as u64;
+        assert_eq!((let_in, besieged.evicted()), (4, 4));
+    }
+}

@@ -1,0 +1,212 @@
+//! Carries out the dialler's decisions: resolves names, dials, and keeps the address book up to date.
+
+use std::{collections::BTreeMap, io, time::Instant};
+
+use futures::{FutureExt, StreamExt, future::BoxFuture, stream::FuturesUnordered};
+use libp2p::{
+    Multiaddr, PeerId, TransportError,
+    swarm::{
+        ConnectionId, DialError,
+        dial_opts::{DialOpts, PeerCondition},
+    },
+};
+use tracing::debug;
+
+use super::Task;
+use crate::{
+    net::{
+        address::{dialable_or_named, ip, is_routable, name, tcp},
+        discovery::{
+            dial::{Dial, Failure, Reason, Target},
+            resolver::resolve,
+        },
+        error::ConnectError,
+    },
+    util::time::now_ms,
+};
+
+/// A dial, and the addresses of its host's name.
+pub(super) type Resolved = (Dial, io::Result<Vec<Multiaddr>>);
+
+/// The dials in progress. The dialler limits their number.
+#[derive(Default)]
+pub(super) struct Dials {
+    resolving: FuturesUnordered<BoxFuture<'static, Resolved>>,
+    /// Each with the addresses to try if this one fails.
+    connecting: BTreeMap<ConnectionId, (Dial, Vec<Multiaddr>)>,
+}
+
+impl Dials {
+    /// Waits until a name is resolved. Returns `None` if none is being resolved.
+    pub(super) async fn resolved(&mut self) -> Option<Resolved> {
+        self.resolving.next().await
+    }
+}
+
+impl Task {
+    pub(super) fn want(&mut self, address: Multiaddr, reason: Reason) -> Result<(), ConnectError> {
+        self.dialer.want(Instant::now(), &address, reason)?;
+        self.supervised.wanted(address, reason);
+        Ok(())
+    }
+
+    /// Stops dialling an address. Returns whether it was dialled or remembered.
+    pub(super) fn forget(&mut self, address: &Multiaddr) -> bool {
+        let Some(bare) = dialable_or_named(address).map(|dialable| dialable.address) else { return false };
+        self.supervised.unwanted(&bare);
+        self.dialer.unwant(&bare) | self.supervised.book().forget(&bare)
+    }
+
+    pub(super) fn dial_due(&mut self) {
+        while let Some(dial) = self.dialer.next(Instant::now()) {
+            if name(&dial.address).is_some() {
+                let address = dial.address.clone();
+                self.dials.resolving.push(async move { (dial, resolve(&address).await) }.boxed());
+            } else {
+                let address = dial.address.clone();
+                self.dial(dial, vec![address], DialError::NoAddresses);
+            }
+        }
+    }
+
+    pub(super) fn on_resolved(&mut self, (dial, addresses): Resolved) {
+        match addresses {
+            Ok(addresses) => self.dial(dial, addresses, DialError::NoAddresses),
+            Err(error) => {
+                let error = DialError::Transport(vec![(dial.address.clone(), TransportError::Other(error))]);
+                self.dial_failed(dial, &error);
+            }
+        }
+    }
+
+    /// Dials the first of these addresses. If none is left, the dial has failed with `error`.
+    fn dial(&mut self, dial: Dial, mut addresses: Vec<Multiaddr>, mut error: DialError) {
+        while !addresses.is_empty() {
+            let opts = options(dial.peer, addresses.remove(0));
+            let connection = opts.connection_id();
+            match self.swarm.dial(opts) {
+                Ok(()) => {
+                    self.dials.connecting.insert(connection, (dial, addresses));
+                    return;
+                }
+                Err(refused) => error = refused,
+            }
+        }
+        self.dial_failed(dial, &error);
+    }
+
+    pub(super) fn on_dial_error(&mut self, connection: ConnectionId, error: DialError) {
+        let Some((dial, mut rest)) = self.dials.connecting.remove(&connection) else { return };
+        if !matches!(error, DialError::Transport(_)) {
+            rest.clear();
+        }
+        self.dial(dial, rest, error);
+    }
+
+    /// Notes a new connection, which may be the result of a dial.
+    pub(super) fn on_dial_success(&mut self, connection: ConnectionId, peer: PeerId, address: &Multiaddr) {
+        let Some((dial, _)) = self.dials.connecting.remove(&connection) else { return };
+        self.dialer.reached(&dial.target, peer, address);
+        // Once the member that introduced this one is gone, nothing else would find it again after a restart.
+        if matches!(dial.target, Target::Found(_)) && !self.is_nearby(&peer, address) && is_routable(address) {
+            let known = dial.address.with_p2p(peer).ok().filter(|_| self.supervised.book().can_learn());
+            if let Some(Err(error)) = known.map(|known| self.dialer.want(Instant::now(), &known, Reason::Remembered)) {
+                debug!(%error, "a member's address is not remembered");
+            }
+        }
+    }
+
+    /// Whether discovery finds this peer without help.
+    pub(super) fn is_nearby(&self, peer: &PeerId, address: &Multiaddr) -> bool {
+        self.dialer.has_found(peer) || ip(address).is_some_and(|ip| self.supervised.subnets().borrow().hold(ip))
+    }
+
+    /// Enters the addresses that work into the address book, and drops those that have expired.
+    pub(super) fn update_book(&mut self) {
+        let now_ms = now_ms();
+        for (address, peer, reason) in self.dialer.working() {
+            if reason != Reason::Given && self.peers.is_ready(&peer) {
+                self.supervised.book().worked(now_ms, address);
+            }
+        }
+        for expired in self.supervised.book().expire(now_ms) {
+            if !self.supervised.is_given(&expired) {
+                self.dialer.unwant(&expired);
+            }
+        }
+    }
+
+    fn dial_failed(&mut self, dial: Dial, error: &DialError) {
+        debug!(target = %dial.target, address = %dial.address, %error, "a dial failed");
+        let failure = dial_failure(&dial, error);
+        let tell = self.dialer.failed(Instant::now(), &dial.target, &dial.address, failure);
+        if !tell {
+            return;
+        }
+        let address = &dial.address;
+        match failure {
+            Failure::Myself => self
+                .out
+                .warn("address-own", format!("{address} leads to this node itself; trying again in case that changes")),
+            _ => {
+                let why = dial_cause(error);
+                self.out
+                    .warn("unreachable", format!("cannot connect to {address} ({why}); trying again until it works"));
+            }
+        }
+    }
+}
+
+fn options(peer: Option<PeerId>, address: Multiaddr) -> DialOpts {
+    // TCP uses a new local port. A dial from the listening port fails if the other host still has an old connection
+    // between the same two ports, or dials back at the same moment.
+    let is_tcp = tcp(&address).is_some();
+    match peer {
+        Some(peer) => {
+            let opts =
+                DialOpts::peer_id(peer).addresses(vec![address]).condition(PeerCondition::DisconnectedAndNotDialing);
+            if is_tcp { opts.allocate_new_port().build() } else { opts.build() }
+        }
+        None => {
+            let opts = DialOpts::unknown_peer_id().address(address);
+            if is_tcp { opts.allocate_new_port().build() } else { opts.build() }
+        }
+    }
+}
+
+fn dial_failure(dial: &Dial, error: &DialError) -> Failure {
+    match error {
+        DialError::LocalPeerId { .. } => Failure::Myself,
+        DialError::WrongPeerId { .. } => Failure::OtherPeer,
+        DialError::DialPeerConditionFalse(_) => Failure::Unneeded,
+        // This node itself denied the connection, because it has too many.
+        DialError::Denied { .. } if matches!(dial.target, Target::Found(_)) => Failure::Unneeded,
+        // The swarm leaves out addresses on which it listens itself.
+        DialError::NoAddresses => match dial.target {
+            Target::Wanted(_) => Failure::Myself,
+            Target::Found(_) => Failure::OtherPeer,
+        },
+        DialError::Aborted | DialError::Denied { .. } | DialError::Transport(_) => Failure::Unreachable,
+    }
+}
+
+/// Says briefly why a dial failed.
+fn dial_cause(error: &DialError) -> String {
+    let DialError::Transport(errors) = error else { return error.to_string() };
+    let innermost = errors.iter().map(|(_, error)| match error {
+        TransportError::Other(error) => innermost(error),
+        TransportError::MultiaddrNotSupported(_) => "not an address to dial".to_owned(),
+    });
+    innermost.last().unwrap_or_else(|| error.to_string())
+}
+
+fn innermost(error: &io::Error) -> String {
+    let mut source: &dyn std::error::Error = error;
+    if let Some(inner) = error.get_ref() {
+        source = inner;
+    }
+    while let Some(inner) = source.source() {
+        source = inner;
+    }
+    source.to_string()
+}

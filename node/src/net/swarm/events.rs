@@ -1,0 +1,229 @@
+//! How the network task handles libp2p's events.
+
+use std::time::Instant;
+
+use distchat_crdt::{Topic, sync::SYNC_PROTOCOL};
+use libp2p::{
+    Multiaddr, PeerId, gossipsub, identify, ping,
+    swarm::{ConnectionId, SwarmEvent},
+};
+use tracing::debug;
+
+use super::{Task, behaviour::BehaviourEvent, peers::End, probes::is_guest};
+use crate::{
+    net::{
+        NetEvent, NetInput,
+        address::{dialable, ip, tcp},
+        discovery::members,
+        error::{RequestError, io_cause},
+        gossip::{GossipTicket, Taken, room_topic},
+        limits::{allowance::Allowance, budget::Offence, origin::Origin},
+    },
+    util::time::now_ms,
+};
+
+impl Task {
+    pub(super) fn on_swarm_event(&mut self, event: SwarmEvent<BehaviourEvent>) {
+        match event {
+            SwarmEvent::Behaviour(event) => self.on_behaviour_event(event),
+            SwarmEvent::ConnectionEstablished { peer_id, connection_id, endpoint, .. } => {
+                self.opened(peer_id, connection_id, endpoint.get_remote_address().clone());
+            }
+            SwarmEvent::ConnectionClosed { peer_id, connection_id, cause, .. } => {
+                debug!(peer = %peer_id, ?cause, "connection closed");
+                self.closed(peer_id, connection_id);
+            }
+            SwarmEvent::OutgoingConnectionError { connection_id, error, .. } => {
+                self.on_dial_error(connection_id, error)
+            }
+            SwarmEvent::IncomingConnectionError { error, .. } => debug!(%error, "no incoming connection"),
+            SwarmEvent::NewListenAddr { listener_id, address } => {
+                self.supervised.tells(listener_id, &address);
+                self.listening.push((listener_id, address));
+                self.listeners_changed();
+            }
+            SwarmEvent::ExpiredListenAddr { listener_id, address } => {
+                self.listening.retain(|known| *known != (listener_id, address.clone()));
+                let remaining = self.listening.iter().any(|(_, other)| ip(other) == ip(&address));
+                if let Some(gone) = ip(&address).filter(|_| !remaining) {
+                    self.ends.cut_from(gone);
+                }
+                self.listeners_changed();
+            }
+            SwarmEvent::ListenerClosed { listener_id, addresses, reason } => {
+                self.listening.retain(|(id, _)| *id != listener_id);
+                self.listeners_changed();
+                let why = reason.err().map_or("closed".to_owned(), |error| io_cause(&error));
+                let places: Vec<String> = addresses.iter().map(Multiaddr::to_string).collect();
+                self.out.warn("listener-closed", format!("no longer listening on {}: {why}", places.join(", ")));
+            }
+            SwarmEvent::ListenerError { error, .. } => debug!(%error, "a listener's trouble"),
+            _ => {}
+        }
+    }
+
+    fn on_behaviour_event(&mut self, event: BehaviourEvent) {
+        match event {
+            BehaviourEvent::Gossip(gossipsub::Event::Message { propagation_source, message_id, message }) => {
+                let as_whom = self.rooms.entered.author(&propagation_source);
+                let gossip = &mut self.swarm.behaviour_mut().gossip;
+                match gossip.take(propagation_source, as_whom, message_id, &message) {
+                    Taken::ForRoom { topic, ticket, frame } => self.on_gossip(&topic, *ticket, frame),
+                    Taken::Left => self.out.counting.gossip_left.add(),
+                    Taken::Foreign => self.out.counting.gossip_foreign.add(),
+                    Taken::Unreadable => {
+                        self.out.counting.gossip_unreadable.add();
+                        // A peer that has not identified itself yet may be of another version, whose gossip is different.
+                        if self.peers.is_ready(&propagation_source) {
+                            self.charge(propagation_source, Offence::Gossip);
+                        }
+                    }
+                }
+            }
+            BehaviourEvent::Gossip(gossipsub::Event::SlowPeer { peer_id, .. }) => debug!(peer = %peer_id, "slow"),
+            BehaviourEvent::Gossip(gossipsub::Event::Subscribed { topic, .. }) => {
+                if let Some(topic) = room_topic(&topic) {
+                    self.rooms.met(&topic);
+                }
+            }
+            BehaviourEvent::Gossip(gossipsub::Event::Unsubscribed { peer_id, topic }) => {
+                if let Some(handle) = room_topic(&topic).and_then(|topic| self.rooms.of_topic(&topic)) {
+                    self.supervised.members().left(handle, &peer_id);
+                }
+            }
+            BehaviourEvent::Gossip(_) => {}
+            BehaviourEvent::Members(event) => self.on_members(event),
+            BehaviourEvent::Echo(event) => self.on_echo(event),
+            BehaviourEvent::Sync(event) => self.on_sync(event),
+            BehaviourEvent::Probe(event) => self.on_probe(event),
+            BehaviourEvent::Identify(identify::Event::Received { peer_id, info, .. }) => {
+                if is_guest(&info) {
+                    self.peers.welcome(&peer_id);
+                    return;
+                }
+                let speaks = info.protocols.iter().any(|protocol| protocol.as_ref() == SYNC_PROTOCOL);
+                self.introduced(peer_id, speaks, &info);
+            }
+            BehaviourEvent::Identify(_) => {}
+            // Pings only provoke signs of life; the transport ends silent connections. A late reply is no reason to end one,
+            // because on a slow network a lot of data may be queued in front of it.
+            BehaviourEvent::Ping(ping::Event { peer, result, .. }) => {
+                if let Err(error) = result {
+                    debug!(%peer, %error, "no answer to a ping");
+                }
+            }
+            BehaviourEvent::Admission(never) | BehaviourEvent::Limits(never) | BehaviourEvent::Refused(never) => {
+                match never {}
+            }
+        }
+    }
+
+    fn opened(&mut self, peer: PeerId, connection: ConnectionId, address: Multiaddr) {
+        let now = Instant::now();
+        self.on_dial_success(connection, peer, &address);
+        // On the dialling side the address ends in the peer id, which is known already.
+        let address = dialable(&address).map_or(address, |dialable| dialable.address);
+        for left in self.peers.left(now, &peer, &address).filter_map(|address| tcp(&address)) {
+            self.ends.cut_to(left);
+        }
+        let origin = Origin::of(&address);
+        if self.peers.opened(now, peer, connection, address.clone()) {
+            let start = self.funds.start(now, origin);
+            if let Some(known) = self.peers.get(&peer) {
+                known.allowance = Allowance::new(now, start);
+            }
+        }
+        self.dialer.connected(now, peer, &address);
+    }
+
+    fn closed(&mut self, peer: PeerId, connection: ConnectionId) {
+        let now = Instant::now();
+        match self.peers.closed(now, &peer, connection) {
+            End::Remains => {}
+            End::Reset => {
+                // This fails if the peer has disconnected by itself.
+                let _ = self.swarm.disconnect_peer_id(peer);
+            }
+            End::Last { ready, address, unsent } => {
+                self.dialer.disconnected(now, peer);
+                self.supervised.members().disconnected(&peer);
+                for merged in unsent {
+                    self.give_up(peer, merged.parts, RequestError::Gone);
+                }
+                // This comes before the rooms are told, because a room that is just waking up reads the list of peers
+                // itself.
+                if ready {
+                    self.peers_changed();
+                }
+                // Rooms may know a peer from requests that it sent before it identified itself. They know nothing of
+                // strangers.
+                if self.rooms.entered.gone(&peer) || ready {
+                    self.rooms.deliver_all(|| NetInput::PeerDown { peer });
+                }
+                if ready {
+                    self.out.event(NetEvent::Disconnected { peer, address });
+                }
+            }
+        }
+    }
+
+    /// Handles a peer's first identify message, which says what it speaks.
+    fn introduced(&mut self, peer: PeerId, speaks: bool, info: &identify::Info) {
+        if !speaks {
+            let agent = &info.agent_version;
+            debug!(%peer, agent, "another kind of program");
+            self.out.counting.foreign.add();
+            let place = self.peers.get(&peer).and_then(|known| known.address());
+            let place = place.as_ref().and_then(ip).map_or("?".to_owned(), |ip| ip.to_string());
+            if let Some(words) = self.foreign.told(Instant::now(), &place, agent, &info.protocols) {
+                self.out.warn("other-version", words);
+            }
+            self.refuse(peer);
+            return;
+        }
+        let Some(known) = self.peers.get(&peer) else { return };
+        if std::mem::replace(&mut known.ready, true) {
+            return;
+        }
+        let address = known.address();
+        if let Some(ip) = address.as_ref().and_then(ip)
+            && info.protocols.iter().any(|protocol| protocol.as_ref() == members::PROTOCOL)
+        {
+            self.supervised.members().connected(Instant::now(), peer, ip);
+        }
+        self.update_book();
+        self.peers_changed();
+        self.rooms.deliver_all(|| NetInput::PeerUp { peer });
+        if let Some(address) = address {
+            self.out.event(NetEvent::Connected { peer, address });
+        }
+    }
+
+    fn peers_changed(&self) {
+        self.out.peers.send_replace(self.peers.ready().collect());
+    }
+
+    fn listeners_changed(&mut self) {
+        let me = *self.swarm.local_peer_id();
+        // Scripts take the first address, so that is one of IPv4.
+        self.listening.sort_by_key(|(_, address)| ip(address).is_some_and(|ip| ip.is_ipv6()));
+        self.supervised.members().listening(now_ms(), self.listening.iter().map(|(_, address)| address));
+        let addresses = self.listening.iter().map(|(_, address)| address.clone());
+        self.out.listeners.send_replace(addresses.filter_map(|address| address.with_p2p(me).ok()).collect());
+        if self.started {
+            self.out.event(NetEvent::ListenersChanged);
+        }
+    }
+
+    fn on_gossip(&mut self, topic: &Topic, ticket: GossipTicket, frame: Vec<u8>) {
+        if let Some(handle) = self.rooms.of_topic(topic) {
+            let from = ticket.from;
+            let input = NetInput::Gossip { from, ticket: ticket.clone(), frame };
+            if self.rooms.offer_gossip(handle, from, input) {
+                return;
+            }
+            self.out.counting.gossip_dropped.add();
+        }
+        self.swarm.behaviour_mut().gossip.leave(&ticket);
+    }
+}

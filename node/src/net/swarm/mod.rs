@@ -1,0 +1,434 @@
+//! The network task, which owns the swarm. It never waits for a room, a user or a disk.
+
+pub(super) mod behaviour;
+mod dialling;
+mod events;
+mod listeners;
+mod members;
+mod other_versions;
+mod peers;
+mod probes;
+mod requests;
+mod shutdown;
+pub(super) mod start;
+mod supervision;
+
+use std::{
+    collections::BTreeMap,
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+use distchat_crdt::Topic;
+use futures::{StreamExt, future::BoxFuture, stream::FuturesUnordered};
+use libp2p::{
+    Multiaddr, PeerId, Swarm,
+    core::transport::ListenerId,
+    gossipsub::PublishError,
+    request_response::{InboundRequestId, OutboundRequestId},
+};
+use tokio::{
+    sync::{mpsc, watch},
+    time::{MissedTickBehavior, interval, sleep_until},
+};
+use tokio_util::sync::CancellationToken;
+use tracing::debug;
+
+use self::{
+    behaviour::Behaviour, dialling::Dials, listeners::Retry, other_versions::Foreign, peers::Peers, probes::Probes,
+    requests::Answer, supervision::Supervised,
+};
+use super::{
+    Command, Judged, NetEvent,
+    counters::{Counters, Counting},
+    discovery::{
+        dial::{Dialer, Source, Target},
+        mdns::Found,
+        rundir::Told,
+    },
+    gossip::{
+        QUEUE,
+        publish_queue::{Publication, Publications},
+    },
+    limits::{
+        allowance::Funds,
+        budget::{Offence, Offences, REFUSED},
+    },
+    sync::{
+        routing::{Part, Rooms},
+        send_buffer::SendBuffer,
+    },
+    transport::teardown::Teardown,
+};
+
+/// How many commands are taken from a queue at a time.
+const BATCH: usize = 256;
+/// How many frames are published at a time. The connections must then have their turn, because the queue for each peer
+/// ([`QUEUE`]) has no space for more.
+const PUBLISHED: usize = QUEUE / 4;
+/// How often the task does its periodic work.
+const TICK: Duration = Duration::from_secs(1);
+/// To how many peers gossip is forwarded because they may be the only link to others.
+const MAX_LINKS: usize = 32;
+/// After how many ticks the counters are logged, if they have changed.
+const LOG_COUNTERS: u64 = 60;
+/// How soon delivery to a room whose inbox was full is tried again.
+const RETRY: Duration = Duration::from_millis(2);
+/// After how many ticks member records are refreshed.
+const REFRESH_MEMBERS: u64 = 300;
+/// How often peers are sent changes of member records.
+const MEMBER_UPDATES: Duration = Duration::from_millis(250);
+/// How often due rooms are woken.
+const WAKE: Duration = Duration::from_millis(50);
+
+/// The network task's state.
+struct Task {
+    swarm: Swarm<Behaviour>,
+    rooms: Rooms,
+    peers: Peers,
+    dialer: Dialer,
+    dials: Dials,
+    /// Requests to peers in progress.
+    sent: BTreeMap<OutboundRequestId, (PeerId, Vec<Part>)>,
+    /// Peers' requests that rooms are answering.
+    answers: FuturesUnordered<BoxFuture<'static, Answer>>,
+    /// How many of these requests carry messages.
+    offers: usize,
+    /// Responses that peers have not taken yet.
+    leaving: SendBuffer<InboundRequestId>,
+    /// The funds for the initial allowances of new connections.
+    funds: Funds,
+    offences: Offences,
+    foreign: Foreign,
+    probed: Probes,
+    listening: Vec<(ListenerId, Multiaddr)>,
+    /// The addresses on which the task does not listen yet.
+    deaf: Vec<Retry>,
+    ends: Teardown,
+    /// The first listening addresses are known. From now on, changes are reported as events.
+    started: bool,
+    /// When this node last published a frame.
+    published: Option<Instant>,
+    supervised: Arc<Supervised>,
+    out: Outputs,
+}
+
+/// Where the task reports its state and events.
+#[derive(Clone)]
+struct Outputs {
+    events: mpsc::Sender<NetEvent>,
+    listeners: watch::Sender<Vec<Multiaddr>>,
+    peers: watch::Sender<Vec<(PeerId, Multiaddr)>>,
+    counting: Arc<Counting>,
+}
+
+/// The queues and signals that the task reads.
+struct Inputs {
+    commands: mpsc::Receiver<Command>,
+    judged: mpsc::Receiver<Judged>,
+    publications: Publications,
+    told: mpsc::Receiver<Told>,
+    found: mpsc::Receiver<Vec<Found>>,
+    shutdown: CancellationToken,
+}
+
+impl Outputs {
+    fn event(&self, event: NetEvent) {
+        if self.events.try_send(event).is_err() {
+            self.counting.events_dropped.add();
+        }
+    }
+
+    fn log_counters(&self, logged: &mut Counters) {
+        let now = self.counting.snapshot();
+        if now != std::mem::replace(logged, now) {
+            debug!(counters = ?now, "so far");
+        }
+    }
+
+    fn warn(&self, code: &'static str, message: String) {
+        self.event(NetEvent::Warning { code, message });
+    }
+}
+
+impl Task {
+    /// Runs until cancelled, or until the last [`super::Network`] handle is dropped.
+    async fn run(mut self, inputs: &mut Inputs) {
+        let mut commands = Vec::with_capacity(BATCH);
+        let mut judged = Vec::with_capacity(BATCH);
+        let mut tick = interval(TICK);
+        tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut ticks = 0_u64;
+        let mut logged = Counters::default();
+        let mut retry = interval(RETRY);
+        retry.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut wake = interval(WAKE);
+        wake.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut member_updates = interval(MEMBER_UPDATES);
+        member_updates.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        loop {
+            self.dial_due();
+            let has_member_updates = self.supervised.members().is_busy();
+            let dial_at = self.dialer.deadline(Instant::now());
+            let publish_at = self.publish_at();
+            tokio::select! {
+                () = inputs.shutdown.cancelled() => break,
+                event = self.swarm.select_next_some() => self.on_swarm_event(event),
+                count = inputs.commands.recv_many(&mut commands, BATCH) => {
+                    if count == 0 {
+                        break;
+                    }
+                    self.on_commands(commands.drain(..));
+                }
+                _ = inputs.judged.recv_many(&mut judged, BATCH) => self.judge(judged.drain(..)),
+                Some(first) = inputs.publications.recv(), if publish_at.is_none() => {
+                    self.publish(first);
+                    self.publish_due(&mut inputs.publications).await;
+                }
+                () = sleep_until(publish_at.unwrap_or_else(Instant::now).into()), if publish_at.is_some() => {
+                    self.publish_due(&mut inputs.publications).await;
+                }
+                Some(answer) = self.answers.next(), if !self.answers.is_empty() => self.send_answer(answer),
+                Some(done) = self.probed.next() => self.answer_probe(done),
+                _ = retry.tick(), if self.rooms.waiting() => self.rooms.flush(),
+                _ = wake.tick(), if self.rooms.are_due() => self.rooms.wake_due(),
+                _ = member_updates.tick(), if has_member_updates => self.send_member_updates(),
+                Some(resolved) = self.dials.resolved() => self.on_resolved(resolved),
+                Some(told) = inputs.told.recv() => self.on_told(told),
+                Some(found) = inputs.found.recv() => {
+                    for Found { peer, address } in found {
+                        self.dialer.seen(Instant::now(), Source::Network, peer, &address);
+                    }
+                }
+                () = sleep_until(dial_at.unwrap_or_else(Instant::now).into()), if dial_at.is_some() => {}
+                _ = tick.tick() => {
+                    self.look_after(Instant::now());
+                    self.listen_again(Instant::now());
+                    ticks += 1;
+                    if ticks.is_multiple_of(REFRESH_MEMBERS) {
+                        self.refresh_members();
+                    }
+                    if ticks.is_multiple_of(LOG_COUNTERS) {
+                        self.out.log_counters(&mut logged);
+                    }
+                }
+            }
+        }
+        self.out.log_counters(&mut logged);
+        self.publish_the_rest(inputs).await;
+        self.part().await;
+    }
+
+    fn on_commands(&mut self, commands: impl Iterator<Item = Command>) {
+        let mut requests = Vec::new();
+        for command in commands {
+            match command {
+                Command::Request(request) => requests.push(request),
+                Command::Charge { peer, offence } => self.charge(peer, offence),
+                Command::Connect { address, reason, done } => {
+                    // Here and below, this fails if the caller no longer waits for the result.
+                    let _ = done.send(self.want(address, reason));
+                }
+                Command::Forget { address, done } => {
+                    let _ = done.send(self.forget(&address));
+                }
+                Command::Join { topic, key, inbox, joined } => {
+                    self.swarm.behaviour_mut().gossip.subscribe(topic, key.clone());
+                    let handle = self.rooms.join(topic, inbox.clone(), self.peers.ready().map(|(peer, _)| peer));
+                    self.supervised.joined(handle, topic, key, inbox);
+                    if self.swarm.behaviour().gossip.is_shared(&topic) {
+                        self.rooms.met(&topic);
+                    }
+                    let _ = joined.send(handle);
+                }
+                Command::Leave { handle } => self.leave(handle),
+                Command::Subscribers { done } => {
+                    let _ = done.send(self.subscribers());
+                }
+                #[cfg(test)]
+                Command::Crash => panic!("the network was asked to crash"),
+            }
+        }
+        self.send_requests(requests);
+    }
+
+    /// The rooms' topics that connected peers subscribe to. gossipsub limits how many a peer may have.
+    fn subscribers(&self) -> Vec<(Topic, Vec<PeerId>)> {
+        let mut of: BTreeMap<Topic, Vec<PeerId>> = BTreeMap::new();
+        for (peer, topic) in self.swarm.behaviour().gossip.subscribers() {
+            of.entry(topic).or_default().push(*peer);
+        }
+        of.into_iter().collect()
+    }
+
+    fn leave(&mut self, handle: u32) {
+        self.supervised.left(handle);
+        self.supervised.members().close(handle);
+        if let Some(topic) = self.rooms.leave(handle) {
+            self.swarm.behaviour_mut().gossip.unsubscribe(&topic);
+        }
+    }
+
+    fn judge(&mut self, judged: impl Iterator<Item = Judged>) {
+        let gossip = &mut self.swarm.behaviour_mut().gossip;
+        for judged in judged {
+            match judged {
+                Judged::Read { ticket, verdict, new } => gossip.judge(&ticket, verdict, new),
+                Judged::Unread(ticket) => gossip.leave(&ticket),
+            }
+        }
+    }
+
+    /// When the next frame may be published. `None` if at once.
+    fn publish_at(&mut self) -> Option<Instant> {
+        let now = Instant::now();
+        self.swarm.behaviour_mut().gossip.publishes_in(now).map(|wait| now + wait)
+    }
+
+    /// Publishes the waiting frames, as far as others would accept them now.
+    async fn publish_due(&mut self, publications: &mut Publications) {
+        for _ in 0..PUBLISHED {
+            if self.publish_next(publications).is_none() {
+                return;
+            }
+        }
+        tokio::task::yield_now().await;
+    }
+
+    /// Publishes the next frame, if there is one and others would accept it now. Returns its length.
+    fn publish_next(&mut self, publications: &mut Publications) -> Option<usize> {
+        if self.publish_at().is_some() {
+            return None;
+        }
+        let next = publications.try_recv().ok()?;
+        let bytes = next.sealed.len();
+        self.publish(next);
+        Some(bytes)
+    }
+
+    fn publish(&mut self, Publication { topic, sealed, .. }: Publication) {
+        self.published = Some(Instant::now());
+        match self.swarm.behaviour_mut().gossip.publish(&topic, sealed) {
+            Ok(()) | Err(PublishError::Duplicate) => {}
+            Err(PublishError::NoPeersSubscribedToTopic) => self.out.counting.publish_alone.add(),
+            Err(error) => {
+                debug!(%error, "a frame was not published");
+                self.out.counting.publish_dropped.add();
+            }
+        }
+    }
+
+    /// Charges a peer with an offence, and refuses it if that was one too many.
+    fn charge(&mut self, peer: PeerId, offence: Offence) {
+        debug!(%peer, %offence, "charged");
+        self.out.counting.charged.add();
+        if self.offences.charge(Instant::now(), peer) {
+            self.out.counting.refused.add();
+            let message =
+                format!("peer {peer} is refused for {} minutes: it keeps sending {offence}", REFUSED.as_secs() / 60);
+            self.out.warn("peer-refused", message);
+            self.refuse(peer);
+        }
+    }
+
+    /// Closes all connections with a peer, and refuses new ones for a while.
+    fn refuse(&mut self, peer: PeerId) {
+        let now = Instant::now();
+        if let Some(released) = self.offences.refuse(now, peer) {
+            self.swarm.behaviour_mut().refused.unblock_peer(released);
+        }
+        self.swarm.behaviour_mut().refused.block_peer(peer);
+        self.dialer.refuse(now, peer, now + REFUSED);
+    }
+
+    fn on_told(&mut self, told: Told) {
+        match told {
+            Told::Unusable(why) => self.out.warn("run-dir-unusable", why),
+            Told::Neighbours(neighbours) => {
+                let now = Instant::now();
+                let own: Vec<_> =
+                    self.listening.iter().filter_map(|(_, address)| super::address::ip(address)).collect();
+                for (peer, addresses) in neighbours {
+                    // Use only addresses that lead back to this machine. Loopback is preferred, because it works without any
+                    // network.
+                    let loopback = addresses.iter().any(is_loopback);
+                    for address in &addresses {
+                        let ours = super::address::ip(address).is_some_and(|ip| own.contains(&ip));
+                        if is_loopback(address) || (!loopback && ours) {
+                            self.dialer.seen(now, Source::Machine, peer, address);
+                        }
+                    }
+                }
+            }
+        }
+    }
+
+    fn look_after(&mut self, now: Instant) {
+        for peer in self.peers.strangers(now) {
+            // This fails if the peer has disconnected by itself.
+            let _ = self.swarm.disconnect_peer_id(peer);
+        }
+        self.rooms.entered.keep(|peer| self.peers.contains(peer));
+        let members = self.rooms.entered.members();
+        for peer in &members {
+            self.swarm.behaviour_mut().gossip.entered(*peer);
+        }
+        // Peers that are not nearby may be the only connection to another network.
+        let is_link = |peer: &PeerId| self.peers.address(peer).is_some_and(|address| !self.is_nearby(peer, &address));
+        let links = members.into_iter().filter(is_link).take(MAX_LINKS).collect();
+        self.swarm.behaviour_mut().gossip.are_links(links);
+        let here = self.rooms.entered.authors();
+        self.swarm.behaviour_mut().gossip.are_here(here);
+        for connection in self.swarm.behaviour().gossip.given_up() {
+            self.out.counting.bad_streams.add();
+            self.swarm.close_connection(connection);
+        }
+        let flooding = self.swarm.behaviour().gossip.flooding(now);
+        for peer in flooding {
+            self.out.counting.refused.add();
+            // What a member has written until now is not lost: others have it, and anti-entropy fetches it from them.
+            let how = if self.rooms.entered.any(&peer) { "with messages" } else { "without having entered a room" };
+            let message =
+                format!("peer {peer} is refused for {} minutes: it floods this node {how}", REFUSED.as_secs() / 60);
+            self.out.warn("peer-refused", message);
+            self.refuse(peer);
+        }
+        let received = self.swarm.behaviour().gossip.take_received();
+        self.out.counting.gossip_received.add_all(received);
+        let foreign = self.swarm.behaviour().gossip.take_foreign();
+        self.out.counting.gossip_foreign.add_all(foreign);
+        let stripped = self.swarm.behaviour_mut().gossip.take_stripped();
+        self.out.counting.gossip_controls_dropped.add_all(stripped);
+        let displaced = self.rooms.take_displaced();
+        self.out.counting.gossip_dropped.add_all(displaced);
+        for peer in self.offences.pardon(now) {
+            self.swarm.behaviour_mut().refused.unblock_peer(peer);
+        }
+        for handle in self.rooms.abandoned() {
+            self.leave(handle);
+        }
+        self.update_book();
+        self.supervised.members().tick(self.dialer.working().map(|(_, peer, _)| peer).collect());
+        if let Some(peer) = self.dialer.rotate(now) {
+            // This fails if the peer has disconnected by itself.
+            let _ = self.swarm.disconnect_peer_id(peer);
+        }
+        self.dialer.forget(now);
+        for _ in 0..self.dialer.take_dropped() {
+            self.out.counting.known_dropped.add();
+        }
+    }
+}
+
+fn is_loopback(address: &Multiaddr) -> bool {
+    super::address::ip(address).is_some_and(|ip| ip.is_loopback())
+}
+
+impl std::fmt::Display for Target {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Found(peer) => peer.fmt(f),
+            Self::Wanted(address) => address.fmt(f),
+        }
+    }
+}

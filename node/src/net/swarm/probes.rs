@@ -1,0 +1,84 @@
+//! The network task's part in network tests: it passes peers' questions to [`probe`](crate::net::probe)'s helper, limited in rate
+//! and number, and sends the answers.
+
+use std::{net::IpAddr, time::Instant};
+
+use futures::{FutureExt, StreamExt, future::BoxFuture, stream::FuturesUnordered};
+use libp2p::{
+    PeerId, identify,
+    request_response::{Event, Message, ResponseChannel},
+    swarm::ConnectionId,
+};
+use tracing::debug;
+
+use super::{Task, other_versions::is_sync};
+use crate::net::{
+    address::ip,
+    probe::{Answer, Echo, PROBE_PROTOCOL, Rates, Refusal, Request, helper},
+};
+
+/// How many requests are processed at the same time.
+const AT_ONCE: usize = 4;
+
+/// An answer, and the channel on which it is sent.
+pub(super) type Done = (ResponseChannel<Answer>, Answer);
+
+/// The requests that are being processed.
+#[derive(Default)]
+pub(super) struct Probes {
+    rates: Rates,
+    working: FuturesUnordered<BoxFuture<'static, Done>>,
+}
+
+impl Probes {
+    /// Waits for the next answer. Returns `None` if no request is being processed.
+    pub(super) async fn next(&mut self) -> Option<Done> {
+        self.working.next().await
+    }
+}
+
+/// Whether a peer is a guest, which only wants to test the network. A node of another version also supports these tests, but
+/// is no guest.
+pub(super) fn is_guest(info: &identify::Info) -> bool {
+    let names = || info.protocols.iter().map(AsRef::as_ref);
+    names().any(|name| name == PROBE_PROTOCOL) && !names().any(is_sync)
+}
+
+impl Task {
+    pub(super) fn on_probe(&mut self, event: Event<Request, Answer>) {
+        match event {
+            Event::Message { peer, connection_id, message: Message::Request { request, channel, .. } } => {
+                self.help(peer, connection_id, request, channel);
+            }
+            Event::InboundFailure { peer, error, .. } => debug!(%peer, %error, "a question about the network failed"),
+            // A node never asks these questions itself.
+            Event::Message { .. } | Event::OutboundFailure { .. } | Event::ResponseSent { .. } => {}
+        }
+    }
+
+    /// Returns an echo. It is no longer than its request, so there is nothing to amplify.
+    pub(super) fn on_echo(&mut self, event: Event<Echo, Echo>) {
+        if let Event::Message { message: Message::Request { request, channel, .. }, .. } = event
+            && self.swarm.behaviour_mut().echo.send_response(channel, request).is_err()
+        {
+            debug!("somebody who asked for an echo has gone");
+        }
+    }
+
+    fn help(&mut self, peer: PeerId, connection: ConnectionId, request: Request, channel: ResponseChannel<Answer>) {
+        let asker: Option<IpAddr> = self.peers.far_end(&peer, connection).and_then(ip);
+        let Some(asker) = asker else { return self.answer_probe((channel, Answer::Refused(Refusal::Foreign))) };
+        if self.probed.working.len() >= AT_ONCE || !self.probed.rates.take(Instant::now(), asker) {
+            return self.answer_probe((channel, Answer::Refused(Refusal::Often)));
+        }
+        debug!(%peer, %asker, ?request, "asked about the network");
+        let helping = helper::help(request, asker, self.supervised.mdns()).map(|answer| (channel, answer));
+        self.probed.working.push(helping.boxed());
+    }
+
+    pub(super) fn answer_probe(&mut self, (channel, answer): Done) {
+        if self.swarm.behaviour_mut().probe.send_response(channel, answer).is_err() {
+            debug!("somebody who asked about the network has gone");
+        }
+    }
+}

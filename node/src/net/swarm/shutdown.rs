@@ -1,0 +1,115 @@
+//! How the network task shuts down: it publishes the last messages, then closes all connections.
+
+use std::{collections::HashSet, time::Duration};
+
+use distchat_crdt::sync::{Have, List, Request};
+use futures::StreamExt;
+use libp2p::{PeerId, request_response::OutboundRequestId};
+use tokio::time::timeout;
+use tracing::debug;
+
+use super::{Inputs, Task};
+use crate::net::gossip::publish_queue::Publications;
+
+/// How long each of the two steps may take: publishing the last messages, and closing the connections.
+const FAREWELL: Duration = Duration::from_millis(700);
+/// Frames published longer ago than this have been sent.
+const LATELY: Duration = Duration::from_secs(2);
+/// How long the others wait for a peer that does not answer before more is published.
+const NOTICED: Duration = Duration::from_millis(100);
+/// How many frames, and how many bytes of them, are published before peers are asked whether they have arrived. A yamux
+/// stream takes ten pieces of 16 KiB at once. A question on another stream would overtake anything beyond that.
+const FEW: usize = 8;
+const SHORT: usize = 64 * 1024;
+
+impl Task {
+    /// Publishes the messages that still wait, as far as others accept them, and waits until they have been sent.
+    pub(super) async fn publish_the_rest(&mut self, inputs: &mut Inputs) {
+        while let Ok(judged) = inputs.judged.try_recv() {
+            self.judge(std::iter::once(judged));
+        }
+        inputs.publications.close();
+        let all = timeout(FAREWELL, async {
+            let mut slow = HashSet::new();
+            loop {
+                let asked = self.ask_what_has_arrived(&slow);
+                if timeout(NOTICED, self.answered(&asked)).await.is_err() {
+                    let unanswered = asked.iter().filter_map(|id| self.sent.get(id));
+                    slow.extend(unanswered.map(|(peer, _)| *peer));
+                }
+                if !self.publish_a_few(&mut inputs.publications) {
+                    break;
+                }
+            }
+            let asked = self.ask_what_has_arrived(&HashSet::new());
+            self.answered(&asked).await;
+        });
+        if all.await.is_err() {
+            debug!("what was said last may not have reached everybody by gossip");
+        }
+        // Anti-entropy delivers what others would not accept now.
+        while inputs.publications.try_recv().is_ok() {
+            self.out.counting.publish_left.add();
+        }
+    }
+
+    /// Publishes as much as cannot be overtaken by a question asked afterwards. Returns whether there may be more.
+    fn publish_a_few(&mut self, publications: &mut Publications) -> bool {
+        let mut bytes = 0;
+        for _ in 0..FEW {
+            match self.publish_next(publications) {
+                Some(length) => bytes += length,
+                None => return false,
+            }
+            if bytes >= SHORT {
+                break;
+            }
+        }
+        true
+    }
+
+    /// Asks every peer except these a question, whose answer shows that the frames published before it have arrived. That is
+    /// necessary because a frame may still be queued in the connection, and closing the connection discards it.
+    fn ask_what_has_arrived(&mut self, except: &HashSet<PeerId>) -> Vec<OutboundRequestId> {
+        if self.published.is_none_or(|at| at.elapsed() > LATELY) {
+            return Vec::new();
+        }
+        let peers: Vec<PeerId> =
+            self.peers.ready().map(|(peer, _)| peer).filter(|peer| !except.contains(peer)).collect();
+        peers
+            .into_iter()
+            .map(|peer| {
+                // No room has this handle, so the question costs the peer nothing.
+                let nothing = Request::Have(Have { handle: 0, keys: List::default() });
+                let id = self.swarm.behaviour_mut().sync.send_request(&peer, Ok(nothing));
+                self.sent.insert(id, (peer, Vec::new()));
+                id
+            })
+            .collect()
+    }
+
+    async fn answered(&mut self, asked: &[OutboundRequestId]) {
+        while asked.iter().any(|id| self.sent.contains_key(id)) {
+            let event = self.swarm.select_next_some().await;
+            self.on_swarm_event(event);
+        }
+    }
+
+    /// Closes all connections, and waits a moment until the peers know.
+    pub(super) async fn part(mut self) {
+        // There is no need to leave the topics first, since the end of a connection implies it.
+        let peers: Vec<PeerId> = self.peers.all().copied().collect();
+        for peer in peers {
+            // This fails if the peer has disconnected by itself.
+            let _ = self.swarm.disconnect_peer_id(peer);
+        }
+        // Peers that take longer notice by themselves that this node has gone.
+        let _ = timeout(FAREWELL, async {
+            while self.peers.all().next().is_some() {
+                let event = self.swarm.select_next_some().await;
+                self.on_swarm_event(event);
+            }
+        })
+        .await;
+    }
+}

@@ -1,0 +1,305 @@
+//! The state that outlives the network task, so that the task can be restarted after a crash. Holders of a
+//! [`crate::net::Network`] only notice that all peers were gone for a moment.
+
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Instant,
+};
+
+use distchat_crdt::{Topic, sync::GossipKey};
+use libp2p::{Multiaddr, core::transport::ListenerId, identity::Keypair, multiaddr::Protocol};
+use tokio::sync::watch;
+use tracing::{debug, error};
+
+use super::{
+    Inputs, Outputs, Task,
+    start::{self, Start},
+};
+use crate::{
+    net::{
+        NetConfig, NetError, NetEvent, NetInput,
+        address::dialable_or_named,
+        discovery::{
+            address_book::AddressBook,
+            dial::{MAX_WANTED, Reason},
+            mdns::Subnets,
+            members::{Members, Roster},
+            port,
+        },
+        entered::Entered,
+        sync::inbox::Inbox,
+    },
+    util::restart::{Decision, Intensity},
+};
+
+/// The state of the network that does not depend on the task.
+pub(super) struct Supervised {
+    keypair: Keypair,
+    config: NetConfig,
+    out: Outputs,
+    entered: Entered,
+    members: Members,
+    subnets: watch::Sender<Subnets>,
+    changing: Mutex<Changing>,
+}
+
+#[derive(Default)]
+struct Changing {
+    rooms: BTreeMap<u32, (Topic, GossipKey, Inbox)>,
+    topics: BTreeMap<Topic, u32>,
+    /// Addresses that the user has asked to connect to.
+    wanted: Vec<(Multiaddr, Reason)>,
+    /// The addresses on which the task listens, with the ports that the system chose.
+    listen: Vec<Multiaddr>,
+    /// Listeners that were started late and have not reported their port yet, each with the index of its address in
+    /// `listen`.
+    late: Vec<(ListenerId, usize)>,
+}
+
+impl Supervised {
+    pub(super) fn new(keypair: Keypair, config: NetConfig, out: Outputs, entered: Entered, members: Members) -> Self {
+        let wanted = config.connect.iter().map(|address| (address.clone(), Reason::Given)).collect();
+        let changing = Mutex::new(Changing { wanted, ..Changing::default() });
+        Self { keypair, config, out, entered, members, subnets: watch::Sender::default(), changing }
+    }
+
+    /// The lock is held only for moments, and nothing can panic meanwhile. So the data is intact even if the lock is
+    /// poisoned.
+    fn changing(&self) -> MutexGuard<'_, Changing> {
+        self.changing.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn keypair(&self) -> &Keypair {
+        &self.keypair
+    }
+
+    pub(super) fn mdns(&self) -> bool {
+        self.config.mdns
+    }
+
+    pub(super) fn out(&self) -> &Outputs {
+        &self.out
+    }
+
+    /// Which peers have entered which rooms.
+    pub(super) fn entered(&self) -> Entered {
+        self.entered.clone()
+    }
+
+    pub(super) fn members(&self) -> MutexGuard<'_, Roster> {
+        self.members.roster()
+    }
+
+    pub(super) fn subnets(&self) -> &watch::Sender<Subnets> {
+        &self.subnets
+    }
+
+    pub(super) fn book(&self) -> &AddressBook {
+        &self.config.book
+    }
+
+    /// Whether the addresses to listen on are configured.
+    pub(super) fn asked_for(&self) -> bool {
+        !self.config.listen.is_empty()
+    }
+
+    /// The configured addresses to listen on, or else those at which the system chooses the ports.
+    pub(super) fn listen_first(&self) -> Vec<Multiaddr> {
+        if self.asked_for() {
+            return self.config.listen.clone();
+        }
+        port::addresses(0)
+    }
+
+    /// Records a room that has joined.
+    pub(super) fn joined(&self, handle: u32, topic: Topic, key: GossipKey, inbox: Inbox) {
+        let mut changing = self.changing();
+        if let Some(before) = changing.topics.insert(topic, handle) {
+            changing.rooms.remove(&before);
+        }
+        changing.rooms.insert(handle, (topic, key, inbox));
+    }
+
+    /// Removes a room that has left.
+    pub(super) fn left(&self, handle: u32) {
+        let mut changing = self.changing();
+        if let Some((topic, ..)) = changing.rooms.remove(&handle)
+            && changing.topics.get(&topic) == Some(&handle)
+        {
+            changing.topics.remove(&topic);
+        }
+    }
+
+    /// Records an address that the user has asked to connect to.
+    pub(super) fn wanted(&self, address: Multiaddr, reason: Reason) {
+        let (mut changing, wanted) = (self.changing(), (address, reason));
+        if !changing.wanted.contains(&wanted) && changing.wanted.len() < MAX_WANTED {
+            changing.wanted.push(wanted);
+        }
+    }
+
+    /// Records that the user no longer wants an address, which has no peer id.
+    pub(super) fn unwanted(&self, bare: &Multiaddr) {
+        self.changing().wanted.retain(|(address, _)| !is_at(address, bare));
+    }
+
+    /// Whether the user has given this address, which has no peer id, in this run.
+    pub(super) fn is_given(&self, bare: &Multiaddr) -> bool {
+        self.changing().wanted.iter().any(|(address, _)| is_at(address, bare))
+    }
+
+    /// Records the ports that the system chose for these addresses. An address has no listener if its port is not free yet.
+    pub(super) fn listening(
+        &self,
+        addresses: &[Multiaddr],
+        ids: &[Option<ListenerId>],
+        known: &[(ListenerId, Multiaddr)],
+    ) {
+        let with_port = |(address, id): (&Multiaddr, &Option<ListenerId>)| {
+            let chosen =
+                known.iter().find(|(listener, _)| Some(*listener) == *id).and_then(|(_, address)| port(address));
+            chosen.map_or_else(|| address.clone(), |chosen| set_port(address, chosen))
+        };
+        let listen = addresses.iter().zip(ids).map(with_port).collect();
+        let mut changing = self.changing();
+        (changing.listen, changing.late) = (listen, Vec::new());
+    }
+
+    /// Records the listener that was started late for the address with this index, and the address that it uses.
+    pub(super) fn listens(&self, nth: usize, address: Multiaddr, listener: ListenerId) {
+        let mut changing = self.changing();
+        if let Some(before) = changing.listen.get_mut(nth) {
+            *before = address;
+            changing.late.push((listener, nth));
+        }
+    }
+
+    /// Records the port that a listener reports. For a late listener, the system may have chosen it.
+    pub(super) fn tells(&self, listener: ListenerId, address: &Multiaddr) {
+        let mut changing = self.changing();
+        let Some(at) = changing.late.iter().position(|(late, _)| *late == listener) else { return };
+        let (_, nth) = changing.late.swap_remove(at);
+        if let (Some(before), Some(chosen)) = (changing.listen.get_mut(nth), port(address)) {
+            *before = set_port(before, chosen);
+        }
+    }
+
+    /// The addresses on which the previous task listened.
+    pub(super) fn listened(&self) -> Vec<Multiaddr> {
+        self.changing().listen.clone()
+    }
+
+    /// Gives a new task the rooms and addresses of the previous one.
+    pub(super) fn restore(&self, task: &mut Task) -> Result<(), NetError> {
+        let (rooms, wanted) = {
+            let changing = self.changing();
+            (changing.rooms.clone(), changing.wanted.clone())
+        };
+        for (address, reason) in &wanted {
+            task.dialer.want(Instant::now(), address, *reason)?;
+        }
+        for remembered in self.book().addresses() {
+            if let Err(error) = task.dialer.want(Instant::now(), &remembered.address, Reason::Remembered) {
+                debug!(%error, "a remembered address is not dialled");
+            }
+        }
+        for (handle, (topic, key, inbox)) in rooms {
+            task.swarm.behaviour_mut().gossip.subscribe(topic, key);
+            task.rooms.rejoin(handle, topic, inbox);
+        }
+        // The new task has no connections yet.
+        for (peer, address) in self.out.peers.send_replace(Vec::new()) {
+            self.members().disconnected(&peer);
+            task.rooms.deliver_all(|| NetInput::PeerDown { peer });
+            self.out.event(NetEvent::Disconnected { peer, address });
+        }
+        Ok(())
+    }
+}
+
+/// Runs the task, and restarts it whenever it crashes, up to OTP's restart intensity. Returns when the task has ended by
+/// itself, or has crashed too often.
+pub(super) async fn keep(supervised: Arc<Supervised>, first: Box<Task>, inputs: Inputs) {
+    let shutdown = inputs.shutdown.clone();
+    // The task holds this lock while it runs. After a crash, the next task takes the inputs that are left.
+    let inputs = Arc::new(tokio::sync::Mutex::new(inputs));
+    let mut intensity = Intensity::default();
+    let mut task = Some(first);
+    loop {
+        let failure = match task.take() {
+            Some(task) => {
+                let inputs = inputs.clone();
+                let running = tokio::spawn(async move { Box::pin(task.run(&mut *inputs.lock().await)).await });
+                match running.await {
+                    Ok(()) => return,
+                    Err(error) => error.to_string(),
+                }
+            }
+            None => {
+                let mut made = Box::pin(start::task(&supervised, supervised.listened(), Start::Again)).await;
+                if made.is_err() {
+                    // Another program may have taken the port in the meantime.
+                    made = Box::pin(start::task(&supervised, supervised.listen_first(), Start::Again)).await;
+                }
+                match made {
+                    Ok(made) => {
+                        task = Some(made);
+                        continue;
+                    }
+                    Err(error) => error.to_string(),
+                }
+            }
+        };
+        if shutdown.is_cancelled() {
+            return;
+        }
+        match intensity.crashed(tokio::time::Instant::now()) {
+            Decision::Restart(pause) => {
+                error!(failure, ?pause, "the network task crashed and is being restarted");
+                let message = "the network task crashed and is being restarted: all peers will be back in a moment";
+                supervised.out.warn("network-restarted", message.to_owned());
+                tokio::time::sleep(pause).await;
+            }
+            Decision::GiveUp => {
+                error!(failure, "the network task crashed too often and stays down");
+                return;
+            }
+        }
+    }
+}
+
+fn is_at(address: &Multiaddr, bare: &Multiaddr) -> bool {
+    dialable_or_named(address).is_some_and(|dialable| dialable.address == *bare)
+}
+
+fn port(address: &Multiaddr) -> Option<u16> {
+    address.iter().find_map(|part| match part {
+        Protocol::Tcp(port) | Protocol::Udp(port) => Some(port),
+        _ => None,
+    })
+}
+
+fn set_port(address: &Multiaddr, port: u16) -> Multiaddr {
+    let with_port = |part| match part {
+        Protocol::Tcp(0) => Protocol::Tcp(port),
+        Protocol::Udp(0) => Protocol::Udp(port),
+        part => part,
+    };
+    address.iter().map(with_port).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_open_port_is_set() {
+        let check = |address: &str, expect: &str| {
+            assert_eq!(set_port(&address.parse().unwrap(), 4711).to_string(), expect);
+        };
+        check("/ip4/0.0.0.0/tcp/0", "/ip4/0.0.0.0/tcp/4711");
+        check("/ip4/0.0.0.0/udp/0/quic-v1", "/ip4/0.0.0.0/udp/4711/quic-v1");
+        check("/ip6/::1/tcp/9", "/ip6/::1/tcp/9");
+    }
+}

@@ -1,0 +1,232 @@
+//! A room's inbox for inputs from the network, and the bell that wakes the room.
+//!
+//! A room without activity is *parked*: it has no task, but its inbox remains. Putting anything into the inbox wakes the
+//! room. Requests that would only get the same answer as before are answered without waking it.
+//!
+//! New inputs wait until everything in the inbox has been processed. So an inbox is small: a few inputs, with about as many
+//! bytes of messages as can be verified and stored in a hundredth of a second.
+
+use std::{
+    fmt::Debug,
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering},
+    },
+};
+
+use distchat_crdt::sync::{Request, Response, RoomGreeting};
+use libp2p::PeerId;
+use tokio::sync::mpsc::{
+    self,
+    error::{TryRecvError, TrySendError},
+};
+
+use crate::{net::NetInput, util::boxed};
+
+/// The number of bytes of messages at which an inbox is full.
+const FULL: usize = 16 * 1024;
+
+/// Stands between the network and a room that may be parked.
+pub(crate) trait Doorbell: Debug + Send + Sync {
+    /// Whether the room has a task, or is about to get one. A new task looks up the connected peers by itself.
+    fn is_awake(&self) -> bool;
+
+    /// Wakes the room if it is parked. Returns false if the room is still being opened.
+    fn ring(&self) -> bool;
+
+    /// Returns a parked room's answer to a request, if it can be given without waking the room.
+    fn answer(&self, asker: &PeerId, request: &Request) -> Option<Response>;
+}
+
+/// An input, and how many bytes of messages it carries.
+#[derive(Debug)]
+struct Weighed {
+    input: NetInput,
+    bytes: usize,
+}
+
+/// The sending end of the queue in an inbox.
+#[derive(Clone, Debug)]
+pub(crate) struct InputSender {
+    sender: mpsc::Sender<Box<Weighed>>,
+    /// How many bytes of messages are in the queue.
+    held: Arc<AtomicUsize>,
+}
+
+/// The receiving end of an inbox.
+#[derive(Debug)]
+pub(crate) struct Inputs {
+    receiver: boxed::Receiver<Weighed>,
+    held: Arc<AtomicUsize>,
+}
+
+/// Creates both ends of an inbox with this many places.
+pub(crate) fn inputs(places: usize) -> (InputSender, Inputs) {
+    let (sender, receiver) = boxed::channel(places);
+    let held = Arc::new(AtomicUsize::new(0));
+    (InputSender { sender, held: Arc::clone(&held) }, Inputs { receiver, held })
+}
+
+impl Inputs {
+    /// Returns the next input, or `None` if there will be none.
+    pub(crate) async fn recv(&mut self) -> Option<NetInput> {
+        let weighed = self.receiver.recv().await?;
+        Some(self.open(weighed))
+    }
+
+    /// Returns the next input if there is one already.
+    pub(crate) fn try_recv(&mut self) -> Result<NetInput, TryRecvError> {
+        let weighed = self.receiver.try_recv()?;
+        Ok(self.open(weighed))
+    }
+
+    /// Whether no input is waiting.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.receiver.is_empty()
+    }
+
+    fn open(&self, Weighed { input, bytes }: Weighed) -> NetInput {
+        self.held.fetch_sub(bytes, Ordering::Relaxed);
+        input
+    }
+}
+
+/// The sending end of a room's inbox, with the room's bell.
+#[derive(Clone, Debug)]
+pub(crate) struct Inbox {
+    sender: InputSender,
+    bell: Arc<dyn Doorbell>,
+}
+
+impl Inbox {
+    pub(crate) fn new(sender: InputSender, bell: Arc<dyn Doorbell>) -> Self {
+        Self { sender, bell }
+    }
+
+    /// Whether the receiving end is gone.
+    pub(super) fn is_closed(&self) -> bool {
+        self.sender.sender.is_closed()
+    }
+
+    pub(super) fn bell(&self) -> &dyn Doorbell {
+        &*self.bell
+    }
+
+    /// Reserves a place, or fails if the inbox is full or closed.
+    pub(crate) fn place(&self) -> Result<Place<'_>, TrySendError<()>> {
+        let permit = self.sender.sender.try_reserve()?;
+        if self.sender.held.load(Ordering::Relaxed) >= FULL {
+            return Err(TrySendError::Full(()));
+        }
+        Ok(Place { permit, held: &self.sender.held, bell: &*self.bell })
+    }
+}
+
+/// A reserved place in a room's inbox.
+pub(crate) struct Place<'a> {
+    permit: mpsc::Permit<'a, Box<Weighed>>,
+    held: &'a AtomicUsize,
+    bell: &'a dyn Doorbell,
+}
+
+impl Place<'_> {
+    /// Puts in an input and wakes the room.
+    pub(crate) fn put(self, input: NetInput) {
+        let bytes = input.message_bytes();
+        // The bytes are added before the input can be taken out.
+        self.held.fetch_add(bytes, Ordering::Relaxed);
+        // The bell must ring after the input is in: a room that is just being parked then either sees the input or hears the
+        // bell.
+        self.permit.send(Box::new(Weighed { input, bytes }));
+        self.bell.ring();
+    }
+}
+
+impl NetInput {
+    /// How many bytes of messages the input carries, if there can be many.
+    fn message_bytes(&self) -> usize {
+        match self {
+            Self::Gossip { frame, .. } => frame.len(),
+            Self::Request { request: Request::Offer(offer), .. } => offer.messages.len(),
+            Self::Response { response: Ok(Response::Page(page)), .. } => page.messages.len(),
+            Self::Response { response: Ok(Response::Hello(answer)), .. } => {
+                let tails = answer.rooms.iter().filter_map(|room| match room {
+                    RoomGreeting::Differs(difference) => difference.tail.as_ref(),
+                    _ => None,
+                });
+                tails.map(|tail| tail.messages.len()).sum()
+            }
+            Self::PeerUp { .. } | Self::PeerDown { .. } | Self::Request { .. } | Self::Response { .. } => 0,
+        }
+    }
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use distchat_crdt::{
+        Fingerprint,
+        sync::{Blob, Difference, Greeting, List, Page, Tail},
+    };
+
+    use super::*;
+
+    /// A room that is never parked.
+    #[derive(Debug)]
+    struct Awake;
+
+    impl Doorbell for Awake {
+        fn is_awake(&self) -> bool {
+            true
+        }
+
+        fn ring(&self) -> bool {
+            true
+        }
+
+        fn answer(&self, _: &PeerId, _: &Request) -> Option<Response> {
+            None
+        }
+    }
+
+    /// The inbox of such a room.
+    pub(in crate::net) fn inbox(places: usize) -> (Inbox, Inputs) {
+        let (sender, inputs) = inputs(places);
+        (Inbox::new(sender, Arc::new(Awake)), inputs)
+    }
+
+    fn page(bytes: usize) -> NetInput {
+        let messages = Blob::cut(vec![0; bytes]);
+        let page = Page { done: 0, messages, cuts: List::default(), lacks: Blob::default() };
+        NetInput::Response { peer: PeerId::random(), id: 0, response: Ok(Response::Page(page)) }
+    }
+
+    /// Greetings of two rooms, which carry their newest messages.
+    fn greetings(bytes: usize) -> NetInput {
+        let tail = Some(Tail { messages: Blob::cut(vec![0; bytes / 2]), cuts: List::default() });
+        let room = RoomGreeting::Differs(Difference { count: 1, root: Fingerprint([0; 32]), later: 0, tail });
+        let greeting = Greeting { clock: 0, rooms: List::cut(vec![room.clone(), room]) };
+        NetInput::Response { peer: PeerId::random(), id: 0, response: Ok(Response::Hello(greeting)) }
+    }
+
+    #[test]
+    fn the_newest_messages_in_greetings_count() {
+        let (inbox, _inputs) = inbox(16);
+        inbox.place().unwrap().put(greetings(FULL));
+        assert!(inbox.place().is_err());
+    }
+
+    #[test]
+    fn no_more_stands_in_it_than_is_soon_taken_in() {
+        let (inbox, mut inputs) = inbox(16);
+        inbox.place().unwrap().put(page(FULL - 1));
+        inbox.place().unwrap().put(page(10 * FULL));
+        assert!(matches!(inbox.place(), Err(TrySendError::Full(()))));
+        inputs.try_recv().unwrap();
+        assert!(inbox.place().is_err(), "a long one fills it by itself");
+        inputs.try_recv().unwrap();
+        for _ in 0..16 {
+            inbox.place().unwrap().put(NetInput::PeerUp { peer: PeerId::random() });
+        }
+        assert!(inbox.place().is_err());
+    }
+}

@@ -1,0 +1,250 @@
+//! Limits the memory of the long requests that are being read, for all peers together.
+//!
+//! A peer may begin long requests and never finish them. If others had to wait for these, a stranger with a single connection
+//! could keep out everybody's long requests. So when no memory is left, the slowest request is put off in favour of a faster
+//! one. Only requests that have taken a second already can be put off: on a LAN, an honest one takes less.
+
+use std::{
+    collections::BTreeMap,
+    io,
+    sync::{
+        Arc, Mutex, MutexGuard, PoisonError,
+        atomic::{AtomicBool, AtomicU64, Ordering},
+    },
+    time::Duration,
+};
+
+use tokio::{
+    sync::{Notify, Semaphore, SemaphorePermit},
+    time::{Instant, timeout},
+};
+
+use super::codec::Malformed;
+
+/// How many bytes of a request are read before it takes a part of [`MEMORY`].
+const SHORT: usize = 16 * 1024;
+/// How many KiB of requests, beyond the first [`SHORT`] bytes of each, may be in memory while they are read. They are taken
+/// as bytes arrive, so a merely announced length blocks nobody.
+pub(super) const MEMORY: usize = 16 * 1024;
+/// How many requests may wait for a part of that. Meanwhile their data stays in their connections, up to 256 KiB each, which
+/// is what any stream may hold unread (see [`crate::net::transport::muxer`]). Further requests are put off.
+const WAITING: usize = 32;
+/// How long they may wait. Each waiting request may itself hold a part that others wait for, and its unread data can hold up
+/// its connection (see [`crate::net::transport::unread`]); after 9 s the other side would take the connection for dead.
+const PATIENCE: Duration = Duration::from_secs(4);
+/// For how long a request cannot be put off in favour of another.
+const UNDISTURBED: Duration = Duration::from_secs(1);
+
+/// The long requests that are being read.
+#[derive(Debug)]
+pub(super) struct LongReads {
+    memory: Semaphore,
+    waiting: Semaphore,
+    /// Those that hold a part of the memory, by number.
+    holding: Mutex<BTreeMap<u64, Arc<Progress>>>,
+    last: AtomicU64,
+}
+
+impl Default for LongReads {
+    fn default() -> Self {
+        Self {
+            memory: Semaphore::new(MEMORY),
+            waiting: Semaphore::new(WAITING),
+            holding: Mutex::default(),
+            last: AtomicU64::new(0),
+        }
+    }
+}
+
+/// How much of a request has arrived.
+#[derive(Debug)]
+struct Progress {
+    began: Instant,
+    bytes: AtomicU64,
+    /// For how many milliseconds it had to wait for memory, and whether it does now.
+    waited: AtomicU64,
+    waits: AtomicBool,
+    put_off: Notify,
+}
+
+impl Progress {
+    /// Returns the average rate in bytes a second, not counting the time for which it had to wait.
+    fn rate(&self, now: Instant) -> u64 {
+        let millis = u64::try_from(now.saturating_duration_since(self.began).as_millis()).unwrap_or(u64::MAX);
+        let took = millis.saturating_sub(self.waited.load(Ordering::Relaxed)).max(1);
+        self.bytes.load(Ordering::Relaxed) * 1000 / took
+    }
+
+    /// Whether it can be put off in favour of another.
+    fn yields(&self, now: Instant) -> bool {
+        now.saturating_duration_since(self.began) >= UNDISTURBED && !self.waits.load(Ordering::Relaxed)
+    }
+}
+
+impl LongReads {
+    /// Begins to read a request, which may turn out to be long.
+    pub(super) fn begin(&self) -> LongRead<'_> {
+        self.begin_at(Instant::now())
+    }
+
+    fn begin_at(&self, began: Instant) -> LongRead<'_> {
+        let progress = Progress {
+            began,
+            bytes: AtomicU64::new(0),
+            waited: AtomicU64::new(0),
+            waits: AtomicBool::new(false),
+            put_off: Notify::new(),
+        };
+        LongRead {
+            all: self,
+            number: self.last.fetch_add(1, Ordering::Relaxed),
+            progress: Arc::new(progress),
+            held: None,
+        }
+    }
+
+    /// Nothing can panic while the lock is held.
+    fn holding(&self) -> MutexGuard<'_, BTreeMap<u64, Arc<Progress>>> {
+        self.holding.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Puts off the slowest request, if it is slower than this one.
+    fn put_off_a_slower_one(&self, than: &Progress) {
+        let now = Instant::now();
+        let mut holding = self.holding();
+        let slowest = holding
+            .iter()
+            .filter(|(_, other)| other.yields(now))
+            .map(|(number, other)| (other.rate(now), *number))
+            .min();
+        let put_off =
+            slowest.filter(|(rate, _)| *rate < than.rate(now)).and_then(|(_, number)| holding.remove(&number));
+        if let Some(put_off) = put_off {
+            put_off.put_off.notify_one();
+        }
+    }
+
+    #[cfg(test)]
+    pub(super) fn free(&self) -> usize {
+        self.memory.available_permits()
+    }
+}
+
+/// A request that is being read, and its part of the memory.
+pub(super) struct LongRead<'a> {
+    all: &'a LongReads,
+    number: u64,
+    progress: Arc<Progress>,
+    held: Option<SemaphorePermit<'a>>,
+}
+
+impl<'a> LongRead<'a> {
+    /// Waits until there is memory for this many bytes of the request.
+    ///
+    /// # Errors
+    /// [`Malformed::Crowded`] if too many requests wait already, or if it takes too long.
+    pub(super) async fn grow(&mut self, bytes: usize) -> io::Result<()> {
+        self.progress.bytes.store(bytes as u64, Ordering::Relaxed);
+        let held = self.held.as_ref().map_or(0, SemaphorePermit::num_permits);
+        let missing = bytes.saturating_sub(SHORT).div_ceil(1024).saturating_sub(held);
+        if missing == 0 {
+            return Ok(());
+        }
+        let missing = u32::try_from(missing).map_err(io::Error::other)?;
+        let more = match self.all.memory.try_acquire_many(missing) {
+            Ok(more) => more,
+            Err(_) => {
+                self.all.put_off_a_slower_one(&self.progress);
+                self.wait(missing).await?
+            }
+        };
+        match &mut self.held {
+            Some(held) => held.merge(more),
+            None => {
+                self.held = Some(more);
+                self.all.holding().insert(self.number, Arc::clone(&self.progress));
+            }
+        }
+        Ok(())
+    }
+
+    async fn wait(&self, kib: u32) -> io::Result<SemaphorePermit<'a>> {
+        let _place = self.all.waiting.try_acquire().map_err(|_| crowded())?;
+        let (progress, since) = (&self.progress, Instant::now());
+        progress.waits.store(true, Ordering::Relaxed);
+        let more = timeout(PATIENCE, self.all.memory.acquire_many(kib)).await;
+        progress.waits.store(false, Ordering::Relaxed);
+        progress.waited.fetch_add(since.elapsed().as_millis() as u64, Ordering::Relaxed);
+        // The semaphore is never closed.
+        more.map_err(|_| crowded())?.map_err(|_| crowded())
+    }
+
+    /// Waits until the request is put off in favour of another. Returns the error to end with.
+    pub(super) fn put_off(&self) -> impl Future<Output = io::Error> + use<> {
+        let progress = Arc::clone(&self.progress);
+        async move {
+            progress.put_off.notified().await;
+            crowded()
+        }
+    }
+}
+
+impl Drop for LongRead<'_> {
+    fn drop(&mut self) {
+        if self.held.is_some() {
+            self.all.holding().remove(&self.number);
+        }
+    }
+}
+
+fn crowded() -> io::Error {
+    io::Error::other(Malformed::Crowded)
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::future::join_all;
+
+    use super::*;
+
+    const MIB: usize = 1024 * 1024;
+
+    /// Takes all memory with requests that began five seconds ago and go no further. Each ends once it is put off.
+    async fn stall(all: &Arc<LongReads>) {
+        let began = Instant::now() - 5 * UNDISTURBED;
+        for _ in 0..MEMORY / 512 {
+            let all = Arc::clone(all);
+            tokio::spawn(async move {
+                let mut read = all.begin_at(began);
+                read.grow(SHORT + 512 * 1024).await.unwrap();
+                read.put_off().await
+            });
+        }
+        while all.free() > 0 {
+            tokio::task::yield_now().await;
+        }
+    }
+
+    #[tokio::test]
+    async fn requests_that_stand_still_make_way() {
+        let all = Arc::<LongReads>::default();
+        stall(&all).await;
+        let reads = (0..10).map(|_| async {
+            let mut read = all.begin();
+            for bytes in (0..=MIB).step_by(SHORT) {
+                read.grow(bytes).await.unwrap();
+            }
+        });
+        join_all(reads).await;
+        assert!(all.free() > 0 && all.free() < MEMORY, "{} KiB: no more than necessary", all.free());
+    }
+
+    #[tokio::test]
+    async fn a_request_that_is_no_faster_has_to_wait() {
+        let all = Arc::<LongReads>::default();
+        stall(&all).await;
+        let mut slow = all.begin_at(Instant::now() - 10 * UNDISTURBED);
+        let waited = timeout(Duration::from_millis(50), slow.grow(SHORT + 1)).await;
+        assert!(waited.is_err() && all.free() == 0);
+    }
+}

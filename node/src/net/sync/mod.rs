@@ -1,0 +1,10 @@
+//! The sync protocol on the wire, and the way of its requests to the rooms.
+
+mod buffer;
+pub(super) mod codec;
+mod fair_queue;
+pub(super) mod inbox;
+mod long_reads;
+pub(super) mod routing;
+pub(super) mod send_buffer;
+pub(super) mod short_frames;

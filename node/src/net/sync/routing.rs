@@ -1,0 +1,446 @@
+//! Routes inputs to rooms: handles, inboxes, and hellos that several rooms share.
+//!
+//! The network task never waits for a room. Inputs that must not be lost wait in the room's backlog until its inbox has
+//! space, ahead of everything else. Behind them wait those that may be lost, in one queue for each peer, so that one peer's
+//! flood does not delay the others (see [`FairQueue`]).
+//!
+//! A parked room is not told of peers; it looks them up when it wakes. If a peer connects that seems to be in the room, the
+//! two may hold different messages. The room is then *due*, which means that it is woken as soon as its turn comes.
+
+use std::{
+    collections::{BTreeMap, BTreeSet, VecDeque},
+    time::Duration,
+};
+
+use distchat_crdt::{
+    Topic,
+    sync::{Greeting, Hello, List, MAX_HELLO_ROOMS, Refusal, Request, Response, RoomGreeting, RoomHello},
+};
+use futures::{StreamExt, stream::FuturesOrdered};
+use libp2p::PeerId;
+use tokio::{
+    sync::{mpsc::error::TrySendError, oneshot},
+    time::timeout_at,
+};
+
+use super::{fair_queue::FairQueue, inbox::Inbox};
+use crate::{
+    net::{NetInput, entered::Entered, error::RequestError},
+    util::time::now_ms,
+};
+
+/// How long a room may take to answer a request.
+pub(crate) const PATIENCE: Duration = Duration::from_secs(10);
+
+/// How many due rooms are woken at a time. While more than `MAX_AWAKE` rooms are awake, they are woken one by one.
+const WOKEN_AT_ONCE: usize = 16;
+const MAX_AWAKE: usize = 1024;
+
+/// The rooms of this process.
+#[derive(Debug, Default)]
+pub(crate) struct Rooms {
+    pub(crate) entered: Entered,
+    rooms: BTreeMap<u32, Room>,
+    topics: BTreeMap<Topic, u32>,
+    last: u32,
+    /// The rooms for which inputs may be waiting.
+    waiting: BTreeSet<u32>,
+    /// The rooms that are due, and those that are due first, because gossip has shown that they lack something.
+    due: BTreeSet<u32>,
+    urgent: BTreeSet<u32>,
+    /// How many gossip frames were displaced by others since this was last read.
+    displaced: u64,
+}
+
+#[derive(Debug)]
+struct Room {
+    topic: Topic,
+    inbox: Inbox,
+    backlog: VecDeque<NetInput>,
+    fair: FairQueue<PeerId, NetInput>,
+}
+
+impl Rooms {
+    pub(crate) fn new(entered: Entered) -> Self {
+        Self { entered, ..Self::default() }
+    }
+
+    /// Adds a room and tells it of the connected peers. Each topic has one room. If there is an earlier one, it is left over
+    /// from a crash, and is removed.
+    pub(crate) fn join(&mut self, topic: Topic, inbox: Inbox, peers: impl Iterator<Item = PeerId>) -> u32 {
+        if let Some(before) = self.topics.get(&topic) {
+            self.rooms.remove(before);
+            self.entered.left(*before);
+        }
+        loop {
+            self.last = self.last.wrapping_add(1);
+            if self.last != 0 && !self.rooms.contains_key(&self.last) {
+                break;
+            }
+        }
+        self.topics.insert(topic, self.last);
+        self.rooms.insert(self.last, Room { topic, inbox, backlog: VecDeque::new(), fair: FairQueue::default() });
+        for peer in peers {
+            self.deliver(self.last, NetInput::PeerUp { peer });
+        }
+        self.last
+    }
+
+    /// Adds a room again under its previous handle, after a crash of the network task.
+    pub(crate) fn rejoin(&mut self, handle: u32, topic: Topic, inbox: Inbox) {
+        self.last = self.last.max(handle);
+        self.topics.insert(topic, handle);
+        self.rooms.insert(handle, Room { topic, inbox, backlog: VecDeque::new(), fair: FairQueue::default() });
+    }
+
+    /// Removes a room. Returns its topic unless another room has it by now.
+    pub(crate) fn leave(&mut self, handle: u32) -> Option<Topic> {
+        let room = self.rooms.remove(&handle)?;
+        for noted in [&mut self.waiting, &mut self.due, &mut self.urgent] {
+            noted.remove(&handle);
+        }
+        self.entered.left(handle);
+        (self.topics.get(&room.topic) == Some(&handle)).then(|| {
+            self.topics.remove(&room.topic);
+            room.topic
+        })
+    }
+
+    /// The rooms whose inbox has no reader any more.
+    pub(crate) fn abandoned(&self) -> Vec<u32> {
+        self.rooms.iter().filter(|(_, room)| room.inbox.is_closed()).map(|(handle, _)| *handle).collect()
+    }
+
+    pub(crate) fn of_topic(&self, topic: &Topic) -> Option<u32> {
+        self.topics.get(topic).copied()
+    }
+
+    /// Gives a room an input that must not be lost. A peer that connects or disconnects does not wake a room.
+    pub(crate) fn deliver(&mut self, handle: u32, input: NetInput) {
+        let Some(room) = self.rooms.get_mut(&handle) else { return };
+        if matches!(input, NetInput::PeerUp { .. } | NetInput::PeerDown { .. }) && !room.inbox.bell().is_awake() {
+            return;
+        }
+        // If the room has not yet heard that this peer had connected, it need not hear of either.
+        if let NetInput::PeerDown { peer } = &input {
+            let last = room.backlog.iter().rposition(|waiting| waiting.is_about(peer));
+            if let Some(at) = last
+                && matches!(room.backlog.get(at), Some(NetInput::PeerUp { .. }))
+            {
+                room.backlog.remove(at);
+                return;
+            }
+            // The peer is gone, so nobody waits for the answers to its requests.
+            room.fair.retain(peer, |waiting| !matches!(waiting, NetInput::Request { .. }));
+        }
+        room.backlog.push_back(input);
+        if !room.flush() {
+            self.waiting.insert(handle);
+        }
+    }
+
+    /// Gives all rooms an input that must not be lost.
+    pub(crate) fn deliver_all(&mut self, input: impl Fn() -> NetInput) {
+        let handles: Vec<u32> = self.rooms.keys().copied().collect();
+        for handle in handles {
+            self.deliver(handle, input());
+        }
+    }
+
+    /// Gives a room an input from a peer that may be lost. Returns false if there is no space for it, or no such room.
+    pub(crate) fn offer(&mut self, handle: u32, peer: PeerId, input: NetInput) -> bool {
+        let Some(room) = self.rooms.get_mut(&handle) else { return false };
+        if room.inbox.is_closed() {
+            return false;
+        }
+        let mut taken = true;
+        match room.fair.push(peer, input) {
+            Some(NetInput::Gossip { from, .. }) if from != peer => self.displaced += 1,
+            // Dropping the other peer's request answers it with "busy".
+            Some(NetInput::Request { peer: asker, .. }) if asker != peer => {}
+            lost => taken = lost.is_none(),
+        }
+        if !room.flush() {
+            self.waiting.insert(handle);
+        }
+        taken
+    }
+
+    /// Returns how many gossip frames were displaced by others since the last call.
+    pub(crate) fn take_displaced(&mut self) -> u64 {
+        std::mem::take(&mut self.displaced)
+    }
+
+    /// Gives a room a gossip frame, which may be lost. If the room is parked and the sender has not entered it, the frame is
+    /// dropped and the room becomes due, ahead of others. If it were woken at once, strangers could wake all rooms.
+    pub(crate) fn offer_gossip(&mut self, handle: u32, from: PeerId, input: NetInput) -> bool {
+        let asleep = self.rooms.get(&handle).is_some_and(|room| !room.inbox.bell().is_awake());
+        if asleep && !self.entered.has(&from, handle) {
+            self.urgent.insert(handle);
+            return false;
+        }
+        self.offer(handle, from, input)
+    }
+
+    /// Tries again to deliver what the rooms had no space for.
+    pub(crate) fn flush(&mut self) {
+        let rooms = &mut self.rooms;
+        self.waiting.retain(|handle| rooms.get_mut(handle).is_some_and(|room| !room.flush()));
+    }
+
+    /// Whether any input waits for space in an inbox.
+    pub(crate) fn waiting(&self) -> bool {
+        !self.waiting.is_empty()
+    }
+
+    /// Notes that a peer has subscribed to a topic.
+    pub(crate) fn met(&mut self, topic: &Topic) {
+        if let Some(handle) = self.of_topic(topic) {
+            self.due.insert(handle);
+        }
+    }
+
+    /// Whether any rooms are due.
+    pub(crate) fn are_due(&self) -> bool {
+        !self.due.is_empty() || !self.urgent.is_empty()
+    }
+
+    /// Wakes some of the rooms that are due.
+    pub(crate) fn wake_due(&mut self) {
+        let awake = self.rooms.values().filter(|room| room.inbox.bell().is_awake()).count();
+        let mut left = if awake < MAX_AWAKE { WOKEN_AT_ONCE } else { 1 };
+        let mut opening = Vec::new();
+        while left > 0
+            && let Some(handle) = self.urgent.pop_first().or_else(|| self.due.pop_first())
+        {
+            let Some(room) = self.rooms.get(&handle).filter(|room| !room.inbox.bell().is_awake()) else { continue };
+            left -= 1;
+            if !room.inbox.bell().ring() {
+                opening.push(handle);
+            }
+        }
+        self.due.extend(opening);
+    }
+
+    /// Passes a request to the room or rooms that it concerns. `room_for` is roughly how many bytes the response may have.
+    pub(crate) fn ask(&mut self, peer: PeerId, request: Request, room_for: usize) -> Asked {
+        let handle = match &request {
+            Request::Hello(_) => None,
+            Request::Enter(enter) => self.of_topic(&enter.topic),
+            Request::Nodes(nodes) => Some(nodes.handle),
+            Request::Fetch(fetch) => Some(fetch.handle),
+            Request::Offer(offer) => Some(offer.handle),
+            Request::Have(have) => Some(have.handle),
+        };
+        match request {
+            Request::Hello(hello) => {
+                let clock = hello.clock;
+                let rooms = hello.rooms.into_inner();
+                let room_for = room_for / rooms.len().max(1);
+                let part = |room: RoomHello| {
+                    let handle = room.handle;
+                    let request = Request::Hello(Hello { clock, rooms: List::cut(vec![room]) });
+                    self.ask_one(handle, peer, request, room_for)
+                };
+                Asked::Several(rooms.into_iter().map(part).collect())
+            }
+            request => Asked::One(
+                handle.map_or(Slot::Refused(Refusal::Unknown), |handle| self.ask_one(handle, peer, request, room_for)),
+            ),
+        }
+    }
+
+    fn ask_one(&mut self, handle: u32, peer: PeerId, request: Request, room_for: usize) -> Slot {
+        // For a peer that has not entered it, the room does not exist.
+        let may = matches!(request, Request::Enter(_)) || self.entered.has(&peer, handle);
+        if !may || !self.rooms.contains_key(&handle) {
+            return Slot::Refused(Refusal::Unknown);
+        }
+        let answered = self.rooms.get(&handle).and_then(|room| room.inbox.bell().answer(&peer, &request));
+        if let Some(response) = answered {
+            return Slot::Answered(response);
+        }
+        let (reply, answer) = oneshot::channel();
+        if self.offer(handle, peer, NetInput::Request { peer, request, room_for, reply }) {
+            Slot::Waiting(answer)
+        } else {
+            Slot::Refused(Refusal::Busy)
+        }
+    }
+}
+
+impl Room {
+    /// Moves waiting inputs into the inbox while there is space, the backlog first. Returns false if any are left.
+    fn flush(&mut self) -> bool {
+        while !self.backlog.is_empty() || !self.fair.is_empty() {
+            match self.inbox.place() {
+                Ok(place) => {
+                    if let Some(input) = self.backlog.pop_front().or_else(|| self.fair.pop()) {
+                        place.put(input);
+                    }
+                }
+                Err(TrySendError::Full(())) => return false,
+                Err(TrySendError::Closed(())) => {
+                    self.backlog.clear();
+                    self.fair.clear();
+                }
+            }
+        }
+        true
+    }
+}
+
+impl NetInput {
+    fn is_about(&self, about: &PeerId) -> bool {
+        matches!(self, Self::PeerUp { peer } | Self::PeerDown { peer } if peer == about)
+    }
+}
+
+/// A request that one or several rooms are answering.
+#[derive(Debug)]
+pub(crate) enum Asked {
+    /// A request to one room.
+    One(Slot),
+    /// A hello, with one slot for each room that it names.
+    Several(Vec<Slot>),
+}
+
+/// The answer of one room, which may still be awaited.
+#[derive(Debug)]
+pub(crate) enum Slot {
+    Waiting(oneshot::Receiver<Response>),
+    Answered(Response),
+    Refused(Refusal),
+}
+
+impl Slot {
+    /// Waits for the room's answer. Returns "busy" if there is none in time.
+    async fn answer(self, until: tokio::time::Instant) -> Response {
+        match self {
+            Self::Refused(refusal) => Response::Refused(refusal),
+            Self::Answered(response) => response,
+            Self::Waiting(answer) => match timeout_at(until, answer).await {
+                Ok(Ok(response)) => response,
+                Ok(Err(_)) | Err(_) => Response::Refused(Refusal::Busy),
+            },
+        }
+    }
+}
+
+impl Asked {
+    /// Waits for the rooms, for about `patience`, and combines their answers.
+    pub(crate) async fn answer(self, patience: Duration) -> Response {
+        let until = tokio::time::Instant::now() + patience;
+        let slots = match self {
+            Self::One(slot) => return slot.answer(until).await,
+            Self::Several(slots) => slots,
+        };
+        let mut clock = None;
+        let mut rooms = Vec::with_capacity(slots.len());
+        let mut answers: FuturesOrdered<_> = slots.into_iter().map(|slot| slot.answer(until)).collect();
+        while let Some(response) = answers.next().await {
+            rooms.push(match response {
+                Response::Hello(greeting) => {
+                    let mut greetings = greeting.rooms.into_inner().into_iter();
+                    match (greetings.next(), greetings.next()) {
+                        (Some(room), None) => {
+                            clock.get_or_insert(greeting.clock);
+                            room
+                        }
+                        _ => RoomGreeting::Refused(Refusal::Busy),
+                    }
+                }
+                Response::Refused(refusal) => RoomGreeting::Refused(refusal),
+                _ => RoomGreeting::Refused(Refusal::Busy),
+            });
+        }
+        Response::Hello(Greeting { clock: clock.unwrap_or_else(now_ms), rooms: List::cut(rooms) })
+    }
+}
+
+/// A request of one room to a peer.
+#[derive(Debug)]
+pub(crate) struct Outgoing {
+    pub(crate) handle: u32,
+    pub(crate) peer: PeerId,
+    pub(crate) id: u64,
+    pub(crate) request: Request,
+}
+
+/// Identifies the room's request to which a response belongs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Part {
+    pub(crate) handle: u32,
+    pub(crate) id: u64,
+    /// How many of a hello's entries belong to this request; 0 for other requests.
+    rooms: usize,
+}
+
+/// A request as it is sent, and the rooms' requests that it contains.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Merged {
+    pub(crate) peer: PeerId,
+    pub(crate) request: Request,
+    pub(crate) parts: Vec<Part>,
+}
+
+/// Merges hellos to the same peer. All other requests stay as they are.
+pub(crate) fn merge(requests: Vec<Outgoing>) -> Vec<Merged> {
+    let mut merged: Vec<Merged> = Vec::with_capacity(requests.len());
+    let mut open: BTreeMap<PeerId, usize> = BTreeMap::new();
+    for Outgoing { handle, peer, id, request } in requests {
+        let Request::Hello(hello) = request else {
+            merged.push(Merged { peer, request, parts: vec![Part { handle, id, rooms: 0 }] });
+            continue;
+        };
+        let rooms = hello.rooms.into_inner();
+        let part = Part { handle, id, rooms: rooms.len() };
+        if let Some(Merged { request: Request::Hello(shared), parts, .. }) =
+            open.get(&peer).and_then(|at| merged.get_mut(*at))
+            && shared.rooms.len() + rooms.len() <= MAX_HELLO_ROOMS
+        {
+            let mut all = std::mem::take(&mut shared.rooms).into_inner();
+            all.extend(rooms);
+            shared.rooms = List::cut(all);
+            shared.clock = hello.clock;
+            parts.push(part);
+            continue;
+        }
+        open.insert(peer, merged.len());
+        let request = Request::Hello(Hello { clock: hello.clock, rooms: List::cut(rooms) });
+        merged.push(Merged { peer, request, parts: vec![part] });
+    }
+    merged
+}
+
+/// One room's part of a response.
+pub(super) type Share = (Part, Result<Response, RequestError>);
+
+/// Splits the response to a merged request. Fails if it does not fit the request.
+pub(crate) fn split(parts: Vec<Part>, response: Response) -> Result<Vec<Share>, Vec<Part>> {
+    match response {
+        Response::Refused(refusal) => {
+            Ok(parts.into_iter().map(|part| (part, Ok(Response::Refused(refusal)))).collect())
+        }
+        Response::Hello(greeting) => {
+            if greeting.rooms.len() != parts.iter().map(|part| part.rooms).sum::<usize>() {
+                return Err(parts);
+            }
+            let mut rooms = greeting.rooms.into_inner().into_iter();
+            let share = |part: Part| {
+                let own = rooms.by_ref().take(part.rooms).collect();
+                (part, Ok(Response::Hello(Greeting { clock: greeting.clock, rooms: List::cut(own) })))
+            };
+            Ok(parts.into_iter().map(share).collect())
+        }
+        response => match <[Part; 1]>::try_from(parts) {
+            Ok([part]) if part.rooms == 0 => Ok(vec![(part, Ok(response))]),
+            Ok([part]) => Err(vec![part]),
+            Err(parts) => Err(parts),
+        },
+    }
+}
+
+#[cfg(test)]
+#[path = "routing_tests.rs"]
+mod tests;

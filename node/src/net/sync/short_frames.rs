@@ -1,0 +1,79 @@
+//! The codec of the protocols whose frames are short. They are framed as in the sync protocol: a length in four bytes,
+//! big-endian, followed by that many bytes of CBOR.
+
+use std::{io, marker::PhantomData};
+
+use futures::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use libp2p::{StreamProtocol, request_response};
+use serde::{Serialize, de::DeserializeOwned};
+
+use super::codec::{decode, encode, end};
+
+/// Reads and writes requests `Q` and responses `A` of at most `MAX` bytes.
+#[derive(Debug)]
+pub(crate) struct ShortFrames<Q, A, const MAX: usize>(PhantomData<fn(Q) -> A>);
+
+impl<Q, A, const MAX: usize> Default for ShortFrames<Q, A, MAX> {
+    fn default() -> Self {
+        Self(PhantomData)
+    }
+}
+
+impl<Q, A, const MAX: usize> Clone for ShortFrames<Q, A, MAX> {
+    fn clone(&self) -> Self {
+        Self::default()
+    }
+}
+
+async fn read<T: DeserializeOwned, S: AsyncRead + Unpin>(io: &mut S, max: usize) -> io::Result<T> {
+    let invalid = |what: String| io::Error::new(io::ErrorKind::InvalidData, what);
+    let mut length = [0; 4];
+    io.read_exact(&mut length).await?;
+    let length = usize::try_from(u32::from_be_bytes(length)).unwrap_or(usize::MAX);
+    if length > max {
+        return Err(invalid(format!("a frame of {length} bytes")));
+    }
+    let mut bytes = vec![0; length];
+    io.read_exact(&mut bytes).await?;
+    decode(bytes.as_slice()).map_err(|malformed| invalid(malformed.to_string()))
+}
+
+impl<Q, A, const MAX: usize> request_response::Codec for ShortFrames<Q, A, MAX>
+where
+    Q: Serialize + DeserializeOwned + Send,
+    A: Serialize + DeserializeOwned + Send,
+{
+    type Protocol = StreamProtocol;
+    type Request = Q;
+    type Response = A;
+
+    async fn read_request<T>(&mut self, _: &StreamProtocol, io: &mut T) -> io::Result<Q>
+    where
+        T: AsyncRead + Unpin + Send,
+    {
+        let request = read(io, MAX).await?;
+        end(io).await?.map_err(|malformed| io::Error::new(io::ErrorKind::InvalidData, malformed))?;
+        Ok(request)
+    }
+
+    async fn read_response<T>(&mut self, _: &StreamProtocol, io: &mut T) -> io::Result<A>
+    where
+        T: AsyncRead + Unpin + Send,
+    {
+        read(io, MAX).await
+    }
+
+    async fn write_request<T>(&mut self, _: &StreamProtocol, io: &mut T, request: Q) -> io::Result<()>
+    where
+        T: AsyncWrite + Unpin + Send,
+    {
+        io.write_all(&encode(&request)?).await
+    }
+
+    async fn write_response<T>(&mut self, _: &StreamProtocol, io: &mut T, answer: A) -> io::Result<()>
+    where
+        T: AsyncWrite + Unpin + Send,
+    {
+        io.write_all(&encode(&answer)?).await
+    }
+}

@@ -1,0 +1,303 @@
+//! Checks every yamux frame on its way between the connection and yamux.
+//!
+//! yamux (0.14) accepts three things that let a peer fill memory:
+//! * It keeps data that arrives after the end of a stream as long as this side has not dropped the stream, though nobody
+//!   reads it.
+//! * It stores each frame separately, so a frame of one byte takes as much memory as one of sixty.
+//! * When the other side breaks its rules it says so, and reads on.
+//!
+//! So this module ends the connection if data arrives after the end of a stream or in too many tiny frames, before yamux
+//! gets the frame. It also does so when yamux complains.
+//!
+//! The frames of both sides tell what a stream may carry: it is open from its first frame (`SYN`) until the other side has
+//! closed its direction (`FIN`) or either side has reset the stream (`RST`). Only headers are copied. [`super::unread`]
+//! limits what all streams of a connection may carry together.
+
+use std::{
+    collections::{BTreeMap, VecDeque},
+    io,
+    pin::Pin,
+    sync::Arc,
+    task::{Context, Poll, ready},
+};
+
+use futures::{AsyncRead, AsyncWrite};
+use thiserror::Error;
+use tracing::debug;
+
+use super::{muxer::WINDOW, unread::Unread};
+use crate::net::counters::Counting;
+
+/// The length of a frame's header in bytes: version, type, flags, stream and length.
+const HEADER: usize = 12;
+/// Frame types. `GO_AWAY` announces the end of the connection. Its length field is a reason, which is not 0 if rules were
+/// broken.
+const DATA: u8 = 0;
+const WINDOW_UPDATE: u8 = 1;
+const GO_AWAY: u8 = 3;
+/// Flags of a stream's frames. The `ACK` flag makes no difference here.
+const SYN: u16 = 1;
+const FIN: u16 = 4;
+const RST: u16 = 8;
+/// How many streams are tracked that are not closed in both directions. yamux allows [`super::MAX_STREAMS`] and
+/// forgets a stream when this side drops it; the other side may close its direction somewhat later.
+const OPEN: usize = 512;
+/// How many streams are remembered that this side has reset. Data that the other side sent before it noticed the reset is
+/// legitimate.
+const RESET: usize = 512;
+/// How many data frames may arrive on a stream before this side sends a window update, which it does after reading half a
+/// window. If a whole window arrived in that many frames, each would have 16 bytes. No protocol here has messages that
+/// short.
+const PIECES: u32 = 16 * 1024;
+
+/// What is wrong with a received frame.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
+enum Fault {
+    #[error("data after the end of a stream")]
+    Behind,
+    #[error("a frame longer than a stream's window")]
+    TooLong,
+    #[error("too many tiny frames")]
+    Crumbs,
+    #[error("too many open streams")]
+    TooMany,
+    #[error("yamux reported a protocol error")]
+    Unruly,
+}
+
+/// The connection as yamux sees it.
+pub(super) struct Frames<S> {
+    io: S,
+    read: Follower,
+    written: Follower,
+    streams: Streams,
+    unread: Unread,
+    counting: Arc<Counting>,
+    /// The fault after which nothing more is read or written.
+    over: Option<Fault>,
+}
+
+impl<S> Frames<S> {
+    pub(super) fn new(io: S, unread: Unread, counting: Arc<Counting>) -> Self {
+        let (read, written, streams) = (Follower::default(), Follower::default(), Streams::default());
+        Self { io, read, written, streams, unread, counting, over: None }
+    }
+
+    fn goes_on(&self) -> io::Result<()> {
+        self.over.map_or(Ok(()), |fault| Err(io::Error::new(io::ErrorKind::InvalidData, fault)))
+    }
+
+    /// Records a fault. The connection then fails at its next read or write.
+    fn looked(&mut self, result: Result<(), Fault>) {
+        if let Err(fault) = result {
+            debug!(%fault, "a connection is ended for what is on its streams");
+            self.counting.bad_streams.add();
+            self.over = Some(fault);
+        }
+    }
+}
+
+impl<S: AsyncRead + Unpin> AsyncRead for Frames<S> {
+    fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut [u8]) -> Poll<io::Result<usize>> {
+        let this = &mut *self;
+        this.goes_on()?;
+        // A frame that has begun to arrive is always read to its end, because it is already counted.
+        if this.read.is_between() {
+            ready!(this.unread.poll_room(cx));
+        }
+        let count = ready!(Pin::new(&mut this.io).poll_read(cx, buf))?;
+        let result = this.read.follow(buf.get(..count).unwrap_or_default(), |frame| {
+            this.streams.came(frame)?;
+            // Other frames do not create a stream in yamux, and it does not keep their data.
+            if frame.is_of_a_stream() && !frame.has(RST) {
+                this.unread.comes(frame.stream, frame.has(SYN), frame.body());
+            }
+            Ok(())
+        });
+        this.looked(result);
+        Poll::Ready(this.goes_on().map(|()| count))
+    }
+}
+
+impl<S: AsyncWrite + Unpin> AsyncWrite for Frames<S> {
+    fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
+        let this = &mut *self;
+        this.goes_on()?;
+        let count = ready!(Pin::new(&mut this.io).poll_write(cx, buf))?;
+        let result = this.written.follow(buf.get(..count).unwrap_or_default(), |frame| this.streams.went(frame));
+        this.looked(result);
+        // The bytes are already sent, even if a fault was found in them.
+        Poll::Ready(Ok(count))
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.io).poll_flush(cx)
+    }
+
+    fn poll_close(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.io).poll_close(cx)
+    }
+}
+
+/// The fields of a frame's header that matter here.
+#[derive(Clone, Copy)]
+struct Frame {
+    kind: u8,
+    flags: u16,
+    stream: u32,
+    length: u32,
+}
+
+impl Frame {
+    fn of([_, kind, f0, f1, s0, s1, s2, s3, l0, l1, l2, l3]: [u8; HEADER]) -> Self {
+        Self {
+            kind,
+            flags: u16::from_be_bytes([f0, f1]),
+            stream: u32::from_be_bytes([s0, s1, s2, s3]),
+            length: u32::from_be_bytes([l0, l1, l2, l3]),
+        }
+    }
+
+    fn has(&self, flag: u16) -> bool {
+        self.flags & flag != 0
+    }
+
+    fn is_of_a_stream(&self) -> bool {
+        matches!(self.kind, DATA | WINDOW_UPDATE)
+    }
+
+    /// How many bytes follow the header. Only in data frames does the length field mean that.
+    fn body(&self) -> u32 {
+        if self.kind == DATA { self.length } else { 0 }
+    }
+}
+
+/// Finds the frame headers in one direction, however the bytes are split.
+#[derive(Default)]
+struct Follower {
+    header: [u8; HEADER],
+    /// How many bytes of the header have arrived.
+    begun: usize,
+    /// How many bytes of the current body are still to come.
+    body: usize,
+}
+
+impl Follower {
+    /// Whether the next byte begins a frame.
+    fn is_between(&self) -> bool {
+        self.begun == 0 && self.body == 0
+    }
+
+    fn follow(&mut self, mut bytes: &[u8], mut each: impl FnMut(Frame) -> Result<(), Fault>) -> Result<(), Fault> {
+        while !bytes.is_empty() {
+            let skipped = self.body.min(bytes.len());
+            self.body -= skipped;
+            let (_, behind) = bytes.split_at(skipped);
+            let missing = self.header.get_mut(self.begun..).unwrap_or_default();
+            let (part, rest) = behind.split_at(missing.len().min(behind.len()));
+            missing.iter_mut().zip(part).for_each(|(to, from)| *to = *from);
+            self.begun += part.len();
+            if self.begun == HEADER {
+                let frame = Frame::of(self.header);
+                (self.begun, self.body) = (0, usize::try_from(frame.body()).unwrap_or(usize::MAX));
+                each(frame)?;
+            }
+            bytes = rest;
+        }
+        Ok(())
+    }
+}
+
+/// The streams of a connection.
+#[derive(Default)]
+struct Streams {
+    open: BTreeMap<u32, Stream>,
+    /// The streams that this side has reset, newest last.
+    reset: VecDeque<u32>,
+}
+
+/// A stream that is not closed in both directions.
+struct Stream {
+    /// Whether the other side's direction and this side's are still open.
+    theirs: bool,
+    ours: bool,
+    /// How many data frames have arrived since this side's last window update.
+    pieces: u32,
+}
+
+impl Streams {
+    /// Handles a frame from the other side.
+    fn came(&mut self, frame: Frame) -> Result<(), Fault> {
+        if !frame.is_of_a_stream() {
+            return Ok(());
+        }
+        let body = frame.body();
+        if body > WINDOW {
+            return Err(Fault::TooLong);
+        }
+        if frame.has(RST) {
+            self.open.remove(&frame.stream);
+            return Ok(());
+        }
+        if frame.has(SYN) {
+            self.begin(frame.stream)?;
+        }
+        let Some(stream) = self.open.get_mut(&frame.stream).filter(|stream| stream.theirs) else {
+            // Data may still arrive on streams that this side has reset. yamux has forgotten those, and discards the data.
+            return if body == 0 || self.reset.contains(&frame.stream) { Ok(()) } else { Err(Fault::Behind) };
+        };
+        stream.pieces += u32::from(body > 0);
+        if stream.pieces > PIECES {
+            return Err(Fault::Crumbs);
+        }
+        stream.theirs = !frame.has(FIN);
+        self.forget_ended(frame.stream);
+        Ok(())
+    }
+
+    /// Handles a frame from this side.
+    fn went(&mut self, frame: Frame) -> Result<(), Fault> {
+        match frame.kind {
+            DATA | WINDOW_UPDATE => {}
+            GO_AWAY if frame.length != 0 => return Err(Fault::Unruly),
+            _ => return Ok(()),
+        }
+        if frame.has(RST) {
+            if self.open.remove(&frame.stream).is_some_and(|stream| stream.theirs) {
+                if self.reset.len() == RESET {
+                    self.reset.pop_front();
+                }
+                self.reset.push_back(frame.stream);
+            }
+            return Ok(());
+        }
+        if frame.has(SYN) {
+            self.begin(frame.stream)?;
+        }
+        if let Some(stream) = self.open.get_mut(&frame.stream) {
+            if frame.kind == WINDOW_UPDATE {
+                stream.pieces = 0;
+            }
+            stream.ours &= !frame.has(FIN);
+            self.forget_ended(frame.stream);
+        }
+        Ok(())
+    }
+
+    /// Starts tracking a stream, replacing one with the same id: yamux has then either dropped its end of the old one, or
+    /// rejects the new one itself.
+    fn begin(&mut self, id: u32) -> Result<(), Fault> {
+        self.open.insert(id, Stream { theirs: true, ours: true, pieces: 0 });
+        if self.open.len() > OPEN { Err(Fault::TooMany) } else { Ok(()) }
+    }
+
+    fn forget_ended(&mut self, id: u32) {
+        if self.open.get(&id).is_some_and(|stream| !stream.theirs && !stream.ours) {
+            self.open.remove(&id);
+        }
+    }
+}
+
+#[cfg(test)]
+#[path = "frames_tests.rs"]
+mod tests;

@@ -1,0 +1,160 @@
+//! Limits the unread data on all streams of a TCP connection together.
+//!
+//! QUIC has a flow-control window for a whole connection besides those of its streams; yamux has only the latter. 128 unread
+//! streams would hold 32 MiB for each connection, and 6 GiB for all connections that strangers can have. So while a
+//! connection holds [`MOST`] or more, the next frame is not read from it, and the sender must wait.
+//!
+//! This also delays the other side's window updates. That is acceptable because honest peers hardly ever reach the limit:
+//! what they send is read as it arrives. The exceptions are gossip, of which one window is read slowly on purpose, and
+//! offers that wait for their turn, for seconds at most (see [`crate::net::sync::codec`]).
+
+use std::{
+    collections::BTreeMap,
+    io,
+    pin::Pin,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    task::{Context, Poll, Waker, ready},
+};
+
+use futures::{AsyncRead, AsyncWrite};
+
+/// How many unread bytes all streams of a connection may hold, not counting the last frame. It is the same as over QUIC.
+pub(super) const MOST: usize = 2 * 1024 * 1024;
+/// The overhead of a frame in bytes, which lasts as long as any byte of the frame is unread.
+const A_FRAME: usize = 64;
+
+/// The unread data on a connection's streams.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Unread(Arc<Mutex<Lying>>);
+
+#[derive(Debug, Default)]
+struct Lying {
+    /// The unread data of each stream that is in use here, or not accepted yet.
+    of: BTreeMap<u32, Heap>,
+    /// The memory that all of it takes.
+    all: usize,
+    /// The task that waits until it is less.
+    waiting: Option<Waker>,
+}
+
+/// The unread data of one stream.
+#[derive(Debug, Default)]
+struct Heap {
+    bytes: usize,
+    /// The memory that these bytes take, including the overhead of their frames.
+    takes: usize,
+}
+
+impl Heap {
+    /// Accounts for this many bytes that were read. Returns how much memory that frees. Where frames end is not known, so
+    /// their overhead is assumed to be spread evenly. At the latest, the result is exact once everything has been read.
+    fn less(&mut self, read: usize) -> usize {
+        let freed = if read < self.bytes { self.takes * read / self.bytes } else { self.takes };
+        self.bytes = self.bytes.saturating_sub(read);
+        self.takes -= freed;
+        freed
+    }
+}
+
+impl Lying {
+    fn less(&mut self, by: usize) {
+        self.all = self.all.saturating_sub(by);
+        if self.all < MOST
+            && let Some(waiting) = self.waiting.take()
+        {
+            waiting.wake();
+        }
+    }
+}
+
+impl Unread {
+    /// The lock is held only for moments, and nothing can panic meanwhile. So the data is intact even if the lock is
+    /// poisoned.
+    fn lying(&self) -> MutexGuard<'_, Lying> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Accounts for data that arrives on a stream, which may begin with it. Data for a stream that was dropped here is not
+    /// kept.
+    pub(crate) fn comes(&self, stream: u32, begins: bool, bytes: u32) {
+        let (mut lying, bytes) = (self.lying(), bytes as usize);
+        if begins {
+            lying.of.entry(stream).or_default();
+        }
+        if let Some(heap) = lying.of.get_mut(&stream).filter(|_| bytes > 0) {
+            heap.bytes += bytes;
+            heap.takes += bytes + A_FRAME;
+            lying.all += bytes + A_FRAME;
+        }
+    }
+
+    fn read(&self, stream: u32, bytes: usize) {
+        let mut lying = self.lying();
+        if let Some(freed) = lying.of.get_mut(&stream).map(|heap| heap.less(bytes)) {
+            lying.less(freed);
+        }
+    }
+
+    fn dropped(&self, stream: u32) {
+        let mut lying = self.lying();
+        if let Some(heap) = lying.of.remove(&stream) {
+            lying.less(heap.takes);
+        }
+    }
+
+    /// Waits until another frame may be read.
+    pub(super) fn poll_room(&self, cx: &mut Context<'_>) -> Poll<()> {
+        let mut lying = self.lying();
+        if lying.all < MOST {
+            return Poll::Ready(());
+        }
+        lying.waiting = Some(cx.waker().clone());
+        Poll::Pending
+    }
+}
+
+/// A yamux stream that accounts for the data that is read from it.
+#[derive(Debug)]
+pub(super) struct Stream {
+    inner: yamux::Stream,
+    unread: Unread,
+}
+
+impl Stream {
+    pub(super) fn new(inner: yamux::Stream, unread: &Unread) -> Self {
+        unread.lying().of.entry(inner.id().val()).or_default();
+        Self { inner, unread: unread.clone() }
+    }
+}
+
+impl Drop for Stream {
+    fn drop(&mut self) {
+        self.unread.dropped(self.inner.id().val());
+    }
+}
+
+impl AsyncRead for Stream {
+    fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut [u8]) -> Poll<io::Result<usize>> {
+        let count = ready!(Pin::new(&mut self.inner).poll_read(cx, buf))?;
+        self.unread.read(self.inner.id().val(), count);
+        Poll::Ready(Ok(count))
+    }
+}
+
+impl AsyncWrite for Stream {
+    fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
+        Pin::new(&mut self.inner).poll_write(cx, buf)
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.inner).poll_flush(cx)
+    }
+
+    fn poll_close(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.inner).poll_close(cx)
+    }
+}
+
+#[cfg(test)]
+#[path = "unread_tests.rs"]
+mod tests;

@@ -1,0 +1,70 @@
+//! Examining a profile, and the nodes of a machine, without starting a node. Nothing here changes anything that is in
+//! use.
+//!
+//! ```
+//! # #[tokio::main]
+//! # async fn main() -> Result<(), Box<dyn std::error::Error>> {
+//! use std::time::Duration;
+//!
+//! use distchat_node::{Config, Node, inspect};
+//!
+//! # let directory = tempfile::tempdir()?;
+//! let config = Config { data_dir: Some(directory.path().into()), offline: true, ..Config::default() };
+//! let file = config.directory()?.ok_or("on disk")?.join("history.sqlite3");
+//! assert_eq!(inspect::history(&file, Duration::from_secs(5)), inspect::History::Absent);
+//!
+//! let node = Node::start(config).await?;
+//! assert_eq!(inspect::history(&file, Duration::from_secs(5)), inspect::History::Sound);
+//! # node.shutdown().await;
+//! # Ok(())
+//! # }
+//! ```
+
+use std::{path::Path, time::Duration};
+
+use libp2p::{Multiaddr, PeerId};
+
+use super::config::{Config, default_run_dir};
+use crate::{net, store};
+
+/// The state of a history.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum History {
+    /// It does not exist yet.
+    Absent,
+    /// It was checked completely, and is sound.
+    Sound,
+    /// It can be opened, and no damage was found in the time available.
+    Unfinished,
+    /// It is damaged: the next start of a node moves it aside and takes over what can still be read. The text says more.
+    Damaged(String),
+    /// It cannot be used. The text says why and what to do.
+    Unusable(String),
+}
+
+/// Checks a history, even if a node has it open. Blocks, but not much longer than `patience`.
+pub fn history(path: &Path, patience: Duration) -> History {
+    match store::check(path, patience) {
+        // Not before the check: if the file is gone, its log may still hold everything.
+        Ok(_) if !path.exists() => History::Absent,
+        Ok(true) => History::Sound,
+        Ok(false) => History::Unfinished,
+        Err(error) if error.is_damage() => History::Damaged(error.to_string()),
+        Err(error) => History::Unusable(error.to_string()),
+    }
+}
+
+/// Returns the nodes of this user on this machine, with their addresses. Blocks for a moment.
+///
+/// # Errors
+/// If the directory where they find each other cannot be used. The text says where it is, why, and what to do.
+pub fn neighbours(config: &Config) -> Result<Vec<(PeerId, Vec<Multiaddr>)>, String> {
+    if !config.same_machine {
+        return Ok(Vec::new());
+    }
+    let dir = config.run_dir.clone().unwrap_or_else(default_run_dir);
+    match net::neighbours(&dir) {
+        Ok(neighbours) => Ok(neighbours.into_iter().collect()),
+        Err(why) => Err(format!("{}: {why}", dir.display())),
+    }
+}

@@ -1,0 +1,386 @@
+//! Parking idle rooms, and waking them.
+//!
+//! A room is *awake* while it has a task, and *parked* while it has none. A parked room has no index and no timer, and
+//! does not hear of peers, but it keeps its mailbox.
+//!
+//! The invariant: a room is parked only while its mailbox is empty, and every sender rings the bell after putting
+//! something in. Parking checks the mailbox while holding the lock that ringing takes. So either it sees the new entry,
+//! and the room stays awake, or the bell wakes the room. Nothing is left in a mailbox without a task to handle it.
+//!
+//! Peers do not miss a parked room either. It is parked only when every peer in it was found to hold the same messages.
+//! A peer that later holds something else says hello until both agree. A hello from a peer that still holds the same is
+//! answered from what was known when the room was parked, which cannot have changed.
+
+use std::{
+    collections::{BTreeMap, VecDeque},
+    sync::{
+        Arc, Mutex, MutexGuard, PoisonError, Weak,
+        atomic::{AtomicUsize, Ordering},
+    },
+};
+
+use distchat_crdt::{
+    Fingerprint, Key, Room, RoomId, Timestamp,
+    clock::Clocks,
+    sync::{Greeting, List, Peer, Refusal, Request, Response, RoomGreeting, proof},
+};
+use libp2p::PeerId;
+use tokio::sync::Notify;
+
+use super::{
+    slot::{Mailbox, Slot},
+    task::peer_of,
+};
+use crate::{net::Doorbell, store::Frontier, util::time::now_ms};
+
+/// How many rooms may be awake before any is parked. With fewer, parking does not pay.
+const KEPT_AWAKE: usize = 64;
+/// How many rooms may be awake before those in which nothing was written are parked almost at once. A peer that
+/// connects and is in thousands of rooms wakes them all, one after the other. The process would not give back the
+/// memory that they took together.
+const CROWD: usize = 512;
+
+/// What is remembered of a parked room.
+#[derive(Debug)]
+pub(crate) struct Parked {
+    pub(super) count: u64,
+    pub(super) root: Fingerprint,
+    /// The time of the newest message.
+    pub(super) newest: Timestamp,
+    /// Whether some peer has confirmed that it has everything written here since the start.
+    pub(super) delivered: bool,
+    /// Whether the room is paused only until the disk works again.
+    pub(super) awaits_disk: bool,
+    /// What the next task needs but cannot find in the store.
+    pub(super) resumed: Resumed,
+}
+
+impl Parked {
+    /// What to remember of a room that is parked in this state.
+    pub(super) fn of(room: &Room, delivered: bool, resumed: Resumed) -> Self {
+        let index = room.index();
+        let newest = index.last_to(&Key::last_of(Timestamp::MAX)).map_or(Timestamp(0), |key| key.time);
+        Self { count: index.len(), root: room.fingerprint(), newest, delivered, awaits_disk: false, resumed }
+    }
+}
+
+/// What a task passes on to the next one when its room is parked.
+#[derive(Debug, Default)]
+pub(crate) struct Resumed {
+    pub(super) clocks: Clocks,
+    /// The fingerprint at which each peer was last found to hold the same messages.
+    pub(super) synced: BTreeMap<Peer, Fingerprint>,
+    pub(super) frontier: Option<Frontier>,
+}
+
+/// Wakes a room when something is put into its mailbox.
+#[derive(Debug)]
+pub(crate) struct Parking {
+    me: Peer,
+    room: RoomId,
+    slot: Weak<Slot>,
+    wakes: Arc<Wakes>,
+    phase: Mutex<Phase>,
+}
+
+#[derive(Debug)]
+enum Phase {
+    /// The room is being opened. This includes a look into the mailbox, so the bell need not wake it.
+    Opening,
+    Awake(Option<Resumed>),
+    Parked(Parked),
+    /// The room was left, and must not get a task any more.
+    Closed,
+}
+
+impl Parking {
+    pub(super) fn new(me: &PeerId, room: RoomId, slot: Weak<Slot>, wakes: Arc<Wakes>) -> Self {
+        Self { me: peer_of(me), room, slot, wakes, phase: Mutex::new(Phase::Opening) }
+    }
+
+    /// Locks the phase. The lock is held only briefly, and never while something can panic. So the data is consistent
+    /// even if the lock is poisoned.
+    fn phase(&self) -> MutexGuard<'_, Phase> {
+        self.phase.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Marks the room as awake, because it is about to get its first task.
+    pub(super) fn awake(&self) {
+        *self.phase() = Phase::Awake(None);
+    }
+
+    /// Parks the room. Returns `false` if something is in its mailbox.
+    pub(super) fn park(&self, mailbox: &Mailbox, parked: Parked) -> bool {
+        let mut phase = self.phase();
+        let empty = mailbox.is_empty();
+        if empty {
+            *phase = Phase::Parked(parked);
+        }
+        empty
+    }
+
+    /// Marks the room as left. Nothing put into its mailbox from now on has any effect.
+    pub(super) fn close(&self) {
+        *self.phase() = Phase::Closed;
+    }
+
+    pub(super) fn is_closed(&self) -> bool {
+        matches!(*self.phase(), Phase::Closed)
+    }
+
+    /// Whether the room is parked, and some peer has confirmed that it has everything written here since the start.
+    pub(super) fn sleeps_delivered(&self) -> bool {
+        matches!(&*self.phase(), Phase::Parked(Parked { delivered: true, .. }))
+    }
+
+    /// Notes that the disk works again. Returns whether the room is parked and was paused until then. A room that is
+    /// awake watches the disk itself.
+    pub(super) fn disk_works(&self) -> bool {
+        match &mut *self.phase() {
+            Phase::Parked(parked) => std::mem::take(&mut parked.awaits_disk),
+            Phase::Opening | Phase::Awake(_) | Phase::Closed => false,
+        }
+    }
+
+    /// Takes what the previous task passed on, if it parked the room.
+    pub(super) fn resumed(&self) -> Option<Resumed> {
+        match &mut *self.phase() {
+            Phase::Awake(resumed) => resumed.take(),
+            Phase::Opening | Phase::Parked(_) | Phase::Closed => None,
+        }
+    }
+}
+
+impl Doorbell for Parking {
+    fn is_awake(&self) -> bool {
+        matches!(*self.phase(), Phase::Awake(_))
+    }
+
+    fn ring(&self) -> bool {
+        let mut phase = self.phase();
+        match &mut *phase {
+            Phase::Opening => false,
+            Phase::Awake(_) | Phase::Closed => true,
+            Phase::Parked(parked) => {
+                *phase = Phase::Awake(Some(std::mem::take(&mut parked.resumed)));
+                // If the slot is gone, there is no room to wake.
+                if let Some(slot) = self.slot.upgrade() {
+                    self.wakes.add(slot);
+                }
+                true
+            }
+        }
+    }
+
+    fn answer(&self, asker: &PeerId, request: &Request) -> Option<Response> {
+        let phase = self.phase();
+        let Phase::Parked(parked) = &*phase else { return None };
+        match request {
+            Request::Hello(hello) => {
+                let [room] = &*hello.rooms else { return None };
+                let same = (room.count, room.root) == (parked.count, parked.root) && room.upper >= parked.newest;
+                let rooms = List::cut(vec![RoomGreeting::Equal(0)]);
+                same.then(|| Response::Hello(Greeting { clock: now_ms(), rooms }))
+            }
+            // Topics are no secret. A peer that knows the topic, but cannot prove that it knows the room, is refused
+            // without waking the room.
+            Request::Enter(enter) => (enter.proof != proof(&self.room, &peer_of(asker), &self.me))
+                .then_some(Response::Refused(Refusal::Denied)),
+            _ => None,
+        }
+    }
+}
+
+/// The rooms that wait for a task. Each is listed at most once, because it counts as awake from then on.
+pub(crate) struct Wakes {
+    rung: Mutex<VecDeque<Arc<Slot>>>,
+    heard: Notify,
+    awake: AtomicUsize,
+    kept_awake: AtomicUsize,
+    /// How often a room was woken.
+    #[cfg(test)]
+    count: AtomicUsize,
+}
+
+impl Default for Wakes {
+    fn default() -> Self {
+        Self {
+            rung: Mutex::default(),
+            heard: Notify::new(),
+            awake: AtomicUsize::new(0),
+            kept_awake: AtomicUsize::new(KEPT_AWAKE),
+            #[cfg(test)]
+            count: AtomicUsize::new(0),
+        }
+    }
+}
+
+impl std::fmt::Debug for Wakes {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Wakes").field("awake", &self.awake).finish_non_exhaustive()
+    }
+}
+
+impl Wakes {
+    fn add(&self, slot: Arc<Slot>) {
+        #[cfg(test)]
+        self.count.fetch_add(1, Ordering::Relaxed);
+        self.rung.lock().unwrap_or_else(PoisonError::into_inner).push_back(slot);
+        self.heard.notify_one();
+    }
+
+    /// Waits until a room must be woken.
+    pub(crate) async fn heard(&self) {
+        self.heard.notified().await;
+    }
+
+    /// Takes the list of rooms that must be woken.
+    pub(crate) fn take(&self) -> VecDeque<Arc<Slot>> {
+        std::mem::take(&mut *self.rung.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    /// Sets how many rooms have a task.
+    pub(crate) fn set_awake(&self, awake: usize) {
+        self.awake.store(awake, Ordering::Relaxed);
+    }
+
+    /// Whether so many rooms are awake that idle ones are parked.
+    pub(crate) fn are_many_awake(&self) -> bool {
+        self.awake.load(Ordering::Relaxed) >= self.kept_awake.load(Ordering::Relaxed)
+    }
+
+    /// Whether so many rooms are awake that idle ones are parked almost at once.
+    pub(crate) fn are_too_many_awake(&self) -> bool {
+        self.awake.load(Ordering::Relaxed) >= CROWD
+    }
+
+    /// Parks rooms as soon as possible, however few are awake.
+    #[cfg(test)]
+    pub(crate) fn let_all_sleep(&self) {
+        self.kept_awake.store(0, Ordering::Relaxed);
+    }
+
+    /// How often rooms were woken so far.
+    #[cfg(test)]
+    pub(crate) fn count(&self) -> usize {
+        self.count.load(Ordering::Relaxed)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{sync::atomic::AtomicBool, thread};
+
+    use distchat_crdt::{
+        RoomName,
+        sync::{Enter, Hello, RoomHello},
+    };
+    use tokio_util::sync::CancellationToken;
+
+    use super::*;
+    use crate::{
+        net::{Inbox, NetInput},
+        room::Said,
+        store::{RoomNo, Store},
+    };
+
+    async fn slot(wakes: &Arc<Wakes>) -> (PeerId, Arc<Slot>) {
+        let (me, name) = (PeerId::random(), RoomName::parse("general").unwrap());
+        let store = Store::open(None).unwrap();
+        let number: RoomNo = store.room(&name).await.unwrap();
+        store.close().await;
+        (me, Slot::new(name, number, CancellationToken::new(), &me, wakes.clone(), Said::default()))
+    }
+
+    fn parked(count: u64, newest: u64) -> Parked {
+        Parked {
+            count,
+            root: Fingerprint([7; 32]),
+            newest: Timestamp(newest),
+            delivered: true,
+            awaits_disk: false,
+            resumed: Resumed::default(),
+        }
+    }
+
+    /// Puts `count` inputs into the inbox. Tries again while it is full.
+    fn give(inbox: &Inbox, count: usize) {
+        for _ in 0..count {
+            let place = loop {
+                match inbox.place() {
+                    Ok(place) => break place,
+                    Err(_) => thread::yield_now(),
+                }
+            };
+            place.put(NetInput::PeerUp { peer: PeerId::random() });
+        }
+    }
+
+    #[tokio::test]
+    async fn what_is_put_in_while_a_room_falls_asleep_is_taken_out() {
+        const GIVERS: usize = 3;
+        const EACH: usize = 20_000;
+        let wakes = Arc::new(Wakes::default());
+        let (_, slot) = slot(&wakes).await;
+        assert!(slot.rest(parked(0, 0)).await);
+        let given = AtomicBool::new(false);
+        let taken = thread::scope(|scope| {
+            // Does what the supervisor and the room's tasks do in turn: empties the mailbox, and parks the room.
+            let taking = scope.spawn(|| {
+                let (mut taken, mut last) = (0, false);
+                loop {
+                    for slot in wakes.take() {
+                        let mut mailbox = slot.mailbox.try_lock().expect("one task at a time");
+                        loop {
+                            while mailbox.inputs.try_recv().is_ok() {
+                                taken += 1;
+                            }
+                            if slot.parking().park(&mailbox, parked(0, 0)) {
+                                break;
+                            }
+                        }
+                    }
+                    if std::mem::replace(&mut last, given.load(Ordering::SeqCst)) {
+                        return taken;
+                    }
+                }
+            });
+            let givers: Vec<_> = (0..GIVERS).map(|_| scope.spawn(|| give(&slot.inbox(), EACH))).collect();
+            givers.into_iter().for_each(|giver| giver.join().unwrap());
+            given.store(true, Ordering::SeqCst);
+            taking.join().unwrap()
+        });
+        assert_eq!(taken, GIVERS * EACH, "woken {} times", wakes.count());
+        assert!(wakes.count() > 1);
+    }
+
+    #[tokio::test]
+    async fn only_what_cannot_have_changed_is_answered_asleep() {
+        let wakes = Arc::new(Wakes::default());
+        let (me, slot) = slot(&wakes).await;
+        let (parking, asker) = (slot.parking(), PeerId::random());
+        let hello = |upper, count, root| {
+            let room = RoomHello { handle: 1, upper: Timestamp(upper), count, root: Fingerprint([root; 32]) };
+            parking.answer(&asker, &Request::Hello(Hello { clock: 5, rooms: List::cut(vec![room]) }))
+        };
+        let enter = |proof| {
+            let (topic, author) = (slot.id.topic(), distchat_crdt::AuthorId([1; 32]));
+            let signature = distchat_crdt::Signature([2; 64]);
+            parking.answer(&asker, &Request::Enter(Enter { topic, handle: 3, proof, author, signature }))
+        };
+        let proven = proof(&slot.id, &peer_of(&asker), &peer_of(&me));
+        assert_eq!((hello(10, 4, 7), parking.ring()), (None, false), "it is only being opened");
+        assert!(slot.rest(parked(4, 10)).await);
+        assert!(
+            matches!(hello(10, 4, 7), Some(Response::Hello(greeting)) if *greeting.rooms == [RoomGreeting::Equal(0)])
+        );
+        assert_eq!([hello(9, 4, 7), hello(10, 3, 7), hello(10, 4, 8)], [None, None, None]);
+        assert_eq!(enter(proven), None);
+        assert_eq!(enter(proof(&slot.id, &peer_of(&me), &peer_of(&me))), Some(Response::Refused(Refusal::Denied)));
+        assert!(parking.ring() && parking.is_awake());
+        assert_eq!(hello(10, 4, 7), None, "awake, it is asked itself");
+        assert_eq!(wakes.take().len(), 1);
+        assert!(parking.ring());
+        assert!(wakes.take().is_empty(), "it is woken once");
+    }
+}

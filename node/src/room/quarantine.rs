@@ -1,0 +1,63 @@
+//! Finding the message that makes a room crash.
+//!
+//! If a room's task panics twice in a row, it may panic over one message, each time it processes it. So before the next
+//! task opens the room, each message is processed alone as if it were shown, and a panic ends nothing but that.
+//!
+//! A message that panics is withheld from then on: users do not see it. It stays in the set, with all that follows from
+//! it, and peers get it. A replica that left out what others hold would request it for ever.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use distchat_crdt::{AuthorId, Key, Message, Timestamp, sync::MAX_PAGE};
+
+use super::{slot::Slot, task::Shared, view::View};
+use crate::{
+    model::event::Event,
+    store::{Frontier, StoreError, StoredMessage},
+};
+
+/// Examines each message alone, withholds those that panic, and warns users about each.
+pub(super) async fn look(slot: &Slot, shared: &Shared) -> Result<(), StoreError> {
+    let own = shared.signer.author();
+    let mut before = None;
+    loop {
+        let (page, next) = shared.store.page_down(slot.number, before, MAX_PAGE).await?;
+        let looked = tokio::task::spawn_blocking(move || {
+            page.iter().filter_map(|bytes| crashes(own, &Message::decode(bytes).ok()?)).collect::<Vec<_>>()
+        });
+        for key in looked.await.unwrap_or_default() {
+            shared.store.withhold(slot.number, key).await?;
+            slot.pardon();
+            let message = format!(
+                "message {} of room `{}` crashes the program whenever it is displayed: it is no longer shown, but \
+                 kept and passed on",
+                key.id, slot.name
+            );
+            tracing::error!(%message);
+            shared.events.emit(Event::Warning { code: "message-withheld".into(), message });
+        }
+        match next {
+            Some(next) => before = Some(next),
+            None => return Ok(()),
+        }
+    }
+}
+
+/// Returns the key of a message that panics when it is processed.
+fn crashes(own: AuthorId, message: &Message) -> Option<Key> {
+    let look = || {
+        let mut view = View::new(own, Vec::new(), Key::MIN);
+        let nothing = Frontier { key: Key::MIN, unfinished: false };
+        let stored = StoredMessage {
+            key: message.key(),
+            author: message.author(),
+            seq: message.seq(),
+            kind: message.kind(),
+            arrived_ms: 0,
+            late: false,
+            body: message.body().to_vec(),
+        };
+        (view.arrived(message, Timestamp::MAX, 0, nothing), view.stored(&stored, Timestamp::MAX))
+    };
+    catch_unwind(AssertUnwindSafe(look)).is_err().then(|| message.key())
+}

@@ -1,0 +1,165 @@
+//! Repairing a room with damaged rows.
+//!
+//! The messages are the only source of truth. They are judged by the room's own rules, as if a peer had sent them.
+//! Those that fail are set aside, and all derived data is rewritten from the rest. The room is then as if it had never
+//! held the messages that were set aside, and anti-entropy fetches them again from peers that have them. Judging takes
+//! as long as merging all of the room's messages. It runs on a reader: the room is closed meanwhile, and other rooms do
+//! not notice.
+//!
+//! A message that passes in a row with wrong columns is kept, and the columns are corrected. This includes the row's key:
+//! what counts is the key that follows from the message. Before rows can be changed, the indexes must be sound (see
+//! [`indexes`](super::indexes)).
+
+use std::{
+    sync::Arc,
+    time::{SystemTime, UNIX_EPOCH},
+};
+
+use distchat_crdt::{AuthorId, Message, MessageId, RoomName, Verifier, Zip215};
+use rusqlite::{Connection, OptionalExtension, params};
+
+use super::{
+    audit::{Walk, all},
+    checksums::{self, Change, Checksums},
+};
+use crate::store::{
+    RoomNo, authors,
+    error::StoreError,
+    keys,
+    query::{BAD_COLUMN, mark_own},
+    size,
+};
+
+/// How many of the messages that were set aside are named.
+const NAMED: usize = 3;
+
+/// What was wrong in a room, and has been repaired.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Mended {
+    /// How many messages were damaged, and set aside.
+    pub(crate) aside: u64,
+    /// The first few of them.
+    pub(crate) named: Vec<MessageId>,
+    /// Whether columns or derived data were wrong. Not set if the room merely had never been judged.
+    pub(crate) differed: bool,
+}
+
+/// The result of judging a room's messages.
+pub(crate) struct Judged {
+    walk: Walk,
+    kept: Option<Checksums>,
+}
+
+/// Judges all of a room's messages.
+///
+/// # Errors
+/// If the database itself is damaged: the messages cannot be read to the end, or some that it lists cannot be found.
+pub(crate) fn judge(conn: &Connection, room: RoomNo, own: AuthorId) -> Result<Judged, StoreError> {
+    let tx = conn.unchecked_transaction()?;
+    let name: String = tx.query_row("SELECT name FROM room WHERE no = ?", [room.0], |row| row.get(0))?;
+    let name = RoomName::parse(&name).map_err(|_| StoreError::row("a room has an invalid name"))?;
+    let verifier: Arc<dyn Verifier> = Arc::new(Zip215::new(rand::random()));
+    let mut walk = Walk::begin(&tx, room, name, own, verifier)?;
+    while walk.go_on(&tx)? {}
+    if let Some(error) = walk.broken.take() {
+        return Err(error);
+    }
+
+    let kept = checksums::read(&tx, room).or_else(StoreError::if_row)?;
+    let mut read = Checksums::default();
+    walk.each_read(|key| read.message(key));
+    // If the checksums match, no message is missing. Otherwise compare with the list of keys. The checksums come first,
+    // because a damaged list may have keys that never existed.
+    if !kept.is_some_and(|kept| kept.same_messages(&read)) {
+        let listed = keys::load(&tx, room).or_else(StoreError::if_row)?;
+        let lost = listed.iter().flat_map(|(index, _)| all(index)).filter(|key| !walk.has_read(key)).count();
+        if lost > 0 {
+            return Err(StoreError::damaged(format!("{lost} messages of room `{}` are missing", walk.name)));
+        }
+    }
+    Ok(Judged { walk, kept })
+}
+
+/// Sets aside the messages that failed, and rewrites the data derived from the rest. The indexes must be sound.
+pub(crate) fn rewrite(conn: &Connection, room: RoomNo, own: AuthorId, judged: &Judged) -> Result<Mended, StoreError> {
+    let Judged { walk, kept } = judged;
+    let tx = conn.unchecked_transaction()?;
+    let mut mended = Mended::default();
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs().cast_signed();
+    let aside = "INSERT INTO set_aside SELECT room, time, id, bytes, ?, ? FROM message
+        WHERE room = ? AND time IS ? AND id IS ?";
+    let delete = "DELETE FROM message WHERE room = ? AND time IS ? AND id IS ?";
+    for (key, why) in &walk.bad {
+        let (time, id) = (key.time.0.cast_signed(), key.id.0);
+        if *why == BAD_COLUMN {
+            correct(&tx, room, time, &id)?;
+            mended.differed = true;
+        } else {
+            tx.execute(aside, params![why, now, room.0, time, id])?;
+            tx.execute(delete, params![room.0, time, id])?;
+            mended.aside += 1;
+            if mended.named.len() < NAMED {
+                mended.named.push(key.id);
+            }
+        }
+    }
+    for (time, id) in &walk.odd {
+        tx.execute(aside, params!["row", now, room.0, time, id])?;
+        tx.execute(delete, params![room.0, time, id])?;
+        mended.aside += 1;
+    }
+    mark_own(&tx, room, own)?;
+
+    let sums = derive(&tx, room, walk)?;
+    mended.differed |= kept.as_ref().is_some_and(|kept| *kept != sums);
+    tx.execute(
+        "UPDATE room SET frontier = NULL WHERE no = ? AND frontier IS NOT NULL
+            AND NOT (typeof(frontier) = 'blob' AND length(frontier) = 40)",
+        [room.0],
+    )?;
+    tx.commit()?;
+    Ok(mended)
+}
+
+/// Corrects the columns of the row with this time and id from the message in it. If there is another row with the same
+/// message, one of them remains.
+fn correct(conn: &Connection, room: RoomNo, time: i64, id: &[u8; 32]) -> Result<(), StoreError> {
+    let find = "SELECT bytes FROM message WHERE room = ? AND time = ? AND id = ?";
+    let bytes: Option<Vec<u8>> = conn.query_row(find, params![room.0, time, id], |row| row.get(0)).optional()?;
+    let message = bytes.and_then(|bytes| Message::decode(&bytes).ok());
+    let message = message.ok_or_else(|| StoreError::damaged("a message that was read cannot be found again"))?;
+    let (key, seq, body_at) = (message.key(), message.seq().cast_signed(), message.body_at() as i64);
+    conn.execute(
+        "UPDATE OR REPLACE message SET time = ?, id = ?, kind = ?, seq = ?, body_at = ?,
+            arrived = iif(typeof(arrived) = 'integer', arrived, 0), late = late IS 1
+        WHERE room = ? AND time = ? AND id = ?",
+        params![key.time.0.cast_signed(), key.id.0, message.kind(), seq, body_at, room.0, time, id],
+    )?;
+    Ok(())
+}
+
+/// Rewrites the data derived from the accepted messages, and returns its checksums.
+fn derive(conn: &Connection, room: RoomNo, walk: &Walk) -> Result<Checksums, StoreError> {
+    for table in ["head", "claim", "author", "author_page"] {
+        conn.execute(&format!("DELETE FROM {table} WHERE room = ?"), [room.0])?;
+    }
+    let mut sums = keys::rebuild(conn, room)?;
+    let mut insert = conn.prepare_cached("INSERT INTO head VALUES (?, ?, ?)")?;
+    for key in walk.room.heads() {
+        insert.execute(params![room.0, key.time.0.cast_signed(), key.id.0])?;
+        sums.head(Change::Added, key);
+    }
+    let mut insert = conn.prepare_cached("INSERT INTO claim VALUES (?, ?, ?, ?, ?)")?;
+    for claim in walk.room.holes() {
+        let vouched_seq = claim.vouched_seq.map_or(-1, u64::cast_signed);
+        let (time, id) = (claim.key.time.0.cast_signed(), claim.key.id.0);
+        insert.execute(params![room.0, time, id, claim.author.0, vouched_seq])?;
+        sums.claim(Change::Added, &claim);
+    }
+    for (author, log) in walk.room.authors() {
+        authors::write(conn, room, author, log, &[], &mut sums)?;
+    }
+    checksums::write(conn, room, sums)?;
+    size::forget(conn, room)?;
+    Ok(sums)
+}

@@ -1,0 +1,10 @@
+//! Finding damage in a history, and repairing it.
+
+pub(super) mod audit;
+pub(super) mod check;
+pub(super) mod checksums;
+pub(super) mod doubts;
+pub(super) mod indexes;
+pub(super) mod mend;
+pub(super) mod salvage;
+pub(super) mod scrub;

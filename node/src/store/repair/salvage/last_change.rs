@@ -1,0 +1,108 @@
+//! Keeping the messages of a last change that is in doubt.
+//!
+//! SQLite drops the transaction at the end of the log if one of its checksums is wrong, and the next one overwrites it.
+//! If it was complete once, its messages were acknowledged. So those that are still intact are added to the history.
+//!
+//! The invariant: they are on disk in a file of their own before SQLite opens the history, and the file is removed once
+//! the history has them. So however a start ends, no message is lost. Adding one twice changes nothing.
+//!
+//! The transaction may also be one that was rolled back, because the disk failed, and its messages were refused. Those of
+//! others are as good as any. An own one then appears after all; but if its author has written anything since, it stays
+//! away, because there would be a fork.
+//!
+//! The file has the messages one after the other, as they are encoded.
+
+use std::{
+    collections::{BTreeMap, btree_map::Entry},
+    fs, io,
+    path::{Path, PathBuf},
+};
+
+use distchat_crdt::{AuthorId, Key, Message};
+use rusqlite::{Connection, OptionalExtension, params};
+
+use super::{
+    Pouring, RoomNo,
+    carve::{Found, carve_log},
+    is_absent,
+};
+use crate::{
+    store::{error::StoreError, query, schema},
+    util::durable,
+};
+
+/// Where the messages are saved.
+fn file(path: &Path) -> PathBuf {
+    path.with_extension("kept")
+}
+
+/// Saves the messages in the log's pages after the first `sound` ones.
+pub(super) fn keep(path: &Path, log: &Path, sound: u64) -> io::Result<()> {
+    // An earlier start may have been interrupted after it saved some.
+    let mut kept: BTreeMap<Key, Message> = read(path).into_iter().map(|message| (message.key(), message)).collect();
+    carve_log(path, log, sound, &mut |found| {
+        if let Found::Message { message, .. } = found {
+            kept.insert(message.key(), *message);
+        }
+        Ok::<(), io::Error>(())
+    })?;
+    if kept.is_empty() {
+        return Ok(());
+    }
+    let bytes: Vec<u8> = kept.values().flat_map(|message| message.bytes().iter().copied()).collect();
+    durable::write(&file(path), &bytes)
+}
+
+/// Adds the saved messages to the history. Their rooms are judged when they are next opened.
+pub(super) fn restore(path: &Path, own: AuthorId) -> Result<(), StoreError> {
+    let kept = read(path);
+    if kept.is_empty() {
+        return Ok(());
+    }
+    let conn = schema::open_writer(Some(path))?;
+    let mut pouring = Pouring::new(&conn, own);
+    let mut newest = BTreeMap::new();
+    for message in kept {
+        let room = pouring.room(message.room())?;
+        if message.author() == own {
+            let newest = match newest.entry(room) {
+                Entry::Occupied(entry) => entry.into_mut(),
+                Entry::Vacant(entry) => entry.insert(newest_own(&conn, room, own)?),
+            };
+            if newest.is_some_and(|(key, seq)| message.key() <= key || message.seq() <= seq) {
+                continue;
+            }
+        }
+        pouring.take(message, None)?;
+    }
+    pouring.flush()?;
+    conn.close().map_err(|(_, error)| error)?;
+    Ok(durable::remove(&file(path))?)
+}
+
+/// Returns the key and the sequence number of the newest own message.
+fn newest_own(conn: &Connection, room: RoomNo, own: AuthorId) -> Result<Option<(Key, u64)>, StoreError> {
+    let newest = conn.query_row(query::OWN, params![room.0, own.0, 1], |row| {
+        Ok((query::read_key(row)?, row.get::<_, i64>(2)?.cast_unsigned()))
+    });
+    Ok(newest.optional()?)
+}
+
+fn read(path: &Path) -> Vec<Message> {
+    let file = file(path);
+    // A disk may fail just once.
+    let bytes = match fs::read(&file).or_else(|_| fs::read(&file)) {
+        Ok(bytes) => bytes,
+        Err(error) if is_absent(&error) => return Vec::new(),
+        Err(error) => {
+            tracing::warn!(?file, %error, "messages of the history's last change cannot be read");
+            return Vec::new();
+        }
+    };
+    let (mut rest, mut messages) = (&bytes[..], Vec::new());
+    while let Ok((message, after)) = Message::decode_first(rest) {
+        messages.push(message);
+        rest = after;
+    }
+    messages
+}

@@ -1,0 +1,163 @@
+//! Telling whether a database's write-ahead log was changed.
+//!
+//! SQLite reads a log up to the first wrong checksum, because that is where a log ends if the process was killed or the
+//! power failed while it was written. A changed byte has the same effect: everything committed after it is lost, and
+//! SQLite does not report it.
+//!
+//! The two cases can be told apart. The invariant: a transaction is written only once the one before it is on disk, and
+//! its checksums continue those of that one. So if a transaction continues a broken one, the broken one was complete
+//! once, and the log was changed. Only for the last transaction this cannot be known. But if the power fails, whole pages
+//! of it are usually missing, or several are torn. Damage is in one place.
+//!
+//! A transaction that was rolled back, because the disk was full or failed, leaves its pages behind the end of the log.
+//! The next transactions overwrite them from the beginning. The rest still belongs to this log, but continues checksums
+//! that are gone. So it does not show that anything was complete.
+//!
+//! The format is that of sqlite.org/fileformat2.html, "The Write-Ahead Log".
+
+use std::{
+    fs::File,
+    io::{self, BufReader, Read},
+    path::Path,
+};
+
+use super::carve::{FRAME_HEADER, LOG_HEADER, PAGE, be32};
+
+/// The first bytes of a log: the magic number, whose last bit is the byte order, and the version of the format.
+const FORMAT: [u32; 2] = [0x377f_0682, 3_007_000];
+
+/// The state of a log.
+#[derive(Debug, PartialEq, Eq)]
+pub(in crate::store) enum State {
+    /// All checksums are right, or the log ends in a transaction that never completely reached the disk.
+    Sound,
+    /// All pages of the last transaction are there, but a checksum is wrong. Either the power failed while they were
+    /// written, and the transaction was never acknowledged, or the log was changed later.
+    Doubtful {
+        /// How many pages come before the transactions that SQLite drops.
+        sound: u64,
+        /// Whether only one place of the first of them is wrong, as if the log was changed later.
+        in_one_place: bool,
+    },
+    /// The log was changed, and complete transactions cannot be read any more.
+    Changed(String),
+}
+
+/// How many pages damage in one place affects at most. If it covers the end of a page and the header of the next one, the
+/// checksum of a third one is wrong as well.
+const ONE_PLACE: u64 = 3;
+
+/// How many logs ago a page may have been written that is found in the place of another one.
+const LOGS: u32 = 1 << 20;
+
+/// Checks a log. A log that does not exist is sound.
+///
+/// # Errors
+/// If the log exists and cannot be read.
+pub(in crate::store) fn state(log: &Path) -> io::Result<State> {
+    let file = match File::open(log) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(State::Sound),
+        file => file?,
+    };
+    let frames = file.metadata()?.len().saturating_sub(LOG_HEADER) / (FRAME_HEADER + PAGE) as u64;
+    if frames == 0 {
+        return Ok(State::Sound);
+    }
+    let mut file = BufReader::with_capacity(FRAME_HEADER + PAGE, file);
+    let mut header = [0; LOG_HEADER as usize];
+    file.read_exact(&mut header)?;
+    let Some((sums, begin)) = Checksums::of(&header) else {
+        return Ok(State::Changed("the header of its log was changed".to_owned()));
+    };
+    let changed = |number: u64| Ok(State::Changed(format!("page {number} of its log was changed")));
+    // The checksum up to the previous page: as stored there, and as computed. They differ if that page was changed.
+    let mut before = [begin; 2];
+    // The first page with a wrong checksum; whether all pages of its transaction are there; whether that transaction
+    // has ended; whether the previous page was the end of a transaction.
+    let (mut broken, mut whole, mut ended, mut at_end) = (None, true, false, false);
+    // The last page before that transaction, and the last one in it that does not continue the page before.
+    let (mut sound, mut last_wrong) = (0, 0);
+    let mut frame = vec![0; FRAME_HEADER + PAGE];
+    for number in 1..=frames {
+        file.read_exact(&mut frame)?;
+        let (stored, computed) = (sum_at(&frame, 16), sums.after(before[0], &frame));
+        let continues = stored == computed || before[0] != before[1] && stored == sums.after(before[1], &frame);
+        before = [stored, computed];
+        // If not, the page is left over from an earlier log, which this one is overwriting.
+        let is_of_this = frame[8..16] == header[16..24];
+        let is_end = is_of_this && frame[4..8] != [0; 4];
+        let first = match broken {
+            Some(first) => first,
+            None if continues && is_of_this => {
+                if is_end {
+                    sound = number;
+                }
+                continue;
+            }
+            // The checksum is right, but does not cover the bytes that say which log this is. They were changed: a page
+            // of an earlier log would have another checksum.
+            None if continues => return changed(number),
+            None => *broken.insert(number),
+        };
+        if at_end && continues {
+            return changed(first);
+        }
+        if !continues && !ended {
+            last_wrong = number;
+        }
+        whole &= is_of_this || ended || !is_older(&frame, &header);
+        at_end = is_end;
+        ended |= at_end;
+    }
+    Ok(match broken {
+        Some(first) if whole && ended => State::Doubtful { sound, in_one_place: last_wrong - first < ONE_PLACE },
+        _ => State::Sound,
+    })
+}
+
+/// Whether a page of this log is missing, so that there is what was there before: nothing, or a page of an earlier log.
+/// SQLite gives each log the next number. With any other number, the page's header was changed.
+fn is_older(frame: &[u8], header: &[u8]) -> bool {
+    let age = be32(header, 16).unwrap_or(0).wrapping_sub(be32(frame, 8).unwrap_or(0));
+    frame[..FRAME_HEADER] == [0; FRAME_HEADER] || (1..=LOGS).contains(&age)
+}
+
+/// Computes the checksums of a log. Each covers everything before it.
+struct Checksums {
+    word: fn([u8; 4]) -> u32,
+}
+
+impl Checksums {
+    /// Also returns the checksum of the log's header. Returns `None` if this is not the header of one of our logs.
+    fn of(header: &[u8]) -> Option<(Self, [u32; 2])> {
+        let is_big_endian = be32(header, 0)?.checked_sub(FORMAT[0])?;
+        let word = match is_big_endian {
+            0 => u32::from_le_bytes,
+            1 => u32::from_be_bytes,
+            _ => return None,
+        };
+        let sums = Self { word };
+        let sum = sums.add([0; 2], header.get(..24)?);
+        let is_ours = be32(header, 4)? == FORMAT[1] && be32(header, 8)? == PAGE as u32;
+        (is_ours && sum == sum_at(header, 24)).then_some((sums, sum))
+    }
+
+    /// Returns the checksum up to and including a page, given the one before it.
+    fn after(&self, before: [u32; 2], frame: &[u8]) -> [u32; 2] {
+        self.add(self.add(before, &frame[..8]), &frame[FRAME_HEADER..])
+    }
+
+    fn add(&self, [mut first, mut second]: [u32; 2], bytes: &[u8]) -> [u32; 2] {
+        for pair in bytes.chunks_exact(8) {
+            let [a, b, c, d, e, f, g, h] = pair else { continue };
+            first = first.wrapping_add((self.word)([*a, *b, *c, *d])).wrapping_add(second);
+            second = second.wrapping_add((self.word)([*e, *f, *g, *h])).wrapping_add(first);
+        }
+        [first, second]
+    }
+}
+
+/// Reads the checksum that is stored at `at`.
+fn sum_at(bytes: &[u8], at: usize) -> [u32; 2] {
+    [at, at + 4].map(|at| be32(bytes, at).unwrap_or(0))
+}

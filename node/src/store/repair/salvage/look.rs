@@ -1,0 +1,146 @@
+//! Deciding whether a history must be replaced.
+//!
+//! The invariant: a history is replaced only for damage that this start has found itself. SQLite reports a failed read
+//! as damage, and a disk may fail for just a moment, so SQLite is believed only if it says the same a little later.
+//! What was noticed while the history was in use is a reason to check all of it, and no more.
+
+use std::{
+    fs::{self, File},
+    io::{self, Read},
+    path::Path,
+};
+
+use distchat_crdt::AuthorId;
+use rusqlite::{Connection, OptionalExtension};
+
+use super::{Why, begun, beside, last_change, length, log, noted, rooms, told};
+use crate::{
+    store::{error::StoreError, guard::Patience, repair::mend, schema},
+    util::durable::remove,
+};
+
+/// Up to this size a history is checked at each start, which takes some milliseconds a megabyte. In a larger one,
+/// damage is noticed when the damaged part is read.
+const SHORT: u64 = 8 << 20;
+
+/// Returns why the history must be replaced, if it must. Records any other reports for the user.
+pub(super) fn reason(path: &Path, own: AuthorId) -> Result<Option<Why>, StoreError> {
+    let noted_detail = fs::read_to_string(noted(path)).ok();
+    match Patience::default().again(|| look(path, own, noted_detail.is_some())) {
+        Ok(owner) => {
+            if let Some(detail) = noted_detail {
+                tracing::warn!(detail, "the history looked damaged while it was in use, but it is not");
+                remove(&noted(path)).map_err(|error| StoreError::io(path, &error))?;
+            }
+            Ok(owner.filter(|owner| *owner != own).map(Why::Of))
+        }
+        Err(StoreError::Damaged { detail, .. } | StoreError::Row { detail, .. }) => Ok(Some(Why::Damaged(detail))),
+        Err(error) => Err(error),
+    }
+}
+
+/// Checks the files and then, unless that would destroy something, opens and checks the history, either all of it or
+/// what takes little time. Returns its owner. Reports for the user, and messages of a last change in doubt, are recorded
+/// before the history is opened, because SQLite then removes the evidence.
+///
+/// # Errors
+/// [`StoreError::Damaged`] if SQLite or the disk says so, and [`StoreError::Row`] if the files themselves show it.
+fn look(path: &Path, own: AuthorId, all: bool) -> Result<Option<AuthorId>, StoreError> {
+    let tell = |what: String| told::add(path, &what).map_err(|error| StoreError::io(path, &error));
+    // Checked first, because SQLite truncates a broken log, whatever the reason.
+    let log = beside(path, "-wal");
+    let state = log::state(&log).map_err(|error| unread(&log, error))?;
+    if let log::State::Changed(detail) = state {
+        return Err(StoreError::row(detail));
+    }
+    match begun::state(path).map_err(|error| StoreError::io(path, &error))? {
+        begun::State::Begun if path.with_file_name("search.sqlite3").exists() => tell(format!(
+            "the history {} was missing or empty, although there had been one: its messages are fetched from nodes \
+             that have them",
+            path.display()
+        ))?,
+        begun::State::Begun => {}
+        begun::State::Held => check_header(path)?,
+        begun::State::Lost(detail) => return Err(StoreError::damaged(detail)),
+    }
+    if let log::State::Doubtful { sound, in_one_place } = state {
+        tell(format!(
+            "the last change to the history {} was not written completely, as in a power failure, or was damaged \
+             since: missing messages are recovered from it, or fetched from nodes that have them",
+            path.display()
+        ))?;
+        if in_one_place {
+            last_change::keep(path, &log, sound).map_err(|error| StoreError::io(path, &error))?;
+        }
+    }
+    let conn = schema::open_writer(Some(path))?;
+    let size = length(path).and_then(|file| Ok(file + length(&log)?)).map_err(|error| StoreError::io(path, &error))?;
+    if all || size <= SHORT {
+        let said: String = conn.query_row("PRAGMA integrity_check(1)", [], |row| row.get(0))?;
+        if said != "ok" {
+            return Err(StoreError::damaged(said));
+        }
+    }
+    if all {
+        // Messages may be missing from tables that SQLite finds in order.
+        for (room, _) in rooms(&conn)?.into_iter().filter(|(_, has_name)| *has_name) {
+            mend::judge(&conn, room, own)?;
+        }
+    }
+    owner(&conn, own)
+}
+
+/// Describes the damage if the disk does not return a part of a file. If the disk returns nothing at all, salvaging
+/// reports that.
+pub(super) fn unreadable(error: io::Error) -> io::Result<String> {
+    // EIO, and ERROR_CRC.
+    const FAILED: i32 = if cfg!(windows) { 23 } else { 5 };
+    match error.raw_os_error() {
+        Some(FAILED) => Ok(format!("part of it cannot be read: {error}")),
+        _ => Err(error),
+    }
+}
+
+fn unread(path: &Path, error: io::Error) -> StoreError {
+    unreadable(error).map_or_else(|error| StoreError::io(path, &error), StoreError::damaged)
+}
+
+/// Checks the header fields that SQLite does not verify. Some wrong values would make the file read-only, or a database
+/// of another kind. In a file whose first tables are only in the log so far, some fields are still zero.
+fn check_header(path: &Path) -> Result<(), StoreError> {
+    let mut header = [0; 100];
+    match File::open(path).and_then(|mut file| file.read_exact(&mut header)) {
+        Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => {
+            return Err(StoreError::row("it ends within its header"));
+        }
+        read => read.map_err(|error| unread(path, error))?,
+    }
+    // SQLite stores a page size of 65,536 as 1. No history has either.
+    let page = u64::from(u16::from_be_bytes([header[16], header[17]]));
+    if length(path).map_err(|error| StoreError::io(path, &error))? < page {
+        return Err(StoreError::row("it ends within its first page"));
+    }
+    let is_sound = header.starts_with(b"SQLite format 3\0")
+        && matches!(header[18..20], [1, 1] | [2, 2])
+        && header[20..24] == [0, 64, 32, 32]
+        && (header[40..60] == [0; 20] || header[44..48] == [0, 0, 0, 4] && header[52..60] == [0, 0, 0, 0, 0, 0, 0, 1])
+        && header[64..68] == [0; 4]
+        && header[72..92] == [0; 20];
+    if is_sound { Ok(()) } else { Err(StoreError::row("its header is not that of a history")) }
+}
+
+/// Returns the history's owner. If none is known yet, `own` becomes the owner.
+fn owner(conn: &Connection, own: AuthorId) -> Result<Option<AuthorId>, StoreError> {
+    let kept = conn.query_row("SELECT author FROM owner", [], |row| row.get(0).map(AuthorId));
+    if let Some(owner) = kept.optional()? {
+        return Ok(Some(owner));
+    }
+    // Older programs did not record the owner, but they marked the owner's messages.
+    let wrote = "SELECT substr(bytes, 39, 32) FROM message INDEXED BY message_own
+        WHERE own = 1 GROUP BY 1 ORDER BY substr(bytes, 39, 32) = ? DESC LIMIT 1";
+    let wrote = conn.query_row(wrote, [own.0], |row| row.get(0).map(AuthorId)).optional()?;
+    if wrote.is_none_or(|wrote| wrote == own) {
+        conn.execute("INSERT INTO owner VALUES (?)", [own.0])?;
+    }
+    Ok(wrote)
+}

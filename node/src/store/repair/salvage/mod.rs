@@ -1,0 +1,285 @@
+//! Replacing a history that cannot be used, because it is damaged or was written under another key.
+//!
+//! The old history is moved aside, never deleted, under a name that says why and when. A new one takes its place, with
+//! all messages that can still be read from the old one and that pass the rooms' own rules. The rest comes back from
+//! peers. The new history is complete before the old one is moved, so a crash leaves either the old one, unchanged, or
+//! both; see [`exchange`].
+//!
+//! A history of a newer program, a directory in its place, or a file that may not be read is refused and left as it is.
+//!
+//! If only the last change to the history is in doubt, the history stays in use: see [`last_change`].
+
+pub(super) mod begun;
+mod carve;
+mod exchange;
+mod last_change;
+pub(crate) mod log;
+mod look;
+pub(crate) mod told;
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs::{self, File, OpenOptions},
+    io::{self, Write},
+    path::{Path, PathBuf},
+    time::{SystemTime, UNIX_EPOCH},
+};
+
+use distchat_crdt::{AuthorId, Key, Message, RoomId, RoomName};
+use rusqlite::{Connection, OptionalExtension, params};
+
+use super::mend;
+use crate::{
+    store::{RoomNo, Store, error::StoreError, keys, query, schema},
+    util::private,
+};
+use carve::{Found, carve};
+
+/// How many bytes of messages are inserted into the new history at once.
+const BATCH: usize = 16 << 20;
+
+/// Why a history is replaced.
+enum Why {
+    Damaged(String),
+    /// It was written under the key of this author.
+    Of(AuthorId),
+}
+
+/// Opens the history of this author, or creates it. Also returns the reports for the user on how it was found. They are
+/// kept, and returned again by later starts, until [`Store::told`] is called. Blocks.
+pub(crate) fn open(path: &Path, own: AuthorId) -> Result<(Store, Vec<String>), StoreError> {
+    let failed = |error: io::Error| StoreError::io(path, &error);
+    exchange::finish(path).map_err(failed)?;
+    if let Some(why) = look::reason(path, own).map_err(|error| error.at(Some(path)))? {
+        salvage(path, own, &why).map_err(|error| {
+            // Otherwise an attempt without enough space would leave the disk full. If this fails, the next attempt does
+            // it.
+            let _ = exchange::clear(path);
+            error.at(Some(path))
+        })?;
+        exchange::finish(path).map_err(failed)?;
+    }
+    match last_change::restore(path, own).map_err(|error| error.at(Some(path))) {
+        Err(error) if error.is_damage() => {
+            // Once a later start has replaced the history, it adds the messages.
+            tracing::warn!(%error, "messages of the last change cannot be added to the history yet");
+            note(path, &error);
+        }
+        restored => restored?,
+    }
+    let store = Store::open(Some(path))?;
+    Ok((store, told::read(path)))
+}
+
+/// Removes the reports on how the history was found, after they were delivered.
+pub(crate) fn told(path: &Path) {
+    if let Err(error) = told::clear(path) {
+        tracing::warn!(%error, "notices about the history could not be cleared: the next start shows them again");
+    }
+}
+
+/// Records that a history looked damaged while in use, so that the next start checks all of it.
+pub(crate) fn note(path: &Path, error: &StoreError) {
+    if let StoreError::Damaged { detail, .. } = error {
+        let mut options = OpenOptions::new();
+        let noted = private::open(options.write(true).create(true).truncate(true), &noted(path))
+            .and_then(|mut file| file.write_all(detail.as_bytes()));
+        if let Err(error) = noted {
+            tracing::warn!(%error, "cannot record that the history is damaged");
+        }
+    }
+}
+
+fn noted(path: &Path) -> PathBuf {
+    path.with_extension("damaged")
+}
+
+/// Appends a suffix to the path, as SQLite does for the files that belong to a database.
+fn beside(path: &Path, what: &str) -> PathBuf {
+    let mut name = path.as_os_str().to_owned();
+    name.push(what);
+    name.into()
+}
+
+/// Returns a file's length; 0 if it does not exist.
+fn length(path: &Path) -> io::Result<u64> {
+    match fs::metadata(path) {
+        Err(error) if is_absent(&error) => Ok(0),
+        metadata => Ok(metadata?.len()),
+    }
+}
+
+fn is_absent(error: &io::Error) -> bool {
+    matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory)
+}
+
+/// Makes a new history from what can be read of this one, which is moved aside next.
+fn salvage(path: &Path, own: AuthorId, why: &Why) -> Result<(), StoreError> {
+    let failed = |error: io::Error| StoreError::io(path, &error);
+    // There may be only a log.
+    schema::create_private(path).map_err(failed)?;
+    let part = exchange::begin(path).map_err(failed)?;
+    let poured = pour(path, &part, own)?;
+    let word = match why {
+        Why::Damaged(_) => "damaged".to_owned(),
+        Why::Of(author) => format!("of-{}", author.short()),
+    };
+    exchange::decide(path, &word, |aside| tell(path, aside, why, &poured)).map_err(failed)
+}
+
+/// Returns the report for the user.
+fn tell(path: &Path, aside: &Path, why: &Why, poured: &Poured) -> String {
+    let (path, aside) = (path.display(), aside.display());
+    let what = match why {
+        Why::Damaged(detail) => format!("the history {path} was damaged ({detail})"),
+        Why::Of(author) => format!("the history {path} was written by another author, {}", author.short()),
+    };
+    let mut told = format!("{what}: it was moved to {aside}, and {} messages were recovered from it", poured.messages);
+    if poured.damaged > 0 {
+        told += &format!("; {} damaged ones could not be recovered", poured.damaged);
+    }
+    if poured.unnamed > 0 {
+        told += &format!("; {} rooms lost their names, and come back when you join them by name", poured.unnamed);
+    }
+    told + "; missing messages are fetched from nodes that have them"
+}
+
+/// What was taken over from the old history.
+#[derive(Default)]
+struct Poured {
+    messages: u64,
+    damaged: u64,
+    unnamed: u64,
+}
+
+/// Fills a new history with the messages found in the files of the old one. When this returns, it is on disk.
+fn pour(path: &Path, new: &Path, own: AuthorId) -> Result<Poured, StoreError> {
+    let conn = schema::open_writer(Some(new))?;
+    // The new history does not count before it is complete. So only the end waits for the disk, not each of the rooms.
+    conn.pragma_update(None, "synchronous", "OFF")?;
+    conn.execute("INSERT INTO owner VALUES (?)", [own.0])?;
+    let mut pouring = Pouring::new(&conn, own);
+    let mut poured = Poured::default();
+    carve(path, &beside(path, "-wal"), &mut |found| {
+        match found {
+            Found::Message { message, row } => pouring.take(*message, row)?,
+            Found::Room(name) => drop(query::room(&conn, &name)?),
+            Found::Damaged => poured.damaged += 1,
+        }
+        Ok::<(), StoreError>(())
+    })?;
+    pouring.flush()?;
+
+    for (room, has_name) in rooms(&conn)? {
+        if !has_name {
+            poured.unnamed += 1;
+            continue;
+        }
+        let judged = mend::judge(&conn, room, own)?;
+        poured.damaged += mend::rewrite(&conn, room, own, &judged)?.aside;
+    }
+    poured.messages = conn.query_row("SELECT count(*) FROM message", [], |row| row.get::<_, i64>(0))?.cast_unsigned();
+    conn.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |_| Ok(()))?;
+    conn.close().map_err(|(_, error)| error)?;
+    File::options().write(true).open(new)?.sync_all()?;
+    Ok(poured)
+}
+
+/// Returns all rooms, and whether each has a name that it can be opened with.
+fn rooms(conn: &Connection) -> Result<Vec<(RoomNo, bool)>, StoreError> {
+    let mut statement = conn.prepare("SELECT no, name FROM room")?;
+    let rooms = statement.query_map([], |row| {
+        let name = row.get_ref(1)?.as_str().ok().map(RoomName::parse);
+        Ok((RoomNo(row.get(0)?), name.is_some_and(|name| name.is_ok())))
+    })?;
+    Ok(rooms.collect::<Result<_, _>>()?)
+}
+
+/// When a message arrived, and whether it was late. `None` if its row could not be read.
+type Arrival = Option<(i64, bool)>;
+
+/// Messages on their way into a history. Of the derived data only the lists of keys are updated, so their rooms must be
+/// judged afterwards.
+struct Pouring<'a> {
+    conn: &'a Connection,
+    own: AuthorId,
+    rooms: BTreeMap<RoomId, RoomNo>,
+    batch: Vec<(RoomNo, Message, Arrival)>,
+    bytes: usize,
+}
+
+impl<'a> Pouring<'a> {
+    fn new(conn: &'a Connection, own: AuthorId) -> Self {
+        Self { conn, own, rooms: BTreeMap::new(), batch: Vec::new(), bytes: 0 }
+    }
+
+    fn take(&mut self, message: Message, row: Arrival) -> Result<(), StoreError> {
+        let room = self.room(message.room())?;
+        self.bytes += message.bytes().len();
+        self.batch.push((room, message, row));
+        if self.bytes >= BATCH { self.flush() } else { Ok(()) }
+    }
+
+    /// Returns the room with this id. Until its name is found, it has a placeholder name that cannot be opened.
+    fn room(&mut self, id: RoomId) -> Result<RoomNo, StoreError> {
+        if let Some(room) = self.rooms.get(&id) {
+            return Ok(*room);
+        }
+        let find = "SELECT no FROM room WHERE id = ?";
+        let no = match self.conn.query_row(find, [id.0], |row| row.get(0)).optional()? {
+            Some(no) => no,
+            None => {
+                let digits: String = id.0.iter().map(|byte| format!("{byte:02x}")).collect();
+                self.conn.execute("INSERT INTO room (name, id) VALUES (?, ?)", params![format!("/{digits}"), id.0])?;
+                self.conn.last_insert_rowid()
+            }
+        };
+        self.rooms.insert(id, RoomNo(no));
+        Ok(RoomNo(no))
+    }
+
+    fn flush(&mut self) -> Result<(), StoreError> {
+        let mut batch = std::mem::take(&mut self.batch);
+        self.bytes = 0;
+        // Of several copies, prefer one whose row could be read.
+        batch.sort_by_key(|(room, message, row)| (*room, message.key(), row.is_none()));
+        let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
+        let now = i64::try_from(now).unwrap_or(0);
+        let tx = self.conn.unchecked_transaction()?;
+        let mut insert = tx.prepare_cached("INSERT OR IGNORE INTO message VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)")?;
+        let mut new: BTreeMap<RoomNo, BTreeSet<Key>> = BTreeMap::new();
+        for (room, message, row) in &batch {
+            let key = message.key();
+            let (arrived, late) = row.unwrap_or((now, false));
+            let is_new = insert.execute(params![
+                room.0,
+                key.time.0.cast_signed(),
+                key.id.0,
+                message.kind(),
+                message.seq().cast_signed(),
+                message.body_at() as i64,
+                message.author() == self.own,
+                arrived,
+                message.bytes(),
+                late,
+            ])?;
+            if is_new > 0 {
+                new.entry(*room).or_default().insert(key);
+            }
+        }
+        drop(insert);
+        for (room, new) in new {
+            // Searches rely on the lists of keys, and may come first.
+            keys::insert(&tx, room, &Vec::from_iter(new))?;
+            // A room without checksums is judged when it is next opened.
+            tx.execute("DELETE FROM sums WHERE room = ?", [room.0])?;
+        }
+        Ok(tx.commit()?)
+    }
+}
+
+impl From<io::Error> for StoreError {
+    fn from(error: io::Error) -> Self {
+        Self::io(Path::new("-"), &error)
+    }
+}

@@ -1,0 +1,86 @@
+//! Reports on the history that have yet to be delivered to the user.
+//!
+//! The invariant: a report is on disk before anything destroys the evidence for it, and it is removed once it was
+//! delivered. So however a start ends, a later one delivers its reports. At worst, a report is delivered twice.
+//!
+//! The file has one sentence per line, without duplicates.
+
+use std::{
+    fs, io,
+    path::{Path, PathBuf},
+};
+
+use super::is_absent;
+use crate::util::durable;
+
+fn note(path: &Path) -> PathBuf {
+    path.with_extension("tell")
+}
+
+/// Adds a report.
+pub(super) fn add(path: &Path, sentence: &str) -> io::Result<()> {
+    let sentence = sentence.lines().collect::<Vec<_>>().join(" ");
+    let mut told = read(path);
+    if told.contains(&sentence) {
+        return Ok(());
+    }
+    told.push(sentence);
+    durable::write(&note(path), (told.join("\n") + "\n").as_bytes())
+}
+
+/// Returns all reports.
+pub(super) fn read(path: &Path) -> Vec<String> {
+    let note = note(path);
+    // A disk may fail just once.
+    match fs::read(&note).or_else(|_| fs::read(&note)) {
+        Ok(bytes) => String::from_utf8_lossy(&bytes).lines().map(str::to_owned).collect(),
+        Err(error) if is_absent(&error) => Vec::new(),
+        Err(error) => vec![format!(
+            "an earlier notice about the history {} cannot be read ({error}): any file moved aside is next to it",
+            path.display()
+        )],
+    }
+}
+
+/// Removes all reports.
+pub(super) fn clear(path: &Path) -> io::Result<()> {
+    durable::remove(&note(path))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_is_to_be_told_is_there_once_until_it_was() {
+        let temp = tempfile::tempdir().unwrap();
+        let path = temp.path().join("history.sqlite3");
+        assert_eq!(read(&path), [""; 0]);
+        for sentence in ["it was\nmoved", "it was gone", "it was\nmoved"] {
+            add(&path, sentence).unwrap();
+        }
+        for _ in 0..2 {
+            assert_eq!(read(&path), ["it was moved", "it was gone"]);
+        }
+        clear(&path).unwrap();
+        assert_eq!(read(&path), [""; 0]);
+        clear(&path).unwrap();
+    }
+
+    /// Reading `/proc/self/mem` at its beginning fails like a broken disk.
+    #[cfg(target_os = "linux")]
+    #[test]
+    fn that_it_cannot_be_read_is_told() {
+        let temp = tempfile::tempdir().unwrap();
+        let path = temp.path().join("history.sqlite3");
+        std::os::unix::fs::symlink("/proc/self/mem", note(&path)).unwrap();
+        add(&path, "it was gone").unwrap();
+        let told = read(&path);
+        assert!(told.len() == 2 && told[0].contains("cannot be read") && told[1] == "it was gone", "{told:?}");
+    }
+
+    #[cfg(not(target_os = "linux"))]
+    #[test]
+    #[ignore = "skipped: needs Linux"]
+    fn that_it_cannot_be_read_is_told() {}
+}

@@ -1,0 +1,56 @@
+//! How long to leave a failing disk alone.
+
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+/// The pause before a failing disk is tested. It doubles with each failure, up to [`MAX_PAUSE`].
+const PAUSE: Duration = Duration::from_secs(1);
+const MAX_PAUSE: Duration = Duration::from_secs(15);
+/// Failures with less than this between them are one spell of trouble.
+const SPELL: Duration = Duration::from_secs(60);
+
+/// How long to leave a failing disk alone. The pauses get longer until the disk has worked for a while.
+#[derive(Debug, Default)]
+pub(crate) struct Backoff {
+    pause: Duration,
+    last: Option<Instant>,
+}
+
+impl Backoff {
+    /// Records a failure. Returns how long to wait before the next test.
+    pub(crate) fn failed(&mut self, now: Instant) -> Duration {
+        self.pause = if self.is_spell(now) { (self.pause * 2).clamp(PAUSE, MAX_PAUSE) } else { PAUSE };
+        self.last = Some(now + self.pause);
+        self.pause
+    }
+
+    /// Whether the disk has failed just before, so that this is still the same spell.
+    pub(crate) fn is_spell(&self, now: Instant) -> bool {
+        self.last.is_some_and(|last| now < last + SPELL)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The times of failures, in seconds, and how long the disk is left alone after each.
+    #[track_caller]
+    fn check(failures: &[u64], expect: &[u64]) {
+        let start = Instant::now();
+        let mut backoff = Backoff::default();
+        let pauses = failures.iter().map(|at| backoff.failed(start + Duration::from_secs(*at)).as_secs());
+        assert_eq!(pauses.collect::<Vec<_>>(), expect, "{failures:?}");
+    }
+
+    #[test]
+    fn a_disk_that_fails_on_is_left_alone_for_longer() {
+        check(&[0, 1, 3, 7, 15, 30, 45], &[1, 2, 4, 8, 15, 15, 15]);
+    }
+
+    #[test]
+    fn a_disk_that_has_worked_for_a_minute_begins_anew() {
+        check(&[0, 60, 62, 125, 200], &[1, 2, 4, 8, 1]);
+    }
+}

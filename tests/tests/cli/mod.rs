@@ -1,0 +1,26 @@
+//! The program without a terminal: commands, options, lines and JSON.
+
+#[cfg(target_os = "linux")]
+mod many_rooms;
+mod receipts;
+
+pub(crate) mod export;
+#[cfg(unix)]
+mod refusals;
+mod rooms;
+
+mod configuring;
+#[cfg(unix)]
+mod leaving;
+
+#[cfg(unix)]
+mod daemon;
+mod input;
+
+#[cfg(unix)]
+mod commands;
+
+#[cfg(not(unix))]
+skipped!("skipped: needs the signals, terminals or sockets of Unix": commands, daemon, leaving, refusals);
+#[cfg(not(target_os = "linux"))]
+skipped!("skipped: needs /proc or LD_PRELOAD of Linux": many_rooms);

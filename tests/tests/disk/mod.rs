@@ -1,0 +1,26 @@
+//! Profiles and histories: who may use them, and what survives kills, power cuts and damage.
+
+#[cfg(unix)]
+mod damage;
+mod verifying;
+
+#[cfg(target_os = "linux")]
+mod failing_disk;
+
+#[cfg(unix)]
+mod profiles;
+mod room_limit;
+
+#[cfg(unix)]
+mod kills;
+
+#[cfg(unix)]
+mod paths;
+
+#[cfg(target_os = "linux")]
+mod power_loss;
+
+#[cfg(not(unix))]
+skipped!("skipped: needs the signals, terminals or sockets of Unix": damage, kills, paths, profiles);
+#[cfg(not(target_os = "linux"))]
+skipped!("skipped: needs /proc or LD_PRELOAD of Linux": failing_disk, power_loss);

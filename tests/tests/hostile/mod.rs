@@ -1,0 +1,260 @@
+//! What the tests of hostile peers have in common.
+
+mod flood;
+
+mod text;
+
+mod discovery;
+
+mod liars;
+
+mod frames;
+
+mod amplifier;
+
+mod sybils;
+
+mod strangers;
+
+mod on_the_wire;
+
+mod streams;
+
+mod listeners;
+
+mod members;
+
+use std::{
+    collections::BTreeMap,
+    net::SocketAddr,
+    sync::{
+        MutexGuard,
+        atomic::{AtomicUsize, Ordering},
+    },
+    thread,
+    time::{Duration, Instant},
+};
+
+use distchat_tests::{Chat, Lan, Machine, gauge, is};
+use tokio::{runtime::Builder, sync::oneshot};
+
+use crate::common::{heavy, pair};
+
+/// How long others may wait for each other's messages, as the 99th percentile.
+pub(crate) const GOAL: Duration = Duration::from_millis(100);
+
+/// How much a node's memory may grow, in bytes, whatever others send.
+pub(crate) const GROWTH: u64 = 10 * 1024 * 1024;
+
+/// Returns where a node listens for TCP: on another interface if it has one, as on a LAN, otherwise on the loopback
+/// interface.
+pub(crate) fn tcp(chat: &Chat) -> SocketAddr {
+    let listen = chat.ready("listen");
+    let addresses = listen.as_array().unwrap().iter().filter_map(|address| address.as_str());
+    let parts = |address: &str| {
+        let mut parts = address.split('/').skip(2);
+        let (ip, protocol, port) = (parts.next()?, parts.next()?, parts.next()?);
+        (protocol == "tcp").then(|| format!("{ip}:{port}").parse().ok()).flatten()
+    };
+    let mut found: Vec<SocketAddr> = addresses.filter_map(parts).collect();
+    found.sort_by_key(|address| address.ip().is_loopback());
+    *found.first().expect("it listens for TCP")
+}
+
+/// Runs what hostile peers do, on a thread of its own, for as long as `work` takes.
+pub(crate) fn meanwhile<T>(hostile: impl Future<Output = ()> + Send, work: impl FnOnce() -> T) -> T {
+    let (stop, stopped) = oneshot::channel();
+    thread::scope(|scope| {
+        // Dropping this ends the hostile thread. That must also happen after a panic, or the scope would wait for ever.
+        let _stop = Stop(stop);
+        scope.spawn(|| until(hostile, stopped));
+        work()
+    })
+}
+
+/// Like [`meanwhile`], but the hostile peers are on a host of a LAN.
+pub(crate) fn meanwhile_on<T>(
+    lan: &Lan,
+    host: usize,
+    hostile: impl Future<Output = ()> + Send,
+    work: impl FnOnce() -> T,
+) -> T {
+    let (stop, stopped) = oneshot::channel();
+    thread::scope(|scope| {
+        let _stop = Stop(stop);
+        scope.spawn(|| lan.on(host, || until(hostile, stopped)));
+        work()
+    })
+}
+
+/// Ends the hostile thread when it is dropped.
+struct Stop(#[expect(dead_code, reason = "it is there to be dropped")] oneshot::Sender<()>);
+
+fn until(hostile: impl Future<Output = ()>, stopped: oneshot::Receiver<()>) {
+    // A single thread, because only this one is in the host's network namespace.
+    Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
+        tokio::select! {
+            () = hostile => {}
+            _ = stopped => {}
+        }
+    });
+}
+
+/// Runs what a hostile peer does to its end.
+pub(crate) fn run<T>(hostile: impl Future<Output = T>) -> T {
+    Builder::new_current_thread().enable_all().build().unwrap().block_on(hostile)
+}
+
+/// A node's memory, to be compared with its peak from then on. So memory that is taken for a moment and given back
+/// counts, too. There can be only one of these for a node at a time.
+pub(crate) struct Memory {
+    pid: u32,
+    before: u64,
+}
+
+impl Memory {
+    pub(crate) fn of(chat: &Chat) -> Self {
+        gauge::forget_peak(chat.pid());
+        Self { pid: chat.pid(), before: gauge::rss(chat.pid()) }
+    }
+
+    /// Checks that since then the memory has at no time been `limit` bytes larger.
+    #[track_caller]
+    pub(crate) fn has_not_grown_by(&self, limit: u64) {
+        let grown = gauge::peak(self.pid).saturating_sub(self.before);
+        eprintln!("from {} KiB it grew by up to {} of {} KiB", self.before / 1024, grown / 1024, limit / 1024);
+        assert!(grown < limit, "from {} KiB it grew by up to {} KiB", self.before / 1024, grown / 1024);
+    }
+
+    /// Checks that the memory is not `limit` bytes larger now, whatever it was in between.
+    #[track_caller]
+    pub(crate) fn is_not_larger_by(&self, limit: u64) {
+        let grown = gauge::rss(self.pid).saturating_sub(self.before);
+        assert!(grown < limit, "from {} KiB it has grown by {} KiB", self.before / 1024, grown / 1024);
+    }
+}
+
+/// Waits until the hostile peers have counted `wanted` of something.
+#[track_caller]
+pub(crate) fn wait_counted(what: &str, counted: &AtomicUsize, wanted: usize) {
+    let deadline = Instant::now() + distchat_tests::PATIENCE;
+    while counted.load(Ordering::Relaxed) < wanted {
+        assert!(Instant::now() < deadline, "{counted:?} {what}, not {wanted}");
+        thread::sleep(Duration::from_millis(10));
+    }
+}
+
+/// Waits until one of the node's own counters has reached `enough`. Returns its value.
+#[track_caller]
+pub(crate) fn wait_counter(chat: &Chat, name: &str, enough: usize) -> u64 {
+    let deadline = Instant::now() + distchat_tests::PATIENCE;
+    loop {
+        let counters = chat.ask("/counters", "counters");
+        match counters[name].as_u64() {
+            Some(count) if count >= enough as u64 => return count,
+            _ => assert!(Instant::now() < deadline, "{name} is not {enough}: {counters}"),
+        }
+        chat.pause(chat.mark(), Duration::from_millis(100));
+    }
+}
+
+/// Two chats that talk in a room on one machine, while no other heavy test runs, and Ann's memory before anything
+/// hostile begins.
+pub(crate) struct Scene {
+    pub(crate) _alone: MutexGuard<'static, ()>,
+    pub(crate) _machine: Machine,
+    pub(crate) ann: Chat,
+    pub(crate) bob: Chat,
+    /// Where Ann listens.
+    pub(crate) node: SocketAddr,
+    /// Ann's memory.
+    pub(crate) memory: Memory,
+}
+
+impl Scene {
+    pub(crate) fn begin() -> Self {
+        let alone = heavy();
+        let machine = Machine::loopback();
+        let (ann, bob) = pair(&machine, &["general"]);
+        warm_up(&bob, &ann);
+        let (node, memory) = (tcp(&ann), Memory::of(&ann));
+        Self { _alone: alone, _machine: machine, ann, bob, node, memory }
+    }
+}
+
+/// Lets one chat say something to the other, so that memory that is needed only once has been taken.
+pub(crate) fn warm_up(one: &Chat, other: &Chat) {
+    for n in 0..50 {
+        one.say_and_wait(&format!("{n} to warm up"));
+    }
+    other.wait_text("49 to warm up");
+}
+
+/// Lets one chat say `count` things, 200 a second, and waits until the other has received them all.
+pub(crate) fn talk(from: &Chat, to: &Chat, topic: &str, count: usize) {
+    let mark = to.mark();
+    thread::scope(|scope| {
+        scope.spawn(|| {
+            for n in 0..count {
+                thread::sleep(Duration::from_millis(5));
+                from.say(&format!("{topic} {n}"));
+            }
+        });
+        let mut heard = 0;
+        to.wait_from(mark, "all that is said", distchat_tests::PATIENCE, |event| {
+            heard += usize::from(event["text"].as_str().is_some_and(|text| text.starts_with(topic)));
+            heard == count
+        });
+    });
+}
+
+/// How long each message takes from when it is due, 200 a second, until the other chat shows it.
+pub(crate) struct Waits(Vec<Duration>);
+
+impl Waits {
+    pub(crate) fn between(from: &Chat, to: &Chat, topic: &str, count: usize) -> Self {
+        let mark = to.mark();
+        let start = Instant::now();
+        let due = |n: usize| start + Duration::from_millis(5) * u32::try_from(n).unwrap();
+        let mut heard = BTreeMap::new();
+        thread::scope(|scope| {
+            scope.spawn(|| {
+                for n in 0..count {
+                    thread::sleep(due(n).saturating_duration_since(Instant::now()));
+                    from.say(&format!("{topic} {n}"));
+                }
+            });
+            to.wait_from(mark, "all that is said", 2 * distchat_tests::PATIENCE, |event| {
+                let number = event["text"].as_str().and_then(|text| text.strip_prefix(topic)?.trim().parse().ok());
+                if let Some(number) = number.filter(|_| is(event, "message")) {
+                    heard.entry(number).or_insert_with(|| due(number).elapsed());
+                }
+                heard.len() == count
+            });
+        });
+        let mut all: Vec<Duration> = heard.into_values().collect();
+        all.sort_unstable();
+        Self(all)
+    }
+
+    /// Returns the given percentile.
+    fn at(&self, percent: usize) -> Duration {
+        self.0[(self.0.len() * percent / 100).min(self.0.len() - 1)]
+    }
+
+    /// Returns the 99th percentile, and prints it with others.
+    pub(crate) fn p99(&self, what: &str) -> Duration {
+        let [p50, p99, longest] = [50, 99, 100].map(|percent| self.at(percent));
+        eprintln!("{what}: p50 {p50:.1?}, p99 {p99:.1?}, longest {longest:.1?}");
+        p99
+    }
+}
+
+/// Waits until both hold the same messages.
+pub(crate) fn agree(one: &Chat, other: &Chat) {
+    let deadline = Instant::now() + distchat_tests::PATIENCE;
+    while one.fingerprint() != other.fingerprint() {
+        assert!(Instant::now() < deadline, "{:?} and {:?}", one.fingerprint(), other.fingerprint());
+        one.pause(one.mark(), Duration::from_millis(300));
+    }
+}

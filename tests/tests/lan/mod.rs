@@ -1,0 +1,30 @@
+//! Nodes on a virtual LAN: how they meet, and what they do when the network fails.
+
+#[cfg(unix)]
+mod doctor;
+
+#[cfg(unix)]
+mod addresses;
+
+#[cfg(unix)]
+mod network_changes;
+
+mod chat;
+#[cfg(unix)]
+mod clocks;
+mod discovery;
+mod itself;
+mod slow_link;
+mod wrong_clocks;
+
+#[cfg(unix)]
+mod identity;
+
+#[cfg(unix)]
+mod routed;
+
+#[cfg(unix)]
+mod faults;
+
+#[cfg(not(unix))]
+skipped!("skipped: needs the signals, terminals or sockets of Unix": addresses, clocks, doctor, faults, identity, network_changes, routed);

@@ -1,0 +1,5 @@
+//! The structure and the documents of the project.
+
+mod documented;
+mod layering;
+mod security;

@@ -1,0 +1,42 @@
+//! Every claim in SECURITY.md names tests, and all of these exist.
+
+use std::{collections::BTreeSet, fs, path::PathBuf};
+
+use distchat_tests::binary::workspace;
+
+/// Returns the file and the name of a test. SECURITY.md names tests by a path, or by a module of these tests.
+fn source(test: &str) -> (PathBuf, &str) {
+    match test.rsplit_once("::") {
+        Some((path, name)) if path.contains('/') => (workspace().join(path), name),
+        Some((module, name)) => {
+            let path = workspace().join("tests/tests").join(module.replace("::", "/"));
+            (if path.is_dir() { path.join("mod.rs") } else { path.with_extension("rs") }, name)
+        }
+        None => panic!("{test} names no test"),
+    }
+}
+
+#[test]
+fn every_claim_names_a_test_that_exists() {
+    let text = fs::read_to_string(workspace().join("SECURITY.md")).unwrap();
+    let (_, table) = text.split_once("| Claim | Held by |").expect("it has a table of claims");
+    let rows = table.lines().skip(2).take_while(|line| line.starts_with('|'));
+    let mut claims = BTreeSet::new();
+    for row in rows {
+        let [_, claim, tests, _] = row.split(" | ").flat_map(|part| part.split('|')).collect::<Vec<_>>()[..] else {
+            panic!("not a claim and its tests: {row}")
+        };
+        assert!(claims.insert(claim.trim().to_owned()), "claimed twice: {claim}");
+        let named: Vec<&str> = tests.split('`').skip(1).step_by(2).collect();
+        assert!(!named.is_empty(), "nothing holds this: {row}");
+        for test in named {
+            let (path, name) = source(test);
+            let source = fs::read_to_string(&path).unwrap_or_default();
+            let is_test = source
+                .split_once(&format!("fn {name}("))
+                .is_some_and(|(before, _)| before.contains("#[test]") || before.contains("#[tokio::test"));
+            assert!(is_test, "{claim}: there is no test {test} in {}", path.display());
+        }
+    }
+    assert!(claims.len() > 30, "{}", claims.len());
+}

@@ -1,0 +1,156 @@
+//! What release 0.4 wrote and answered, from `data/release-0.4`, against this build.
+
+use std::{
+    fs,
+    io::{BufRead, BufReader, Write},
+    mem::discriminant,
+    os::unix::{fs::PermissionsExt, net::UnixStream},
+    path::PathBuf,
+};
+
+use distchat_tests::{Key, Launch, Machine, PATIENCE, binary::workspace, is_room};
+use serde_json::{Value, json};
+
+use crate::tui::{SIZE, sit, wait_room, wait_typed};
+
+fn fixture(name: &str) -> PathBuf {
+    workspace().join("tests/data/release-0.4").join(name)
+}
+
+fn read(name: &str) -> String {
+    fs::read_to_string(fixture(name)).unwrap()
+}
+
+fn parse(line: &str) -> Value {
+    serde_json::from_str(line).unwrap()
+}
+
+/// Returns a copy of the released profile.
+fn profile() -> Launch {
+    let launch = Machine::loopback().chat("ann").options(["--linger", "0"]);
+    let directory = launch.profile_dir();
+    fs::create_dir(&directory).unwrap();
+    for private in directory.ancestors().take(2) {
+        fs::set_permissions(private, PermissionsExt::from_mode(0o700)).unwrap();
+    }
+    for file in fs::read_dir(fixture("profile")).unwrap().map(Result::unwrap) {
+        let copy = directory.join(file.file_name());
+        fs::copy(file.path(), &copy).unwrap();
+        fs::set_permissions(copy, PermissionsExt::from_mode(0o600)).unwrap();
+    }
+    launch
+}
+
+#[track_caller]
+fn output(launch: &Launch, command: &[&str]) -> Value {
+    let finished = launch.clone().options(command).run(b"");
+    assert_eq!(finished.code, Some(0), "{command:?}: {finished:?}");
+    finished.stdout.iter().map(|line| parse(line)).collect()
+}
+
+/// Whether `now` says all that `then` said. Objects may have gained fields. Of `varying` fields only the type counts.
+fn covers(now: &Value, then: &Value, varying: &[&str], exact: bool) -> bool {
+    match (now, then) {
+        (Value::Object(now), Value::Object(then)) => then.iter().all(|(name, then)| {
+            now.get(name).is_some_and(|now| covers(now, then, varying, !varying.contains(&name.as_str())))
+        }),
+        (Value::Array(now), Value::Array(then)) => {
+            now.len() == then.len() && now.iter().zip(then).all(|(now, then)| covers(now, then, varying, exact))
+        }
+        _ if exact => now == then,
+        _ => discriminant(now) == discriminant(then),
+    }
+}
+
+#[track_caller]
+fn assert_covers(now: &Value, then: &Value, varying: &[&str]) {
+    assert!(covers(now, then, varying, true), "\n now: {now}\nthen: {then}");
+}
+
+#[test]
+fn profile_opens_whole() {
+    let ann = profile();
+    for (room, file) in [("general", "general.jsonl"), ("küche", "kitchen.jsonl")] {
+        assert_covers(&output(&ann, &["history", room]), &read(file).lines().map(parse).collect(), &[]);
+    }
+    assert_covers(&output(&ann, &["search", "kettle"]), &json!([{"messages": [{"text": "kettle is on"}]}]), &[]);
+    output(&ann, &["verify"]);
+
+    let history = rusqlite::Connection::open(ann.profile_dir().join("history.sqlite3")).unwrap();
+    let mut view = history.prepare("SELECT * FROM chat").unwrap();
+    let columns: Vec<String> = view.column_names().map(str::to_owned).collect();
+    let rows = view.query_map([], |row| {
+        Ok(columns.iter().map(|name| (name, row.get_unwrap::<_, String>(name.as_str()))).collect::<Value>())
+    });
+    assert_covers(&rows.unwrap().map(Result::unwrap).collect(), &parse(&read("chat-view.json")), &[]);
+}
+
+#[test]
+fn export_imports_whole() {
+    let bob = Machine::loopback().chat("bob").options(["--linger", "0"]);
+    output(&bob, &["import", fixture("general.bundle").to_str().unwrap()]);
+    assert_covers(
+        &output(&bob, &["history", "general"]),
+        &read("general.jsonl").lines().map(parse).collect(),
+        &["own"],
+    );
+    assert_eq!(bob.room("general").start().fingerprint(), profile().room("general").start().fingerprint());
+}
+
+#[test]
+fn chat_state_restores_room_draft_and_input_history() {
+    let ann = sit(profile(), SIZE);
+    wait_room(&ann, "general");
+    wait_typed(&ann, "a draft");
+    ann.key(Key::Up);
+    wait_typed(&ann, "typed before");
+}
+
+#[test]
+fn config_file_sets_the_same_options() {
+    let launch = Machine::loopback().chat("ann").plain().options(["config", "--config"]);
+    let shown = launch.options([fixture("config.toml")]).run(b"");
+    let file = read("config.toml");
+    let options: Vec<&str> = file.lines().filter_map(|line| line.strip_suffix("# flag")).collect();
+    assert_eq!(options.len(), 7);
+    for option in options {
+        assert!(shown.stdout.iter().any(|line| line.starts_with(option)), "{option}: {shown:?}");
+    }
+}
+
+#[test]
+fn socket_dialogue_replays() {
+    let daemon = profile().options(["daemon"]).room("general").start();
+    daemon.wait_for("the room", PATIENCE, |event| is_room(event, "general", "open"));
+    let socket = UnixStream::connect(daemon.launch().profile_dir().join("socket")).unwrap();
+    socket.set_read_timeout(Some(PATIENCE)).unwrap();
+    let mut lines = BufReader::new(&socket).lines().map(|line| parse(&line.unwrap()));
+    // A problem's `message` is for people.
+    let mut varying = vec!["version", "pid", "directory", "peer_id", "listen", "horizon", "message"];
+    // Events and answers may overtake each other.
+    let mut unmatched: Vec<Value> = Vec::new();
+    for line in read("socket.txt").lines() {
+        let then = parse(&line[2..]);
+        if line.starts_with('>') {
+            writeln!(&socket, "{}", &line[2..]).unwrap();
+            if then["do"] == "watch" {
+                // The rest of the dialogue writes messages, which have today's time.
+                varying.extend(["id", "key", "time", "from", "fingerprint"]);
+            }
+            continue;
+        }
+        if then["bye"].is_number() {
+            daemon.sigterm();
+        }
+        eprintln!("waiting for {then}");
+        let matches = |now: &Value| now["id"] == then["id"] && covers(now, &then, &varying, true);
+        while unmatched.extract_if(.., |now| matches(now)).next().is_none() {
+            let now = lines.next().expect("the node goes on");
+            eprintln!("received {now}");
+            if now["id"].is_number() && now["id"] == then["id"] {
+                assert_covers(&now, &then, &varying);
+            }
+            unmatched.push(now);
+        }
+    }
+}

@@ -1,0 +1,11 @@
+//! Compatibility with release 0.4 and with other builds.
+
+mod api;
+#[cfg(unix)]
+mod other_build;
+
+#[cfg(unix)]
+mod files;
+
+#[cfg(not(unix))]
+skipped!("skipped: needs the signals, terminals or sockets of Unix": files, other_build);

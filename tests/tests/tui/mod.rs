@@ -1,0 +1,113 @@
+//! What the tests of the full-screen chat have in common. Each `chat_screen_*` module has one subject. All of them run
+//! the real program on a terminal of its own, and wait for what a user would see.
+
+mod commands;
+
+mod terminal;
+
+mod rooms;
+
+mod hostile;
+
+mod long;
+
+mod memory;
+
+mod leaving;
+
+mod status;
+
+mod typing;
+
+mod late;
+
+mod sizes;
+
+mod names;
+
+mod options;
+
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use distchat_tests::{Chat, Key, Launch, Screen, Signal, Terminal};
+
+pub(crate) const SIZE: (u16, u16) = (80, 24);
+
+/// Starts the chat on a terminal, and waits until it shows the first room and its messages.
+pub(crate) fn sit(launch: Launch, size: (u16, u16)) -> Terminal {
+    let terminal = Terminal::start(launch, size);
+    terminal.wait("the first room", |screen| in_a_room(screen) && !screen.contains("…"));
+    terminal
+}
+
+/// Returns whether a room is shown, and the node knows its state.
+fn in_a_room(screen: &Screen) -> bool {
+    screen.row(0).len() > 1 && (bar(screen).contains("alone") || bar(screen).contains("in sync"))
+}
+
+/// Returns the status bar, if the input takes one row.
+pub(crate) fn bar(screen: &Screen) -> String {
+    screen.row(screen.size().1 - 2)
+}
+
+/// Returns the text in the input, if it takes one row.
+pub(crate) fn typed(screen: &Screen) -> String {
+    screen.row(screen.size().1 - 1).trim_start_matches('›').trim().to_owned()
+}
+
+/// Returns the rows between the two bars.
+pub(crate) fn transcript(screen: &Screen) -> Vec<String> {
+    let rows = screen.rows();
+    rows[1..rows.len() - 2].to_vec()
+}
+
+/// Types a line and presses Enter.
+pub(crate) fn enter(terminal: &Terminal, line: &str) {
+    terminal.type_text(line);
+    terminal.key(Key::Enter);
+}
+
+/// Waits until the input contains exactly this line.
+pub(crate) fn wait_typed(terminal: &Terminal, line: &str) -> Screen {
+    terminal.wait(&format!("{line:?} being typed"), |screen| typed(screen) == line)
+}
+
+/// Waits until this room is shown.
+pub(crate) fn wait_room(terminal: &Terminal, room: &str) -> Screen {
+    terminal.wait(&format!("the room {room}"), |screen| screen.row(0).split_whitespace().next() == Some(room))
+}
+
+/// Waits until this text is no longer on the screen.
+pub(crate) fn wait_gone(terminal: &Terminal, text: &str) -> Screen {
+    terminal.wait(&format!("{text:?} gone"), |screen| !screen.contains(text))
+}
+
+/// Waits until a peer is connected and both hold the same messages.
+pub(crate) fn wait_company(terminal: &Terminal) -> Screen {
+    terminal.wait("somebody else", |screen| bar(screen).contains("1 peer · in sync"))
+}
+
+/// Ends the chat with SIGTERM, whatever is in its input.
+pub(crate) fn stop(terminal: &mut Terminal) {
+    terminal.signal(Signal::TERM);
+    assert_eq!(terminal.wait_exit(), Some(0), "{}", terminal.screen());
+    terminal.assert_restored();
+}
+
+/// Gives a profile a history. When this returns, all of it is stored, and nobody else has it.
+pub(crate) fn write_down(launch: Launch, lines: impl IntoIterator<Item = String>) {
+    let input: String = lines.into_iter().map(|line| line + "\n").collect();
+    let finished = launch.options(["--linger", "0"]).run(input.as_bytes());
+    assert_eq!(finished.code, Some(0), "{:?}", finished.stderr);
+}
+
+/// Says something. When this returns, the message is stored, and anything said elsewhere from then on is newer.
+pub(crate) fn say_before_others(chat: &Chat, text: &str) {
+    chat.say_and_wait(text);
+    let millis = || SystemTime::now().duration_since(UNIX_EPOCH).expect("it is later than 1970").as_millis();
+    let said = millis();
+    while millis() == said {
+        // This takes less than a millisecond.
+        std::thread::yield_now();
+    }
+}

@@ -1,0 +1,57 @@
+//! How the chat tells users apart whose names are the same or look alike.
+
+use distchat_tests::{Chat, Machine, Terminal};
+
+use super::{SIZE, enter, sit, wait_company};
+
+/// Ann, called ana, at a terminal, and another user with the given name. Both have said something.
+fn meet(other: &str) -> (Terminal, Chat) {
+    let machine = Machine::loopback();
+    let ann = sit(machine.chat("one").nick("ana").options(["--memory"]), SIZE);
+    let bob = machine.chat("two").nick(other).options(["--memory"]).start();
+    wait_company(&ann);
+    enter(&ann, "I am ana");
+    bob.wait_text("I am ana");
+    bob.say("no, I am");
+    ann.wait_text("no, I am");
+    (ann, bob)
+}
+
+#[test]
+fn two_of_one_name_are_told_apart_by_their_keys() {
+    let (ann, bob) = meet("ana");
+    let hers = bob.wait_text("I am ana").author;
+    for (author, text) in [(bob.author(), "no, I am"), (hers, "I am ana")] {
+        let name = format!("ana·{} │ {text}", &author[..8]);
+        ann.wait_text(&name);
+    }
+}
+
+#[test]
+fn a_name_that_looks_like_another_is_marked() {
+    // The first letter is a Cyrillic one.
+    let other = "\u{430}na";
+    let (ann, bob) = meet(other);
+    ann.wait_text(&format!("≈{other}·{} │ no, I am", &bob.author()[..8]));
+    // Only the reader can know which of the two is genuine, so both are marked.
+    ann.wait("the other one, too", |screen| screen.contains("≈ana·"));
+    bob.send("/nick carla");
+    bob.say("then I am carla");
+    ann.wait_text("carla·");
+    bob.say("from now on");
+    let screen = ann.wait_text("from now on");
+    assert!(!screen.contains("≈carla"), "{screen}");
+}
+
+#[test]
+fn whoever_has_no_name_is_told_how_to_get_one() {
+    // Only the default profile has no name.
+    let ann = sit(Machine::loopback().chat("default").options(["--memory"]), SIZE);
+    let screen = ann.wait_text("/nick NAME changes that, F1 shows help");
+    enter(&ann, "who am I?");
+    let after = ann.wait_text("│ who am I?");
+    let (_, row) = screen.find("you appear as").expect("it is in the same sentence");
+    let name = screen.row(row).split("you appear as ").nth(1).and_then(|rest| rest.get(..8)).unwrap().to_owned();
+    assert!(after.contains(&format!("{name} │ who am I?")), "{screen}{after}");
+    assert!(!after.contains("/nick"), "{after}");
+}
