@@ -6,3 +6,4 @@ pub(crate) mod durable;
 pub(crate) mod private;
 pub mod restart;
 pub(crate) mod time;
+pub(crate) mod token_bucket;

@@ -18,15 +18,13 @@ use std::{
 
 use distchat_crdt::AuthorId;
 
-use super::{
-    author_rates::{AUTHOR, AuthorRates, Speaker},
-    read_limit::{Rate, Share},
-};
+use super::author_rates::{AUTHOR, AuthorRates, Speaker};
+use crate::util::token_bucket::{Rate, TokenBucket};
 
 /// The fixed cost of a frame, in addition to its bytes.
 const COST: u64 = 512;
 /// The limit for all authors together.
-const ALL: Rate = Rate { bytes: 12 * 1024 * 1024, burst: 4 * 1024 * 1024 };
+const ALL: Rate = Rate { per_second: 12 * 1024 * 1024, burst: 4 * 1024 * 1024 };
 /// How many eighths of its own author's share a node publishes. It is less than others accept, because their clocks differ.
 const OWN: u64 = 7;
 /// While many authors are connected, each may have an equal part of the total, times this factor, because not all talk at
@@ -40,9 +38,9 @@ const AUTHOR_AT: Range<usize> = 38..70;
 /// What is left of each limit.
 #[derive(Debug)]
 pub(super) struct AuthorLimits {
-    authors: BTreeMap<AuthorId, Share>,
-    all: Share,
-    own: Share,
+    authors: BTreeMap<AuthorId, TokenBucket>,
+    all: TokenBucket,
+    own: TokenBucket,
     /// The authors of connected peers.
     here: BTreeSet<AuthorId>,
     loudness: AuthorRates,
@@ -53,8 +51,8 @@ impl AuthorLimits {
         let (authors, here) = (BTreeMap::new(), BTreeSet::new());
         Self {
             authors,
-            all: Share::full(ALL, now),
-            own: Share::full(AUTHOR, now),
+            all: TokenBucket::full(ALL, now),
+            own: TokenBucket::full(AUTHOR, now),
             here,
             loudness: AuthorRates::new(now),
         }
@@ -74,8 +72,9 @@ impl AuthorLimits {
         match self.authors.get_mut(author) {
             None => !all_spent || self.here.contains(author),
             Some(share) => {
-                share.rate = rate;
-                share.wait(now).is_none() && (!all_spent || (self.here.contains(author) && share.is_hardly_used()))
+                share.set_rate(rate);
+                share.wait(now).is_none()
+                    && (!all_spent || (self.here.contains(author) && share.left(now) > share.burst() / 4 * 3))
             }
         }
     }
@@ -92,13 +91,13 @@ impl AuthorLimits {
         }
         self.loudness.count(now, Some(author), cost);
         let rate = self.rate(now, Some(author));
-        self.authors.entry(author).or_insert_with(|| Share::full(rate, now)).spend(now, cost);
+        self.authors.entry(author).or_insert_with(|| TokenBucket::full(rate, now)).spend(now, cost);
     }
 
     /// How long to wait until a frame of this node's author may be published. `None` if it may be now.
     pub(super) fn publishes_in(&mut self, now: Instant) -> Option<Duration> {
-        let Rate { bytes, burst } = self.rate(now, None);
-        self.own.rate = Rate { bytes: bytes * OWN / 8, burst: burst * OWN / 8 };
+        let Rate { per_second, burst } = self.rate(now, None);
+        self.own.set_rate(Rate { per_second: per_second * OWN / 8, burst: burst * OWN / 8 });
         self.own.wait(now)
     }
 
@@ -110,20 +109,20 @@ impl AuthorLimits {
     }
 
     fn rate(&mut self, now: Instant, speaker: Speaker) -> Rate {
-        let part = EQUAL_PARTS * ALL.bytes / (self.here.len() as u64).max(1);
-        let Rate { bytes, burst } = self.loudness.rate(now, speaker);
-        Rate { bytes: part.min(bytes), burst }
+        let part = EQUAL_PARTS * ALL.per_second / (self.here.len() as u64).max(1);
+        let Rate { per_second, burst } = self.loudness.rate(now, speaker);
+        Rate { per_second: part.min(per_second), burst }
     }
 }
 
 /// Compares what a peer sends of its own author with the most that a node ever publishes, which is less than an author who
 /// talks alone may say.
 #[derive(Debug)]
-pub(super) struct OwnWords(Share);
+pub(super) struct OwnWords(TokenBucket);
 
 impl OwnWords {
     pub(super) fn new(now: Instant) -> Self {
-        Self(Share::full(AUTHOR, now))
+        Self(TokenBucket::full(AUTHOR, now))
     }
 
     /// Accounts for a frame of this many bytes. Returns whether the peer had already sent more than any node publishes.
@@ -200,7 +199,7 @@ mod tests {
 
     #[test]
     fn nobody_is_much_louder_than_the_next_one() {
-        for (other, rate) in [(0, AUTHOR.bytes), (100, AMONG_OTHERS), (10_000, LOUDER * 100 * (10_000 + COST))] {
+        for (other, rate) in [(0, AUTHOR.per_second), (100, AMONG_OTHERS), (10_000, LOUDER * 100 * (10_000 + COST))] {
             let said = said_in_ten_seconds(other);
             assert!(said.abs_diff(10 * rate) < 3 * AUTHOR.burst, "{other}: {said} and not {}", 10 * rate);
         }

@@ -11,10 +11,11 @@ use std::{
 
 use distchat_crdt::AuthorId;
 
-use super::{author_limits::MAX_AUTHORS, read_limit::Rate};
+use super::author_limits::MAX_AUTHORS;
+use crate::util::token_bucket::Rate;
 
 /// The limit for an author who talks alone.
-pub(super) const AUTHOR: Rate = Rate { bytes: 6 * 1024 * 1024, burst: 1024 * 1024 };
+pub(super) const AUTHOR: Rate = Rate { per_second: 6 * 1024 * 1024, burst: 1024 * 1024 };
 /// The limit for an author while others talk: at least this many bytes a second, or this many times the rate of the loudest
 /// other author.
 pub(super) const AMONG_OTHERS: u64 = 1024 * 1024;
@@ -81,10 +82,10 @@ impl AuthorRates {
         match self.of_others(now, speaker) {
             0 => AUTHOR,
             others => {
-                let bytes = AUTHOR.bytes.min(AMONG_OTHERS.max(LOUDER * others));
+                let bytes = AUTHOR.per_second.min(AMONG_OTHERS.max(LOUDER * others));
                 // The others may have to wait for a burst, so it is no more than this speaker may say in a quarter of a
                 // second.
-                Rate { bytes, burst: AUTHOR.burst.min(bytes / 4) }
+                Rate { per_second: bytes, burst: AUTHOR.burst.min(bytes / 4) }
             }
         }
     }

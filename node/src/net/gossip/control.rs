@@ -17,10 +17,8 @@ use std::{
     time::Instant,
 };
 
-use super::{
-    chunks::size,
-    read_limit::{Rate, Share},
-};
+use super::chunks::size;
+use crate::util::token_bucket::{Rate, TokenBucket};
 
 /// How many control messages of a frame are processed.
 const MOST: usize = 4;
@@ -29,17 +27,17 @@ const LONGEST: u64 = 128;
 
 /// How many PRUNEs of all peers together are processed at once, and how many a second after that. Two nodes in thousands of
 /// rooms may send each other as many.
-const PRUNES: Rate = Rate { bytes: 8, burst: 32 * 1024 };
+const PRUNES: Rate = Rate { per_second: 8, burst: 32 * 1024 };
 
 /// Drops what gossipsub should not process.
 #[derive(Debug)]
 pub(super) struct Control {
-    prunes: Share,
+    prunes: TokenBucket,
 }
 
 impl Control {
     pub(super) fn new(now: Instant) -> Self {
-        Self { prunes: Share::full(PRUNES, now) }
+        Self { prunes: TokenBucket::full(PRUNES, now) }
     }
 
     /// Returns how many messages were dropped.
@@ -47,14 +45,7 @@ impl Control {
         let before = messages.len();
         messages.truncate(MOST);
         messages.retain(|message| size(message) <= LONGEST && !is_one_of(message, &["IHave", "IWant"]));
-        messages.retain(|message| {
-            if !is_one_of(message, &["Prune"]) {
-                return true;
-            }
-            let may = self.prunes.left(now) > 0;
-            self.prunes.spend(now, u64::from(may));
-            may
-        });
+        messages.retain(|message| !is_one_of(message, &["Prune"]) || self.prunes.take(now));
         before - messages.len()
     }
 }

@@ -12,120 +12,86 @@ use std::{
     time::{Duration, Instant},
 };
 
+use crate::util::token_bucket::{Rate, TokenBucket};
+
 /// The fixed cost of a frame, in addition to its bytes, for hashing, lookups and announcements.
 pub(super) const COST: u64 = 2 * 1024;
 /// The additional cost of a frame that was not worth forwarding.
 pub(super) const USELESS: u64 = 4 * 1024;
 /// The limit for a peer that has entered a room. It is much more than a node publishes, and forwards of what it accepts
 /// itself (see [`super::author_limits`]).
-const MEMBER: Rate = Rate { bytes: 24 * 1024 * 1024, burst: 48 * 1024 * 1024 };
+const MEMBER: Rate = Rate { per_second: 24 * 1024 * 1024, burst: 48 * 1024 * 1024 };
 /// The limit for a peer that has not. A new peer sends its topics, and gossip until it has entered.
-const STRANGER: Rate = Rate { bytes: 256 * 1024, burst: 2 * 1024 * 1024 };
+const STRANGER: Rate = Rate { per_second: 256 * 1024, burst: 2 * 1024 * 1024 };
 /// The limit for all of the latter together.
-const STRANGERS: Rate = Rate { bytes: 2 * 1024 * 1024, burst: 16 * 1024 * 1024 };
+const STRANGERS: Rate = Rate { per_second: 2 * 1024 * 1024, burst: 16 * 1024 * 1024 };
 /// A peer that has used more than half of its share for this long is neither new nor merely sending a lot at once.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// A rate limit: this many bytes a second, and this many at once.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Rate {
-    pub(super) bytes: u64,
-    pub(super) burst: u64,
-}
-
-/// What is left of a rate limit. It may go below zero, because the cost of a frame is known only after it has been read.
-#[derive(Debug)]
-pub(super) struct Share {
-    pub(super) rate: Rate,
-    left: i64,
-    at: Instant,
-    /// Since when less than half has been left.
-    low_since: Option<Instant>,
-}
-
-impl Share {
-    pub(super) fn full(rate: Rate, now: Instant) -> Self {
-        Self { rate, left: rate.burst as i64, at: now, low_since: None }
-    }
-
-    fn fill(&mut self, now: Instant) {
-        let passed = now.saturating_duration_since(self.at).min(Duration::from_secs(60));
-        let gained = (passed.as_micros() * u128::from(self.rate.bytes) / 1_000_000) as i64;
-        if gained > 0 {
-            self.left = self.left.saturating_add(gained).min(self.rate.burst as i64);
-            self.at = now;
-        }
-        if self.left >= self.rate.burst as i64 / 2 {
-            self.low_since = None;
-        }
-    }
-
-    pub(super) fn spend(&mut self, now: Instant, bytes: u64) {
-        self.fill(now);
-        // The debt is limited to the burst. Otherwise a single frame would block the following ones for too long.
-        self.left = self.left.saturating_sub(bytes as i64).max(-(self.rate.burst as i64));
-        if self.left < self.rate.burst as i64 / 2 {
-            self.low_since.get_or_insert(now);
-        }
-    }
-
-    /// Returns what is left.
-    pub(super) fn left(&mut self, now: Instant) -> i64 {
-        self.fill(now);
-        self.left
-    }
-
-    /// Whether more than three quarters are left.
-    pub(super) fn is_hardly_used(&self) -> bool {
-        self.left > self.rate.burst as i64 / 4 * 3
-    }
-
-    /// How long to wait until something is left. `None` if something is left now.
-    pub(super) fn wait(&mut self, now: Instant) -> Option<Duration> {
-        self.fill(now);
-        let debt = u64::try_from(-self.left).ok()?;
-        Some(Duration::from_micros((debt * 1_000_000).div_ceil(self.rate.bytes).max(1000)))
-    }
-}
-
 /// The limit that all peers without a room have in common.
 #[derive(Clone, Debug)]
-pub(super) struct Strangers(Arc<Mutex<Share>>);
+pub(super) struct Strangers(Arc<Mutex<TokenBucket>>);
 
 impl Strangers {
     pub(super) fn new(now: Instant) -> Self {
-        Self(Arc::new(Mutex::new(Share::full(STRANGERS, now))))
+        Self(Arc::new(Mutex::new(TokenBucket::full(STRANGERS, now))))
+    }
+}
+
+/// A limit, and since when less than half of it has been left.
+#[derive(Debug)]
+struct Blame {
+    bucket: TokenBucket,
+    low_since: Option<Instant>,
+}
+
+impl Blame {
+    fn new(rate: Rate, now: Instant) -> Self {
+        Self { bucket: TokenBucket::full(rate, now), low_since: None }
+    }
+
+    fn spend(&mut self, now: Instant, bytes: u64) {
+        let since = self.low_since(now);
+        self.bucket.spend(now, bytes);
+        self.low_since = since.or(Some(now));
+        self.low_since(now);
+    }
+
+    fn low_since(&mut self, now: Instant) -> Option<Instant> {
+        let is_low = self.bucket.left(now) < self.bucket.burst() / 2;
+        self.low_since = self.low_since.filter(|_| is_low);
+        self.low_since
     }
 }
 
 /// The read limit of one connection.
 #[derive(Debug)]
 pub(super) struct ReadLimit {
-    own: Mutex<Share>,
+    own: Mutex<TokenBucket>,
     /// What is left of the same share if only that is counted for which the peer is to blame. A room member may forward what
     /// is new to it, but not to this node.
-    blame: Mutex<Share>,
+    blame: Mutex<Blame>,
     member: AtomicBool,
     ended: AtomicBool,
     strangers: Strangers,
 }
 
 /// Nothing panics while the lock is held, and the numbers would be valid in any case.
-fn locked(share: &Mutex<Share>) -> std::sync::MutexGuard<'_, Share> {
+fn locked<T>(share: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
     share.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl ReadLimit {
     pub(super) fn new(now: Instant, strangers: Strangers) -> Self {
-        let [own, blame] = [(); 2].map(|()| Mutex::new(Share::full(STRANGER, now)));
+        let (own, blame) = (Mutex::new(TokenBucket::full(STRANGER, now)), Mutex::new(Blame::new(STRANGER, now)));
         Self { own, blame, member: AtomicBool::new(false), ended: AtomicBool::new(false), strangers }
     }
 
     /// Notes that the peer has entered a room.
     pub(super) fn is_member(&self, now: Instant) {
         if !self.member.swap(true, Ordering::Relaxed) {
-            *locked(&self.own) = Share::full(MEMBER, now);
-            *locked(&self.blame) = Share::full(MEMBER, now);
+            *locked(&self.own) = TokenBucket::full(MEMBER, now);
+            *locked(&self.blame) = Blame::new(MEMBER, now);
         }
     }
 
@@ -163,9 +129,7 @@ impl ReadLimit {
 
     /// Whether the peer keeps sending more than its share although it is read slowly.
     pub(super) fn floods(&self, now: Instant) -> bool {
-        let mut blame = locked(&self.blame);
-        blame.fill(now);
-        blame.low_since.is_some_and(|since| now.saturating_duration_since(since) >= PATIENCE)
+        locked(&self.blame).low_since(now).is_some_and(|since| now.saturating_duration_since(since) >= PATIENCE)
     }
 }
 
@@ -195,10 +159,10 @@ mod tests {
         let now = Instant::now();
         let pace = ReadLimit::new(now, Strangers::new(now));
         let frame = 1024;
-        let expected = (STRANGER.burst + 10 * STRANGER.bytes) / (COST + frame);
+        let expected = (STRANGER.burst + 10 * STRANGER.per_second) / (COST + frame);
         assert!(read_in(&pace, now, 10 * SECOND, frame).abs_diff(expected) < 20);
         pace.is_member(now + 10 * SECOND);
-        let expected = (MEMBER.burst + 10 * MEMBER.bytes) / (COST + frame);
+        let expected = (MEMBER.burst + 10 * MEMBER.per_second) / (COST + frame);
         assert!(read_in(&pace, now + 10 * SECOND, 10 * SECOND, frame).abs_diff(expected) < expected / 50);
     }
 
@@ -208,7 +172,7 @@ mod tests {
         let strangers = Strangers::new(now);
         let paces: Vec<_> = (0..100).map(|_| ReadLimit::new(now, strangers.clone())).collect();
         let read: u64 = paces.iter().map(|pace| read_in(pace, now, SECOND, 0)).sum();
-        assert!(read * COST <= STRANGERS.burst + 2 * STRANGERS.bytes, "{read}");
+        assert!(read * COST <= STRANGERS.burst + 2 * STRANGERS.per_second, "{read}");
         let member = ReadLimit::new(now, strangers);
         member.is_member(now);
         assert_eq!(member.wait(now), None, "members do not wait for strangers");
@@ -236,8 +200,8 @@ mod tests {
         pace.is_member(now);
         for second in 0..60 {
             let now = now + second * SECOND;
-            pace.slow(now, MEMBER.bytes);
-            pace.spend(now, MEMBER.bytes / 4);
+            pace.slow(now, MEMBER.per_second);
+            pace.spend(now, MEMBER.per_second / 4);
         }
         assert!(pace.wait(now + 60 * SECOND).is_some(), "it is read slowly");
         assert!(!pace.floods(now + 60 * SECOND), "and not refused");

@@ -31,6 +31,7 @@ use thiserror::Error;
 
 use super::origin::Origin;
 use crate::net::{counters::Counting, entered::Entered};
+use crate::util::token_bucket::{Rate, TokenBucket};
 
 /// How many connections opened by others there may be.
 pub(crate) const MAX_GUESTS: usize = 192;
@@ -47,8 +48,7 @@ const KEPT: usize = 16;
 /// one, so without a limit a crowd would never settle.
 const ROTATION: Duration = Duration::from_secs(60);
 /// How many handshakes an address may begin at once, and how many a second after that.
-const KNOCKS: u32 = 64;
-const KNOCKS_A_SECOND: u32 = 8;
+const KNOCKS: Rate = Rate { burst: 64, per_second: 8 };
 /// How many addresses are remembered for that.
 const MAX_KNOCKERS: usize = 1024;
 
@@ -65,29 +65,20 @@ enum Denied {
 
 /// Limits the connection attempts of each address with a token bucket.
 #[derive(Debug, Default)]
-struct Knocks(BTreeMap<Origin, (u32, Instant)>);
+struct Knocks(BTreeMap<Origin, TokenBucket>);
 
 impl Knocks {
     /// Whether this address may begin another handshake.
     fn may(&mut self, now: Instant, origin: Origin) -> bool {
-        let full_after = Duration::from_secs(u64::from(KNOCKS / KNOCKS_A_SECOND));
         if self.0.len() >= MAX_KNOCKERS && !self.0.contains_key(&origin) {
-            self.0.retain(|_, (_, at)| now.saturating_duration_since(*at) < full_after);
+            self.0.retain(|_, bucket| !bucket.is_full(now));
             if self.0.len() >= MAX_KNOCKERS {
                 // So many addresses at once can only be an attack. A forgotten address starts with a full bucket again.
-                let oldest = self.0.iter().min_by_key(|(_, (_, at))| *at).map(|(origin, _)| *origin);
-                oldest.map(|oldest| self.0.remove(&oldest));
+                let fullest = self.0.iter_mut().map(|(origin, bucket)| (bucket.left(now), *origin)).max();
+                fullest.map(|(_, origin)| self.0.remove(&origin));
             }
         }
-        let (left, at) = self.0.entry(origin).or_insert((KNOCKS, now));
-        let gained = now.saturating_duration_since(*at).as_millis() * u128::from(KNOCKS_A_SECOND) / 1000;
-        if gained > 0 {
-            *left = left.saturating_add(u32::try_from(gained).unwrap_or(KNOCKS)).min(KNOCKS);
-            *at = now;
-        }
-        let may = *left > 0;
-        *left = left.saturating_sub(1);
-        may
+        self.0.entry(origin).or_insert_with(|| TokenBucket::full(KNOCKS, now)).take(now)
     }
 }
 

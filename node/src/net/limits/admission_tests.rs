@@ -113,10 +113,10 @@ fn an_address_has_so_many_places_and_knocks() {
     assert_eq!(house.knock(now, 2).1, Ok(None));
 
     let mut knocks = Knocks::default();
-    assert_eq!((0..1000).filter(|_| knocks.may(now, origin(1))).count(), KNOCKS as usize);
+    assert_eq!((0..1000).filter(|_| knocks.may(now, origin(1))).count(), KNOCKS.burst as usize);
     assert!(knocks.may(now, origin(2)));
     let later = now + SECOND;
-    assert_eq!((0..1000).filter(|_| knocks.may(later, origin(1))).count(), KNOCKS_A_SECOND as usize);
+    assert_eq!((0..1000).filter(|_| knocks.may(later, origin(1))).count(), KNOCKS.per_second as usize);
     for n in 0..10_000_u32 {
         knocks.may(later, Origin(IpAddr::from(n.to_be_bytes())));
     }

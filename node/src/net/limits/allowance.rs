@@ -10,14 +10,12 @@
 //! never cut, and [`A_SECOND`] bytes a second, so that no peer is stuck. The initial allowance comes out of a fund for the
 //! connection's address (see [`Funds`]), so reconnecting gains nothing.
 
-use std::{
-    collections::BTreeMap,
-    time::{Duration, Instant},
-};
+use std::{collections::BTreeMap, time::Instant};
 
 use distchat_crdt::sync::{Filter, Request, Wanted};
 
 use super::origin::Origin;
+use crate::util::token_bucket::{Rate, TokenBucket};
 
 /// What a connection begins with, and the minimum when the fund of its address is used up.
 const START: u64 = 256 * 1024;
@@ -33,48 +31,41 @@ const MOST: i64 = 64 * 1024 * 1024;
 const MAX_ANSWER: u64 = 1024 * 1024;
 const LEAST_ANSWER: u64 = 4 * 1024;
 /// How many bytes an address's fund holds, and how many a second it regains.
-const FUND: u64 = 2 * 1024 * 1024;
-const FUND_A_SECOND: u64 = 64 * 1024;
+const FUND: Rate = Rate { burst: 2 * 1024 * 1024, per_second: 64 * 1024 };
 /// How many addresses have a fund of their own.
 const MAX_FUNDS: usize = 1024;
 
 /// What one peer has earned.
 #[derive(Debug)]
 pub(crate) struct Allowance {
-    /// Below zero if the first message of an answer was longer than the limit.
-    left: i64,
+    /// In debt if the first message of an answer was longer than the limit.
+    bucket: TokenBucket,
     /// How many bytes the peer has taken since its last request.
     taken: u64,
-    at: Instant,
 }
 
 impl Allowance {
     pub(crate) fn new(now: Instant, start: u64) -> Self {
-        Self { left: start as i64, taken: 0, at: now }
+        Self { bucket: TokenBucket::holding(start, Rate { per_second: A_SECOND, burst: START }, now), taken: 0 }
     }
 
     /// Handles a request of this many bytes, for at most `wanted` bytes. Returns the length limit of its answer, or `None`
     /// if the peer has to wait.
     pub(crate) fn ask(&mut self, now: Instant, bytes: u64, wanted: u64) -> Option<u64> {
-        let passed = now.saturating_duration_since(self.at).min(Duration::from_secs(60));
-        let gained = (passed.as_micros() * u128::from(A_SECOND) / 1_000_000) as i64;
-        if gained > 0 {
-            self.at = now;
-            self.left = self.left.max(self.left.saturating_add(gained).min(START as i64));
-        }
         let earned = FOR_ASKING.saturating_mul(bytes).saturating_add(FOR_TAKING.saturating_mul(self.taken));
-        self.left = self.left.saturating_add_unsigned(earned).min(MOST);
+        self.bucket.credit(now, earned, MOST);
         self.taken = 0;
-        let left = u64::try_from(self.left).ok().filter(|left| *left >= LEAST_ANSWER)?;
+        let left = u64::try_from(self.bucket.left(now)).ok().filter(|left| *left >= LEAST_ANSWER)?;
         // The peer may send more requests before this one is answered.
         let limit = (left / 2).min(wanted).clamp(LEAST_ANSWER, MAX_ANSWER);
-        self.left -= limit as i64;
+        self.bucket.spend(now, limit);
         Some(limit)
     }
 
     /// Replaces the reserved limit of an answer by its real cost.
-    pub(crate) fn answered(&mut self, limit: u64, cost: u64) {
-        self.left = self.left.saturating_add_unsigned(limit).saturating_sub_unsigned(cost);
+    pub(crate) fn answered(&mut self, now: Instant, limit: u64, cost: u64) {
+        self.bucket.credit(now, limit, MOST);
+        self.bucket.spend(now, cost);
     }
 
     /// Notes that the peer has taken this many bytes of an answer.
@@ -85,25 +76,21 @@ impl Allowance {
 
 /// The initial allowances that are left for each address.
 #[derive(Debug, Default)]
-pub(crate) struct Funds(BTreeMap<Origin, (u64, Instant)>);
+pub(crate) struct Funds(BTreeMap<Origin, TokenBucket>);
 
 impl Funds {
     /// Returns the initial allowance of a new connection from this address.
     pub(crate) fn start(&mut self, now: Instant, origin: Option<Origin>) -> u64 {
         let Some(origin) = origin else { return LEAST_START };
-        let full_after = Duration::from_secs(FUND.div_ceil(FUND_A_SECOND));
         if self.0.len() >= MAX_FUNDS && !self.0.contains_key(&origin) {
-            self.0.retain(|_, (_, at)| now.saturating_duration_since(*at) < full_after);
+            self.0.retain(|_, fund| !fund.is_full(now));
             if self.0.len() >= MAX_FUNDS {
                 return LEAST_START;
             }
         }
-        let (left, at) = self.0.entry(origin).or_insert((FUND, now));
-        let passed = now.saturating_duration_since(*at).min(full_after);
-        *left = left.saturating_add(passed.as_millis() as u64 * FUND_A_SECOND / 1000).min(FUND);
-        *at = now;
-        let start = START.min(*left);
-        *left -= start;
+        let fund = self.0.entry(origin).or_insert_with(|| TokenBucket::full(FUND, now));
+        let start = START.min(fund.left(now).cast_unsigned());
+        fund.spend(now, start);
         start.max(LEAST_START)
     }
 }
@@ -132,6 +119,8 @@ pub(crate) fn length(request: &Request) -> u64 {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use super::*;
 
     const SECOND: Duration = Duration::from_secs(1);
@@ -148,7 +137,7 @@ mod tests {
         let mut out = 0;
         for _ in 0..1000 {
             let Some(limit) = allowance.ask(now, REQUEST, MAX_ANSWER) else { continue };
-            allowance.answered(limit, limit);
+            allowance.answered(now, limit, limit);
             out += limit;
         }
         assert!(out <= START + FOR_ASKING * 1000 * REQUEST, "{out}");
@@ -162,7 +151,7 @@ mod tests {
         let limits: Vec<u64> = (0..8)
             .map(|_| {
                 let limit = allowance.ask(now, REQUEST, MAX_ANSWER).unwrap();
-                allowance.answered(limit, limit);
+                allowance.answered(now, limit, limit);
                 allowance.took(limit);
                 limit
             })
@@ -182,7 +171,7 @@ mod tests {
         let now = Instant::now();
         let mut allowance = Allowance::new(now, LEAST_START);
         while let Some(limit) = allowance.ask(now, 0, MAX_ANSWER) {
-            allowance.answered(limit, 2 * limit);
+            allowance.answered(now, limit, 2 * limit);
         }
         assert_eq!(allowance.ask(now, 0, MAX_ANSWER), None);
         assert!(allowance.ask(now + 30 * SECOND, 0, MAX_ANSWER).is_some());
@@ -193,7 +182,7 @@ mod tests {
         let now = Instant::now();
         let mut funds = Funds::default();
         let given: u64 = (0..100).map(|_| funds.start(now, origin(1))).sum();
-        assert!(given <= FUND + 100 * LEAST_START);
+        assert!(given <= FUND.burst + 100 * LEAST_START);
         assert_eq!(funds.start(now, origin(1)), LEAST_START);
         assert_eq!(funds.start(now, origin(2)), START, "of another address that is no concern");
         assert_eq!(funds.start(now + 60 * SECOND, origin(1)), START);

@@ -12,8 +12,10 @@ use distchat_crdt::{
 };
 use libp2p::PeerId;
 
+use crate::util::token_bucket::Rate;
+
 /// How many bytes of answers a peer may get at once, and how many a second after that.
-const BURST: u64 = 64 * 1024 * 1024;
+pub(crate) const ANSWERS: Rate = Rate { burst: 64 * 1024 * 1024, per_second: 64 * 1024 * 1024 };
 /// The minimum cost of an answer in bytes: looking it up is work even if it is short.
 const LEAST: u64 = 1024;
 /// The factor by which an offer's bytes are charged if they brought nothing new. A bad signature must be checked
@@ -27,38 +29,6 @@ const FORGIVEN: Duration = Duration::from_secs(60);
 pub(crate) const REFUSED: Duration = Duration::from_secs(10 * 60);
 /// How many offenders are remembered.
 const MAX_OFFENDERS: usize = 1024;
-
-/// A token bucket of bytes.
-///
-/// It may go below zero, because an answer's length is known only once the answer exists. The debt is paid off before the
-/// next answer.
-#[derive(Debug)]
-pub(crate) struct Bucket {
-    bytes: i64,
-    at: Instant,
-}
-
-impl Bucket {
-    pub(crate) fn new(now: Instant) -> Self {
-        Self { bytes: BURST as i64, at: now }
-    }
-
-    /// Whether another answer may be given now.
-    pub(crate) fn open(&mut self, now: Instant) -> bool {
-        let passed = now.saturating_duration_since(self.at).min(Duration::from_secs(60));
-        let gained = (passed.as_micros() * u128::from(BURST) / 1_000_000) as i64;
-        if gained > 0 {
-            self.bytes = self.bytes.saturating_add(gained).min(BURST as i64);
-            self.at = now;
-        }
-        self.bytes > 0
-    }
-
-    /// Deducts the cost of an answer.
-    pub(crate) fn spend(&mut self, bytes: u64) {
-        self.bytes = self.bytes.saturating_sub(bytes.min(BURST) as i64);
-    }
-}
 
 /// Returns the approximate length of an answer on the wire. It is exact for long ones.
 pub(crate) fn cost(response: &Response) -> u64 {
@@ -175,21 +145,22 @@ mod tests {
     use distchat_crdt::sync::{Blob, Page, Refusal};
 
     use super::*;
+    use crate::util::token_bucket::TokenBucket;
 
     #[test]
     fn a_bucket_empties_and_fills_again() {
         let start = Instant::now();
-        let mut bucket = Bucket::new(start);
-        assert!(bucket.open(start));
-        bucket.spend(BURST / 2);
-        assert!(bucket.open(start));
-        bucket.spend(BURST);
-        assert!(!bucket.open(start), "in debt");
-        assert!(!bucket.open(start + Duration::from_millis(400)));
-        assert!(bucket.open(start + Duration::from_millis(600)));
-        assert!(bucket.open(start + Duration::from_secs(9999)));
-        bucket.spend(BURST);
-        assert!(!bucket.open(start + Duration::from_secs(9999)), "never more than a burst");
+        let mut bucket = TokenBucket::full(ANSWERS, start);
+        assert!(bucket.left(start) > 0);
+        bucket.spend(start, ANSWERS.burst / 2);
+        assert!(bucket.left(start) > 0);
+        bucket.spend(start, ANSWERS.burst);
+        assert!(bucket.left(start) <= 0, "in debt");
+        assert!(bucket.left(start + Duration::from_millis(400)) <= 0);
+        assert!(bucket.left(start + Duration::from_millis(600)) > 0);
+        assert!(bucket.left(start + Duration::from_secs(9999)) > 0);
+        bucket.spend(start + Duration::from_secs(9999), ANSWERS.burst);
+        assert!(bucket.left(start + Duration::from_secs(9999)) <= 0, "never more than a burst");
     }
 
     #[test]
@@ -210,14 +181,14 @@ mod tests {
         assert_eq!(cost_of_offer(page, &Response::Offered(100)), 0);
         assert_eq!(cost_of_offer(page, &Response::Refused(Refusal::Busy)), page);
         let start = Instant::now();
-        let mut bucket = Bucket::new(start);
+        let mut bucket = TokenBucket::full(ANSWERS, start);
         assert!((0..2).all(|_| {
-            let open = bucket.open(start);
-            bucket.spend(cost_of_offer(page, &Response::Offered(0)));
+            let open = bucket.left(start) > 0;
+            bucket.spend(start, cost_of_offer(page, &Response::Offered(0)));
             open
         }));
-        assert!(!bucket.open(start), "two at once");
-        assert!(bucket.open(start + Duration::from_secs(1)), "and two a second");
+        assert!(bucket.left(start) <= 0, "two at once");
+        assert!(bucket.left(start + Duration::from_secs(1)) > 0, "and two a second");
     }
 
     #[test]

@@ -17,7 +17,7 @@ use crate::{
         discovery::members,
         error::{RequestError, io_cause},
         gossip::{GossipTicket, Taken, room_topic},
-        limits::{allowance::Allowance, budget::Offence, origin::Origin},
+        limits::{budget::Offence, origin::Origin},
     },
     util::time::now_ms,
 };
@@ -38,20 +38,17 @@ impl Task {
             }
             SwarmEvent::IncomingConnectionError { error, .. } => debug!(%error, "no incoming connection"),
             SwarmEvent::NewListenAddr { listener_id, address } => {
-                self.supervised.tells(listener_id, &address);
-                self.listening.push((listener_id, address));
+                self.listeners.reported(listener_id, address);
                 self.listeners_changed();
             }
             SwarmEvent::ExpiredListenAddr { listener_id, address } => {
-                self.listening.retain(|known| *known != (listener_id, address.clone()));
-                let remaining = self.listening.iter().any(|(_, other)| ip(other) == ip(&address));
-                if let Some(gone) = ip(&address).filter(|_| !remaining) {
+                if let Some(gone) = self.listeners.expired(listener_id, &address) {
                     self.ends.cut_from(gone);
                 }
                 self.listeners_changed();
             }
             SwarmEvent::ListenerClosed { listener_id, addresses, reason } => {
-                self.listening.retain(|(id, _)| *id != listener_id);
+                self.listeners.closed(listener_id);
                 self.listeners_changed();
                 let why = reason.err().map_or("closed".to_owned(), |error| io_cause(&error));
                 let places: Vec<String> = addresses.iter().map(Multiaddr::to_string).collect();
@@ -128,10 +125,7 @@ impl Task {
         }
         let origin = Origin::of(&address);
         if self.peers.opened(now, peer, connection, address.clone()) {
-            let start = self.funds.start(now, origin);
-            if let Some(known) = self.peers.get(&peer) {
-                known.allowance = Allowance::new(now, start);
-            }
+            self.inbound.connected(now, peer, origin);
         }
         self.dialer.connected(now, peer, &address);
     }
@@ -144,10 +138,11 @@ impl Task {
                 // This fails if the peer has disconnected by itself.
                 let _ = self.swarm.disconnect_peer_id(peer);
             }
-            End::Last { ready, address, unsent } => {
+            End::Last { ready, address } => {
+                self.inbound.disconnected(&peer);
                 self.dialer.disconnected(now, peer);
                 self.supervised.members().disconnected(&peer);
-                for merged in unsent {
+                for merged in self.outbound.disconnected(&peer) {
                     self.give_up(peer, merged.parts, RequestError::Gone);
                 }
                 // This comes before the rooms are told, because a room that is just waking up reads the list of peers
@@ -205,10 +200,8 @@ impl Task {
 
     fn listeners_changed(&mut self) {
         let me = *self.swarm.local_peer_id();
-        // Scripts take the first address, so that is one of IPv4.
-        self.listening.sort_by_key(|(_, address)| ip(address).is_some_and(|ip| ip.is_ipv6()));
-        self.supervised.members().listening(now_ms(), self.listening.iter().map(|(_, address)| address));
-        let addresses = self.listening.iter().map(|(_, address)| address.clone());
+        self.supervised.members().listening(now_ms(), self.listeners.addresses());
+        let addresses = self.listeners.addresses().cloned();
         self.out.listeners.send_replace(addresses.filter_map(|address| address.with_p2p(me).ok()).collect());
         if self.started {
             self.out.event(NetEvent::ListenersChanged);

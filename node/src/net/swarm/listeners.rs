@@ -1,64 +1,191 @@
-//! Retries addresses that a restarted network task cannot listen on yet.
+//! The addresses on which the network task listens.
+//!
+//! The invariant: [`Supervised`] always knows the current ports, so that a restarted task listens on the same ones.
 //!
 //! A QUIC port becomes free only when its last connection has drained, which takes some round trips after the connection has
-//! ended (RFC 9000, section 10.2). So after a crash, this process itself may still hold the ports that it used before.
+//! ended (RFC 9000, section 10.2). So after a crash, this process itself may still hold such a port, and it is tried again.
 
 use std::{
-    mem::{replace, take},
+    mem::replace,
+    net::IpAddr,
+    sync::Arc,
     time::{Duration, Instant},
 };
 
-use libp2p::{Multiaddr, multiaddr::Protocol};
-use tracing::info;
+use libp2p::{Multiaddr, Swarm, core::transport::ListenerId, multiaddr::Protocol};
+use socket2::{Socket, Type};
+use tracing::{debug, info};
 
-use super::{Task, start::listen_on};
+use super::{behaviour::Behaviour, supervision::Supervised};
+use crate::net::{
+    NetError,
+    address::ip,
+    discovery::port,
+    error::{io_cause, listen_error},
+};
 
 /// How long to wait for the previous port. After that, another program must be using it.
 const PATIENCE: Duration = Duration::from_secs(15);
 
-/// An address on which the node does not listen yet.
-pub(super) struct Retry {
+/// Why a task is created.
+pub(super) enum Start {
+    /// The node starts. The socket holds its default port: see [`port::reserve`].
+    First(Option<Socket>),
+    /// The previous task has crashed.
+    Again,
+}
+
+pub(super) struct Listeners {
+    supervised: Arc<Supervised>,
+    slots: Vec<Slot>,
+    /// The addresses that the listeners have reported. Scripts take the first, so those of IPv4 come first.
+    active: Vec<(ListenerId, Multiaddr)>,
+}
+
+/// An address to listen on, with the port that the system chose once that is known.
+struct Slot {
     address: Multiaddr,
-    /// The address's index among all the addresses on which the node listens.
-    nth: usize,
+    listener: Option<ListenerId>,
+    retry: Option<Retry>,
+}
+
+struct Retry {
     since: Instant,
-    /// Whether the user has been told.
-    told: bool,
+    warned: bool,
 }
 
-impl Retry {
-    pub(super) fn new(now: Instant, nth: usize, address: Multiaddr) -> Self {
-        Self { address, nth, since: now, told: false }
+impl Listeners {
+    pub(super) fn new(supervised: Arc<Supervised>) -> Self {
+        Self { supervised, slots: Vec::new(), active: Vec::new() }
     }
-}
 
-/// Whether ended connections may still hold this address's port for a while.
-pub(super) fn drains(address: &Multiaddr) -> bool {
-    address.iter().any(|part| matches!(part, Protocol::Udp(_)))
-}
+    pub(super) fn addresses(&self) -> impl Iterator<Item = &Multiaddr> {
+        self.active.iter().map(|(_, address)| address)
+    }
 
-impl Task {
-    /// Tries again to listen on the previous port, and after [`PATIENCE`] on the address that was configured.
-    pub(super) fn listen_again(&mut self, now: Instant) {
-        for mut deaf in take(&mut self.deaf) {
-            let late = now.saturating_duration_since(deaf.since) >= PATIENCE;
-            if late && let Some(first) = self.supervised.listen_first().into_iter().nth(deaf.nth) {
-                deaf.address = first;
+    /// Starts a listener for each address. Two kinds of failure are tolerated: a default address other than the first may
+    /// fail, and after a crash a port may not be free yet.
+    pub(super) fn start(
+        &mut self,
+        swarm: &mut Swarm<Behaviour>,
+        addresses: Vec<Multiaddr>,
+        start: Start,
+    ) -> Result<(), NetError> {
+        let (anew, mut reservation) = match start {
+            Start::First(reservation) => (false, reservation),
+            Start::Again => (true, None),
+        };
+        let asked_for = self.supervised.asked_for();
+        for address in addresses {
+            let (mut listener, mut retry) = (None, None);
+            match listen_on(swarm, &address, asked_for) {
+                Ok(id) => listener = Some(id),
+                Err(error) if anew && address.iter().any(|part| matches!(part, Protocol::Udp(_))) => {
+                    debug!(%error, "not yet");
+                    retry = Some(Retry { since: Instant::now(), warned: false });
+                }
+                Err(error) if asked_for || self.slots.is_empty() => return Err(error),
+                Err(error) if is_ipv6(&address) => debug!(%error, "no IPv6"),
+                Err(error) => self.supervised.out().warn("listen-failed", error.to_string()),
             }
-            match listen_on(self, &deaf.address, true) {
+            self.slots.push(Slot { address, listener, retry });
+            drop(reservation.take());
+        }
+        self.save();
+        Ok(())
+    }
+
+    /// Whether every listener has reported an address. A machine may have no IPv6 address at all.
+    pub(super) fn have_reported(&self) -> bool {
+        let expected = self.slots.iter().filter(|slot| self.supervised.asked_for() || !is_ipv6(&slot.address));
+        expected.filter_map(|slot| slot.listener).all(|id| self.active.iter().any(|(active, _)| *active == id))
+    }
+
+    /// Tries again to listen on the previous ports, and after [`PATIENCE`] on the addresses that were configured.
+    pub(super) fn retry(&mut self, swarm: &mut Swarm<Behaviour>, now: Instant) {
+        for (nth, slot) in self.slots.iter_mut().enumerate() {
+            let Some(retry) = &mut slot.retry else { continue };
+            let late = now.saturating_duration_since(retry.since) >= PATIENCE;
+            if late && let Some(first) = self.supervised.listen_first().into_iter().nth(nth) {
+                slot.address = first;
+            }
+            match listen_on(swarm, &slot.address, true) {
                 Ok(listener) => {
-                    info!(address = %deaf.address, "listening again");
-                    self.supervised.listens(deaf.nth, deaf.address, listener);
+                    info!(address = %slot.address, "listening again");
+                    (slot.listener, slot.retry) = (Some(listener), None);
                 }
-                Err(error) => {
-                    if late && !replace(&mut deaf.told, true) {
-                        self.out.warn("listen-failed", format!("{error}; trying again every second"));
-                    }
-                    self.deaf.push(deaf);
+                Err(error) if late && !replace(&mut retry.warned, true) => {
+                    self.supervised.out().warn("listen-failed", format!("{error}; trying again every second"));
                 }
+                Err(_) => {}
             }
         }
     }
+
+    pub(super) fn reported(&mut self, listener: ListenerId, address: Multiaddr) {
+        let slot = self.slots.iter_mut().find(|slot| slot.listener == Some(listener));
+        if let Some((slot, chosen)) = slot.zip(port(&address)) {
+            slot.address = set_port(&slot.address, chosen);
+            self.save();
+        }
+        self.active.push((listener, address));
+        self.active.sort_by_key(|(_, address)| is_ipv6(address));
+    }
+
+    /// Removes an address. Returns its IP address if nothing listens there any more.
+    pub(super) fn expired(&mut self, listener: ListenerId, address: &Multiaddr) -> Option<IpAddr> {
+        self.active.retain(|(id, active)| (*id, active) != (listener, address));
+        ip(address).filter(|gone| self.addresses().all(|other| ip(other) != Some(*gone)))
+    }
+
+    pub(super) fn closed(&mut self, listener: ListenerId) {
+        self.active.retain(|(id, _)| *id != listener);
+    }
+
+    fn save(&self) {
+        self.supervised.set_listened(self.slots.iter().map(|slot| slot.address.clone()).collect());
+    }
+}
+
+fn is_ipv6(address: &Multiaddr) -> bool {
+    ip(address).is_some_and(|ip| ip.is_ipv6())
+}
+
+/// Starts a listener. If `check` is set, checks first whether the port is free.
+fn listen_on(swarm: &mut Swarm<Behaviour>, address: &Multiaddr, check: bool) -> Result<ListenerId, NetError> {
+    if check {
+        probe(address)?;
+    }
+    swarm.listen_on(address.clone()).map_err(|error| listen_error(address, &error))
+}
+
+/// Checks whether a port is free. This is necessary for two reasons. The TCP transport shares its ports (`SO_REUSEPORT`), so
+/// it would silently listen beside another program of the same user, and each would get some of the other's connections. And
+/// the QUIC transport wraps the system's error beyond recognition.
+fn probe(address: &Multiaddr) -> Result<(), NetError> {
+    let Some(ip) = ip(address) else { return Ok(()) };
+    let bound = match address.iter().nth(1) {
+        Some(Protocol::Tcp(port)) if port != 0 => port::bind((ip, port).into(), Type::STREAM).map(drop),
+        Some(Protocol::Udp(port)) if port != 0 => port::bind((ip, port).into(), Type::DGRAM).map(drop),
+        _ => Ok(()),
+    };
+    bound.map_err(|error| NetError::Listen { address: address.clone(), cause: io_cause(&error) })
+}
+
+fn port(address: &Multiaddr) -> Option<u16> {
+    address.iter().find_map(|part| match part {
+        Protocol::Tcp(port) | Protocol::Udp(port) => Some(port),
+        _ => None,
+    })
+}
+
+fn set_port(address: &Multiaddr, port: u16) -> Multiaddr {
+    let with_port = |part| match part {
+        Protocol::Tcp(0) => Protocol::Tcp(port),
+        Protocol::Udp(0) => Protocol::Udp(port),
+        part => part,
+    };
+    address.iter().map(with_port).collect()
 }
 
 #[cfg(test)]
@@ -70,6 +197,7 @@ mod tests {
     use tokio::sync::{mpsc, watch};
 
     use super::*;
+    use crate::net::swarm::Task;
     use crate::net::{
         NetConfig, NetEvent,
         counters::Counting,
@@ -80,7 +208,7 @@ mod tests {
     };
 
     /// Restarts a task whose previous port `taken` is in use. The node was configured to listen on `first`.
-    async fn deaf(first: &Multiaddr, taken: &Multiaddr) -> (Box<Task>, mpsc::Receiver<NetEvent>) {
+    async fn restarted(first: &Multiaddr, taken: &Multiaddr) -> (Box<Task>, mpsc::Receiver<NetEvent>) {
         let (events, heard) = mpsc::channel(100);
         let counting = Arc::<Counting>::default();
         let out =
@@ -89,19 +217,19 @@ mod tests {
         let keypair = Keypair::generate_ed25519();
         let members = Members::new(keypair.public().to_peer_id());
         let supervised = Arc::new(Supervised::new(keypair, config, out, Entered::default(), members));
-        let mut task = start::task(&supervised, vec![taken.clone()], start::Start::Again).await.unwrap();
-        task.listen_again(Instant::now());
-        assert!(task.listening.is_empty());
+        let mut task = start::task(&supervised, vec![taken.clone()], Start::Again).await.unwrap();
+        task.listeners.retry(&mut task.swarm, Instant::now());
+        assert!(task.listeners.active.is_empty());
         (task, heard)
     }
 
     /// Returns the address on which the task listens, as soon as it does.
     async fn listens(task: &mut Task) -> Multiaddr {
-        while task.listening.is_empty() {
+        while task.listeners.active.is_empty() {
             let event = soon("an address", task.swarm.select_next_some()).await;
             task.on_swarm_event(event);
         }
-        task.listening[0].1.clone()
+        task.listeners.active[0].1.clone()
     }
 
     fn taken() -> (UdpSocket, Multiaddr) {
@@ -113,30 +241,40 @@ mod tests {
     #[tokio::test]
     async fn a_port_that_stays_taken_is_told_of_once_and_used_when_it_is_free() {
         let (socket, address) = taken();
-        let (mut task, mut heard) = deaf(&address, &address).await;
+        let (mut task, mut heard) = restarted(&address, &address).await;
         assert!(heard.try_recv().is_err(), "it may be a moment");
         for _ in 0..3 {
-            task.listen_again(Instant::now() + PATIENCE);
+            task.listeners.retry(&mut task.swarm, Instant::now() + PATIENCE);
         }
         let Ok(NetEvent::Warning { code, message }) = heard.try_recv() else { panic!("nothing is told") };
         assert_eq!(code, "listen-failed");
         assert!(message.starts_with(&format!("cannot listen on {address}: port already in use")), "{message}");
         assert!(heard.try_recv().is_err(), "it is told once");
         drop(socket);
-        task.listen_again(Instant::now());
+        task.listeners.retry(&mut task.swarm, Instant::now());
         assert_eq!(listens(&mut task).await, address);
-        assert!(task.deaf.is_empty());
+        assert!(task.listeners.slots.iter().all(|slot| slot.retry.is_none()));
     }
 
     #[tokio::test]
     async fn where_any_port_will_do_another_one_is_taken() {
         let (_socket, address) = taken();
-        let (mut task, mut heard) = deaf(&"/ip4/127.0.0.1/udp/0/quic-v1".parse().unwrap(), &address).await;
-        task.listen_again(Instant::now() + PATIENCE);
+        let (mut task, mut heard) = restarted(&"/ip4/127.0.0.1/udp/0/quic-v1".parse().unwrap(), &address).await;
+        task.listeners.retry(&mut task.swarm, Instant::now() + PATIENCE);
         let chosen = listens(&mut task).await;
         assert_ne!(chosen, address);
         assert_eq!(task.supervised.listened(), [chosen], "after the next crash it is to be found there");
         let warned = std::iter::from_fn(|| heard.try_recv().ok());
         assert!(!warned.into_iter().any(|event| matches!(event, NetEvent::Warning { .. })));
+    }
+
+    #[test]
+    fn only_an_open_port_is_set() {
+        let check = |address: &str, expect: &str| {
+            assert_eq!(set_port(&address.parse().unwrap(), 4711).to_string(), expect);
+        };
+        check("/ip4/0.0.0.0/tcp/0", "/ip4/0.0.0.0/tcp/4711");
+        check("/ip4/0.0.0.0/udp/0/quic-v1", "/ip4/0.0.0.0/udp/4711/quic-v1");
+        check("/ip6/::1/tcp/9", "/ip6/::1/tcp/9");
     }
 }

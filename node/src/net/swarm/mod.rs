@@ -21,12 +21,7 @@ use std::{
 
 use distchat_crdt::Topic;
 use futures::{StreamExt, future::BoxFuture, stream::FuturesUnordered};
-use libp2p::{
-    Multiaddr, PeerId, Swarm,
-    core::transport::ListenerId,
-    gossipsub::PublishError,
-    request_response::{InboundRequestId, OutboundRequestId},
-};
+use libp2p::{Multiaddr, PeerId, Swarm, gossipsub::PublishError, request_response::OutboundRequestId};
 use tokio::{
     sync::{mpsc, watch},
     time::{MissedTickBehavior, interval, sleep_until},
@@ -35,7 +30,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::debug;
 
 use self::{
-    behaviour::Behaviour, dialling::Dials, listeners::Retry, other_versions::Foreign, peers::Peers, probes::Probes,
+    behaviour::Behaviour, dialling::Dials, listeners::Listeners, other_versions::Foreign, peers::Peers, probes::Probes,
     requests::Answer, supervision::Supervised,
 };
 use super::{
@@ -50,14 +45,8 @@ use super::{
         QUEUE,
         publish_queue::{Publication, Publications},
     },
-    limits::{
-        allowance::Funds,
-        budget::{Offence, Offences, REFUSED},
-    },
-    sync::{
-        routing::{Part, Rooms},
-        send_buffer::SendBuffer,
-    },
+    limits::budget::{Offence, Offences, REFUSED},
+    sync::{inbound::Inbound, outbound::Outbound, routing::Rooms},
     transport::teardown::Teardown,
 };
 
@@ -88,22 +77,14 @@ struct Task {
     peers: Peers,
     dialer: Dialer,
     dials: Dials,
-    /// Requests to peers in progress.
-    sent: BTreeMap<OutboundRequestId, (PeerId, Vec<Part>)>,
+    outbound: Outbound<OutboundRequestId>,
+    inbound: Inbound,
     /// Peers' requests that rooms are answering.
     answers: FuturesUnordered<BoxFuture<'static, Answer>>,
-    /// How many of these requests carry messages.
-    offers: usize,
-    /// Responses that peers have not taken yet.
-    leaving: SendBuffer<InboundRequestId>,
-    /// The funds for the initial allowances of new connections.
-    funds: Funds,
     offences: Offences,
     foreign: Foreign,
     probed: Probes,
-    listening: Vec<(ListenerId, Multiaddr)>,
-    /// The addresses on which the task does not listen yet.
-    deaf: Vec<Retry>,
+    listeners: Listeners,
     ends: Teardown,
     /// The first listening addresses are known. From now on, changes are reported as events.
     started: bool,
@@ -203,7 +184,7 @@ impl Task {
                 () = sleep_until(dial_at.unwrap_or_else(Instant::now).into()), if dial_at.is_some() => {}
                 _ = tick.tick() => {
                     self.look_after(Instant::now());
-                    self.listen_again(Instant::now());
+                    self.listeners.retry(&mut self.swarm, Instant::now());
                     ticks += 1;
                     if ticks.is_multiple_of(REFRESH_MEMBERS) {
                         self.refresh_members();
@@ -346,8 +327,7 @@ impl Task {
             Told::Unusable(why) => self.out.warn("run-dir-unusable", why),
             Told::Neighbours(neighbours) => {
                 let now = Instant::now();
-                let own: Vec<_> =
-                    self.listening.iter().filter_map(|(_, address)| super::address::ip(address)).collect();
+                let own: Vec<_> = self.listeners.addresses().filter_map(super::address::ip).collect();
                 for (peer, addresses) in neighbours {
                     // Use only addresses that lead back to this machine. Loopback is preferred, because it works without any
                     // network.

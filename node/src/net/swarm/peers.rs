@@ -1,17 +1,13 @@
 //! The connected peers, and their connections.
 
 use std::{
-    collections::{BTreeMap, VecDeque},
+    collections::BTreeMap,
     time::{Duration, Instant},
 };
 
 use libp2p::{Multiaddr, PeerId, swarm::ConnectionId};
 
-use crate::net::{
-    address::ip,
-    limits::{allowance::Allowance, budget::Bucket},
-    sync::routing::Merged,
-};
+use crate::net::address::ip;
 
 /// How long a peer may take to identify itself.
 const INTRODUCTION: Duration = Duration::from_secs(10);
@@ -32,17 +28,6 @@ pub(super) struct Peer {
     pub(super) ready: bool,
     /// The peer does not speak the protocol, and has connected only to test the network.
     guest: bool,
-    /// Limits the cost of the peer's answers.
-    pub(super) bucket: Bucket,
-    /// Limits the length of each answer.
-    pub(super) allowance: Allowance,
-    /// How many of the peer's requests are unanswered, and how many of these carry messages.
-    pub(super) asked: usize,
-    pub(super) offers: usize,
-    /// How many requests to the peer are unanswered.
-    pub(super) in_flight: usize,
-    /// Requests to the peer that wait until others are answered.
-    pub(super) waiting: VecDeque<Merged>,
 }
 
 #[derive(Debug)]
@@ -66,8 +51,6 @@ pub(super) enum End {
         ready: bool,
         /// The address of that connection.
         address: Multiaddr,
-        /// Requests that were not sent yet.
-        unsent: VecDeque<Merged>,
     },
 }
 
@@ -97,17 +80,8 @@ impl Peers {
     /// Records a new connection. Returns true if it is the peer's first.
     pub(super) fn opened(&mut self, now: Instant, id: PeerId, connection: ConnectionId, address: Multiaddr) -> bool {
         let first = !self.0.contains_key(&id);
-        let peer = self.0.entry(id).or_insert_with(|| Peer {
-            connections: BTreeMap::new(),
-            ready: false,
-            guest: false,
-            bucket: Bucket::new(now),
-            allowance: Allowance::new(now, 0),
-            asked: 0,
-            offers: 0,
-            in_flight: 0,
-            waiting: VecDeque::new(),
-        });
+        let peer =
+            self.0.entry(id).or_insert_with(|| Peer { connections: BTreeMap::new(), ready: false, guest: false });
         peer.connections.insert(connection, Connection { address, since: now });
         first
     }
@@ -127,9 +101,9 @@ impl Peers {
         let Some(peer) = self.0.get_mut(id) else { return End::Remains };
         let Some(gone) = peer.connections.remove(&connection) else { return End::Remains };
         if peer.connections.is_empty() {
-            let (ready, unsent) = (peer.ready, std::mem::take(&mut peer.waiting));
+            let ready = peer.ready;
             self.0.remove(id);
-            return End::Last { ready, address: gone.address, unsent };
+            return End::Last { ready, address: gone.address };
         }
         let settled = now.saturating_duration_since(gone.since) >= SETTLED;
         let oldest = peer.connections.values().all(|remaining| remaining.since >= gone.since);
@@ -192,10 +166,7 @@ mod tests {
         assert_eq!(peers.ready().count(), 1);
         assert_eq!(peers.closed(now, &peer, connection(1)), End::Remains, "it lost a race");
         assert_eq!(peers.closed(now, &peer, connection(1)), End::Remains, "it is not there");
-        assert_eq!(
-            peers.closed(now, &peer, connection(2)),
-            End::Last { ready: true, address: address(), unsent: VecDeque::new() }
-        );
+        assert_eq!(peers.closed(now, &peer, connection(2)), End::Last { ready: true, address: address() });
         assert_eq!(peers.ready().count(), 0);
     }
 

@@ -34,8 +34,7 @@ impl Task {
             loop {
                 let asked = self.ask_what_has_arrived(&slow);
                 if timeout(NOTICED, self.answered(&asked)).await.is_err() {
-                    let unanswered = asked.iter().filter_map(|id| self.sent.get(id));
-                    slow.extend(unanswered.map(|(peer, _)| *peer));
+                    slow.extend(asked.iter().filter_map(|id| self.outbound.awaited(id)));
                 }
                 if !self.publish_a_few(&mut inputs.publications) {
                     break;
@@ -82,14 +81,14 @@ impl Task {
                 // No room has this handle, so the question costs the peer nothing.
                 let nothing = Request::Have(Have { handle: 0, keys: List::default() });
                 let id = self.swarm.behaviour_mut().sync.send_request(&peer, Ok(nothing));
-                self.sent.insert(id, (peer, Vec::new()));
+                self.outbound.sent(id, peer, Vec::new());
                 id
             })
             .collect()
     }
 
     async fn answered(&mut self, asked: &[OutboundRequestId]) {
-        while asked.iter().any(|id| self.sent.contains_key(id)) {
+        while asked.iter().any(|id| self.outbound.awaited(id).is_some()) {
             let event = self.swarm.select_next_some().await;
             self.on_swarm_event(event);
         }

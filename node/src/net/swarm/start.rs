@@ -1,20 +1,9 @@
 //! Starts the network task: keys, listeners, and the first addresses.
 
-use std::{
-    collections::BTreeMap,
-    io,
-    sync::Arc,
-    time::{Duration, Instant},
-};
+use std::{io, sync::Arc, time::Duration};
 
 use futures::{StreamExt, future::join_all, stream::FuturesUnordered};
-use libp2p::{
-    Multiaddr, Swarm, Transport,
-    core::{transport::ListenerId, upgrade},
-    identity::Keypair,
-    multiaddr::Protocol,
-};
-use socket2::{Socket, Type};
+use libp2p::{Multiaddr, Swarm, Transport, core::upgrade, identity::Keypair};
 use tokio::{
     sync::{mpsc, watch},
     task::JoinHandle,
@@ -27,7 +16,7 @@ use super::{
     Inputs, Outputs, Task,
     behaviour::{Behaviour, IDLE},
     dialling::Dials,
-    listeners::{Retry, drains},
+    listeners::{Listeners, Start},
     other_versions::Foreign,
     peers::Peers,
     probes::Probes,
@@ -35,14 +24,12 @@ use super::{
 };
 use crate::net::{
     NetConfig, NetError, NetEvent, Network,
-    address::ip,
     counters::Counting,
     discovery::{dial::Dialer, mdns, members::Members, port, resolver::resolve, rundir},
     entered::Entered,
-    error::{io_cause, listen_error},
     gossip::publish_queue,
-    limits::{allowance::Funds, budget::Offences, handshakes::Handshakes},
-    sync::{routing::Rooms, send_buffer::SendBuffer},
+    limits::{budget::Offences, handshakes::Handshakes},
+    sync::{inbound::Inbound, outbound::Outbound, routing::Rooms},
     transport::{self, teardown::Teardown},
 };
 
@@ -131,14 +118,6 @@ pub(crate) async fn start(
     Ok((network, handle))
 }
 
-/// Why a task is created.
-pub(super) enum Start {
-    /// The node starts. The socket holds its default port: see [`port::reserve`].
-    First(Option<Socket>),
-    /// The previous task has crashed.
-    Again,
-}
-
 /// Creates a task that listens and is in all rooms joined so far.
 ///
 /// # Errors
@@ -168,16 +147,13 @@ pub(super) async fn task(
         peers: Peers::default(),
         dialer: Dialer::new(me, rand::random()),
         dials: Dials::default(),
-        sent: BTreeMap::new(),
+        outbound: Outbound::new(),
+        inbound: Inbound::default(),
         answers: FuturesUnordered::new(),
-        offers: 0,
-        leaving: SendBuffer::default(),
-        funds: Funds::default(),
         offences: Offences::default(),
         foreign: Foreign::default(),
         probed: Probes::default(),
-        listening: Vec::new(),
-        deaf: Vec::new(),
+        listeners: Listeners::new(supervised.clone()),
         ends,
         started: false,
         published: None,
@@ -185,76 +161,15 @@ pub(super) async fn task(
         out: supervised.out().clone(),
     });
     supervised.restore(&mut task)?;
-    let ids = listen(&mut task, &addresses, start)?;
-    // A machine may have no IPv6 address at all.
-    let expected = addresses.iter().zip(&ids).filter(|(address, _)| supervised.asked_for() || !is_ipv6(address));
-    first_addresses(&mut task, expected.filter_map(|(_, id)| *id).collect()).await;
-    supervised.listening(&addresses, &ids, &task.listening);
+    task.listeners.start(&mut task.swarm, addresses, start)?;
+    first_addresses(&mut task).await;
     Ok(task)
 }
 
-/// Starts a listener for each address. Two kinds of failure are tolerated: a default address other than the first may fail,
-/// and after a crash a port may not be free yet. The addresses that the listeners get are not known yet.
-fn listen(task: &mut Task, addresses: &[Multiaddr], start: Start) -> Result<Vec<Option<ListenerId>>, NetError> {
-    let (anew, mut reservation) = match start {
-        Start::First(reservation) => (false, reservation),
-        Start::Again => (true, None),
-    };
-    let asked_for = task.supervised.asked_for();
-    let mut ids = Vec::new();
-    for (n, address) in addresses.iter().enumerate() {
-        let id = match listen_on(task, address, asked_for) {
-            Ok(id) => Some(id),
-            Err(error) if anew && drains(address) => {
-                debug!(%error, "not yet");
-                task.deaf.push(Retry::new(Instant::now(), n, address.clone()));
-                None
-            }
-            Err(error) if asked_for || n == 0 => return Err(error),
-            Err(error) if is_ipv6(address) => {
-                debug!(%error, "no IPv6");
-                None
-            }
-            Err(error) => {
-                task.out.warn("listen-failed", error.to_string());
-                None
-            }
-        };
-        ids.push(id);
-        drop(reservation.take());
-    }
-    Ok(ids)
-}
-
-fn is_ipv6(address: &Multiaddr) -> bool {
-    ip(address).is_some_and(|ip| ip.is_ipv6())
-}
-
-/// Starts a listener. If `look` is set, checks first whether the port is free.
-pub(super) fn listen_on(task: &mut Task, address: &Multiaddr, look: bool) -> Result<ListenerId, NetError> {
-    if look {
-        probe(address)?;
-    }
-    task.swarm.listen_on(address.clone()).map_err(|error| listen_error(address, &error))
-}
-
-/// Checks whether a port is free. This is necessary for two reasons. The TCP transport shares its ports (`SO_REUSEPORT`), so
-/// it would silently listen beside another program of the same user, and each would get some of the other's connections. And
-/// the QUIC transport wraps the system's error beyond recognition.
-fn probe(address: &Multiaddr) -> Result<(), NetError> {
-    let Some(ip) = ip(address) else { return Ok(()) };
-    let bound = match address.iter().nth(1) {
-        Some(Protocol::Tcp(port)) if port != 0 => port::bind((ip, port).into(), Type::STREAM).map(drop),
-        Some(Protocol::Udp(port)) if port != 0 => port::bind((ip, port).into(), Type::DGRAM).map(drop),
-        _ => Ok(()),
-    };
-    bound.map_err(|error| NetError::Listen { address: address.clone(), cause: io_cause(&error) })
-}
-
 /// Waits until every listener has reported an address. A node that starts without knowing its own addresses announces none.
-async fn first_addresses(task: &mut Task, waiting: Vec<ListenerId>) {
+async fn first_addresses(task: &mut Task) {
     let all = timeout(FIRST_ADDRESSES, async {
-        while waiting.iter().any(|id| !task.listening.iter().any(|(listener, _)| listener == id)) {
+        while !task.listeners.have_reported() {
             let event = task.swarm.select_next_some().await;
             task.on_swarm_event(event);
         }

@@ -8,14 +8,11 @@ use std::{
 };
 
 use distchat_crdt::{Topic, sync::GossipKey};
-use libp2p::{Multiaddr, core::transport::ListenerId, identity::Keypair, multiaddr::Protocol};
+use libp2p::{Multiaddr, identity::Keypair};
 use tokio::sync::watch;
 use tracing::{debug, error};
 
-use super::{
-    Inputs, Outputs, Task,
-    start::{self, Start},
-};
+use super::{Inputs, Outputs, Task, listeners::Start, start};
 use crate::{
     net::{
         NetConfig, NetError, NetEvent, NetInput,
@@ -52,9 +49,6 @@ struct Changing {
     wanted: Vec<(Multiaddr, Reason)>,
     /// The addresses on which the task listens, with the ports that the system chose.
     listen: Vec<Multiaddr>,
-    /// Listeners that were started late and have not reported their port yet, each with the index of its address in
-    /// `listen`.
-    late: Vec<(ListenerId, usize)>,
 }
 
 impl Supervised {
@@ -149,40 +143,9 @@ impl Supervised {
         self.changing().wanted.iter().any(|(address, _)| is_at(address, bare))
     }
 
-    /// Records the ports that the system chose for these addresses. An address has no listener if its port is not free yet.
-    pub(super) fn listening(
-        &self,
-        addresses: &[Multiaddr],
-        ids: &[Option<ListenerId>],
-        known: &[(ListenerId, Multiaddr)],
-    ) {
-        let with_port = |(address, id): (&Multiaddr, &Option<ListenerId>)| {
-            let chosen =
-                known.iter().find(|(listener, _)| Some(*listener) == *id).and_then(|(_, address)| port(address));
-            chosen.map_or_else(|| address.clone(), |chosen| set_port(address, chosen))
-        };
-        let listen = addresses.iter().zip(ids).map(with_port).collect();
-        let mut changing = self.changing();
-        (changing.listen, changing.late) = (listen, Vec::new());
-    }
-
-    /// Records the listener that was started late for the address with this index, and the address that it uses.
-    pub(super) fn listens(&self, nth: usize, address: Multiaddr, listener: ListenerId) {
-        let mut changing = self.changing();
-        if let Some(before) = changing.listen.get_mut(nth) {
-            *before = address;
-            changing.late.push((listener, nth));
-        }
-    }
-
-    /// Records the port that a listener reports. For a late listener, the system may have chosen it.
-    pub(super) fn tells(&self, listener: ListenerId, address: &Multiaddr) {
-        let mut changing = self.changing();
-        let Some(at) = changing.late.iter().position(|(late, _)| *late == listener) else { return };
-        let (_, nth) = changing.late.swap_remove(at);
-        if let (Some(before), Some(chosen)) = (changing.listen.get_mut(nth), port(address)) {
-            *before = set_port(before, chosen);
-        }
+    /// Records the addresses on which the next task must listen.
+    pub(super) fn set_listened(&self, addresses: Vec<Multiaddr>) {
+        self.changing().listen = addresses;
     }
 
     /// The addresses on which the previous task listened.
@@ -271,35 +234,4 @@ pub(super) async fn keep(supervised: Arc<Supervised>, first: Box<Task>, inputs: 
 
 fn is_at(address: &Multiaddr, bare: &Multiaddr) -> bool {
     dialable_or_named(address).is_some_and(|dialable| dialable.address == *bare)
-}
-
-fn port(address: &Multiaddr) -> Option<u16> {
-    address.iter().find_map(|part| match part {
-        Protocol::Tcp(port) | Protocol::Udp(port) => Some(port),
-        _ => None,
-    })
-}
-
-fn set_port(address: &Multiaddr, port: u16) -> Multiaddr {
-    let with_port = |part| match part {
-        Protocol::Tcp(0) => Protocol::Tcp(port),
-        Protocol::Udp(0) => Protocol::Udp(port),
-        part => part,
-    };
-    address.iter().map(with_port).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_an_open_port_is_set() {
-        let check = |address: &str, expect: &str| {
-            assert_eq!(set_port(&address.parse().unwrap(), 4711).to_string(), expect);
-        };
-        check("/ip4/0.0.0.0/tcp/0", "/ip4/0.0.0.0/tcp/4711");
-        check("/ip4/0.0.0.0/udp/0/quic-v1", "/ip4/0.0.0.0/udp/4711/quic-v1");
-        check("/ip6/::1/tcp/9", "/ip6/::1/tcp/9");
-    }
 }

@@ -3,8 +3,10 @@
 mod buffer;
 pub(super) mod codec;
 mod fair_queue;
+pub(super) mod inbound;
 pub(super) mod inbox;
 mod long_reads;
+pub(super) mod outbound;
 pub(super) mod routing;
-pub(super) mod send_buffer;
+mod send_buffer;
 pub(super) mod short_frames;

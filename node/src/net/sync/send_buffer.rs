@@ -16,7 +16,7 @@ const ALWAYS: u64 = 256 * 1024;
 
 /// The responses by the ids of their requests.
 #[derive(Debug)]
-pub(crate) struct SendBuffer<Id> {
+pub(super) struct SendBuffer<Id> {
     answers: BTreeMap<Id, (PeerId, u64)>,
     of: BTreeMap<PeerId, u64>,
     all: u64,
@@ -31,7 +31,7 @@ impl<Id> Default for SendBuffer<Id> {
 impl<Id: Ord> SendBuffer<Id> {
     /// How long the next response to a peer should be. It may turn out somewhat longer: that is only half of the space that
     /// there is always.
-    pub(crate) fn space(&self, peer: &PeerId) -> u64 {
+    pub(super) fn space(&self, peer: &PeerId) -> u64 {
         MAX_LEAVING_TO_ALL.saturating_sub(self.all).max((ALWAYS / 2).saturating_sub(self.to(peer)))
     }
 
@@ -40,7 +40,7 @@ impl<Id: Ord> SendBuffer<Id> {
     }
 
     /// Adds a response. Returns false if there is no space for it.
-    pub(crate) fn add(&mut self, id: Id, peer: PeerId, bytes: u64) -> bool {
+    pub(super) fn add(&mut self, id: Id, peer: PeerId, bytes: u64) -> bool {
         let to_it = self.to(&peer) + bytes;
         if to_it > MAX_LEAVING || (self.all + bytes > MAX_LEAVING_TO_ALL && to_it > ALWAYS) {
             return false;
@@ -52,7 +52,7 @@ impl<Id: Ord> SendBuffer<Id> {
     }
 
     /// Removes a response that was taken, or never will be. Returns its peer and length.
-    pub(crate) fn gone(&mut self, id: &Id) -> Option<(PeerId, u64)> {
+    pub(super) fn gone(&mut self, id: &Id) -> Option<(PeerId, u64)> {
         let (peer, bytes) = self.answers.remove(id)?;
         self.all -= bytes;
         if let Entry::Occupied(mut of) = self.of.entry(peer) {

@@ -13,6 +13,8 @@ use std::{
 
 use libp2p::{Multiaddr, PeerId};
 
+use crate::util::token_bucket::{Rate, TokenBucket};
+
 /// How many hosts are remembered. This is more than there can be connections.
 const MAX_HOSTS: usize = 256;
 /// How many addresses of a host are remembered: enough for a dozen nodes on it, each with TCP and QUIC.
@@ -22,50 +24,10 @@ const AGAIN: Duration = Duration::from_secs(30);
 /// When a silent host is forgotten.
 const FORGET: Duration = Duration::from_secs(6 * 60);
 /// Limits on parsed packets: for one host, and for all.
-const PACKETS_OF_ONE: Rate = Rate { burst: 32, a_second: 4 };
-const PACKETS: Rate = Rate { burst: 1024, a_second: 1024 };
+const PACKETS_OF_ONE: Rate = Rate { burst: 32, per_second: 4 };
+const PACKETS: Rate = Rate { burst: 1024, per_second: 1024 };
 /// The limit on reported results.
-const PASSED_ON: Rate = Rate { burst: 256, a_second: 64 };
-
-/// A rate limit: this many at once, and this many a second after that.
-#[derive(Clone, Copy, Debug)]
-struct Rate {
-    burst: u32,
-    a_second: u32,
-}
-
-/// What is left of a rate limit.
-#[derive(Debug)]
-struct Share {
-    rate: Rate,
-    left: u32,
-    at: Instant,
-}
-
-impl Share {
-    fn full(rate: Rate, now: Instant) -> Self {
-        Self { rate, left: rate.burst, at: now }
-    }
-
-    /// Takes one unit. Returns false if none is left.
-    fn take(&mut self, now: Instant) -> bool {
-        let each = Duration::from_secs(1) / self.rate.a_second;
-        let gained = now.saturating_duration_since(self.at).as_nanos() / each.as_nanos();
-        match u32::try_from(gained) {
-            Ok(gained) if gained < self.rate.burst - self.left => {
-                self.left += gained;
-                self.at += each * gained;
-            }
-            _ => {
-                self.left = self.rate.burst;
-                self.at = now;
-            }
-        }
-        let some = self.left > 0;
-        self.left -= u32::from(some);
-        some
-    }
-}
+const PASSED_ON: Rate = Rate { burst: 256, per_second: 64 };
 
 /// Everything that hosts have announced.
 #[derive(Debug)]
@@ -73,13 +35,13 @@ pub(super) struct Heard {
     hosts: BTreeMap<IpAddr, Host>,
     /// The hosts with results to report, in the order of their turns.
     turns: VecDeque<IpAddr>,
-    packets: Share,
-    passed_on: Share,
+    packets: TokenBucket,
+    passed_on: TokenBucket,
 }
 
 #[derive(Debug)]
 struct Host {
-    packets: Share,
+    packets: TokenBucket,
     /// The announced addresses, and when each was last reported.
     known: BTreeMap<(PeerId, Multiaddr), Known>,
     /// The addresses to be reported.
@@ -98,8 +60,8 @@ impl Heard {
         Self {
             hosts: BTreeMap::new(),
             turns: VecDeque::new(),
-            packets: Share::full(PACKETS, now),
-            passed_on: Share::full(PASSED_ON, now),
+            packets: TokenBucket::full(PACKETS, now),
+            passed_on: TokenBucket::full(PASSED_ON, now),
         }
     }
 
@@ -109,7 +71,7 @@ impl Heard {
             return false;
         }
         let host = self.hosts.entry(from).or_insert_with(|| Host {
-            packets: Share::full(PACKETS_OF_ONE, now),
+            packets: TokenBucket::full(PACKETS_OF_ONE, now),
             known: BTreeMap::new(),
             new: VecDeque::new(),
             heard: now,
@@ -162,7 +124,7 @@ impl Heard {
 
     /// When [`Self::next`] may have a result.
     pub(super) fn deadline(&self, now: Instant) -> Option<Instant> {
-        let wait = if self.passed_on.left > 0 { Duration::ZERO } else { Duration::from_secs(1) / PASSED_ON.a_second };
+        let wait = if self.passed_on.left > 0 { Duration::ZERO } else { Duration::from_secs(1) / PASSED_ON.per_second };
         (!self.turns.is_empty()).then(|| now + wait)
     }
 
@@ -247,7 +209,7 @@ mod tests {
         let passed_on = all(&mut heard, now);
         assert_eq!(passed_on.len(), PASSED_ON.burst as usize);
         assert!(passed_on[..101].contains(&honest));
-        assert_eq!(all(&mut heard, now + Duration::from_secs(1)).len(), PASSED_ON.a_second as usize);
+        assert_eq!(all(&mut heard, now + Duration::from_secs(1)).len(), PASSED_ON.per_second as usize);
     }
 
     #[test]

@@ -1,0 +1,127 @@
+//! The requests of peers that are being answered, and what they cost.
+//!
+//! The invariant: every admitted request is counted, for its peer and for all, until its [`Grant`] is settled.
+
+use std::{collections::BTreeMap, time::Instant};
+
+use distchat_crdt::sync::{MAX_PAGE, Refusal, Request, Response};
+use libp2p::{PeerId, request_response::InboundRequestId};
+
+use super::send_buffer::SendBuffer;
+use crate::{
+    net::limits::{
+        allowance::{Allowance, Funds, length},
+        budget::{ANSWERS, cost, cost_of_offer},
+        origin::Origin,
+    },
+    util::token_bucket::TokenBucket,
+};
+
+/// How many requests may wait for rooms, and how many of these may carry messages.
+const OF_ONE: Load = Load { requests: 64, offers: 8 };
+const OF_ALL: Load = Load { requests: 512, offers: 32 };
+
+#[derive(Debug, Default)]
+pub(crate) struct Inbound {
+    accounts: BTreeMap<PeerId, Account>,
+    load: Load,
+    /// Responses that peers have not taken yet.
+    unsent: SendBuffer<InboundRequestId>,
+    /// The funds for the initial allowances of new connections.
+    funds: Funds,
+}
+
+#[derive(Debug)]
+struct Account {
+    /// Limits the cost of the peer's answers.
+    budget: TokenBucket,
+    /// Limits the length of each answer.
+    allowance: Allowance,
+    load: Load,
+}
+
+#[derive(Debug, Default)]
+struct Load {
+    requests: usize,
+    offers: usize,
+}
+
+impl Load {
+    fn takes(&self, is_offer: bool, limit: &Self) -> bool {
+        self.requests < limit.requests && (!is_offer || self.offers < limit.offers)
+    }
+
+    fn add(&mut self, is_offer: bool, count: isize) {
+        self.requests = self.requests.saturating_add_signed(count);
+        self.offers = self.offers.saturating_add_signed(count * isize::from(is_offer));
+    }
+}
+
+/// The permission to answer one request.
+#[derive(Debug)]
+pub(crate) struct Grant {
+    peer: PeerId,
+    /// How many bytes of messages the request carried, if it was an offer.
+    offered: Option<usize>,
+    /// The bytes that are reserved of the peer's allowance.
+    reserved: u64,
+}
+
+impl Inbound {
+    pub(crate) fn connected(&mut self, now: Instant, peer: PeerId, origin: Option<Origin>) {
+        let allowance = Allowance::new(now, self.funds.start(now, origin));
+        self.accounts
+            .insert(peer, Account { budget: TokenBucket::full(ANSWERS, now), allowance, load: Load::default() });
+    }
+
+    pub(crate) fn disconnected(&mut self, peer: &PeerId) {
+        self.accounts.remove(peer);
+    }
+
+    /// Returns a grant and roughly how many bytes the response may have, or `None` if the answer is "busy".
+    pub(crate) fn admit(&mut self, now: Instant, peer: PeerId, request: &Request) -> Option<(Grant, usize)> {
+        let offered = if let Request::Offer(offer) = request { Some(offer.messages.len()) } else { None };
+        let wanted = if let Request::Fetch(fetch) = request { fetch.page_limit() } else { MAX_PAGE };
+        let (account, is_offer) = (self.accounts.get_mut(&peer)?, offered.is_some());
+        if !self.load.takes(is_offer, &OF_ALL)
+            || !account.load.takes(is_offer, &OF_ONE)
+            || account.budget.left(now) <= 0
+        {
+            return None;
+        }
+        let reserved = account.allowance.ask(now, length(request), wanted as u64)?;
+        account.load.add(is_offer, 1);
+        self.load.add(is_offer, 1);
+        let space = usize::try_from(reserved.min(self.unsent.space(&peer))).unwrap_or(usize::MAX);
+        Some((Grant { peer, offered, reserved }, space))
+    }
+
+    /// Accounts for a room's response. Returns what to send: "busy" if there is no space for it.
+    pub(crate) fn settle(&mut self, now: Instant, grant: Grant, id: InboundRequestId, response: Response) -> Response {
+        let Grant { peer, offered, reserved } = grant;
+        let response =
+            if self.unsent.add(id, peer, cost(&response)) { response } else { Response::Refused(Refusal::Busy) };
+        self.load.add(offered.is_some(), -1);
+        if let Some(account) = self.accounts.get_mut(&peer) {
+            account.load.add(offered.is_some(), -1);
+            account.allowance.answered(now, reserved, cost(&response));
+            let offer = offered.map_or(0, |bytes| cost_of_offer(bytes as u64, &response));
+            account.budget.spend(now, cost(&response) + offer);
+        }
+        response
+    }
+
+    /// Notes that the peer has taken a response, which earns it longer ones.
+    pub(crate) fn taken(&mut self, id: &InboundRequestId) {
+        if let Some((peer, bytes)) = self.unsent.gone(id)
+            && let Some(account) = self.accounts.get_mut(&peer)
+        {
+            account.allowance.took(bytes);
+        }
+    }
+
+    /// Notes that a response will never be taken.
+    pub(crate) fn failed(&mut self, id: &InboundRequestId) {
+        self.unsent.gone(id);
+    }
+}

@@ -1,0 +1,107 @@
+//! The requests to peers that are open or waiting.
+//!
+//! The invariant: each peer has at most [`MAX_OPEN`] open requests, and requests wait only while it has that many.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use distchat_crdt::sync::Request;
+use libp2p::PeerId;
+
+use super::routing::{Merged, Part};
+
+/// How many requests to one peer may be open, and how many more may wait. A transfer over a long link needs 24.
+const MAX_OPEN: usize = 28;
+const MAX_WAITING: usize = 256;
+/// How many of the waiting requests may carry messages, up to a mebibyte each.
+const MAX_WAITING_OFFERS: usize = 8;
+
+/// The requests by the ids under which they were sent.
+#[derive(Debug)]
+pub(crate) struct Outbound<Id> {
+    sent: BTreeMap<Id, (PeerId, Vec<Part>)>,
+    queues: BTreeMap<PeerId, Queue>,
+}
+
+#[derive(Debug, Default)]
+struct Queue {
+    open: usize,
+    waiting: VecDeque<Merged>,
+}
+
+/// What to do with a new request.
+pub(crate) enum Turn {
+    Send(Merged),
+    Waits,
+    Refused(Merged),
+}
+
+impl<Id: Ord> Outbound<Id> {
+    pub(crate) fn new() -> Self {
+        Self { sent: BTreeMap::new(), queues: BTreeMap::new() }
+    }
+
+    /// Takes a request to a connected peer.
+    pub(crate) fn add(&mut self, next: Merged) -> Turn {
+        let Queue { open, waiting } = self.queues.entry(next.peer).or_default();
+        let is_offer = |merged: &&Merged| matches!(merged.request, Request::Offer(_));
+        if *open < MAX_OPEN {
+            *open += 1;
+            Turn::Send(next)
+        } else if waiting.len() < MAX_WAITING
+            && (!is_offer(&&next) || waiting.iter().filter(is_offer).count() < MAX_WAITING_OFFERS)
+        {
+            waiting.push_back(next);
+            Turn::Waits
+        } else {
+            Turn::Refused(next)
+        }
+    }
+
+    pub(crate) fn sent(&mut self, id: Id, peer: PeerId, parts: Vec<Part>) {
+        self.sent.insert(id, (peer, parts));
+    }
+
+    /// The peer that has yet to answer this request.
+    pub(crate) fn awaited(&self, id: &Id) -> Option<PeerId> {
+        self.sent.get(id).map(|(peer, _)| *peer)
+    }
+
+    /// Removes a request that has ended. Returns the peer, the rooms that asked, and the request to send in its place.
+    pub(crate) fn ended(&mut self, id: &Id) -> Option<(PeerId, Vec<Part>, Option<Merged>)> {
+        let (peer, parts) = self.sent.remove(id)?;
+        let next = self.queues.get_mut(&peer).and_then(|queue| {
+            let next = queue.waiting.pop_front();
+            queue.open = queue.open.saturating_sub(usize::from(next.is_none()));
+            next
+        });
+        Some((peer, parts, next))
+    }
+
+    /// Returns the requests that were not sent yet. The open ones end by themselves.
+    pub(crate) fn disconnected(&mut self, peer: &PeerId) -> VecDeque<Merged> {
+        self.queues.remove(peer).unwrap_or_default().waiting
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use distchat_crdt::sync::{Blob, Offer};
+
+    use super::*;
+
+    #[test]
+    fn ended_request_makes_way_for_a_waiting_one() {
+        let (mut outbound, peer) = (Outbound::new(), PeerId::random());
+        let request = Request::Offer(Offer { handle: 1, messages: Blob::default() });
+        let offer = || Merged { peer, request: request.clone(), parts: Vec::new() };
+        for id in 0..MAX_OPEN {
+            assert!(matches!(outbound.add(offer()), Turn::Send(_)));
+            outbound.sent(id, peer, Vec::new());
+        }
+        assert!((0..MAX_WAITING_OFFERS).all(|_| matches!(outbound.add(offer()), Turn::Waits)));
+        assert!(matches!(outbound.add(offer()), Turn::Refused(_)));
+        assert!(matches!(outbound.ended(&0), Some((_, _, Some(_)))));
+        assert_eq!((outbound.awaited(&0), outbound.awaited(&1)), (None, Some(peer)));
+        assert_eq!(outbound.disconnected(&peer).len(), MAX_WAITING_OFFERS - 1);
+    }
+}
