@@ -5,9 +5,9 @@ use std::{
     time::Duration,
 };
 
+use super::requests::{InFlight, Requests};
 use super::{
     Foreign, Gain, Origin,
-    receipts::AskedReceipts,
     schedule::{CATCHING_UP, SOON},
     transfer::Transfer,
 };
@@ -102,19 +102,9 @@ pub(super) struct EnteredPeer {
     pub(super) author: AuthorId,
 }
 
-/// A request in flight.
-#[derive(Debug)]
-pub(super) enum InFlight {
-    Enter,
-    Session(Asked),
-    /// Messages that others refer to, in descending order of their keys.
-    Claims(Vec<Key>),
-    Have(AskedReceipts),
-}
-
 /// The state of the asking side, apart from that of each peer.
 pub(super) struct Asking {
-    pub(super) in_flight: BTreeMap<u64, (Peer, Duration, InFlight)>,
+    pub(super) in_flight: Requests,
     /// The only transfer in progress. Two at once would deliver the same messages twice.
     pub(super) transfer: Option<Transfer>,
     /// Whether some peer may hold something else.
@@ -135,7 +125,7 @@ impl Replica {
             state.window.sent(self.now.mono, id, &request);
             until += state.window.slack();
         }
-        self.asking.in_flight.insert(id, (peer.clone(), until, what));
+        self.asking.in_flight.add(id, peer.clone(), until, what);
         self.out.push(Output::Ask { peer: peer.clone(), id, request });
     }
 
@@ -146,11 +136,7 @@ impl Replica {
                 None => state.window.lost(),
             }
         }
-        // The answer is too late or from another peer, so nothing waits for it.
-        if self.asking.in_flight.get(&id).is_none_or(|(asked, ..)| asked != peer) {
-            return;
-        }
-        let Some((_, _, what)) = self.asking.in_flight.remove(&id) else { return };
+        let Some(what) = self.asking.in_flight.answered(id, peer) else { return };
         let asked = match what {
             InFlight::Enter => return self.answered_enter(peer, response),
             InFlight::Claims(asked) => {

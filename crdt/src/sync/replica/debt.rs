@@ -2,11 +2,7 @@
 
 use std::time::Duration;
 
-use super::{
-    asking::{InFlight, PeerState},
-    schedule::SOON,
-    transfer::Transfer,
-};
+use super::{asking::PeerState, requests::InFlight, schedule::SOON, transfer::Transfer};
 use crate::sync::{
     Peer, Replica,
     session::{self, Abort, Asked, Session},
@@ -104,14 +100,10 @@ impl Replica {
 
     pub(super) fn end_session(&mut self, peer: &Peer) {
         let session = self.peers.get_mut(peer).and_then(|state| state.take_session(self.now.mono));
-        let of_it = |asked: &Peer, what: &InFlight| asked == peer && matches!(what, InFlight::Session(_));
-        let mut unfinished = Vec::new();
-        self.asking.in_flight.retain(|_, (asked, _, what)| {
-            if let (true, InFlight::Session(Asked::Piece(piece))) = (of_it(asked, what), &*what) {
-                unfinished.push(*piece);
-            }
-            !of_it(asked, what)
-        });
+        let cancelled =
+            self.asking.in_flight.cancel(|asked, what| asked == peer && matches!(what, InFlight::Session(_)));
+        let piece = |what| if let InFlight::Session(Asked::Piece(piece)) = what { Some(piece) } else { None };
+        let unfinished = cancelled.into_iter().filter_map(piece).collect();
         self.leave_transfer(peer, session.map_or(0, |session| session.received), unfinished);
     }
 

@@ -1,9 +1,6 @@
 //! Connecting, disconnecting, and proving to each other that both peers belong to the room.
 
-use super::{
-    asking::{EnteredPeer, InFlight},
-    schedule::SOON,
-};
+use super::{asking::EnteredPeer, requests::InFlight, schedule::SOON};
 use crate::{
     AuthorId,
     sync::{Enter, Output, Peer, Refusal, Replica, Request, Response, proof, verify_peer},
@@ -26,10 +23,8 @@ impl Replica {
         self.pump();
         self.clocks.forget(peer);
         self.asking.hole_asks.retain(|(_, asked, _)| asked != peer);
-        let gone: Vec<u64> =
-            self.asking.in_flight.iter().filter(|(_, (asked, ..))| asked == peer).map(|(id, _)| *id).collect();
-        for id in gone {
-            if let Some((_, _, InFlight::Have(asked))) = self.asking.in_flight.remove(&id) {
+        for what in self.asking.in_flight.cancel(|asked, _| asked == peer) {
+            if let InFlight::Have(asked) = what {
                 self.answered_have(peer, asked, None);
             }
         }
@@ -51,7 +46,7 @@ impl Replica {
     /// answerer.
     pub(super) fn entered(&mut self, peer: &Peer, handle: u32, author: AuthorId) {
         // One enter is enough for both directions. The answer to another one may be from before the peer was here.
-        self.asking.in_flight.retain(|_, (asked, _, what)| asked != peer || !matches!(what, InFlight::Enter));
+        self.asking.in_flight.cancel(|asked, what| asked == peer && matches!(what, InFlight::Enter));
         let state = self.peers.entry(peer.clone()).or_default();
         let new = state.entered.as_ref().is_none_or(|entered| (entered.handle, entered.author) != (handle, author));
         if state.entered.is_none() {

@@ -60,6 +60,6 @@ impl Replica {
             malformed: malformed as u64,
         };
         // This precedes the commit, so that the driver knows which import waits for the commit before writing it.
-        self.out.insert(before, Output::Imported { ticket, imported, commit: self.last_commit() });
+        self.out.insert(before, Output::Imported { ticket, imported, commit: self.commits.last() });
     }
 }

@@ -1,29 +1,28 @@
 //! A replica of one room: its set of messages, what it knows about its peers, and its open work.
 
 mod asking;
+mod commits;
+mod confirming;
 mod debt;
 mod entering;
 pub(super) mod importing;
 mod pausing;
-pub(super) mod receipts;
+mod requests;
 mod schedule;
 mod serving;
 pub(super) mod state;
 pub(super) mod transfer;
 
-use std::{
-    collections::{BTreeMap, BTreeSet, VecDeque},
-    sync::Arc,
-    time::Duration,
-};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use rand::{RngExt, SeedableRng, rngs::StdRng};
 
+use self::commits::Commits;
 use self::{
     asking::{Asking, PeerState},
-    receipts::Receipts,
     serving::Reading,
 };
+use super::receipts::Receipts;
 use super::{Input, MAX_GOSSIP, Output, Peer, Response, Ticket, Verdict};
 use crate::{
     AuthorId, Commit, DecodeError, Key, Message, Room, RoomId, Signature,
@@ -70,25 +69,13 @@ pub struct Replica {
     peers: BTreeMap<Peer, Box<PeerState>>,
     asking: Asking,
     reading: BTreeMap<u64, (Peer, Reading)>,
-    /// Reads that wait until the commit with this number is on disk. Never more than there are in `reading`.
-    unread: Vec<(u64, Output)>,
     receipts: Receipts,
     /// Whether the replica currently accepts no messages. See [`Input::Pause`].
     paused: bool,
     next_number: u64,
     /// See [`Self::new_in_frame`].
     new_in_frame: usize,
-    uncommitted: VecDeque<Uncommitted>,
-    uncommitted_bytes: usize,
-    uncommitted_keys: BTreeSet<Key>,
-}
-
-/// A commit on its way to the store, and the origin of its messages.
-struct Uncommitted {
-    number: u64,
-    messages: Vec<Message>,
-    bytes: usize,
-    origin: Origin,
+    commits: Commits,
 }
 
 /// Where messages came from.
@@ -125,11 +112,8 @@ impl Replica {
             new_in_frame: 0,
             rng,
             reading: BTreeMap::new(),
-            unread: Vec::new(),
             receipts: Receipts::new(config.said),
-            uncommitted: VecDeque::new(),
-            uncommitted_bytes: 0,
-            uncommitted_keys: BTreeSet::new(),
+            commits: Commits::default(),
         }
     }
 
@@ -298,19 +282,11 @@ impl Replica {
         Merged { gain, duplicates: merge.duplicates, unauthentic: merge.unauthentic, foreign: merge.foreign }
     }
 
-    /// The number of the newest commit that is still on its way to the store, or 0.
-    pub(super) fn last_commit(&self) -> u64 {
-        self.uncommitted.back().map_or(0, |commit| commit.number)
-    }
-
     /// Hands a commit to the store.
     fn commit(&mut self, commit: Commit, origin: Origin) {
         let number = self.number();
-        let bytes = commit.messages.iter().map(|message| message.bytes().len()).sum();
-        self.uncommitted_bytes += bytes;
-        self.uncommitted_keys.extend(commit.messages.iter().map(Message::key));
         self.asking.changed(self.now, &mut self.rng);
-        self.uncommitted.push_back(Uncommitted { number, messages: commit.messages.clone(), bytes, origin });
+        self.commits.push(number, commit.messages.clone(), origin);
         self.out.push(Output::Commit { number, commit });
         if Bug::AcknowledgesUnsynced.is_planted() {
             self.committed(number);
@@ -321,30 +297,26 @@ impl Replica {
     /// not leave the node any earlier.
     fn committed(&mut self, through: u64) {
         let mut own = Vec::new();
-        while let Some(commit) = self.uncommitted.pop_front_if(|commit| commit.number <= through) {
-            self.uncommitted_bytes -= commit.bytes;
-            for message in &commit.messages {
-                self.uncommitted_keys.remove(&message.key());
-            }
-            let from = match commit.origin {
+        while let Some((messages, origin)) = self.commits.pop(through) {
+            let from = match origin {
                 Origin::Said(ticket, error) => {
-                    own.extend_from_slice(&commit.messages);
-                    self.receipts.stored(self.now.mono, commit.messages.len());
-                    self.out.push(Output::Said { ticket, messages: commit.messages.clone(), error });
+                    own.extend_from_slice(&messages);
+                    self.receipts.stored(self.now.mono, messages.len());
+                    self.out.push(Output::Said { ticket, messages: messages.clone(), error });
                     None
                 }
                 Origin::Import => None,
                 Origin::Peer(peer) => Some(peer),
                 Origin::Offer(peer, ticket) => {
-                    let response = Response::Offered(u32::try_from(commit.messages.len()).unwrap_or(u32::MAX));
+                    let response = Response::Offered(u32::try_from(messages.len()).unwrap_or(u32::MAX));
                     self.out.push(Output::Answer { ticket, response });
                     Some(peer)
                 }
             };
-            self.out.push(Output::Stored { messages: commit.messages, from });
+            self.out.push(Output::Stored { messages, from });
         }
         self.publish(&own);
-        self.release_reads(through);
+        self.out.extend(self.commits.release(through));
         self.pump();
     }
 

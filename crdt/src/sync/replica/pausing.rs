@@ -5,7 +5,7 @@
 //! Offers are refused as busy. The replica requests no messages either, since it would have to discard them. When it
 //! resumes, it says hello to every peer, which finds whatever it missed.
 
-use super::asking::InFlight;
+use super::requests::InFlight;
 use crate::sync::{Peer, Replica};
 
 impl Replica {
@@ -20,7 +20,7 @@ impl Replica {
                 self.end_session(peer);
             }
             self.asking.hole_asks.clear();
-            self.asking.in_flight.retain(|_, (_, _, what)| !matches!(what, InFlight::Claims(_)));
+            self.asking.in_flight.cancel(|_, what| matches!(what, InFlight::Claims(_)));
         } else {
             for peer in &peers {
                 self.meet(peer, true);

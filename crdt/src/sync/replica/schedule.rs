@@ -1,15 +1,14 @@
 //! When a replica contacts its peers, and which one it chooses.
 
-use std::{
-    collections::{BTreeMap, VecDeque},
-    time::Duration,
-};
+use std::{collections::VecDeque, time::Duration};
 
 use rand::{RngExt, rngs::StdRng};
 
+use super::requests::Requests;
 use super::{
     MAX_UNCOMMITTED,
-    asking::{Asking, InFlight, PeerState},
+    asking::{Asking, PeerState},
+    requests::InFlight,
 };
 use crate::{
     Key, Timestamp,
@@ -50,7 +49,7 @@ pub(super) fn jittered(time: Duration, rng: &mut StdRng) -> Duration {
 impl Asking {
     pub(super) fn new(now: Now, rng: &mut StdRng) -> Self {
         Self {
-            in_flight: BTreeMap::new(),
+            in_flight: Requests::default(),
             transfer: None,
             dirty: true,
             next_round: now.mono + jittered(BUSY_ROUND, rng),
@@ -159,7 +158,7 @@ impl Replica {
     pub(super) fn deadline(&self) -> Option<Duration> {
         let round = (!self.peers.is_empty()).then_some(self.asking.next_round);
         let meetings = self.peers.values().filter_map(|state| state.meets_at());
-        let answers = self.asking.in_flight.values().map(|(_, until, _)| *until);
+        let answers = self.asking.in_flight.deadline();
         let holes = self.asking.hole_asks.front().map(|(at, ..)| *at);
         let receipts = self.receipts_deadline();
         meetings.chain(answers).chain(round).chain(holes).chain(receipts).min()
@@ -171,14 +170,7 @@ impl Replica {
         if now > self.asking.next_round + BUSY_ROUND {
             self.peers.values_mut().filter_map(|state| state.session.as_mut()).for_each(|session| session.waited(now));
         }
-        let overdue: Vec<(u64, Peer)> = self
-            .asking
-            .in_flight
-            .iter()
-            .filter(|(_, (_, until, _))| *until <= now)
-            .map(|(id, (peer, ..))| (*id, peer.clone()))
-            .collect();
-        for (id, peer) in overdue {
+        for (id, peer) in self.asking.in_flight.overdue(now) {
             self.answered(&peer, id, None);
         }
         self.leave_stuck();
@@ -264,8 +256,7 @@ impl Replica {
             };
             let Some(entered) = &state.entered else { continue };
             let handle = entered.handle;
-            let asked = |(to, _, what): &(Peer, Duration, InFlight)| *to == peer && matches!(what, InFlight::Claims(_));
-            let busy = self.asking.in_flight.values().any(asked) || self.uncommitted_bytes >= MAX_UNCOMMITTED;
+            let busy = self.asking.in_flight.awaits_claims(&peer) || self.commits.bytes() >= MAX_UNCOMMITTED;
             if busy {
                 self.asking.hole_asks.push_back((self.now.mono + HOLE_PATIENCE, peer, keys));
                 continue;

@@ -92,7 +92,7 @@ impl Replica {
                 // A message that is not on disk yet could still be lost, so it does not count.
                 let held = |key: &Key| {
                     self.room.index().contains(key)
-                        && (!self.uncommitted_keys.contains(key) || Bug::ReceiptForUnsynced.is_planted())
+                        && (!self.commits.contains(key) || Bug::ReceiptForUnsynced.is_planted())
                 };
                 let bits = pack_bits(have.keys.iter().map(held));
                 self.answer(ticket, Response::Have(Blob::cut(bits)));
@@ -157,7 +157,7 @@ impl Replica {
     }
 
     fn asked_offer(&mut self, peer: &Peer, ticket: Ticket, messages: Vec<Message>) {
-        if self.paused || self.uncommitted_bytes > self.most_offered() {
+        if self.paused || self.commits.bytes() > self.most_offered() {
             return self.answer(ticket, Response::Refused(Refusal::Busy));
         }
         if messages.iter().any(|message| message.room() != self.room_id()) {
@@ -196,24 +196,12 @@ impl Replica {
         keys.sort_unstable_by(|a, b| b.cmp(a));
         let id = self.number();
         self.reading.insert(id, (peer.clone(), reading));
-        let could_be_lost = keys.iter().any(|key| self.uncommitted_keys.contains(key));
+        let could_be_lost = keys.iter().any(|key| self.commits.contains(key));
         if could_be_lost && !Bug::ServesUnsynced.is_planted() {
-            self.unread.push((self.last_commit(), Output::Read { id, keys, max_bytes }));
+            self.commits.hold(Output::Read { id, keys, max_bytes });
         } else {
             self.out.push(Output::Read { id, keys, max_bytes });
         }
-    }
-
-    /// Starts the reads that waited for these commits to reach the disk.
-    pub(super) fn release_reads(&mut self, through: u64) {
-        let out = &mut self.out;
-        self.unread.retain_mut(|(number, read)| {
-            let wait = *number > through;
-            if !wait {
-                out.push(std::mem::replace(read, Output::Read { id: 0, keys: Vec::new(), max_bytes: 0 }));
-            }
-            wait
-        });
     }
 
     pub(super) fn read(&mut self, id: u64, bodies: Vec<(Key, Vec<u8>)>) {

@@ -61,7 +61,7 @@ impl Replica {
             let agrees = state.entered.is_none() || state.agreed == Some(root);
             agrees && state.session.is_none() && state.meets_at().is_none()
         };
-        self.last_commit() == 0
+        self.commits.last() == 0
             && self.reading.is_empty()
             && self.asking.is_idle()
             && self.receipts_deadline().is_none()

@@ -19,7 +19,7 @@ use std::{
     time::Duration,
 };
 
-use super::{MAX_UNCOMMITTED, asking::InFlight, schedule::PEERS_A_ROUND};
+use super::{MAX_UNCOMMITTED, requests::InFlight, schedule::PEERS_A_ROUND};
 use crate::{
     Key, Room, Timestamp,
     sync::{
@@ -197,7 +197,7 @@ impl Replica {
         self.flying(peer) < requests
             && here + window.expected() <= MAX_WINDOW / peers.len()
             && all + window.expected() <= most
-            && self.uncommitted_bytes < self.most_uncommitted()
+            && self.commits.bytes() < self.most_uncommitted()
     }
 
     /// Whether gossip has brought something new within the last [`TALKING`].
@@ -216,7 +216,7 @@ impl Replica {
     /// In the driver's queue, messages from other peers can still overtake that input. Behind the messages that wait
     /// for the store, they no longer can. Input from this node's user is always accepted.
     pub fn is_behind(&self) -> bool {
-        self.uncommitted_bytes >= self.most_uncommitted()
+        self.commits.bytes() >= self.most_uncommitted()
     }
 
     /// How many bytes may wait for the store before nothing more is requested.
@@ -271,7 +271,7 @@ impl Replica {
         while self.may_ask(peer) && self.asking.transfer.as_ref().is_some_and(|transfer| !transfer.pieces.is_empty()) {
             self.ask_piece(peer);
         }
-        if self.flying(peer) == 0 && self.uncommitted_bytes < MAX_UNCOMMITTED {
+        if self.flying(peer) == 0 && self.commits.bytes() < MAX_UNCOMMITTED {
             // The helper has no open request and gets no further one: release it.
             self.end_session(peer);
         }
@@ -437,7 +437,7 @@ impl Replica {
     pub(super) fn leave_stuck(&mut self) {
         let peers = self.asking.transfer.as_ref().map(Transfer::peers).unwrap_or_default();
         // While this node's store is behind, the lack of progress is not the peers' fault.
-        if self.uncommitted_bytes >= self.most_uncommitted() {
+        if self.commits.bytes() >= self.most_uncommitted() {
             for peer in peers {
                 if let Some(session) = self.peers.get_mut(&peer).and_then(|state| state.session.as_mut()) {
                     session.waited(self.now.mono);

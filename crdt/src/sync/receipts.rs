@@ -13,11 +13,8 @@ use std::{
     time::Duration,
 };
 
-use super::asking::InFlight;
-use crate::{
-    AuthorId, Key,
-    sync::{Have, List, MAX_HAVE_KEYS, Output, Peer, Replica, Request, short::bit},
-};
+use super::{MAX_HAVE_KEYS, Output, Peer, short::bit};
+use crate::{AuthorId, Key};
 
 /// How many of the messages written here receipts are kept for. If more are written in one run, delivery cannot be
 /// confirmed, and the program waits for the whole linger time when it ends.
@@ -116,8 +113,9 @@ impl Receipts {
         all == 0 || (!self.overflowed && self.confirmed.values().any(|confirmed| *confirmed == all))
     }
 
-    /// Adds messages that somebody wants to know about, and that were not written here since the start.
-    fn look_up(&mut self, keys: Vec<Key>) {
+    /// Notes that somebody wants to know about the messages written here since the start, and about these others.
+    pub(super) fn watch(&mut self, now: Duration, keys: Vec<Key>) {
+        self.watched_until = now + WATCH;
         self.wanted += 1;
         for key in keys {
             let new = !self.looked_up.contains_key(&key);
@@ -180,6 +178,71 @@ impl Receipts {
         let of_new = if self.confirmed.len() < MAX_HOLDERS { 0 } else { self.stored };
         self.confirmed.get(author).copied().unwrap_or(of_new)
     }
+
+    /// When to ask again. `None` if nobody wants to know, or none of these peers could confirm anything more.
+    pub(super) fn deadline<'a>(
+        &self,
+        now: Duration,
+        mut peers: impl Iterator<Item = (&'a Peer, AuthorId)>,
+    ) -> Option<Duration> {
+        let is_open = |(peer, author)| !self.asked.contains(peer) && self.is_open(&author);
+        (now < self.watched_until && peers.any(is_open)).then_some(self.next)
+    }
+
+    /// Notes that the peers are asked now.
+    pub(super) fn start_round(&mut self, now: Duration) {
+        self.next = now + (PATIENCE * (1 << self.in_vain.min(8))).min(MAX_PATIENCE);
+        self.in_vain += 1;
+    }
+
+    /// Returns the keys to ask a peer about, if there are any. Its last answer confirmed `confirmed` messages.
+    pub(super) fn ask(&mut self, peer: &Peer, author: AuthorId, confirmed: usize) -> Option<(AskedReceipts, Vec<Key>)> {
+        let from = self.settled(&author);
+        let waiting = self.said.iter().take(self.stored).skip(from);
+        let mut keys: Vec<Key> = waiting.take((4 * confirmed).clamp(FEW_ASKED, MAX_HAVE_KEYS)).copied().collect();
+        let count = keys.len();
+        let looked_up = self.looked_up.iter().filter(|(_, looked_up)| looked_up.is_open(&author));
+        let others: Vec<Key> = looked_up.map(|(key, _)| *key).take(MAX_HAVE_KEYS - count).collect();
+        keys.extend_from_slice(&others);
+        (!keys.is_empty() && self.asked.insert(peer.clone()))
+            .then_some((AskedReceipts { author, from, count, others }, keys))
+    }
+
+    /// Takes a peer's answer, one bit for each key, and reports what is new in it. Returns how many of the messages written
+    /// here the peer has confirmed, and how many it lacks, or `None` if it will not answer.
+    pub(super) fn answered(
+        &mut self,
+        now: Duration,
+        peer: &Peer,
+        asked: AskedReceipts,
+        bits: Option<&[u8]>,
+        out: &mut Vec<Output>,
+    ) -> Option<(usize, usize)> {
+        self.asked.remove(peer);
+        let (bits, AskedReceipts { author, from, count, others }) = (bits?, asked);
+        let held = (0..count).take_while(|at| bit(bits, *at)).count();
+        let through = from + held;
+        // Another process of the same author may already have confirmed as much.
+        if through > self.settled(&author)
+            && let Some(key) = self.said.get(through - 1).copied()
+        {
+            self.confirmed.insert(author, through);
+            self.in_vain = 0;
+            out.push(Output::Receipt { author, through: key });
+        }
+        let others = others.iter().enumerate().filter(|(at, _)| bit(bits, count + at)).map(|(_, key)| *key);
+        // Answers about messages that have been dropped in the meantime do not count.
+        let keys = self.hold(author, others.collect());
+        if !keys.is_empty() {
+            self.in_vain = 0;
+            out.push(Output::Holds { author, keys });
+        }
+        if held == count && count > 0 {
+            // The next messages are asked about at once.
+            self.next = now;
+        }
+        Some((held, count - held))
+    }
 }
 
 /// What a peer was asked to confirm.
@@ -192,95 +255,4 @@ pub(super) struct AskedReceipts {
     count: usize,
     /// The messages looked up by key.
     others: Vec<Key>,
-}
-
-impl Replica {
-    /// When to ask again. `None` if nobody wants to know, or no peer could confirm anything more.
-    pub(super) fn receipts_deadline(&self) -> Option<Duration> {
-        let receipts = &self.receipts;
-        let watched = self.now.mono < receipts.watched_until;
-        (watched && self.peers().any(|(peer, author)| !receipts.asked.contains(peer) && receipts.is_open(&author)))
-            .then_some(receipts.next)
-    }
-
-    pub(super) fn watch_receipts(&mut self, of: &[Key]) {
-        self.receipts.watched_until = self.now.mono + WATCH;
-        let is_other = |key: &&Key| self.room.index().contains(key) && !self.receipts.is_said(**key);
-        let others: Vec<Key> = of.iter().filter(is_other).take(MAX_LOOKED_UP).copied().collect();
-        self.receipts.look_up(others);
-        self.ask_receipts();
-    }
-
-    /// Asks every peer in the room about the messages that it has not confirmed yet.
-    pub(super) fn ask_receipts(&mut self) {
-        let now = self.now.mono;
-        if self.receipts_deadline().is_none_or(|next| next > now) {
-            return;
-        }
-        self.receipts.next = now + (PATIENCE * (1 << self.receipts.in_vain.min(8))).min(MAX_PATIENCE);
-        self.receipts.in_vain += 1;
-        let peers: Vec<(Peer, u32, AuthorId, usize)> = self
-            .peers
-            .iter()
-            .filter(|(peer, _)| !self.receipts.asked.contains(peer))
-            .filter_map(|(peer, state)| {
-                let entered = state.entered.as_ref()?;
-                Some((peer.clone(), entered.handle, entered.author, state.last_confirmed))
-            })
-            .collect();
-        for (peer, handle, author, confirmed) in peers {
-            let from = self.receipts.settled(&author);
-            let waiting = self.receipts.said.iter().take(self.receipts.stored).skip(from);
-            let mut keys: Vec<Key> = waiting.take((4 * confirmed).clamp(FEW_ASKED, MAX_HAVE_KEYS)).copied().collect();
-            let count = keys.len();
-            let looked_up = self.receipts.looked_up.iter().filter(|(_, looked_up)| looked_up.is_open(&author));
-            let others: Vec<Key> = looked_up.map(|(key, _)| *key).take(MAX_HAVE_KEYS - count).collect();
-            keys.extend_from_slice(&others);
-            if keys.is_empty() {
-                continue;
-            }
-            self.receipts.asked.insert(peer.clone());
-            let asked = AskedReceipts { author, from, count, others };
-            self.ask(&peer, InFlight::Have(asked), Request::Have(Have { handle, keys: List::cut(keys) }));
-        }
-    }
-
-    /// Handles the answer to a have request: one bit per key, or `None` if the peer will not answer.
-    pub(super) fn answered_have(&mut self, peer: &Peer, asked: AskedReceipts, bits: Option<&[u8]>) {
-        self.receipts.asked.remove(peer);
-        let Some(bits) = bits else { return };
-        let AskedReceipts { author, from, count, others } = asked;
-        let held = (0..count).take_while(|at| bit(bits, *at)).count();
-        let through = from + held;
-        if let Some(state) = self.peers.get_mut(peer) {
-            state.last_confirmed = held;
-        }
-        // Another process of the same author may already have confirmed as much.
-        if through > self.receipts.settled(&author)
-            && let Some(key) = self.receipts.said.get(through - 1).copied()
-        {
-            self.receipts.confirmed.insert(author, through);
-            self.receipts.in_vain = 0;
-            self.out.push(Output::Receipt { author, through: key });
-        }
-        let others = others.iter().enumerate().filter(|(at, _)| bit(bits, count + at)).map(|(_, key)| *key);
-        // Answers about messages that have been dropped in the meantime do not count.
-        let keys = self.receipts.hold(author, others.collect());
-        if !keys.is_empty() {
-            self.receipts.in_vain = 0;
-            self.out.push(Output::Holds { author, keys });
-        }
-        let agreed = self.peers.get(peer).and_then(|state| state.agreed);
-        if held < count {
-            if agreed != Some(self.room.fingerprint()) {
-                // Gossip did not deliver the messages there, so do not wait for the next round. (If both sides agreed,
-                // the peer only waits for its disk.)
-                self.meet(peer, false);
-            }
-        } else if count > 0 {
-            // Ask about the next messages at once.
-            self.receipts.next = self.now.mono;
-            self.ask_receipts();
-        }
-    }
 }

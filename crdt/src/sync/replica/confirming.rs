@@ -1,0 +1,52 @@
+//! Asking peers for receipts.
+
+use std::time::Duration;
+
+use super::{Replica, requests::InFlight};
+use crate::{
+    Key,
+    sync::{Have, List, MAX_LOOKED_UP, Peer, Request, receipts::AskedReceipts},
+};
+
+impl Replica {
+    pub(super) fn receipts_deadline(&self) -> Option<Duration> {
+        self.receipts.deadline(self.now.mono, self.peers())
+    }
+
+    pub(super) fn watch_receipts(&mut self, of: &[Key]) {
+        let is_other = |key: &&Key| self.room.index().contains(key) && !self.receipts.is_said(**key);
+        let others: Vec<Key> = of.iter().filter(is_other).take(MAX_LOOKED_UP).copied().collect();
+        self.receipts.watch(self.now.mono, others);
+        self.ask_receipts();
+    }
+
+    /// Asks every peer in the room about the messages that it has not confirmed yet.
+    pub(super) fn ask_receipts(&mut self) {
+        if self.receipts_deadline().is_none_or(|next| next > self.now.mono) {
+            return;
+        }
+        self.receipts.start_round(self.now.mono);
+        let questions = self.peers.iter().filter_map(|(peer, state)| {
+            let entered = state.entered.as_ref()?;
+            let (asked, keys) = self.receipts.ask(peer, entered.author, state.last_confirmed)?;
+            Some((peer.clone(), asked, Have { handle: entered.handle, keys: List::cut(keys) }))
+        });
+        for (peer, asked, have) in questions.collect::<Vec<_>>() {
+            self.ask(&peer, InFlight::Have(asked), Request::Have(have));
+        }
+    }
+
+    /// Handles the answer to a have request: one bit per key, or `None` if the peer will not answer.
+    pub(super) fn answered_have(&mut self, peer: &Peer, asked: AskedReceipts, bits: Option<&[u8]>) {
+        let answer = self.receipts.answered(self.now.mono, peer, asked, bits, &mut self.out);
+        let Some(((held, lacking), state)) = answer.zip(self.peers.get_mut(peer)) else { return };
+        state.last_confirmed = held;
+        if lacking == 0 && held > 0 {
+            self.ask_receipts();
+        } else if lacking > 0 && state.agreed != Some(self.room.fingerprint()) {
+            // Gossip did not deliver the messages there, so do not wait for the next round. (If both sides agreed, the
+            // peer only waits for its disk.)
+            self.meet(peer, false);
+        }
+    }
+}
