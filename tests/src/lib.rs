@@ -35,7 +35,6 @@ pub mod binary;
 pub mod clock;
 pub mod converge;
 mod disk;
-mod emulator;
 pub mod escapes;
 mod event;
 #[cfg(unix)]
@@ -44,14 +43,11 @@ pub mod gauge;
 pub mod keys;
 mod lan;
 mod launch;
-mod link;
 mod log;
 mod machine;
-mod packets;
 pub mod picture;
 mod process;
-#[cfg(unix)]
-mod pty;
+mod relay;
 mod screen;
 pub mod skip;
 pub mod tame;
@@ -64,11 +60,11 @@ pub use event::{Fingerprint, Message, is, is_message, is_room};
 pub use keys::{Key, Modifier, Mouse};
 pub use lan::{Lan, SlowLink};
 pub use launch::{Finished, Launch};
-pub use link::Link;
 pub use log::Mark;
 pub use machine::Machine;
-pub use packets::Packets;
 pub use process::Chat;
+pub use relay::tcp::Link;
+pub use relay::udp::Packets;
 pub use screen::Screen;
 #[cfg(unix)]
 pub use terminal::{Signal, Terminal};

@@ -1,5 +1,6 @@
 //! The structure and the documents of the project.
 
 mod documented;
+mod folders;
 mod layering;
 mod security;

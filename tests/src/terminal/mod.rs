@@ -1,5 +1,8 @@
 //! The program on a terminal, operated as by a person.
 
+#[cfg(unix)]
+mod pty;
+
 use std::{
     process::{Child, Command, ExitStatus},
     time::{Duration, Instant},
@@ -7,7 +10,8 @@ use std::{
 
 use rustix::process::{Pid, kill_process};
 
-use crate::{Key, Launch, Mouse, PATIENCE, Screen, clock, keys, log::Unmet, pty::Line, screen::before_cursor};
+use self::pty::Line;
+use crate::{Key, Launch, Mouse, PATIENCE, Screen, clock, keys, log::Unmet, screen::before_cursor};
 
 pub use rustix::process::Signal;
 

@@ -19,7 +19,7 @@ use rustix::{
     termios::{LocalModes, tcgetattr},
 };
 
-use crate::{emulator::Emulator, log::Unmet};
+use crate::{log::Unmet, screen::emulator::Emulator};
 
 /// More than any test makes a program draw. A program that draws more is broken.
 const MOST_BYTES: usize = 256 << 20;

@@ -1,10 +1,12 @@
 //! What a terminal shows, and which modes the program has set.
 
+pub(crate) mod emulator;
+
 use std::fmt;
 
 use vt100::{Cell, CursorStyle, MouseProtocolEncoding, MouseProtocolMode};
 
-use crate::emulator::{Emulator, Modes};
+use self::emulator::{Emulator, Modes};
 
 /// A terminal's screen at one moment. Columns and rows are counted from 0, from the upper left.
 #[derive(Clone)]
