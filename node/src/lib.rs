@@ -51,15 +51,17 @@ pub use distchat_crdt::{
 pub use libp2p::{Multiaddr, PeerId};
 pub use model::error::{NickError, RoomError, SearchError};
 pub use model::event::{
-    Event, Events, FingerprintInfo, Form, Member, Message, PeerInfo, Reaction, Receipt, RoomInfo, RoomState, RoomTopic,
+    Event, FingerprintInfo, Form, Member, Message, PeerInfo, Reaction, Receipt, RoomInfo, RoomState, RoomTopic,
 };
 pub use model::lookalike::look;
+pub use model::post::{Post, Posted};
 pub use model::search::{Found, Hit, Indexing};
+pub use model::update::{Update, Updates};
 pub use model::verify::{Fault, MAX_PROBLEMS, Problem, RoomReport, Verified, VerifyError};
 pub use net::{ConnectError, Counters, DEFAULT_PORT, Remembered, probe};
 pub use node::config::Config;
 pub use node::error::StartError;
 pub use node::verification::Verification;
-pub use node::{Node, SeenRoom, StoredRoom, inspect};
+pub use node::{Builder, Events, Node, SeenRoom, StoredRoom, inspect};
 pub use room::{ExportPage, MAX_CARRY_PAGE, Room};
 pub use util::restart;

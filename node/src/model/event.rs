@@ -2,22 +2,14 @@
 //! can pass them on.
 
 use std::borrow::Cow;
-use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard};
+use std::sync::Arc;
 use std::time::Duration;
 
 use distchat_crdt::{AuthorId, Fingerprint, Key, MessageId, RoomName, Timestamp, sync::SyncState};
 use libp2p::{Multiaddr, PeerId};
 use serde::{Deserialize, Serialize};
-use tokio::sync::broadcast;
 
 use super::serial::{as_text, shared};
-
-/// How many events a reader may fall behind before it misses some. [`Event::Lagged`] reports how many it missed.
-const EVENT_BUFFER: usize = 32 * 1024;
-
-/// How many warnings are kept for a node's first reader. The log has any further ones.
-const EARLY_WARNINGS: usize = 256;
 
 /// The form of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -303,74 +295,4 @@ pub enum Event {
         /// What is wrong and what to do.
         message: String,
     },
-}
-
-/// A node's events from the moment [`crate::Node::events`] was called.
-#[derive(Debug)]
-pub struct Events {
-    early: VecDeque<Event>,
-    receiver: broadcast::Receiver<Event>,
-}
-
-impl Events {
-    /// Returns the next event, or `None` once the node has shut down, however often it is called.
-    pub async fn next(&mut self) -> Option<Event> {
-        if let Some(warning) = self.early.pop_front() {
-            return Some(warning);
-        }
-        match self.receiver.recv().await {
-            Ok(event) => Some(event),
-            Err(broadcast::error::RecvError::Lagged(missed)) => Some(Event::Lagged { missed }),
-            Err(broadcast::error::RecvError::Closed) => None,
-        }
-    }
-}
-
-/// Distributes events to all readers. Nothing waits for a slow reader: it misses events, and is told how many.
-#[derive(Debug)]
-pub(crate) struct EventHub {
-    channel: RwLock<Option<broadcast::Sender<Event>>>,
-    /// The warnings so far, until the first reader takes them. It can subscribe only once the node has started.
-    early: Mutex<Option<VecDeque<Event>>>,
-}
-
-impl EventHub {
-    pub(crate) fn new() -> Self {
-        Self {
-            channel: RwLock::new(Some(broadcast::Sender::new(EVENT_BUFFER))),
-            early: Mutex::new(Some(VecDeque::new())),
-        }
-    }
-
-    /// The channel to the readers, or `None` after the end.
-    fn channel(&self) -> RwLockReadGuard<'_, Option<broadcast::Sender<Event>>> {
-        self.channel.read().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    pub(crate) fn subscribe(&self) -> Events {
-        let mut early = self.early.lock().unwrap_or_else(PoisonError::into_inner);
-        // After the end, the reader gets a channel that is closed already.
-        let receiver = self.channel().as_ref().map_or_else(|| broadcast::channel(1).1, broadcast::Sender::subscribe);
-        Events { early: early.take().unwrap_or_default(), receiver }
-    }
-
-    pub(crate) fn emit(&self, event: Event) {
-        if let Event::Warning { code, message } = &event
-            && let Some(early) = &mut *self.early.lock().unwrap_or_else(PoisonError::into_inner)
-        {
-            if early.len() < EARLY_WARNINGS {
-                early.push_back(event);
-            } else {
-                tracing::warn!(%code, "{message}");
-            }
-        } else if let Some(channel) = &*self.channel() {
-            // It is no error if there are no readers.
-            channel.send(event).ok();
-        }
-    }
-
-    /// Closes the channel: readers get the events so far, and then learn that no more will follow.
-    pub(crate) fn end(&self) {
-        *self.channel.write().unwrap_or_else(PoisonError::into_inner) = None;
-    }
 }

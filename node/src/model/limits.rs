@@ -8,15 +8,13 @@ pub(crate) const NICK_BYTES: usize = 512;
 /// How many bytes of a reaction are read. The longest emoji have 35.
 pub(crate) const EMOJI_BYTES: usize = 256;
 
-/// Returns the text of a reaction, or `None` if it is not valid UTF-8.
-///
-/// `text` has the message's bytes after the key; no more than the first [`EMOJI_BYTES`] are needed. A character that is
-/// cut off there is left out.
-pub(crate) fn emoji(text: &[u8]) -> Option<&str> {
-    let start = text.get(..EMOJI_BYTES).unwrap_or(text);
+/// Returns at most the first `max` bytes of a text, or `None` if they are not valid UTF-8. A character that is cut off there
+/// is left out.
+pub(crate) fn text_start(text: &[u8], max: usize) -> Option<&str> {
+    let start = text.get(..max).unwrap_or(text);
     match std::str::from_utf8(start) {
         Ok(whole) => Some(whole),
-        Err(error) if start.len() == EMOJI_BYTES && error.error_len().is_none() => {
+        Err(error) if start.len() == max && error.error_len().is_none() => {
             start.get(..error.valid_up_to()).and_then(|start| std::str::from_utf8(start).ok())
         }
         Err(_) => None,
@@ -29,6 +27,7 @@ mod tests {
 
     #[test]
     fn a_reaction_is_text_and_not_long() {
+        let emoji = |text| text_start(text, EMOJI_BYTES);
         let long = "👍".repeat(1000);
         for (text, expect) in [
             ("👍".as_bytes(), Some("👍")),

@@ -4,6 +4,8 @@ pub(crate) mod error;
 pub(crate) mod event;
 pub(crate) mod limits;
 pub(crate) mod lookalike;
+pub(crate) mod post;
 pub(crate) mod search;
 mod serial;
+pub(crate) mod update;
 pub(crate) mod verify;

@@ -1,13 +1,15 @@
 //! A node: the registry of its rooms, and everything they share.
 
 mod addresses;
+mod builder;
 pub(crate) mod config;
 mod disk;
 pub(crate) mod error;
 pub mod inspect;
-pub(crate) mod profile;
+mod profile;
 mod registry;
 mod rooms;
+mod shorthands;
 mod supervisor;
 pub(crate) mod verification;
 
@@ -37,15 +39,18 @@ use self::{
 use crate::{
     model::{
         error::{RoomError, SearchError},
-        event::{Event, EventHub, Events, PeerInfo, RoomInfo, RoomState},
+        event::{Event, PeerInfo, RoomInfo, RoomState},
         search::{Found, Hit},
+        update::{EventHub, Updates},
     },
     net::{self, AddressBook, ConnectError, Counters, DEFAULT_PORT, NetConfig, NetEvent},
     room::{self, Room, Shared, Slot, Wakes, check_nick},
     store::{self, Question, Store},
 };
+pub use builder::Builder;
 use registry::{MAX_ROOMS, Registry};
 pub use rooms::{SeenRoom, StoredRoom};
+pub use shorthands::Events;
 
 /// How many network events, and how many orders to the supervisor, may wait.
 const QUEUE: usize = 256;
@@ -437,12 +442,12 @@ impl Node {
         self.0.shared.network.counters()
     }
 
-    /// Returns a new reader of all events of this node and its rooms from now on. The node's first reader also gets the
+    /// Returns a new reader of all updates of this node and its rooms from now on. The node's first reader also gets the
     /// warnings since the start.
     ///
-    /// It may still get the event of a message that was written just before: [`Room::broadcast`] returns before that
-    /// event is sent.
-    pub fn events(&self) -> Events {
+    /// It may still get the update about a message that was written just before: [`Room::post`] returns before that is
+    /// sent.
+    pub fn updates(&self) -> Updates {
         self.0.shared.events.subscribe()
     }
 

@@ -1,20 +1,13 @@
 //! Carrying a room to places without a network: export and import of its messages, page by page.
 
-use std::{
-    collections::{BTreeMap, VecDeque},
-    sync::Arc,
-};
+use std::sync::Arc;
 
 use distchat_crdt::{
     Key,
-    sync::{Imported, Input, MAX_PAGE, Ticket},
+    sync::{Imported, MAX_PAGE},
 };
 
-use super::{
-    Command, Room,
-    slot::Reply,
-    task::{RoomFailure, Task},
-};
+use super::{Command, Room};
 use crate::model::error::RoomError;
 
 /// How many bytes of messages are exported or imported in one call, at most.
@@ -27,12 +20,6 @@ pub struct ExportPage {
     pub messages: Vec<Vec<u8>>,
     /// Where the next page begins: the value for `before`. `None` if there are no older messages.
     pub next: Option<Key>,
-}
-
-impl ExportPage {
-    pub(super) fn new((messages, next): (Vec<Vec<u8>>, Option<Key>)) -> Self {
-        Self { messages, next }
-    }
 }
 
 impl Room {
@@ -124,68 +111,5 @@ impl Room {
         let messages = Arc::new(messages);
         let _turn = self.slot.importing.lock().await;
         self.call(|reply| Command::Import { messages: messages.clone(), reply }).await
-    }
-}
-
-/// Imports whose answers wait for the disk.
-#[derive(Default)]
-pub(super) struct Imports {
-    /// Imports that the replica has not judged yet. It does so at once, so there is never more than one.
-    asked: BTreeMap<Ticket, Reply<Imported>>,
-    /// An import with new messages. They go to the store in the commit with this number, which is handed over next.
-    committing: Option<(u64, Imported, Reply<Imported>)>,
-    /// Imports without new messages. The known ones may still be on their way to the disk, in the commit with this
-    /// number or an earlier one.
-    known: VecDeque<(u64, Imported, Reply<Imported>)>,
-}
-
-impl Imports {
-    /// Whether no caller waits for an import.
-    pub(super) fn are_none(&self) -> bool {
-        self.asked.is_empty() && self.committing.is_none() && self.known.is_empty()
-    }
-
-    /// Takes the caller that waits for a commit, which is about to be handed to the store.
-    ///
-    /// The store itself answers the caller. So messages on disk are reported as new even if the task crashes meanwhile.
-    pub(super) fn take(&mut self, commit: u64) -> Option<(Imported, Reply<Imported>)> {
-        let (_, imported, reply) = self.committing.take_if(|(number, ..)| *number == commit)?;
-        Some((imported, reply))
-    }
-
-    /// Answers the callers whose messages are in commits up to this one, which are on disk.
-    pub(super) fn written(&mut self, through: u64) {
-        while let Some((_, imported, reply)) = self.known.pop_front_if(|(commit, ..)| *commit <= through) {
-            // The caller may have stopped waiting.
-            reply.send(Ok(imported)).ok();
-        }
-    }
-}
-
-impl Task {
-    pub(super) async fn import(&mut self, messages: &[Vec<u8>], reply: Reply<Imported>) -> Result<(), RoomFailure> {
-        // An import counts as catching up, like an offer from a peer. This ends when the room is found equal to a
-        // peer's.
-        let (frontier, last_commit) = (self.frontier, self.last_commit);
-        self.frontier.unfinished = true;
-        let ticket = self.ticket();
-        self.imports.asked.insert(ticket, reply);
-        self.handle(Input::Import { ticket, messages: messages.to_vec() }).await?;
-        if self.last_commit == last_commit {
-            // Nothing was new.
-            self.frontier = frontier;
-        }
-        Ok(())
-    }
-
-    /// Handles the replica's verdict on an import.
-    pub(super) fn imported(&mut self, ticket: Ticket, imported: Imported, commit: u64) {
-        let Some(reply) = self.imports.asked.remove(&ticket) else { return };
-        if imported.new > 0 {
-            self.imports.committing = Some((commit, imported, reply));
-        } else {
-            self.imports.known.push_back((commit, imported, reply));
-            self.imports.written(self.written.borrow().through);
-        }
     }
 }

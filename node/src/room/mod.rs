@@ -1,38 +1,42 @@
 //! Rooms: the handle [`Room`] for users, and in the submodules the task behind it.
 
 mod clock;
+mod content;
 mod export;
-mod members;
+mod failure;
 mod opening;
 mod parking;
 mod pausing;
-mod perform;
 mod quarantine;
 mod sent;
+mod shared;
 mod slot;
 mod task;
 mod view;
 
 use std::{sync::Arc, time::Duration};
 
-use distchat_crdt::{Content, Key, MAX_BODY, RoomName};
+use distchat_crdt::{Key, MAX_BODY, RoomName};
 use tokio::sync::{mpsc, oneshot};
 
-use crate::model::limits::MAX_NICK;
 use crate::{
     model::{
-        error::{NickError, RoomError},
-        event::{FingerprintInfo, Form, Member, Message, Reaction, Receipt, RoomInfo, RoomState, RoomTopic},
+        error::RoomError,
+        event::{FingerprintInfo, Member, Message, Receipt, RoomInfo, RoomState},
+        post::{Post, Posted},
     },
     store::Lines,
 };
+pub(crate) use content::check_nick;
 pub use export::{ExportPage, MAX_CARRY_PAGE};
+pub(crate) use failure::RoomFailure;
 pub(crate) use opening::glance;
 pub(crate) use parking::Wakes;
 pub(crate) use pausing::stand_in;
 pub(crate) use sent::Said;
+pub(crate) use shared::Shared;
 pub(crate) use slot::{Command, Slot};
-pub(crate) use task::{RoomFailure, Shared, run};
+pub(crate) use task::run;
 pub(crate) use view::shown;
 #[cfg(test)]
 pub(crate) use view::{CRASHES, CRASHES_OTHERS};
@@ -68,100 +72,46 @@ impl Room {
         &self.slot.name
     }
 
-    /// Sends a text to everybody who is in the room now, or enters it later. Returns once the message is on this node's
-    /// disk. From then on it is never lost, whether or not a peer is there.
+    /// Writes something for everybody who is in the room now, or enters it later. Returns once it is on this node's disk.
+    /// From then on it is never lost, whether or not a peer is there.
     ///
     /// Calls take effect in the order in which they are first polled, except those that a crash of the room interrupts.
     ///
-    /// # Errors
-    /// If the text is empty or longer than [`MAX_BODY`] bytes, the room has failed, is paused or was left, or the
-    /// message could not be stored. In all these cases nothing was written to the room.
-    pub async fn broadcast(&self, text: &str) -> Result<Message, RoomError> {
-        self.say_line(text, Form::Text).await
-    }
-
-    /// Tells everybody in the room what this node's author does, in the third person: `waves`.
+    /// ```
+    /// # #[tokio::main]
+    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    /// use distchat_node::{Node, Post};
+    ///
+    /// let node = Node::builder().memory(true).offline(true).start().await?;
+    /// let room = node.open_room(&"general".parse()?).await?;
+    /// let question = room.post(&Post::text("lunch?")).await?;
+    /// room.post(&Post::Reaction { to: question.key, emoji: "🍕".into() }).await?;
+    /// assert_eq!(room.reactions(&[question.key]).await?[0].emoji, "🍕");
+    /// # node.shutdown().await;
+    /// # Ok(())
+    /// # }
+    /// ```
     ///
     /// # Errors
-    /// As for [`Room::broadcast`].
-    pub async fn act(&self, text: &str) -> Result<Message, RoomError> {
-        self.say_line(text, Form::Action).await
+    /// If the post is invalid or longer than [`MAX_BODY`] bytes, of which a key takes [`crate::KEY_LEN`]. If the room has
+    /// failed, is paused or was left, or the message could not be stored. In all these cases nothing was written.
+    pub async fn post(&self, post: &Post) -> Result<Posted, RoomError> {
+        let message = self.write(post).await?;
+        Ok(Posted { key: message.key(), line: post.is_line().then(|| self.own_line(&message)) })
     }
 
-    /// Replies to the message with this key.
-    ///
-    /// # Errors
-    /// As for [`Room::broadcast`], but the longest text is [`crate::KEY_LEN`] bytes shorter.
-    pub async fn reply(&self, to: Key, text: &str) -> Result<Message, RoomError> {
-        self.say_line(text, Form::Reply(to)).await
-    }
-
-    /// Sets this author's reaction to the message with this key: usually an emoji. An empty text withdraws the
-    /// reaction.
-    ///
-    /// # Errors
-    /// As for [`Room::reply`], but the text may be empty.
-    pub async fn react(&self, to: Key, emoji: &str) -> Result<(), RoomError> {
-        self.say(Content::Reaction { to, emoji }).await.map(drop)
-    }
-
-    /// Sets the room's topic. An empty text removes it.
-    ///
-    /// # Errors
-    /// As for [`Room::broadcast`], but the text may be empty.
-    pub async fn set_topic(&self, text: &str) -> Result<(), RoomError> {
-        self.say(Content::Topic(text)).await.map(drop)
-    }
-
-    async fn say_line(&self, text: &str, form: Form) -> Result<Message, RoomError> {
-        if text.is_empty() {
-            return Err(RoomError::Empty);
-        }
-        let message = self
-            .say(match form {
-                Form::Text => Content::Text(text),
-                Form::Action => Content::Action(text),
-                Form::Reply(to) => Content::Reply { to, text },
-            })
-            .await?;
-        let author = message.author();
-        Ok(Message {
-            id: message.id(),
-            key: message.key(),
-            author,
-            nick: self.slot.status.borrow().own_nick.clone().unwrap_or_else(|| author.short()),
-            nick_shared: false,
-            seq: message.seq(),
-            time: message.time(),
-            form,
-            text: text.to_owned(),
-            own: true,
-            late: false,
-            delay: None,
-            future: false,
-        })
-    }
-
-    async fn say(&self, content: Content<'_>) -> Result<distchat_crdt::Message, RoomError> {
-        let (kind, body) = (content.kind(), content.body());
+    pub(crate) async fn write(&self, post: &Post) -> Result<distchat_crdt::Message, RoomError> {
+        let (kind, body) = content::encode(post)?;
         if body.len() > MAX_BODY {
             return Err(RoomError::TooLong { len: body.len(), max: MAX_BODY });
         }
-        self.call(|reply| Command::Say { kind, body: body.clone(), reply }).await
-    }
-
-    /// Changes this author's display name in this room. A name has 1 to 32 characters, none of them a control
-    /// character. Whitespace around it is removed.
-    ///
-    /// # Errors
-    /// If the name is not valid, or as for [`Room::broadcast`].
-    pub async fn set_nick(&self, nick: &str) -> Result<(), RoomError> {
-        let nick = check_nick(nick)?.to_owned();
-        self.call(|reply| Command::Nick { nick: nick.clone(), reply }).await?;
-        // After this, the room's status has the new name, which the next message is returned with. If this fails, the
-        // name was changed all the same.
-        let _ = self.catch_up().await;
-        Ok(())
+        let message = self.call(|reply| Command::Post { kind, body: body.clone(), reply }).await?;
+        if kind == distchat_crdt::kind::NICK {
+            // After this, the room's status has the new name, which the next line is returned with. If this fails, the
+            // name was changed all the same.
+            let _ = self.catch_up().await;
+        }
+        Ok(message)
     }
 
     /// Returns the newest messages, at most `newest`, in the transcript's order.
@@ -209,22 +159,6 @@ impl Room {
     /// As for [`Room::messages`].
     pub async fn messages_after(&self, after: Key, oldest: usize) -> Result<Vec<Message>, RoomError> {
         self.call(|reply| Command::Lines { lines: Lines::After(after, oldest), reply }).await
-    }
-
-    /// Returns the current reactions to these messages, grouped by message, in the order given.
-    ///
-    /// # Errors
-    /// As for [`Room::messages`].
-    pub async fn reactions(&self, to: &[Key]) -> Result<Vec<Reaction>, RoomError> {
-        self.call(|reply| Command::Reactions { to: to.to_vec(), reply }).await
-    }
-
-    /// Returns the room's current topic, if anybody has set one. Its text is empty if the topic was removed.
-    ///
-    /// # Errors
-    /// As for [`Room::messages`].
-    pub async fn topic(&self) -> Result<Option<RoomTopic>, RoomError> {
-        self.call(|reply| Command::Topic { reply }).await
     }
 
     /// Returns the authors who have written here or are here now, at most `at_most`: first this node's author, then
@@ -418,11 +352,4 @@ impl Room {
         self.usable()?;
         Err(RoomError::Crashed(self.slot.name.clone()))
     }
-}
-
-/// Checks a display name. Returns it without the whitespace around it.
-pub(crate) fn check_nick(nick: &str) -> Result<&str, NickError> {
-    let nick = nick.trim();
-    let fits = (1..=MAX_NICK).contains(&nick.chars().count()) && !nick.chars().any(char::is_control);
-    if fits { Ok(nick) } else { Err(NickError) }
 }

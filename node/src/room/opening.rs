@@ -5,10 +5,12 @@ use std::{collections::VecDeque, sync::Arc};
 use distchat_crdt::{Key, Room, RoomName, clock::Clocks};
 
 use super::{
+    failure::RoomFailure,
     parking::{Parked, Resumed},
     quarantine,
+    shared::Shared,
     slot::{Command, Mailbox, Slot},
-    task::{RoomFailure, Shared, Task},
+    task::Task,
     view::View,
 };
 use crate::{

@@ -8,9 +8,10 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use distchat_crdt::{AuthorId, Key, Message, Timestamp, sync::MAX_PAGE};
+use distchat_crdt::{AuthorId, Key, Message, RoomName, Timestamp, sync::MAX_PAGE};
 
-use super::{slot::Slot, task::Shared, view::View};
+use super::content::{self, Arrival};
+use super::{shared::Shared, slot::Slot, view::View};
 use crate::{
     model::event::Event,
     store::{Frontier, StoreError, StoredMessage},
@@ -22,8 +23,9 @@ pub(super) async fn look(slot: &Slot, shared: &Shared) -> Result<(), StoreError>
     let mut before = None;
     loop {
         let (page, next) = shared.store.page_down(slot.number, before, MAX_PAGE).await?;
+        let room = slot.name.clone();
         let looked = tokio::task::spawn_blocking(move || {
-            page.iter().filter_map(|bytes| crashes(own, &Message::decode(bytes).ok()?)).collect::<Vec<_>>()
+            page.iter().filter_map(|bytes| crashes(&room, own, &Message::decode(bytes).ok()?)).collect::<Vec<_>>()
         });
         for key in looked.await.unwrap_or_default() {
             shared.store.withhold(slot.number, key).await?;
@@ -44,7 +46,7 @@ pub(super) async fn look(slot: &Slot, shared: &Shared) -> Result<(), StoreError>
 }
 
 /// Returns the key of a message that panics when it is processed.
-fn crashes(own: AuthorId, message: &Message) -> Option<Key> {
+fn crashes(room: &RoomName, own: AuthorId, message: &Message) -> Option<Key> {
     let look = || {
         let mut view = View::new(own, Vec::new(), Key::MIN);
         let nothing = Frontier { key: Key::MIN, unfinished: false };
@@ -57,7 +59,8 @@ fn crashes(own: AuthorId, message: &Message) -> Option<Key> {
             late: false,
             body: message.body().to_vec(),
         };
-        (view.arrived(message, Timestamp::MAX, 0, nothing), view.stored(&stored, Timestamp::MAX))
+        let arrival = Arrival { room, horizon: Timestamp::MAX, at_ms: 0, frontier: nothing };
+        (content::arrived(&mut view, message, &arrival), view.stored(&stored, Timestamp::MAX))
     };
     catch_unwind(AssertUnwindSafe(look)).is_err().then(|| message.key())
 }

@@ -31,7 +31,7 @@ use crate::{
         event::{self, FingerprintInfo, RoomInfo, RoomState},
     },
     net::{self, Doorbell, Inbox, InputSender, Inputs, Network},
-    store::{Frontier, Lines, RoomNo},
+    store::{About, Annotation, Frontier, Lines, RoomNo},
     util::{
         backoff::Backoff,
         boxed,
@@ -139,10 +139,9 @@ pub(super) type Reply<T> = oneshot::Sender<Result<T, RoomError>>;
 
 /// A request from the room's users to its task.
 pub(crate) enum Command {
-    Say { kind: u32, body: Vec<u8>, reply: Reply<Message> },
-    Nick { nick: String, reply: Reply<Message> },
+    Post { kind: u32, body: Vec<u8>, reply: Reply<Message> },
     Lines { lines: Lines, reply: Reply<Vec<event::Message>> },
-    Reactions { to: Vec<Key>, reply: Reply<Vec<event::Reaction>> },
+    About { about: About, reply: Reply<Vec<Annotation>> },
     Topic { reply: Reply<Option<event::RoomTopic>> },
     Members { at_most: usize, reply: Reply<Vec<event::Member>> },
     Fingerprint { reply: Reply<FingerprintInfo> },

@@ -9,15 +9,16 @@ use std::{
     time::Duration,
 };
 
-use distchat_crdt::{AuthorId, Content, Key, Timestamp, kind};
+use distchat_crdt::{AuthorId, Key, Timestamp, kind};
 
+use super::content::{Arrival, text};
 use crate::{
     model::{
-        event::{Form, Message, Reaction, RoomTopic},
-        limits::{MAX_NICK, NICK_BYTES, emoji},
+        event::Message,
+        limits::{MAX_NICK, NICK_BYTES},
         lookalike::{is_like_a_key, look, look_of_key},
     },
-    store::{Frontier, MAX_NAMES, StoredMessage},
+    store::{MAX_NAMES, StoredMessage},
 };
 
 /// The text shown instead of a message that crashes the program.
@@ -29,15 +30,6 @@ pub(crate) const CRASHES: &str = "crashes whoever looks";
 /// The same, but it does not panic on the node of its author.
 #[cfg(test)]
 pub(crate) const CRASHES_OTHERS: &str = "crashes others who look";
-
-/// What users are shown of a message.
-#[derive(Debug)]
-pub(super) enum Shown {
-    Line(Message),
-    Name { author: AuthorId, from: Key, nick: String },
-    Reaction(Reaction),
-    Topic(RoomTopic),
-}
 
 /// The parts of a message that are needed to show it.
 struct Raw<'a> {
@@ -106,7 +98,7 @@ impl View {
     }
 
     /// Notes that an author has a new name from this place on, and returns it.
-    fn renamed(&mut self, author: AuthorId, key: Key, body: &[u8]) -> String {
+    pub(super) fn renamed(&mut self, author: AuthorId, key: Key, body: &[u8]) -> String {
         let names = self.names.entry(author).or_default();
         let before = names.last_key_value().map(|(_, name)| name.look.clone());
         let name = Name::new(body, &author);
@@ -175,39 +167,20 @@ impl View {
         Some(&self.names.get(&self.own)?.last_key_value()?.1.nick)
     }
 
-    /// Takes in a message that has become part of the room. Returns what users are shown of it, if anything.
-    ///
-    /// It arrived at `arrived_ms`, in milliseconds since 1970, when the room had been shown up to `frontier`.
-    pub(super) fn arrived(
-        &mut self,
-        message: &distchat_crdt::Message,
-        horizon: Timestamp,
-        arrived_ms: u64,
-        frontier: Frontier,
-    ) -> Option<Shown> {
+    pub(super) fn is_withheld(&self, key: &Key) -> bool {
+        self.withheld.contains(key)
+    }
+
+    /// Shows a line that has just become part of the room.
+    pub(super) fn arrived(&mut self, message: &distchat_crdt::Message, arrival: &Arrival<'_>) -> Message {
         let (key, author, kind, body) = (message.key(), message.author(), message.kind(), message.body());
-        if self.withheld.contains(&key) {
-            return None;
+        let delay = (key < arrival.frontier.key).then(|| delay(key, arrival.at_ms));
+        let mut shown = self.show(Raw { key, author, seq: message.seq(), kind, body, delay }, arrival.horizon);
+        shown.late = !shown.future && key < self.newest_shown;
+        if !shown.future {
+            self.newest_shown = self.newest_shown.max(key);
         }
-        match (kind, Content::read(kind, body)) {
-            (kind::NICK, _) => Some(Shown::Name { author, from: key, nick: self.renamed(author, key, body) }),
-            (kind::TEXT | kind::ACTION | kind::REPLY, _) => {
-                let delay = (key < frontier.key).then(|| delay(key, arrived_ms));
-                let mut shown = self.show(Raw { key, author, seq: message.seq(), kind, body, delay }, horizon);
-                shown.late = !shown.future && key < self.newest_shown;
-                if !shown.future {
-                    self.newest_shown = self.newest_shown.max(key);
-                }
-                Some(Shown::Line(shown))
-            }
-            (kind::REACTION, _) => {
-                let (to, text) = body.split_first_chunk()?;
-                let (to, emoji) = (Key::from_bytes(to), emoji(text)?.to_owned());
-                Some(Shown::Reaction(Reaction { key, author, to, emoji }))
-            }
-            (_, Some(Content::Topic(text))) => Some(Shown::Topic(RoomTopic { key, author, text: text.to_owned() })),
-            _ => None,
-        }
+        shown
     }
 
     /// Shows a message from the store.
@@ -223,12 +196,7 @@ impl View {
         #[cfg(test)]
         assert!(body != CRASHES.as_bytes() && (body != CRASHES_OTHERS.as_bytes() || author == self.own));
         let (nick, nick_shared) = self.nick(&author, &key);
-        let (form, text) = match Content::read(kind, body) {
-            Some(Content::Action(text)) => (Form::Action, text.to_owned()),
-            Some(Content::Reply { to, text }) => (Form::Reply(to), text.to_owned()),
-            Some(Content::Text(text)) => (Form::Text, text.to_owned()),
-            _ => (Form::Text, format!("[{} bytes that are not text]", body.len())),
-        };
+        let (form, text) = text::read(kind, body);
         Message {
             id: key.id,
             key,

@@ -3,6 +3,7 @@
 //! One thread writes and commits in groups, two threads read, and one maintains the search index. All are reached
 //! through bounded queues; a caller waits while the queue is full.
 
+mod about;
 mod apply;
 mod authors;
 mod disk;
@@ -37,10 +38,8 @@ use distchat_crdt::{AuthorId, Commit, Key, RoomName, Snapshot, Timestamp, index:
 use rusqlite::Connection;
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 
-use crate::model::{
-    error::SearchError,
-    event::{Reaction, RoomTopic},
-};
+use crate::model::{error::SearchError, event::RoomTopic};
+pub(crate) use about::{About, Annotation};
 pub(crate) use error::{Closed, StoreError};
 pub(crate) use query::MAX_NAMES;
 pub(crate) use repair::audit::Audit;
@@ -403,17 +402,6 @@ impl Store {
     pub(crate) async fn lines(&self, room: RoomNo, lines: Lines) -> Result<Vec<StoredMessage>, StoreError> {
         let doubts = self.doubts();
         self.on_reader(move |conn| query::lines(conn, room, lines, &doubts)).await
-    }
-
-    /// Returns the reactions to these messages, as of `horizon`.
-    pub(crate) async fn reactions(
-        &self,
-        room: RoomNo,
-        to: Vec<Key>,
-        horizon: Timestamp,
-    ) -> Result<Vec<Reaction>, StoreError> {
-        let doubts = self.doubts();
-        self.on_reader(move |conn| query::reactions(conn, room, &to, horizon, &doubts)).await
     }
 
     /// Returns the room's topic, as of `horizon`.

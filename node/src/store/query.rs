@@ -1,6 +1,6 @@
 //! Reading from the tables.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use distchat_crdt::{
     AuthorId, Claim, KEY_LEN, Key, MAX_OWN_TIPS, Message, MessageId, RoomId, RoomName, Snapshot, Timestamp,
@@ -16,10 +16,7 @@ use super::{
         doubts::Doubts,
     },
 };
-use crate::model::{
-    event::{Reaction, RoomTopic},
-    limits::{self, EMOJI_BYTES, NICK_BYTES},
-};
+use crate::model::{event::RoomTopic, limits::NICK_BYTES};
 
 /// How many unwanted rows to step over before looking up the next key instead. Measured: a step costs 0.6 us, a lookup
 /// 3 to 9 us.
@@ -27,7 +24,7 @@ const MAX_STEPS: usize = 8;
 /// The fault code of a message with only a wrong column. Such a message is corrected, not set aside.
 pub(super) const BAD_COLUMN: &str = "column";
 
-const _: () = assert!(NICK_BYTES == 512 && EMOJI_BYTES == 256, "as the queries have it");
+const _: () = assert!(NICK_BYTES == 512, "as the queries have it");
 
 /// The greatest key that a message can have. A peer may ask for greater ones, which the tables cannot express.
 pub(super) const MAX_KEY: Key = Key { time: Timestamp::MAX, id: MessageId([0xff; 32]) };
@@ -53,20 +50,27 @@ pub(super) const NICKS: &str = "SELECT time, id, substr(bytes, body_at + 1, min(
         AND NOT EXISTS (SELECT 1 FROM withheld AS w WHERE w.room = m.room AND w.time = m.time AND w.id = m.id)
     ORDER BY time DESC, id DESC LIMIT ?";
 
-/// Texts, actions and replies, from a key downwards and upwards.
-pub(super) const LINES_BEFORE: &str = "SELECT time, id, bytes, arrived, late FROM message
-    WHERE room = ? AND kind IN (0, 2, 3) AND (time, id) < (?, ?) ORDER BY time DESC, id DESC";
-pub(super) const LINES_AFTER: &str = "SELECT time, id, bytes, arrived, late FROM message
-    WHERE room = ? AND kind IN (0, 2, 3) AND (time, id) > (?, ?) ORDER BY time, id";
-/// The reactions to a message, newest first. Only the first [`EMOJI_BYTES`] of each are read, because no more is shown.
-pub(super) const REACTIONS: &str = "SELECT time, id, substr(bytes, 39, 32),
-        substr(bytes, body_at + 41, min(length(bytes) - 106 - body_at, 256)),
-        iif(typeof(bytes) = 'blob' AND length(bytes) > 1024, NULL, bytes)
-    FROM message INDEXED BY message_reaction
-    WHERE room = ? AND kind = 4 AND substr(bytes, body_at + 1, 40) = ? AND time <= ?
-    ORDER BY time DESC, id DESC LIMIT ?";
-/// How many of the newest reactions to a message are read. Anybody can write any number of them.
-const MAX_REACTIONS: i64 = 1000;
+/// The condition for the kinds that are lines of the transcript: texts, actions and replies.
+macro_rules! is_line {
+    () => {
+        "kind IN (0, 2, 3)"
+    };
+}
+pub(super) use is_line;
+
+/// Lines, from a key downwards and upwards.
+pub(super) const LINES_BEFORE: &str = concat!(
+    "SELECT time, id, bytes, arrived, late FROM message
+    WHERE room = ? AND ",
+    is_line!(),
+    " AND (time, id) < (?, ?) ORDER BY time DESC, id DESC"
+);
+pub(super) const LINES_AFTER: &str = concat!(
+    "SELECT time, id, bytes, arrived, late FROM message
+    WHERE room = ? AND ",
+    is_line!(),
+    " AND (time, id) > (?, ?) ORDER BY time, id"
+);
 /// The room's topics, newest first. There are several in case the newest are unreadable, but few ever are.
 pub(super) const TOPICS: &str =
     "SELECT time, id, bytes FROM message INDEXED BY message_topic WHERE room = ? AND kind = 5 AND time <= ?
@@ -322,41 +326,8 @@ fn whole(row: &Row<'_>, at: usize, room: RoomNo, doubts: &Doubts) -> Option<(Key
 }
 
 /// Whether the bytes in column `at` match the row's key. Long messages are not read whole (null), and count as sound.
-fn is_sound(row: &Row<'_>, at: usize, room: RoomNo, doubts: &Doubts) -> Result<bool, StoreError> {
+pub(super) fn is_sound(row: &Row<'_>, at: usize, room: RoomNo, doubts: &Doubts) -> Result<bool, StoreError> {
     Ok(row.get_ref(at)? == rusqlite::types::ValueRef::Null || whole(row, at, room, doubts).is_some())
-}
-
-/// Returns the reactions to these messages as of `horizon`: each author's last one to each message, unless it is empty.
-pub(super) fn reactions(
-    conn: &Connection,
-    room: RoomNo,
-    to: &[Key],
-    horizon: Timestamp,
-    doubts: &Doubts,
-) -> Result<Vec<Reaction>, StoreError> {
-    let mut statement = conn.prepare_cached(REACTIONS)?;
-    let mut found = Vec::new();
-    for to in to {
-        let until = horizon.min(Timestamp::MAX).0.cast_signed();
-        let mut rows = statement.query(params![room.0, to.to_bytes(), until, MAX_REACTIONS])?;
-        let mut of_author = BTreeMap::new();
-        while let Some(row) = rows.next()? {
-            if is_sound(row, 4, room, doubts)?
-                && let Some(emoji) = limits::emoji(&row.get::<_, Vec<u8>>(3)?)
-            {
-                // The rows come newest first, so the first one of an author counts.
-                of_author.entry(AuthorId(row.get(2)?)).or_insert((read_key(row)?, emoji.to_owned()));
-            }
-        }
-        let mut here: Vec<Reaction> = of_author
-            .into_iter()
-            .map(|(author, (key, emoji))| Reaction { key, author, to: *to, emoji })
-            .filter(|reaction| !reaction.emoji.is_empty())
-            .collect();
-        here.sort_by_key(|reaction| reaction.key);
-        found.append(&mut here);
-    }
-    Ok(found)
 }
 
 /// Returns the room's topic, as of `horizon`.

@@ -17,11 +17,8 @@ const NEWEST: i32 = VERSIONS.len() as i32;
 
 /// The first tables.
 ///
-/// Measured with 1 M rows of 300 B that arrive newest first, in pages of 3500 (2 cores, ext4). In 8 KiB pages WITHOUT
-/// ROWID wrote 173,000 rows/s, read a page of 3500 in 3.1 ms and 3500 single rows in 68 ms; with a rowid and an index
-/// it was 188,000 rows/s, 9.2 ms and 231 ms. Only the list of all keys, read once at a start, is slower (1.0 s, not
-/// 0.8 s). Pages of 4 KiB wrote 100,000 to 130,000 rows/s; 16 KiB gained little, and a single message's commit writes
-/// twice the bytes.
+/// Messages are in a table WITHOUT ROWID, which reads ranges three times as fast as a rowid and an index. Pages have 8 KiB:
+/// smaller ones write more slowly, and larger ones double the bytes of a single message's commit.
 ///
 /// In a message's bytes the author is at a fixed place, and the body ends 66 bytes before the end. An author's ranges
 /// are encoded as in `ranges.rs`. `vouched_seq` is -1 if there is none.

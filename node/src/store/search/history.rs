@@ -30,10 +30,14 @@ pub(crate) struct StoredHit {
 }
 
 /// A line with its room's name. Messages that are withheld from users are left out.
-pub(in crate::store) const HIT: &str = "SELECT m.time, m.id, m.bytes, m.arrived, m.late, room.name
+pub(in crate::store) const HIT: &str = concat!(
+    "SELECT m.time, m.id, m.bytes, m.arrived, m.late, room.name
     FROM message AS m JOIN room ON room.no = m.room
-    WHERE m.room = ? AND m.time = ? AND m.id = ? AND m.kind IN (0, 2, 3)
-        AND NOT EXISTS (SELECT 1 FROM withheld AS w WHERE w.room = m.room AND w.time = m.time AND w.id = m.id)";
+    WHERE m.room = ? AND m.time = ? AND m.id = ? AND m.",
+    query::is_line!(),
+    "
+        AND NOT EXISTS (SELECT 1 FROM withheld AS w WHERE w.room = m.room AND w.time = m.time AND w.id = m.id)"
+);
 
 /// The texts of messages. `None` for a message without text.
 pub(super) type Texts = Vec<(Key, Option<String>)>;

@@ -390,7 +390,7 @@ fn the_indexes_are_used() {
         (indexes::LACKING, "USING COVERING INDEX message_topic (room=? AND time=? AND id=?)"),
         (query::LINES_BEFORE, "USING PRIMARY KEY (room=? AND (time,id)<(?,?))"),
         (query::LINES_AFTER, "USING PRIMARY KEY (room=? AND (time,id)>(?,?))"),
-        (query::REACTIONS, "USING INDEX message_reaction (room=? AND <expr>=? AND time<?)"),
+        (&about::query(distchat_crdt::kind::REACTION), "USING INDEX message_reaction (room=? AND <expr>=? AND time<?)"),
         (query::TOPICS, "USING INDEX message_topic (room=? AND time<?)"),
         (keys::BELOW, "USING PRIMARY KEY (room=? AND (time,id)<(?,?))"),
         (keys::BELOW_UNPAGED, "USING PRIMARY KEY (room=? AND (time,id)<(?,?))"),

@@ -10,6 +10,10 @@ fn said(author: u8, seq: u64, time: u64, content: Content<'_>) -> Message {
     message(author, seq, time, content.kind(), &content.body())
 }
 
+fn reactions(keys: Vec<Key>) -> About {
+    About { kind: kind::REACTION, keys, max_bytes: 256 }
+}
+
 async fn store() -> (Store, RoomNo) {
     let store = Store::open(None).unwrap();
     let room = store.room(&name("general")).await.unwrap();
@@ -24,8 +28,9 @@ async fn an_authors_last_reaction_holds() {
     let (to, about) = (target.key(), other.key());
     let react = |author, seq, time, emoji| said(author, seq, time, Content::Reaction { to, emoji });
     let first = react(1, 0, 20, "a");
+    let withdrawn = react(2, 1, 30, "");
     let by_three = react(3, 0, 40, "d");
-    let mut messages = vec![target, other, first, react(2, 0, 21, "b"), by_three.clone(), react(2, 1, 30, "")];
+    let mut messages = vec![target, other, first, react(2, 0, 21, "b"), by_three.clone(), withdrawn.clone()];
     let elsewhere = said(1, 2, 41, Content::Reaction { to: about, emoji: "e" });
     messages.extend([elsewhere.clone(), message(4, 0, 42, kind::REACTION, &[&to.to_bytes()[..], b"\xff"].concat())]);
     // What is no text does not take the place of what is.
@@ -35,18 +40,21 @@ async fn an_authors_last_reaction_holds() {
     let by_one = messages.last().unwrap().clone();
     save(&store, room, messages).await.unwrap();
 
-    let of = |message: &Message, emoji: &str| Reaction {
+    let of = |message: &Message, emoji: &str| Annotation {
         key: message.key(),
         author: message.author(),
         to,
-        emoji: emoji.to_owned(),
+        text: emoji.to_owned(),
     };
-    assert_eq!(store.reactions(room, vec![to], ANY_TIME).await.unwrap(), [of(&by_one, "c"), of(&by_three, "d")]);
-    let both = store.reactions(room, vec![about, Key::MIN, to], ANY_TIME).await.unwrap();
-    assert_eq!(both.iter().map(|reaction| reaction.emoji.as_str()).collect::<Vec<_>>(), ["e", "c", "d"]);
+    assert_eq!(
+        store.about(room, reactions(vec![to]), ANY_TIME).await.unwrap(),
+        [of(&by_one, "c"), of(&withdrawn, ""), of(&by_three, "d")]
+    );
+    let both = store.about(room, reactions(vec![about, Key::MIN, to]), ANY_TIME).await.unwrap();
+    assert_eq!(both.iter().map(|reaction| reaction.text.as_str()).collect::<Vec<_>>(), ["e", "c", "", "d"]);
     // A reaction that is dated in the future counts from that time on.
-    let then = store.reactions(room, vec![to], Timestamp(24)).await.unwrap();
-    assert_eq!(then.iter().map(|reaction| reaction.emoji.as_str()).collect::<Vec<_>>(), ["a", "b"]);
+    let then = store.about(room, reactions(vec![to]), Timestamp(24)).await.unwrap();
+    assert_eq!(then.iter().map(|reaction| reaction.text.as_str()).collect::<Vec<_>>(), ["a", "b"]);
 }
 
 #[tokio::test]
@@ -57,8 +65,8 @@ async fn of_what_is_short_as_a_rule_no_more_is_read() {
     let react = said(1, 0, 20, Content::Reaction { to: target.key(), emoji: &long });
     let named = said(2, 0, 21, Content::Nick(&long));
     save(&store, room, vec![target.clone(), react, named]).await.unwrap();
-    let reactions = store.reactions(room, vec![target.key()], ANY_TIME).await.unwrap();
-    assert_eq!(reactions.iter().map(|reaction| reaction.emoji.as_str()).collect::<Vec<_>>(), [&long[..256]]);
+    let reactions = store.about(room, reactions(vec![target.key()]), ANY_TIME).await.unwrap();
+    assert_eq!(reactions.iter().map(|reaction| reaction.text.as_str()).collect::<Vec<_>>(), [&long[..256]]);
     let nicks = store.nicks(room).await.unwrap();
     assert_eq!(nicks.iter().map(|(.., nick)| &nick[..]).collect::<Vec<_>>(), [&long.as_bytes()[..512]]);
 }

@@ -5,19 +5,16 @@ use std::sync::{Arc, PoisonError, atomic::Ordering};
 use distchat_crdt::{
     Commit, Message,
     clock::Now,
-    sync::{Input, Output, Peer},
+    sync::{Imported, Input, Output, Peer, Ticket},
 };
 use libp2p::PeerId;
 use tokio::sync::oneshot;
 
-use super::{
-    slot::Unannounced,
-    task::{RoomFailure, Task, Written},
-    view::Shown,
-};
+use super::{Task, commits::Written, tickets::Waiter};
 use crate::{
-    model::{error::RoomError, event::Event},
+    model::{error::RoomError, event::Event, update::Update},
     net::Offence,
+    room::{RoomFailure, content, slot::Unannounced},
     store::{CommitJob, Frontier},
 };
 
@@ -46,19 +43,19 @@ impl Task {
                 }
                 Output::Answer { ticket, response } => {
                     // The peer that asked may be gone.
-                    if let Some(reply) = self.answers.remove(&ticket) {
+                    if let Some(Waiter::Request(reply)) = self.tickets.redeem(ticket) {
                         reply.send(response).ok();
                     }
                 }
                 Output::Read { id, keys, max_bytes } => self.read(id, keys, max_bytes),
                 Output::Verdict { ticket, verdict } => {
-                    if let Some(ticket) = self.frames.remove(&ticket) {
+                    if let Some(Waiter::Frame(ticket)) = self.tickets.redeem(ticket) {
                         self.shared.network.verdict(ticket, verdict, self.replica.new_in_frame());
                     }
                 }
                 // The store has answered the caller, and does so even if this task crashes: see [`Task::commit`].
                 Output::Said { .. } => {}
-                Output::Imported { ticket, imported, commit } => self.imported(ticket, imported, commit),
+                Output::Imported { ticket, imported, .. } => self.imported(ticket, imported),
                 Output::Stored { .. } => self.announce(),
                 Output::Publish { frame } => self.shared.network.publish(&self.slot.id, &frame),
                 Output::Entered { peer, author } => self.entered(&peer, author),
@@ -99,7 +96,7 @@ impl Task {
         is_own: bool,
     ) -> Result<(), RoomFailure> {
         let now = self.shared.now();
-        self.used = Some(tokio::time::Instant::now());
+        self.activity.stored();
         let commit = Arc::new(commit);
         self.size += commit.messages.iter().map(|message| message.bytes().len() as u64).sum::<u64>();
         let waiting: Vec<Waiting> = waiting.drain(..commit.messages.len().min(waiting.len())).collect();
@@ -109,16 +106,12 @@ impl Task {
         let forked = commit.authors.iter().filter(|(_, log)| log.is_forked()).map(|(author, _)| *author);
         let forked = forked.filter(|author| self.forked.insert(*author)).collect();
         let unannounced = self.slot.committing(commit.clone(), now.wall_ms, frontier, forked);
-        let written = self.written.clone();
-        let imported = self.imports.take(number);
-        self.last_commit = number;
+        let written = self.commits.submit(number);
+        let imported = self.importing.take();
         let done = move |result: Result<(), crate::store::StoreError>| {
             let durable = result.is_ok();
             unannounced.durable.store(durable, Ordering::Release);
-            written.send_modify(|written: &mut Written| match &result {
-                Ok(()) => written.through = number,
-                Err(error) => written.failed = Some(error.clone()),
-            });
+            written(&result);
             if durable && is_own {
                 slot.said(&said.messages);
             }
@@ -139,16 +132,25 @@ impl Task {
         self.shared.store.submit(job).await.map_err(|closed| RoomFailure::Store(closed.into()))
     }
 
+    /// Handles the replica's verdict on an import.
+    fn imported(&mut self, ticket: Ticket, imported: Imported) {
+        let Some(Waiter::Import(reply)) = self.tickets.redeem(ticket) else { return };
+        if imported.new > 0 {
+            // The store itself answers, so that messages on disk are reported as new even if this task crashes.
+            self.importing = Some((imported, reply));
+        } else {
+            // The known messages may still be on their way to the disk.
+            self.commits.defer(reply, imported);
+            self.commits.release(self.commits.written().through);
+        }
+    }
+
     /// Handles the progress of the store.
     pub(super) async fn written(&mut self, written: &Written) -> Result<(), RoomFailure> {
         // Commits before a failed one are on disk, so they are announced in any case.
         let outputs = self.replica.handle(self.shared.now(), Input::Committed { through: written.through });
         self.perform(outputs, Vec::new()).await?;
-        while let Some((_, info, reply)) = self.settling.pop_front_if(|(commit, ..)| *commit <= written.through) {
-            // The caller may have stopped waiting.
-            reply.send(Ok(info)).ok();
-        }
-        self.imports.written(written.through);
+        self.commits.release(written.through);
         match &written.failed {
             None => Ok(()),
             Some(error) => Err(error.clone().into()),
@@ -186,18 +188,12 @@ impl Task {
         // In the order of acceptance, a voucher comes before what it vouches for. Users read the transcript's order.
         let mut ascending: Vec<&Message> = commit.commit.messages.iter().collect();
         ascending.sort_unstable_by_key(|message| message.key());
-        let arrived = |message| self.view.arrived(message, horizon, commit.arrived_ms, commit.frontier);
-        let shown: Vec<Shown> = ascending.into_iter().filter_map(arrived).collect();
+        let arrival =
+            content::Arrival { room: &self.slot.name, horizon, at_ms: commit.arrived_ms, frontier: commit.frontier };
+        let updates = ascending.into_iter().filter_map(|message| content::arrived(&mut self.view, message, &arrival));
+        let updates: Vec<Update> = updates.collect();
         // From here on nothing can panic.
-        for shown in shown {
-            let room = self.slot.name.clone();
-            self.shared.events.emit(match shown {
-                Shown::Line(message) => Event::Message { room, message: Arc::new(message) },
-                Shown::Name { author, from, nick } => Event::Named { room, author, from, nick },
-                Shown::Reaction(reaction) => Event::Reacted { room, reaction },
-                Shown::Topic(topic) => Event::Topic { room, topic },
-            });
-        }
+        updates.into_iter().for_each(|update| self.shared.events.emit(update));
         for author in &commit.forked {
             self.shared.events.emit(Event::Forked { room: self.slot.name.clone(), author: *author });
         }

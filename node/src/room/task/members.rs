@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use distchat_crdt::AuthorId;
 
-use super::task::Task;
+use super::Task;
 use crate::model::event::Member;
 
 impl Task {
-    /// The authors who have written here or are here now, at most `at_most`, in the order of [`super::Room::members`].
+    /// The authors who have written here or are here now, at most `at_most`, in the order of [`crate::room::Room::members`].
     pub(super) fn members(&self, at_most: usize) -> Vec<Member> {
         let room = self.replica.room();
         let own = self.shared.signer.author();

@@ -1,0 +1,112 @@
+//! How a node tells its users what happens.
+
+use std::{
+    collections::VecDeque,
+    sync::{Mutex, PoisonError, RwLock, RwLockReadGuard},
+};
+
+use serde::{Deserialize, Serialize};
+use tokio::sync::broadcast;
+
+use super::event::Event;
+
+/// How many events a reader may fall behind before it misses some. [`Event::Lagged`] reports how many it missed.
+const EVENT_BUFFER: usize = 32 * 1024;
+
+/// How many warnings are kept for a node's first reader. The log has any further ones.
+const EARLY_WARNINGS: usize = 256;
+
+/// Something that happened on a node or in one of its rooms. [`Event`] cannot grow, so later releases add variants here.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Update {
+    /// Anything that release 0.4 reports.
+    Event(Event),
+}
+
+impl From<Event> for Update {
+    fn from(event: Event) -> Self {
+        Self::Event(event)
+    }
+}
+
+impl Update {
+    /// Returns the update as an event, if it is one.
+    pub fn into_event(self) -> Option<Event> {
+        match self {
+            Self::Event(event) => Some(event),
+        }
+    }
+}
+
+/// A node's updates from the moment [`crate::Node::updates`] was called.
+#[derive(Debug)]
+pub struct Updates {
+    early: VecDeque<Update>,
+    receiver: broadcast::Receiver<Update>,
+}
+
+impl Updates {
+    /// Returns the next update, or `None` once the node has shut down, however often it is called. Cancel safe.
+    pub async fn next(&mut self) -> Option<Update> {
+        if let Some(warning) = self.early.pop_front() {
+            return Some(warning);
+        }
+        match self.receiver.recv().await {
+            Ok(update) => Some(update),
+            Err(broadcast::error::RecvError::Lagged(missed)) => Some(Event::Lagged { missed }.into()),
+            Err(broadcast::error::RecvError::Closed) => None,
+        }
+    }
+}
+
+/// Distributes events to all readers. Nothing waits for a slow reader: it misses events, and is told how many.
+#[derive(Debug)]
+pub(crate) struct EventHub {
+    channel: RwLock<Option<broadcast::Sender<Update>>>,
+    /// The warnings so far, until the first reader takes them. It can subscribe only once the node has started.
+    early: Mutex<Option<VecDeque<Update>>>,
+}
+
+impl EventHub {
+    pub(crate) fn new() -> Self {
+        Self {
+            channel: RwLock::new(Some(broadcast::Sender::new(EVENT_BUFFER))),
+            early: Mutex::new(Some(VecDeque::new())),
+        }
+    }
+
+    /// The channel to the readers, or `None` after the end.
+    fn channel(&self) -> RwLockReadGuard<'_, Option<broadcast::Sender<Update>>> {
+        self.channel.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn subscribe(&self) -> Updates {
+        let mut early = self.early.lock().unwrap_or_else(PoisonError::into_inner);
+        // After the end, the reader gets a channel that is closed already.
+        let receiver = self.channel().as_ref().map_or_else(|| broadcast::channel(1).1, broadcast::Sender::subscribe);
+        Updates { early: early.take().unwrap_or_default(), receiver }
+    }
+
+    pub(crate) fn emit(&self, update: impl Into<Update>) {
+        let update = update.into();
+        if let Update::Event(Event::Warning { code, message }) = &update
+            && let Some(early) = &mut *self.early.lock().unwrap_or_else(PoisonError::into_inner)
+        {
+            if early.len() < EARLY_WARNINGS {
+                early.push_back(update);
+            } else {
+                tracing::warn!(%code, "{message}");
+            }
+        } else if let Some(channel) = &*self.channel() {
+            // It is no error if there are no readers.
+            channel.send(update).ok();
+        }
+    }
+
+    /// Closes the channel: readers get the events so far, and then learn that no more will follow.
+    pub(crate) fn end(&self) {
+        *self.channel.write().unwrap_or_else(PoisonError::into_inner) = None;
+    }
+}

@@ -1,0 +1,55 @@
+//! Lines of the transcript: texts, actions and replies.
+
+use std::sync::Arc;
+
+use distchat_crdt::Content;
+
+use super::Arrival;
+use crate::{
+    model::{
+        error::RoomError,
+        event::{Event, Form, Message},
+        update::Update,
+    },
+    room::{Room, view::View},
+};
+
+pub(super) fn check(text: &str) -> Result<&str, RoomError> {
+    if text.is_empty() { Err(RoomError::Empty) } else { Ok(text) }
+}
+
+/// Returns the form and text of a line.
+pub(in crate::room) fn read(kind: u32, body: &[u8]) -> (Form, String) {
+    match Content::read(kind, body) {
+        Some(Content::Action(text)) => (Form::Action, text.to_owned()),
+        Some(Content::Reply { to, text }) => (Form::Reply(to), text.to_owned()),
+        Some(Content::Text(text)) => (Form::Text, text.to_owned()),
+        _ => (Form::Text, format!("[{} bytes that are not text]", body.len())),
+    }
+}
+
+pub(super) fn arrived(view: &mut View, message: &distchat_crdt::Message, arrival: &Arrival<'_>) -> Update {
+    Event::Message { room: arrival.room.clone(), message: Arc::new(view.arrived(message, arrival)) }.into()
+}
+
+impl Room {
+    /// Shows a line that was just written here.
+    pub(crate) fn own_line(&self, message: &distchat_crdt::Message) -> Message {
+        let (author, (form, text)) = (message.author(), read(message.kind(), message.body()));
+        Message {
+            id: message.id(),
+            key: message.key(),
+            author,
+            nick: self.slot.status.borrow().own_nick.clone().unwrap_or_else(|| author.short()),
+            nick_shared: false,
+            seq: message.seq(),
+            time: message.time(),
+            form,
+            text,
+            own: true,
+            late: false,
+            delay: None,
+            future: false,
+        }
+    }
+}

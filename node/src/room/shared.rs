@@ -1,0 +1,68 @@
+//! What all rooms of a node share.
+
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex, PoisonError},
+    time::Duration,
+};
+
+use distchat_crdt::{AuthorId, Signer, Verifier, clock::Now};
+use tokio::time::Instant;
+
+use super::{clock::ToldClock, parking::Wakes, slot::Slot, view::View};
+use crate::{
+    model::update::EventHub,
+    net::Network,
+    store::Store,
+    util::time::{now_ms, since_boot},
+};
+
+/// What all rooms of a node share.
+pub(crate) struct Shared {
+    pub(crate) store: Store,
+    pub(crate) network: Network,
+    pub(crate) events: EventHub,
+    pub(crate) signer: Arc<dyn Signer>,
+    pub(crate) verifier: Arc<dyn Verifier>,
+    /// The rooms that must be woken.
+    pub(crate) wakes: Arc<Wakes>,
+    /// The moment that monotonic time is counted from, where [`since_boot`] does not tell it.
+    pub(crate) epoch: Instant,
+    pub(crate) told_clock: Mutex<ToldClock>,
+    /// The authors of the connected peers, as far as proven in any room.
+    pub(crate) proven: Mutex<BTreeMap<libp2p::PeerId, AuthorId>>,
+    /// The display name of this node's author: the configured one, and the one derived from the profile's name.
+    pub(crate) nick: Option<String>,
+    pub(crate) default_nick: Option<String>,
+    /// How many bytes of messages a room may hold.
+    pub(crate) room_limit: u64,
+}
+
+impl Shared {
+    /// Notes that a peer has proved who its author is. Returns whether that is new.
+    pub(super) fn first_proof(&self, peer: libp2p::PeerId, author: AuthorId) -> bool {
+        self.proven.lock().unwrap_or_else(PoisonError::into_inner).insert(peer, author) != Some(author)
+    }
+
+    /// Forgets a disconnected peer. Returns its author, if that was proven.
+    pub(crate) fn forget_proof(&self, peer: &libp2p::PeerId) -> Option<AuthorId> {
+        self.proven.lock().unwrap_or_else(PoisonError::into_inner).remove(peer)
+    }
+
+    /// The display name of this node's author in a room, or the one that it will use once it writes something.
+    pub(super) fn own_nick<'a>(&'a self, slot: &Slot, view: &'a View) -> Option<&'a str> {
+        let told = self.nick.as_deref().filter(|_| !slot.is_introduced());
+        told.or(view.own_nick()).or(self.default_nick.as_deref())
+    }
+
+    pub(crate) fn now(&self) -> Now {
+        Now { mono: since_boot().unwrap_or_else(|| self.epoch.elapsed()), wall_ms: now_ms() }
+    }
+
+    /// Converts a time on the clock of [`Now::mono`]. The result is right until this computer sleeps, because timers
+    /// stand still then.
+    pub(super) fn instant(&self, mono: Duration) -> Instant {
+        let left = mono.saturating_sub(self.now().mono);
+        Instant::now() + left
+    }
+}

@@ -1,0 +1,43 @@
+//! When a room was last used, and so when it may be parked.
+
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+/// How long a room stays awake after messages were stored in it.
+const PARKED_AFTER: Duration = if cfg!(test) { Duration::from_millis(3) } else { Duration::from_secs(60) };
+/// How long a room stays awake after anything else, such as a caller that has only read it, or another peer that was
+/// found to hold the same messages.
+const PARKED_AFTER_LOOK: Duration = if cfg!(test) { Duration::from_millis(2) } else { Duration::from_secs(3) };
+
+pub(super) struct Activity {
+    stored: Option<Instant>,
+    heard: Instant,
+    /// When a caller last asked whether the messages written here were delivered.
+    watched: Option<Instant>,
+}
+
+impl Activity {
+    pub(super) fn new() -> Self {
+        Self { stored: None, heard: Instant::now(), watched: None }
+    }
+
+    pub(super) fn stored(&mut self) {
+        self.stored = Some(Instant::now());
+    }
+
+    pub(super) fn heard(&mut self) {
+        self.heard = Instant::now();
+    }
+
+    pub(super) fn watched(&mut self) {
+        self.watched = Some(Instant::now());
+    }
+
+    /// When to park the room. That is sooner if too many rooms are awake.
+    pub(super) fn parks_at(&self, crowded: bool, delivered: bool) -> Instant {
+        let looked = self.heard + if crowded { PARKED_AFTER_LOOK / 16 } else { PARKED_AFTER_LOOK };
+        let used = self.stored.max(self.watched.filter(|_| !delivered));
+        used.map_or(looked, |used| looked.max(used + PARKED_AFTER))
+    }
+}

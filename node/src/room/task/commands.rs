@@ -1,0 +1,162 @@
+//! Carrying out the commands of a room's users.
+
+use std::collections::BTreeSet;
+
+use distchat_crdt::{
+    AuthorId, Key, kind,
+    sync::{Imported, Input},
+};
+
+use super::{Task, tickets::Waiter};
+use crate::{
+    model::{
+        error::RoomError,
+        event::{FingerprintInfo, Receipt},
+    },
+    room::{
+        ExportPage, RoomFailure,
+        slot::{Command, Reply},
+    },
+};
+
+impl Task {
+    pub(super) async fn command(&mut self, command: Command) -> Result<(), RoomFailure> {
+        self.activity.heard();
+        self.look_at_pause().await?;
+        if command.adds()
+            && let Some(why) = self.why_paused()
+        {
+            command.refuse(why);
+            return Ok(());
+        }
+        if let Command::Post { kind, body, reply } = command {
+            if kind == kind::NICK {
+                self.introducing = true;
+            }
+            self.introduce();
+            self.to_say.push(((kind, body), Some(reply)));
+            return Ok(());
+        }
+        // A caller that has written something before must see it in the answer.
+        self.say().await?;
+        match command {
+            Command::Post { .. } => {}
+            Command::Lines { lines, reply } => {
+                self.catch_up().await?;
+                let lines = self.shared.store.lines(self.slot.number, lines).await;
+                let horizon = self.replica.clock(self.shared.now()).horizon;
+                let shown =
+                    |messages: Vec<_>| messages.iter().map(|message| self.view.stored(message, horizon)).collect();
+                reply.send(lines.map(shown).map_err(RoomError::from)).ok();
+            }
+            Command::About { about, reply } => {
+                let horizon = self.replica.clock(self.shared.now()).horizon;
+                let found = self.shared.store.about(self.slot.number, about, horizon).await;
+                reply.send(found.map_err(RoomError::from)).ok();
+            }
+            Command::Topic { reply } => {
+                let horizon = self.replica.clock(self.shared.now()).horizon;
+                let topic = self.shared.store.topic(self.slot.number, horizon).await;
+                reply.send(topic.map_err(RoomError::from)).ok();
+            }
+            Command::Members { at_most, reply } => {
+                self.catch_up().await?;
+                reply.send(Ok(self.members(at_most))).ok();
+            }
+            Command::Fingerprint { reply } => {
+                let room = self.replica.room();
+                let info = FingerprintInfo {
+                    messages: room.index().len(),
+                    fingerprint: room.fingerprint(),
+                    missing: room.missing(),
+                };
+                // Every caller that knows a fingerprint must be able to read the transcript that it stands for.
+                self.commits.defer(reply, info);
+                self.catch_up().await?;
+            }
+            // Answered once the status includes everything written before.
+            Command::CatchUp { reply } => {
+                self.catch_up().await?;
+                self.show_status();
+                reply.send(Ok(())).ok();
+            }
+            Command::Delivered { reply } => {
+                self.activity.watched();
+                self.handle(Input::WatchReceipts { of: Vec::new() }).await?;
+                reply.send(Ok(self.replica.delivered())).ok();
+            }
+            Command::Receipts { of, reply } => {
+                self.handle(Input::WatchReceipts { of: of.clone() }).await?;
+                reply.send(Ok(of.into_iter().map(|key| self.receipt_of(key)).collect())).ok();
+            }
+            Command::Export { before, max_bytes, reply } => {
+                let page = self.shared.store.page_down(self.slot.number, before, max_bytes).await;
+                reply.send(page.map(|(messages, next)| ExportPage { messages, next }).map_err(RoomError::from)).ok();
+            }
+            Command::Import { messages, reply } => self.import(&messages, reply).await?,
+            #[expect(clippy::panic, reason = "this is what was asked for")]
+            Command::Crash => panic!("room `{}` was asked to crash", self.slot.name),
+        }
+        Ok(())
+    }
+
+    /// Handles everything that the store has written so far.
+    ///
+    /// The store itself answers the callers, and may do so before this task hears of the commit. Their next command
+    /// must already see the message, and the name it was written under.
+    async fn catch_up(&mut self) -> Result<(), RoomFailure> {
+        let written = self.commits.written();
+        self.written(&written).await
+    }
+
+    /// The receipt of a message: who has it on disk, of all who could. `None` if it is not here.
+    fn receipt_of(&self, key: Key) -> Option<Receipt> {
+        let own = self.shared.signer.author();
+        let holders = self.replica.holders(key)?;
+        let on: Vec<AuthorId> = holders.filter(|author| *author != own).collect();
+        let here = self.replica.peers().map(|(_, author)| author).filter(|author| *author != own);
+        let of = here.chain(on.iter().copied()).collect::<BTreeSet<_>>().len();
+        Some(Receipt { on, of, said_before: !self.replica.is_said(key) })
+    }
+
+    /// The display name of this node's author, or the one that it will use once it writes something.
+    pub(super) fn own_nick(&self) -> Option<&str> {
+        self.shared.own_nick(&self.slot, &self.view)
+    }
+
+    /// Writes the display name of this node's author before its first message here, unless the name is known already.
+    fn introduce(&mut self) {
+        if self.slot.is_introduced() || std::mem::replace(&mut self.introducing, true) {
+            return;
+        }
+        let wanted = self.own_nick().filter(|wanted| self.view.own_nick() != Some(*wanted)).map(str::to_owned);
+        if let Some(nick) = wanted {
+            self.to_say.push(((kind::NICK, nick.into_bytes()), None));
+        }
+    }
+
+    /// Writes all waiting messages at once. They make one commit, and cost each peer one signature check.
+    pub(super) async fn say(&mut self) -> Result<(), RoomFailure> {
+        if self.to_say.is_empty() {
+            return Ok(());
+        }
+        let (said, waiting) = std::mem::take(&mut self.to_say).into_iter().unzip();
+        let ticket = self.tickets.next();
+        let outputs = self.replica.handle(self.shared.now(), Input::Say { ticket, said });
+        self.perform(outputs, waiting).await
+    }
+
+    async fn import(&mut self, messages: &[Vec<u8>], reply: Reply<Imported>) -> Result<(), RoomFailure> {
+        // An import counts as catching up, like an offer from a peer. This ends when the room is found equal to a
+        // peer's.
+        let (frontier, last_commit) = (self.frontier, self.commits.last());
+        self.frontier.unfinished = true;
+        let ticket = self.tickets.issue(Waiter::Import(reply));
+        self.handle(Input::Import { ticket, messages: messages.to_vec() }).await?;
+        if self.commits.last() == last_commit {
+            // Nothing was new.
+            self.frontier = frontier;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,346 @@
+//! The task that runs a room. It gives every input to the replica, and carries out the replica's outputs.
+
+mod activity;
+mod commands;
+mod commits;
+mod members;
+mod pausing;
+mod perform;
+mod tickets;
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
+
+use distchat_crdt::{
+    AuthorId, Fingerprint, Key, Room,
+    sync::{Imported, Input, Peer, Replica, ReplicaConfig, Request, Response, RoomGreeting},
+};
+use futures::{StreamExt, future::BoxFuture, stream::FuturesUnordered};
+use tokio::{sync::watch, time::Instant};
+
+use self::{
+    activity::Activity,
+    commits::{Commits, Written},
+    perform::Waiting,
+    tickets::{Tickets, Waiter},
+};
+use super::{
+    RoomFailure, Shared, opening,
+    parking::{Parked, Resumed},
+    sent::Said,
+    slot::{Mailbox, Reply, RoomPeer, Slot},
+    view::View,
+};
+use crate::{
+    net::{NetInput, RequestError},
+    store::{Frontier, Loaded, StoreError},
+};
+
+/// How many waiting inputs are handled in one go, before users and peers hear of the results.
+const AT_ONCE: usize = 256;
+
+pub(super) struct Task {
+    slot: Arc<Slot>,
+    shared: Arc<Shared>,
+    replica: Replica,
+    view: View,
+    /// How far the room had been shown before the messages that arrive now: see [`Frontier`].
+    frontier: Frontier,
+    tickets: Tickets,
+    reads: FuturesUnordered<BoxFuture<'static, Input>>,
+    commits: Commits,
+    /// The fingerprint at which each peer was last found to hold the same messages.
+    synced: BTreeMap<Peer, Fingerprint>,
+    /// Authors whose fork is known. A commit that brings another one is reported to users with it.
+    forked: BTreeSet<AuthorId>,
+    /// The messages to be written next, and the callers that wait for them.
+    to_say: Vec<((u32, Vec<u8>), Waiting)>,
+    /// Whether this task has taken care of the display name of this node's author: see [`Task::introduce`].
+    introducing: bool,
+    /// The name in this node's member record, once this task has set it.
+    announced_nick: Option<Option<String>>,
+    /// An import whose new messages are in the commit that is handed over next.
+    importing: Option<(Imported, Reply<Imported>)>,
+    activity: Activity,
+    /// Why the disk cannot be written to, if it cannot.
+    disk: watch::Receiver<Option<StoreError>>,
+    /// How many bytes of messages the room holds, including those on their way to the disk.
+    size: u64,
+    /// Whether the room accepts no new messages.
+    paused: bool,
+}
+
+/// Runs the room until it is stopped, or parked because nothing happens in it.
+///
+/// Nothing is lost by a panic or an error: what was acknowledged is in the store, and what waits in the mailbox stays
+/// there.
+pub(crate) async fn run(slot: Arc<Slot>, shared: Arc<Shared>) -> Result<(), RoomFailure> {
+    let mut mailbox = slot.mailbox.lock().await;
+    let mailbox = &mut *mailbox;
+    if slot.parking().is_closed() {
+        return Ok(());
+    }
+    let opened = opening::open(slot.clone(), shared, mailbox).await;
+    let (mut task, early) = opened.map_err(RoomFailure::while_loading)?;
+    task.size = task.shared.store.size(slot.number).await.map_err(RoomFailure::Loading)?;
+    let mut written = task.commits.watch();
+    task.tell_unannounced();
+    for (peer, _) in task.shared.network.peers() {
+        task.handle(Input::PeerUp(peer_of(&peer))).await?;
+    }
+    task.show_status();
+    if task.slot.opened() {
+        task.shared.events.emit(task.slot.event());
+    }
+    task.look_at_pause().await?;
+    for command in early {
+        task.command(command).await?;
+    }
+    task.say().await?;
+    task.show_status();
+    let store = task.shared.store.clone();
+    let doubted = store.doubted(task.slot.number, task.shared.signer.author());
+    tokio::pin!(doubted);
+    loop {
+        let deadline = task.replica.next_deadline().map(|at| task.shared.instant(at));
+        let rests_at = task.rests_at();
+        tokio::select! {
+            () = slot.stop.cancelled() => break,
+            changed = written.changed() => {
+                if changed.is_ok() {
+                    let written = written.borrow_and_update().clone();
+                    task.written(&written).await?;
+                }
+            }
+            _ = task.disk.changed() => {}
+            Some(read) = task.reads.next() => task.handle(read).await?,
+            Some(command) = mailbox.commands.recv() => task.command(command).await?,
+            Some(input) = mailbox.inputs.recv(), if !task.replica.is_behind() => task.input(input).await?,
+            () = sleep_until(deadline) => task.handle(Input::Tick).await?,
+            () = sleep_until(rests_at) => if task.park(mailbox) {
+                return Ok(());
+            },
+            doubt = &mut doubted => return Err(doubt.into()),
+        }
+        task.look_at_pause().await?;
+        task.drain(mailbox).await?;
+        task.show_status();
+    }
+    // Boxed, because this future is large and would otherwise be part of every running task.
+    Box::pin(task.finish(mailbox, &mut written)).await
+}
+
+async fn sleep_until(deadline: Option<Instant>) {
+    match deadline {
+        // A new timer needs up to a millisecond, even if its time has passed. A busy room would never wait that long.
+        Some(at) if at <= Instant::now() => {}
+        Some(at) => tokio::time::sleep_until(at).await,
+        None => std::future::pending().await,
+    }
+}
+
+/// A peer as the replica knows it.
+pub(super) fn peer_of(peer: &libp2p::PeerId) -> Peer {
+    Peer::new(&peer.to_bytes())
+}
+
+impl Task {
+    /// Creates a task from what the store holds. `view` has the authors' names.
+    pub(super) fn new(slot: Arc<Slot>, shared: Arc<Shared>, loaded: Loaded, mut view: View) -> Self {
+        let Loaded { index, snapshot, frontier, .. } = loaded;
+        let disk = shared.store.disk();
+        let author = shared.signer.author();
+        let room = Room::restore_indexed(slot.id, author, shared.verifier.clone(), index, snapshot);
+        let forked = room.authors().iter().filter(|(_, log)| log.is_forked()).map(|(author, _)| *author).collect();
+        let Said { messages: said, confirmed } = slot.said_so_far();
+        let config = ReplicaConfig {
+            me: peer_of(&shared.network.peer_id()),
+            handle: slot.handle(),
+            signer: shared.signer.clone(),
+            seed: rand::random(),
+            said,
+        };
+        let mut replica = Replica::new(room, config, shared.now());
+        replica.remember_receipts(confirmed);
+        let Resumed { mut clocks, synced, frontier: resumed } = slot.parking().resumed().unwrap_or_default();
+        let there: BTreeSet<Peer> = shared.network.peers().iter().map(|(peer, _)| peer_of(peer)).collect();
+        clocks.keep(|peer| there.contains(peer));
+        replica.remember_clocks(clocks);
+        let horizon = Key::last_of(replica.clock(shared.now()).horizon);
+        view.newest_shown = replica.room().index().last_to(&horizon).unwrap_or(Key::MIN);
+        let stored = Frontier { key: frontier.unwrap_or(view.newest_shown), unfinished: frontier.is_some() };
+        let frontier = resumed.unwrap_or(stored);
+        Self {
+            slot,
+            shared,
+            replica,
+            view,
+            frontier,
+            tickets: Tickets::default(),
+            reads: FuturesUnordered::new(),
+            commits: Commits::default(),
+            synced: synced.into_iter().filter(|(peer, _)| there.contains(peer)).collect(),
+            forked,
+            to_say: Vec::new(),
+            introducing: false,
+            announced_nick: None,
+            importing: None,
+            activity: Activity::new(),
+            disk,
+            size: 0,
+            paused: false,
+        }
+    }
+
+    /// When to park the room, unless something happens before.
+    fn rests_at(&self) -> Option<Instant> {
+        let nobody_waits = self.tickets.nobody_waits()
+            && self.commits.nobody_waits()
+            && self.reads.is_empty()
+            && self.to_say.is_empty();
+        let rests = nobody_waits && self.shared.wakes.are_many_awake() && self.replica.is_settled();
+        rests.then(|| self.activity.parks_at(self.shared.wakes.are_too_many_awake(), self.replica.delivered()))
+    }
+
+    /// Parks the room until something is put into its mailbox. Returns `false` if something is in it already.
+    fn park(&self, mailbox: &Mailbox) -> bool {
+        let clocks = self.replica.clocks().clone();
+        let resumed = Resumed { clocks, synced: self.synced.clone(), frontier: Some(self.frontier) };
+        let parked = Parked {
+            awaits_disk: self.awaits_disk(),
+            ..Parked::of(self.replica.room(), self.replica.delivered(), resumed)
+        };
+        let parks = self.slot.parking().park(mailbox, parked);
+        if parks && self.disk.borrow().is_none() {
+            // The disk may have recovered after this task last looked, but before the room was parked.
+            self.slot.disk_works(&self.shared.events);
+        }
+        parks
+    }
+
+    /// Handles everything else that is waiting, so that the store and the users get the results in one go.
+    async fn drain(&mut self, mailbox: &mut Mailbox) -> Result<(), RoomFailure> {
+        for _ in 0..AT_ONCE {
+            if let Ok(command) = mailbox.commands.try_recv() {
+                self.command(command).await?;
+            } else if !self.replica.is_behind()
+                && let Ok(input) = mailbox.inputs.try_recv()
+            {
+                self.input(input).await?;
+            } else {
+                break;
+            }
+        }
+        self.say().await
+    }
+
+    /// Handles the commands given before the end, and waits until all messages are on disk.
+    async fn finish(
+        mut self,
+        mailbox: &mut Mailbox,
+        written: &mut watch::Receiver<Written>,
+    ) -> Result<(), RoomFailure> {
+        while let Ok(command) = mailbox.commands.try_recv() {
+            self.command(command).await?;
+        }
+        self.say().await?;
+        let last = self.commits.last();
+        let settled = written.wait_for(|written| written.through >= last || written.failed.is_some()).await;
+        let settled = settled.map(|written| written.clone()).unwrap_or_default();
+        self.written(&settled).await
+    }
+
+    /// Gives an input to the replica, and carries out its outputs.
+    async fn handle(&mut self, input: Input) -> Result<(), RoomFailure> {
+        let outputs = self.replica.handle(self.shared.now(), input);
+        self.perform(outputs, Vec::new()).await
+    }
+
+    async fn input(&mut self, input: NetInput) -> Result<(), RoomFailure> {
+        self.activity.heard();
+        self.look_at_pause().await?;
+        let input = match input {
+            NetInput::PeerUp { peer } => Input::PeerUp(peer_of(&peer)),
+            NetInput::PeerDown { peer } => self.gone(&peer),
+            NetInput::Gossip { ticket, .. } if self.paused => {
+                self.shared.network.drop_unread(ticket);
+                return Ok(());
+            }
+            NetInput::Gossip { from, ticket, frame } => {
+                Input::Frame { peer: peer_of(&from), ticket: self.tickets.issue(Waiter::Frame(ticket)), bytes: frame }
+            }
+            NetInput::Request { peer, request, room_for, reply } => {
+                self.replica.limit_answers(&peer_of(&peer), room_for);
+                // Offers count only from peers that have entered the room: those of others are refused.
+                let entered = || self.replica.peers().any(|(entered, _)| *entered == peer_of(&peer));
+                self.frontier.unfinished |= matches!(request, Request::Offer(_)) && !self.paused && entered();
+                let ticket = self.tickets.issue(Waiter::Request(reply));
+                Input::Asked { peer: peer_of(&peer), ticket, request }
+            }
+            // If a peer enters and disconnects at once, it may be gone before this room has heard that it connected.
+            // Then the network reports neither, and only this response shows that the peer is gone.
+            NetInput::Response { peer, response: Err(RequestError::Gone), .. } => self.gone(&peer),
+            NetInput::Response { peer, id, response } => {
+                self.frontier.unfinished |= brings_messages(&response) && !self.paused;
+                Input::Answered { peer: peer_of(&peer), id, response: response.ok() }
+            }
+        };
+        self.handle(input).await
+    }
+
+    fn gone(&mut self, peer: &libp2p::PeerId) -> Input {
+        // The room may have noted the peer as entered after it had disconnected.
+        self.shared.network.left(self.slot.handle(), peer);
+        self.synced.remove(&peer_of(peer));
+        Input::PeerDown(peer_of(peer))
+    }
+
+    /// Updates the status that the rest of the node sees.
+    fn show_status(&mut self) {
+        let now = self.shared.now();
+        let room = self.replica.room();
+        let root = room.fingerprint();
+        let peers: Vec<RoomPeer> = self
+            .replica
+            .peers()
+            .filter_map(|(peer, author)| {
+                let clock_offset_ms = self.replica.clock_offset_ms(now, peer);
+                let peer = libp2p::PeerId::from_bytes(peer.as_bytes()).ok()?;
+                Some(RoomPeer { peer, author, clock_offset_ms })
+            })
+            .collect();
+        let messages = room.index().len();
+        let own_nick = self.own_nick().map(str::to_owned);
+        if self.announced_nick.as_ref() != Some(&own_nick) {
+            let nick = self.announced_nick.insert(own_nick.clone()).as_deref().unwrap_or_default();
+            self.shared.network.introduce(self.slot.handle(), self.slot.id, self.shared.signer.clone(), nick);
+        }
+        let (sync, missing) = (self.replica.sync_state(), room.missing());
+        let horizon = self.replica.clock(now).horizon.millis();
+        let horizon_ms = i64::try_from(i128::from(horizon) - i128::from(now.wall_ms)).unwrap_or(0);
+        self.slot.status.send_modify(|status| {
+            status.messages = messages;
+            status.fingerprint = root;
+            status.sync = sync;
+            status.missing = missing;
+            status.horizon_ms = horizon_ms;
+            status.peers = peers;
+            status.own_nick = own_nick;
+        });
+        self.tell_clock(now);
+    }
+}
+
+/// Whether a response contains messages that peers have had for a while.
+fn brings_messages(response: &Result<Response, impl Sized>) -> bool {
+    match response {
+        Ok(Response::Page(page)) => !page.messages.is_empty(),
+        Ok(Response::Hello(greeting)) => greeting.rooms.iter().any(|room| match room {
+            RoomGreeting::Differs(difference) => difference.tail.as_ref().is_some_and(|tail| !tail.messages.is_empty()),
+            _ => false,
+        }),
+        _ => false,
+    }
+}
