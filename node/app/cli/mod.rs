@@ -10,7 +10,7 @@ use std::convert::Infallible;
 use std::io::{IsTerminal, Write};
 use std::process::ExitCode;
 
-use distchat_node::{Config, Event};
+use distchat_node::{Config, Event, Update};
 use tokio::sync::mpsc;
 
 use self::args::Args;
@@ -231,7 +231,7 @@ async fn serve(
 async fn show_warnings(events: Option<Events>, diagnostics: &Diagnostics) -> Infallible {
     if let Some(mut events) = events {
         while let Some(told) = events.next().await {
-            if let Told::Event(Event::Warning { message, .. }) = told {
+            if let Told::Update(Update::Event(Event::Warning { message, .. })) = told {
                 diagnostics.say(&format!("* {}", crate::process::escape::visible(&message)));
             }
         }

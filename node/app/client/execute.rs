@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use distchat_node::{Message, Multiaddr, RoomInfo, RoomName};
+use distchat_node::{Message, Multiaddr, Post, RoomInfo, RoomName};
 
 use super::report::Report;
 use super::rpc::{Client, Problem, Room};
@@ -67,21 +67,14 @@ async fn try_to(context: &Context, command: Command, outcome: &mut Outcome) -> R
             outcome.current = context.node.rooms().pop().map(|room| room.name);
             outcome.closed = Some(name);
         }
-        Command::Me(text) => {
-            context.room(None)?.act(&text).await?;
-        }
-        Command::Reply(text) => {
+        Command::Post(mut post) => {
             let room = context.room(None)?;
-            let to = newest_of_others(&room).await?;
-            room.reply(to.key, &text).await?;
+            if let Some(target) = post.target_mut() {
+                *target = newest_of_others(&room).await?.key;
+            }
+            room.post(post).await?;
         }
-        Command::React(emoji) => {
-            let room = context.room(None)?;
-            let to = newest_of_others(&room).await?;
-            room.react(to.key, &emoji).await?;
-        }
-        Command::Topic(Some(text)) => context.room(None)?.set_topic(&text).await?,
-        Command::Topic(None) => {
+        Command::Topic => {
             let room = context.room(None)?;
             let topic = room.topic().await?.map(|topic| topic.text).filter(|topic| !topic.is_empty());
             reports.push(Report::Notice(match topic {
@@ -162,7 +155,7 @@ pub(crate) async fn enter(node: &Client, name: &RoomName, nick: Option<&str>) ->
         // Another program's node tells the user's name in the room only to clients that want its events.
         let _events = node.events().await;
         if node.room_info(name).is_none_or(|info| has_other_name(&info, nick)) {
-            room.set_nick(nick).await?;
+            room.post(Post::Nick { nick: nick.into() }).await?;
         }
     }
     Ok(room)
@@ -185,11 +178,11 @@ pub(crate) async fn go_by(
     let mut problems = Vec::new();
     for info in rooms {
         let Some(room) = node.room(&info.name) else { continue };
-        match room.set_nick(nick).await {
+        match room.post(Post::Nick { nick: nick.into() }).await {
             // The nick would be refused in every room.
             Err(problem) if problem.code == "bad-nick" => return Err(problem),
             Err(problem) => problems.push(problem),
-            Ok(()) => {}
+            Ok(_) => {}
         }
     }
     let refused = if problems.len() < node.rooms().len() { None } else { problems.pop() };
@@ -281,7 +274,7 @@ mod tests {
         });
         assert_eq!(problems.collect::<Vec<_>>(), [("room-failed", true)]);
         for room in [&first, &last] {
-            let said = node.room(room).unwrap().broadcast("hi").await.unwrap();
+            let said = node.room(room).unwrap().post(Post::text("hi")).await.unwrap().unwrap();
             assert_eq!(said.nick, "ann", "in {room}");
         }
         // At the next start with this name, only the failed room does not have it.

@@ -6,7 +6,7 @@ use serde::Serialize;
 use super::clock;
 use super::report::{self, Line, Report, state};
 use super::rpc::{Judged, Wrong};
-use super::slash::HELP;
+use super::slash::{COMMANDS, Slash};
 use crate::process::escape;
 
 #[derive(Serialize)]
@@ -325,7 +325,10 @@ pub(crate) fn render(report: &Report) -> Vec<Line> {
         },
         Report::Switched(info) => room(info),
         Report::Help => {
-            return HELP.iter().map(|(usage, what)| Line::Notice(format!("* {usage:16} {what}"))).collect();
+            return COMMANDS
+                .iter()
+                .map(|Slash { usage, help, .. }| Line::Notice(format!("* {usage:16} {help}")))
+                .collect();
         }
         Report::Notice(text) => return vec![Line::Notice(format!("* {}", escape::visible(text)))],
         Report::Error { code, message } => Object::Error { code, message },

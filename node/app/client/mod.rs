@@ -3,6 +3,7 @@
 pub(crate) mod execute;
 mod exit;
 mod json;
+pub(crate) mod outbox;
 pub(crate) mod printer;
 pub(crate) mod report;
 pub(crate) mod rpc;

@@ -56,8 +56,13 @@ pub(crate) async fn open(node: Client, rooms: impl IntoIterator<Item = RoomName>
     outcome
 }
 
-/// Waits until other nodes have all messages that were written here.
-pub(crate) async fn delivered(node: Client) {
+/// Gives other nodes this long to get all messages that were written here.
+pub(crate) async fn linger(node: Client, time: Duration) {
+    // Either way, the messages are on disk, and are sent when this profile runs again.
+    let _ = tokio::time::timeout(time, delivered(node)).await;
+}
+
+async fn delivered(node: Client) {
     loop {
         let mut all = true;
         for info in node.rooms() {

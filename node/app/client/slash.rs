@@ -1,6 +1,6 @@
 //! Parses the lines that a user types.
 
-use distchat_node::{Multiaddr, RoomName};
+use distchat_node::{Key, Multiaddr, Post, RoomName};
 
 use super::{address, rpc::Problem};
 
@@ -9,32 +9,118 @@ pub(crate) const HISTORY: usize = 50;
 /// The most messages that `/history` shows: they are all held in memory.
 const MAX_HISTORY: usize = 1_000_000;
 
-/// The commands that `/help` lists.
-pub(crate) const HELP: &[(&str, &str)] = &[
-    ("/join ROOM", "open a room, or switch to it if it is open"),
-    ("/leave", "leave the current room; its history is kept"),
-    ("/me ACTION", "say what you do: `/me waves` shows `* ana waves`"),
-    ("/reply TEXT", "reply to the selected message, or the latest by others"),
-    ("/react EMOJI", "react to a message; without EMOJI, undo the reaction"),
-    ("/topic [TEXT]", "show or set the room's topic; `/topic -` removes it"),
-    ("/search WORDS", "find messages with all these words, in all rooms"),
-    ("/who", "list the members of the room, online or not"),
-    ("/mute [WHO]", "mute a member, by name or key; or list who is muted"),
-    ("/unmute WHO", "show a muted member's messages again"),
-    ("/rooms", "list the open rooms"),
-    ("/peers", "list the connected peers"),
-    ("/counters", "show network counters: received, dropped, refused"),
-    ("/connect ADDR", "connect to HOST or HOST:PORT, and remember it"),
-    ("/addresses", "list the remembered addresses"),
-    ("/forget ADDR", "forget an address, and stop dialling it"),
-    ("/history [N]", "show the newest N messages of the room (default: 50)"),
-    ("/fingerprint", "show the room's fingerprint, to compare histories"),
-    ("/nick NAME", "change the name shown beside your messages"),
-    ("/crash [ROOM]", "crash a room's task, to see it restart"),
-    ("/restart [ROOM]", "restart a room that has failed"),
-    ("/help", "this list"),
-    ("/quit", "leave the chat"),
+/// A command: how it is typed, what it does, and how its argument is parsed.
+pub(crate) struct Slash {
+    pub(crate) usage: &'static str,
+    pub(crate) help: &'static str,
+    parse: Parser,
+}
+
+type Parser = fn(Argument<'_>) -> Result<Command, String>;
+
+const fn slash(usage: &'static str, help: &'static str, parse: Parser) -> Slash {
+    Slash { usage, help, parse }
+}
+
+/// Stands for the message that a post is about, until the front end has chosen it.
+const TARGET: Key = Key::MIN;
+
+/// All commands, for parsing, help and completion.
+pub(crate) const COMMANDS: &[Slash] = &[
+    slash("/join ROOM", "open a room, or switch to it if it is open", |arg| {
+        room(arg.given("the name of a room")?).map(Command::Join)
+    }),
+    slash("/leave", "leave the current room; its history is kept", |arg| arg.none(Command::Leave)),
+    slash("/me ACTION", "say what you do: `/me waves` shows `* ana waves`", |arg| {
+        Ok(Command::Post(Post::Action { text: arg.given("an action")?.into() }))
+    }),
+    slash("/reply TEXT", "reply to the selected message, or the latest by others", |arg| {
+        Ok(Command::Post(Post::Reply { to: TARGET, text: arg.given("a text")?.into() }))
+    }),
+    slash("/react EMOJI", "react to a message; without EMOJI, undo the reaction", |arg| {
+        Ok(Command::Post(Post::Reaction { to: TARGET, emoji: arg.text.into() }))
+    }),
+    slash("/topic [TEXT]", "show or set the room's topic; `/topic -` removes it", |arg| {
+        let set = |text: &str| Command::Post(Post::Topic { text: if text == "-" { "" } else { text }.into() });
+        Ok(arg.optional().map_or(Command::Topic, set))
+    }),
+    slash("/search WORDS", "find messages with all these words, in all rooms", |arg| {
+        Ok(Command::Search(arg.given("words")?.into()))
+    }),
+    slash("/who", "list the members of the room, online or not", |arg| arg.none(Command::Who)),
+    slash("/mute [WHO]", "mute a member, by name or key; or list who is muted", |arg| {
+        Ok(Command::Mute(arg.optional().map(Into::into)))
+    }),
+    slash("/unmute WHO", "show a muted member's messages again", |arg| {
+        Ok(Command::Unmute(arg.given("a name or a key")?.into()))
+    }),
+    slash("/rooms", "list the open rooms", |arg| arg.none(Command::Rooms)),
+    slash("/peers", "list the connected peers", |arg| arg.none(Command::Peers)),
+    slash("/counters", "show network counters: received, dropped, refused", |arg| arg.none(Command::Counters)),
+    slash("/connect ADDR", "connect to HOST or HOST:PORT, and remember it", |arg| {
+        address::remote(arg.given("an address")?).map(Command::Connect)
+    }),
+    slash("/addresses", "list the remembered addresses", |arg| arg.none(Command::Addresses)),
+    slash("/forget ADDR", "forget an address, and stop dialling it", |arg| {
+        address::remote(arg.given("an address")?).map(Command::Forget)
+    }),
+    slash("/history [N]", "show the newest N messages of the room (default: 50)", |arg| {
+        let newest = arg.optional().map_or(Ok(HISTORY), str::parse);
+        let newest = newest.map_err(|_| format!("`{}` is not a number of messages", arg.text))?;
+        Ok(Command::History(newest.min(MAX_HISTORY)))
+    }),
+    slash("/fingerprint", "show the room's fingerprint, to compare histories", |arg| arg.none(Command::Fingerprint)),
+    slash("/nick NAME", "change the name shown beside your messages", |arg| {
+        Ok(Command::Nick(arg.given("a name")?.into()))
+    }),
+    slash("/crash [ROOM]", "crash a room's task, to see it restart", |arg| {
+        arg.optional().map(room).transpose().map(Command::Crash)
+    }),
+    slash("/restart [ROOM]", "restart a room that has failed", |arg| {
+        arg.optional().map(room).transpose().map(Command::Restart)
+    }),
+    slash("/help", "this list", |arg| arg.none(Command::Help)),
+    slash("/quit", "leave the chat", |arg| arg.none(Command::Quit)),
 ];
+
+impl Slash {
+    /// Returns the command with this name, which begins with its slash.
+    pub(crate) fn named(name: &str) -> Option<&'static Self> {
+        COMMANDS.iter().find(|slash| slash.name().eq_ignore_ascii_case(name))
+    }
+
+    pub(crate) fn name(&self) -> &'static str {
+        self.usage.split(' ').next().unwrap_or(self.usage)
+    }
+
+    pub(crate) fn takes_room(&self) -> bool {
+        self.usage.contains("ROOM")
+    }
+}
+
+/// What follows a command's name.
+struct Argument<'a> {
+    name: &'a str,
+    text: &'a str,
+}
+
+impl<'a> Argument<'a> {
+    fn optional(&self) -> Option<&'a str> {
+        Some(self.text).filter(|text| !text.is_empty())
+    }
+
+    fn given(&self, what: &str) -> Result<&'a str, String> {
+        self.optional().ok_or_else(|| format!("{} needs {what}", self.name))
+    }
+
+    fn none(&self, command: Command) -> Result<Command, String> {
+        if self.text.is_empty() { Ok(command) } else { Err(format!("{} takes no arguments", self.name)) }
+    }
+}
+
+fn room(text: &str) -> Result<RoomName, String> {
+    RoomName::parse(text).map_err(|error| error.to_string())
+}
 
 /// A typed line.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -54,12 +140,10 @@ pub(crate) enum Typed {
 pub(crate) enum Command {
     Join(RoomName),
     Leave,
-    Me(String),
-    Reply(String),
-    /// The emoji to react with. An empty one takes the last reaction back.
-    React(String),
-    /// The new topic, or `None` to show the current one. An empty one removes the topic.
-    Topic(Option<String>),
+    /// Something to write into the current room. If it is about a message, the front end sets its target.
+    Post(Post),
+    /// Show the topic.
+    Topic,
     Search(String),
     Who,
     Mute(Option<String>),
@@ -91,50 +175,25 @@ pub(crate) fn read(line: String) -> Typed {
 
 fn parse(text: &str) -> Result<Command, Problem> {
     let (word, rest) = text.split_once(char::is_whitespace).unwrap_or((text, ""));
-    let rest = rest.trim();
-    let word = word.to_ascii_lowercase();
-    // The correct usage, for error messages.
-    let known = HELP.iter().map(|(usage, _)| *usage).find(|usage| usage.split(' ').next() == Some(&format!("/{word}")));
-    let usage = known.unwrap_or_default();
-    let wrong = |why: String| Problem::new("usage", format!("{why}; usage: {usage}"));
-    let given = |what: &str| if rest.is_empty() { Err(wrong(format!("/{word} needs {what}"))) } else { Ok(rest) };
-    let alone = |command| if rest.is_empty() { Ok(command) } else { Err(wrong(format!("/{word} takes no arguments"))) };
-    let room = |text: &str| RoomName::parse(text).map_err(|error| wrong(error.to_string()));
-    let perhaps_room = || if rest.is_empty() { Ok(None) } else { room(rest).map(Some) };
-    match word.as_str() {
-        "join" => room(given("the name of a room")?).map(Command::Join),
-        "leave" => alone(Command::Leave),
-        "me" => given("an action").map(|text| Command::Me(text.to_owned())),
-        "reply" => given("a text").map(|text| Command::Reply(text.to_owned())),
-        "react" => Ok(Command::React(rest.to_owned())),
-        "topic" if rest.is_empty() => Ok(Command::Topic(None)),
-        "topic" => Ok(Command::Topic(Some(if rest == "-" { String::new() } else { rest.to_owned() }))),
-        "search" => given("words").map(|words| Command::Search(words.to_owned())),
-        "who" => alone(Command::Who),
-        "mute" if rest.is_empty() => Ok(Command::Mute(None)),
-        "mute" => Ok(Command::Mute(Some(rest.to_owned()))),
-        "unmute" => given("a name or a key").map(|who| Command::Unmute(who.to_owned())),
-        "rooms" => alone(Command::Rooms),
-        "peers" => alone(Command::Peers),
-        "counters" => alone(Command::Counters),
-        "connect" => address::remote(given("an address")?).map(Command::Connect).map_err(wrong),
-        "addresses" => alone(Command::Addresses),
-        "forget" => address::remote(given("an address")?).map(Command::Forget).map_err(wrong),
-        "history" if rest.is_empty() => Ok(Command::History(HISTORY)),
-        "history" => match rest.parse::<usize>() {
-            Ok(newest) => Ok(Command::History(newest.min(MAX_HISTORY))),
-            Err(_) => Err(wrong(format!("`{rest}` is not a number of messages"))),
-        },
-        "fingerprint" => alone(Command::Fingerprint),
-        "nick" => given("a name").map(|nick| Command::Nick(nick.to_owned())),
-        "crash" => perhaps_room().map(Command::Crash),
-        "restart" => perhaps_room().map(Command::Restart),
-        "help" => alone(Command::Help),
-        "quit" => alone(Command::Quit),
-        _ => Err(Problem::new(
-            "unknown-command",
-            format!("there is no command /{word}; /help lists them, and // starts a message with a slash"),
-        )),
+    let name = format!("/{}", word.to_ascii_lowercase());
+    let Some(slash) = Slash::named(&name) else {
+        let message = format!("there is no command {name}; /help lists them, and // starts a message with a slash");
+        return Err(Problem::new("unknown-command", message));
+    };
+    let parsed = (slash.parse)(Argument { name: &name, text: rest.trim() });
+    parsed.map_err(|why| Problem::new("usage", format!("{why}; usage: {}", slash.usage)))
+}
+
+/// Returns the line that a user types for a post.
+pub(crate) fn line(post: &Post) -> String {
+    match post {
+        Post::Text { text } if text.starts_with('/') => format!("/{text}"),
+        Post::Text { text } => text.clone(),
+        Post::Action { text } => format!("/me {text}"),
+        Post::Reply { text, .. } => format!("/reply {text}"),
+        Post::Reaction { emoji, .. } => format!("/react {emoji}"),
+        Post::Topic { text } => format!("/topic {}", if text.is_empty() { "-" } else { text }),
+        _ => String::new(),
     }
 }
 
@@ -168,13 +227,13 @@ mod tests {
             ("join General", Command::Join(room("general"))),
             ("JOIN   general  ", Command::Join(room("general"))),
             ("leave", Command::Leave),
-            ("me waves  at all", Command::Me("waves  at all".to_owned())),
-            ("reply yes", Command::Reply("yes".to_owned())),
-            ("react", Command::React(String::new())),
-            ("react 👍", Command::React("👍".to_owned())),
-            ("topic", Command::Topic(None)),
-            ("topic -", Command::Topic(Some(String::new()))),
-            ("topic whales and ships", Command::Topic(Some("whales and ships".to_owned()))),
+            ("me waves  at all", Command::Post(Post::Action { text: "waves  at all".into() })),
+            ("reply yes", Command::Post(Post::Reply { to: TARGET, text: "yes".into() })),
+            ("react", Command::Post(Post::Reaction { to: TARGET, emoji: String::new() })),
+            ("react 👍", Command::Post(Post::Reaction { to: TARGET, emoji: "👍".into() })),
+            ("topic", Command::Topic),
+            ("topic -", Command::Post(Post::Topic { text: String::new() })),
+            ("topic whales and ships", Command::Post(Post::Topic { text: "whales and ships".into() })),
             ("search two words", Command::Search("two words".to_owned())),
             ("who", Command::Who),
             ("mute", Command::Mute(None)),
@@ -196,6 +255,9 @@ mod tests {
             ("help", Command::Help),
             ("quit", Command::Quit),
         ] {
+            if let Command::Post(post) = &expect {
+                assert_eq!(read(super::line(post)), Typed::Command(expect.clone()), "it can be typed again");
+            }
             assert_eq!(parse(line), Ok(expect), "{line:?}");
         }
     }
@@ -227,7 +289,7 @@ mod tests {
 
     #[test]
     fn help_lists_every_command() {
-        for (usage, _) in HELP {
+        for Slash { usage, .. } in COMMANDS {
             let word = usage.trim_start_matches('/').split(' ').next().unwrap();
             let result = parse(word);
             assert!(!result.is_err_and(|problem| problem.code == "unknown-command"), "{usage}");

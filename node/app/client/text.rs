@@ -9,7 +9,7 @@ use distchat_node::{
 use super::clock::Clock;
 use super::fold::{Future, Shown, name};
 use super::report::{self, Line, Report, Row};
-use super::slash::HELP;
+use super::slash::{COMMANDS, Slash};
 use crate::process::escape::visible;
 
 /// How many authors' nicks are remembered for the notices.
@@ -192,7 +192,9 @@ impl TextView {
                 }
             }
             Report::Help => {
-                lines.extend(HELP.iter().map(|(usage, what)| Line::Data(format!("  {usage:16} {what}"))));
+                lines.extend(
+                    COMMANDS.iter().map(|Slash { usage, help, .. }| Line::Data(format!("  {usage:16} {help}"))),
+                );
                 lines.push(Line::Data("  Anything else is a message; // at its start stands for a slash.".to_owned()));
             }
             Report::Notice(text) => lines.push(notice(text)),

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use distchat_node::Event;
+use distchat_node::{Event, Update};
 use futures::FutureExt;
-use futures::stream::FuturesOrdered;
 use tokio::time::Instant;
 
 use super::{Session, Stop, maybe};
+use crate::client::outbox::Outbox;
 use crate::client::report::Report;
 use crate::client::rpc::Told;
 use crate::process::exit::Failure;
@@ -34,8 +34,7 @@ impl Session {
             Stop::NodeGone => result = Err(Failure::unexpected("the node has stopped unexpectedly".to_owned())),
         }
         // Do not wait for messages that are not yet acknowledged.
-        self.running = None;
-        self.in_flight = FuturesOrdered::new();
+        self.outbox = Outbox::new(self.node.clone());
         let node = self.node.clone();
         let mut shutdown = Some(async move { node.shutdown().await }.boxed());
         let mut events = true;
@@ -50,8 +49,8 @@ impl Session {
                 },
                 event = self.events.next(), if events && !pending => match event {
                     // A person who leaves does not need to be told that the rooms are left.
-                    Some(Told::Event(Event::Room { .. })) if self.printer.is_text() => {}
-                    Some(Told::Event(event)) if readable => self.printer.say(&Report::Event(event)),
+                    Some(Told::Update(Update::Event(Event::Room { .. }))) if self.printer.is_text() => {}
+                    Some(Told::Update(Update::Event(event))) if readable => self.printer.say(&Report::Event(event)),
                     Some(_) => {}
                     None => events = false,
                 },

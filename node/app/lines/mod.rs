@@ -7,35 +7,28 @@ mod finish;
 mod receipts;
 
 use std::borrow::Cow;
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::time::Duration;
 
-use distchat_node::{Event, MAX_BODY, RoomName};
+use distchat_node::{Event, MAX_BODY, Post, RoomName, Update};
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use futures::stream::{FuturesOrdered, StreamExt};
 use tokio::time::{Interval, MissedTickBehavior};
 
 use crate::client::clock;
-use crate::client::execute;
-use crate::client::execute::{Context, Outcome};
+use crate::client::execute::{self, Outcome};
+use crate::client::outbox::{Finished, Outbox};
 use crate::client::printer::Printer;
 use crate::client::report::Report;
 use crate::client::rpc::{Client, Events, Problem, Told};
 use crate::client::session::{self, Options};
-use crate::client::slash;
-use crate::client::slash::{Command, Typed};
+use crate::client::slash::{self, Typed};
 use crate::process::exit::Failure;
 use crate::process::input::{Input, Stdin};
 use crate::process::output::Closed;
 use crate::process::signals::Signals;
 
-/// How many messages may be on their way to the disk. The library stores them in the order in which they were first
-/// polled.
-const IN_FLIGHT: usize = 256;
-/// How many lines may wait for an earlier one.
-const WAITING: usize = 256;
 /// How many events are formatted before anything else gets its turn.
 const BATCH: usize = 256;
 
@@ -48,16 +41,12 @@ pub(crate) struct Session {
     signals: Signals,
     /// The room that typed lines go to.
     current: Option<RoomName>,
-    /// The nick chosen since the start.
-    nick: Option<String>,
     options: Options,
     /// Whether to go on after the end of the input.
     stay: bool,
     /// How many lines were read, to say which one was wrong.
     lines: u64,
-    waiting: VecDeque<(u64, Typed)>,
-    in_flight: FuturesOrdered<BoxFuture<'static, (u64, Result<(), Problem>)>>,
-    running: Option<BoxFuture<'static, Outcome>>,
+    outbox: Outbox,
     /// The input has ended, or the user wants to leave.
     ended: bool,
     /// Completes when it is time to leave.
@@ -89,8 +78,7 @@ enum Step {
     Signal,
     Sent(Result<(), Closed>),
     Event(Option<Told>),
-    Stored(u64, Result<(), Problem>),
-    Ran(Outcome),
+    Finished(Finished),
     Input(Option<Input>),
     Missing(Option<Report>),
     Tick,
@@ -124,18 +112,15 @@ impl Session {
         Self {
             events: node.events().await,
             receipts: (!printer.is_text()).then(|| receipts::watch(node.clone()).boxed()),
+            outbox: Outbox::new(node.clone()),
             node,
             stdin,
             printer,
             signals,
             current: None,
-            nick: None,
             options,
             stay,
             lines: 0,
-            waiting: VecDeque::new(),
-            in_flight: FuturesOrdered::new(),
-            running: None,
             ended: false,
             leaving: None,
             synced: BTreeSet::new(),
@@ -158,10 +143,8 @@ impl Session {
         for warning in self.node.warnings() {
             self.printer.say(&Report::Error { code: "profile".into(), message: warning });
         }
-        self.running =
-            Some(Box::pin(session::open(self.node.clone(), self.options.rooms.clone(), self.options.nick.clone())));
+        self.outbox.begin(session::open(self.node.clone(), self.options.rooms.clone(), self.options.nick.clone()));
         let stop = loop {
-            self.take_lines();
             self.leave_if_done();
             let step = self.wait().await;
             if let Some(stop) = self.see_to(step) {
@@ -171,31 +154,24 @@ impl Session {
         self.finish(stop).await
     }
 
-    /// Processes waiting lines. A command has to wait until all messages before it are on disk.
-    fn take_lines(&mut self) {
-        while self.running.is_none() && !self.printer.stdout.is_pending() {
-            match self.waiting.pop_front() {
-                Some((number, Typed::Text(text))) if self.in_flight.len() < IN_FLIGHT => self.broadcast(number, text),
-                Some((_, Typed::Nothing)) => {}
-                Some((_, Typed::Wrong(complaint))) => self.printer.say(&complaint.into()),
-                Some((_, Typed::Command(command))) if self.in_flight.is_empty() => self.execute(command),
-                Some(later) => return self.waiting.push_front(later),
-                None => return,
-            }
-        }
+    /// Whether to read more input. After a command, it may be meant for another room.
+    fn takes_input(&self) -> bool {
+        !self.outbox.is_full() && !self.outbox.has_command()
     }
 
-    fn broadcast(&mut self, number: u64, text: String) {
-        if text.len() > MAX_BODY {
-            return self.printer.say(&self.too_long(number, text.len()).into());
+    fn take_line(&mut self, line: String) {
+        match (slash::read(line), &self.current) {
+            (Typed::Nothing, _) => {}
+            (Typed::Wrong(complaint), _) => self.printer.say(&complaint.into()),
+            (Typed::Command(command), current) => self.outbox.command(current.clone(), command),
+            (Typed::Text(text), _) if text.len() > MAX_BODY => {
+                self.printer.say(&self.too_long(self.lines, text.len()).into())
+            }
+            (Typed::Text(text), Some(room)) if self.node.room(room).is_some() => {
+                self.outbox.post(self.lines, room.clone(), Post::text(text));
+            }
+            (Typed::Text(_), _) => self.printer.say(&execute::no_room().into()),
         }
-        let Some(room) = self.current.as_ref().and_then(|name| self.node.room(name)) else {
-            return self.printer.say(&execute::no_room().into());
-        };
-        let storing = async move { (number, room.broadcast(&text).await.map(drop)) };
-        // This is exempt from tokio's cooperative budget: with the budget used up, the first poll could return before
-        // the room has seen the message, and the next line would overtake it.
-        self.in_flight.push_back(Box::pin(tokio::task::unconstrained(storing)));
     }
 
     fn too_long(&self, number: u64, length: usize) -> Problem {
@@ -207,34 +183,23 @@ impl Session {
         Problem { code, message: format!("line {number} was not sent: {reason}") }
     }
 
-    fn execute(&mut self, command: Command) {
-        let context = Context { node: self.node.clone(), current: self.current.clone(), nick: self.nick.clone() };
-        self.running = Some(Box::pin(execute::execute(context, command)));
-    }
-
     /// Starts to leave once there is nothing more to do.
     fn leave_if_done(&mut self) {
-        let idle = self.waiting.is_empty() && self.in_flight.is_empty() && self.running.is_none();
-        if self.ended && idle && self.leaving.is_none() && !self.stay {
-            let delivered = session::delivered(self.node.clone());
-            let linger = self.options.linger;
-            self.leaving = Some(Box::pin(async move {
-                // Either way, the messages are on disk, and are sent when this profile runs again.
-                let _ = tokio::time::timeout(linger, delivered).await;
-            }));
+        if self.ended && self.outbox.is_empty() && self.leaving.is_none() && !self.stay {
+            self.leaving = Some(session::linger(self.node.clone(), self.options.linger).boxed());
         }
     }
 
     async fn wait(&mut self) -> Step {
         let ticking = self.printer.needs_tick() || !self.synced.is_empty();
         let pending = self.printer.stdout.is_pending();
+        let takes_input = self.takes_input() && !pending;
         tokio::select! {
             () = self.signals.recv() => Step::Signal,
             sent = self.printer.stdout.send(), if pending => Step::Sent(sent),
             event = self.events.next(), if !pending => Step::Event(event),
-            Some((number, result)) = self.in_flight.next(), if !self.in_flight.is_empty() => Step::Stored(number, result),
-            outcome = maybe(&mut self.running) => Step::Ran(outcome),
-            input = self.stdin.next(), if self.waiting.len() < WAITING => Step::Input(input),
+            Some(finished) = self.outbox.next() => Step::Finished(finished),
+            input = self.stdin.next(), if takes_input => Step::Input(input),
             report = maybe(&mut self.missing) => Step::Missing(report),
             never = maybe(&mut self.receipts) => match never {},
             _ = self.ticks.tick(), if ticking && !pending => Step::Tick,
@@ -249,8 +214,7 @@ impl Session {
             Step::Sent(Err(closed)) => return Some(Stop::Closed(closed)),
             Step::Event(None) => return Some(Stop::NodeGone),
             Step::Event(Some(event)) => self.see_to_events(event),
-            Step::Stored(number, result) => self.see_to_stored(number, result),
-            Step::Ran(outcome) => return self.see_to_outcome(outcome),
+            Step::Finished(finished) => return self.see_to_finished(finished),
             Step::Input(input) => self.see_to_inputs(input),
             Step::Missing(Some(report)) => self.printer.say(&report),
             Step::Tick => {
@@ -275,7 +239,8 @@ impl Session {
 
     fn say_event(&mut self, told: Told) {
         let event = match told {
-            Told::Event(event) => event,
+            Told::Update(Update::Event(event)) => event,
+            Told::Update(_) => return,
             Told::Gone => return self.printer.say(&Report::Gone),
             Told::Back => return self.printer.say(&Report::Back),
         };
@@ -287,13 +252,16 @@ impl Session {
         self.printer.say(&Report::Event(event));
     }
 
-    fn see_to_stored(&mut self, number: u64, result: Result<(), Problem>) {
-        let mut next = Some((number, result));
-        while let Some((number, result)) = next {
-            if let Err(error) = result {
-                self.printer.say(&self.not_sent(number, error.code, &error.message).into());
+    fn see_to_finished(&mut self, mut finished: Finished) -> Option<Stop> {
+        loop {
+            match finished {
+                Finished::Command { outcome, .. } => return self.see_to_outcome(outcome),
+                Finished::Post { result: Ok(_), .. } => {}
+                Finished::Post { number, result: Err(error), .. } => {
+                    self.printer.say(&self.not_sent(number, error.code, &error.message).into());
+                }
             }
-            next = self.in_flight.next().now_or_never().flatten();
+            finished = self.outbox.next().now_or_never()??;
         }
     }
 
@@ -319,10 +287,8 @@ impl Session {
             self.printer.say(report);
         }
         self.current = outcome.current;
-        self.nick = outcome.nick.or(self.nick.take());
         if outcome.quit {
             self.stay = false;
-            self.waiting.clear();
             self.ended = true;
         }
         outcome.failure.map(Stop::Failed)
@@ -335,8 +301,11 @@ impl Session {
                 Some(input) => self.see_to_input(input),
                 None => self.ended = true,
             }
-            let more = self.waiting.len() < WAITING;
-            next = if more { self.stdin.next().now_or_never() } else { None };
+            next = if self.takes_input() && !self.printer.stdout.is_pending() && !self.ended {
+                self.stdin.next().now_or_never()
+            } else {
+                None
+            };
         }
     }
 
@@ -346,11 +315,11 @@ impl Session {
             Input::Line(_) | Input::TooLong(_) if self.ended => {}
             Input::Line(line) => {
                 self.lines += 1;
-                self.waiting.push_back((self.lines, slash::read(line)));
+                self.take_line(line);
             }
             Input::TooLong(length) => {
                 self.lines += 1;
-                self.waiting.push_back((self.lines, Typed::Wrong(self.too_long(self.lines, length))));
+                self.printer.say(&self.too_long(self.lines, length).into());
             }
             Input::Replaced => {
                 let message = "the input is not valid UTF-8: invalid bytes were replaced by \u{fffd}".to_owned();

@@ -1,20 +1,19 @@
 //! The loop that connects the chat, its terminal and the library.
 
-use std::collections::VecDeque;
 use std::time::Duration;
 
-use distchat_node::RoomName;
+use distchat_node::Update;
 use futures::FutureExt;
 use futures::StreamExt;
 use futures::future::BoxFuture;
-use futures::stream::{FuturesOrdered, FuturesUnordered};
+use futures::stream::FuturesUnordered;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, MissedTickBehavior};
 
 use super::Options;
 use super::app::done::Done;
 use super::app::draw;
-use super::app::{App, Effect, Say};
+use super::app::{App, Effect};
 use super::effects;
 use super::log::LogFile;
 use super::memory::{Kept, Memory};
@@ -23,8 +22,8 @@ use super::terminal::notify::{Desktop, Notify};
 use super::terminal::screen::Screen;
 use super::unopened::Unopened;
 use crate::client::clock;
-use crate::client::execute;
-use crate::client::execute::{Context, Outcome};
+use crate::client::execute::Outcome;
+use crate::client::outbox::{Finished, Outbox};
 use crate::client::rpc::{Client, Events, Told};
 use crate::client::session;
 use crate::client::slash::Command;
@@ -42,8 +41,6 @@ const FEW_ROOMS: usize = 256;
 const LOOK: Duration = Duration::from_secs(1);
 /// How long after a frame the next one is drawn, if the user has not pressed a key.
 const FRAME: Duration = Duration::from_millis(33);
-/// How many messages may be on their way to the disk.
-const IN_FLIGHT: usize = 256;
 /// How often the chat's memory is written to disk.
 const REMEMBER: Duration = Duration::from_secs(20);
 /// How long the node may take to carry out what was typed, and then to stop.
@@ -65,21 +62,13 @@ pub(super) struct Chat {
     kept: Kept,
     notify: Notify,
     desktop: Desktop,
-    /// Messages and commands that wait for their turn.
-    turns: VecDeque<Turn>,
-    /// Whether a command is being carried out.
-    commanding: bool,
-    /// Messages being sent, in the order in which they were typed: the library stores them in the order of their first
-    /// polls.
-    saying: FuturesOrdered<BoxFuture<'static, Option<Done>>>,
+    outbox: Outbox,
     doing: FuturesUnordered<BoxFuture<'static, Option<Done>>>,
     /// Opens the other rooms once the one on the screen is open.
     opening: Option<BoxFuture<'static, Option<Done>>>,
     unopened: Unopened,
     leaving: Option<BoxFuture<'static, ()>>,
     linger: Duration,
-    /// The nick chosen since the start. Rooms that are opened later use it, too.
-    nick: Option<String>,
     /// The only thing that the screen shows until a key is pressed.
     bare: Option<Vec<String>>,
     /// When the chat's memory is written to disk again.
@@ -90,19 +79,6 @@ pub(super) struct Chat {
     /// When all rooms were last updated, and how many peers there were.
     looked: Instant,
     peers: usize,
-}
-
-/// Something that was typed.
-enum Turn {
-    Say {
-        room: RoomName,
-        what: Say,
-    },
-    /// A command, given in the room `from`.
-    Command {
-        from: Option<RoomName>,
-        command: Command,
-    },
 }
 
 /// Something that happened.
@@ -130,6 +106,7 @@ impl Chat {
         let now = Instant::now();
         Self {
             events: node.events().await,
+            outbox: Outbox::new(node.clone()).opening_rooms(),
             node,
             app,
             screen,
@@ -141,16 +118,11 @@ impl Chat {
             memory,
             notify: options.notify,
             desktop: Desktop::default(),
-            turns: VecDeque::new(),
-            // The room on the screen is opened first.
-            commanding: true,
-            saying: FuturesOrdered::new(),
             doing: FuturesUnordered::new(),
             opening: None,
             unopened: Unopened::default(),
             leaving: None,
             linger: options.session.linger,
-            nick: None,
             bare: None,
             remember_due: now + REMEMBER,
             events_due: now,
@@ -183,7 +155,7 @@ impl Chat {
             let opening = session::open(self.node.clone(), rooms, nick.clone());
             opening.map(|outcome| Outcome { current: None, failure: None, ..outcome })
         };
-        self.doing.push(open(Unopened::new(first)).map(|outcome| Some(Done::Ran { from: None, outcome })).boxed());
+        self.outbox.begin(open(Unopened::new(first)));
         if !others.is_empty() {
             self.unopened = Unopened::new(others);
             self.opening = Some(open(self.unopened.clone()).map(|outcome| Some(Done::Opened(outcome))).boxed());
@@ -243,7 +215,7 @@ impl Chat {
             () = self.signals.recv() => Step::Signal,
             key = self.keys.next() => Step::Key(key),
             () = frame => Step::Frame,
-            Some(done) = self.saying.next(), if !self.saying.is_empty() => Step::Done(done),
+            Some(finished) = self.outbox.next() => Step::Done(done(finished)),
             Some(done) = self.doing.next(), if !self.doing.is_empty() => Step::Done(done),
             event = event => Step::Event(event),
             _ = ticks.tick() => Step::Tick,
@@ -303,7 +275,8 @@ impl Chat {
 
     fn told(&mut self, told: Told) {
         match told {
-            Told::Event(event) => self.app.event(event),
+            Told::Update(Update::Event(event)) => self.app.event(event),
+            Told::Update(_) => {}
             Told::Gone => self.app.node_gone(),
             Told::Back => {
                 let rooms = self.app.rooms.iter().filter(|room| room.wanted != Some(false));
@@ -337,11 +310,9 @@ impl Chat {
     }
 
     fn take(&mut self, done: Done) {
-        if let Done::Ran { outcome, .. } = &done {
-            self.commanding = false;
+        if let Done::Ran { .. } = &done {
             // A room may have been opened or left, and another chat of the profile may be started soon.
             self.remember_due = Instant::now();
-            self.nick = outcome.nick.clone().or(self.nick.take());
             self.doing.extend(self.opening.take());
         }
         self.app.done(done);
@@ -380,15 +351,16 @@ impl Chat {
                 Effect::Members(room) => self.doing.push(effects::members(node, room).boxed()),
                 Effect::Receipts { room, keys } => self.doing.push(effects::receipts(node, room, keys).boxed()),
                 Effect::Look { room, horizon } => self.doing.push(effects::look(node, room, horizon).boxed()),
-                Effect::Say { room, what } if self.turns.len() < IN_FLIGHT => {
-                    self.turns.push_back(Turn::Say { room, what });
-                }
-                Effect::Say { room, what } => {
+                Effect::Post { room, post } if self.outbox.is_full() => {
                     let why = "earlier messages are still being written to disk; try again soon".to_owned();
-                    self.app.done(Done::NotSaid { room, what, why });
+                    self.app.done(Done::NotSaid { room, post, why });
                 }
+                Effect::Post { room, post } => self.outbox.post(0, room, post),
                 Effect::Command(command) => {
-                    self.turns.push_back(Turn::Command { from: self.app.current.clone(), command });
+                    if let (Some(room), Command::Leave) = (&self.app.current, &command) {
+                        self.unopened.leave(room);
+                    }
+                    self.outbox.command(self.app.current.clone(), command);
                 }
                 Effect::Search(words) => self.doing.push(effects::search(node, words).map(Some).boxed()),
                 Effect::Notify { title, text } => match self.notify {
@@ -409,53 +381,10 @@ impl Chat {
                 Effect::Leave => self.app.leaving = true,
             }
         }
-        self.take_turns();
-        if self.app.leaving && self.leaving.is_none() && self.is_done() {
-            let (linger, delivered) = (self.linger, session::delivered(self.node.clone()));
-            let waiting = async move {
-                // Either way, the messages are on disk, and are sent when this profile runs again.
-                let _ = tokio::time::timeout(linger, delivered).await;
-            };
-            self.leaving = Some(waiting.boxed());
+        if self.app.leaving && self.leaving.is_none() && self.outbox.is_empty() {
+            self.leaving = Some(session::linger(self.node.clone(), self.linger).boxed());
         }
         Ok(true)
-    }
-
-    /// Whether everything that was typed has been stored or carried out.
-    fn is_done(&self) -> bool {
-        self.turns.is_empty() && self.saying.is_empty() && !self.commanding
-    }
-
-    /// Processes what was typed, in order. A command waits until all messages before it are on disk, and what was typed
-    /// after the command waits until it is done.
-    fn take_turns(&mut self) {
-        while !self.commanding {
-            let (says, commands) = (self.saying.len() < IN_FLIGHT, self.saying.is_empty());
-            let may = |turn: &mut Turn| if matches!(turn, Turn::Say { .. }) { says } else { commands };
-            match self.turns.pop_front_if(may) {
-                Some(Turn::Say { room, what }) => self.say(room, what),
-                Some(Turn::Command { from, command }) => {
-                    if let (Some(room), Command::Leave) = (&from, &command) {
-                        self.unopened.leave(room);
-                    }
-                    let context = Context { node: self.node.clone(), current: from.clone(), nick: self.nick.clone() };
-                    let ran = execute::execute(context, command).map(|outcome| Some(Done::Ran { from, outcome }));
-                    self.doing.push(ran.boxed());
-                    self.commanding = true;
-                }
-                None => return,
-            }
-        }
-    }
-
-    fn say(&mut self, room: RoomName, what: Say) {
-        // This is exempt from tokio's cooperative budget: with the budget used up, the first poll could return before
-        // the room has seen the message, and the next line would overtake it.
-        let mut saying = tokio::task::unconstrained(effects::say(self.node.clone(), room, what)).boxed();
-        match (&mut saying).now_or_never() {
-            Some(done) => self.saying.push_back(futures::future::ready(done).boxed()),
-            None => self.saying.push_back(saying),
-        }
     }
 
     /// Carries out what was typed, stops the node, and restores the terminal.
@@ -487,15 +416,13 @@ impl Chat {
     async fn complete(&mut self) {
         // Nobody needs the other rooms any more, and there may be thousands.
         self.opening = None;
-        self.take_turns();
-        while !self.is_done() {
+        while !self.outbox.is_empty() {
             let done = tokio::select! {
-                Some(done) = self.saying.next() => done,
+                Some(finished) = self.outbox.next() => done(finished),
                 Some(done) = self.doing.next() => done,
                 () = self.signals.recv() => return,
             };
             done.into_iter().for_each(|done| self.take(done));
-            self.take_turns();
         }
     }
 
@@ -520,5 +447,15 @@ impl Chat {
         let kept = self.kept.clone();
         let written = tokio::task::spawn_blocking(move || kept.write(&memory, &directory));
         Some(written.map(|written| written.ok()?.err().map(Done::Failed)).boxed())
+    }
+}
+
+/// Returns what the chat must know of a post or command. A stored post comes back as an event.
+fn done(finished: Finished) -> Option<Done> {
+    match finished {
+        Finished::Post { room, post, result, .. } => {
+            result.err().map(|why| Done::NotSaid { room, post, why: why.message })
+        }
+        Finished::Command { from, outcome } => Some(Done::Ran { from, outcome }),
     }
 }

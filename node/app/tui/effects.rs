@@ -2,7 +2,6 @@
 
 use distchat_node::{Key, Receipt, RoomError, RoomName};
 
-use super::app::Say;
 use super::app::done::Done;
 use super::transcript::receipts::Disks;
 use super::transcript::{Load, Loaded};
@@ -109,24 +108,4 @@ pub(super) async fn open_again(node: Client, rooms: Vec<RoomName>) -> Done {
 pub(super) async fn search(node: Client, words: String) -> Done {
     let result = node.search(&words, FOUND).await.map_err(|error| error.to_string());
     Done::Found { words, result }
-}
-
-/// Sends a message. Returns nothing if that succeeds: the message comes back as an event.
-pub(super) async fn say(node: Client, name: RoomName, what: Say) -> Option<Done> {
-    let said = async {
-        // A node that was restarted has only the rooms open that this program has opened, and another program may have
-        // opened this one. The user types into the room on the screen, so it is opened.
-        let room = match node.room(&name) {
-            Some(room) => room,
-            None => node.open_room(&name).await?,
-        };
-        match &what {
-            Say::Text(text) => room.broadcast(text).await.map(drop),
-            Say::Action(text) => room.act(text).await.map(drop),
-            Say::Reply(to, text) => room.reply(*to, text).await.map(drop),
-            Say::React(to, emoji) => room.react(*to, emoji).await,
-        }
-    };
-    let why = said.await.err()?.to_string();
-    Some(Done::NotSaid { room: name, what, why })
 }

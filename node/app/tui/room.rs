@@ -6,8 +6,7 @@ use std::sync::Arc;
 use distchat_node::{Key, Message, MessageId, RoomInfo, RoomName, RoomTopic, Timestamp};
 
 use super::memory::RoomMemory;
-use super::transcript::names;
-use super::transcript::names::Names;
+use super::transcript::names::{self, Names};
 use super::transcript::{Loaded, Transcript};
 
 /// How many messages dated in the future are kept. Further ones are only counted.

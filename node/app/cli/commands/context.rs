@@ -75,8 +75,7 @@ impl Context {
     /// Gives others time to fetch what was sent, if the node ends with this command.
     pub(super) async fn linger(&self) {
         if self.client.attached_to().is_none() {
-            // Either way, the messages are on disk, and are sent when this profile runs again.
-            let _ = tokio::time::timeout(self.args.linger, session::delivered(self.client.clone())).await;
+            session::linger(self.client.clone(), self.args.linger).await;
         }
     }
 
@@ -167,7 +166,14 @@ mod tests {
     #[tokio::test]
     async fn a_history_is_judged_to_its_end_though_nobody_reads_about_it() {
         let (mut context, verb) = unread("distchat --json verify").await;
-        context.client.open_room(&room_name("general")).await.unwrap().broadcast("hello").await.unwrap();
+        context
+            .client
+            .open_room(&room_name("general"))
+            .await
+            .unwrap()
+            .post(distchat_node::Post::text("hello"))
+            .await
+            .unwrap();
         verb.run(&mut context).await.unwrap();
         context.client.shutdown().await;
     }

@@ -5,7 +5,7 @@ use crate::client::report::Report;
 use crate::client::rpc::Told;
 use crate::client::session;
 use crate::process::exit::Failure;
-use distchat_node::Event;
+use distchat_node::{Event, Update};
 
 /// Runs until a signal ends it. Prints only that it runs, and what a person should know.
 pub(super) async fn run(context: &mut Context) -> Result<(), Failure> {
@@ -26,12 +26,11 @@ pub(super) async fn run(context: &mut Context) -> Result<(), Failure> {
         return Err(Failure::unexpected(failure));
     }
     while let Some(told) = events.next().await {
-        let worth_telling = matches!(
-            &told,
-            Told::Event(Event::Room { .. } | Event::ClockOff { .. } | Event::Forked { .. } | Event::Warning { .. })
-        );
-        if let Told::Event(event) = told
-            && worth_telling
+        if let Told::Update(Update::Event(event)) = told
+            && matches!(
+                event,
+                Event::Room { .. } | Event::ClockOff { .. } | Event::Forked { .. } | Event::Warning { .. }
+            )
         {
             context.say(&Report::Event(event)).await?;
         }

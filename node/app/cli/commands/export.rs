@@ -11,7 +11,7 @@ use distchat_node::bundle::Writer;
 use super::Context;
 use super::progress::Progress;
 use crate::client::report::Report;
-use crate::client::rpc::{Bytes, Room};
+use crate::client::rpc::Room;
 use crate::process::exit::Failure;
 
 /// Write a room to a file, for example to carry it on a USB stick.
@@ -123,7 +123,7 @@ impl Export {
         loop {
             let page = room.export(before).await?;
             let written = blocking(move || {
-                for Bytes(message) in &page.messages {
+                for message in &page.messages {
                     writer.push(message)?;
                 }
                 Ok(writer)

@@ -13,7 +13,7 @@ use tokio::sync::mpsc;
 use super::Context;
 use super::progress::Progress;
 use crate::client::report::Report;
-use crate::client::rpc::{Bytes, IMPORT_PAGE, Room};
+use crate::client::rpc::{IMPORT_PAGE, Room, listed_len};
 use crate::process::exit::Failure;
 
 /// How many pages may wait to be imported.
@@ -32,7 +32,7 @@ pub(crate) struct Import {
 
 /// Something that was read from a file.
 enum Next {
-    Page { room: RoomName, messages: Vec<Bytes> },
+    Page { room: RoomName, messages: Vec<Vec<u8>> },
     End(Tally),
     Failed(std::io::Error),
 }
@@ -126,7 +126,7 @@ fn read(path: &Path, pages: &mpsc::Sender<Next>) {
 fn read_pages(file: impl Read, pages: &mpsc::Sender<Next>) -> std::io::Result<Tally> {
     let mut reader = Reader::new(file);
     let (mut page, mut of, mut size) = (Vec::new(), None::<RoomName>, 0);
-    let flush = |page: &mut Vec<Bytes>, of: &Option<RoomName>| {
+    let flush = |page: &mut Vec<Vec<u8>>, of: &Option<RoomName>| {
         let messages = std::mem::take(page);
         match of {
             Some(room) if !messages.is_empty() => {
@@ -139,12 +139,11 @@ fn read_pages(file: impl Read, pages: &mpsc::Sender<Next>) -> std::io::Result<Ta
     while let Some(part) = reader.next_part()? {
         let Part::Messages { room, messages } = part else { continue };
         for message in messages {
-            let message = Bytes(message);
-            if of.as_ref() != Some(&room) || size + message.written() > IMPORT_PAGE {
+            if of.as_ref() != Some(&room) || size + listed_len(&message) > IMPORT_PAGE {
                 flush(&mut page, &of)?;
                 (of, size) = (Some(room.clone()), 0);
             }
-            size += message.written();
+            size += listed_len(&message);
             page.push(message);
         }
     }

@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 
 use clap::Args;
-use distchat_node::{Event, Key, Message, MessageId, RoomName, Timestamp};
+use distchat_node::{Event, Key, Message, MessageId, RoomName, Timestamp, Update};
 
 use super::Context;
 use super::catch_up::CatchUp;
@@ -152,7 +152,7 @@ async fn follow(
     let mut between: Option<Vec<Arc<Message>>> = None;
     while let Some(told) = events.next().await {
         match told {
-            Told::Event(Event::Message { room: name, message }) if name == *room.name() => {
+            Told::Update(Update::Event(Event::Message { room: name, message })) if name == *room.name() => {
                 if let Some(between) = between.as_mut().filter(|between| between.len() < BETWEEN) {
                     between.push(message);
                 } else if printed.told(&message) {
@@ -161,7 +161,7 @@ async fn follow(
             }
             // Read what was missed after the last printed message. Missed messages that were written before it are only
             // in the history.
-            Told::Back | Told::Event(Event::Lagged { .. }) => {
+            Told::Back | Told::Update(Update::Event(Event::Lagged { .. })) => {
                 printed.read.clear();
                 since_then(context, room, printed.last, None, |message| printed.read(message)).await?;
                 for message in between.take().into_iter().flatten() {
@@ -171,7 +171,7 @@ async fn follow(
                 }
             }
             Told::Gone => between = Some(Vec::new()),
-            Told::Event(_) => {}
+            Told::Update(_) => {}
         }
     }
     Ok(())
@@ -232,7 +232,7 @@ mod tests {
         let client = Client::start(config, Face::Command).await.unwrap();
         let room = client.open_room(&RoomName::parse("general").unwrap()).await.unwrap();
         assert_eq!(newest_before_now(&room, &[]).await.unwrap(), BEFORE_ALL);
-        let said = room.broadcast("now").await.unwrap();
+        let said = room.post(distchat_node::Post::text("now")).await.unwrap().unwrap();
         assert_eq!(newest_before_now(&room, std::slice::from_ref(&said)).await.unwrap(), said.key);
         let mut ahead = future(1);
         ahead.key.time = Timestamp::MAX;

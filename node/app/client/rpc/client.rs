@@ -15,14 +15,14 @@ use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
-use super::carried::{Seen, Step};
 use super::dispatch::{Seat, perform};
 use super::events::Events;
 use super::problem::Problem;
 use super::remote::{self, Attached, Left, Order, Remote};
 use super::room::{Room, answered};
 use super::server::Server;
-use super::wire::{Answer, Face, Request, State};
+use super::verified::Step;
+use super::wire::{Answer, Face, Request, Seen, State};
 
 /// How long to wait for a node that holds the profile but has no socket, because it is starting or stopping.
 const BETWEEN: Duration = Duration::from_secs(10);
@@ -311,7 +311,7 @@ impl Client {
                 Behind::Coming(..) => self.moved().await,
                 Behind::There(remote) => {
                     let (reply, answer) = oneshot::channel();
-                    if remote.orders.send(Order { request: request.clone(), reply }).await.is_ok() {
+                    if remote.order(Order { request: request.clone(), reply }).await {
                         return answer.await.unwrap_or_else(|_| Err(closed("disconnected from the node".into())));
                     }
                     self.moved().await;
@@ -346,7 +346,7 @@ impl Client {
         let events = Events::of(self.0.behind.subscribe());
         // The result does not matter: a node in this process needs no such request, and a node that comes back gets it
         // again.
-        let _ = self.ask(Request::Watch).await;
+        let _ = self.ask(Request::WATCH).await;
         events
     }
 
@@ -356,7 +356,7 @@ impl Client {
         if matches!(&*self.0.behind.borrow(), Behind::There(_)) {
             // Requests are taken up in order. So once this one is answered, all earlier ones have been taken up, and
             // the node completes them even though this program leaves.
-            let _ = tokio::time::timeout(PARTING, self.ask(Request::Watch)).await;
+            let _ = tokio::time::timeout(PARTING, self.ask(Request::WATCH)).await;
         }
         let keeper = lock(&self.0.keeper).take();
         if let Some(keeper) = keeper {

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-use distchat_node::{Event, Events, Node};
+use distchat_node::{Event, Node, Update, Updates};
 use futures::{FutureExt, SinkExt, StreamExt};
 use tokio::time::{Instant, MissedTickBehavior};
 use tokio_util::codec::{Framed, LinesCodec, LinesCodecError};
@@ -29,6 +29,8 @@ const FEW_ROOMS: usize = 256;
 const ANSWERING: Duration = Duration::from_secs(1);
 /// How many events are written before anything else gets its turn.
 const BATCH: usize = 256;
+/// A longer answer is written before the next one is encoded.
+const SHORT: usize = 4096;
 
 /// The node, and what kind of program runs it.
 #[derive(Debug)]
@@ -66,7 +68,9 @@ struct Connection<'a> {
     open: Requests,
     /// Lines to write, in order: one batch at most.
     out: VecDeque<String>,
-    events: Option<Events>,
+    events: Option<Updates>,
+    /// Whether the program can decode all updates, and not only events.
+    wants_updates: bool,
     known: State,
     told: Instant,
     /// The number of the last request that was taken up.
@@ -82,6 +86,7 @@ pub(super) async fn attend(stream: Stream, host: Arc<Host>) {
         open: Requests::new(Seat::new(host.node.clone(), Arc::clone(&host.visits))),
         out: VecDeque::new(),
         events: None,
+        wants_updates: false,
         known: State::default(),
         told: Instant::now(),
         last: None,
@@ -109,9 +114,9 @@ impl Connection<'_> {
             tokio::select! {
                 biased;
                 () = self.host.stop.cancelled() => return self.part().await,
-                answered = self.open.next() => self.answer(answered),
+                answered = self.open.next() => self.answer_all(answered),
                 line = self.lines.next(), if self.open.len() < IN_FLIGHT => match line {
-                    Some(line) => self.take_up(&line?),
+                    Some(line) => self.take_up_all(&line?)?,
                     None => return Ok(()),
                 },
                 _ = looks.tick(), if self.events.is_some() => self.look(),
@@ -133,6 +138,17 @@ impl Connection<'_> {
         self.out.extend(line(told, MAX_ANSWER));
     }
 
+    /// Sends this answer and the others that are ready, so that one write serves many.
+    fn answer_all(&mut self, first: Answered) {
+        self.answer(first);
+        while self.out.len() < BATCH
+            && self.out.back().is_none_or(|line| line.len() < SHORT)
+            && let Some(next) = tokio::task::unconstrained(self.open.next()).now_or_never()
+        {
+            self.answer(next);
+        }
+    }
+
     fn answer(&mut self, (id, result): Answered) {
         // Events that have already happened go before the answer, at most a batch of them, and so does the resulting
         // state.
@@ -146,7 +162,7 @@ impl Connection<'_> {
         });
     }
 
-    fn take_events(&mut self, first: Option<Event>) {
+    fn take_events(&mut self, first: Option<Update>) {
         let Some(first) = first else {
             // The node has stopped. The program learns that from `part`.
             self.events = None;
@@ -160,10 +176,16 @@ impl Connection<'_> {
         }
         // The state goes before the events: when a program hears that a room was left, the state must no longer list
         // it. All these events have already happened, so one update covers them.
-        if events.iter().any(|event| matches!(event, Event::Room { .. })) {
+        if events.iter().any(|event| matches!(event, Update::Event(Event::Room { .. }))) {
             self.look();
         }
-        events.into_iter().for_each(|event| self.say(&Told::Event { event }));
+        for update in events {
+            if self.wants_updates {
+                self.say(&Told::Update { update });
+            } else if let Some(event) = update.into_event() {
+                self.say(&Told::Event { event });
+            }
+        }
     }
 
     /// Sends the state if it has changed.
@@ -181,6 +203,18 @@ impl Connection<'_> {
         }
     }
 
+    /// Takes up this request and the others that have arrived, so that their messages share a commit.
+    fn take_up_all(&mut self, first: &str) -> Result<(), LinesCodecError> {
+        self.take_up(first);
+        while self.out.is_empty()
+            && self.open.len() < IN_FLIGHT
+            && let Some(Some(line)) = self.lines.next().now_or_never()
+        {
+            self.take_up(&line?);
+        }
+        Ok(())
+    }
+
     fn take_up(&mut self, line: &str) {
         let asked: Asked = match serde_json::from_str(line) {
             Ok(asked) => asked,
@@ -191,8 +225,10 @@ impl Connection<'_> {
             }
         };
         self.last = Some(asked.id);
-        if asked.request == Request::Watch && self.events.is_none() {
-            self.events = Some(self.host.node.events());
+        if let Request::Watch { updates } = asked.request
+            && self.events.is_none()
+        {
+            (self.events, self.wants_updates) = (Some(self.host.node.updates()), updates);
         }
         if let Some(answered) = self.open.take_up(asked) {
             self.answer(answered);
@@ -238,7 +274,7 @@ struct Numbered {
     id: u64,
 }
 
-async fn next(events: &mut Option<Events>) -> Option<Event> {
+async fn next(events: &mut Option<Updates>) -> Option<Update> {
     match events {
         Some(events) => events.next().await,
         None => std::future::pending().await,

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use distchat_node::{Message, Node, Room, RoomError, RoomName, Verification};
+use distchat_node::{ExportPage, Message, Node, Room, RoomError, RoomName, SeenRoom, Verification};
 use tokio::sync::Mutex;
 
-use super::carried::{Bytes, Seen, Step};
 use super::problem::Problem;
+use super::verified::Step;
 use super::visits::{Visitor, Visits};
-use super::wire::{Answer, EXPORT_PAGE, MAX_FOUND, PAGE, Request, Which};
+use super::wire::{Answer, EXPORT_PAGE, MAX_FOUND, PAGE, Request, Seen, Which};
 
 /// One program's access to the node, with what it keeps from one request to the next.
 #[derive(Debug)]
@@ -47,7 +47,7 @@ pub(super) async fn perform(seat: &Seat, request: Request) -> Result<Answer, Pro
     };
     Ok(match request {
         // The connection does this itself.
-        Request::Watch => Answer::Done,
+        Request::Watch { .. } => Answer::Done,
         Request::Open { room, visit } => {
             seat.visits.open(&room, visit.then_some(seat.visitor));
             let opened = node.open_room(&room).await;
@@ -60,12 +60,7 @@ pub(super) async fn perform(seat: &Seat, request: Request) -> Result<Answer, Pro
             seat.visits.forget(&room);
             node.leave_room(&room).await.map(|()| Answer::Done)?
         }
-        Request::Say { room, text } => Answer::Message(kept(&room)?.broadcast(&text).await?),
-        Request::Act { room, text } => Answer::Message(kept(&room)?.act(&text).await?),
-        Request::Reply { room, to, text } => Answer::Message(kept(&room)?.reply(to, &text).await?),
-        Request::React { room, to, emoji } => kept(&room)?.react(to, &emoji).await.map(|()| Answer::Done)?,
-        Request::SetTopic { room, text } => kept(&room)?.set_topic(&text).await.map(|()| Answer::Done)?,
-        Request::SetNick { room, nick } => kept(&room)?.set_nick(&nick).await.map(|()| Answer::Done)?,
+        Request::Post { room, post } => kept(&room)?.post(&post).await?.line.map_or(Answer::Done, Answer::Message),
         Request::Messages { room, which, count } => Answer::Messages(page(&opened(&room)?, which, count).await?),
         Request::Reactions { room, to } => Answer::Reactions(opened(&room)?.reactions(&to).await?),
         Request::Topic { room } => Answer::Topic(opened(&room)?.topic().await?),
@@ -84,12 +79,14 @@ pub(super) async fn perform(seat: &Seat, request: Request) -> Result<Answer, Pro
         Request::Counters => Answer::Counters(node.counters()),
         Request::StoredRooms => Answer::StoredRooms(node.stored_rooms().await?),
         Request::SeenRooms { at_most } => {
-            Answer::SeenRooms(node.seen_rooms(at_most).await?.into_iter().map(Seen::from).collect())
+            let seen = |SeenRoom { topic, name, peers }| Seen { topic: topic.short(), name, peers: peers.len() };
+            Answer::SeenRooms(node.seen_rooms(at_most).await?.into_iter().map(seen).collect())
         }
-        Request::Export { room, before } => Answer::Exported(opened(&room)?.export(before, EXPORT_PAGE).await?.into()),
-        Request::Import { room, messages } => {
-            Answer::Imported(kept(&room)?.import(messages.into_iter().map(|Bytes(bytes)| bytes).collect()).await?)
+        Request::Export { room, before } => {
+            let ExportPage { messages, next } = opened(&room)?.export(before, EXPORT_PAGE).await?;
+            Answer::Exported { messages, next }
         }
+        Request::Import { room, messages } => Answer::Imported(kept(&room)?.import(messages).await?),
         Request::VerifyStep => {
             let mut verification = seat.verification.lock().await;
             let mut running = match verification.take() {

@@ -1,15 +1,14 @@
 //! The events of the node, whichever process runs it, and notices that the node has gone or is back.
 
-use distchat_node::Event;
+use distchat_node::{Event, Update, Updates};
 use tokio::sync::{broadcast, watch};
 
 use super::client::Behind;
-use super::remote::Happened;
 
-/// An event or notice.
+/// An update, or a notice about the node.
 #[derive(Clone, Debug)]
 pub(crate) enum Told {
-    Event(Event),
+    Update(Update),
     /// The node of another process has ended.
     Gone,
     /// There is a node again. What happened in between can be read from the rooms.
@@ -25,8 +24,8 @@ pub(crate) struct Events {
 
 #[derive(Debug)]
 enum Source {
-    Here(distchat_node::Events),
-    There(broadcast::Receiver<Happened>),
+    Here(Updates),
+    There(broadcast::Receiver<Told>),
     /// The last source has ended. The next one comes with the next node.
     Ended,
     /// There is no node, and there will be none.
@@ -43,13 +42,11 @@ impl Events {
     pub(crate) async fn next(&mut self) -> Option<Told> {
         loop {
             match &mut self.source {
-                Source::Here(events) => return events.next().await.map(Told::Event),
+                Source::Here(events) => return events.next().await.map(Told::Update),
                 Source::There(happens) => match happens.recv().await {
-                    Ok(Happened::Event(event)) => return Some(Told::Event(*event)),
-                    Ok(Happened::Gone) => return Some(Told::Gone),
-                    Ok(Happened::Back) => return Some(Told::Back),
+                    Ok(told) => return Some(told),
                     Err(broadcast::error::RecvError::Lagged(missed)) => {
-                        return Some(Told::Event(Event::Lagged { missed }));
+                        return Some(Told::Update(Event::Lagged { missed }.into()));
                     }
                     Err(broadcast::error::RecvError::Closed) => self.source = Source::Ended,
                 },
@@ -72,7 +69,7 @@ impl Events {
 impl Source {
     fn of(behind: &mut watch::Receiver<Behind>) -> Self {
         match &*behind.borrow_and_update() {
-            Behind::Here(seat) | Behind::Coming(seat, _) => Self::Here(seat.node.events()),
+            Behind::Here(seat) | Behind::Coming(seat, _) => Self::Here(seat.node.updates()),
             Behind::There(remote) => Self::There(remote.happens.subscribe()),
             Behind::Nowhere(_) => Self::Nowhere,
         }

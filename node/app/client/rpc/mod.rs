@@ -8,7 +8,7 @@
 //! [`wire`] defines what goes over the socket. [`server`], [`connection`] and [`requests`] are the node's end of it,
 //! [`remote`] is the client's end.
 
-mod carried;
+mod base64;
 mod client;
 mod connection;
 mod dispatch;
@@ -23,14 +23,16 @@ mod socket;
 #[cfg(windows)]
 #[path = "pipe.rs"]
 mod socket;
+mod verified;
 mod visits;
 mod wire;
 
-pub(crate) use carried::{Bytes, Judged, Step, Wrong};
+pub(crate) use base64::listed_len;
 pub(crate) use client::{Client, OpenError, running_peers};
 pub(crate) use events::{Events, Told};
 pub(crate) use problem::Problem;
 pub(crate) use room::Room;
+pub(crate) use verified::{Judged, Step, Wrong};
 pub(crate) use wire::{Face, IMPORT_PAGE, MAX_FOUND};
 
 #[cfg(test)]

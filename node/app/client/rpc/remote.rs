@@ -5,15 +5,18 @@ use std::future::poll_fn;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use distchat_node::{Event, RoomName, RoomState};
+use distchat_node::{Event, RoomName, RoomState, Update};
 use futures::{SinkExt, StreamExt};
 use tokio::sync::{broadcast, mpsc, oneshot, watch};
 use tokio::time::Instant;
 use tokio_util::codec::{Framed, LinesCodec};
 
+use super::events::Told as Notice;
 use super::problem::Problem;
 use super::socket::{self, Stream};
-use super::wire::{Answer, AnyHello, Asked, Face, Hello, MAX_ANSWER, MAX_QUESTION, Request, State, Told, VERSION};
+use super::wire::{
+    Answer, AnyHello, Asked, Effect, Face, Hello, MAX_ANSWER, MAX_QUESTION, Request, State, Told, VERSION,
+};
 
 /// How many requests may wait to be sent. Callers with further ones wait.
 const QUEUE: usize = 256;
@@ -25,16 +28,6 @@ const HELLO: Duration = Duration::from_secs(10);
 const GRACE: Duration = Duration::from_secs(5);
 /// The pause between two attempts to reach the node.
 const PAUSE: Duration = Duration::from_millis(50);
-
-/// An event of the node, or a change of the connection to it.
-#[derive(Clone, Debug)]
-pub(super) enum Happened {
-    Event(Box<Event>),
-    /// The node has gone. The client waits for it or for a successor.
-    Gone,
-    /// There is a node again. What happened in between is unknown.
-    Back,
-}
 
 /// A request, and where its answer goes.
 #[derive(Debug)]
@@ -48,8 +41,18 @@ pub(super) struct Order {
 pub(super) struct Remote {
     pub(super) hello: std::sync::Arc<Hello>,
     pub(super) orders: mpsc::Sender<Order>,
+    turn: std::sync::Arc<tokio::sync::Mutex<()>>,
     pub(super) state: watch::Receiver<State>,
-    pub(super) happens: broadcast::Sender<Happened>,
+    pub(super) happens: broadcast::Sender<Notice>,
+}
+
+impl Remote {
+    /// Queues a request, in the order in which callers are first polled. Returns false if the connection has ended.
+    pub(super) async fn order(&self, order: Order) -> bool {
+        // The channel alone would let a new caller overtake one that has waited and is about to be woken.
+        let _turn = self.turn.lock().await;
+        self.orders.send(order).await.is_ok()
+    }
 }
 
 type Lines = Framed<Stream, LinesCodec>;
@@ -60,7 +63,13 @@ pub(super) async fn attach(directory: PathBuf) -> Result<Option<(Remote, Attache
     let (orders, order_receiver) = mpsc::channel(QUEUE);
     let (state, state_receiver) = watch::channel(hello.state.clone());
     let happens = broadcast::Sender::new(EVENT_BUFFER);
-    let remote = Remote { hello: std::sync::Arc::new(hello), orders, state: state_receiver, happens: happens.clone() };
+    let remote = Remote {
+        hello: std::sync::Arc::new(hello),
+        orders,
+        turn: Default::default(),
+        state: state_receiver,
+        happens: happens.clone(),
+    };
     let attached = Attached {
         directory,
         face: remote.hello.face,
@@ -124,7 +133,7 @@ pub(super) struct Attached {
     face: Face,
     orders: mpsc::Receiver<Order>,
     state: watch::Sender<State>,
-    happens: broadcast::Sender<Happened>,
+    happens: broadcast::Sender<Notice>,
     open: BTreeMap<u64, Open>,
     /// The requests that have opened this program's rooms, unless somebody has left these since. They are repeated on
     /// the next node.
@@ -134,7 +143,7 @@ pub(super) struct Attached {
     /// Requests to be written, in order, with their numbers.
     unwritten: VecDeque<(u64, String)>,
     lines: Option<Lines>,
-    /// Whether [`Happened::Gone`] was sent, and [`Happened::Back`] not yet.
+    /// Whether [`Notice::Gone`] was sent, and [`Notice::Back`] not yet.
     gone: bool,
     returning: Option<Returning>,
 }
@@ -195,7 +204,7 @@ impl Attached {
             };
             if !std::mem::replace(&mut self.gone, true) {
                 // Here and below, an error only means that nobody listens.
-                let _ = self.happens.send(Happened::Gone);
+                let _ = self.happens.send(Notice::Gone);
             }
             self.give_up_what_is_uncertain(bye);
             // Requests that were held back for the lost node go to the next one.
@@ -230,7 +239,7 @@ impl Attached {
         self.unwritten.clear();
         let held = std::mem::take(&mut self.open).into_values().collect();
         // `Watch` comes first. Then the state that lists a room arrives before the answer that the room is open.
-        let asking = self.watching.then_some(Request::Watch).into_iter().chain(self.opened.clone()).collect::<Vec<_>>();
+        let asking = self.watching.then_some(Request::WATCH).into_iter().chain(self.opened.clone()).collect::<Vec<_>>();
         let asked = asking.iter().filter_map(|request| match self.number(request) {
             Ok(id) => Some(id),
             Err(problem) => {
@@ -251,7 +260,7 @@ impl Attached {
         self.state.send_replace(state);
         held.into_iter().for_each(|open| self.ask(open));
         if std::mem::take(&mut self.gone) {
-            let _ = self.happens.send(Happened::Back);
+            let _ = self.happens.send(Notice::Back);
         }
     }
 
@@ -320,7 +329,7 @@ impl Attached {
     fn note(&mut self, request: &Request) {
         match request {
             Request::Open { .. } if !self.opened.contains(request) => self.opened.push(request.clone()),
-            Request::Watch => self.watching = true,
+            Request::Watch { .. } => self.watching = true,
             _ => {}
         }
     }
@@ -340,15 +349,16 @@ impl Attached {
         let (id, result) = match told {
             Told::Answer { id, answer } => (id, Ok(answer)),
             Told::Problem { id, problem } => (id, Err(problem)),
-            Told::Event { event } => {
+            Told::Event { event } => return self.hear(Told::Update { update: event.into() }),
+            Told::Update { update } => {
                 // Any program may have left the room. When a node ends, it closes its connections before its rooms. An
                 // event may be late: if the room is open again, the state says so already.
-                if let Event::Room { room, state: RoomState::Left, .. } = &event
+                if let Update::Event(Event::Room { room, state: RoomState::Left, .. }) = &update
                     && !self.is_open(room)
                 {
                     self.left_room(room);
                 }
-                let _ = self.happens.send(Happened::Event(Box::new(event)));
+                let _ = self.happens.send(Notice::Update(update));
                 return;
             }
             Told::State { state } => {
@@ -389,8 +399,10 @@ impl Attached {
         let unwritten = self.unwritten.front().map(|(id, _)| *id);
         let written = |id: u64| unwritten.is_none_or(|unwritten| id < unwritten);
         let taken_up = |id: u64| written(id) && bye.is_none_or(|last| last.is_some_and(|last| id <= last));
-        let uncertain =
-            self.open.extract_if(.., |id, open| taken_up(*id) && !open.request.may_be_repeated()).collect::<Vec<_>>();
+        let uncertain = self
+            .open
+            .extract_if(.., |id, open| taken_up(*id) && open.request.effect() == Effect::Once)
+            .collect::<Vec<_>>();
         for (_, open) in uncertain {
             let message = "the node stopped before it confirmed this: check whether it was done, and repeat it if not";
             // The caller may have given up.

@@ -14,7 +14,7 @@ use tokio::task::{Id, JoinSet};
 
 use super::dispatch::{Seat, perform};
 use super::problem::Problem;
-use super::wire::{Answer, Asked};
+use super::wire::{Answer, Asked, Effect};
 
 /// A request's number and its result.
 pub(super) type Answered = (u64, Result<Answer, Problem>);
@@ -51,7 +51,7 @@ impl Requests {
 
     /// Starts a request, after those taken up before it. Returns the answer if it is available immediately.
     pub(super) fn take_up(&mut self, Asked { id, request }: Asked) -> Option<Answered> {
-        let doing = if request.only_looks() { &mut self.looking } else { &mut self.changing };
+        let doing = if request.effect() == Effect::None { &mut self.looking } else { &mut self.changing };
         let seat = Arc::clone(&self.seat);
         let performing = async move { perform(&seat, request).await };
         // What the requests share stays usable when any task panics.

@@ -1,8 +1,9 @@
 //! A room of the client's node, with the methods of [`distchat_node::Room`].
 
-use distchat_node::{FingerprintInfo, Imported, Key, Member, Message, Reaction, Receipt, RoomName, RoomTopic};
+use distchat_node::{
+    ExportPage, FingerprintInfo, Imported, Key, Member, Message, Post, Reaction, Receipt, RoomName, RoomTopic,
+};
 
-use super::carried::{Bytes, Exported};
 use super::client::Client;
 use super::problem::Problem;
 use super::wire::{Answer, PAGE, Request, Which};
@@ -19,11 +20,15 @@ macro_rules! answered {
     ($answer:expr, $variant:ident) => {
         match $answer {
             Answer::$variant(value) => Ok(value),
-            other => Err(Problem::new("attach", format!("the node's answer does not match the request: {other:?}"))),
+            other => Err(super::room::mismatch(&other)),
         }
     };
 }
 pub(super) use answered;
+
+pub(super) fn mismatch(answer: &Answer) -> Problem {
+    Problem::new("attach", format!("the node's answer does not match the request: {answer:?}"))
+}
 
 impl Room {
     pub(super) fn new(client: Client, name: RoomName) -> Self {
@@ -38,28 +43,12 @@ impl Room {
         self.name.clone()
     }
 
-    pub(crate) async fn broadcast(&self, text: &str) -> Result<Message, Problem> {
-        answered!(self.client.ask(Request::Say { room: self.room(), text: text.to_owned() }).await?, Message)
-    }
-
-    pub(crate) async fn act(&self, text: &str) -> Result<Message, Problem> {
-        answered!(self.client.ask(Request::Act { room: self.room(), text: text.to_owned() }).await?, Message)
-    }
-
-    pub(crate) async fn reply(&self, to: Key, text: &str) -> Result<Message, Problem> {
-        answered!(self.client.ask(Request::Reply { room: self.room(), to, text: text.to_owned() }).await?, Message)
-    }
-
-    pub(crate) async fn react(&self, to: Key, emoji: &str) -> Result<(), Problem> {
-        self.client.ask(Request::React { room: self.room(), to, emoji: emoji.to_owned() }).await.map(drop)
-    }
-
-    pub(crate) async fn set_topic(&self, text: &str) -> Result<(), Problem> {
-        self.client.ask(Request::SetTopic { room: self.room(), text: text.to_owned() }).await.map(drop)
-    }
-
-    pub(crate) async fn set_nick(&self, nick: &str) -> Result<(), Problem> {
-        self.client.ask(Request::SetNick { room: self.room(), nick: nick.to_owned() }).await.map(drop)
+    /// Returns the post as a line of the transcript, if it is one.
+    pub(crate) async fn post(&self, post: Post) -> Result<Option<Message>, Problem> {
+        match self.client.ask(Request::Post { room: self.room(), post }).await? {
+            Answer::Done => Ok(None),
+            answer => answered!(answer, Message).map(Some),
+        }
     }
 
     pub(crate) async fn messages(&self, newest: usize) -> Result<Vec<Message>, Problem> {
@@ -138,12 +127,15 @@ impl Room {
 
     /// Returns a page of the room's messages in their encoding between nodes, newest first, and the key before which
     /// the next page begins.
-    pub(crate) async fn export(&self, before: Option<Key>) -> Result<Exported, Problem> {
-        answered!(self.client.ask(Request::Export { room: self.room(), before }).await?, Exported)
+    pub(crate) async fn export(&self, before: Option<Key>) -> Result<ExportPage, Problem> {
+        match self.client.ask(Request::Export { room: self.room(), before }).await? {
+            Answer::Exported { messages, next } => Ok(ExportPage { messages, next }),
+            other => Err(mismatch(&other)),
+        }
     }
 
     /// Imports messages as if a peer had sent them. Takes at most [`super::IMPORT_PAGE`] bytes of JSON.
-    pub(crate) async fn import(&self, messages: Vec<Bytes>) -> Result<Imported, Problem> {
+    pub(crate) async fn import(&self, messages: Vec<Vec<u8>>) -> Result<Imported, Problem> {
         answered!(self.client.ask(Request::Import { room: self.room(), messages }).await?, Imported)
     }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use distchat_node::{Config, Event, RoomState};
+use distchat_node::{Config, Event, RoomState, Update};
 
 use super::*;
 
@@ -33,8 +33,8 @@ async fn too_long_a_question_is_refused_and_those_after_it_are_answered() {
     let long = "x".repeat(2 << 20);
     let asking = async {
         assert_eq!(guest.search(&long, 1).await.unwrap_err().code, "too-long");
-        assert_eq!(room.broadcast(&long).await.unwrap_err().code, "too-long");
-        assert_eq!(room.broadcast("short").await.unwrap().text, "short");
+        assert_eq!(room.post(distchat_node::Post::text(&long)).await.unwrap_err().code, "too-long");
+        assert_eq!(room.post(distchat_node::Post::text("short")).await.unwrap().unwrap().text, "short");
         assert_eq!(guest.search("short", usize::MAX).await.unwrap().hits.len(), 1);
     };
     tokio::time::timeout(LONG, asking).await.expect("all is answered");
@@ -60,7 +60,7 @@ async fn a_room_that_another_program_has_left_is_not_opened_on_the_next_node() {
         let happened = async { while !wanted(&events.next().await.unwrap()) {} };
         tokio::time::timeout(LONG, happened).await.expect("it happens");
     };
-    until(&|told| matches!(told, Told::Event(Event::Room { room, state: RoomState::Left, .. }) if *room == left)).await;
+    until(&|told| matches!(told, Told::Update(Update::Event(Event::Room { room, state: RoomState::Left, .. })) if *room == left)).await;
     guest.open_room(&again).await.unwrap();
 
     host.shutdown().await;

@@ -17,13 +17,15 @@
 use std::path::PathBuf;
 
 use distchat_node::{
-    AuthorId, Counters, Event, FingerprintInfo, Found, Imported, Key, Member, Message, Multiaddr, PeerInfo, Reaction,
-    Receipt, Remembered, RoomInfo, RoomName, RoomTopic, StoredRoom, Timestamp,
+    AuthorId, Counters, Event, FingerprintInfo, Found, Imported, Key, Member, Message, Multiaddr, PeerInfo, Post,
+    Reaction, Receipt, Remembered, RoomInfo, RoomName, RoomTopic, StoredRoom, Timestamp, Update,
 };
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
+use serde_json::Value;
 
-use super::carried::{Bytes, Exported, Seen, Step};
+use super::base64;
 use super::problem::Problem;
+use super::verified::Step;
 
 /// The protocol's version. Increased by every change that an older version would not understand.
 pub(super) const VERSION: u32 = 1;
@@ -33,7 +35,7 @@ pub(super) const MAX_QUESTION: usize = 1 << 20;
 pub(super) const MAX_ANSWER: usize = 256 << 20;
 /// Maximum size of the messages in one exported page, in bytes. As base64 they take a third more.
 pub(super) const EXPORT_PAGE: usize = 512 << 10;
-/// Maximum size of the messages in one import request, in bytes of JSON as counted by [`Bytes::written`]. This equals
+/// Maximum size of the messages in one import request, in bytes of JSON as counted by [`base64::listed_len`]. This equals
 /// one exported page. The limit applies to the JSON text because a list of many tiny messages consists mostly of quotes
 /// and commas.
 pub(crate) const IMPORT_PAGE: usize = EXPORT_PAGE / 3 * 4;
@@ -110,11 +112,56 @@ impl State {
 }
 
 /// A request, with the number that its answer will carry.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Deserialize)]
+#[serde(try_from = "Value")]
 pub(super) struct Asked {
     pub(super) id: u64,
-    #[serde(flatten)]
     pub(super) request: Request,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Numbered<T> {
+    id: u64,
+    #[serde(flatten)]
+    request: T,
+}
+
+#[derive(Serialize)]
+struct InRoom<'a> {
+    room: &'a RoomName,
+    #[serde(flatten)]
+    post: &'a Post,
+}
+
+#[derive(Deserialize)]
+struct Addressed {
+    room: RoomName,
+}
+
+impl Serialize for Asked {
+    fn serialize<S: Serializer>(&self, s: S) -> Result<S::Ok, S::Error> {
+        match &self.request {
+            Request::Post { room, post } => Numbered { id: self.id, request: InRoom { room, post } }.serialize(s),
+            request => Numbered { id: self.id, request }.serialize(s),
+        }
+    }
+}
+
+impl TryFrom<Value> for Asked {
+    type Error = serde_json::Error;
+
+    fn try_from(line: Value) -> Result<Self, Self::Error> {
+        match Post::deserialize(&line) {
+            Ok(post) => {
+                let Numbered { id, request: Addressed { room } } = Numbered::deserialize(&line)?;
+                Ok(Self { id, request: Request::Post { room, post } })
+            }
+            Err(error) if error.to_string().starts_with("unknown variant") => {
+                Numbered::deserialize(&line).map(|Numbered { id, request }| Self { id, request })
+            }
+            Err(error) => Err(error),
+        }
+    }
 }
 
 /// A request to the node. Most variants correspond to a method of [`distchat_node::Node`] or [`distchat_node::Room`].
@@ -122,7 +169,11 @@ pub(super) struct Asked {
 #[serde(tag = "do", rename_all = "kebab-case")]
 pub(super) enum Request {
     /// From now on, send events and state changes.
-    Watch,
+    Watch {
+        /// Whether to send all updates, instead of the events that release 0.4 can decode. That release ignores this.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        updates: bool,
+    },
     Open {
         room: RoomName,
         /// Whether the program only reads the room, which is then left after the last visit. Older versions do not know
@@ -133,31 +184,11 @@ pub(super) enum Request {
     Leave {
         room: RoomName,
     },
-    Say {
+    /// The post names the verb itself: see [`Asked`].
+    #[serde(skip)]
+    Post {
         room: RoomName,
-        text: String,
-    },
-    Act {
-        room: RoomName,
-        text: String,
-    },
-    Reply {
-        room: RoomName,
-        to: Key,
-        text: String,
-    },
-    React {
-        room: RoomName,
-        to: Key,
-        emoji: String,
-    },
-    SetTopic {
-        room: RoomName,
-        text: String,
-    },
-    SetNick {
-        room: RoomName,
-        nick: String,
+        post: Post,
     },
     /// Gets a page of at most [`PAGE`] messages.
     Messages {
@@ -227,32 +258,28 @@ pub(super) enum Request {
     /// Takes at most [`IMPORT_PAGE`] bytes of JSON.
     Import {
         room: RoomName,
-        messages: Vec<Bytes>,
+        #[serde(with = "base64")]
+        messages: Vec<Vec<u8>>,
     },
     /// Starts or continues the verification of the whole history. At its end the answer is `Answer::Verified(None)`.
     VerifyStep,
 }
 
-impl Request {
-    /// Whether the request may be sent again when nobody knows whether it was carried out.
-    pub(super) fn may_be_repeated(&self) -> bool {
-        !matches!(
-            self,
-            Self::Say { .. }
-                | Self::Act { .. }
-                | Self::Reply { .. }
-                | Self::React { .. }
-                | Self::SetTopic { .. }
-                | Self::SetNick { .. }
-                | Self::Leave { .. }
-                | Self::Forget { .. }
-                | Self::Crash { .. }
-                | Self::Restart { .. }
-        )
-    }
+/// What a request does to the node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Effect {
+    /// Nothing. It can be repeated, and cancelled when its program has gone.
+    None,
+    /// It can be repeated when nobody knows whether it was carried out.
+    Idempotent,
+    /// It must not be repeated.
+    Once,
+}
 
-    /// Whether the request changes nothing. Such a request can be cancelled when the program that sent it has gone.
-    pub(super) fn only_looks(&self) -> bool {
+impl Request {
+    pub(super) const WATCH: Self = Self::Watch { updates: true };
+
+    pub(super) fn effect(&self) -> Effect {
         match self {
             Self::Messages { .. }
             | Self::Reactions { .. }
@@ -268,21 +295,13 @@ impl Request {
             | Self::StoredRooms
             | Self::SeenRooms { .. }
             | Self::Export { .. }
-            | Self::VerifyStep => true,
-            Self::Watch
-            | Self::Open { .. }
+            | Self::VerifyStep => Effect::None,
+            Self::Watch { .. } | Self::Open { .. } | Self::Connect { .. } | Self::Import { .. } => Effect::Idempotent,
+            Self::Post { .. }
             | Self::Leave { .. }
-            | Self::Say { .. }
-            | Self::Act { .. }
-            | Self::Reply { .. }
-            | Self::React { .. }
-            | Self::SetTopic { .. }
-            | Self::SetNick { .. }
-            | Self::Crash { .. }
-            | Self::Restart { .. }
-            | Self::Connect { .. }
             | Self::Forget { .. }
-            | Self::Import { .. } => false,
+            | Self::Crash { .. }
+            | Self::Restart { .. } => Effect::Once,
         }
     }
 }
@@ -315,9 +334,22 @@ pub(super) enum Answer {
     Counters(Counters),
     StoredRooms(Vec<StoredRoom>),
     SeenRooms(Vec<Seen>),
-    Exported(Exported),
+    Exported {
+        #[serde(with = "base64")]
+        messages: Vec<Vec<u8>>,
+        next: Option<Key>,
+    },
     Imported(Imported),
     Verified(Option<Step>),
+}
+
+/// A room that connected peers are in.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Seen {
+    /// The first digits of the room's network name.
+    pub(crate) topic: String,
+    pub(crate) name: Option<RoomName>,
+    pub(crate) peers: usize,
 }
 
 /// A line from the node, after the first one.
@@ -332,6 +364,10 @@ pub(super) enum Told {
         id: u64,
         problem: Problem,
     },
+    Update {
+        update: Update,
+    },
+    /// What a program gets instead if it has not asked for updates, or the node is of release 0.4.
     Event {
         event: Event,
     },
@@ -345,4 +381,41 @@ pub(super) enum Told {
         #[serde(deserialize_with = "Option::deserialize")]
         bye: Option<u64>,
     },
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn posts_keep_the_released_verbs() {
+        let to = serde_json::to_string(&Key::MIN).unwrap();
+        for (fields, post) in [
+            (r#""do":"say","text":"a""#.to_owned(), Post::text("a")),
+            (r#""do":"act","text":"a""#.to_owned(), Post::Action { text: "a".into() }),
+            (format!(r#""do":"reply","to":{to},"text":"a""#), Post::Reply { to: Key::MIN, text: "a".into() }),
+            (format!(r#""do":"react","to":{to},"emoji":"a""#), Post::Reaction { to: Key::MIN, emoji: "a".into() }),
+            (r#""do":"set-topic","text":"a""#.to_owned(), Post::Topic { text: "a".into() }),
+            (r#""do":"set-nick","nick":"a""#.to_owned(), Post::Nick { nick: "a".into() }),
+        ] {
+            let line = format!(r#"{{"id":7,"room":"general",{fields}}}"#);
+            let asked: Asked = serde_json::from_str(&line).unwrap();
+            assert_eq!(asked.request, Request::Post { room: "general".parse().unwrap(), post });
+            assert_eq!(asked.request.effect(), Effect::Once);
+            assert_eq!(serde_json::to_string(&asked).unwrap(), line);
+        }
+    }
+
+    #[test]
+    fn invalid_request_names_its_cause() {
+        for (line, cause) in [
+            (r#"{"id":1,"do":"say","room":"general"}"#, "missing field `text`"),
+            (r#"{"id":1,"do":"say","text":"a"}"#, "missing field `room`"),
+            (r#"{"id":1,"do":"open"}"#, "missing field `room`"),
+            (r#"{"id":1,"do":"shout"}"#, "unknown variant `shout`"),
+        ] {
+            let error = serde_json::from_str::<Asked>(line).unwrap_err().to_string();
+            assert!(error.contains(cause), "{line}: {error}");
+        }
+    }
 }

@@ -2,14 +2,15 @@
 
 use std::sync::Arc;
 
-use distchat_node::{Found, Indexing, Key, Member, Message, RoomName, RoomTopic};
+use distchat_node::{Found, Indexing, Key, Member, Message, Post, RoomName, RoomTopic};
 
 use super::popup::Popup;
 use super::status::thousands;
-use super::{App, Effect, Say};
+use super::{App, Effect};
 use crate::client::execute::Outcome;
 use crate::client::report::{Line, Report};
 use crate::client::rpc::Problem;
+use crate::client::slash;
 use crate::tui::transcript::Loaded;
 use crate::tui::transcript::names::Names;
 use crate::tui::transcript::receipts::Disks;
@@ -43,7 +44,7 @@ pub(crate) enum Done {
     },
     NotSaid {
         room: RoomName,
-        what: Say,
+        post: Post,
         why: String,
     },
     /// A command, given in the room `from`, was carried out.
@@ -108,7 +109,7 @@ impl App {
                     future.into_iter().for_each(|message| room.hold(Arc::new(message)));
                 }
             }
-            Done::NotSaid { room, what, why } => self.not_said(&room, what, &why),
+            Done::NotSaid { room, post, why } => self.not_said(&room, post, &why),
             Done::Ran { from, outcome } => self.ran(from, outcome),
             Done::Opened(outcome) => self.ran(None, outcome),
             Done::Back(problems) => {
@@ -129,14 +130,8 @@ impl App {
 
     /// Gives the user back a text that could not be sent, and selects what it answers, unless another text is being
     /// typed.
-    fn not_said(&mut self, name: &RoomName, what: Say, why: &str) {
-        let (text, to) = match what {
-            Say::Text(text) if text.starts_with('/') => (format!("/{text}"), None),
-            Say::Text(text) => (text, None),
-            Say::Action(text) => (format!("/me {text}"), None),
-            Say::Reply(to, text) => (format!("/reply {text}"), Some(to)),
-            Say::React(to, emoji) => (format!("/react {emoji}"), Some(to)),
-        };
+    fn not_said(&mut self, name: &RoomName, mut post: Post, why: &str) {
+        let (text, to) = (slash::line(&post), post.target_mut().copied());
         let is_current = self.current.as_ref() == Some(name);
         let Self { rooms, editor, .. } = self;
         if let Some(room) = rooms.iter_mut().find(|room| room.name == *name) {

@@ -44,7 +44,7 @@ pub(super) enum Target {
 
 /// What can be clicked, and where.
 #[derive(Debug, Default)]
-pub(super) struct MouseMap {
+pub(crate) struct MouseMap {
     /// The size of the transcript.
     pub(super) width: usize,
     pub(crate) height: usize,

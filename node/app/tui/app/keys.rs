@@ -5,7 +5,7 @@ use crossterm::event::{KeyCode, KeyEvent, KeyEventKind, KeyModifiers, MouseButto
 use super::draw::{self, Target};
 use super::popup::Popup;
 use super::{App, Effect};
-use crate::client::slash::{Command, HELP};
+use crate::client::slash::{COMMANDS, Command};
 use crate::process::escape::{visible, visible_start};
 use crate::tui::input::completion::{Completion, Known};
 use crate::tui::transcript::page;
@@ -181,7 +181,7 @@ impl App {
         let row = |(what, does): &(&str, &str)| format!("{what:20} {does}");
         let mut lines: Vec<String> = KEYS.iter().map(row).collect();
         lines.push(String::new());
-        lines.extend(HELP.iter().map(row));
+        lines.extend(COMMANDS.iter().map(|slash| row(&(slash.usage, slash.help))));
         lines.push(String::new());
         lines.push("Anything else is a message; // at its start stands for a slash.".to_owned());
         lines.push("To select text with the mouse, hold Shift.".to_owned());

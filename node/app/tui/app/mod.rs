@@ -10,7 +10,7 @@ mod rooms;
 mod status;
 mod typed;
 
-use distchat_node::{AuthorId, Key, RoomInfo, RoomName};
+use distchat_node::{AuthorId, Key, Post, RoomInfo, RoomName};
 
 use self::draw::MouseMap;
 use self::popup::Popup;
@@ -42,8 +42,8 @@ pub(super) enum Effect {
     Receipts { room: RoomName, keys: Vec<Key> },
     /// Find out the topic of a room, and which of its messages are dated in the future.
     Look { room: RoomName, horizon: Key },
-    /// Say something.
-    Say { room: RoomName, what: Say },
+    /// Write into a room.
+    Post { room: RoomName, post: Post },
     /// Carry out a command.
     Command(Command),
     /// Search all rooms.
@@ -58,15 +58,6 @@ pub(super) enum Effect {
     Leave,
     /// Leave at once.
     LeaveNow,
-}
-
-/// What to say.
-#[derive(Clone, Debug, PartialEq)]
-pub(super) enum Say {
-    Text(String),
-    Action(String),
-    Reply(Key, String),
-    React(Key, String),
 }
 
 /// The state of the chat.

@@ -21,7 +21,7 @@ const BESIDE: usize = 30;
 
 /// A popup over the chat.
 #[derive(Debug)]
-pub(super) enum Popup {
+pub(crate) enum Popup {
     /// Lines to read, already escaped, and the number of the first row that is shown.
     Text { title: String, lines: Vec<String>, top: usize },
     /// The question whether to paste a long text.

@@ -1,8 +1,8 @@
 //! Handles the lines that are typed.
 
-use distchat_node::Key;
+use distchat_node::{Key, Post};
 
-use super::{App, Effect, Say};
+use super::{App, Effect};
 use crate::client::slash::{self, Command, Typed};
 
 const NO_ROOM: &str = "no room is open; /join ROOM opens one";
@@ -21,7 +21,7 @@ impl App {
         self.history.add(&text);
         match slash::read(text) {
             Typed::Nothing => {}
-            Typed::Text(text) => self.say(Say::Text(text)),
+            Typed::Text(text) => self.post(Post::text(text)),
             Typed::Wrong(complaint) => self.notice(&complaint.message, true),
             Typed::Command(command) => self.command(command),
         }
@@ -36,26 +36,33 @@ impl App {
         }
     }
 
-    fn say(&mut self, what: Say) {
+    /// Writes into the current room. If it is not clear which message the post is about, gives the line back.
+    fn post(&mut self, mut post: Post) {
+        if let Some(target) = post.target_mut() {
+            match self.subject() {
+                Ok(subject) => *target = subject,
+                Err(why) => {
+                    self.editor.insert(&slash::line(&post));
+                    return self.notice(why, true);
+                }
+            }
+        }
         let Some(room) = self.room_mut() else {
             return self.notice(NO_ROOM, true);
         };
         let name = room.name.clone();
         room.selected = None;
         room.wanted = Some(true);
-        // A reaction appears beside its message, everything else at the end.
-        if !matches!(what, Say::React(..)) {
+        if post.is_line() {
             room.read_line = None;
             self.go(|room| room.transcript.follow());
         }
-        self.effects.push(Effect::Say { room: name, what });
+        self.effects.push(Effect::Post { room: name, post });
     }
 
     fn command(&mut self, command: Command) {
         match command {
-            Command::Me(text) => self.say(Say::Action(text)),
-            Command::Reply(text) => self.answer(format!("/reply {text}"), |to| Say::Reply(to, text)),
-            Command::React(emoji) => self.answer(format!("/react {emoji}"), |to| Say::React(to, emoji)),
+            Command::Post(post) => self.post(post),
             Command::Join(name) => {
                 // What is typed from now on is meant for that room.
                 self.effects.push(Effect::Command(Command::Join(name.clone())));
@@ -89,17 +96,6 @@ impl App {
     fn want_room(&mut self, wanted: bool) {
         if let Some(room) = self.room_mut() {
             room.wanted = Some(wanted);
-        }
-    }
-
-    /// Replies or reacts to a message. If it is not clear to which, gives the line back.
-    fn answer(&mut self, line: String, what: impl FnOnce(Key) -> Say) {
-        match self.subject() {
-            Ok(to) => self.say(what(to)),
-            Err(why) => {
-                self.editor.insert(&line);
-                self.notice(why, true);
-            }
         }
     }
 

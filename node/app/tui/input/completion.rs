@@ -1,6 +1,6 @@
 //! Completes what is being typed: commands, rooms and names.
 
-use crate::client::slash::HELP;
+use crate::client::slash::{COMMANDS, Slash};
 
 /// A completion in progress. Each further Tab takes the next candidate.
 #[derive(Debug, PartialEq, Eq)]
@@ -31,8 +31,10 @@ impl Completion {
             all.into_iter().filter(|candidate| candidate.to_lowercase().starts_with(&word)).collect()
         };
         let candidates = match command {
-            None if word.starts_with('/') => fitting(HELP.iter().map(|(usage, _)| first_word(usage)).collect()),
-            Some("/join" | "/crash" | "/restart") => {
+            None if word.starts_with('/') => {
+                fitting(COMMANDS.iter().map(|slash| format!("{} ", slash.name())).collect())
+            }
+            Some(name) if Slash::named(name).is_some_and(Slash::takes_room) => {
                 fitting(known.rooms.iter().map(|room| format!("{room} ")).collect())
             }
             _ if word.is_empty() => Vec::new(),
@@ -51,10 +53,6 @@ impl Completion {
         self.at = if back { self.at + count - 1 } else { self.at + 1 } % count.max(1);
         (std::mem::replace(&mut self.length, candidate.len()), candidate)
     }
-}
-
-fn first_word(usage: &str) -> String {
-    format!("{} ", usage.split(' ').next().unwrap_or(usage))
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers, MouseButton, MouseEvent, MouseEventKind};
 use distchat_node::{
-    AuthorId, Event, Form, Key, Member, Message, MessageId, RoomInfo, RoomName, RoomState, SyncState, Timestamp,
+    AuthorId, Event, Form, Key, Member, Message, MessageId, Post, RoomInfo, RoomName, RoomState, SyncState, Timestamp,
 };
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
@@ -17,7 +17,7 @@ use crate::client::rpc::Problem;
 use crate::client::testing::{NOON, author, fingerprint, room_name};
 use crate::tui::app::done::Done;
 use crate::tui::app::draw;
-use crate::tui::app::{App, Effect, Say};
+use crate::tui::app::{App, Effect};
 use crate::tui::terminal::gate;
 use crate::tui::theme::{Ground, Theme};
 use crate::tui::transcript::{Load, Loaded};
@@ -384,10 +384,10 @@ impl Scene {
     }
 
     /// Returns the messages that the user has sent.
-    pub(super) fn said(&mut self) -> Vec<Say> {
+    pub(super) fn said(&mut self) -> Vec<Post> {
         std::mem::take(&mut self.effects)
             .into_iter()
-            .filter_map(|effect| if let Effect::Say { what, .. } = effect { Some(what) } else { None })
+            .filter_map(|effect| if let Effect::Post { post, .. } = effect { Some(post) } else { None })
             .collect()
     }
 }

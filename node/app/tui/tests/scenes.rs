@@ -3,15 +3,15 @@
 use std::time::Duration;
 
 use crossterm::event::{KeyCode, KeyModifiers};
-use distchat_node::{Event, Form, Found, Hit, Message, Reaction, RoomState, RoomTopic, SyncState};
+use distchat_node::{Event, Form, Found, Hit, Message, Post, Reaction, RoomState, RoomTopic, SyncState};
 
 use super::scene::{OWN, Scene, member, message, nick, who};
 use crate::client::execute::Outcome;
 use crate::client::report::Report;
 use crate::client::slash::Command;
 use crate::client::testing::{NOON, room_name};
+use crate::tui::app::Effect;
 use crate::tui::app::done::Done;
-use crate::tui::app::{Effect, Say};
 use crate::tui::transcript::receipts::Disks;
 
 const DAY: u64 = 86_400;
@@ -109,8 +109,8 @@ fn what_is_typed_is_said() {
     scene.press(KeyCode::Enter);
     scene.types("//slash");
     scene.press(KeyCode::Enter);
-    let say = |text: &str| Say::Text(text.to_owned());
-    assert_eq!(scene.said(), [say("hello\nworld"), Say::Action("waves".to_owned()), say("/slash")]);
+    let say = |text: &str| Post::Text { text: text.to_owned() };
+    assert_eq!(scene.said(), [say("hello\nworld"), Post::Action { text: "waves".to_owned() }, say("/slash")]);
     scene.types("/rooms");
     scene.press(KeyCode::Enter);
     assert_eq!(scene.effects, [Effect::Command(Command::Rooms)]);
@@ -128,8 +128,11 @@ fn what_could_not_be_said_is_given_back() {
     scene.types("//hello");
     scene.press(KeyCode::Enter);
     let what = scene.said().remove(0);
-    let done =
-        crate::tui::app::done::Done::NotSaid { room: room_name("general"), what, why: "the disk is full".to_owned() };
+    let done = crate::tui::app::done::Done::NotSaid {
+        room: room_name("general"),
+        post: what,
+        why: "the disk is full".to_owned(),
+    };
     scene.app.done(done);
     scene.draw();
     scene.shows("› //hello");
@@ -150,7 +153,7 @@ fn an_answer_that_could_not_be_sent_is_still_about_the_same_message() {
                 scene.key(KeyCode::Char('2'), KeyModifiers::ALT);
             }
             let why = "the disk is full".to_owned();
-            scene.app.done(Done::NotSaid { room: room_name("general"), what: said[0].clone(), why });
+            scene.app.done(Done::NotSaid { room: room_name("general"), post: said[0].clone(), why });
             if meanwhile.contains("closed") {
                 scene.restart();
             }
@@ -175,7 +178,10 @@ fn replies_and_reactions_are_about_what_is_selected() {
     scene.types("/reply yes");
     scene.press(KeyCode::Enter);
     let [one, two] = [message(1, 2, "").key, message(2, 3, "").key];
-    assert_eq!(scene.said(), [Say::React(two, "👍".to_owned()), Say::Reply(one, "yes".to_owned())]);
+    assert_eq!(
+        scene.said(),
+        [Post::Reaction { to: two, emoji: "👍".to_owned() }, Post::Reply { to: one, text: "yes".to_owned() }]
+    );
 }
 
 #[test]
@@ -588,7 +594,7 @@ fn a_long_paste_asks_first() {
     scene.app.paste("a\nb\nc\nd\n");
     scene.press(KeyCode::Enter);
     scene.press(KeyCode::Enter);
-    assert_eq!(scene.said(), [Say::Text("one\ntwoa\nb\nc\nd".to_owned())]);
+    assert_eq!(scene.said(), [Post::Text { text: "one\ntwoa\nb\nc\nd".to_owned() }]);
 }
 
 #[test]

@@ -4,12 +4,11 @@
 use std::time::Duration;
 
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
-use distchat_node::{Event, Found, Hit, Message, Reaction};
+use distchat_node::{Event, Found, Hit, Message, Post, Reaction};
 use proptest::prelude::*;
 
 use super::scene::{OWN, Scene, message, who};
 use crate::client::testing::{NOON, room_name};
-use crate::tui::app::Say;
 use crate::tui::app::done::Done;
 use crate::tui::transcript::Position;
 
@@ -109,7 +108,7 @@ fn a_reply_answers_what_is_on_the_screen() {
         let mut scene = scene(count);
         let say = |number: u64| {
             let key = message(number * 10, (2 + number % 3) as u8, "").key;
-            [Say::Reply(key, "agreed".to_owned())]
+            [Post::Reply { to: key, text: "agreed".to_owned() }]
         };
         scene.key(code, modifiers);
         scene.types("/reply agreed");
@@ -168,7 +167,7 @@ fn whoever_reacts_to_an_old_message_stays_there() {
     scene.types("/react 👍");
     scene.press(KeyCode::Enter);
     let to = message(0, 2, "").key;
-    assert_eq!(scene.said(), [Say::React(to, "👍".to_owned())]);
+    assert_eq!(scene.said(), [Post::Reaction { to, emoji: "👍".to_owned() }]);
     for by in [OWN, 3] {
         let reaction = Reaction { key: message(9_000, by, "").key, author: who(by), to, emoji: "👍".to_owned() };
         scene.app.event(Event::Reacted { room: room_name("general"), reaction });

@@ -10,14 +10,14 @@ use super::{Entry, Position, Seen, Transcript};
 
 /// The rows of a message.
 #[derive(Debug, Default)]
-pub(super) struct Block {
+pub(crate) struct Block {
     pub(crate) rows: Vec<Line<'static>>,
     /// How many rows stand before the message itself: the line of a new day, and the line above new messages.
     pub(super) lead: usize,
 }
 
 /// Makes the rows of messages.
-pub(super) trait Layout {
+pub(crate) trait Layout {
     /// Returns the rows of `entry`, which follows `before` in the transcript.
     fn block(&self, transcript: &Transcript, before: Option<&Entry>, entry: &Entry) -> Block;
 }

@@ -1,9 +1,11 @@
 //! Lines on the socket of a running node, in both directions.
 
-#[path = "../../../../node/app/client/rpc/carried.rs"]
-mod carried;
+#[path = "../../../../node/app/client/rpc/base64.rs"]
+mod base64;
 #[path = "../../../../node/app/client/rpc/problem.rs"]
 mod problem;
+#[path = "../../../../node/app/client/rpc/verified.rs"]
+mod verified;
 #[path = "../../../../node/app/client/rpc/wire.rs"]
 mod wire;
 

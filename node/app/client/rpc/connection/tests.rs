@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use distchat_node::{Config, RoomName, RoomState};
+use distchat_node::{Config, Events, RoomName, RoomState};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::task::JoinHandle;
 
@@ -83,7 +83,8 @@ async fn what_was_asked_for_is_done_though_whoever_asked_has_left() {
     node.open_room(&left).await.unwrap();
     let mut events = node.events();
     let (mut guest, attending) = connect(&node);
-    let says = (0..200).map(|n| Request::Say { room: name("left"), text: format!("line {n}") });
+    let says =
+        (0..200).map(|n| Request::Post { room: name("left"), post: distchat_node::Post::text(format!("line {n}")) });
     ask(&mut guest, says.chain([Request::Leave { room: name("left") }])).await;
     // Close only the writing side: closing a socket with unread answers would discard the requests as well.
     guest.shutdown().await.unwrap();
@@ -109,7 +110,7 @@ async fn a_room_is_left_after_the_last_visit_unless_somebody_does_more_there() {
     until(&mut events, |event| matches!(event, Event::Room { room, .. } if room.as_str() == all[3])).await;
 
     let (mut other, attending) = connect_to(&host);
-    let say = Request::Say { room: name("written"), text: "hello".to_owned() };
+    let say = Request::Post { room: name("written"), post: distchat_node::Post::text("hello".to_owned()) };
     ask(&mut other, [open("shared", true), open("joined", false), say]).await;
     other.shutdown().await.unwrap();
     attending.await.unwrap();
@@ -142,7 +143,7 @@ async fn questions_take_effect_in_the_order_in_which_they_are_asked() {
     lines.next_line().await.unwrap().unwrap();
     for round in 0..20 {
         let room = name(&format!("round-{round}"));
-        let say = |n| Request::Say { room: room.clone(), text: format!("line {n}") };
+        let say = |n| Request::Post { room: room.clone(), post: distchat_node::Post::text(format!("line {n}")) };
         let open = Request::Open { room: room.clone(), visit: false };
         node.open_room(&room).await.unwrap();
         let questions = (0..100).map(say).chain([Request::Leave { room: room.clone() }, open]).collect::<Vec<_>>();
@@ -170,7 +171,7 @@ async fn a_question_that_the_node_crashes_over_is_answered_so_and_the_others_go_
     let (mut guest, attending) = connect(&node);
     let waits = Request::OnDisks { room: name("quiet"), key: said.key, others: 1 };
     let crashes = Request::Search { words: CRASHES.to_owned(), limit: 1 };
-    let say = Request::Say { room: name("quiet"), text: "hello?".to_owned() };
+    let say = Request::Post { room: name("quiet"), post: distchat_node::Post::text("hello?".to_owned()) };
     ask(&mut guest, [waits, crashes, say, Request::Counters, Request::Leave { room: name("quiet") }]).await;
     let mut lines = BufReader::new(guest).lines();
     // Skip the hello.
@@ -211,7 +212,7 @@ async fn an_answer_does_not_wait_for_all_events() {
         let line = serde_json::to_string(&Asked { id, request }).unwrap() + "\n";
         writer.write_all(line.as_bytes()).await.unwrap();
     };
-    ask(1, Request::Watch).await;
+    ask(1, Request::Watch { updates: false }).await;
     while !matches!(next().await, Ok(Told::Answer { id: 1, .. })) {}
 
     // Far more than the socket's buffer holds, and several batches.

@@ -7,7 +7,7 @@ use super::*;
 use crate::client::rpc::socket::Socket;
 
 fn say(text: String) -> Request {
-    Request::Say { room: "general".parse().unwrap(), text }
+    Request::Post { room: "general".parse().unwrap(), post: distchat_node::Post::text(text) }
 }
 
 /// Gives the client a request. Returns where its answer will arrive.

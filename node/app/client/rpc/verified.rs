@@ -1,59 +1,7 @@
-//! Types whose form on the socket differs from the library's.
+//! A verification's reports as the socket and `--json` have them: each problem is a code and a text.
 
-use distchat_node::{ExportPage, Fingerprint, Key, MessageId, RoomName, SeenRoom, Verified};
-use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
-
-/// A message in its encoding between nodes, as base64 (RFC 4648).
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Bytes(pub(crate) Vec<u8>);
-
-impl Bytes {
-    /// Returns how many bytes the message takes in a JSON list: the base64 text, two quotes and a comma.
-    pub(crate) fn written(&self) -> usize {
-        data_encoding::BASE64.encode_len(self.0.len()) + 3
-    }
-}
-
-impl Serialize for Bytes {
-    fn serialize<S: Serializer>(&self, s: S) -> Result<S::Ok, S::Error> {
-        s.serialize_str(&data_encoding::BASE64.encode(&self.0))
-    }
-}
-
-impl<'de> Deserialize<'de> for Bytes {
-    fn deserialize<D: Deserializer<'de>>(d: D) -> Result<Self, D::Error> {
-        let text = String::deserialize(d)?;
-        data_encoding::BASE64.decode(text.as_bytes()).map(Self).map_err(de::Error::custom)
-    }
-}
-
-/// A page of a room's messages.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Exported {
-    pub(crate) messages: Vec<Bytes>,
-    pub(crate) next: Option<Key>,
-}
-
-impl From<ExportPage> for Exported {
-    fn from(page: ExportPage) -> Self {
-        Self { messages: page.messages.into_iter().map(Bytes).collect(), next: page.next }
-    }
-}
-
-/// A room that connected peers are in.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Seen {
-    /// The first digits of the room's network name.
-    pub(crate) topic: String,
-    pub(crate) name: Option<RoomName>,
-    pub(crate) peers: usize,
-}
-
-impl From<SeenRoom> for Seen {
-    fn from(seen: SeenRoom) -> Self {
-        Self { topic: seen.topic.short(), name: seen.name, peers: seen.peers.len() }
-    }
-}
+use distchat_node::{Fingerprint, MessageId, RoomName, Verified};
+use serde::{Deserialize, Serialize};
 
 /// A step in verifying a history.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,0 +1,188 @@
+//! Sends what a user has written, in order, and many messages at a time.
+//!
+//! The invariant: posts reach their rooms in the order given. A command waits until all posts before it are on disk, and
+//! everything after it waits until it is done.
+
+use std::collections::VecDeque;
+
+use distchat_node::{Message, Post, RoomError, RoomName};
+use futures::future::BoxFuture;
+use futures::stream::FuturesOrdered;
+use futures::{FutureExt, StreamExt};
+
+use super::execute::{self, Context, Outcome};
+use super::rpc::{Client, Problem};
+use super::slash::Command;
+
+/// How many posts may be on their way to the disk, and how many more may wait.
+const WINDOW: usize = 256;
+
+/// A post or command that is done.
+#[derive(Debug)]
+pub(crate) enum Finished {
+    /// A post, with the number of its line in the input. The result has its line of the transcript, if it is one.
+    Post { number: u64, room: RoomName, post: Post, result: Result<Option<Message>, Problem> },
+    /// A command that was given in the room `from`.
+    Command { from: Option<RoomName>, outcome: Outcome },
+}
+
+enum Turn {
+    Post { number: u64, room: RoomName, post: Post },
+    Command { from: Option<RoomName>, command: Command },
+}
+
+pub(crate) struct Outbox {
+    node: Client,
+    /// Whether a post opens its room if that is not open.
+    opens_rooms: bool,
+    /// The nick chosen since the start. Rooms that are opened later use it, too.
+    nick: Option<String>,
+    waiting: VecDeque<Turn>,
+    /// Either posts, or one command.
+    running: FuturesOrdered<BoxFuture<'static, Finished>>,
+    /// How many commands wait or run.
+    commands: usize,
+    command_runs: bool,
+}
+
+impl Outbox {
+    pub(crate) fn new(node: Client) -> Self {
+        let (waiting, running) = Default::default();
+        Self { node, opens_rooms: false, nick: None, waiting, running, commands: 0, command_runs: false }
+    }
+
+    /// Lets posts open their rooms. A node that was restarted has only those open that this program has opened, and a chat
+    /// also shows those of other programs.
+    pub(crate) fn opening_rooms(self) -> Self {
+        Self { opens_rooms: true, ..self }
+    }
+
+    /// Runs the opening of the first rooms like a command, before anything else.
+    pub(crate) fn begin(&mut self, opening: impl Future<Output = Outcome> + Send + 'static) {
+        self.commands += 1;
+        self.start_command(None, opening);
+    }
+
+    /// Adds a post. The caller must check [`Self::is_full`] first.
+    pub(crate) fn post(&mut self, number: u64, room: RoomName, post: Post) {
+        self.waiting.push_back(Turn::Post { number, room, post });
+        self.start_due();
+    }
+
+    pub(crate) fn command(&mut self, from: Option<RoomName>, command: Command) {
+        self.commands += 1;
+        self.waiting.push_back(Turn::Command { from, command });
+        self.start_due();
+    }
+
+    pub(crate) fn is_full(&self) -> bool {
+        self.waiting.len() >= WINDOW
+    }
+
+    /// Whether a command waits or runs. It may change the current room.
+    pub(crate) fn has_command(&self) -> bool {
+        self.commands > 0
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.waiting.is_empty() && self.running.is_empty()
+    }
+
+    /// Drops what has not been started.
+    pub(crate) fn discard_waiting(&mut self) {
+        self.waiting.clear();
+        self.commands = usize::from(self.command_runs);
+    }
+
+    /// Waits until the oldest post or command is done. Returns `None` if there is none. Cancel safe.
+    pub(crate) async fn next(&mut self) -> Option<Finished> {
+        // Only now, so that the caller could react to the last result first.
+        self.start_due();
+        let finished = self.running.next().await?;
+        if let Finished::Command { outcome, .. } = &finished {
+            (self.commands, self.command_runs) = (self.commands - 1, false);
+            self.nick = outcome.nick.clone().or(self.nick.take());
+        }
+        Some(finished)
+    }
+
+    fn start_due(&mut self) {
+        while !self.command_runs {
+            let is_due = |turn: &mut Turn| match turn {
+                Turn::Post { .. } => self.running.len() < WINDOW,
+                Turn::Command { .. } => self.running.is_empty(),
+            };
+            match self.waiting.pop_front_if(is_due) {
+                Some(Turn::Post { number, room, post }) => self.start_post(number, room, post),
+                Some(Turn::Command { from, command }) => {
+                    let context = Context { node: self.node.clone(), current: from.clone(), nick: self.nick.clone() };
+                    self.start_command(from, execute::execute(context, command));
+                }
+                None => return,
+            }
+        }
+    }
+
+    fn start_command(&mut self, from: Option<RoomName>, running: impl Future<Output = Outcome> + Send + 'static) {
+        self.command_runs = true;
+        self.running.push_back(running.map(|outcome| Finished::Command { from, outcome }).boxed());
+    }
+
+    fn start_post(&mut self, number: u64, room: RoomName, post: Post) {
+        let (node, opens_rooms) = (self.node.clone(), self.opens_rooms);
+        let posting = async move {
+            let open = match node.room(&room) {
+                Some(open) => Ok(open),
+                None if opens_rooms => Box::pin(node.open_room(&room)).await,
+                None => Err(RoomError::Left(room.clone()).into()),
+            };
+            let result = match open {
+                Ok(open) => open.post(post.clone()).await,
+                Err(problem) => Err(problem),
+            };
+            Finished::Post { number, room, post, result }
+        };
+        // Posts take effect in the order of their first polls, which is the order in which they are pushed. With tokio's
+        // cooperative budget used up, a first poll could return before the room has seen the post.
+        self.running.push_back(tokio::task::unconstrained(posting).boxed());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use distchat_node::Config;
+
+    use super::*;
+    use crate::client::rpc::Face;
+    use crate::client::testing::room_name;
+
+    #[tokio::test]
+    async fn posts_and_commands_keep_their_order() {
+        let config = Config { memory: true, offline: true, ..Config::default() };
+        let node = Client::start(config, Face::Chat).await.unwrap();
+        let (mut outbox, room) = (Outbox::new(node.clone()), room_name("general"));
+        outbox.command(None, Command::Join(room.clone()));
+        let mut lines = Vec::new();
+        for number in 0..3 * WINDOW as u64 {
+            while outbox.is_full() {
+                lines.extend(outbox.next().await);
+            }
+            outbox.post(number, room.clone(), Post::text(number.to_string()));
+            if number == 300 {
+                outbox.command(Some(room.clone()), Command::Nick("ann".into()));
+            }
+        }
+        while let Some(finished) = outbox.next().await {
+            lines.push(finished);
+        }
+        let lines = lines.into_iter().filter_map(|finished| match finished {
+            Finished::Post { result, .. } => result.unwrap(),
+            Finished::Command { .. } => None,
+        });
+        let stored = node.room(&room).unwrap().messages(1000).await.unwrap();
+        assert!(lines.map(|line| line.key).eq(stored.iter().map(|line| line.key)));
+        assert!(stored.iter().map(|line| line.text.parse::<usize>().unwrap()).eq(0..3 * WINDOW));
+        assert_eq!(stored.iter().position(|line| line.nick == "ann"), Some(301));
+        node.shutdown().await;
+    }
+}
