@@ -16,10 +16,11 @@
 //! | `joiner-death` | the same, and the first of the three shuts down when half of the messages have arrived |
 //! | `opening` | a node starts on a room of `--messages`: first screen, fingerprint, memory |
 //! | `echo` | the program on a terminal, from a key to its echo: joining `--messages`, idle, and at 5,000 a second |
+//! | `writer` | one of five programs on a LAN writes `--messages` lines: in line mode, and with `send --lines` |
 //! | `slow-link` | `--joiners` nodes fetch `--messages` over one link of `--kbit` and `--round-trip` ms; so does raw TCP |
 //! | `crowd` | `--hosts` programs start together on a LAN: first message, idle traffic and CPU, a newcomer |
 //!
-//! The last two need root, for network namespaces. `--round-trip` needs the programs of Debian's package `vde2`.
+//! The last three need root, for network namespaces. `--round-trip` needs the programs of Debian's package `vde2`.
 
 #![allow(clippy::print_stdout, reason = "it prints figures")]
 
@@ -37,14 +38,25 @@ mod slow_link;
 mod talk;
 #[cfg(unix)]
 mod typist;
+mod writer;
 
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
 use tokio::task::block_in_place;
 
-const ROWS: [&str; 9] =
-    ["latency", "broadcasts", "joiner", "joiner-three", "joiner-death", "opening", "echo", "slow-link", "crowd"];
+const ROWS: [&str; 10] = [
+    "latency",
+    "broadcasts",
+    "joiner",
+    "joiner-three",
+    "joiner-death",
+    "opening",
+    "echo",
+    "writer",
+    "slow-link",
+    "crowd",
+];
 
 /// The command line's options.
 struct Options {
@@ -111,6 +123,7 @@ async fn main() -> Result<()> {
                 "echo" => println!("  skipped: needs the pseudo-terminals of Unix"),
                 #[cfg(unix)]
                 "echo" => echo::run(&history::of(kept, options.messages).await?, &empty).await?,
+                "writer" => block_in_place(|| writer::run(&empty, options.messages))?,
                 "slow-link" => {
                     let history = history::of(kept, options.messages).await?;
                     block_in_place(|| slow_link::run(&history, &empty, options.link))?;

@@ -12,7 +12,7 @@ pub(crate) struct Rate {
 }
 
 /// What is left of a rate limit. It may go into debt, because some costs are known only afterwards.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct TokenBucket {
     rate: Rate,
     left: i64,

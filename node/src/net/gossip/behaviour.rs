@@ -38,6 +38,9 @@ use super::{
 /// How many more times a frame is charged if its sender is also its author, and says more than any node publishes.
 const OVER_ITS_SHARE: u64 = 4;
 
+/// A longer frame is a program's output rather than a person's words.
+const BULK: usize = 4 * 1024;
+
 /// How many streams gossipsub opens or accepts on a connection before it gives up (libp2p-gossipsub 0.50, `handler.rs`).
 const MAX_STREAMS: usize = 5;
 
@@ -188,6 +191,11 @@ impl Gossip {
             // An author who only repeats old messages uses up none of the author's share, however much it is.
             let cost = if ticket.floods { OVER_ITS_SHARE * (COST + ticket.bytes as u64) } else { USELESS };
             self.charge(&ticket.from, now, cost, ticket.is_own || verdict == Verdict::Reject);
+        }
+        // The author has sent the frame to all its peers. On one LAN these are everybody, so forwarding only multiplies the
+        // cost. That is worth it for a person's words; a node that misses a bulk frame gets it by anti-entropy.
+        if verdict == Verdict::Accept && ticket.is_own && ticket.bytes > BULK && self.links.is_empty() {
+            return self.leave(ticket);
         }
         // gossipsub forwards a message to its mesh, which a link need not be in, and to "explicit" peers. But with these it
         // would not mesh at all, and would dial them by itself. So the links are explicit only while it forwards.

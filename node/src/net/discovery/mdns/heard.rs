@@ -124,7 +124,11 @@ impl Heard {
 
     /// When [`Self::next`] may have a result.
     pub(super) fn deadline(&self, now: Instant) -> Option<Instant> {
-        let wait = if self.passed_on.left > 0 { Duration::ZERO } else { Duration::from_secs(1) / PASSED_ON.per_second };
+        let wait = self
+            .passed_on
+            .clone()
+            .wait(now)
+            .map_or(Duration::ZERO, |_| Duration::from_secs(1).div_f64(PASSED_ON.per_second as f64));
         (!self.turns.is_empty()).then(|| now + wait)
     }
 
