@@ -44,7 +44,7 @@ pub(crate) fn run(scratch: &Path, lines: usize) -> Result<()> {
         let cpu = || pids.iter().map(|pid| gauge::cpu(*pid)).sum::<Duration>();
         let (before, start) = (cpu(), Instant::now());
         if through_daemon {
-            let mut send = launch(0).plain().options(["send", "general", "--lines"]).command();
+            let mut send = lan.host(0).chat("user").plain().options(["send", "general", "--lines"]).command();
             let status = send.stdin(File::open(&file)?).stdout(Stdio::null()).stderr(Stdio::inherit()).status()?;
             ensure!(status.success(), "send: {status}");
         } else {

@@ -14,8 +14,8 @@ use super::execute::{self, Context, Outcome};
 use super::rpc::{Client, Problem};
 use super::slash::Command;
 
-/// How many posts may be on their way to the disk, and how many more may wait.
-const WINDOW: usize = 256;
+/// How many posts may be on their way to the disk, and how many more may wait. The room signs some while the disk takes others.
+const WINDOW: usize = 1024;
 
 /// A post or command that is done.
 #[derive(Debug)]
@@ -179,7 +179,7 @@ mod tests {
             Finished::Post { result, .. } => result.unwrap(),
             Finished::Command { .. } => None,
         });
-        let stored = node.room(&room).unwrap().messages(1000).await.unwrap();
+        let stored = node.room(&room).unwrap().messages(4 * WINDOW).await.unwrap();
         assert!(lines.map(|line| line.key).eq(stored.iter().map(|line| line.key)));
         assert!(stored.iter().map(|line| line.text.parse::<usize>().unwrap()).eq(0..3 * WINDOW));
         assert_eq!(stored.iter().position(|line| line.nick == "ann"), Some(301));

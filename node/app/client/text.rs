@@ -308,7 +308,7 @@ impl TextView {
     fn line(&self, room: &RoomName, message: &Message) -> Line {
         let time = self.clock.time(message.time.millis());
         let room = if self.rooms.len() > 1 { format!("{} ", visible(room.as_str())) } else { String::new() };
-        Line::Data(format!("{room}[{time}] {}", who_what(message)))
+        Line::Data([&room, "[", &time, "] ", &who_what(message)].concat())
     }
 
     fn remember(&mut self, author: AuthorId, nick: &str) {
@@ -339,15 +339,18 @@ impl TextView {
 
 fn who_what(message: &Message) -> String {
     // Escape the characters that end a name. Otherwise a name could forge a text, or another author's line.
-    let mut nick = name(&message.nick).replace('<', "\\u{3c}").replace('>', "\\u{3e}");
+    let mut nick = name(&message.nick);
+    if nick.contains(['<', '>']) {
+        nick = nick.replace('<', "\\u{3c}").replace('>', "\\u{3e}");
+    }
     if message.nick_shared {
         nick = format!("{nick} {}", message.author.short());
     }
-    let nick = match message.form {
-        Form::Text | Form::Reply(_) => format!("<{nick}>"),
-        Form::Action => format!("* {nick}"),
+    let (before, after) = match message.form {
+        Form::Text | Form::Reply(_) => ("<", "> "),
+        Form::Action => ("* ", " "),
     };
-    format!("{nick} {}", visible(&message.text))
+    [before, &nick, after, &visible(&message.text)].concat()
 }
 
 /// Formats a notice. The text may quote anybody, so it is escaped.

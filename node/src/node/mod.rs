@@ -1,6 +1,7 @@
 //! A node: the registry of its rooms, and everything they share.
 
 mod addresses;
+mod author_key;
 mod builder;
 pub(crate) mod config;
 mod disk;
@@ -171,7 +172,7 @@ impl Node {
             store,
             network,
             events,
-            signer: Arc::new(profile.key().clone()),
+            signer: profile.key().clone(),
             verifier: Arc::new(Zip215::new(rand::random())),
             epoch: Instant::now(),
             wakes: Wakes::default().into(),

@@ -8,12 +8,13 @@ use std::{
     fs::{self, File, OpenOptions, TryLockError},
     io::{self, ErrorKind, Read, Seek, Write},
     path::{Path, PathBuf},
+    sync::Arc,
 };
 
-use distchat_crdt::Keypair;
 use rand::{TryRng, rngs::SysRng};
 use thiserror::Error;
 
+use super::author_key::AuthorKey;
 use super::{
     config::Config,
     error::{StartError, StartErrorKind},
@@ -104,7 +105,7 @@ impl fmt::Display for Holder {
 #[derive(Debug)]
 pub(crate) struct Profile {
     name: String,
-    key: Keypair,
+    key: Arc<AuthorKey>,
     /// `None` in memory.
     dir: Option<PathBuf>,
     warnings: Vec<String>,
@@ -137,8 +138,8 @@ impl Profile {
     /// Creates a profile with a new key. Nothing of it reaches the disk.
     pub(crate) fn in_memory(name: &str) -> Result<Self, ProfileError> {
         check_name(name)?;
-        let seed = new_seed().map_err(|error| ProfileError::Key { path: PathBuf::from("-"), error })?;
-        let key = Keypair::from_seed(seed);
+        let key = new_seed().and_then(AuthorKey::from_seed).map(Arc::new);
+        let key = key.map_err(|error| ProfileError::Key { path: PathBuf::from("-"), error })?;
         Ok(Self { name: name.to_owned(), key, dir: None, warnings: Vec::new(), _lock: None })
     }
 
@@ -148,7 +149,7 @@ impl Profile {
     }
 
     /// The author's key.
-    pub(crate) fn key(&self) -> &Keypair {
+    pub(crate) fn key(&self) -> &Arc<AuthorKey> {
         &self.key
     }
 
@@ -234,7 +235,7 @@ fn hold(path: &Path) -> io::Result<Option<File>> {
 }
 
 /// Reads the key, or creates one. The caller holds the lock.
-fn load_key(dir: &Path, history_exists: bool, warnings: &mut Vec<String>) -> Result<Keypair, ProfileError> {
+fn load_key(dir: &Path, history_exists: bool, warnings: &mut Vec<String>) -> Result<Arc<AuthorKey>, ProfileError> {
     let path = dir.join("key");
     let failed = |error| ProfileError::Key { path: path.clone(), error };
     let seed = match private::open(OpenOptions::new().read(true), &path) {
@@ -254,7 +255,7 @@ fn load_key(dir: &Path, history_exists: bool, warnings: &mut Vec<String>) -> Res
         }
         Err(error) => return Err(failed(error)),
     };
-    Ok(Keypair::from_seed(seed))
+    AuthorKey::from_seed(seed).map(Arc::new).map_err(failed)
 }
 
 fn new_seed() -> io::Result<[u8; 32]> {

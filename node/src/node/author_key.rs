@@ -1,0 +1,47 @@
+//! The key with which this node's author signs.
+
+use aws_lc_rs::signature::{Ed25519KeyPair, KeyPair};
+use distchat_crdt::{AuthorId, Signature, Signer};
+
+/// Makes the same signatures as [`distchat_crdt::Keypair`], but faster: signing limits how fast one author can write.
+#[derive(Debug)]
+pub(crate) struct AuthorKey {
+    pair: Ed25519KeyPair,
+    author: AuthorId,
+}
+
+impl AuthorKey {
+    pub(super) fn from_seed(seed: [u8; 32]) -> std::io::Result<Self> {
+        let pair = Ed25519KeyPair::from_seed_unchecked(&seed).map_err(std::io::Error::other)?;
+        let author = AuthorId(pair.public_key().as_ref().try_into().map_err(std::io::Error::other)?);
+        Ok(Self { pair, author })
+    }
+}
+
+impl Signer for AuthorKey {
+    fn author(&self) -> AuthorId {
+        self.author
+    }
+
+    fn sign(&self, bytes: &[u8]) -> Signature {
+        let mut signature = [0; 64];
+        signature.copy_from_slice(self.pair.sign(bytes).as_ref());
+        Signature(signature)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use distchat_crdt::Keypair;
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn signs_like_the_portable_key(seed: [u8; 32], bytes: Vec<u8>) {
+            let (fast, portable) = (AuthorKey::from_seed(seed).unwrap(), Keypair::from_seed(seed));
+            prop_assert_eq!((fast.author(), fast.sign(&bytes)), (portable.author(), portable.sign(&bytes)));
+        }
+    }
+}
