@@ -93,6 +93,9 @@ fn forbidden(c: char) -> Option<&'static str> {
     if c == '/' {
         return Some("a slash");
     }
+    if c.is_ascii_graphic() {
+        return None;
+    }
     match (c.general_category_group(), c.general_category()) {
         (GeneralCategoryGroup::Separator, _) => Some("a space"),
         (_, GeneralCategory::Control) => Some("a control character"),

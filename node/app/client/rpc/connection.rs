@@ -31,6 +31,8 @@ const ANSWERING: Duration = Duration::from_secs(1);
 const BATCH: usize = 256;
 /// A longer answer is written before the next one is encoded.
 const SHORT: usize = 4096;
+/// How many bytes of a batch go into one write.
+const WRITE_BUFFER: usize = 64 * 1024;
 
 /// The node, and what kind of program runs it.
 #[derive(Debug)]
@@ -79,7 +81,8 @@ struct Connection<'a> {
 
 /// Serves a program until it disconnects or the node stops, and then completes its requests that change something.
 pub(super) async fn attend(stream: Stream, host: Arc<Host>) {
-    let lines = Framed::new(stream, LinesCodec::new_with_max_length(MAX_QUESTION));
+    let mut lines = Framed::new(stream, LinesCodec::new_with_max_length(MAX_QUESTION));
+    lines.set_backpressure_boundary(WRITE_BUFFER);
     let mut connection = Connection {
         host: &host,
         lines,

@@ -99,6 +99,8 @@ fn config() -> Result<Config, libp2p::gossipsub::ConfigBuilderError> {
         // Message ids are not announced (see `control`).
         .gossip_lazy(0)
         .gossip_factor(0.0)
+        // So the cache only keeps frames until they are validated.
+        .history_length(3)
         .heartbeat_initial_delay(Duration::from_millis(100))
         .heartbeat_interval(Duration::from_secs(1))
         .duplicate_cache_time(Duration::from_secs(120))
