@@ -3,23 +3,22 @@
 //! Start a [`Node`], open a [`Room`], say something, read what others say:
 //!
 //! ```
-//! use distchat_node::{Config, Event, Node};
+//! use distchat_node::{Event, Node, Post, Update};
 //!
 //! #[tokio::main]
 //! async fn main() -> Result<(), Box<dyn std::error::Error>> {
-//!     # // As it reads it would look for others, keep what is said, and never end. So this line is only compiled here.
+//!     # // The next line would look for peers and write to the disk, so it is only compiled.
 //!     # async fn _as_it_reads() -> Result<(), Box<dyn std::error::Error>> {
-//!     let node = Node::start(Config { profile: "alice".into(), ..Config::default() }).await?;
+//!     let node = Node::builder().profile("alice").start().await?;
 //!     # node.shutdown().await;
 //!     # Ok(())
 //!     # }
-//!     # let config = Config { memory: true, offline: true, ..Config::default() };
-//!     # let node = Node::start(Config { profile: "alice".into(), ..config }).await?;
-//!     let mut events = node.events();
+//!     # let node = Node::builder().profile("alice").memory(true).offline(true).start().await?;
+//!     let mut updates = node.updates();
 //!     let room = node.open_room(&"general".parse()?).await?;
-//!     room.broadcast("hello").await?;
-//!     while let Some(event) = events.next().await {
-//!         if let Event::Message { message, .. } = event {
+//!     room.post(Post::text("hello")).await?;
+//!     while let Some(update) = updates.next().await {
+//!         if let Update::Event(Event::Message { message, .. }) = update {
 //!             println!("<{}> {}", message.nick, message.text);
 //!             # assert_eq!((&*message.nick, &*message.text), ("alice", "hello"));
 //!             # node.shutdown().await;

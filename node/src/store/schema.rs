@@ -85,9 +85,7 @@ ORDER BY m.room, m.time, m.id;
 
 /// Adds the key pages, see `keys.rs`. A room without pages gets them when it is next opened.
 ///
-/// Measured with 1 M rows of 300 B on the same machine: a list of all keys by a scan of `message` takes 0.5 s when the
-/// file is in memory, and reads all of it when it is not. From an index over (room, kind, time, id), 56 MB, it takes
-/// 0.3 s, and every insertion costs 30 % more. From these pages, 45 MB, it takes 0.03 s.
+/// They list all keys ten times as fast as an index would, which would also slow down every insertion.
 const V2: &str = "
 CREATE TABLE key_page (
     room INTEGER NOT NULL,
@@ -159,7 +157,7 @@ END;
 
 /// Adds what is needed to detect damage, and to deal with it.
 ///
-/// - `sums` has a room's checksums, over its keys and the data derived from its messages, see `sums.rs`. A room without
+/// - `sums` has a room's checksums, over its keys and the data derived from its messages, see `checksums.rs`. A room without
 ///   them is judged when it is next opened. Deleting messages by hand discards them, together with the key pages.
 /// - `set_aside` keeps messages whose bytes do not match their key, for a person to look at.
 /// - `withheld` lists messages that are stored and passed on, but not shown, because showing them crashes the program.

@@ -257,7 +257,7 @@ mod tests {
     fn a_panic_gives_the_terminal_back() {
         let (mut pty, program_end) = pty_process::blocking::open().unwrap();
         let mut command = Command::new(std::env::current_exe().unwrap());
-        command.args(["--ignored", "--exact", "chat::screen::tests::panics"]).env("RUST_BACKTRACE", "0");
+        command.args(["--ignored", "--exact", "tui::terminal::screen::tests::panics"]).env("RUST_BACKTRACE", "0");
         let mut child = pty_process::blocking::Command::from(command).spawn(program_end).unwrap();
         let mut written = Vec::new();
         let mut buffer = [0; 4096];
