@@ -20,8 +20,10 @@ use libp2p::{
 };
 use thiserror::Error;
 
-use crate::net::{counters::Counting, discovery::dial::MAX_FOUND_DIALLED};
+use crate::net::counters::Counting;
 
+/// How many connections to found peers a node opens. With those that others open, 200 nodes form a full mesh.
+pub(crate) const MAX_FOUND_DIALLED: usize = 128;
 /// How many connections a node may open itself. [`super::admission`] limits those that others open. Some are
 /// kept for the user's addresses.
 const MAX_DIALLED: usize = MAX_FOUND_DIALLED + 16;

@@ -30,6 +30,7 @@ use libp2p::{Multiaddr, PeerId};
 use rand::{RngExt, SeedableRng, rngs::StdRng, seq::IteratorRandom};
 
 use self::{found::Founds, wanted::Wanteds};
+use crate::net::limits::connections::MAX_FOUND_DIALLED;
 use crate::net::{
     address::{Dialable, dialable, dialable_or_named},
     error::ConnectError,
@@ -39,8 +40,6 @@ pub(crate) use wanted::{MAX_WANTED, Reason};
 
 /// How many dials may be in progress.
 const MAX_IN_FLIGHT: usize = 24;
-/// How many connections to found peers a node opens. With those that others open, 200 nodes form a full mesh.
-pub(crate) const MAX_FOUND_DIALLED: usize = 128;
 /// How often one of them is traded at that limit.
 const ROTATION: Duration = Duration::from_secs(10 * 60);
 /// How many refused peers are remembered.
