@@ -15,6 +15,7 @@
 //! | `joiner-three` | the same from three peers at once |
 //! | `joiner-death` | the same, and the first of the three shuts down when half of the messages have arrived |
 //! | `opening` | a node starts on a room of `--messages`: first screen, fingerprint, memory |
+//! | `search` | queries of every kind over `--messages` lines, and the size of the index |
 //! | `echo` | the program on a terminal, from a key to its echo: joining `--messages`, idle, and at 5,000 a second |
 //! | `writer` | one of five programs on a LAN writes `--messages` lines: in line mode, and with `send --lines` |
 //! | `slow-link` | `--joiners` nodes fetch `--messages` over one link of `--kbit` and `--round-trip` ms; so does raw TCP |
@@ -34,6 +35,7 @@ mod joiner;
 mod least;
 mod machine;
 mod opening;
+mod search;
 mod slow_link;
 mod talk;
 #[cfg(unix)]
@@ -45,13 +47,14 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail};
 use tokio::task::block_in_place;
 
-const ROWS: [&str; 10] = [
+const ROWS: [&str; 11] = [
     "latency",
     "broadcasts",
     "joiner",
     "joiner-three",
     "joiner-death",
     "opening",
+    "search",
     "echo",
     "writer",
     "slow-link",
@@ -123,6 +126,7 @@ async fn main() -> Result<()> {
                 "echo" => println!("  skipped: needs the pseudo-terminals of Unix"),
                 #[cfg(unix)]
                 "echo" => echo::run(&history::of(kept, options.messages).await?, &empty).await?,
+                "search" => search::run(&empty, options.messages).await?,
                 "writer" => block_in_place(|| writer::run(&empty, options.messages))?,
                 "slow-link" => {
                     let history = history::of(kept, options.messages).await?;

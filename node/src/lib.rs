@@ -54,13 +54,14 @@ pub use model::event::{
 };
 pub use model::lookalike::look;
 pub use model::post::{Post, Posted};
-pub use model::search::{Found, Hit, Indexing};
+pub use model::search::{Found, Hit, Indexing, Query};
+pub use model::text::is_unspaced;
 pub use model::update::{Update, Updates};
 pub use model::verify::{Fault, MAX_PROBLEMS, Problem, RoomReport, Verified, VerifyError};
 pub use net::{ConnectError, Counters, DEFAULT_PORT, Remembered, probe};
 pub use node::config::Config;
 pub use node::error::StartError;
 pub use node::verification::Verification;
-pub use node::{Builder, Events, Node, SeenRoom, StoredRoom, inspect};
-pub use room::{ExportPage, MAX_CARRY_PAGE, Room};
+pub use node::{Builder, Events, LineCount, Node, SeenRoom, StoredRoom, inspect};
+pub use room::{ExportPage, MAX_CARRY_PAGE, Room, check_nick};
 pub use util::restart;

@@ -98,7 +98,7 @@ impl RoomError {
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum SearchError {
     /// There is no word to search for.
-    #[error("there is no word to search for: give at least one that contains a letter or a digit")]
+    #[error("there is no word to search for: give at least one that contains a letter, a digit or an emoji")]
     Empty,
     /// There are too many words.
     #[error("these are more than {max} words: search for fewer")]

@@ -2,6 +2,8 @@
 
 use unicode_security::confusable_detection::skeleton;
 
+use super::text::is_ignorable;
+
 /// How many digits of a key a program may show beside a name.
 const DIGITS: std::ops::RangeInclusive<usize> = 4..=64;
 /// How many digits of their key are shown for authors without a nick.
@@ -20,6 +22,7 @@ const SHORT: usize = 8;
 /// assert_ne!(look("ana"), look("hannah"));
 /// ```
 pub fn look(name: &str) -> String {
+    let name = &name.replace(is_ignorable, "");
     // Capitals resemble other letters than small letters do, so take the skeleton before and after folding the case.
     let fold = |text: String| skeleton(&text.to_lowercase()).collect::<String>();
     let whole = fold(fold(skeleton(name).collect())).replace('i', "l");

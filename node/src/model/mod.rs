@@ -7,5 +7,6 @@ pub(crate) mod lookalike;
 pub(crate) mod post;
 pub(crate) mod search;
 mod serial;
+pub(crate) mod text;
 pub(crate) mod update;
 pub(crate) mod verify;

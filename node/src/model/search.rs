@@ -1,9 +1,38 @@
-//! The results of a search.
+//! A search, and its results.
 
 use distchat_crdt::RoomName;
 use serde::{Deserialize, Serialize};
 
 use super::event::Message;
+
+/// What [`crate::Node::find`] looks for. A message must pass all filters.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Query {
+    /// Words as for [`crate::Node::search`]. May be empty if there is a filter.
+    pub words: String,
+    /// Only these rooms, unless this is empty.
+    pub rooms: Vec<RoomName>,
+    /// Only authors who have had this name, or whose key begins with these digits, at least 4.
+    pub author: Option<String>,
+    /// Only messages written from this time on, in milliseconds since 1970.
+    pub since_ms: Option<u64>,
+    /// Only messages written before this time.
+    pub until_ms: Option<u64>,
+}
+
+impl Query {
+    /// A query without filters.
+    pub fn new(words: impl Into<String>) -> Self {
+        Self { words: words.into(), ..Self::default() }
+    }
+
+    /// Whether the query has more than words.
+    pub fn has_filter(&self) -> bool {
+        *self != Self::new(&*self.words)
+    }
+}
 
 /// What [`crate::Node::search`] has found.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

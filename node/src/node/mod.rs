@@ -10,6 +10,7 @@ pub mod inspect;
 mod profile;
 mod registry;
 mod rooms;
+mod search;
 mod shorthands;
 mod supervisor;
 pub(crate) mod verification;
@@ -21,7 +22,7 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use distchat_crdt::{AuthorId, RoomName, Signer, Zip215, clock::Clocks};
+use distchat_crdt::{AuthorId, RoomName, Signer, Zip215};
 use futures::FutureExt;
 use libp2p::{Multiaddr, PeerId};
 use tokio::{
@@ -39,18 +40,17 @@ use self::{
 };
 use crate::{
     model::{
-        error::{RoomError, SearchError},
+        error::RoomError,
         event::{Event, PeerInfo, RoomInfo, RoomState},
-        search::{Found, Hit},
         update::{EventHub, Updates},
     },
     net::{self, AddressBook, ConnectError, Counters, DEFAULT_PORT, NetConfig, NetEvent},
     room::{self, Room, Shared, Slot, Wakes, check_nick},
-    store::{self, Question, Store},
+    store::{self, Store},
 };
 pub use builder::Builder;
 use registry::{MAX_ROOMS, Registry};
-pub use rooms::{SeenRoom, StoredRoom};
+pub use rooms::{LineCount, SeenRoom, StoredRoom};
 pub use shorthands::Events;
 
 /// How many network events, and how many orders to the supervisor, may wait.
@@ -331,53 +331,6 @@ impl Node {
         leaving.await.unwrap_or(Err(RoomError::Closed))
     }
 
-    /// Searches the texts, actions and replies of all rooms in the history, open or not. Returns the newest `limit`
-    /// messages that contain all words, newest first.
-    ///
-    /// Words are separated by whitespace, and the last one may be incomplete. Case and accents are ignored, and no
-    /// character has a special meaning. Characters other than letters and digits split a word: `don't` finds `don`
-    /// followed directly by `t`. Text without spaces between words is found by its beginning.
-    ///
-    /// The search covers everything that was on disk when it was called, unless the index is still incomplete. The
-    /// index is built while the node runs, from the newest message to the oldest. [`Found::indexing`] reports the
-    /// progress.
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// use distchat_node::{Config, Node};
-    ///
-    /// # let config = Config { memory: true, mdns: false, same_machine: false, ..Config::default() };
-    /// let node = Node::start(config).await?;
-    /// node.open_room(&"general".parse()?).await?.broadcast("Meet me at the café").await?;
-    ///
-    /// let found = node.search("cafe MEE", 50).await?;
-    /// for hit in &found.hits {
-    ///     println!("{} <{}> {}", hit.room, hit.message.nick, hit.message.text);
-    /// }
-    /// if let Some(indexing) = found.indexing {
-    ///     println!("still being indexed: {} of {}", indexing.done, indexing.of);
-    /// }
-    /// # assert_eq!(found.hits.len(), 1);
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
-    ///
-    /// # Errors
-    /// If there is no word or more than 32, the index cannot be used, or the node has shut down.
-    pub async fn search(&self, words: &str, limit: usize) -> Result<Found, SearchError> {
-        let question = Question::parse(words)?;
-        let shared = &self.0.shared;
-        let found = shared.store.find(question, limit).await?;
-        let horizon = Clocks::default().read(shared.now()).horizon;
-        let hits = found.hits.into_iter().map(|hit| {
-            let message = room::shown(self.0.author, &hit.message, hit.nick, horizon);
-            Hit { room: hit.room, message }
-        });
-        Ok(Found { hits: hits.collect(), indexing: found.indexing })
-    }
-
     /// Dials an address, and dials it again whenever the connection is lost. A host name is resolved each time.
     ///
     /// ```
@@ -559,12 +512,8 @@ impl Inner {
     async fn end(&self, tasks: Tasks) {
         let _opening = self.opening.lock().await;
         self.stop.cancel();
-        if tasks.supervisor.await.is_err() {
-            tracing::error!("the room supervisor crashed");
-        }
-        if tasks.disk.await.is_err() {
-            tracing::error!("the disk monitor crashed");
-        }
+        join(tasks.supervisor, "the room supervisor").await;
+        join(tasks.disk, "the disk monitor").await;
         let slots: Vec<Arc<Slot>> = std::mem::take(&mut *self.rooms()).iter().cloned().collect();
         self.shared.store.settle().await.ok();
         for slot in slots {
@@ -572,13 +521,9 @@ impl Inner {
             self.shared.events.emit(slot.event());
         }
         self.stop_network.cancel();
-        if tasks.network.await.is_err() {
-            tracing::error!("the network monitor crashed");
-        }
-        if let Some(book) = tasks.book
-            && book.await.is_err()
-        {
-            tracing::error!("the task that saves the address book crashed");
+        join(tasks.network, "the network monitor").await;
+        if let Some(book) = tasks.book {
+            join(book, "the task that saves the address book").await;
         }
         self.shared.store.close().await;
         drop(self.locked.lock().unwrap_or_else(PoisonError::into_inner).take());
@@ -590,6 +535,15 @@ impl Inner {
     fn rooms(&self) -> MutexGuard<'_, Registry> {
         self.rooms.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// Waits for a task, and returns whether it has crashed. A runtime that shuts down meanwhile cancels it, which is no crash.
+async fn join(task: JoinHandle<()>, name: &str) -> bool {
+    let crashed = task.await.is_err_and(|error| error.is_panic());
+    if crashed {
+        tracing::error!("{name} crashed");
+    }
+    crashed
 }
 
 /// Opens the profile and its history. This blocks.

@@ -1,8 +1,8 @@
 //! The rooms that a node knows without having opened them, and the verification of its history.
 
-use std::{cmp::Reverse, collections::BTreeMap};
+use std::{cmp::Reverse, collections::BTreeMap, sync::Arc};
 
-use distchat_crdt::{RoomId, RoomName, Topic};
+use distchat_crdt::{AuthorId, RoomId, RoomName, Topic};
 use libp2p::PeerId;
 
 use super::{Node, verification::Verification};
@@ -18,6 +18,18 @@ pub struct StoredRoom {
     pub name: RoomName,
     /// How many messages of all kinds the history has of the room.
     pub messages: u64,
+}
+
+/// How much an author has written in a room, as people count: without changes of name, reactions and topics.
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[non_exhaustive]
+pub struct LineCount {
+    /// The room.
+    pub room: RoomName,
+    /// The author.
+    pub author: AuthorId,
+    /// The number of lines.
+    pub lines: u64,
 }
 
 /// A room that connected peers take part in.
@@ -39,6 +51,35 @@ impl Node {
     pub async fn stored_rooms(&self) -> Result<Vec<StoredRoom>, RoomError> {
         let rooms = self.0.shared.store.rooms().await?;
         Ok(rooms.into_iter().map(|(name, messages)| StoredRoom { name, messages }).collect())
+    }
+
+    /// Counts the lines of each author in a stored room, or in all of them.
+    ///
+    /// # Errors
+    /// If the history cannot be read or the node has shut down.
+    pub async fn line_counts(&self, room: Option<&RoomName>) -> Result<Vec<LineCount>, RoomError> {
+        let counts = self.0.shared.store.line_counts(room.cloned()).await?;
+        Ok(counts.into_iter().map(|(room, author, lines)| LineCount { room, author, lines }).collect())
+    }
+
+    /// Leaves a room, deletes its history from this profile, and frees the space. Returns whether the profile had it.
+    ///
+    /// The history's file is rewritten, and other rooms wait for that. The search index is built anew. If the room is opened
+    /// again, let it catch up before writing: otherwise others see an author who writes from two places.
+    ///
+    /// # Errors
+    /// If the history cannot be written or the node has shut down.
+    pub async fn forget_room(&self, name: &RoomName) -> Result<bool, RoomError> {
+        let (inner, name) = (Arc::clone(&self.0), name.clone());
+        let forgetting = self.0.in_turn(async move {
+            let open = inner.rooms().remove(&name);
+            if let Some(slot) = open {
+                inner.leave(&slot).await;
+            }
+            drop(inner.rooms().recall(&name));
+            Ok(inner.shared.store.forget(name).await?)
+        });
+        forgetting.await.unwrap_or(Err(RoomError::Closed))
     }
 
     /// Returns the rooms that connected peers subscribe to, at most `at_most`.

@@ -70,3 +70,11 @@ async fn what_was_found_of_the_history_is_told_though_the_start_fails_after_that
         node.shutdown().await;
     }
 }
+
+#[tokio::test]
+async fn cancelled_task_is_no_crash() {
+    let cancelled = tokio::spawn(std::future::pending());
+    cancelled.abort();
+    assert!(!super::join(cancelled, "a task").await);
+    assert!(super::join(tokio::spawn(async { panic!("as the test wants") }), "a task").await);
+}

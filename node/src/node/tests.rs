@@ -5,6 +5,7 @@ use std::{sync::mpsc::sync_channel, time::Duration};
 use distchat_crdt::{Draft, Keypair, RoomId, Timestamp};
 
 use super::*;
+use crate::SearchError;
 use crate::util::restart::MAX_RESTARTS;
 
 pub(super) fn config(name: &str) -> Config {

@@ -27,7 +27,7 @@ use crate::{
     },
     store::Lines,
 };
-pub(crate) use content::check_nick;
+pub use content::check_nick;
 pub use export::{ExportPage, MAX_CARRY_PAGE};
 pub(crate) use failure::RoomFailure;
 pub(crate) use opening::glance;

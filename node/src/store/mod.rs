@@ -15,6 +15,7 @@ mod query;
 mod ranges;
 mod reader;
 mod repair;
+mod rooms;
 mod schema;
 mod search;
 mod size;

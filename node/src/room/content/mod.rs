@@ -12,7 +12,7 @@ use crate::{
     model::{error::RoomError, post::Post, update::Update},
     store::Frontier,
 };
-pub(crate) use nick::check_nick;
+pub use nick::check_nick;
 
 /// Where and when messages have arrived.
 pub(super) struct Arrival<'a> {

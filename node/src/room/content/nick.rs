@@ -9,7 +9,10 @@ use crate::{
 };
 
 /// Checks a display name. Returns it without the whitespace around it.
-pub(crate) fn check_nick(nick: &str) -> Result<&str, NickError> {
+///
+/// # Errors
+/// If it has no or more than 32 characters, or a control character.
+pub fn check_nick(nick: &str) -> Result<&str, NickError> {
     let nick = nick.trim();
     let fits = (1..=MAX_NICK).contains(&nick.chars().count()) && !nick.chars().any(char::is_control);
     if fits { Ok(nick) } else { Err(NickError) }

@@ -3,13 +3,17 @@
 //! The invariant: damage in one room concerns that room alone. It is recorded, so that the room is repaired, and what
 //! cannot be read is left out.
 
-use std::{collections::BTreeMap, path::PathBuf};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::PathBuf,
+};
 
-use distchat_crdt::{Content, Key, RoomName};
+use distchat_crdt::{AuthorId, Content, Key, RoomName};
 use rusqlite::{Connection, params};
 use tokio::sync::{mpsc, oneshot};
 
-use super::index::Tally;
+use super::{index::Tally, tokens};
+use crate::model::text::fold;
 use crate::store::{
     RoomNo, StoreError, StoredMessage,
     error::Closed,
@@ -39,7 +43,7 @@ pub(in crate::store) const HIT: &str = concat!(
         AND NOT EXISTS (SELECT 1 FROM withheld AS w WHERE w.room = m.room AND w.time = m.time AND w.id = m.id)"
 );
 
-/// The texts of messages. `None` for a message without text.
+/// The [documents](tokens::document) of messages. `None` for a message without text.
 pub(super) type Texts = Vec<(Key, Option<String>)>;
 
 /// The source of the messages, and where to report damage.
@@ -120,6 +124,26 @@ impl History {
         })
     }
 
+    /// Returns the authors who have had this name in any room, or whose key begins with these digits.
+    pub(super) fn authors(&self, who: &str) -> Result<BTreeSet<AuthorId>, StoreError> {
+        let who = fold(who.trim());
+        self.read(move |conn| {
+            let mut statement = conn.prepare_cached(
+                "SELECT substr(bytes, 39, 32), substr(bytes, body_at + 1, min(length(bytes) - 66 - body_at, 256))
+                FROM message INDEXED BY message_nick WHERE kind = 1
+                UNION SELECT author, NULL FROM author WHERE length(?1) >= 4 AND instr(lower(hex(author)), ?1) = 1",
+            )?;
+            let (mut rows, mut authors) = (statement.query([&who])?, BTreeSet::new());
+            while let Some(row) = rows.next()? {
+                let nick: Option<Vec<u8>> = row.get(1)?;
+                if nick.is_none_or(|nick| fold(&String::from_utf8_lossy(&nick)) == who) {
+                    authors.insert(AuthorId(row.get(0)?));
+                }
+            }
+            Ok(authors)
+        })
+    }
+
     /// Returns the tally of the messages that a room holds, or `None` if they cannot be counted.
     pub(super) fn tally(&self, room: RoomNo) -> Result<Option<Tally>, StoreError> {
         self.read_room(room, move |conn| {
@@ -140,7 +164,8 @@ impl History {
         let doubts = self.doubts.clone();
         self.read_room(room, move |conn| {
             query::read_as(conn, room, &keys, max_bytes, |key, bytes| {
-                doubts.check(room, key, bytes).map(|message| said(message.kind(), message.body()))
+                let message = doubts.check(room, key, bytes)?;
+                Some(said(message.kind(), message.body()).map(|text| tokens::document(room, &message.author(), text)))
             })
         })
     }
@@ -153,9 +178,9 @@ impl History {
 }
 
 /// Returns the text of a message in which users can search.
-fn said(kind: u32, body: &[u8]) -> Option<String> {
+fn said(kind: u32, body: &[u8]) -> Option<&str> {
     match Content::read(kind, body)? {
-        Content::Text(text) | Content::Action(text) | Content::Reply { text, .. } => Some(text.to_owned()),
+        Content::Text(text) | Content::Action(text) | Content::Reply { text, .. } => Some(text),
         Content::Nick(_) | Content::Reaction { .. } | Content::Topic(_) => None,
     }
 }

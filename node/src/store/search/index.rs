@@ -7,19 +7,19 @@
 use std::{fs, io, path::Path, time::Duration};
 
 use distchat_crdt::{Key, MessageId, Timestamp};
-use rusqlite::{Connection, OpenFlags, OptionalExtension, Transaction, TransactionBehavior, params};
+use rusqlite::{Connection, ErrorCode, OpenFlags, OptionalExtension, Transaction, TransactionBehavior, params};
 
-use super::{places::Runs, words::Question};
+use super::places::Runs;
 use crate::store::{RoomNo, schema};
 
 /// Marks the file as an index of this program ("DChs").
 const APPLICATION: i64 = 0x4443_6873;
 /// An index of any other version is built anew.
-pub(super) const VERSION: i64 = 1;
+pub(super) const VERSION: i64 = 2;
 
 /// An entry's time is null if it equals its place, so the index `moved` only has entries that were moved elsewhere. The
 /// texts are in the history, and results are not ranked, so FTS5 stores neither texts nor their lengths. It does store
-/// the position of each word: `don't` is two adjacent words.
+/// the position of each word: `don't` is two adjacent words. It gets text that is split into tokens already.
 const SCHEMA: &str = "
 CREATE TABLE room (
     no INTEGER PRIMARY KEY,
@@ -35,7 +35,7 @@ CREATE TABLE entry (
 );
 CREATE UNIQUE INDEX moved ON entry (room, time, id) WHERE time IS NOT NULL;
 CREATE VIRTUAL TABLE line USING fts5(
-    text, content = '', columnsize = 0, tokenize = 'unicode61 remove_diacritics 2'
+    text, content = '', columnsize = 0, tokenize = 'ascii tokenchars ''@#$+<=>|~'''
 );
 ";
 
@@ -43,7 +43,10 @@ CREATE VIRTUAL TABLE line USING fts5(
 /// nothing is sorted.
 pub(super) const FIND: &str = "SELECT entry.place, entry.room, coalesce(entry.time, entry.place), entry.id
     FROM line CROSS JOIN entry ON entry.place = line.rowid
-    WHERE line MATCH ? AND line.rowid <= ? ORDER BY line.rowid DESC LIMIT ?";
+    WHERE line MATCH ?1 AND line.rowid BETWEEN ?2 AND ?3 ORDER BY line.rowid DESC LIMIT ?4";
+/// The same without any words.
+const ALL: &str = "SELECT place, room, coalesce(time, place), id
+    FROM entry WHERE place BETWEEN ?2 AND ?3 ORDER BY place DESC LIMIT ?4";
 const AT: &str = "SELECT room, time, id FROM entry WHERE place = ?";
 pub(super) const MOVED: &str = "SELECT 1 FROM entry INDEXED BY moved WHERE room = ? AND time = ? AND id = ?";
 
@@ -89,7 +92,9 @@ impl Index {
             Some(path) => match open_file(path) {
                 Ok(conn) => conn,
                 Err(error) => {
-                    tracing::warn!(path = %path.display(), %error, "the search index cannot be used: rebuilding it");
+                    if error.sqlite_error_code() != Some(ErrorCode::SchemaChanged) {
+                        tracing::warn!(path = %path.display(), %error, "the search index cannot be used: rebuilding it");
+                    }
                     remove(path);
                     open_file(path)?
                 }
@@ -138,7 +143,7 @@ impl Index {
         Ok(missing)
     }
 
-    /// Takes in messages, each with its text. They must be missing from the index, and ascend. Returns the room's new
+    /// Takes in messages, each with its document. They must be missing from the index, and ascend. Returns the room's new
     /// tally.
     pub(super) fn take_in(
         &mut self,
@@ -182,11 +187,11 @@ impl Index {
         Ok(tally)
     }
 
-    /// Returns the newest entries that match, from a place downwards.
-    pub(super) fn find(&self, question: &Question, from: i64, limit: usize) -> rusqlite::Result<Vec<Entry>> {
-        let mut statement = self.conn.prepare_cached(FIND)?;
+    /// Returns the newest entries between two places that match a query of FTS5. All match an empty one.
+    pub(super) fn find(&self, terms: &str, (first, last): (i64, i64), limit: usize) -> rusqlite::Result<Vec<Entry>> {
+        let mut statement = self.conn.prepare_cached(if terms.is_empty() { ALL } else { FIND })?;
         let limit = i64::try_from(limit).unwrap_or(i64::MAX);
-        let rows = statement.query_map(params![question.as_str(), from, limit], |row| {
+        let rows = statement.query_map(params![terms, first, last, limit], |row| {
             let key = Key { time: Timestamp(unsigned(row.get(2)?)), id: MessageId(row.get(3)?) };
             Ok(Entry { place: row.get(0)?, room: RoomNo(row.get(1)?), key })
         })?;
@@ -241,6 +246,8 @@ fn prepare(conn: &Connection) -> rusqlite::Result<()> {
         // Fails if a table is missing.
         conn.prepare("SELECT 1 FROM room, entry INDEXED BY moved, line WHERE entry.time = 1 AND entry.room = 1")
             .map(drop)
+    } else if marks.0 == APPLICATION && marks.1 < VERSION {
+        Err(failure(rusqlite::ffi::SQLITE_SCHEMA, "it is of an earlier version"))
     } else {
         Err(failure(rusqlite::ffi::SQLITE_NOTADB, "it belongs to another version or program"))
     }

@@ -24,6 +24,8 @@ use crate::{
 
 /// How many messages from the queue may wait to be taken in. If there are more, their rooms are walked instead.
 const MAX_WAITING: usize = 1000;
+/// How many steps a search waits for if the index is nearly complete. Unit tests take the steps themselves.
+const QUICK_STEPS: usize = if cfg!(test) { 0 } else { 16 };
 /// How long to leave the index alone after a failure, or if it was damaged more than once.
 const PAUSE: Duration = Duration::from_secs(60);
 
@@ -90,6 +92,11 @@ impl Indexer {
                         let _ = reply.send(self.find(&question, limit));
                     }
                 }
+                Ok(Some(Task::Reset(done))) => {
+                    self.drop_work();
+                    self.path.iter().for_each(|path| index::remove(path));
+                    done.send(()).ok();
+                }
                 Ok(None | Some(Task::Close)) => break,
                 #[cfg(test)]
                 Ok(Some(Task::Steps(steps, done))) => {
@@ -155,6 +162,12 @@ impl Indexer {
                 taken_in => taken_in?,
             }
             indexer.take_up_marks()?;
+            for _ in 0..QUICK_STEPS {
+                if indexer.pause_until.is_none() && indexer.work.as_ref().is_some_and(Work::is_nearly_complete) {
+                    indexer.attempt(Self::step);
+                }
+            }
+            indexer.open()?;
             let work = indexer.work.as_mut().ok_or(StoreError::Closed)?;
             work.find(&indexer.history, question, limit)
         };
@@ -208,6 +221,13 @@ impl Indexer {
         }
     }
 
+    /// Closes the index. Opening it again finds the messages that were waiting.
+    fn drop_work(&mut self) {
+        self.work = None;
+        self.waiting.clear();
+        self.waiting_since = None;
+    }
+
     /// Handles a failure: starts over, with an empty index if the old one was damaged. Returns whether it was.
     fn recover(&mut self, trouble: &Trouble) -> bool {
         if trouble.is_lack_of_space() {
@@ -217,9 +237,7 @@ impl Indexer {
             self.pause_until = Some(Instant::now() + PAUSE);
             return false;
         }
-        self.work = None;
-        self.waiting.clear();
-        self.waiting_since = None;
+        self.drop_work();
         if matches!(trouble, Trouble::History(StoreError::Closed)) {
             self.pause_until = Some(Instant::now() + PAUSE);
             return false;

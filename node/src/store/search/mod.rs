@@ -5,11 +5,13 @@
 //! Once new messages are on disk, the indexer's thread is told of them through a bounded queue. Messages that it is not
 //! told of, it finds by itself.
 
+mod find;
 mod history;
 mod index;
 mod indexer;
 mod pace;
 mod places;
+mod tokens;
 mod words;
 mod work;
 
@@ -64,6 +66,8 @@ enum Task {
     Marked,
     /// Search for lines with these words.
     Find { question: Question, limit: usize, reply: Reply },
+    /// Delete the index, and build it anew.
+    Reset(oneshot::Sender<()>),
     /// Take in the waiting messages, and end.
     Close,
     /// Do a number of steps at once.
@@ -151,6 +155,15 @@ impl Search {
         let (reply, answer) = oneshot::channel();
         self.queue.send(Task::Find { question, limit, reply }).await.map_err(|_| SearchError::Stopped)?;
         answer.await.map_err(|_| SearchError::Stopped)?
+    }
+
+    /// Deletes the index. It is built anew in the background.
+    pub(super) async fn reset(&self) {
+        let (sender, done) = oneshot::channel();
+        // If the thread has ended, the next start finds that the index does not match the history.
+        if self.queue.send(Task::Reset(sender)).await.is_ok() {
+            done.await.ok();
+        }
     }
 
     /// Makes the indexer take in the waiting messages, and end.

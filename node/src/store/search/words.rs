@@ -1,40 +1,98 @@
-//! Turning a user's words into an FTS5 query. The words cannot inject query syntax.
+//! Turns a user's query into one for FTS5. Only tokens get there, so the words cannot inject query syntax.
 
-use crate::model::error::SearchError;
+use distchat_crdt::{RoomName, Timestamp};
+
+use super::tokens::{Kind, tokens};
+use crate::model::{error::SearchError, search::Query};
 
 /// The maximum number of words in a query. Each is looked up separately.
 const MAX_WORDS: usize = 32;
+const QUOTES: [char; 4] = ['"', '“', '”', '„'];
 
-/// A search query in the syntax of FTS5.
+/// A parsed query.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Question(String);
+pub(crate) struct Question {
+    phrases: Vec<Phrase>,
+    pub(super) rooms: Vec<RoomName>,
+    pub(super) author: Option<String>,
+    /// The first and the last place in the index.
+    pub(super) places: (i64, i64),
+}
+
+/// Tokens that must be adjacent.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Phrase {
+    tokens: Vec<String>,
+    /// Whether the last token may be the beginning of a longer one.
+    is_prefix: bool,
+}
 
 impl Question {
-    /// Parses words. All of them must occur in a line; the last one may be the beginning of a word.
-    ///
     /// # Errors
-    /// If there is no word, or too many.
-    pub(crate) fn parse(words: &str) -> Result<Self, SearchError> {
-        // SQLite's strings end at a NUL, and the index has only words with letters or digits.
-        let words: Vec<&str> = words
-            .split(|c: char| c.is_whitespace() || c == '\0')
-            .filter(|word| word.contains(char::is_alphanumeric))
-            .collect();
-        if words.is_empty() {
+    /// If there is neither a word nor a filter, or there are too many words.
+    pub(crate) fn new(query: &Query) -> Result<Self, SearchError> {
+        let words = query.words.split(|c: char| c.is_whitespace() || c == '\0');
+        let words: Vec<&str> = words.filter(|word| !tokens(word).is_empty()).take(MAX_WORDS + 1).collect();
+        if words.is_empty() && !(query.has_filter() && query.words.trim().is_empty()) {
             return Err(SearchError::Empty);
         }
         if words.len() > MAX_WORDS {
             return Err(SearchError::TooMany { max: MAX_WORDS });
         }
-        // With strings side by side, all must occur, but FTS5 ignores a string in which it finds no word. With the
-        // operator AND, such a string would never match.
-        let strings: Vec<String> = words.iter().map(|word| format!("\"{}\"", word.replace('"', "\"\""))).collect();
-        Ok(Self(strings.join(" ") + "*"))
+        let (mut phrases, mut rest) = (Vec::new(), words.as_slice());
+        while let Some(first) = rest.first() {
+            let closing = rest.iter().position(|word| word.ends_with(QUOTES)).filter(|_| first.starts_with(QUOTES));
+            let (phrase, after) = rest.split_at(closing.unwrap_or(0) + 1);
+            phrases.push(Phrase::new(&phrase.join(" "), closing.is_none() && after.is_empty()));
+            rest = after;
+        }
+        let place = |millis| Timestamp::from_millis(millis).min(Timestamp::MAX).0.cast_signed();
+        let places =
+            (query.since_ms.map_or(i64::MIN, place), query.until_ms.map_or(i64::MAX, |until| place(until) - 1));
+        Ok(Self { phrases, rooms: query.rooms.clone(), author: query.author.clone(), places })
     }
 
-    /// Returns the query, as FTS5 reads it.
-    pub(super) fn as_str(&self) -> &str {
-        &self.0
+    #[cfg(test)]
+    pub(crate) fn parse(words: &str) -> Result<Self, SearchError> {
+        Self::new(&Query::new(words))
+    }
+
+    pub(super) fn has_prefix(&self) -> bool {
+        self.phrases.iter().any(|phrase| phrase.is_prefix)
+    }
+
+    /// Returns the phrases in the syntax of FTS5.
+    pub(super) fn terms(&self, with_prefixes: bool) -> impl Iterator<Item = String> {
+        self.phrases.iter().filter_map(move |Phrase { tokens, is_prefix }| {
+            let open = *is_prefix && with_prefixes;
+            let tokens = tokens.get(..tokens.len() - usize::from(*is_prefix && !open))?;
+            (!tokens.is_empty()).then(|| format!("\"{}\"{}", tokens.join(" "), if open { "*" } else { "" }))
+        })
+    }
+
+    /// Whether a [`document`](super::tokens::document) has all phrases.
+    pub(super) fn matches(&self, document: &str) -> bool {
+        let padded = format!("{document} ");
+        self.phrases.iter().all(|Phrase { tokens, is_prefix }| {
+            padded.contains(&format!(" {}{}", tokens.join(" "), if *is_prefix { "" } else { " " }))
+        })
+    }
+}
+
+impl Phrase {
+    fn new(text: &str, may_go_on: bool) -> Self {
+        let mut tokens = tokens(text);
+        let is_prefix = match tokens.as_slice() {
+            // In the message, more letters may follow.
+            [.., (Kind::Pair, _), _] => {
+                tokens.pop();
+                false
+            }
+            [.., (Kind::LastLetter, _)] => true,
+            [.., (Kind::Word, _)] => may_go_on,
+            _ => false,
+        };
+        Self { tokens: tokens.into_iter().map(|(_, token)| token).collect(), is_prefix }
     }
 }
 
@@ -45,18 +103,19 @@ mod tests {
     #[test]
     fn words_become_strings() {
         for (words, expect) in [
-            ("hello", "\"hello\"*"),
-            (" two\twords\n", "\"two\" \"words\"*"),
-            ("say \"hi\" - AND", "\"say\" \"\"\"hi\"\"\" \"AND\"*"),
-            ("nul\0byte ?!", "\"nul\" \"byte\"*"),
+            ("hello", r#""hello"*"#),
+            (" two\twords\n", r#""two" "words"*"#),
+            (r#"say "hi there" - AND"#, r#""say" "hi there" "and"*"#),
+            ("nul\0byte ?!", r#""nul" "byte"*"#),
+            ("東京都 京 C++", r#""東京 京都" "京"* "c + +""#),
         ] {
-            assert_eq!(Question::parse(words).unwrap().as_str(), expect);
+            assert_eq!(Question::parse(words).unwrap().terms(true).collect::<Vec<_>>().join(" "), expect);
         }
     }
 
     #[test]
     fn what_has_no_words_is_refused() {
-        for words in ["", " \t", "\"*\"", "👍", "\0"] {
+        for words in ["", " \t", "\"*\"", "\u{200d}", "\0"] {
             assert_eq!(Question::parse(words), Err(SearchError::Empty), "{words:?}");
         }
         assert_eq!(Question::parse(&"word ".repeat(33)), Err(SearchError::TooMany { max: 32 }));

@@ -1,4 +1,4 @@
-//! The indexer's work: it compares tallies, walks rooms with missing messages, and searches for words.
+//! The indexer's work: it compares tallies, and walks rooms with missing messages.
 
 use std::collections::{BTreeMap, BTreeSet, btree_map::Entry};
 
@@ -8,6 +8,7 @@ use thiserror::Error;
 
 use super::{
     Found,
+    find::find,
     history::History,
     index::{Index, Tally},
     words::Question,
@@ -19,11 +20,8 @@ use crate::{
 
 /// How many bytes of messages are taken in at once. A single message may be larger.
 const MAX_STEP_BYTES: usize = 512 << 10;
-/// How many entries are looked up in the history at once.
-const ROUND: usize = if cfg!(test) { 3 } else { 256 };
-/// After this many messages of a damaged room that could not be read, a search leaves the rest of the room out. There may
-/// be hundreds of thousands.
-const MAX_UNREAD: usize = 32;
+/// How many messages are taken in within some milliseconds.
+const FEW: u64 = 1000;
 
 /// Why the index cannot be used as it is.
 #[derive(Debug, Error)]
@@ -163,6 +161,12 @@ impl Work {
         self.rooms.values().any(|room| room.walk.is_some())
     }
 
+    /// Whether something is missing, but so little that it takes milliseconds.
+    pub(super) fn is_nearly_complete(&self) -> bool {
+        let missing = self.rooms.values().map(|room| room.held.saturating_sub(room.taken_in.count));
+        self.is_walking() && missing.sum::<u64>() <= FEW
+    }
+
     /// Does one step of catching up, in the room with the newest messages that have yet to be checked.
     pub(super) fn step(&mut self, history: &History) -> Result<(), Trouble> {
         let at = |room: &Room| room.walk.as_ref().map(Walk::at);
@@ -200,28 +204,7 @@ impl Work {
 
     /// Finds the newest lines that match.
     pub(super) fn find(&mut self, history: &History, question: &Question, limit: usize) -> Result<Found, Trouble> {
-        let (mut hits, mut unread) = (Vec::new(), BTreeMap::<RoomNo, usize>::new());
-        let mut from = Some(i64::MAX);
-        while let Some(place) = from
-            && hits.len() < limit
-        {
-            let round = (limit - hits.len()).min(ROUND);
-            let entries = self.index.find(question, place, round)?;
-            // Continue below the last entry, if there may be more.
-            from = entries.get(round - 1).and_then(|last| last.place.checked_sub(1));
-            for entry in entries {
-                let missed = unread.entry(entry.room).or_default();
-                if *missed == MAX_UNREAD {
-                    continue;
-                }
-                // Entries whose messages are no longer in the history are left out.
-                let hit = history.hit(entry.room, entry.key)?;
-                *missed += usize::from(hit.is_none() && history.is_in_doubt(entry.room));
-                hits.extend(hit);
-            }
-        }
-        hits.sort_by_key(|hit| std::cmp::Reverse(hit.message.key));
-
+        let hits = find(&self.index, history, question, limit)?;
         self.measure_again(history)?;
         let (done, of) = self.rooms.values().fold((0, 0), |(done, of), room| {
             let taken_in = room.taken_in.count;

@@ -12,6 +12,7 @@ mod rolled_back;
 mod search;
 mod search_damage;
 mod search_faults;
+mod search_scripts;
 mod shown;
 
 use std::sync::Arc;

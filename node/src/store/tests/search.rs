@@ -200,9 +200,11 @@ async fn while_the_index_is_not_complete_it_says_so() {
     store.close().await;
 }
 
-/// Splits ASCII text into words like FTS5 does: letters and digits.
+/// Splits ASCII text into words of letters and digits, and single symbols.
 fn words_of(text: &str) -> Vec<String> {
-    let words = text.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
+    let is_symbol = |c: char| "#$+<=>|~".contains(c);
+    let spaced: String = text.chars().map(|c| if is_symbol(c) { format!(" {c} ") } else { c.into() }).collect();
+    let words = spaced.split(|c: char| !c.is_ascii_alphanumeric() && !is_symbol(c)).filter(|word| !word.is_empty());
     words.map(str::to_ascii_lowercase).collect()
 }
 
@@ -233,7 +235,8 @@ proptest! {
     #[test]
     fn it_is_as_reading_all_lines(
         said in prop::collection::vec(line(), 1..40),
-        asked in prop::collection::vec(line(), 1..20),
+        // Without opening quotes, which begin a phrase.
+        asked in prop::collection::vec(line().prop_map(|line| format!(" {line}").replace(" \"", " '")), 1..20),
         anything in prop::collection::vec(any::<String>(), 1..20),
     ) {
         let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();

@@ -1,0 +1,48 @@
+//! Indexes real chat lines, and some in Chinese and Thai, and times queries of every kind.
+
+use std::{
+    path::Path,
+    time::{Duration, Instant},
+};
+
+use anyhow::{Context, Result};
+use distchat_node::{Node, Query};
+use distchat_tests::transcript;
+use futures::{StreamExt, TryStreamExt};
+
+/// Every twentieth line is one of these.
+const UNSPACED: [&str; 2] = ["我们明天在北京开会，请大家准时到", "พรุ่งนี้ไปกินข้าวกันไหม"];
+const QUERIES: [&str; 12] =
+    ["the", "t", "ubuntu", "sudo apt", "xylophone", "the z", "\"the to\"", "C++", "北京", "会", "京北", "ข้าว"];
+
+pub(crate) async fn run(scratch: &Path, count: usize) -> Result<()> {
+    let node = Node::builder().data_dir(scratch).nick("ana").offline(true).start().await?;
+    let room = node.open_room(&"general".parse()?).await?;
+    let english = transcript::texts().iter().cycle();
+    let lines = english.zip(0..count).map(|(line, number)| UNSPACED.get(number % 40).unwrap_or(line));
+    let posts = futures::stream::iter(lines).map(|line| room.broadcast(line));
+    posts.buffered(1024).try_for_each(async |_| Ok(())).await?;
+    while node.search("x", 0).await?.indexing.is_some() {
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    }
+    let mut filtered = Query::new("the");
+    (filtered.author, filtered.rooms) = (Some("ana".into()), vec![room.name().clone()]);
+    for query in QUERIES.map(Query::new).into_iter().chain([filtered]) {
+        let (mut times, mut hits) = (Vec::new(), 0);
+        for _ in 0..5 {
+            let start = Instant::now();
+            hits = node.find(&query, 50).await?.hits.len();
+            times.push(start.elapsed());
+        }
+        times.sort();
+        let filters = if query.has_filter() { ", by room and author" } else { "" };
+        println!("  {}{filters}: {hits} found in {:.1?}", query.words, times[2]);
+    }
+    let index = node.directory().context("no directory")?.join("search.sqlite3");
+    node.shutdown().await;
+    println!(
+        "  the index has {} bytes for each line",
+        tokio::task::spawn_blocking(|| std::fs::metadata(index)).await??.len() / count as u64
+    );
+    Ok(())
+}

@@ -1,0 +1,69 @@
+//! Comparing text as people do, in every script.
+
+use icu_properties::props::{
+    BinaryProperty, CanonicalCombiningClass, DefaultIgnorableCodePoint, EnumeratedProperty, LineBreak, Script,
+};
+use unicode_normalization::UnicodeNormalization;
+use unicode_properties::{GeneralCategory, UnicodeGeneralCategory};
+use unicode_security::confusable_detection::skeleton;
+
+/// Whether a word may begin or end at this letter without a space: in Chinese, Japanese, Thai and similar scripts, and in
+/// Korean, which attaches particles to its words.
+pub fn is_unspaced(letter: char) -> bool {
+    use LineBreak as L;
+    !letter.is_ascii()
+        && matches!(
+            L::for_char(letter),
+            L::Ideographic
+                | L::ConditionalJapaneseStarter
+                | L::Nonstarter
+                | L::ComplexContext
+                | L::H2
+                | L::H3
+                | L::JL
+                | L::JV
+                | L::JT
+                | L::Aksara
+                | L::AksaraStart
+        )
+}
+
+/// Whether a character has no shape of its own, such as a joiner or a direction mark.
+pub(crate) fn is_ignorable(c: char) -> bool {
+    !c.is_ascii() && DefaultIgnorableCodePoint::for_char(c)
+}
+
+/// Returns the text without differences of case, width and accents.
+pub(crate) fn fold(text: &str) -> String {
+    if text.is_ascii() {
+        return text.to_ascii_lowercase();
+    }
+    let letters = text.nfkd().filter(|c| !is_ignorable(*c) && !is_accent(*c));
+    // The way through upper case makes `ß` and `ss` equal, and `ς` and `σ`.
+    let letters = letters.flat_map(char::to_lowercase).flat_map(char::to_uppercase).flat_map(char::to_lowercase);
+    let mut folded = String::with_capacity(text.len());
+    for letter in letters {
+        match without_stroke(letter) {
+            Some(base) => folded.push_str(&base),
+            None => folded.push(letter),
+        }
+    }
+    folded.nfc().collect()
+}
+
+/// Whether people leave this mark out when they type. The vowels of Indic scripts and the voicing of kana are spelling.
+fn is_accent(c: char) -> bool {
+    !c.is_ascii()
+        && matches!(c.general_category(), GeneralCategory::NonspacingMark | GeneralCategory::EnclosingMark)
+        && matches!(Script::for_char(c), Script::Inherited | Script::Arabic | Script::Hebrew | Script::Cyrillic)
+        && CanonicalCombiningClass::for_char(c) != CanonicalCombiningClass::KanaVoicing
+}
+
+/// Returns the ASCII form of a Latin letter such as `ł`, `ø` or `æ`. Only the data on confusables decomposes these.
+fn without_stroke(letter: char) -> Option<String> {
+    if letter.is_ascii() || Script::for_char(letter) != Script::Latin {
+        return None;
+    }
+    let base: String = skeleton(letter.encode_utf8(&mut [0; 4])).filter(|c| !is_accent(*c)).collect();
+    base.bytes().all(|byte| byte.is_ascii_lowercase()).then_some(base)
+}

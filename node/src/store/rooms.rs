@@ -1,0 +1,70 @@
+//! Whole rooms: counting their lines, and deleting them.
+
+use distchat_crdt::{AuthorId, RoomName};
+use rusqlite::{Connection, OptionalExtension, Transaction, TransactionBehavior};
+
+use super::{RoomNo, Store, error::StoreError};
+
+/// The tables with rows of a room. `message` is last, so that its triggers find nothing to do.
+const TABLES: [&str; 9] =
+    ["sums", "key_page", "author", "author_page", "head", "claim", "withheld", "set_aside", "message"];
+
+/// Nicks, reactions and topics have indexes, so subtracting them spares reading all messages.
+const LINES: &str = "WITH chosen AS (SELECT no FROM room WHERE ?1 IS NULL OR name = ?1)
+    SELECT name, author, sum(count) FROM (
+        SELECT room, author, count FROM author WHERE room IN chosen
+        UNION ALL SELECT room, substr(bytes, 39, 32), -1 FROM message INDEXED BY message_nick WHERE room IN chosen AND kind = 1
+        UNION ALL SELECT room, substr(bytes, 39, 32), -1 FROM message INDEXED BY message_reaction WHERE room IN chosen AND kind = 4
+        UNION ALL SELECT room, substr(bytes, 39, 32), -1 FROM message INDEXED BY message_topic WHERE room IN chosen AND kind = 5
+    ) JOIN room ON no = room GROUP BY no, author";
+
+impl Store {
+    /// Returns how many lines each author has written in a room, or in each room.
+    pub(crate) async fn line_counts(
+        &self,
+        room: Option<RoomName>,
+    ) -> Result<Vec<(RoomName, AuthorId, u64)>, StoreError> {
+        self.on_reader(move |conn| {
+            let mut statement = conn.prepare_cached(LINES)?;
+            let (mut rows, mut counts) = (statement.query([room.as_ref().map(RoomName::as_str)])?, Vec::new());
+            while let Some(row) = rows.next()? {
+                if let Ok(name) = RoomName::parse(row.get_ref(0)?.as_str().unwrap_or_default()) {
+                    counts.push((name, AuthorId(row.get(1)?), row.get::<_, i64>(2)?.try_into().unwrap_or(0)));
+                }
+            }
+            Ok(counts)
+        })
+        .await
+    }
+
+    /// Deletes a room, which must not be open, and frees its space. Returns whether there was such a room.
+    pub(crate) async fn forget(&self, name: RoomName) -> Result<bool, StoreError> {
+        let Some(room) = self.on_writer(move |conn| delete(conn, &name)).await? else { return Ok(false) };
+        // The next new room may get this number.
+        self.reload(room).await?;
+        self.doubts().settle(room);
+        self.0.search.reset().await;
+        if let Err(error) = self.on_writer_once(shrink).await {
+            tracing::warn!(%error, "the room is deleted, but the history's file keeps its size; new messages reuse the space");
+        }
+        Ok(true)
+    }
+}
+
+fn delete(conn: &Connection, name: &RoomName) -> Result<Option<RoomNo>, StoreError> {
+    let tx = Transaction::new_unchecked(conn, TransactionBehavior::Immediate)?;
+    let room = tx.query_row("DELETE FROM room WHERE name = ? RETURNING no", [name.as_str()], |row| row.get(0));
+    let Some(room) = room.optional()?.map(RoomNo) else { return Ok(None) };
+    for table in TABLES {
+        tx.execute(&format!("DELETE FROM {table} WHERE room = ?"), [room.0])?;
+    }
+    tx.commit()?;
+    Ok(Some(room))
+}
+
+fn shrink(conn: &Connection) -> Result<(), StoreError> {
+    // The copy that `VACUUM` makes may not fit into memory.
+    let shrunk = conn.execute_batch("PRAGMA temp_store = FILE; VACUUM; PRAGMA wal_checkpoint(TRUNCATE);");
+    conn.execute_batch("PRAGMA temp_store = MEMORY")?;
+    Ok(shrunk?)
+}

@@ -1,0 +1,80 @@
+//! Finds the newest lines that match a query.
+//!
+//! For a prefix, FTS5 first merges all lines that have it, which takes long if it is common. But then it is also among the
+//! newest lines. So these are read first, for as long as enough of them match.
+
+use std::collections::BTreeMap;
+
+use super::{
+    history::{History, StoredHit},
+    index::{Entry, Index},
+    tokens,
+    words::Question,
+    work::Trouble,
+};
+use crate::store::RoomNo;
+
+/// How many entries are looked up in the history at once.
+const ROUND: usize = if cfg!(test) { 3 } else { 256 };
+/// Reading lines goes on while at least one in so many matches.
+const SPARSE: usize = if cfg!(test) { 2 } else { 40 };
+/// After this many messages of a damaged room that could not be read, a search leaves the rest of the room out. There may
+/// be hundreds of thousands.
+const MAX_UNREAD: usize = 32;
+
+/// Returns the hits, the newest first.
+pub(super) fn find(
+    index: &Index,
+    history: &History,
+    question: &Question,
+    limit: usize,
+) -> Result<Vec<StoredHit>, Trouble> {
+    let Some(filters) = filters(history, question)? else { return Ok(Vec::new()) };
+    let (mut hits, mut unread) = (Vec::new(), BTreeMap::<RoomNo, usize>::new());
+    let (mut scans, mut scanned) = (question.has_prefix(), 0);
+    let (first, mut from) = (question.places.0, Some(question.places.1));
+    while let Some(place) = from
+        && hits.len() < limit
+    {
+        scans &= scanned <= SPARSE * hits.len();
+        let round = if scans { ROUND } else { (limit - hits.len()).min(ROUND) };
+        let terms: Vec<String> = question.terms(!scans).chain(filters.iter().cloned()).collect();
+        let entries = index.find(&terms.join(" AND "), (first, place), round)?;
+        // Continue below the last entry, if there may be more.
+        from = entries.get(round - 1).and_then(|last| last.place.checked_sub(1));
+        scanned += round;
+        for entry in entries {
+            let missed = unread.entry(entry.room).or_default();
+            if hits.len() == limit || *missed == MAX_UNREAD || (scans && differs(history, question, entry)?) {
+                continue;
+            }
+            // Entries whose messages are no longer in the history are left out.
+            let hit = history.hit(entry.room, entry.key)?;
+            *missed += usize::from(hit.is_none() && history.is_in_doubt(entry.room));
+            hits.extend(hit);
+        }
+    }
+    hits.sort_by_key(|hit| std::cmp::Reverse(hit.message.key));
+    Ok(hits)
+}
+
+/// Whether the message can be read, and does not match.
+fn differs(history: &History, question: &Question, entry: Entry) -> Result<bool, Trouble> {
+    let read = history.texts(entry.room, vec![entry.key], 0)?.unwrap_or_default();
+    Ok(read.first().is_some_and(|(_, document)| !document.as_ref().is_some_and(|document| question.matches(document))))
+}
+
+/// Returns the filters by room and author in the syntax of FTS5, or `None` if no message can pass them.
+fn filters(history: &History, question: &Question) -> Result<Option<Vec<String>>, Trouble> {
+    let mut filters: Vec<Vec<String>> = Vec::new();
+    if !question.rooms.is_empty() {
+        let rooms = history.rooms()?.into_iter();
+        let rooms = rooms.filter(|(_, name)| question.rooms.iter().any(|room| room.as_str() == name));
+        filters.push(rooms.map(|(number, _)| tokens::of_room(number)).collect());
+    }
+    if let Some(who) = &question.author {
+        filters.push(history.authors(who)?.iter().map(tokens::of_author).collect());
+    }
+    let any_of = |tokens: &Vec<String>| (!tokens.is_empty()).then(|| format!("(\"{}\")", tokens.join("\" OR \"")));
+    Ok(filters.iter().map(any_of).collect())
+}
