@@ -3,8 +3,6 @@
 //! A new option needs only a field in [`Args`]. `settings` then reads it from the environment and the file as well, and
 //! `distchat config` shows it with its help text.
 
-mod help;
-
 use std::ffi::OsString;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -17,6 +15,7 @@ use distchat_node::{Multiaddr, RoomName};
 use tracing_subscriber::EnvFilter;
 
 use super::commands::Verb;
+use super::help;
 use crate::client::address;
 use crate::client::rpc::Client;
 use crate::client::session;
@@ -34,13 +33,7 @@ const EVERYWHERE: &str = "Options for the chat and all commands";
 ///
 /// Nodes find each other, connect directly, and keep the whole history of the rooms they are in.
 #[derive(Clone, Debug, Parser)]
-#[command(
-    name = "distchat",
-    version,
-    max_term_width = 100,
-    args_conflicts_with_subcommands = false,
-    disable_help_subcommand = true
-)]
+#[command(name = "distchat", version, max_term_width = 100, args_conflicts_with_subcommands = false)]
 pub(crate) struct Args {
     /// What to do instead of chatting.
     #[command(subcommand)]
@@ -59,12 +52,16 @@ pub(crate) struct Args {
     #[arg(skip)]
     pub(crate) rooms_are_given: bool,
 
+    /// Whether the rooms were given on the command line.
+    #[arg(skip)]
+    pub(crate) rooms_are_typed: bool,
+
     /// Profile to use; each has its own key and history
     #[arg(long, value_name = "PROFILE", default_value = "default", value_parser = profile)]
     pub(crate) name: String,
 
     /// The name shown beside your messages
-    #[arg(long, value_name = "NICK")]
+    #[arg(long, value_name = "NICK", value_parser = nick)]
     pub(crate) nick: Option<String>,
 
     /// Whether the nick was given for this run. One in the file is only the name that a node starts with.
@@ -94,6 +91,10 @@ pub(crate) struct Args {
     /// Print one JSON object per line on stdout
     #[arg(long)]
     pub(crate) json: bool,
+
+    /// With --json, also print reactions, topics and changes of name
+    #[arg(long)]
+    pub(crate) all_events: bool,
 
     /// Keep running after the end of input, until SIGINT or SIGTERM
     #[arg(long)]
@@ -177,7 +178,6 @@ pub(crate) fn check_room(typed: &ArgMatches) -> Result<(), Refusal> {
         Some((room, (name, command))) if matches!(command.try_contains_id("target"), Ok(true)) => {
             format!("the room comes first, without --room: distchat {name} {room} ...")
         }
-        Some((_, ("search", _))) => "`search` looks in all rooms, so it takes no --room".to_owned(),
         _ => return Ok(()),
     };
     Err(Refusal::Wrong(why))
@@ -221,6 +221,10 @@ fn profile(text: &str) -> Result<String, String> {
         None if text == "." || text == ".." => Err("a profile name cannot be `.` or `..`".to_owned()),
         None => Ok(text.to_owned()),
     }
+}
+
+fn nick(text: &str) -> Result<String, String> {
+    distchat_node::check_nick(text).map(|_| text.to_owned()).map_err(|error| error.to_string())
 }
 
 pub(crate) fn seconds(text: &str) -> Result<Duration, String> {

@@ -4,6 +4,8 @@
 
 pub(crate) mod args;
 mod commands;
+mod help;
+mod home;
 mod settings;
 
 use std::convert::Infallible;
@@ -20,7 +22,7 @@ use crate::client::rpc::{Client, Events, Face, Told};
 use crate::lines::Session;
 use crate::process::diagnostics::Diagnostics;
 use crate::process::exit::{Failure, UNEXPECTED, USAGE};
-use crate::process::input::Stdin;
+use crate::process::input::{ENDLESS, Stdin};
 use crate::process::signals::Signals;
 use crate::tui;
 
@@ -67,7 +69,10 @@ pub(crate) fn main() -> ExitCode {
         }
         None => {}
     }
-    let args = settings.args;
+    let mut args = settings.args;
+    if let Some(notice) = home::expand_all(&mut args) {
+        let _ = writeln!(std::io::stderr(), "* {}", crate::process::escape::visible(&notice));
+    }
     let mut builder = tokio::runtime::Builder::new_multi_thread();
     if Mode::of(&args) == Mode::Terminal {
         // The chat itself runs on this thread, the node on those of the runtime.
@@ -149,7 +154,10 @@ async fn start(
                     };
                     Box::pin(tui::run(client, &options, signals, logs)).await
                 }
-                Mode::Json => Box::pin(serve(client, args, View::Json, signals, diagnostics)).await,
+                Mode::Json => {
+                    Box::pin(serve(client, args, View::Json { all_events: args.all_events }, signals, diagnostics))
+                        .await
+                }
                 Mode::Lines => Box::pin(serve(client, args, View::text(), signals, diagnostics)).await,
             };
         }
@@ -197,7 +205,7 @@ async fn serve(
         }
     };
     let Some(verb) = args.verb.clone() else {
-        let stdin = match Stdin::start() {
+        let stdin = match Stdin::start(ENDLESS) {
             Ok(stdin) => stdin,
             Err(error) => {
                 client.shutdown().await;

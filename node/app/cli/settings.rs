@@ -25,6 +25,7 @@ use clap::{Arg, ArgAction, Command};
 
 use self::file::Place;
 use super::args::{self, Args, Refusal};
+use super::home;
 
 pub(crate) use self::file::read;
 
@@ -85,7 +86,9 @@ pub(crate) fn load(
     args::check_room(&flags)?;
     let command = args::command();
     let named = flags.get_one::<PathBuf>(CONFIG).cloned().or_else(|| in_env(env, CONFIG).map(|(_, path)| path.into()));
-    let (file, entries) = file::find(named, env, read).map_err(Refusal::Wrong)?;
+    let (file, entries) =
+        file::find(named.map(|path| home::expand(&path).filter(|_| !path.exists()).unwrap_or(path)), env, read)
+            .map_err(Refusal::Wrong)?;
     check::file(&command, file.path.as_deref(), &entries).map_err(Refusal::Wrong)?;
 
     let mut sources = HashMap::new();
@@ -132,7 +135,8 @@ pub(crate) fn load(
     let options = options(&command).map(setting).collect();
     let nick_is_new = matches!(sources.get("nick"), Some(Source::Flag | Source::Environment(_)));
     let rooms_are_given = sources.contains_key("room");
-    Ok(Settings { args: Args { nick_is_new, rooms_are_given, ..args::of(&matches)? }, file, options })
+    let rooms_are_typed = sources.get("room") == Some(&Source::Flag);
+    Ok(Settings { args: Args { nick_is_new, rooms_are_given, rooms_are_typed, ..args::of(&matches)? }, file, options })
 }
 
 /// Returns the options that can be given in every way, with their names.

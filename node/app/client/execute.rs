@@ -7,6 +7,7 @@ use distchat_node::{Message, Multiaddr, Post, RoomInfo, RoomName};
 use super::report::Report;
 use super::rpc::{Client, Problem, Room};
 use super::slash::Command;
+use super::{counts, search};
 
 /// What a command starts from.
 pub(crate) struct Context {
@@ -15,6 +16,8 @@ pub(crate) struct Context {
     pub(crate) current: Option<RoomName>,
     /// The nick chosen since the start. Rooms that are opened later use it, too.
     pub(crate) nick: Option<String>,
+    /// Whether people read the result, or a program.
+    pub(crate) for_people: bool,
 }
 
 /// The result of a command.
@@ -50,6 +53,9 @@ pub(crate) async fn execute(context: Context, command: Command) -> Outcome {
     if let Err(problem) = try_to(&context, command, &mut outcome).await {
         outcome.reports.push(problem.into());
     }
+    for report in outcome.reports.iter_mut().filter(|_| context.for_people) {
+        counts::count_lines(&context.node, report).await;
+    }
     outcome
 }
 
@@ -57,14 +63,17 @@ async fn try_to(context: &Context, command: Command, outcome: &mut Outcome) -> R
     let reports = &mut outcome.reports;
     match command {
         Command::Join(name) => join(context, name, outcome).await?,
-        Command::Leave => {
-            let name = context.current.clone().ok_or_else(no_room)?;
+        Command::Leave(named) => {
+            let name = named.or_else(|| context.current.clone()).ok_or_else(no_room)?;
+            let is_current = context.current.as_ref() == Some(&name);
             match context.node.leave_room(&name).await {
                 // Another program has left it, or it has not been opened yet.
-                Err(problem) if problem.code == "room-not-open" => {}
+                Err(problem) if problem.code == "room-not-open" && is_current => {}
                 left => left?,
             }
-            outcome.current = context.node.rooms().pop().map(|room| room.name);
+            if is_current {
+                outcome.current = context.node.rooms().pop().map(|room| room.name);
+            }
             outcome.closed = Some(name);
         }
         Command::Post(mut post) => {
@@ -82,10 +91,7 @@ async fn try_to(context: &Context, command: Command, outcome: &mut Outcome) -> R
                 None => format!("{} has no topic; /topic TEXT sets one", room.name()),
             }));
         }
-        Command::Search(words) => {
-            let found = context.node.search(&words, FOUND).await?;
-            reports.push(Report::Found(found));
-        }
+        Command::Search(words) => reports.push(Report::Found(search::run(&context.node, &words).await?)),
         Command::Who => {
             let room = context.room(None)?;
             reports.push(Report::Members { room: room.name().clone(), members: room.members(MEMBERS).await? });
@@ -117,6 +123,7 @@ async fn try_to(context: &Context, command: Command, outcome: &mut Outcome) -> R
         Command::Crash(name) => context.room(name.as_ref())?.crash().await?,
         Command::Restart(name) => context.room(name.as_ref())?.restart().await?,
         Command::Help => reports.push(Report::Help),
+        Command::Explain(text) => reports.push(Report::Notice(text)),
         Command::Quit => outcome.quit = true,
     }
     Ok(())
@@ -210,8 +217,6 @@ pub(crate) async fn peers(node: &Client) -> Report {
     Report::Peers { peers, nicks, listen: node.listeners() }
 }
 
-/// How many messages are found at most.
-const FOUND: usize = 200;
 /// How many members are listed at most.
 const MEMBERS: usize = 1_000;
 /// In how many rooms the name of a peer is looked for. There may be thousands, and each has to be loaded for that.
@@ -265,7 +270,7 @@ mod tests {
             let _ = node.room(&failed).unwrap().crash().await;
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
-        let context = || Context { node: node.clone(), current: Some(first.clone()), nick: None };
+        let context = || Context { node: node.clone(), current: Some(first.clone()), nick: None, for_people: true };
         let outcome = execute(context(), Command::Nick("ann".to_owned())).await;
         assert_eq!(outcome.nick.as_deref(), Some("ann"));
         let problems = outcome.reports.iter().filter_map(|report| match report {

@@ -8,7 +8,7 @@ impl From<Problem> for Failure {
         let code = match problem.code.as_ref() {
             "too-long" | "empty" | "bad-nick" | "no-words" | "too-many-words" => USAGE,
             "attach" => IN_USE,
-            "unknown-address" => NOTHING,
+            "unknown-address" | "no-such-room" => NOTHING,
             _ => UNEXPECTED,
         };
         Self { message: problem.message, code }

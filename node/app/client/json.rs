@@ -1,6 +1,8 @@
 //! Formats reports as JSON for programs, one object a line.
 
-use distchat_node::{Counters, Event, Form, Imported, Message, Remembered, RoomInfo, RoomName};
+use distchat_node::{
+    Counters, Event, Form, Imported, Key, Message, Reaction, Remembered, RoomInfo, RoomName, RoomTopic,
+};
 use serde::Serialize;
 
 use super::clock;
@@ -43,6 +45,26 @@ enum Object<'a> {
         author: String,
         /// The id of the newest message written here that this author has on disk.
         through: String,
+    },
+    Nick {
+        room: &'a str,
+        author: String,
+        time: String,
+        nick: &'a str,
+    },
+    Reaction {
+        room: &'a str,
+        author: String,
+        time: String,
+        /// The id of the message reacted to.
+        to: String,
+        emoji: &'a str,
+    },
+    Topic {
+        room: &'a str,
+        author: String,
+        time: String,
+        text: &'a str,
     },
     Said(MessageObject<'a>),
     OnDisks {
@@ -336,11 +358,33 @@ pub(crate) fn render(report: &Report) -> Vec<Line> {
     vec![line(&object)]
 }
 
+/// Formats an event that only `--all-events` prints. Returns `None` for all other reports.
+pub(crate) fn optional(report: &Report) -> Option<Line> {
+    let Report::Event(event) = report else { return None };
+    let time = |key: &Key| clock::rfc3339(key.time.millis());
+    Some(line(&match event {
+        Event::Named { room, author, from, nick } => {
+            Object::Nick { room: room.as_str(), author: author.to_string(), time: time(from), nick }
+        }
+        Event::Reacted { room, reaction: Reaction { key, author, to, emoji } } => Object::Reaction {
+            room: room.as_str(),
+            author: author.to_string(),
+            time: time(key),
+            to: to.id.to_string(),
+            emoji,
+        },
+        Event::Topic { room, topic: RoomTopic { key, author, text } } => {
+            Object::Topic { room: room.as_str(), author: author.to_string(), time: time(key), text }
+        }
+        _ => return None,
+    }))
+}
+
 /// Formats an event. Returns `None` for events that programs are not told about.
 fn of_event(event: &Event) -> Option<Line> {
     let error = |code, message: &str| line(&Object::Error { code, message });
     Some(match event {
-        // No program needs more than texts so far.
+        // These are for programs that ask for them: see `optional`.
         Event::Named { .. } | Event::Reacted { .. } | Event::Topic { .. } => return None,
         Event::Room { room, messages, fingerprint, state: now } => line(&Object::Room {
             room: room.as_str(),

@@ -1,12 +1,17 @@
 //! What all front ends share: access to the node, slash commands, the outbox, and reports as text and JSON.
 
+pub(crate) mod counts;
+pub(crate) mod emoji;
 pub(crate) mod execute;
 mod exit;
 mod json;
+pub(crate) mod moment;
+pub(crate) mod nearby;
 pub(crate) mod outbox;
 pub(crate) mod printer;
 pub(crate) mod report;
 pub(crate) mod rpc;
+pub(crate) mod search;
 pub(crate) mod session;
 
 pub(crate) mod address;

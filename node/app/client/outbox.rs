@@ -5,13 +5,13 @@
 
 use std::collections::VecDeque;
 
-use distchat_node::{Message, Post, RoomError, RoomName};
+use distchat_node::{Message, Post, RoomName};
 use futures::future::BoxFuture;
 use futures::stream::FuturesOrdered;
 use futures::{FutureExt, StreamExt};
 
 use super::execute::{self, Context, Outcome};
-use super::rpc::{Client, Problem};
+use super::rpc::{Client, Problem, Room};
 use super::slash::Command;
 
 /// How many posts may be on their way to the disk, and how many more may wait. The room signs some while the disk takes others.
@@ -35,6 +35,8 @@ pub(crate) struct Outbox {
     node: Client,
     /// Whether a post opens its room if that is not open.
     opens_rooms: bool,
+    /// Whether people read the results of commands.
+    for_people: bool,
     /// The nick chosen since the start. Rooms that are opened later use it, too.
     nick: Option<String>,
     waiting: VecDeque<Turn>,
@@ -48,13 +50,27 @@ pub(crate) struct Outbox {
 impl Outbox {
     pub(crate) fn new(node: Client) -> Self {
         let (waiting, running) = Default::default();
-        Self { node, opens_rooms: false, nick: None, waiting, running, commands: 0, command_runs: false }
+        Self {
+            node,
+            opens_rooms: false,
+            for_people: true,
+            nick: None,
+            waiting,
+            running,
+            commands: 0,
+            command_runs: false,
+        }
     }
 
     /// Lets posts open their rooms. A node that was restarted has only those open that this program has opened, and a chat
     /// also shows those of other programs.
     pub(crate) fn opening_rooms(self) -> Self {
         Self { opens_rooms: true, ..self }
+    }
+
+    /// Sets whether people read the results of commands, or a program.
+    pub(crate) fn for_people(self, for_people: bool) -> Self {
+        Self { for_people, ..self }
     }
 
     /// Runs the opening of the first rooms like a command, before anything else.
@@ -115,7 +131,12 @@ impl Outbox {
             match self.waiting.pop_front_if(is_due) {
                 Some(Turn::Post { number, room, post }) => self.start_post(number, room, post),
                 Some(Turn::Command { from, command }) => {
-                    let context = Context { node: self.node.clone(), current: from.clone(), nick: self.nick.clone() };
+                    let context = Context {
+                        node: self.node.clone(),
+                        current: from.clone(),
+                        nick: self.nick.clone(),
+                        for_people: self.for_people,
+                    };
                     self.start_command(from, execute::execute(context, command));
                 }
                 None => return,
@@ -131,11 +152,10 @@ impl Outbox {
     fn start_post(&mut self, number: u64, room: RoomName, post: Post) {
         let (node, opens_rooms) = (self.node.clone(), self.opens_rooms);
         let posting = async move {
-            let open = match node.room(&room) {
-                Some(open) => Ok(open),
-                None if opens_rooms => Box::pin(node.open_room(&room)).await,
-                None => Err(RoomError::Left(room.clone()).into()),
-            };
+            // Only the node knows for certain whether the room is open.
+            let must_open = opens_rooms && node.room(&room).is_none();
+            let open =
+                if must_open { Box::pin(node.open_room(&room)).await } else { Ok(Room::new(node, room.clone())) };
             let result = match open {
                 Ok(open) => open.post(post.clone()).await,
                 Err(problem) => Err(problem),

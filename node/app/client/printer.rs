@@ -9,7 +9,7 @@ use crate::process::output::Output;
 
 /// How reports are formatted.
 pub(crate) enum View {
-    Json,
+    Json { all_events: bool },
     Text(Box<TextView>),
 }
 
@@ -42,7 +42,10 @@ impl Printer {
     /// Tells the user something.
     pub(crate) fn say(&mut self, report: &Report) {
         let lines = match &mut self.view {
-            View::Json => json::render(report),
+            View::Json { all_events } => {
+                let optional = all_events.then(|| json::optional(report)).flatten();
+                optional.map_or_else(|| json::render(report), |line| vec![line])
+            }
             View::Text(view) => view.render(report),
         };
         self.push(lines);

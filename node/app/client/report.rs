@@ -13,6 +13,7 @@ use distchat_node::{
 
 use super::clock;
 use super::rpc::{Judged, Problem, Wrong};
+use crate::process::escape::visible_start;
 
 /// Something to tell the user.
 #[derive(Clone, Debug)]
@@ -126,4 +127,13 @@ pub(crate) fn forked(room: &RoomName, author: &str) -> String {
 /// Returns the warning about events that came too fast.
 pub(crate) fn lagged(missed: u64) -> String {
     format!("{missed} events came too fast to be shown and were skipped; /history shows the messages")
+}
+
+/// Says what an author has done to the topic.
+pub(crate) fn topic(text: &str) -> String {
+    if text.is_empty() {
+        "removed the topic".to_owned()
+    } else {
+        format!("set the topic: {}", visible_start(text, 200))
+    }
 }

@@ -2,7 +2,7 @@
 
 use distchat_node::{Key, Multiaddr, Post, RoomName};
 
-use super::{address, rpc::Problem};
+use super::{address, emoji, rpc::Problem};
 
 /// How many messages `/history` shows by default.
 pub(crate) const HISTORY: usize = 50;
@@ -30,7 +30,9 @@ pub(crate) const COMMANDS: &[Slash] = &[
     slash("/join ROOM", "open a room, or switch to it if it is open", |arg| {
         room(arg.given("the name of a room")?).map(Command::Join)
     }),
-    slash("/leave", "leave the current room; its history is kept", |arg| arg.none(Command::Leave)),
+    slash("/leave [ROOM]", "leave a room; its history is kept", |arg| {
+        arg.optional().map(room).transpose().map(Command::Leave)
+    }),
     slash("/me ACTION", "say what you do: `/me waves` shows `* ana waves`", |arg| {
         Ok(Command::Post(Post::Action { text: arg.given("an action")?.into() }))
     }),
@@ -38,13 +40,13 @@ pub(crate) const COMMANDS: &[Slash] = &[
         Ok(Command::Post(Post::Reply { to: TARGET, text: arg.given("a text")?.into() }))
     }),
     slash("/react EMOJI", "react to a message; without EMOJI, undo the reaction", |arg| {
-        Ok(Command::Post(Post::Reaction { to: TARGET, emoji: arg.text.into() }))
+        Ok(Command::Post(Post::Reaction { to: TARGET, emoji: emoji::expand(arg.text) }))
     }),
     slash("/topic [TEXT]", "show or set the room's topic; `/topic -` removes it", |arg| {
         let set = |text: &str| Command::Post(Post::Topic { text: if text == "-" { "" } else { text }.into() });
         Ok(arg.optional().map_or(Command::Topic, set))
     }),
-    slash("/search WORDS", "find messages with all these words, in all rooms", |arg| {
+    slash("/search WORDS", "find messages; narrow by in: from: since: until:", |arg| {
         Ok(Command::Search(arg.given("words")?.into()))
     }),
     slash("/who", "list the members of the room, online or not", |arg| arg.none(Command::Who)),
@@ -79,13 +81,31 @@ pub(crate) const COMMANDS: &[Slash] = &[
     slash("/restart [ROOM]", "restart a room that has failed", |arg| {
         arg.optional().map(room).transpose().map(Command::Restart)
     }),
-    slash("/help", "this list", |arg| arg.none(Command::Help)),
+    slash("/help [COMMAND]", "this list, or what one command does", |arg| {
+        let Some(name) = arg.optional().map(|name| format!("/{}", name.trim_start_matches('/'))) else {
+            return Ok(Command::Help);
+        };
+        let slash = Slash::named(&name).ok_or_else(|| format!("there is no command {name}"))?;
+        Ok(Command::Explain(format!("{}: {}", slash.usage, slash.help)))
+    }),
     slash("/quit", "leave the chat", |arg| arg.none(Command::Quit)),
+];
+
+/// The names that people know from other chats.
+const ALIASES: &[(&str, &str)] = &[
+    ("/j", "/join"),
+    ("/part", "/leave"),
+    ("/close", "/leave"),
+    ("/exit", "/quit"),
+    ("/names", "/who"),
+    ("/ignore", "/mute"),
+    ("/?", "/help"),
 ];
 
 impl Slash {
     /// Returns the command with this name, which begins with its slash.
     pub(crate) fn named(name: &str) -> Option<&'static Self> {
+        let name = ALIASES.iter().find(|(alias, _)| alias.eq_ignore_ascii_case(name)).map_or(name, |(_, name)| name);
         COMMANDS.iter().find(|slash| slash.name().eq_ignore_ascii_case(name))
     }
 
@@ -139,7 +159,7 @@ pub(crate) enum Typed {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Command {
     Join(RoomName),
-    Leave,
+    Leave(Option<RoomName>),
     /// Something to write into the current room. If it is about a message, the front end sets its target.
     Post(Post),
     /// Show the topic.
@@ -160,17 +180,26 @@ pub(crate) enum Command {
     Crash(Option<RoomName>),
     Restart(Option<RoomName>),
     Help,
+    /// Show the help of one command.
+    Explain(String),
     Quit,
 }
 
-/// Parses a line. One that starts with a slash is a command; two slashes stand for a literal slash.
+/// Parses a line. One that starts with a slash is a command, unless it looks like a path or a comment.
 pub(crate) fn read(line: String) -> Typed {
-    match line.strip_prefix('/') {
-        None if line.is_empty() => Typed::Nothing,
-        None => Typed::Text(line),
-        Some(text) if text.starts_with('/') => Typed::Text(text.to_owned()),
-        Some(command) => parse(command).map_or_else(Typed::Wrong, Typed::Command),
+    let Some(rest) = line.strip_prefix('/') else {
+        return if line.is_empty() { Typed::Nothing } else { Typed::Text(line) };
+    };
+    if rest.starts_with('/') {
+        // Two slashes stand for one, except in `// comment`.
+        let is_comment = rest.trim_start_matches('/').starts_with(|c: char| c.is_whitespace() || c == '!');
+        return Typed::Text(if is_comment { line } else { rest.to_owned() });
     }
+    let word = rest.split(char::is_whitespace).next().unwrap_or_default();
+    if word.contains(|c: char| !c.is_ascii_alphabetic() && c != '?') || word.is_empty() && !rest.trim().is_empty() {
+        return Typed::Text(line);
+    }
+    parse(rest).map_or_else(Typed::Wrong, Typed::Command)
 }
 
 fn parse(text: &str) -> Result<Command, Problem> {
@@ -187,7 +216,9 @@ fn parse(text: &str) -> Result<Command, Problem> {
 /// Returns the line that a user types for a post.
 pub(crate) fn line(post: &Post) -> String {
     match post {
-        Post::Text { text } if text.starts_with('/') => format!("/{text}"),
+        Post::Text { text } if text.starts_with('/') && read(text.clone()) != Typed::Text(text.clone()) => {
+            format!("/{text}")
+        }
         Post::Text { text } => text.clone(),
         Post::Action { text } => format!("/me {text}"),
         Post::Reply { text, .. } => format!("/reply {text}"),
@@ -215,6 +246,13 @@ mod tests {
             (" /join x", text(" /join x")),
             ("//join x", text("/join x")),
             ("///", text("//")),
+            ("//usr/bin", text("/usr/bin")),
+            ("/usr/bin is full", text("/usr/bin is full")),
+            ("/swap.img", text("/swap.img")),
+            ("// comment", text("// comment")),
+            ("/// comment", text("/// comment")),
+            ("/* comment */", text("/* comment */")),
+            ("/ is full", text("/ is full")),
             ("/quit", Typed::Command(Command::Quit)),
         ] {
             assert_eq!(read(line.to_owned()), expect, "{line:?}");
@@ -226,7 +264,12 @@ mod tests {
         for (line, expect) in [
             ("join General", Command::Join(room("general"))),
             ("JOIN   general  ", Command::Join(room("general"))),
-            ("leave", Command::Leave),
+            ("j general", Command::Join(room("general"))),
+            ("leave", Command::Leave(None)),
+            ("part rust", Command::Leave(Some(room("rust")))),
+            ("exit", Command::Quit),
+            ("help join", Command::Explain("/join ROOM: open a room, or switch to it if it is open".into())),
+            ("react :+1:", Command::Post(Post::Reaction { to: TARGET, emoji: "👍".into() })),
             ("me waves  at all", Command::Post(Post::Action { text: "waves  at all".into() })),
             ("reply yes", Command::Post(Post::Reply { to: TARGET, text: "yes".into() })),
             ("react", Command::Post(Post::Reaction { to: TARGET, emoji: String::new() })),
@@ -270,7 +313,8 @@ mod tests {
             ("join", "usage", "usage: /join ROOM"),
             ("join a b", "usage", "space"),
             ("join a/b", "usage", "slash"),
-            ("leave x", "usage", "usage: /leave"),
+            ("leave a b", "usage", "usage: /leave"),
+            ("help jion", "usage", "no command /jion"),
             ("me", "usage", "usage: /me ACTION"),
             ("unmute", "usage", "usage: /unmute WHO"),
             ("connect", "usage", "usage: /connect ADDR"),

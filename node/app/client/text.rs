@@ -3,10 +3,10 @@
 use std::collections::{BTreeSet, HashMap};
 
 use distchat_node::{
-    AuthorId, Event, Form, Imported, Member, Message, PeerId, PeerInfo, RoomInfo, RoomName, RoomState,
+    AuthorId, Event, Form, Imported, Key, Member, Message, PeerId, PeerInfo, RoomInfo, RoomName, RoomState,
 };
 
-use super::clock::Clock;
+use super::clock::{self, Clock};
 use super::fold::{Future, Shown, name};
 use super::report::{self, Line, Report, Row};
 use super::slash::{COMMANDS, Slash};
@@ -69,7 +69,7 @@ impl TextView {
                 lines.extend(listen.iter().map(|address| notice(&format!("listening on {address}"))));
             }
             Report::Event(event) => self.event(event, &mut lines),
-            Report::Message { message, .. } => lines.push(self.dated(message)),
+            Report::Message { message, .. } => lines.push(Line::Data(self.dated(message))),
             Report::Catalogue { rooms } if rooms.is_empty() => lines.push(notice("there are no rooms")),
             Report::Catalogue { rooms } => lines.extend(rooms.iter().map(|row| Line::Data(self::row(row)))),
             Report::Imported { file, tally, rooms } => {
@@ -80,19 +80,19 @@ impl TextView {
                 }
                 if !tally.is_whole() {
                     let missing = tally.stated.map(|stated| stated.saturating_sub(tally.messages));
-                    let missing = missing.map_or_else(|| "the end".to_owned(), |missing| count(missing, "message"));
+                    let missing = missing.map_or_else(|| "the end".to_owned(), entries);
                     lines.push(notice(&format!("{file} is incomplete; missing: {missing}")));
                 }
             }
             Report::Exported { room, messages, file } => {
                 let to = file.as_ref().map(|file| format!(" to {file}")).unwrap_or_default();
-                lines.push(notice(&format!("{room}: {} written{to}", count(*messages, "message"))));
+                lines.push(notice(&format!("{room}: {} written{to}", entries(*messages))));
             }
             Report::Damaged { problems } => {
                 lines.extend(problems.iter().map(|wrong| error(&wrong.message)));
             }
             Report::Judged(judged) => {
-                let (fine, of) = (judged.fine, count(judged.messages, "message"));
+                let (fine, of) = (judged.fine, entries(judged.messages));
                 let (room, print) = (visible(judged.room.as_str()), judged.fingerprint.grouped());
                 lines.push(Line::Data(format!("{room}: {fine} of {of} valid, fingerprint {print}")));
                 lines.extend(judged.problems.iter().map(|wrong| error(&format!("{room}: {}", wrong.message))));
@@ -120,7 +120,7 @@ impl TextView {
                 lines.push(Line::Data(format!(
                     "{}: {}, {} missing, fingerprint {} ({full})",
                     visible(room.as_str()),
-                    count(info.messages, "message"),
+                    entries(info.messages),
                     info.missing,
                     grouped(&full),
                 )));
@@ -205,7 +205,7 @@ impl TextView {
 
     fn event(&mut self, event: &Event, lines: &mut Vec<Line>) {
         match event {
-            Event::Room { room, messages, state, .. } => self.room_event(room, *messages, state, lines),
+            Event::Room { room, state, .. } => self.room_event(room, state, lines),
             Event::Message { room, message } => {
                 self.remember(message.author, &message.nick);
                 if message.future && !message.own {
@@ -228,6 +228,15 @@ impl TextView {
                     lines.push(notice(&format!("{} disconnected", self.who(author))));
                 }
             }
+            Event::Named { author, from, nick, .. }
+                if is_recent(*from) && self.nicks.get(author).is_some_and(|known| known != nick) =>
+            {
+                lines.push(notice(&format!("{} is now {}", self.who(*author), name(nick))));
+                self.remember(*author, nick);
+            }
+            Event::Topic { room, topic } if is_recent(topic.key) => {
+                lines.push(notice(&format!("{room}: {} {}", self.who(topic.author), report::topic(&topic.text))));
+            }
             // A new name appears with the author's next message.
             Event::Named { .. }
             | Event::Reacted { .. }
@@ -236,7 +245,7 @@ impl TextView {
             | Event::Synced { received: 0, sent: 0, .. } => {}
             Event::Synced { room, peer_id, received, sent, .. } => {
                 let who = self.peers.get(peer_id).map_or_else(|| format!("peer {peer_id}"), |author| self.who(*author));
-                let text = format!("{room}: synced with {who}, {} received, {sent} sent", count(*received, "message"));
+                let text = format!("{room}: synced with {who}, {} received, {sent} sent", entries(*received));
                 lines.push(notice(&text));
             }
             Event::ClockOff { offset_ms } => {
@@ -249,16 +258,15 @@ impl TextView {
         }
     }
 
-    fn room_event(&mut self, room: &RoomName, messages: u64, state: &RoomState, lines: &mut Vec<Line>) {
-        let messages = count(messages, "message");
+    fn room_event(&mut self, room: &RoomName, state: &RoomState, lines: &mut Vec<Line>) {
         match state {
             RoomState::Open => {
                 let what = if self.rooms.insert(room.clone()) { "is open" } else { "is no longer paused" };
-                lines.push(notice(&format!("{room} {what}, {messages}")));
+                lines.push(notice(&format!("{room} {what}")));
             }
             RoomState::Restarted => {
                 self.rooms.insert(room.clone());
-                lines.push(notice(&format!("{room} was restarted, {messages}")));
+                lines.push(notice(&format!("{room} was restarted after a crash; nothing was lost")));
             }
             RoomState::Paused => {
                 lines.push(error(&format!("{room} is paused: it accepts no new messages, but can be read")));
@@ -299,10 +307,10 @@ impl TextView {
     }
 
     /// Formats a message with its date, for readers who have no other context.
-    fn dated(&self, message: &Message) -> Line {
+    pub(crate) fn dated(&self, message: &Message) -> String {
         let millis = message.time.millis();
         let (day, time) = (self.clock.date(millis), self.clock.time(millis));
-        Line::Data(format!("[{day} {time}] {}", who_what(message)))
+        format!("[{day} {time}] {}", who_what(message))
     }
 
     fn line(&self, room: &RoomName, message: &Message) -> Line {
@@ -335,6 +343,11 @@ impl TextView {
         let clock = peer.clock_offset_ms.map(|offset| format!(", clock {offset:+} ms")).unwrap_or_default();
         visible(&format!("{who} at {}, in {rooms}{clock}", peer.address)).into_owned()
     }
+}
+
+/// Whether a message was written in the last minute. A history that arrives has many changes that are no news.
+fn is_recent(key: Key) -> bool {
+    key.time.millis().abs_diff(clock::now_millis()) < 60_000
 }
 
 fn who_what(message: &Message) -> String {
@@ -407,6 +420,11 @@ fn member(member: &Member) -> String {
         line += ", writes from two places";
     }
     line
+}
+
+/// Counts messages of all kinds. People would take "messages" for the lines that they see.
+fn entries(n: u64) -> String {
+    if n == 1 { "1 entry".to_owned() } else { format!("{n} entries") }
 }
 
 fn count(n: u64, what: &str) -> String {

@@ -25,7 +25,9 @@ impl Session {
         let mut result = Ok(());
         let mut readable = true;
         match stop {
-            Stop::Done | Stop::Asked => {}
+            // The user has been told why.
+            Stop::Done => result = self.dropped.map_or(Ok(()), |code| Err(Failure { message: String::new(), code })),
+            Stop::Asked => {}
             Stop::Closed(closed) => {
                 readable = false;
                 result = ended_by(closed);

@@ -16,7 +16,6 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use tokio::time::{Interval, MissedTickBehavior};
 
-use crate::client::clock;
 use crate::client::execute::{self, Outcome};
 use crate::client::outbox::{Finished, Outbox};
 use crate::client::printer::Printer;
@@ -24,6 +23,7 @@ use crate::client::report::Report;
 use crate::client::rpc::{Client, Events, Problem, Told};
 use crate::client::session::{self, Options};
 use crate::client::slash::{self, Typed};
+use crate::client::{clock, nearby};
 use crate::process::exit::Failure;
 use crate::process::input::{Input, Stdin};
 use crate::process::output::Closed;
@@ -47,6 +47,8 @@ pub(crate) struct Session {
     /// How many lines were read, to say which one was wrong.
     lines: u64,
     outbox: Outbox,
+    /// The exit code of the first message that could not be sent.
+    dropped: Option<u8>,
     /// The input has ended, or the user wants to leave.
     ended: bool,
     /// Completes when it is time to leave.
@@ -54,6 +56,8 @@ pub(crate) struct Session {
     /// Rooms that have synced, and whose missing messages are still to be counted.
     synced: BTreeSet<RoomName>,
     missing: Option<BoxFuture<'static, Option<Report>>>,
+    /// Waits until the current room is empty while peers are in another.
+    hint: Option<BoxFuture<'static, Option<Report>>>,
     /// Requests receipts. Only for programs, which are told who has the messages written here.
     receipts: Option<BoxFuture<'static, Infallible>>,
     ticks: Interval,
@@ -80,7 +84,7 @@ enum Step {
     Event(Option<Told>),
     Finished(Finished),
     Input(Option<Input>),
-    Missing(Option<Report>),
+    Report(Option<Report>),
     Tick,
     TimeToGo,
 }
@@ -94,6 +98,17 @@ async fn maybe<T>(future: &mut Option<BoxFuture<'static, T>>) -> T {
             result
         }
         None => std::future::pending().await,
+    }
+}
+
+/// Says where the others are, unless somebody comes into this room first.
+async fn hint(node: Client, room: RoomName) -> Option<Report> {
+    loop {
+        tokio::time::sleep(nearby::INTERVAL).await;
+        node.room_info(&room).filter(|info| info.peers == 0)?;
+        if let Some(others) = nearby::describe(&nearby::rooms(&node, &room).await) {
+            return Some(Report::Notice(format!("you are alone in {room}, and {others}: /join ROOM goes there")));
+        }
     }
 }
 
@@ -112,7 +127,7 @@ impl Session {
         Self {
             events: node.events().await,
             receipts: (!printer.is_text()).then(|| receipts::watch(node.clone()).boxed()),
-            outbox: Outbox::new(node.clone()),
+            outbox: Outbox::new(node.clone()).for_people(printer.is_text()),
             node,
             stdin,
             printer,
@@ -121,6 +136,8 @@ impl Session {
             options,
             stay,
             lines: 0,
+            dropped: None,
+            hint: None,
             ended: false,
             leaving: None,
             synced: BTreeSet::new(),
@@ -164,14 +181,18 @@ impl Session {
             (Typed::Nothing, _) => {}
             (Typed::Wrong(complaint), _) => self.printer.say(&complaint.into()),
             (Typed::Command(command), current) => self.outbox.command(current.clone(), command),
-            (Typed::Text(text), _) if text.len() > MAX_BODY => {
-                self.printer.say(&self.too_long(self.lines, text.len()).into())
-            }
+            (Typed::Text(text), _) if text.len() > MAX_BODY => self.drop_message(self.too_long(self.lines, text.len())),
             (Typed::Text(text), Some(room)) if self.node.room(room).is_some() => {
                 self.outbox.post(self.lines, room.clone(), Post::text(text));
             }
-            (Typed::Text(_), _) => self.printer.say(&execute::no_room().into()),
+            (Typed::Text(_), _) => self.drop_message(execute::no_room()),
         }
+    }
+
+    /// Reports a message that was not sent, now and in the exit code.
+    fn drop_message(&mut self, problem: Problem) {
+        self.dropped.get_or_insert(Failure::from(problem.clone()).code);
+        self.printer.say(&problem.into());
     }
 
     fn too_long(&self, number: u64, length: usize) -> Problem {
@@ -200,7 +221,8 @@ impl Session {
             event = self.events.next(), if !pending => Step::Event(event),
             Some(finished) = self.outbox.next() => Step::Finished(finished),
             input = self.stdin.next(), if takes_input => Step::Input(input),
-            report = maybe(&mut self.missing) => Step::Missing(report),
+            report = maybe(&mut self.missing) => Step::Report(report),
+            report = maybe(&mut self.hint) => Step::Report(report),
             never = maybe(&mut self.receipts) => match never {},
             _ = self.ticks.tick(), if ticking && !pending => Step::Tick,
             () = maybe(&mut self.leaving) => Step::TimeToGo,
@@ -210,13 +232,13 @@ impl Session {
     fn see_to(&mut self, step: Step) -> Option<Stop> {
         match step {
             Step::Signal => return Some(Stop::Asked),
-            Step::Sent(Ok(())) | Step::Missing(None) => {}
+            Step::Sent(Ok(())) | Step::Report(None) => {}
             Step::Sent(Err(closed)) => return Some(Stop::Closed(closed)),
             Step::Event(None) => return Some(Stop::NodeGone),
             Step::Event(Some(event)) => self.see_to_events(event),
             Step::Finished(finished) => return self.see_to_finished(finished),
             Step::Input(input) => self.see_to_inputs(input),
-            Step::Missing(Some(report)) => self.printer.say(&report),
+            Step::Report(Some(report)) => self.printer.say(&report),
             Step::Tick => {
                 self.printer.tick(clock::now_millis());
                 self.look_for_missing();
@@ -258,7 +280,7 @@ impl Session {
                 Finished::Command { outcome, .. } => return self.see_to_outcome(outcome),
                 Finished::Post { result: Ok(_), .. } => {}
                 Finished::Post { number, result: Err(error), .. } => {
-                    self.printer.say(&self.not_sent(number, error.code, &error.message).into());
+                    self.drop_message(self.not_sent(number, error.code, &error.message));
                 }
             }
             finished = self.outbox.next().now_or_never()??;
@@ -285,6 +307,9 @@ impl Session {
         }
         for report in &outcome.reports {
             self.printer.say(report);
+        }
+        if self.current != outcome.current && self.printer.is_text() {
+            self.hint = outcome.current.clone().map(|room| hint(self.node.clone(), room).boxed());
         }
         self.current = outcome.current;
         if outcome.quit {
@@ -319,7 +344,12 @@ impl Session {
             }
             Input::TooLong(length) => {
                 self.lines += 1;
-                self.printer.say(&self.too_long(self.lines, length).into());
+                self.drop_message(self.too_long(self.lines, length));
+            }
+            Input::Endless(limit) => {
+                let reason = format!("it has more than {limit} bytes, so the rest of the input is not read");
+                self.drop_message(self.not_sent(self.lines + 1, "too-long".into(), &reason));
+                self.ended = true;
             }
             Input::Replaced => {
                 let message = "the input is not valid UTF-8: invalid bytes were replaced by \u{fffd}".to_owned();

@@ -1,15 +1,21 @@
 //! The output gate: escapes all text from elsewhere before a person sees it.
 //!
 //! Messages, nicks and errors may contain terminal commands, characters that reorder a line, and invisible characters.
-//! Everything that is shown goes through [`visible`], which replaces such characters with harmless visible ones. JSON
-//! and TOML keep every character, but write those as escapes, see [`json()`] and [`toml()`].
+//! Everything that is shown goes through [`visible`], which replaces such characters with visible ones, or drops
+//! them if they are harmless. JSON and TOML keep every character, but write those as escapes, see [`json()`] and [`toml()`].
 
 use std::borrow::Cow;
 use std::fmt::Write;
 
+use icu_properties::props::{
+    BinaryProperty, DefaultIgnorableCodePoint, EnumeratedProperty, ExtendedPictographic, IndicSyllabicCategory,
+    JoiningType, PrependedConcatenationMark, VariationSelector,
+};
 use unicode_properties::{GeneralCategory, GeneralCategoryGroup, UnicodeGeneralCategory};
 
 const ZERO_WIDTH_JOINER: char = '\u{200d}';
+const ZERO_WIDTH_NON_JOINER: char = '\u{200c}';
+const BLACK_FLAG: char = '🏴';
 const KEYCAP: char = '\u{20e3}';
 /// How many combining marks a character may have, including those that take up space. Tibetan and Hebrew use up to
 /// five, Burmese six. A larger stack would cover the lines around it.
@@ -60,65 +66,109 @@ fn is_skin(c: char) -> bool {
 
 /// Whether `c`, although invisible by itself, is part of an emoji.
 fn joins_emoji(before: Option<char>, c: char, after: Option<char>) -> bool {
-    let symbol = |c: char| c.general_category() == GeneralCategory::OtherSymbol;
+    let picture = ExtendedPictographic::for_char;
     let Some(before) = before else { return false };
     match c {
-        ZERO_WIDTH_JOINER => (symbol(before) || is_skin(before) || before == '\u{fe0f}') && after.is_some_and(symbol),
+        ZERO_WIDTH_JOINER => (picture(before) || is_skin(before) || before == '\u{fe0f}') && after.is_some_and(picture),
         // These select text or emoji style, for characters that have both.
         '\u{fe0e}' | '\u{fe0f}' => {
-            let group = before.general_category_group();
-            let styled = !before.is_ascii()
-                && (matches!(group, GeneralCategoryGroup::Symbol | GeneralCategoryGroup::Punctuation) || before == 'ℹ');
-            styled || (after == Some(KEYCAP) && (before.is_ascii_digit() || before == '#' || before == '*'))
+            picture(before) || (after == Some(KEYCAP) && (before.is_ascii_digit() || before == '#' || before == '*'))
         }
         _ => false,
     }
 }
 
-/// Returns the text with everything that controls a terminal, or is invisible, replaced by something visible and
-/// harmless.
+/// Whether a format character is part of a word's spelling.
+fn is_spelling(before: Option<char>, c: char, after: Option<char>) -> bool {
+    if PrependedConcatenationMark::for_char(c) {
+        return after.is_some_and(char::is_numeric);
+    }
+    let Some(before) = before.filter(|before| !before.is_ascii() && !hidden(*before)) else { return false };
+    match c {
+        ZERO_WIDTH_JOINER | ZERO_WIDTH_NON_JOINER => {
+            JoiningType::for_char(before) != JoiningType::NonJoining
+                || IndicSyllabicCategory::for_char(before) != IndicSyllabicCategory::Other
+        }
+        // Japanese names and Mongolian words choose between forms of a letter.
+        _ => VariationSelector::for_char(c) && before.is_alphabetic(),
+    }
+}
+
+/// Whether an invisible character can be left out. Overrides and tags stay visible: honest text has none.
+fn is_harmless(c: char) -> bool {
+    DefaultIgnorableCodePoint::for_char(c)
+        && matches!(c.general_category(), GeneralCategory::Format | GeneralCategory::NonspacingMark)
+        && !matches!(c, '\u{202d}' | '\u{202e}' | '\u{e0000}'..='\u{e007f}')
+}
+
+/// Returns the tags at the start of the text if they name a region, such as Scotland after a black flag.
+fn region_tags(text: &str) -> Option<&str> {
+    let is_tag = |c| matches!(c, '\u{e0030}'..='\u{e0039}' | '\u{e0061}'..='\u{e007a}');
+    let count = text.chars().take(8).take_while(|c| is_tag(*c)).count();
+    // Each tag has four bytes.
+    text.get(..4 * (count + 1)).filter(|tags| (3..=6).contains(&count) && tags.ends_with('\u{e007f}'))
+}
+
+/// Returns the text without anything that controls a terminal or is invisible. What is spelling or part of an emoji stays.
 pub(crate) fn visible(text: &str) -> Cow<'_, str> {
     if !text.chars().any(hidden) && !heaped(text) {
         return Cow::Borrowed(text);
     }
+    // A name or a message must not vanish altogether.
+    let drops = !text.chars().all(is_harmless);
     let mut shown = String::with_capacity(text.len() + 16);
-    let mut before = None;
-    let mut marks = 0;
-    let mut joiners = 0;
-    let mut rest = text.chars().peekable();
+    let (mut before, mut marks, mut joiners) = (None, 0, 0);
+    let mut rest = text.chars();
     while let Some(c) = rest.next() {
-        marks = if is_mark(c) { marks + 1 } else { 0 };
-        if marks > MARKS {
-            if rest.peek().is_none_or(|next| !is_mark(*next)) {
-                // Writing to a string cannot fail.
-                let _ = write!(shown, "\\u{{+{} marks}}", marks - MARKS);
-                before = None;
-            }
+        let after = rest.clone().next();
+        let stays = !hidden(c)
+            || (joiners < JOINERS || c != ZERO_WIDTH_JOINER) && joins_emoji(before, c, after)
+            || is_spelling(before, c, after);
+        if !stays && drops && is_harmless(c) {
             continue;
+        }
+        if stays && is_mark(c) {
+            marks += 1;
+            if marks <= MARKS {
+                shown.push(c);
+            }
+            before = Some(c).filter(|_| marks <= MARKS);
+            continue;
+        }
+        if !(stays && hidden(c)) {
+            count_marks(&mut shown, std::mem::take(&mut marks));
         }
         if c == ZERO_WIDTH_JOINER {
             joiners += 1;
-        } else if before != Some(ZERO_WIDTH_JOINER) && !hidden(c) && !is_skin(c) {
+        } else if before != Some(ZERO_WIDTH_JOINER) && !is_skin(c) {
             joiners = 0;
         }
-        if !hidden(c) || (joiners <= JOINERS && joins_emoji(before, c, rest.peek().copied())) {
-            shown.push(c);
-            before = Some(c);
-            continue;
-        }
-        // Nothing may join on to a replaced character. Otherwise invisible characters in a row could justify each
-        // other.
-        before = None;
+        // Nothing may join on to a replaced character. Otherwise invisible characters in a row could justify each other.
+        before = Some(c).filter(|_| stays);
         match u32::from(c) {
+            _ if stays => shown.push(c),
             code @ 0..=0x1f => shown.push(char::from_u32(0x2400 + code).unwrap_or('\u{fffd}')),
             0x7f => shown.push('␡'),
-            code => {
-                // Writing to a string cannot fail.
-                let _ = write!(shown, "\\u{{{code:x}}}");
-            }
+            // Writing to a string cannot fail.
+            code => _ = write!(shown, "\\u{{{code:x}}}"),
+        }
+        if c == BLACK_FLAG
+            && let Some(tags) = region_tags(rest.as_str())
+        {
+            shown.extend(rest.by_ref().take(tags.chars().count()));
+            before = None;
         }
     }
+    count_marks(&mut shown, marks);
     Cow::Owned(shown)
+}
+
+/// Says how many of a character's marks were left out, if any.
+fn count_marks(shown: &mut String, marks: usize) {
+    if marks > MARKS {
+        // Writing to a string cannot fail.
+        let _ = write!(shown, "\\u{{+{} marks}}", marks - MARKS);
+    }
 }
 
 /// Returns at most `most` characters of the text, made visible. For nicks, which have limited room in a line.
@@ -197,20 +247,20 @@ mod tests {
             ("over\rwritten", "over␍written"),
             ("two\nlines\ttab", "two␊lines␉tab"),
             ("\0\u{8}\u{b}\u{c}\u{7f}\u{85}", "␀␈␋␌␡\\u{85}"),
-            ("\u{202e}txt.exe\u{202c}", "\\u{202e}txt.exe\\u{202c}"),
-            ("\u{202a}\u{202b}\u{202d}", "\\u{202a}\\u{202b}\\u{202d}"),
-            ("\u{2066}a\u{2067}b\u{2068}c\u{2069}", "\\u{2066}a\\u{2067}b\\u{2068}c\\u{2069}"),
+            ("\u{202e}txt.exe\u{202c}", "\\u{202e}txt.exe"),
+            ("\u{202a}\u{202b}\u{202d}", "\\u{202d}"),
+            ("\u{2066}a\u{2067}b\u{2068}c\u{2069}", "abc"),
             ("\u{200e}\u{200f}\u{61c}", "\\u{200e}\\u{200f}\\u{61c}"),
-            ("ad\u{200b}min", "ad\\u{200b}min"),
-            ("ad\u{200c}m\u{200d}in", "ad\\u{200c}m\\u{200d}in"),
+            ("ad\u{200b}min", "admin"),
+            ("ad\u{200c}m\u{200d}in", "admin"),
             ("\u{2060}\u{feff}\u{ad}\u{180e}", "\\u{2060}\\u{feff}\\u{ad}\\u{180e}"),
             ("a\u{2028}b\u{2029}c", "a\\u{2028}b\\u{2029}c"),
-            ("a\u{34f}\u{115f}\u{3164}\u{ffa0}", "a\\u{34f}\\u{115f}\\u{3164}\\u{ffa0}"),
-            ("a\u{fe0f}b\u{e0100}", "a\\u{fe0f}b\\u{e0100}"),
+            ("a\u{34f}\u{115f}\u{3164}\u{ffa0}", "a\\u{115f}\\u{3164}\\u{ffa0}"),
+            ("a\u{fe0f}b\u{e0100}", "ab"),
             ("\u{e0001}\u{e0041}\u{e007f}", "\\u{e0001}\\u{e0041}\\u{e007f}"),
             ("\u{fff9}x\u{fffa}y\u{fffb}", "\\u{fff9}x\\u{fffa}y\\u{fffb}"),
             ("\u{fdd0}\u{fffe}\u{10ffff}", "\\u{fdd0}\\u{fffe}\\u{10ffff}"),
-            ("\u{1d173}\u{13430}", "\\u{1d173}\\u{13430}"),
+            ("\u{1d173}\u{13430}", "\\u{13430}"),
             ("\u{fffd} stays", "\u{fffd} stays"),
             ("a\u{301}\u{302}\u{303}\u{304}\u{305}\u{306}b", "a\u{301}\u{302}\u{303}\u{304}\u{305}\u{306}b"),
             (
@@ -245,19 +295,47 @@ mod tests {
             assert_eq!(visible(whole), whole);
         }
         for (input, expect) in [
-            ("👩\u{200d}", "👩\\u{200d}"),
-            ("👩\u{200d}x", "👩\\u{200d}x"),
-            ("\u{200d}👩", "\\u{200d}👩"),
-            ("👩\u{200d}\u{200d}👩", "👩\\u{200d}\\u{200d}👩"),
+            ("👩\u{200d}", "👩"),
+            ("👩\u{200d}x", "👩x"),
+            ("\u{200d}👩", "👩"),
+            ("👩\u{200d}\u{200d}👩", "👩\u{200d}👩"),
             (
                 "👩\u{200d}👩\u{200d}👩\u{200d}👩\u{200d}👩👩\u{200d}👩",
-                "👩\u{200d}👩\u{200d}👩\u{200d}👩\\u{200d}👩👩\u{200d}👩",
+                "👩\u{200d}👩\u{200d}👩\u{200d}👩👩👩\u{200d}👩",
             ),
-            ("❤\u{fe0f}\u{fe0f}", "❤\u{fe0f}\\u{fe0f}"),
-            ("1\u{fe0f}2", "1\\u{fe0f}2"),
+            ("❤\u{fe0f}\u{fe0f}", "❤\u{fe0f}"),
+            ("1\u{fe0f}2", "12"),
         ] {
             assert_eq!(visible(input), expect, "{input:?}");
         }
+    }
+
+    #[test]
+    fn all_named_emoji_stay_whole() {
+        let scotland = "🏴\u{e0067}\u{e0062}\u{e0073}\u{e0063}\u{e0074}\u{e007f}";
+        let newer = [scotland, "🙂\u{200d}↔\u{fe0f}", "⛓\u{fe0f}\u{200d}💥", "🏃🏽\u{200d}♀\u{fe0f}\u{200d}➡\u{fe0f}"];
+        for emoji in gh_emoji::all().map(|(_, emoji)| emoji).chain(newer) {
+            assert_eq!(visible(emoji), emoji);
+        }
+        assert_eq!(visible("🏴\u{e0067}\u{e0062}"), "🏴\\u{e0067}\\u{e0062}");
+    }
+
+    #[test]
+    fn spelling_stays_and_harmless_marks_vanish() {
+        for word in ["می\u{200c}روم", "ශ්\u{200d}රී", "क्\u{200c}ष", "അവന്\u{200d}", "葛\u{e0100}城", "\u{6dd}١٢"]
+        {
+            assert_eq!(visible(word), word);
+        }
+        for (input, expect) in [
+            ("\u{200f}שלום!", "שלום!"),
+            ("\u{feff}Sil\u{ad}be\u{2060}", "Silbe"),
+            ("\u{202a}+49 30 1234\u{202c}", "+49 30 1234"),
+            ("می\u{200c}\u{200c}\u{200c}روم", "می\u{200c}روم"),
+        ] {
+            assert_eq!(visible(input), expect);
+        }
+        let hidden_heap = format!("a{}", "\u{301}\u{200b}".repeat(8));
+        assert_eq!(visible(&hidden_heap), format!("a{}\\u{{+2 marks}}", "\u{301}".repeat(MARKS)));
     }
 
     #[test]

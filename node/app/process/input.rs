@@ -6,8 +6,14 @@ use std::io::{ErrorKind, Read};
 use distchat_node::MAX_BODY;
 use tokio::sync::mpsc;
 
-/// The longest line worth keeping: a message, the slash that protects one at its start, and a carriage return.
-const LONGEST: usize = MAX_BODY + 2;
+use super::encoding::Decoder;
+
+const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
+/// The longest line worth keeping: a byte order mark, the slash that protects one at the start of a message, the message,
+/// and a carriage return.
+pub(crate) const LONGEST: usize = BYTE_ORDER_MARK.len() + MAX_BODY + 2;
+/// A longer line is taken for one without an end, such as that of `/dev/zero`.
+pub(crate) const ENDLESS: usize = 256 << 20;
 /// How many bytes are read at once.
 const CHUNK: usize = 16 * 1024;
 /// How many batches of lines may wait for the session. Then the reading pauses.
@@ -20,6 +26,8 @@ pub(crate) enum Input {
     Line(String),
     /// A line too long to be a message; none of it was kept.
     TooLong(usize),
+    /// A line has passed this many bytes. Nothing more is read.
+    Endless(usize),
     /// From here on, bytes that are not UTF-8 have been replaced. Said once.
     Replaced,
     /// Stdin cannot be read any further.
@@ -27,22 +35,48 @@ pub(crate) enum Input {
 }
 
 /// Splits a stream of bytes into lines. Keeps nothing of a line that is too long.
+///
+/// In a text with line feeds, a lone carriage return is content. Without one in the length of a line, it ends lines.
 #[derive(Debug, Default)]
 pub(crate) struct Splitter {
+    decoder: Decoder,
     line: Vec<u8>,
     /// Length of the line so far, of which `line` holds all or, if it is too long, nothing.
     length: usize,
     /// Whether [`Input::Replaced`] has been reported.
     replaced: bool,
+    /// The byte that ends lines, once that is known.
+    separator: Option<u8>,
+    /// The text before that.
+    start: Vec<u8>,
 }
 
 impl Splitter {
     /// Takes more bytes, and appends the lines that they complete to `found`.
     pub(crate) fn feed(&mut self, bytes: &[u8], found: &mut Vec<Input>) {
-        for piece in bytes.split_inclusive(|byte| *byte == b'\n') {
-            match piece.strip_suffix(b"\n") {
-                Some(last) => {
-                    self.extend(last);
+        let text = self.decoder.decode(bytes, false);
+        self.split(&text, false, found);
+    }
+
+    fn split(&mut self, text: &[u8], last: bool, found: &mut Vec<Input>) {
+        let Some(separator) = self.separator else {
+            self.start.extend_from_slice(text);
+            let first = self.start.get(..=LONGEST).unwrap_or(&self.start);
+            if first.contains(&b'\n') || first.len() > LONGEST || last {
+                self.separator = Some(if first.contains(&b'\r') && !first.contains(&b'\n') { b'\r' } else { b'\n' });
+                let start = std::mem::take(&mut self.start);
+                self.split(&start, last, found);
+            }
+            return;
+        };
+        // This is much faster than splitting, which matters for long lines.
+        if !text.contains(&separator) {
+            return self.extend(text);
+        }
+        for piece in text.split_inclusive(|byte| *byte == separator) {
+            match piece.strip_suffix(&[separator]) {
+                Some(end) => {
+                    self.extend(end);
                     self.finish(found);
                 }
                 None => self.extend(piece),
@@ -67,8 +101,10 @@ impl Splitter {
             found.push(Input::TooLong(length));
             return;
         }
-        if line.last() == Some(&b'\r') {
-            line.pop();
+        while line.pop_if(|byte| *byte == b'\r').is_some() {}
+        // Files that were concatenated have one in the middle, too.
+        if line.starts_with(BYTE_ORDER_MARK) {
+            line.drain(..BYTE_ORDER_MARK.len());
         }
         let line = String::from_utf8(line).unwrap_or_else(|error| {
             if !std::mem::replace(&mut self.replaced, true) {
@@ -81,14 +117,16 @@ impl Splitter {
 
     /// Ends the input, perhaps within a line.
     pub(crate) fn end(&mut self, found: &mut Vec<Input>) {
+        let text = self.decoder.decode(&[], true);
+        self.split(&text, true, found);
         if self.length > 0 {
             self.finish(found);
         }
     }
 }
 
-/// Reads the stream until it ends or nobody wants more.
-fn pump(mut stream: impl Read, lines: &mpsc::Sender<Vec<Input>>) {
+/// Reads the stream until it ends, a line passes the limit, or nobody wants more.
+fn pump(mut stream: impl Read, limit: usize, lines: &mpsc::Sender<Vec<Input>>) {
     let mut splitter = Splitter::default();
     let mut found = Vec::new();
     let mut bytes = vec![0; CHUNK];
@@ -100,7 +138,8 @@ fn pump(mut stream: impl Read, lines: &mpsc::Sender<Vec<Input>>) {
             }
             Ok(read) => {
                 splitter.feed(bytes.get(..read).unwrap_or_default(), &mut found);
-                false
+                found.extend((splitter.length > limit).then_some(Input::Endless(limit)));
+                splitter.length > limit
             }
             Err(error) if error.kind() == ErrorKind::Interrupted => continue,
             Err(error) => {
@@ -125,10 +164,12 @@ pub(crate) struct Stdin {
 }
 
 impl Stdin {
-    /// Starts reading.
-    pub(crate) fn start() -> std::io::Result<Self> {
+    /// Starts reading, up to a line of more than `limit` bytes.
+    pub(crate) fn start(limit: usize) -> std::io::Result<Self> {
         let (sender, batches) = mpsc::channel(QUEUE);
-        std::thread::Builder::new().name("stdin".to_owned()).spawn(move || pump(std::io::stdin().lock(), &sender))?;
+        std::thread::Builder::new()
+            .name("stdin".to_owned())
+            .spawn(move || pump(std::io::stdin().lock(), limit, &sender))?;
         Ok(Self { batches, batch: VecDeque::new(), ended: false })
     }
 
@@ -174,8 +215,30 @@ mod tests {
     fn lines_are_cut() {
         check(b"", &[]);
         check(b"one\ntwo\n", &[line("one"), line("two")]);
-        check(b"one\r\ntwo\r\r\n\nno end", &[line("one"), line("two\r"), line(""), line("no end")]);
+        check(b"one\r\ntwo\r\r\n\nno end", &[line("one"), line("two"), line(""), line("no end")]);
         check("zwölf\nБ\n".as_bytes(), &[line("zwölf"), line("Б")]);
+    }
+
+    #[test]
+    fn encodings_and_line_ends_give_the_same_text() {
+        let expect = ["ab 🙂", "", "東京 ਊ", "c"].map(line);
+        for end in ["\n", "\r\n", "\r"] {
+            for mark in ["", "\u{feff}"] {
+                let text = format!("{mark}ab 🙂{end}{end}東京 ਊ{end}c{end}");
+                check(text.as_bytes(), &expect);
+                check(&text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>(), &expect);
+                check(&text.encode_utf16().flat_map(u16::to_be_bytes).collect::<Vec<_>>(), &expect);
+            }
+        }
+        check(b"a\rb\nc\n", &[line("a\rb"), line("c")]);
+        check(b"\xff\xfea\0\0\xd8", &[Input::Replaced, line("a\u{fffd}")]);
+    }
+
+    #[test]
+    fn endless_line_ends_the_reading() {
+        let (sender, mut lines) = mpsc::channel(1);
+        pump(std::io::repeat(0), LONGEST, &sender);
+        assert_eq!(lines.try_recv().unwrap(), [Input::Endless(LONGEST)]);
     }
 
     #[test]
@@ -196,6 +259,6 @@ mod tests {
     fn reading_stops_when_nobody_listens() {
         let (sender, lines) = mpsc::channel(1);
         drop(lines);
-        pump(std::io::repeat(b'\n'), &sender);
+        pump(std::io::repeat(b'\n'), ENDLESS, &sender);
     }
 }

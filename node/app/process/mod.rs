@@ -1,6 +1,7 @@
 //! The process itself: standard streams, the log, signals and exit codes.
 
 pub(crate) mod diagnostics;
+mod encoding;
 pub(crate) mod escape;
 pub(crate) mod exit;
 pub(crate) mod input;

@@ -101,6 +101,23 @@ fn write_all(mut stream: impl Write, mut queue: mpsc::Receiver<Item>) -> std::io
     Ok(())
 }
 
+/// Returns once stdout is a pipe without a reader. A program that has nothing to write would not notice that otherwise.
+pub(crate) async fn reader_gone() {
+    #[cfg(unix)]
+    loop {
+        use rustix::event::{PollFd, PollFlags, Timespec, poll};
+        tokio::time::sleep(std::time::Duration::from_millis(250)).await;
+        let stdout = std::io::stdout();
+        let mut watched = [PollFd::new(&stdout, PollFlags::OUT)];
+        let polled = poll(&mut watched, Some(&Timespec::default()));
+        if polled.is_ok() && watched.iter().any(|fd| fd.revents().intersects(PollFlags::ERR | PollFlags::HUP)) {
+            return;
+        }
+    }
+    #[cfg(not(unix))]
+    std::future::pending().await
+}
+
 /// The session's stdout.
 pub(crate) struct Output {
     pending: String,

@@ -21,12 +21,12 @@ use super::terminal::keyboard::Keyboard;
 use super::terminal::notify::{Desktop, Notify};
 use super::terminal::screen::Screen;
 use super::unopened::Unopened;
-use crate::client::clock;
 use crate::client::execute::Outcome;
 use crate::client::outbox::{Finished, Outbox};
 use crate::client::rpc::{Client, Events, Told};
 use crate::client::session;
 use crate::client::slash::Command;
+use crate::client::{clock, nearby};
 use crate::process::signals::Signals;
 
 /// How long events are handled before anything else gets its turn. If more come than the chat can handle, the library
@@ -73,6 +73,7 @@ pub(super) struct Chat {
     bare: Option<Vec<String>>,
     /// When the chat's memory is written to disk again.
     remember_due: Instant,
+    nearby_due: Instant,
     events_due: Instant,
     frame_due: Option<Instant>,
     drawn: Instant,
@@ -125,6 +126,7 @@ impl Chat {
             linger: options.session.linger,
             bare: None,
             remember_due: now + REMEMBER,
+            nearby_due: now,
             events_due: now,
             frame_due: Some(now),
             drawn: now,
@@ -258,6 +260,7 @@ impl Chat {
             Step::Tick => {
                 self.app.tick();
                 self.remember_now_and_then();
+                self.look_nearby();
             }
             Step::Frame => {
                 self.draw()?;
@@ -357,7 +360,9 @@ impl Chat {
                 }
                 Effect::Post { room, post } => self.outbox.post(0, room, post),
                 Effect::Command(command) => {
-                    if let (Some(room), Command::Leave) = (&self.app.current, &command) {
+                    if let Command::Leave(named) = &command
+                        && let Some(room) = named.as_ref().or(self.app.current.as_ref())
+                    {
                         self.unopened.leave(room);
                     }
                     self.outbox.command(self.app.current.clone(), command);
@@ -423,6 +428,16 @@ impl Chat {
                 () = self.signals.recv() => return,
             };
             done.into_iter().for_each(|done| self.take(done));
+        }
+    }
+
+    fn look_nearby(&mut self) {
+        if self.nearby_due <= Instant::now()
+            && let Some(room) =
+                self.app.room().filter(|room| room.is_alone() && (self.peers > 0 || !room.nearby.is_empty()))
+        {
+            self.nearby_due = Instant::now() + nearby::INTERVAL;
+            self.doing.push(effects::nearby(self.node.clone(), room.name.clone()).map(Some).boxed());
         }
     }
 

@@ -6,9 +6,8 @@ use super::app::done::Done;
 use super::transcript::receipts::Disks;
 use super::transcript::{Load, Loaded};
 use crate::client::rpc::{Client, Problem, Room};
+use crate::client::{nearby, search};
 
-/// How many messages are found at most.
-const FOUND: usize = 200;
 /// How many messages are fetched at once to be counted.
 const COUNTED: usize = 250;
 /// How many members of a room are fetched.
@@ -104,8 +103,14 @@ pub(super) async fn open_again(node: Client, rooms: Vec<RoomName>) -> Done {
     Done::Back(problems)
 }
 
+/// Finds out where the peers are, while the user is alone in this room.
+pub(super) async fn nearby(node: Client, room: RoomName) -> Done {
+    let rooms = nearby::rooms(&node, &room).await;
+    Done::Nearby { room, rooms }
+}
+
 /// Searches all rooms.
 pub(super) async fn search(node: Client, words: String) -> Done {
-    let result = node.search(&words, FOUND).await.map_err(|error| error.to_string());
+    let result = search::run(&node, &words).await.map_err(|error| error.to_string());
     Done::Found { words, result }
 }

@@ -59,6 +59,8 @@ pub(crate) async fn run(
     let plain = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
     let ground = if plain { Ground::None } else { options.theme };
     let mut app = App::new(node.author(), Theme::new(ground), Clock::local(), clock::now_millis());
+    let login = ["USER", "LOGNAME", "USERNAME"].iter().find_map(|name| std::env::var(name).ok());
+    app.login = login.filter(|login| distchat_node::check_nick(login).is_ok());
     if let Some(text) = &options.session.attached {
         app.notice(text, false);
     }
@@ -82,6 +84,20 @@ pub(crate) async fn open_rooms(directory: &Path) -> Vec<RoomName> {
     let read = tokio::task::spawn_blocking(move || Memory::read(&directory)).await;
     // If the memory cannot be read, the next chat tells the user.
     read.ok().and_then(Result::ok).unwrap_or_default().open_rooms()
+}
+
+/// Drops a room's draft, and its place in the list, so that the next chat does not open it again.
+pub(crate) async fn forget_room(directory: &Path, room: &RoomName) -> Result<(), String> {
+    let (directory, room) = (directory.to_owned(), room.to_string());
+    let forget = move || {
+        // If the memory cannot be read, the next chat begins a new one.
+        let before = Memory::read(&directory).unwrap_or_default();
+        let mut after = before.clone();
+        let Some(memory) = after.rooms.get_mut(&room) else { return Ok(()) };
+        *memory = memory::RoomMemory::default();
+        after.write(&before, &directory)
+    };
+    tokio::task::spawn_blocking(forget).await.map_err(|error| error.to_string())?
 }
 
 /// Returns what the previous run remembered, and the log file. Shows a notice if there is a problem with either.

@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use distchat_node::{Key, Message, MessageId, RoomInfo, RoomName, RoomTopic, Timestamp};
+use distchat_node::{Key, Member, Message, MessageId, RoomInfo, RoomName, RoomTopic, Timestamp};
 
 use super::memory::RoomMemory;
-use super::transcript::names::{self, Names};
+use super::transcript::names::Names;
+use super::transcript::notes::{Note, Notes};
 use super::transcript::{Loaded, Transcript};
 
 /// How many messages dated in the future are kept. Further ones are only counted.
@@ -24,6 +25,9 @@ pub(super) struct RoomView {
     pub(super) names: Names,
     /// Whether the names have to be fetched again, because somebody came, left, or has another name.
     pub(super) names_stale: bool,
+    pub(super) notes: Notes,
+    /// The rooms that peers are in, while the user is alone in this one.
+    pub(super) nearby: Vec<(RoomName, usize)>,
     pub(super) topic: Option<RoomTopic>,
     /// The text that is being typed, while another room is shown.
     pub(super) draft: String,
@@ -59,6 +63,8 @@ impl RoomView {
             transcript: Transcript::default(),
             names: Names::default(),
             names_stale: true,
+            notes: Notes::default(),
+            nearby: Vec::new(),
             topic: None,
             draft: String::new(),
             read: None,
@@ -90,6 +96,27 @@ impl RoomView {
     pub(super) fn horizon(&self) -> Key {
         let horizon = self.info.as_ref().map_or(Timestamp::MAX, |info| info.horizon);
         Key { time: Timestamp(horizon.0.saturating_add(1)), id: MessageId([0; 32]) }
+    }
+
+    /// Whether the room is open, and no peer is in it.
+    pub(super) fn is_alone(&self) -> bool {
+        self.info.as_ref().is_some_and(|info| info.peers == 0)
+    }
+
+    /// Adds a note below the newest message. `now` is in milliseconds since 1970.
+    pub(super) fn note(&mut self, note: Note, now: u64) {
+        let place = Key { time: Timestamp::from_millis(now), id: MessageId([0; 32]) };
+        self.notes.add(place.max(self.transcript.newest().unwrap_or(Key::MIN)), note);
+    }
+
+    /// Takes the current members, and notes what has changed.
+    pub(super) fn set_members(&mut self, members: Vec<Member>, now: u64) {
+        let before = std::mem::replace(&mut self.names, Names::new(members));
+        if !before.members().is_empty() {
+            for note in Note::changes(&before, &self.names) {
+                self.note(note, now);
+            }
+        }
     }
 
     /// Hides a message until its time comes.
@@ -190,7 +217,7 @@ impl RoomView {
     pub(super) fn count_new(&mut self, message: &Message) {
         if self.counted.insert(message.key) {
             self.unread += 1;
-            self.mentions += u64::from(names::mentions(&message.text, self.own_nick()));
+            self.mentions += u64::from(self.transcript.concerns(message, self.own_nick()));
         }
         if self.counted.len() > COUNTED {
             self.counted.pop_first();

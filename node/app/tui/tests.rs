@@ -1,5 +1,6 @@
 //! Scenes of the chat: events, keys and a history go in, a screen comes out.
 
+mod habits;
 mod scene;
 mod scenes;
 mod window;

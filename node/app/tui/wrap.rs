@@ -1,18 +1,40 @@
 //! Wraps styled text into rows.
 //!
-//! Widths are counted in columns, by grapheme, exactly as the screen counts them.
+//! Widths are counted in columns, by grapheme. Where terminals disagree, the larger count holds, so that the text fits in all.
 
 use ratatui::buffer::CellWidth;
 use ratatui::style::Style;
 use ratatui::text::{Line, Span};
+use unicode_properties::{GeneralCategory, UnicodeGeneralCategory};
 use unicode_segmentation::UnicodeSegmentation;
+use unicode_width::UnicodeWidthChar;
 
 /// Text in one style. It may hold line feeds, which end a row, and no other control characters.
 pub(super) type Piece = (String, Style);
 
-/// How many columns the text takes.
+/// How many columns the text may take on a terminal.
 pub(super) fn columns(text: &str) -> usize {
+    text.graphemes(true).map(widest).sum()
+}
+
+/// How many columns the spans may take on a terminal.
+pub(super) fn span_columns(spans: &[Span<'_>]) -> usize {
+    spans.iter().map(|span| columns(&span.content)).sum()
+}
+
+/// How many cells of a frame the text takes.
+pub(super) fn cells(text: &str) -> usize {
     text.graphemes(true).map(|grapheme| usize::from(grapheme.cell_width())).sum()
+}
+
+/// Some terminals, such as tmux, add up the widths of a grapheme's code points.
+fn widest(grapheme: &str) -> usize {
+    let cells = usize::from(grapheme.cell_width());
+    if grapheme.is_ascii() {
+        return cells;
+    }
+    let is_spacing = |c: char| c.general_category() == GeneralCategory::SpacingMark;
+    cells.max(grapheme.chars().map(|c| c.width().unwrap_or(0).max(is_spacing(c).into())).sum())
 }
 
 /// Rows under construction.
@@ -38,8 +60,7 @@ pub(super) fn wrap(
     width: usize,
     most: usize,
 ) -> (Vec<Line<'static>>, bool) {
-    let of = |spans: &[Span<'_>]| spans.iter().map(|span| columns(&span.content)).sum();
-    let (indent_width, column) = (of(&indent), of(&head));
+    let (indent_width, column) = (span_columns(&indent), span_columns(&head));
     let (done, blanks) = (Vec::new(), Vec::new());
     let mut rows = Rows { width, indent, indent_width, most, done, row: head, column, blanks, cut: false };
     let mut word: Vec<Piece> = Vec::new();
@@ -111,7 +132,7 @@ impl Rows {
                 if self.cut {
                     return;
                 }
-                let columns = usize::from(grapheme.cell_width());
+                let columns = widest(grapheme);
                 if self.column + columns > self.width && self.column > self.indent_width {
                     self.feed();
                 }
@@ -129,7 +150,7 @@ pub(super) fn fit(text: &str, width: usize) -> String {
     let mut fitted = String::new();
     let mut column = 0;
     for grapheme in text.graphemes(true) {
-        column += usize::from(grapheme.cell_width());
+        column += widest(grapheme);
         if column + 1 > width {
             break;
         }
@@ -166,7 +187,8 @@ mod tests {
         check("a\n\nb", 10, &["> a", "  ", "  b"]);
         check("日本語 日本語", 9, &["> 日本語", "  日本語"]);
         check("日本語日本語", 9, &["> 日本語", "  日本語"]);
-        check("👩‍💻👩‍💻👩‍💻", 6, &["> 👩‍💻👩‍💻", "  👩‍💻"]);
+        // Some terminals give each of these four columns.
+        check("👩‍💻👩‍💻👩‍💻", 10, &["> 👩‍💻👩‍💻", "  👩‍💻"]);
     }
 
     #[test]

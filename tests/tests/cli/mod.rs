@@ -19,8 +19,10 @@ mod input;
 
 #[cfg(unix)]
 mod commands;
+#[cfg(unix)]
+mod habits;
 
 #[cfg(not(unix))]
-skipped!("skipped: needs the signals, terminals or sockets of Unix": commands, daemon, leaving, refusals);
+skipped!("skipped: needs the signals, terminals or sockets of Unix": commands, daemon, habits, leaving, refusals);
 #[cfg(not(target_os = "linux"))]
 skipped!("skipped: needs /proc or LD_PRELOAD of Linux": many_rooms);

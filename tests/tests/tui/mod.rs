@@ -1,6 +1,8 @@
 //! What the tests of the full-screen chat have in common. Each `chat_screen_*` module has one subject. All of them run
 //! the real program on a terminal of its own, and wait for what a user would see.
 
+mod newcomer;
+
 mod commands;
 
 mod terminal;

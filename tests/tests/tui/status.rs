@@ -18,7 +18,7 @@ fn the_bar_tells_who_is_there_and_whether_all_is_here() {
     let print = bob.fingerprint().fingerprint;
     let print = format!("{} {}", &print[..4], &print[4..8]);
     // The same digits mean the same history.
-    ann.wait("the fingerprint", |screen| bar(screen).ends_with(&format!("in sync · {print}")));
+    ann.wait("the fingerprint", |screen| bar(screen).contains(&format!("in sync · {print} ")));
     bob.stop();
     ann.wait("nobody", |screen| bar(screen).starts_with(" alone · "));
 }

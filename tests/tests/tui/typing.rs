@@ -29,23 +29,24 @@ fn the_cursor_is_where_the_next_character_goes() {
     let ann = alone();
     let start = 2;
     wait_column(&ann, start);
-    // Each text with the columns that it takes: wide characters, a combined accent, and an emoji of three code points.
+    // Each text with the columns that it takes: wide characters, a combined accent, and an emoji of three code points,
+    // whose widths this terminal adds up.
     let mut column = start;
-    for (text, columns) in [("日本語", 6), ("e\u{301}", 1), ("🙂", 2), ("a", 1), ("👩\u{200d}💻", 2)] {
+    for (text, columns) in [("日本語", 6), ("e\u{301}", 1), ("🙂", 2), ("a", 1), ("👩\u{200d}💻", 4)] {
         ann.type_text(text);
         column += columns;
         wait_column(&ann, column);
     }
     // Each of them is one step for the cursor.
-    for columns in [2, 1, 2, 1, 2, 2, 2] {
+    for columns in [4, 1, 2, 1, 2, 2, 2] {
         ann.key(Key::Left);
         column -= columns;
         wait_column(&ann, column);
     }
     assert_eq!(column, start);
     ann.key(Key::End);
-    wait_column(&ann, start + 12);
-    for columns in [12, 10, 9, 7, 6] {
+    wait_column(&ann, start + 14);
+    for columns in [14, 10, 9, 7, 6] {
         wait_column(&ann, start + columns);
         ann.key(Key::Backspace);
     }

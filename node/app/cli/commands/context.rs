@@ -50,6 +50,11 @@ impl Context {
         Ok(())
     }
 
+    /// Writes a notice to stderr.
+    pub(super) async fn notice(&mut self, text: String) -> Result<(), Failure> {
+        self.mention(&Report::Notice(text)).await
+    }
+
     /// Shows the warnings about the profile. If another program runs the node, that one has shown them.
     pub(crate) async fn warn(&mut self) -> Result<(), Failure> {
         if self.client.attached_to().is_none() {
@@ -63,13 +68,22 @@ impl Context {
     /// Opens a room to read its history, which it must have here. This is only a visit: what a user only reads does not
     /// stay in their chats.
     pub(super) async fn open_stored(&mut self, name: &RoomName) -> Result<Room, Failure> {
-        let stored = self.client.stored_rooms().await?;
-        if !stored.iter().any(|room| room.name == *name) {
+        self.check_stored(name).await?;
+        Ok(self.client.visit_room(name).await?)
+    }
+
+    pub(super) async fn is_stored(&self, name: &RoomName) -> Result<bool, Failure> {
+        Ok(self.client.stored_rooms().await?.iter().any(|room| room.name == *name))
+    }
+
+    /// Fails unless the profile has this room.
+    pub(super) async fn check_stored(&mut self, name: &RoomName) -> Result<(), Failure> {
+        if !self.is_stored(name).await? {
             let message = format!("this profile has no room {name}: `distchat rooms` lists its rooms");
             self.say(&Report::Error { code: "no-such-room".into(), message }).await?;
             return Err(Failure::nothing());
         }
-        Ok(self.client.visit_room(name).await?)
+        Ok(())
     }
 
     /// Gives others time to fetch what was sent, if the node ends with this command.
@@ -145,7 +159,7 @@ mod tests {
         let verb = args.verb.clone().unwrap();
         let config = Config { memory: true, offline: true, ..Config::default() };
         let client = Client::start(config, Face::Command).await.unwrap();
-        let mut printer = Printer::to(Output::to(Unread), View::Json, Diagnostics::kept(1).0);
+        let mut printer = Printer::to(Output::to(Unread), View::Json { all_events: false }, Diagnostics::kept(1).0);
         printer.stdout.push("somebody reads this, and goes");
         printer.stdout.finish().await.unwrap_err();
         printer.stdout.forget();

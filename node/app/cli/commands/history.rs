@@ -5,9 +5,10 @@ use distchat_node::{Key, Message, RoomName};
 
 use super::Context;
 use super::catch_up::CatchUp;
-use super::span::Moment;
+use crate::client::moment::Moment;
 use crate::client::report::Report;
 use crate::client::rpc::Room;
+use crate::client::slash::HISTORY;
 use crate::process::exit::Failure;
 
 /// How many messages are read at once.
@@ -20,11 +21,11 @@ pub(crate) struct History {
     #[arg(value_name = "ROOM", value_parser = RoomName::parse)]
     target: RoomName,
 
-    /// Print only the newest N messages
-    #[arg(short = 'n', value_name = "N", default_value_t = 50, conflicts_with = "since")]
-    newest: usize,
+    /// Print only the newest N messages [default: 50]
+    #[arg(short = 'n', value_name = "N", conflicts_with = "since")]
+    newest: Option<usize>,
 
-    /// Print all messages since WHEN, such as 2h (ago) or 2026-11-23
+    /// Print all messages since WHEN, such as 2h, 1d, today, 09:00 or 2026-11-23
     #[arg(long, value_name = "WHEN", value_parser = Moment::parse)]
     since: Option<Moment>,
 
@@ -43,10 +44,18 @@ impl History {
         match self.since {
             Some(since) => since_then(context, &room, since.place(), until, |_| true).await?,
             None => {
-                let messages = match until {
-                    Some(until) => room.messages_before(until, self.newest).await?,
-                    None => room.messages(self.newest).await?,
+                // One more shows whether the default leaves anything out.
+                let count = self.newest.unwrap_or(HISTORY + 1);
+                let mut messages = match until {
+                    Some(until) => room.messages_before(until, count).await?,
+                    None => room.messages(count).await?,
                 };
+                if self.newest.is_none() && messages.len() > HISTORY {
+                    messages.remove(0);
+                    context
+                        .notice(format!("these are only the newest {HISTORY}: -n N or --since WHEN prints more"))
+                        .await?;
+                }
                 show(context, &room, messages).await?;
             }
         }

@@ -1,8 +1,9 @@
 //! `distchat import`: imports rooms from files.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::io::{BufReader, Read};
+use std::io::{BufReader, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
@@ -18,6 +19,8 @@ use crate::process::exit::Failure;
 
 /// How many pages may wait to be imported.
 const QUEUE: usize = 4;
+/// How many bytes without a message are read from a pipe or a device, which may have no end.
+const MAX_GAP: u64 = 64 << 20;
 
 /// Import rooms from files that `export` wrote.
 ///
@@ -101,6 +104,9 @@ async fn take_in(context: &mut Context, path: &Path) -> Result<(Tally, Rooms), F
                 progress.set(done, done);
             }
             Next::End(tally) => end = Some(tally),
+            Next::Failed(error) if error.kind() == ErrorKind::FileTooLarge => {
+                return Err(Failure::usage(format!("{} is not an exported room: {error}", path.display())));
+            }
             Next::Failed(error) => {
                 return Err(Failure::unexpected(format!("{} cannot be read: {error}", path.display())));
             }
@@ -118,13 +124,32 @@ fn read(path: &Path, pages: &mpsc::Sender<Next>) {
     } else {
         File::open(path).map(|file| Box::new(file) as Box<dyn Read>)
     };
-    let last = file.and_then(|file| read_pages(BufReader::new(file), pages)).map_or_else(Next::Failed, Next::End);
+    let max_gap = if path.is_file() { u64::MAX } else { MAX_GAP };
+    let last =
+        file.and_then(|file| read_pages(BufReader::new(file), max_gap, pages)).map_or_else(Next::Failed, Next::End);
     // If the import has failed, nobody waits for this.
     let _ = pages.blocking_send(last);
 }
 
-fn read_pages(file: impl Read, pages: &mpsc::Sender<Next>) -> std::io::Result<Tally> {
-    let mut reader = Reader::new(file);
+/// A source that fails once `left` is used up.
+struct Limited<'a, R> {
+    source: R,
+    left: &'a Cell<u64>,
+}
+
+impl<R: Read> Read for Limited<'_, R> {
+    fn read(&mut self, buffer: &mut [u8]) -> std::io::Result<usize> {
+        let read = self.source.read(buffer)?;
+        let why =
+            || std::io::Error::new(ErrorKind::FileTooLarge, format!("{} MiB of it hold no message", MAX_GAP >> 20));
+        self.left.set(self.left.get().checked_sub(read as u64).ok_or_else(why)?);
+        Ok(read)
+    }
+}
+
+fn read_pages(source: impl Read, max_gap: u64, pages: &mpsc::Sender<Next>) -> std::io::Result<Tally> {
+    let left = Cell::new(max_gap);
+    let mut reader = Reader::new(Limited { source, left: &left });
     let (mut page, mut of, mut size) = (Vec::new(), None::<RoomName>, 0);
     let flush = |page: &mut Vec<Vec<u8>>, of: &Option<RoomName>| {
         let messages = std::mem::take(page);
@@ -136,7 +161,9 @@ fn read_pages(file: impl Read, pages: &mpsc::Sender<Next>) -> std::io::Result<Ta
             _ => Ok(()),
         }
     };
-    while let Some(part) = reader.next_part()? {
+    // What was read before a failure is imported.
+    while let Some(part) = reader.next_part().or_else(|error| flush(&mut page, &of).and(Err(error)))? {
+        left.set(max_gap);
         let Part::Messages { room, messages } = part else { continue };
         for message in messages {
             if of.as_ref() != Some(&room) || size + listed_len(&message) > IMPORT_PAGE {
@@ -168,12 +195,13 @@ mod tests {
             let bundle = bundle.finish().unwrap();
 
             let (pages, mut receiver) = mpsc::channel(QUEUE);
-            let reader = std::thread::spawn(move || read_pages(&*bundle, &pages).unwrap());
+            let reader = std::thread::spawn(move || read_pages(&*bundle, MAX_GAP, &pages).unwrap());
             let (mut read, mut lengths) = (0, Vec::new());
             while let Some(next) = receiver.blocking_recv() {
                 let Next::Page { messages, .. } = next else { panic!("nothing else is read") };
                 read += messages.len();
-                lengths.push(serde_json::to_string(&messages).unwrap().len());
+                let texts: Vec<String> = messages.iter().map(|message| data_encoding::BASE64.encode(message)).collect();
+                lengths.push(serde_json::to_string(&texts).unwrap().len());
             }
             assert_eq!((read, reader.join().unwrap().messages), (count, count as u64));
             lengths.pop();

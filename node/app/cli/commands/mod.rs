@@ -9,6 +9,7 @@ mod context;
 mod daemon;
 mod doctor;
 mod export;
+mod forget;
 mod history;
 mod id;
 mod import;
@@ -17,7 +18,6 @@ mod progress;
 mod rooms;
 mod search;
 mod send;
-mod span;
 mod tail;
 mod verify;
 
@@ -35,6 +35,7 @@ pub(crate) enum Verb {
     Search(search::Search),
     Export(export::Export),
     Import(import::Import),
+    Forget(forget::Forget),
     /// Check every byte of the stored histories
     Verify,
     Rooms(rooms::Rooms),
@@ -84,6 +85,7 @@ impl Verb {
             Self::Search(search) => search.run(context).await,
             Self::Export(export) => export.run(context).await,
             Self::Import(import) => import.run(context).await,
+            Self::Forget(forget) => forget.run(context).await,
             Self::Verify => verify::run(context).await,
             Self::Rooms(rooms) => rooms.run(context).await,
             Self::Peers(peers) => peers.run(context).await,

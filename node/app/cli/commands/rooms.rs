@@ -6,6 +6,7 @@ use clap::Args;
 use distchat_node::{RoomInfo, RoomName};
 
 use super::Context;
+use crate::client::counts;
 use crate::client::report::{Report, Row};
 use crate::process::exit::Failure;
 
@@ -49,6 +50,10 @@ impl Rooms {
                 }),
             }
         }
-        context.say(&Report::Catalogue { rooms: rows }).await
+        let mut report = Report::Catalogue { rooms: rows };
+        if context.printer.is_text() {
+            counts::count_lines(&context.client, &mut report).await;
+        }
+        context.say(&report).await
     }
 }

@@ -3,10 +3,11 @@
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use distchat_node::Found;
+use distchat_node::{Found, Query};
 
 use super::Context;
 use super::progress::Progress;
+use crate::client::moment::Moment;
 use crate::client::report::Report;
 use crate::client::rpc::MAX_FOUND;
 use crate::process::exit::Failure;
@@ -16,15 +17,27 @@ const LOOK: Duration = Duration::from_millis(100);
 /// How long to wait for an index that makes no progress: the disk may be full.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// Find messages in all rooms.
+/// Find messages in all rooms, or in those of --room.
 ///
 /// If messages have yet to be indexed, for example after an import, this waits until they are. A node that is running
 /// already indexes them in the background: then this prints what is found so far.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Search {
-    /// Words that a message must all contain; of the last one, the beginning is enough
-    #[arg(required = true)]
+    /// Words that a message must all contain; of the last one, the beginning is enough; '"two words"' is a phrase
+    #[arg(required_unless_present_any = ["from", "since", "until"])]
     words: Vec<String>,
+
+    /// Only messages of this author: a name, or the first digits of a key
+    #[arg(long, alias = "author", value_name = "WHO")]
+    from: Option<String>,
+
+    /// Only messages since WHEN, such as 2h, 1d, today, 09:00 or 2026-11-23
+    #[arg(long, value_name = "WHEN", value_parser = Moment::parse)]
+    since: Option<Moment>,
+
+    /// Only messages from before WHEN
+    #[arg(long, value_name = "WHEN", value_parser = Moment::parse)]
+    until: Option<Moment>,
 
     /// Print only the newest N messages found, at most 1000
     #[arg(short = 'n', value_name = "N", default_value_t = 50)]
@@ -52,11 +65,16 @@ impl Search {
     /// if each command ended at once, so this waits until the index is complete. Any other node completes it by itself,
     /// which may take long while much is written there.
     async fn find(&self, context: &Context) -> Result<Found, Failure> {
-        let words = self.words.join(" ");
+        let mut query = Query::new(self.words.join(" "));
+        query.author.clone_from(&self.from);
+        (query.since_ms, query.until_ms) = (self.since.map(Moment::millis), self.until.map(Moment::millis));
+        if context.args.rooms_are_typed {
+            query.rooms.clone_from(&context.args.rooms);
+        }
         let waits = context.client.attached_to().is_none();
         let (mut progress, mut done, mut since) = (None, 0, Instant::now());
         loop {
-            let found = context.client.search(&words, self.newest).await?;
+            let found = context.client.find(&query, self.newest).await?;
             let Some(indexing) = found.indexing.filter(|_| waits) else { return Ok(found) };
             if indexing.done != done {
                 (done, since) = (indexing.done, Instant::now());

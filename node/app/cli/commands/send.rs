@@ -6,13 +6,17 @@ use clap::Args;
 use distchat_node::{Key, MAX_BODY, Message, Post, RoomName};
 
 use super::Context;
+use super::rooms::SEEN;
 use crate::cli::args;
-use crate::client::execute;
 use crate::client::outbox::{Finished, Outbox};
 use crate::client::report::Report;
 use crate::client::rpc::Room;
+use crate::client::{execute, nearby};
 use crate::process::exit::Failure;
-use crate::process::input::{Input, Stdin};
+use crate::process::input::{ENDLESS, Input, LONGEST, Stdin};
+
+/// How many messages are searched for the name under which the user wrote last.
+const LOOK_BACK: usize = 200;
 
 /// Send a message to a room.
 ///
@@ -44,9 +48,12 @@ pub(crate) struct Send {
 impl Send {
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
         let nick = context.args.session(&context.client).nick;
+        let is_new = !context.is_stored(&self.target).await?;
         let room = execute::enter(&context.client, &self.target, nick.as_deref()).await?;
+        self.warn_of_surprises(context, &room).await?;
+        let mut skipped = 0;
         let last = if self.lines {
-            self.send_lines(context).await?
+            self.send_lines(context, &mut skipped).await?
         } else {
             let text = if self.text.is_empty() { read_all(context).await? } else { self.text.join(" ") };
             let said = room.post(Post::text(text)).await?;
@@ -54,10 +61,43 @@ impl Send {
         };
         if self.wait > 0 {
             // The last message is enough: a receipt for it covers all earlier ones of the same author.
-            return self.wait(context, &room, last).await;
+            self.wait(context, &room, last).await?;
+        } else {
+            context.linger().await;
+            if is_new {
+                self.warn_if_alone(context, &room).await?;
+            }
         }
-        context.linger().await;
+        if skipped > 0 { Err(Failure::usage(format!("lines that were too long to send: {skipped}"))) } else { Ok(()) }
+    }
+
+    /// Says what the command does that its user may not expect. Scripts rely on it, so it is done all the same.
+    async fn warn_of_surprises(&self, context: &mut Context, room: &Room) -> Result<(), Failure> {
+        if self.text == ["-"] {
+            context.notice("the message is a dash: to send stdin, leave out the `-`".to_owned()).await?;
+        }
+        if let Some(nick) = context.args.nick.clone().filter(|_| context.args.nick_is_new) {
+            let before = room.messages(LOOK_BACK).await?.into_iter().rfind(|message| message.own);
+            if before.is_none_or(|before| before.nick != nick.trim()) {
+                let text = format!(
+                    "this profile is now called {nick} in {}, also for later messages; --name PROFILE keeps a script apart",
+                    self.target
+                );
+                context.notice(text).await?;
+            }
+        }
         Ok(())
+    }
+
+    /// Says that a new room is empty: its name may be a typo.
+    async fn warn_if_alone(&self, context: &mut Context, room: &Room) -> Result<(), Failure> {
+        let seen = context.client.seen_rooms(SEEN).await?;
+        if seen.iter().any(|seen| seen.name.as_ref() == Some(&self.target)) || room.delivered().await? {
+            return Ok(());
+        }
+        let others = nearby::describe(&nearby::rooms(&context.client, &self.target).await);
+        let others = others.map(|others| format!("; {others}")).unwrap_or_default();
+        context.notice(format!("{} is a new room, and nobody else is in it{others}", self.target)).await
     }
 
     async fn report(&self, context: &mut Context, said: Option<Message>) -> Result<Option<Key>, Failure> {
@@ -67,20 +107,33 @@ impl Send {
         Ok(Some(key))
     }
 
-    /// Sends the lines of stdin up to the first failure, and reports each one that is stored. Returns the last of these.
-    async fn send_lines(&self, context: &mut Context) -> Result<Option<Key>, Failure> {
-        let (mut stdin, mut outbox) = (stdin()?, Outbox::new(context.client.clone()));
-        let (mut reading, mut last, mut failure) = (true, None, None);
+    /// Sends the lines of stdin, and reports each one that is stored. Returns the last of these. A line that is too long is
+    /// skipped, and any other failure ends it.
+    async fn send_lines(&self, context: &mut Context, skipped: &mut u64) -> Result<Option<Key>, Failure> {
+        let (mut stdin, mut outbox) = (stdin(ENDLESS)?, Outbox::new(context.client.clone()));
+        let (mut reading, mut number, mut last, mut failure) = (true, 0, None, None);
         loop {
             tokio::select! {
                 biased;
                 input = stdin.next(), if reading && !outbox.is_full() => match input {
                     None => reading = false,
-                    Some(input) => match line(context, input).await {
-                        Ok(Some(line)) if !line.is_empty() => outbox.post(0, self.target.clone(), Post::text(line)),
-                        Ok(_) => {}
-                        Err(error) => (reading, failure) = (false, Some(error)),
-                    },
+                    Some(input) => {
+                        number += u64::from(input != Input::Replaced);
+                        match line(context, input).await {
+                            Ok(Some(line)) if !line.is_empty() => outbox.post(number, self.target.clone(), Post::text(line)),
+                            Ok(_) => {}
+                            Err(NoLine::TooLong(length)) => {
+                                *skipped += 1;
+                                let message = format!("line {number} was not sent: it has {length} bytes, and the limit is {MAX_BODY}");
+                                context.mention(&Report::Error { code: "too-long".into(), message }).await?;
+                            }
+                            Err(NoLine::Endless(limit)) => {
+                                let why = format!("line {number} has more than {limit} bytes, so the rest of the input is not read");
+                                (reading, failure) = (false, Some(Failure::usage(why)));
+                            }
+                            Err(NoLine::Failed(error)) => (reading, failure) = (false, Some(error)),
+                        }
+                    }
                 },
                 Some(Finished::Post { result, .. }) = outbox.next() => match result {
                     Ok(said) => last = self.report(context, said).await?,
@@ -119,31 +172,48 @@ impl Send {
     }
 }
 
-fn stdin() -> Result<Stdin, Failure> {
-    Stdin::start().map_err(|error| Failure::unexpected(format!("stdin cannot be read: {error}")))
+fn stdin(limit: usize) -> Result<Stdin, Failure> {
+    Stdin::start(limit).map_err(|error| Failure::unexpected(format!("stdin cannot be read: {error}")))
+}
+
+/// Why an input cannot be sent.
+enum NoLine {
+    TooLong(usize),
+    Endless(usize),
+    Failed(Failure),
 }
 
 /// Returns the line that an input is, if it is one.
-async fn line(context: &mut Context, input: Input) -> Result<Option<String>, Failure> {
+async fn line(context: &mut Context, input: Input) -> Result<Option<String>, NoLine> {
     match input {
-        Input::Line(line) if line.len() > MAX_BODY => Err(too_long(line.len())),
+        Input::Line(line) if line.len() > MAX_BODY => Err(NoLine::TooLong(line.len())),
         Input::Line(line) => Ok(Some(line)),
         Input::Replaced => {
             let message = "the input is not valid UTF-8: invalid bytes were replaced by \u{fffd}".to_owned();
-            context.mention(&Report::Error { code: "not-utf8".into(), message }).await.map(|()| None)
+            context
+                .mention(&Report::Error { code: "not-utf8".into(), message })
+                .await
+                .map(|()| None)
+                .map_err(NoLine::Failed)
         }
-        Input::TooLong(length) => Err(too_long(length)),
-        Input::Broken(message) => Err(Failure::unexpected(message)),
+        Input::TooLong(length) => Err(NoLine::TooLong(length)),
+        Input::Endless(limit) => Err(NoLine::Endless(limit)),
+        Input::Broken(message) => Err(NoLine::Failed(Failure::unexpected(message))),
     }
 }
 
 /// Reads all of stdin as one message.
 async fn read_all(context: &mut Context) -> Result<String, Failure> {
-    let (mut stdin, mut text) = (stdin()?, String::new());
+    let (mut stdin, mut text) = (stdin(LONGEST)?, String::new());
     while let Some(input) = stdin.next().await {
-        let Some(line) = line(context, input).await? else { continue };
+        let line = match line(context, input).await {
+            Ok(Some(line)) => line,
+            Ok(None) => continue,
+            Err(NoLine::TooLong(length) | NoLine::Endless(length)) => return Err(too_long(length, "")),
+            Err(NoLine::Failed(failure)) => return Err(failure),
+        };
         if text.len() + line.len() > MAX_BODY {
-            return Err(too_long(text.len() + line.len()));
+            return Err(too_long(text.len() + line.len(), ", or use --lines"));
         }
         text.push_str(&line);
         text.push('\n');
@@ -151,8 +221,8 @@ async fn read_all(context: &mut Context) -> Result<String, Failure> {
     Ok(text.trim_end_matches('\n').to_owned())
 }
 
-fn too_long(length: usize) -> Failure {
+fn too_long(length: usize, advice: &str) -> Failure {
     Failure::usage(format!(
-        "the message has at least {length} bytes, and the limit is {MAX_BODY}: send it in parts, or use --lines"
+        "the message has at least {length} bytes, and the limit is {MAX_BODY}: send it in parts{advice}"
     ))
 }

@@ -9,10 +9,11 @@ use distchat_node::{Event, Key, Message, MessageId, RoomName, Timestamp, Update}
 use super::Context;
 use super::catch_up::CatchUp;
 use super::history::{show, since_then};
-use super::span::Moment;
+use crate::client::moment::Moment;
 use crate::client::report::Report;
 use crate::client::rpc::{Room, Told};
 use crate::process::exit::Failure;
+use crate::process::output;
 
 /// How many messages are kept that a new node reports before it is ready. Further ones are printed at once.
 const BETWEEN: usize = 4096;
@@ -34,7 +35,7 @@ pub(crate) struct Tail {
     #[arg(short = 'n', value_name = "N", default_value_t = 10, conflicts_with = "since")]
     newest: usize,
 
-    /// Start with all messages since WHEN, such as 2h (ago) or 2026-11-23
+    /// Start with all messages since WHEN, such as 2h, 1d, today, 09:00 or 2026-11-23
     #[arg(long, value_name = "WHEN", value_parser = Moment::parse)]
     since: Option<Moment>,
 
@@ -75,7 +76,13 @@ impl Tail {
                 show(context, &room, messages).await?;
             }
         }
-        if self.follow { follow(context, &room, events, printed).await } else { caught_up }
+        if !self.follow {
+            return caught_up;
+        }
+        tokio::select! {
+            followed = follow(context, &room, events, printed) => followed,
+            () = output::reader_gone() => Err(Failure::unread()),
+        }
     }
 }
 
@@ -141,6 +148,10 @@ impl Printed {
     }
 }
 
+fn is_change_in(event: &Event, name: &RoomName) -> bool {
+    matches!(event, Event::Named { room, .. } | Event::Reacted { room, .. } | Event::Topic { room, .. } if room == name)
+}
+
 /// Prints messages as they arrive, until the node ends.
 async fn follow(
     context: &mut Context,
@@ -169,6 +180,9 @@ async fn follow(
                         context.say(&Report::Message { room: room.name().clone(), message }).await?;
                     }
                 }
+            }
+            Told::Update(Update::Event(event)) if context.args.all_events && is_change_in(&event, room.name()) => {
+                context.say(&Report::Event(event)).await?;
             }
             Told::Gone => between = Some(Vec::new()),
             Told::Update(_) => {}

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
+use unicode_properties::{GeneralCategory, UnicodeGeneralCategory};
 
 use super::Env;
 
@@ -110,6 +111,10 @@ fn parse(path: &Path, bytes: &[u8]) -> Result<Vec<Entry>, String> {
     let table = DeTable::parse(text).map_err(|error| {
         let at = error.span().map_or(text.len(), |span| span.start);
         let before = text.get(..at).unwrap_or(text);
+        let number = newlines(before.as_bytes());
+        if let Some((column, c, what)) = text.lines().nth(number).and_then(lookalike) {
+            return format!("{path}, line {}, column {column}: U+{:04X} is {what}", number + 1, u32::from(c));
+        }
         let column = before.chars().rev().take_while(|c| *c != '\n').count() + 1;
         let message = error.message().lines().collect::<Vec<_>>().join(", ");
         format!("{path}, line {}, column {column}: {message}", newlines(before.as_bytes()) + 1)
@@ -127,6 +132,22 @@ fn parse(path: &Path, bytes: &[u8]) -> Result<Vec<Entry>, String> {
     // The table is sorted by name, but people fix a file from the top.
     entries.sort_by_key(|entry| entry.line);
     Ok(entries)
+}
+
+/// Finds a character in an invalid line that a web page or a word processor may have put there. Returns its column, too.
+fn lookalike(line: &str) -> Option<(usize, char, &'static str)> {
+    let mut quoted = false;
+    line.trim_start_matches('\u{feff}').chars().zip(1..).find_map(|(c, column)| {
+        quoted ^= c == '"' || c == '\'';
+        let what = match c {
+            _ if quoted || c.is_ascii() => return None,
+            _ if c.is_whitespace() => "a no-break space or a similar one: type an ordinary space instead",
+            '“' | '”' | '„' | '‘' | '’' => "a typographic quotation mark: type \" instead",
+            _ if c.general_category() == GeneralCategory::Format => "an invisible character: delete it",
+            _ => return None,
+        };
+        Some((column, c, what))
+    })
 }
 
 fn convert(value: &DeValue<'_>, line: &dyn Fn(Range<usize>) -> usize) -> Value {

@@ -94,7 +94,6 @@ fn a_command_takes_its_room_as_an_argument() {
         ("send --room general dinner is ready", "the room comes first, without --room: distchat send general ..."),
         ("--room general tail rust", "distchat tail general ..."),
         ("history --room general", "<ROOM>, which is given without --room"),
-        ("search again --room rust", "`search` looks in all rooms"),
     ] {
         let reason = loaded(line, "", None).unwrap_err();
         assert!(reason.contains(expect), "{line}: {reason:?}");
@@ -102,7 +101,7 @@ fn a_command_takes_its_room_as_an_argument() {
     // In the environment and in the file, the option is meant for the chat.
     for line in ["send general dinner is ready", "search again"] {
         for (variables, file) in [("DISTCHAT_ROOM=a", ""), ("", "room = 'a'")] {
-            loaded(line, variables, Some(file)).unwrap();
+            assert!(!loaded(line, variables, Some(file)).unwrap().args.rooms_are_typed);
         }
     }
     for line in ["--room general", "daemon --room general", "config --room general"] {
@@ -236,13 +235,13 @@ fn a_directory_need_not_be_unicode() {}
 
 #[test]
 fn what_is_shown_is_a_file_that_means_the_same() {
-    let file = "log = 'debug'\nroom = ['a', 'ü']\njson = true\nnick = '\"\\\u{202e}\u{9b}'";
+    let file = "log = 'debug'\nroom = ['a', 'ü']\njson = true\nnick = '\"\\\u{202e}\u{2028}.'";
     let first = loaded("config --name n --no-mdns", "DISTCHAT_LINGER=7 DISTCHAT_RUN_DIR=/r", Some(file)).unwrap();
     let text = first.show();
     assert!(text.starts_with(&format!("# {USUAL}\n\n# Room to open; ")), "{text}");
     assert!(
         text.contains(
-            "\n# The name shown beside your messages\nnick = \"\\\"\\\\\\U0000202e\\U0000009b\"  # file, line 4\n"
+            "\n# The name shown beside your messages\nnick = \"\\\"\\\\\\U0000202e\\U00002028.\"  # file, line 4\n"
         ),
         "{text}"
     );

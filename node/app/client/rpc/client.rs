@@ -6,8 +6,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use distchat_node::{
-    AuthorId, Config, Counters, Found, Multiaddr, Node, PeerInfo, Remembered, RoomInfo, RoomName, StartError,
-    StoredRoom,
+    AuthorId, Config, Counters, Found, LineCount, Multiaddr, Node, PeerInfo, Query, Remembered, RoomInfo, RoomName,
+    StartError, StoredRoom,
 };
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
@@ -263,6 +263,22 @@ impl Client {
 
     pub(crate) async fn search(&self, words: &str, limit: usize) -> Result<Found, Problem> {
         answered!(self.ask(Request::Search { words: words.to_owned(), limit }).await?, Found)
+    }
+
+    pub(crate) async fn find(&self, query: &Query, limit: usize) -> Result<Found, Problem> {
+        if !query.has_filter() {
+            // A node of release 0.4 knows this request, too.
+            return self.search(&query.words, limit).await;
+        }
+        answered!(self.ask(Request::Find { query: query.clone(), limit }).await?, Found)
+    }
+
+    pub(crate) async fn line_counts(&self, room: Option<RoomName>) -> Result<Vec<LineCount>, Problem> {
+        answered!(self.ask(Request::LineCounts { room }).await?, LineCounts)
+    }
+
+    pub(crate) async fn forget_room(&self, name: &RoomName) -> Result<(), Problem> {
+        self.ask(Request::ForgetRoom { room: name.clone() }).await.map(drop)
     }
 
     /// Returns the counters of the node's network.

@@ -76,6 +76,13 @@ pub(super) async fn perform(seat: &Seat, request: Request) -> Result<Answer, Pro
             assert_ne!(words, CRASHES);
             Answer::Found(node.search(&words, limit.min(MAX_FOUND)).await?)
         }
+        Request::Find { query, limit } => Answer::Found(node.find(&query, limit.min(MAX_FOUND)).await?),
+        Request::LineCounts { room } => Answer::LineCounts(node.line_counts(room.as_ref()).await?),
+        Request::ForgetRoom { room } => {
+            seat.visits.forget(&room);
+            let unknown = Problem::new("no-such-room", format!("this profile has no room {room}"));
+            node.forget_room(&room).await?.then_some(Answer::Done).ok_or(unknown)?
+        }
         Request::Counters => Answer::Counters(node.counters()),
         Request::StoredRooms => Answer::StoredRooms(node.stored_rooms().await?),
         Request::SeenRooms { at_most } => {

@@ -31,7 +31,7 @@ pub(super) fn mismatch(answer: &Answer) -> Problem {
 }
 
 impl Room {
-    pub(super) fn new(client: Client, name: RoomName) -> Self {
+    pub(crate) fn new(client: Client, name: RoomName) -> Self {
         Self { client, name }
     }
 

@@ -17,8 +17,8 @@
 use std::path::PathBuf;
 
 use distchat_node::{
-    AuthorId, Counters, Event, FingerprintInfo, Found, Imported, Key, Member, Message, Multiaddr, PeerInfo, Post,
-    Reaction, Receipt, Remembered, RoomInfo, RoomName, RoomTopic, StoredRoom, Timestamp, Update,
+    AuthorId, Counters, Event, FingerprintInfo, Found, Imported, Key, LineCount, Member, Message, Multiaddr, PeerInfo,
+    Post, Query, Reaction, Receipt, Remembered, RoomInfo, RoomName, RoomTopic, StoredRoom, Timestamp, Update,
 };
 use serde::{Deserialize, Serialize, Serializer};
 use serde_json::Value;
@@ -234,6 +234,17 @@ pub(super) enum Request {
         words: String,
         limit: usize,
     },
+    /// A search with filters. It has a verb of its own, because release 0.4 would ignore them.
+    Find {
+        query: Query,
+        limit: usize,
+    },
+    LineCounts {
+        room: Option<RoomName>,
+    },
+    ForgetRoom {
+        room: RoomName,
+    },
     Connect {
         address: Multiaddr,
         /// Whether later runs dial the address, too, once it has worked. Release 0.4 ignores this.
@@ -290,6 +301,8 @@ impl Request {
             | Self::Receipts { .. }
             | Self::OnDisks { .. }
             | Self::Search { .. }
+            | Self::Find { .. }
+            | Self::LineCounts { .. }
             | Self::Addresses
             | Self::Counters
             | Self::StoredRooms
@@ -300,6 +313,7 @@ impl Request {
             Self::Post { .. }
             | Self::Leave { .. }
             | Self::Forget { .. }
+            | Self::ForgetRoom { .. }
             | Self::Crash { .. }
             | Self::Restart { .. } => Effect::Once,
         }
@@ -333,6 +347,7 @@ pub(super) enum Answer {
     Addresses(Vec<Remembered>),
     Counters(Counters),
     StoredRooms(Vec<StoredRoom>),
+    LineCounts(Vec<LineCount>),
     SeenRooms(Vec<Seen>),
     Exported {
         #[serde(with = "base64")]

@@ -31,7 +31,7 @@ fn room(name: &str, state: RoomState) -> Report {
 #[test]
 fn a_message_is_a_line() {
     let mut view = view();
-    assert_eq!(shown(&mut view, room("general", RoomState::Open)), ["| * general is open, 1 message"]);
+    assert_eq!(shown(&mut view, room("general", RoomState::Open)), ["| * general is open"]);
     assert_eq!(arrives(&mut view, "general", message(1, "ann", "hello")), ["[22:13] <ann> hello"]);
     let mut shared = message(2, "ann", "hi");
     (shared.nick_shared, shared.late) = (true, true);
@@ -119,7 +119,7 @@ fn peers_come_and_go() {
         Report::Event(Event::Synced { room, peer_id, received, sent, fingerprint })
     };
     assert!(shown(&mut view, synced(0, 0)).is_empty());
-    assert_eq!(shown(&mut view, synced(1, 2)), ["| * general: synced with ann (07070707), 1 message received, 2 sent"]);
+    assert_eq!(shown(&mut view, synced(1, 2)), ["| * general: synced with ann (07070707), 1 entry received, 2 sent"]);
     assert_eq!(shown(&mut view, event(None, false)), ["| * ann (07070707) disconnected"]);
     assert!(shown(&mut view, event(None, false)).is_empty());
 }
@@ -141,7 +141,7 @@ fn answers_are_data() {
     let full = "ab".repeat(32);
     assert_eq!(
         shown(&mut view, Report::Fingerprint { room: room_name("general"), info }),
-        [format!("general: 9 messages, 2 missing, fingerprint abab abab abab abab ({full})")]
+        [format!("general: 9 entries, 2 missing, fingerprint abab abab abab abab ({full})")]
     );
     let rooms = vec![testing::room_info("general", RoomState::Open), testing::room_info("rust", RoomState::Failed)];
     assert_eq!(

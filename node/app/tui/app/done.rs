@@ -11,8 +11,8 @@ use crate::client::execute::Outcome;
 use crate::client::report::{Line, Report};
 use crate::client::rpc::Problem;
 use crate::client::slash;
+use crate::process::escape::visible;
 use crate::tui::transcript::Loaded;
-use crate::tui::transcript::names::Names;
 use crate::tui::transcript::receipts::Disks;
 
 /// The result of an effect.
@@ -31,6 +31,11 @@ pub(crate) enum Done {
     Members {
         room: RoomName,
         members: Vec<Member>,
+    },
+    /// The rooms that peers are in, while the user is alone in this one.
+    Nearby {
+        room: RoomName,
+        rooms: Vec<(RoomName, usize)>,
     },
     /// On how many other disks messages are.
     Receipts {
@@ -94,8 +99,14 @@ impl App {
                 }
             }
             Done::Members { room, members } => {
+                let now = self.now();
                 if let Some(room) = self.room_named(&room) {
-                    room.names = Names::new(members);
+                    room.set_members(members, now);
+                }
+            }
+            Done::Nearby { room, rooms } => {
+                if let Some(room) = self.room_named(&room) {
+                    room.nearby = rooms;
                 }
             }
             Done::Receipts { room, receipts } => {
@@ -145,11 +156,28 @@ impl App {
         self.notice(&format!("that was not sent: {why}"), true);
     }
 
+    /// Shows the result of `/history` in a popup, at its end.
+    fn show_history(&mut self, room: &RoomName, messages: &[Message]) {
+        let muted = self.room_named(room).map(|room| room.transcript.muted.clone()).unwrap_or_default();
+        let shown =
+            messages.iter().filter(|message| !muted.contains(&message.author) && (message.own || !message.future));
+        let lines: Vec<String> = shown.map(|message| self.text.dated(message)).collect();
+        let mut popup = Popup::text(&format!("{}: the newest {}", visible(room.as_str()), lines.len()), lines);
+        popup.scroll(isize::MAX);
+        self.popup = Some(popup);
+    }
+
     fn ran(&mut self, from: Option<RoomName>, outcome: Outcome) {
         let mut data = Vec::new();
         for report in &outcome.reports {
             if matches!(report, Report::Switched(_)) {
                 // This is visible.
+                continue;
+            }
+            if let Report::History { room, messages } = report
+                && !messages.is_empty()
+            {
+                self.show_history(room, messages);
                 continue;
             }
             let error = matches!(report, Report::Error { .. });

@@ -14,7 +14,7 @@ use crate::tui::transcript::Transcript;
 use crate::tui::transcript::lines::Look;
 use crate::tui::transcript::names::Names;
 use crate::tui::transcript::page;
-use crate::tui::wrap::{columns, fit, wrap};
+use crate::tui::wrap::{cells, columns, fit, wrap};
 
 /// From which width on the list of rooms is shown, and from which that of members.
 const WITH_ROOMS: u16 = 70;
@@ -27,6 +27,8 @@ const INPUT: usize = 6;
 const NOTICES: usize = 4;
 /// From which height on the topic is shown.
 const WITH_TOPIC: u16 = 8;
+/// What the status bar says until the user has sent something.
+const HELP: &str = "F1 help ";
 const PROMPT: &str = "› ";
 
 /// Something that can be clicked.
@@ -35,6 +37,8 @@ pub(super) enum Target {
     Room(RoomName),
     Member(String),
     Message(Key),
+    /// A link in that message.
+    Link(Key),
     /// The notice that messages arrived late.
     Earlier,
     Newest,
@@ -68,6 +72,7 @@ pub(super) fn with_look<T>(app: &mut App, width: usize, f: impl FnOnce(&mut Tran
         clock,
         theme,
         names: &room.names,
+        notes: &room.notes,
         own: *own,
         own_nick: &own_nick,
         read: room.read_line,
@@ -115,7 +120,7 @@ pub(crate) fn draw(frame: &mut Frame<'_>, app: &mut App) {
         }
     }
     draw_notices(buffer, &mut left, app, &notices);
-    if let Some(text) = status::future(app) {
+    for text in [status::nearby(app), status::future(app)].into_iter().flatten() {
         let row = cut_bottom(&mut left, 1);
         buffer.set_string(row.x, row.y, fit(&text, row.width.into()), app.theme.warning);
     }
@@ -200,11 +205,22 @@ fn draw_transcript(buffer: &mut Buffer, area: Rect, app: &mut App, targets: &mut
             buffer.set_style(area, Style { fg: None, ..row.line.style });
         }
         targets.push((area, Target::Message(row.key)));
+        let mut x = area.x;
+        for span in &row.line.spans {
+            let width = u16::try_from(cells(&span.content)).unwrap_or(0);
+            targets
+                .extend((span.style == app.theme.link).then_some((Rect { x, width, ..area }, Target::Link(row.key))));
+            x = x.saturating_add(width);
+        }
     }
     if page.rows.is_empty() {
         let loaded = app.room().is_some_and(|room| room.transcript.is_loaded());
         let text = if loaded { "nobody has said anything here yet" } else { "…" };
-        buffer.set_string(area.x, area.bottom() - 1, fit(text, width), app.theme.dim);
+        let mut rows = vec![Line::styled(fit(text, width), app.theme.dim)];
+        rows.extend(with_look(app, width, |_, look| look.notes(..)).unwrap_or_default());
+        for (row, y) in rows.iter().rev().zip((area.top()..area.bottom()).rev()) {
+            buffer.set_line(area.x, y, row, area.width);
+        }
     }
 }
 
@@ -312,4 +328,8 @@ fn draw_bar(buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(Rect,
     }
     let line = status::line(app, narrow);
     buffer.set_line(area.x, area.y, &line, right - area.x);
+    let hint = right.saturating_sub(HELP.len() as u16);
+    if app.greets && usize::from(hint) > line.width() {
+        buffer.set_string(hint, area.y, HELP, Style::new());
+    }
 }

@@ -7,7 +7,7 @@ use distchat_node::{AuthorId, Event, Message, RoomName, RoomState};
 use super::{App, Effect};
 use crate::client::report;
 use crate::process::escape::{visible, visible_start};
-use crate::tui::transcript::names;
+use crate::tui::transcript::notes::Note;
 
 impl App {
     /// Handles an event of the library.
@@ -32,10 +32,13 @@ impl App {
             // Receipts are looked up once a second, for the messages on the screen.
             Event::Receipt { .. } => {}
             Event::Topic { room, topic } => {
+                let now = self.now();
                 if let Some(room) = self.room_named(&room)
                     && room.topic.as_ref().is_none_or(|known| known.key <= topic.key)
                     && topic.key < room.horizon()
                 {
+                    room.names_stale = true;
+                    room.note(Note::Topic { author: topic.author, text: topic.text.clone() }, now);
                     room.topic = Some(topic);
                 }
             }
@@ -99,6 +102,10 @@ impl App {
             }
             RoomState::Restarted => {
                 self.open(name.clone());
+                let now = self.now();
+                if let Some(room) = self.room_named(&name) {
+                    room.note(Note::Restarted, now);
+                }
                 self.notice(&format!("{name} crashed and was restarted; nothing was lost"), false);
             }
             RoomState::Paused => {
@@ -137,7 +144,7 @@ impl App {
         if room.read.is_none_or(|read| message.key <= read && !counts_late) {
             return;
         }
-        let mentioned = names::mentions(&message.text, room.own_nick());
+        let mentioned = room.transcript.concerns(&message, room.own_nick());
         // Until the history is loaded, `read` tells what was read before the start.
         if looking && room.transcript.is_up_to_date() {
             room.read = Some(message.key);

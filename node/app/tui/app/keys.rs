@@ -1,6 +1,7 @@
 //! Handles keys, the mouse and pastes.
 
 use crossterm::event::{KeyCode, KeyEvent, KeyEventKind, KeyModifiers, MouseButton, MouseEvent, MouseEventKind};
+use distchat_node::Key;
 
 use super::draw::{self, Target};
 use super::popup::Popup;
@@ -8,6 +9,7 @@ use super::{App, Effect};
 use crate::client::slash::{COMMANDS, Command};
 use crate::process::escape::{visible, visible_start};
 use crate::tui::input::completion::{Completion, Known};
+use crate::tui::transcript::links::links;
 use crate::tui::transcript::page;
 
 /// How many rows the wheel moves.
@@ -18,7 +20,7 @@ const PASTE: usize = 3;
 /// What `F1` shows besides the commands.
 const KEYS: &[(&str, &str)] = &[
     ("Enter", "send; Alt-Enter or Ctrl-J starts a new line"),
-    ("Tab", "complete a name, a room or a command"),
+    ("Tab", "complete a name, a room, a command or an :emoji"),
     ("Up, Down", "go through what you typed before"),
     ("Ctrl-U, Ctrl-Z", "clear the line, undo"),
     ("PageUp, PageDown", "scroll; Ctrl-Home to the start, Ctrl-End to the newest"),
@@ -27,6 +29,7 @@ const KEYS: &[(&str, &str)] = &[
     ("Alt-Up, Alt-Down", "previous or next room; Alt-1 to Alt-9 by number"),
     ("Alt-A", "go to new messages, in other rooms first"),
     ("Alt-L", "show plain lines to copy; any key returns"),
+    ("Alt-O", "show the links whole, to open or copy; or click one"),
     ("F2", "show or hide the members"),
     ("F3", "show past notices"),
     ("Ctrl-L", "redraw the screen"),
@@ -70,6 +73,7 @@ impl App {
                 popup.scroll(isize::MAX);
                 self.popup = Some(popup);
             }
+            (KeyCode::F(4), ..) => self.join_nearby(),
             (KeyCode::PageUp, ..) => self.scroll(-self.screenful()),
             (KeyCode::PageDown, ..) => self.scroll(self.screenful()),
             (KeyCode::Home, true, _) => self.go(|room| room.transcript.jump_to_start()),
@@ -82,6 +86,7 @@ impl App {
             (KeyCode::Char('a'), false, true) => self.go_to_news(),
             (KeyCode::Char('e'), false, true) => self.go_to_earlier(),
             (KeyCode::Char('l'), false, true) => self.bare(),
+            (KeyCode::Char('o'), false, true) => self.show_links(self.room().and_then(|room| room.selected)),
             (KeyCode::Up, false, false) if ends.0 => {
                 if let Some(line) = self.history.older(&self.editor.text()) {
                     self.editor.replace(line);
@@ -174,6 +179,23 @@ impl App {
             rows
         });
         let lines = lines.collect();
+        self.effects.push(Effect::Bare(lines));
+    }
+
+    /// Shows the links of a message, or of all on the screen, without the layout. The terminal then wraps them itself, and
+    /// knows each as one link.
+    fn show_links(&mut self, of: Option<Key>) {
+        let Some(transcript) = self.room().map(|room| &room.transcript) else { return };
+        let range = of.map(|key| key..=key).or_else(|| transcript.seen().map(|seen| seen.first..=seen.last));
+        let mut lines = Vec::new();
+        for (_, entry) in range.into_iter().flat_map(|range| transcript.entries().range(range)) {
+            let text = &entry.message.text;
+            lines.extend(links(text).into_iter().filter_map(|link| Some(visible(text.get(link)?).into_owned())));
+        }
+        if lines.is_empty() {
+            return self.notice("there is no link here", false);
+        }
+        lines.extend([String::new(), "Open or copy a link with your terminal. Any key returns.".to_owned()]);
         self.effects.push(Effect::Bare(lines));
     }
 
@@ -303,6 +325,7 @@ impl App {
                             }
                         }
                     }
+                    Some(Target::Link(key)) => self.show_links(Some(key)),
                     Some(Target::Member(nick)) => self.editor.insert(&format!("{nick} ")),
                     Some(Target::Hit(_)) | None => {}
                 }

@@ -76,6 +76,8 @@ pub(super) struct App {
     pub(super) notices: Notices,
     /// Whether a user without a name is told how others see them. Ends when the user dismisses the notices.
     pub(super) greets: bool,
+    /// The name that is offered to a user without one.
+    pub(super) login: Option<String>,
     /// How far the own clock is ahead of the others', in milliseconds, if that is worth telling.
     pub(super) clock_off: Option<i64>,
     /// Whether members are shown where there is room for them.
@@ -110,6 +112,7 @@ impl App {
             popup: None,
             notices: Notices::default(),
             greets: true,
+            login: None,
             clock_off: None,
             show_members: true,
             focused: true,

@@ -12,7 +12,7 @@ use super::done::indexing;
 use super::draw::Target;
 use crate::process::escape::{visible, visible_start};
 use crate::tui::transcript::names::named;
-use crate::tui::wrap::{columns, fit, wrap};
+use crate::tui::wrap::{columns, fit, span_columns, wrap};
 
 /// How many rows a line can take.
 const ROWS: usize = 1_000;
@@ -118,7 +118,7 @@ impl Popup {
     pub(super) fn draw(&mut self, buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(Rect, Target)>) {
         // On each side, there are a border and a blank.
         let (title, rows) = self.rows(app, usize::from(area.width).saturating_sub(4));
-        let widest = rows.iter().map(|(row, _)| row.width()).max().unwrap_or(0).max(columns(&title) + 4);
+        let widest = rows.iter().map(|(row, _)| span_columns(&row.spans)).max().unwrap_or(0).max(columns(&title) + 4);
         let width = u16::try_from(widest + 4).unwrap_or(u16::MAX).clamp(20.min(area.width), area.width);
         let height = u16::try_from(rows.len() + 2).unwrap_or(u16::MAX).min(area.height);
         let window =

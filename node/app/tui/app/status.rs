@@ -4,7 +4,7 @@ use distchat_node::{RoomState, SyncState};
 use ratatui::text::{Line, Span};
 
 use super::App;
-use crate::client::clock;
+use crate::client::{clock, nearby};
 use crate::process::escape::{visible, visible_start};
 use crate::tui::room::RoomView;
 
@@ -77,9 +77,26 @@ fn peers(count: usize) -> String {
 
 /// Tells a user without a name how others see them.
 pub(super) fn greeting(app: &App) -> Option<String> {
-    let nameless = app.room()?.info.as_ref()?.nick.is_none();
-    let text = || format!("you appear as {}; /nick NAME changes that, F1 shows help", app.own.short());
-    (app.greets && nameless).then(text)
+    let key = app.own.short();
+    is_greeted(app).then(|| match offered_nick(app) {
+        Some(login) => format!("you appear as {key}; Enter makes that {login}, /nick NAME any other, F1 shows help"),
+        None => format!("you appear as {key}; /nick NAME changes that, F1 shows help"),
+    })
+}
+
+fn is_greeted(app: &App) -> bool {
+    app.greets && app.room().and_then(|room| room.info.as_ref()).is_some_and(|info| info.nick.is_none())
+}
+
+/// Returns the name that Enter accepts now.
+pub(super) fn offered_nick(app: &App) -> Option<&str> {
+    app.login.as_deref().filter(|_| is_greeted(app) && app.room().is_some_and(|room| room.selected.is_none()))
+}
+
+/// Tells a user who is alone where the others are.
+pub(super) fn nearby(app: &App) -> Option<String> {
+    let rooms = &app.room().filter(|room| room.is_alone())?.nearby;
+    Some(visible(&format!("F4 joins {}: {}", rooms.first()?.0, nearby::describe(rooms)?)).into_owned())
 }
 
 /// Returns a line about the room's messages dated in the future.

@@ -1,16 +1,24 @@
 //! Handles the lines that are typed.
 
-use distchat_node::{Key, Post};
+use distchat_node::{Key, Post, RoomName};
 
-use super::{App, Effect};
+use super::{App, Effect, status};
+use crate::client::emoji;
 use crate::client::slash::{self, Command, Typed};
+use crate::tui::room::RoomView;
 
 const NO_ROOM: &str = "no room is open; /join ROOM opens one";
+/// How many messages `/history` shows at most. The transcript has all.
+const HISTORY: usize = 1_000;
 
 impl App {
     /// Sends the typed message, or carries out the typed command.
     pub(super) fn enter(&mut self) {
         if self.editor.text().trim().is_empty() {
+            if let Some(login) = status::offered_nick(self).map(str::to_owned) {
+                self.dismiss_notices();
+                return self.command(Command::Nick(login));
+            }
             return self.toggle_selected();
         }
         if self.leaving {
@@ -19,7 +27,7 @@ impl App {
         let text = self.editor.take();
         self.dismiss_notices();
         self.history.add(&text);
-        match slash::read(text) {
+        match slash::read(emoji::expand(&text)) {
             Typed::Nothing => {}
             Typed::Text(text) => self.post(Post::text(text)),
             Typed::Wrong(complaint) => self.notice(&complaint.message, true),
@@ -60,6 +68,14 @@ impl App {
         self.effects.push(Effect::Post { room: name, post });
     }
 
+    /// Joins the first of the rooms that are suggested to a user who is alone.
+    pub(super) fn join_nearby(&mut self) {
+        let nearby = self.room().filter(|room| room.is_alone()).and_then(|room| room.nearby.first());
+        if let Some((name, _)) = nearby.cloned() {
+            self.command(Command::Join(name));
+        }
+    }
+
     fn command(&mut self, command: Command) {
         match command {
             Command::Post(post) => self.post(post),
@@ -67,21 +83,21 @@ impl App {
                 // What is typed from now on is meant for that room.
                 self.effects.push(Effect::Command(Command::Join(name.clone())));
                 self.switch(&name);
-                self.want_room(true);
+                self.want_room(&name, true);
             }
-            Command::Leave => {
-                self.effects.push(Effect::Command(Command::Leave));
-                self.want_room(false);
+            Command::Leave(named) => {
+                if let Some(name) = named.clone().or_else(|| self.current.clone()) {
+                    self.want_room(&name, false);
+                }
+                self.effects.push(Effect::Command(Command::Leave(named)));
             }
             Command::Help => self.help(),
-            Command::History(_) => {
-                self.scroll(-self.screenful());
-                self.notice("PageUp and PageDown scroll the history, Ctrl-Home goes to its start", false);
-            }
+            Command::History(newest) => self.effects.push(Effect::Command(Command::History(newest.min(HISTORY)))),
             Command::Search(words) => self.effects.push(Effect::Search(words)),
             Command::Mute(None) => {
-                let muted = self.room().map(|room| room.transcript.muted.clone()).unwrap_or_default();
-                let muted: Vec<String> = muted.iter().map(|author| author.short()).collect();
+                let names =
+                    |room: &RoomView| room.transcript.muted.iter().map(|author| room.names.of(*author)).collect();
+                let muted: Vec<String> = self.room().map(names).unwrap_or_default();
                 let list = if muted.is_empty() { "nobody".to_owned() } else { muted.join(", ") };
                 self.notice(&format!("muted here: {list}"), false);
             }
@@ -91,10 +107,10 @@ impl App {
         }
     }
 
-    /// Notes whether the user wants to be in the current room. This is remembered even if they close the chat before the
+    /// Notes whether the user wants to be in a room. This is remembered even if they close the chat before the
     /// command is carried out.
-    fn want_room(&mut self, wanted: bool) {
-        if let Some(room) = self.room_mut() {
+    fn want_room(&mut self, name: &RoomName, wanted: bool) {
+        if let Some(room) = self.room_named(name) {
             room.wanted = Some(wanted);
         }
     }

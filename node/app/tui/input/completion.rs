@@ -1,5 +1,6 @@
-//! Completes what is being typed: commands, rooms and names.
+//! Completes what is being typed: commands, rooms, names and emoji.
 
+use crate::client::emoji;
 use crate::client::slash::{COMMANDS, Slash};
 
 /// A completion in progress. Each further Tab takes the next candidate.
@@ -38,6 +39,10 @@ impl Completion {
                 fitting(known.rooms.iter().map(|room| format!("{room} ")).collect())
             }
             _ if word.is_empty() => Vec::new(),
+            _ if word.starts_with('@') => fitting(known.nicks.iter().map(|nick| format!("@{nick} ")).collect()),
+            _ if word.starts_with(':') && word.len() > 1 => {
+                emoji::starting_with(word.trim_matches(':')).into_iter().map(str::to_owned).collect()
+            }
             _ => {
                 let end = if head.trim().is_empty() { ": " } else { " " };
                 fitting(known.nicks.iter().map(|nick| format!("{nick}{end}")).collect())
@@ -79,6 +84,9 @@ mod tests {
     fn words_are_completed() {
         check("an", &["Ana: ", "andrea: "]);
         check("hello B", &["hello bob "]);
+        check("@Bo", &["@bob "]);
+        check("yes :+1", &["yes 👍"]);
+        check("/j r", &["/j rust "]);
         check("zo", &["zoë: "]);
         check("x", &[]);
         check("", &[]);

@@ -7,7 +7,10 @@ use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 use ratatui_textarea::{CursorMove, TextArea};
 use unicode_segmentation::UnicodeSegmentation;
 
-use crate::{process::escape::visible, tui::wrap::columns};
+use crate::{
+    process::escape::visible,
+    tui::wrap::{cells, columns},
+};
 
 /// How many changes can be undone.
 const UNDO: usize = 1_000;
@@ -180,7 +183,7 @@ impl Editor {
                     column = 0;
                 }
                 if number == cursor_line && chars <= cursor_char {
-                    cursor = (rows.len(), column);
+                    cursor = (rows.len(), cells(&row));
                 }
                 row.push_str(&shown);
                 column += shown_columns;
@@ -190,9 +193,8 @@ impl Editor {
                 // After a full row, the cursor stands at the start of the next one.
                 if column >= width {
                     rows.push(std::mem::take(&mut row));
-                    column = 0;
                 }
-                cursor = (rows.len(), column);
+                cursor = (rows.len(), cells(&row));
             }
             rows.push(row);
         }

@@ -3,15 +3,19 @@
 //!
 //! Terminals disagree about the width of characters with several code points, such as accents, Indian vowels and joined
 //! emoji. If a terminal gives one more or fewer columns than we do, everything after it is shifted, and stays so,
-//! because a frame contains only what has changed. Therefore the cursor is positioned again after each such character,
-//! and rows that contain one, or did in the last frame, are written completely.
+//! because a frame contains only what has changed. Moving the cursor back would overwrite letters instead. So a row that
+//! has such a character, or had one in the last frame, is written completely: the text between two borders in one piece,
+//! and each border at its place. The layout leaves room for the larger count.
 
 use std::collections::BTreeSet;
 use std::io;
 
+use crossterm::queue;
+use crossterm::terminal::{DisableLineWrap, EnableLineWrap};
 use ratatui::backend::{Backend, ClearType, CrosstermBackend, WindowSize};
-use ratatui::buffer::{Buffer, Cell, CellDiffOption};
+use ratatui::buffer::{Buffer, Cell, CellDiffOption, CellWidth};
 use ratatui::layout::{Position, Size};
+use ratatui::style::Color;
 use unicode_properties::{GeneralCategoryGroup, UnicodeGeneralCategory};
 
 /// Whether terminals may disagree with us about the width of a cell's content.
@@ -19,6 +23,11 @@ fn is_doubtful(symbol: &str) -> bool {
     let mut chars = symbol.chars();
     let mark = |c: char| c.general_category_group() == GeneralCategoryGroup::Mark;
     !symbol.is_ascii() && (chars.next().is_some_and(mark) || chars.next().is_some())
+}
+
+/// Whether a cell is part of a line that the chat has drawn. Users' text has no style.
+fn is_border(cell: &Cell) -> bool {
+    cell.symbol().starts_with(|c| ('─'..='╿').contains(&c)) && (cell.fg != Color::Reset || !cell.modifier.is_empty())
 }
 
 /// Has every row written completely that contains something doubtful, or did in the last frame. `before` has to be
@@ -40,17 +49,49 @@ pub(super) fn write_doubtful_rows(buffer: &mut Buffer, before: &mut BTreeSet<usi
     *before = now;
 }
 
-/// Crossterm's backend, which positions the cursor after everything doubtful. It never asks the terminal for the
+/// Crossterm's backend, which writes doubtful text in one piece. It never asks the terminal for the
 /// cursor's position: the answer would arrive among the keys.
 pub(super) struct Placing<W: io::Write> {
     inner: CrosstermBackend<W>,
     cursor: Position,
+    /// The texts of the last frame that were written in one piece, with the place of each cell.
+    pieces: Vec<Vec<(Position, Cell)>>,
 }
 
 impl<W: io::Write> Placing<W> {
     pub(super) fn new(writer: W) -> Self {
-        Self { inner: CrosstermBackend::new(writer), cursor: Position::ORIGIN }
+        Self { inner: CrosstermBackend::new(writer), cursor: Position::ORIGIN, pieces: Vec::new() }
     }
+
+    /// Clears the cells, and writes their text in one piece.
+    fn draw_piece(&mut self, cells: &[(u16, u16, &Cell)]) -> io::Result<()> {
+        let (mut piece, mut blanks, mut free) = (Vec::new(), Vec::new(), 0);
+        for &(column, row, cell) in cells {
+            // A wide character covers the next cell.
+            if column >= free {
+                free = column + cell.symbol().cell_width().max(1);
+                let mut blank = cell.clone();
+                blank.set_symbol(" ");
+                blanks.extend((column..free).map(|column| (column, row, blank.clone())));
+                piece.push((Position::new(column, row), cell.clone()));
+            }
+        }
+        self.inner.draw(blanks.iter().map(|(column, row, blank)| (*column, *row, blank)))?;
+        let end = piece.iter().rposition(|(_, cell)| cell.symbol() != " ").map_or(0, |last| last + 1);
+        write_in_one(&mut self.inner, piece.get(..end).unwrap_or_default())?;
+        self.pieces.push(piece);
+        Ok(())
+    }
+}
+
+/// Writes cells from the place of the first, without moving the cursor in between.
+fn write_in_one<W: io::Write>(backend: &mut CrosstermBackend<W>, cells: &[(Position, Cell)]) -> io::Result<()> {
+    let Some((start, _)) = cells.first() else { return Ok(()) };
+    // Text that is wider than expected must not scroll the screen.
+    queue!(backend, DisableLineWrap)?;
+    // The backend moves the cursor unless the columns are consecutive.
+    backend.draw(cells.iter().zip(start.x..).map(|((_, cell), column)| (column, start.y, cell)))?;
+    queue!(backend, EnableLineWrap)
 }
 
 impl<W: io::Write> Backend for Placing<W> {
@@ -60,15 +101,17 @@ impl<W: io::Write> Backend for Placing<W> {
     where
         I: Iterator<Item = (u16, u16, &'a Cell)>,
     {
-        // Each call begins by moving the cursor.
-        let mut part = Vec::new();
-        for (column, row, cell) in content {
-            part.push((column, row, cell));
-            if is_doubtful(cell.symbol()) {
-                self.inner.draw(part.drain(..))?;
+        self.pieces.clear();
+        let (cells, mut plain): (Vec<_>, Vec<_>) = (content.collect(), Vec::new());
+        for part in cells.chunk_by(|a, b| a.1 == b.1 && !is_border(a.2) && !is_border(b.2)) {
+            if part.iter().any(|(_, _, cell)| is_doubtful(cell.symbol())) {
+                self.inner.draw(plain.drain(..))?;
+                self.draw_piece(part)?;
+            } else {
+                plain.extend_from_slice(part);
             }
         }
-        self.inner.draw(part.into_iter())
+        self.inner.draw(plain.into_iter())
     }
 
     fn hide_cursor(&mut self) -> io::Result<()> {
@@ -85,7 +128,13 @@ impl<W: io::Write> Backend for Placing<W> {
 
     fn set_cursor_position<P: Into<Position>>(&mut self, position: P) -> io::Result<()> {
         self.cursor = position.into();
-        self.inner.set_cursor_position(self.cursor)
+        // Only the terminal knows where doubtful text ends. Writing it again leaves the cursor there.
+        let before =
+            self.pieces.iter().find_map(|piece| piece.get(..piece.iter().position(|(at, _)| *at == self.cursor)?));
+        match before.filter(|cells| !cells.is_empty()) {
+            Some(cells) => write_in_one(&mut self.inner, cells),
+            None => self.inner.set_cursor_position(self.cursor),
+        }
     }
 
     fn clear(&mut self) -> io::Result<()> {
@@ -117,7 +166,7 @@ mod tests {
     use ratatui::{Terminal, TerminalOptions, Viewport};
 
     #[test]
-    fn what_stands_behind_something_doubtful_is_placed() {
+    fn doubtful_text_is_written_in_one_piece() {
         for (symbol, doubtful) in [
             ("a", false),
             ("é", false),
@@ -142,9 +191,9 @@ mod tests {
         }
         drop(terminal);
         let written = String::from_utf8(written).unwrap();
-        // In the first frame the `b` is positioned. In the second the row is written completely, although the `b` is
+        // In the first frame the `b` follows at once. In the second the row is written completely, although the `b` is
         // the same.
-        assert!(written.contains("\u{1b}[1;2Hb"), "{written:?}");
+        assert!(written.contains("e\u{301}b"), "{written:?}");
         assert!(written.contains("cb    "), "{written:?}");
     }
 }

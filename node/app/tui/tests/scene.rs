@@ -336,7 +336,7 @@ impl Scene {
                     continue;
                 }
                 text.push_str(symbol);
-                skip = crate::tui::wrap::columns(symbol).saturating_sub(1);
+                skip = crate::tui::wrap::cells(symbol).saturating_sub(1);
             }
             text.trim_end().to_owned()
         };

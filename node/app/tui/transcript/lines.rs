@@ -1,19 +1,22 @@
 //! Formats messages as rows of the transcript.
 
 use std::collections::BTreeMap;
+use std::ops::RangeBounds;
 
 use distchat_node::{AuthorId, Form, Key, Message};
 use ratatui::style::{Modifier, Style};
 use ratatui::text::{Line, Span};
 
+use super::links::links;
 use super::names::{self, Names};
+use super::notes::Notes;
 use super::page::{Block, Layout};
 use super::receipts::Disks;
 use super::{Entry, Transcript, lateness};
 use crate::client::clock::{self, Clock};
 use crate::process::escape::{visible, visible_start};
 use crate::tui::theme::Theme;
-use crate::tui::wrap::{Piece, columns, fit, wrap};
+use crate::tui::wrap::{Piece, cells, columns, fit, span_columns, wrap};
 
 /// How many rows of a message are shown before the rest is folded.
 const FOLDED: usize = 16;
@@ -29,6 +32,7 @@ pub(crate) struct Look<'a> {
     pub(crate) clock: &'a Clock,
     pub(crate) theme: &'a Theme,
     pub(crate) names: &'a Names,
+    pub(crate) notes: &'a Notes,
     pub(crate) own: AuthorId,
     pub(crate) own_nick: &'a str,
     /// The last message that was read. The line above new messages follows it.
@@ -41,7 +45,7 @@ impl Layout for Look<'_> {
         let message = &entry.message;
         let mut rows = self.lead(transcript, before, message);
         let lead = rows.len();
-        let (head, indent) = self.head(message);
+        let (head, indent) = self.head(message, transcript.concerns(message, self.own_nick));
         if let Form::Reply(to) = message.form {
             rows.push(self.quote(transcript, &head, to));
         }
@@ -51,7 +55,7 @@ impl Layout for Look<'_> {
         let width = if marked { self.width - Disks::COLUMNS } else { self.width };
         let (mut text, cut) = wrap(first, indent.clone(), &self.text(message, most), width, most);
         if let (Some(mark), Some(last)) = (entry.disks.mark().filter(|_| marked), text.last_mut()) {
-            let missing = self.width.saturating_sub(last.width() + columns(&mark));
+            let missing = self.width.saturating_sub(span_columns(&last.spans) + columns(&mark));
             last.push_span(Span::styled(format!("{}{mark}", " ".repeat(missing)), self.theme.dim));
         }
         if cut {
@@ -66,6 +70,11 @@ impl Layout for Look<'_> {
                 row.style = self.theme.selected;
             }
         }
+        match transcript.entries().range(message.key.next()..).next() {
+            Some((next, _)) => rows.extend(self.notes(message.key..*next)),
+            None if transcript.is_to_end() => rows.extend(self.notes(message.key..)),
+            None => {}
+        }
         Block { rows, lead }
     }
 }
@@ -73,7 +82,8 @@ impl Layout for Look<'_> {
 impl Look<'_> {
     /// Returns the rows between the message and the one before it.
     fn lead(&self, transcript: &Transcript, before: Option<&Entry>, message: &Message) -> Vec<Line<'static>> {
-        let mut rows = Vec::new();
+        let is_first = before.is_none() && transcript.is_from_start();
+        let mut rows = if is_first { self.notes(..message.key) } else { Vec::new() };
         let day = self.clock.date(message.time.millis());
         let new_day = match before {
             Some(before) => self.clock.date(before.message.time.millis()) != day,
@@ -91,6 +101,12 @@ impl Look<'_> {
         rows
     }
 
+    /// Returns the rows of the notes at these places.
+    pub(crate) fn notes(&self, places: impl RangeBounds<Key>) -> Vec<Line<'static>> {
+        let row = |note| Line::from(Span::styled(fit(&format!("      · {note}"), self.width), self.theme.dim));
+        self.notes.lines(places, self.names).into_iter().map(row).collect()
+    }
+
     fn rule(&self, text: &str, style: Style) -> Line<'static> {
         let text = format!(" {text} ");
         let left = self.width.saturating_sub(columns(&text)) / 2;
@@ -99,7 +115,7 @@ impl Look<'_> {
     }
 
     /// Returns what stands before the text: in its first row, and in the others.
-    fn head(&self, message: &Message) -> (Vec<Span<'static>>, Vec<Span<'static>>) {
+    fn head(&self, message: &Message, concerns_reader: bool) -> (Vec<Span<'static>>, Vec<Span<'static>>) {
         let theme = self.theme;
         let time = Span::styled(self.clock.time(message.time.millis()), theme.dim);
         let column = match self.width {
@@ -115,7 +131,7 @@ impl Look<'_> {
                 return (head, vec![Span::raw("  ")]);
             }
         };
-        let bar = if self.concerns(message) {
+        let bar = if concerns_reader {
             Span::styled(" ┃ ", theme.mention.remove_modifier(Modifier::REVERSED))
         } else {
             Span::styled(" │ ", theme.dim)
@@ -124,16 +140,13 @@ impl Look<'_> {
             Form::Action => vec![Span::styled("*", theme.nick(message.author))],
             Form::Text | Form::Reply(_) => self.name(message, column),
         };
-        let missing = column.saturating_sub(name.iter().map(Span::width).sum());
+        let missing = column.saturating_sub(span_columns(&name));
+        // A terminal may need more columns for the name than the frame has cells.
+        let spare = span_columns(&name).saturating_sub(name.iter().map(|span| cells(&span.content)).sum());
         let mut head = vec![time, Span::raw(" ".repeat(missing + 1))];
         head.extend(name);
-        head.push(bar.clone());
+        head.extend([Span::raw(" ".repeat(spare)), bar.clone()]);
         (head, vec![Span::raw(" ".repeat(6 + column)), bar])
-    }
-
-    /// Whether somebody else mentions the reader.
-    fn concerns(&self, message: &Message) -> bool {
-        !message.own && names::mentions(&message.text, self.own_nick)
     }
 
     /// Returns the author's name, in at most `width` columns.
@@ -180,7 +193,7 @@ impl Look<'_> {
     /// Appends the text to `pieces`, with links and mentions of the reader highlighted.
     fn highlighted(&self, text: &str, own: bool, pieces: &mut Vec<Piece>) {
         let mut marks: BTreeMap<usize, (usize, Style)> =
-            links(text).map(|(start, end)| (start, (end, self.theme.link))).collect();
+            links(text).into_iter().map(|link| (link.start, (link.end, self.theme.link))).collect();
         if !own {
             for range in names::mentioned(text, self.own_nick) {
                 marks.entry(range.start).or_insert((range.end, self.theme.mention));
@@ -238,16 +251,4 @@ impl Look<'_> {
             .collect();
         (!shown.is_empty()).then(|| self.aside(indent, &shown.join("  ")))
     }
-}
-
-/// Returns where links begin and end, in bytes.
-fn links(text: &str) -> impl Iterator<Item = (usize, usize)> {
-    ["https://", "http://"].into_iter().flat_map(|scheme| text.match_indices(scheme)).map(|(start, _)| {
-        let rest = text.get(start..).unwrap_or_default();
-        let end = rest.find(char::is_whitespace).unwrap_or(rest.len());
-        // Punctuation at the end belongs to the sentence, not to the link.
-        let link =
-            rest.get(..end).unwrap_or_default().trim_end_matches(['.', ',', ';', ':', '!', '?', ')', '>', '"', '\'']);
-        (start, start + link.len())
-    })
 }

@@ -8,7 +8,9 @@
 //! the lines on the screen: it waits in `held` until the reader moves.
 
 pub(super) mod lines;
+pub(super) mod links;
 pub(super) mod names;
+pub(super) mod notes;
 pub(super) mod page;
 pub(super) mod receipts;
 
@@ -16,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use distchat_node::{AuthorId, Key, Message, MessageId, Reaction, Timestamp};
+use distchat_node::{AuthorId, Form, Key, Message, MessageId, Reaction, Timestamp};
 
 use self::receipts::Disks;
 
@@ -209,6 +211,13 @@ impl Transcript {
     /// Whether nothing comes after that place.
     pub(super) fn is_last(&self, key: Key) -> bool {
         self.is_to_end() && self.newest() <= Some(key)
+    }
+
+    /// Whether a message of somebody else names the reader, or answers one of the reader's messages in the window.
+    pub(super) fn concerns(&self, message: &Message, own_nick: &str) -> bool {
+        let is_own = |key| self.entries.get(&key).is_some_and(|entry| entry.message.own);
+        !message.own
+            && (matches!(message.form, Form::Reply(to) if is_own(to)) || names::mentions(&message.text, own_nick))
     }
 
     /// Returns the messages that are held back.

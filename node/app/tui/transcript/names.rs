@@ -2,8 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use distchat_node::{AuthorId, Member, Message, look};
+use distchat_node::{AuthorId, Member, Message, is_unspaced, look};
+use unicode_properties::{GeneralCategoryGroup, UnicodeGeneralCategory};
 
+use super::links::links;
 use crate::process::escape::visible_start;
 
 /// The names of a room's members.
@@ -34,6 +36,11 @@ impl Names {
 
     pub(crate) fn get(&self, author: &AuthorId) -> Option<&Member> {
         self.members.get(*self.by_author.get(author)?)
+    }
+
+    /// Returns the name of an author, or the digits of the key if that is not a member yet.
+    pub(crate) fn of(&self, author: AuthorId) -> String {
+        self.get(&author).map_or_else(|| author.short(), |member| self.shown(author, &member.nick))
     }
 
     /// Whether another author has a name that looks like this one.
@@ -81,9 +88,21 @@ pub(super) fn tag(author: AuthorId, doubtful: bool) -> String {
     if doubtful { short } else { short.chars().take(4).collect() }
 }
 
-/// Whether a text mentions a name: as a separate word, in upper or lower case.
+/// Whether a text mentions a name: as a separate word outside of links, in upper or lower case.
 pub(crate) fn mentions(text: &str, nick: &str) -> bool {
     !mentioned(text, nick).is_empty()
+}
+
+/// Whether a character continues the name beside it, whose outermost character is `edge`. Scripts without spaces have no
+/// such rule, except that one character alone is too common to be a name there.
+fn continues(c: char, edge: Option<char>, is_single: bool) -> bool {
+    let is_letter =
+        |c: char| c.is_alphanumeric() || c == '_' || c.general_category_group() == GeneralCategoryGroup::Mark;
+    edge.is_some_and(|edge| match (is_unspaced(c), is_unspaced(edge)) {
+        _ if !is_letter(c) || !is_letter(edge) => false,
+        (true, true) => is_single,
+        (one, other) => !one && !other,
+    })
 }
 
 /// Returns where a text mentions a name, in bytes.
@@ -93,10 +112,10 @@ pub(crate) fn mentioned(text: &str, nick: &str) -> Vec<std::ops::Range<usize>> {
     if wanted.is_empty() {
         return found;
     }
-    let letter = |c: char| c.is_alphanumeric() || c == '_';
+    let is_single = wanted.len() == 1;
     let mut before = None;
     for (start, c) in text.char_indices() {
-        let free = !before.is_some_and(letter) || !nick.starts_with(letter);
+        let free = !before.is_some_and(|before| continues(before, nick.chars().next(), is_single));
         before = Some(c);
         if !free || found.last().is_some_and(|last| start < last.end) {
             continue;
@@ -111,10 +130,13 @@ pub(crate) fn mentioned(text: &str, nick: &str) -> Vec<std::ops::Range<usize>> {
             left = remaining;
             end += c.len_utf8();
         }
-        let ends = rest.next().is_none_or(|c| !letter(c)) || !nick.ends_with(letter);
-        if left.is_empty() && ends {
+        if left.is_empty() && !rest.next().is_some_and(|after| continues(after, nick.chars().last(), is_single)) {
             found.push(start..end);
         }
+    }
+    if !found.is_empty() {
+        let links = links(text);
+        found.retain(|name| !links.iter().any(|link| link.contains(&name.start)));
     }
     found
 }
@@ -147,6 +169,7 @@ mod tests {
             (3, "bob", true),
             (5, "eve", false),
             (6, "ANA", true),
+            (6, "e\u{200f}v\u{ad}e", true),
             (6, "eve·0505", true),
             (5, "eve·0505", false),
         ] {
@@ -172,6 +195,11 @@ mod tests {
             ("hi Ana, ANA!", "ana", &[(3, 6), (8, 11)]),
             ("banana ana_b", "ana", &[]),
             ("@ana", "ana", &[(1, 4)][..]),
+            ("anaさん @ana님", "ana", &[(0, 3), (11, 14)]),
+            ("请ana看", "ana", &[(3, 6)][..]),
+            ("小明你好", "小明", &[(0, 6)][..]),
+            ("राम रामा", "राम", &[(0, 9)][..]),
+            ("https://x.org/ana/repo, ana", "ana", &[(24, 27)][..]),
             ("ana", "", &[]),
             ("İx ix", "ix", &[(4, 6)][..]),
             ("日本 日", "日", &[(7, 10)][..]),

@@ -11,9 +11,9 @@ mod gate;
 pub(super) fn run(bytes: &[u8]) {
     let text = String::from_utf8_lossy(bytes);
     let shown = escape::visible(&text);
-    assert!(!shown.chars().any(acts), "{shown:?}");
+    assert!(!acts_in(&shown), "{shown:?}");
     assert_eq!(escape::visible(&shown), shown, "what is visible stays as it is");
-    assert!(!escape::visible_start(&text, 20).chars().any(acts));
+    assert!(!acts_in(&escape::visible_start(&text, 20)));
 
     let mut buffer = Buffer::empty(Rect::new(0, 0, 40, 2));
     Line::raw(&*text).render(Rect::new(0, 0, 40, 1), &mut buffer);
@@ -21,7 +21,17 @@ pub(super) fn run(bytes: &[u8]) {
         cell.set_symbol(symbol);
     }
     gate::tame(&mut buffer);
-    assert!(!buffer.content.iter().any(|cell| cell.symbol().chars().any(acts)));
+    assert!(!buffer.content.iter().any(|cell| acts_in(cell.symbol())));
+}
+
+/// Tags may only complete a black flag, and a variation selector may only follow a letter.
+fn acts_in(text: &str) -> bool {
+    let mut before = ' ';
+    text.chars().any(|c| match (std::mem::replace(&mut before, c), c) {
+        ('🏴' | '\u{e0030}'..='\u{e007a}', '\u{e0030}'..='\u{e007f}') => false,
+        (letter, '\u{e0100}'..='\u{e01ef}') => !letter.is_alphabetic(),
+        _ => acts(c),
+    })
 }
 
 /// Returns whether a terminal must never get this character from others: control characters of both kinds, invisible

@@ -29,7 +29,7 @@ One node per profile:
 
 Input:
   Each line is a message to the current room. A line that starts with / is a command
-  (/help lists them); // at the start stands for a literal slash. In a terminal you get a
+  (/help lists them); //word sends the text /word. In a terminal you get a
   full-screen chat (F1 lists its keys); otherwise messages go to stdout and notices
   to stderr.
 

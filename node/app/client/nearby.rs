@@ -1,0 +1,75 @@
+//! Rooms to suggest to a user who is alone.
+//!
+//! Peers tell only the hashes of their rooms. So this guesses: common names, and names near the user's own.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use distchat_node::{RoomId, RoomName};
+
+use super::rpc::Client;
+
+/// How often a user who is alone looks for other rooms.
+pub(crate) const INTERVAL: Duration = Duration::from_secs(2);
+const COMMON: &str = "general lobby random chat main team office all everyone dev help support home family class school lan \
+                      party games social test";
+/// The characters that a typo may have left out or replaced.
+const ALPHABET: &str = "abcdefghijklmnopqrstuvwxyz0123456789-_.#";
+/// How many rooms of peers are looked at, and how many are suggested.
+const SEEN: usize = 200;
+const SUGGESTED: usize = 3;
+
+/// Returns rooms that peers are in and this node is not, with their numbers of peers, the largest first. Returns none if
+/// a peer is in `own`, or the node cannot say: this is only a hint.
+pub(crate) async fn rooms(node: &Client, own: &RoomName) -> Vec<(RoomName, usize)> {
+    let seen = node.seen_rooms(SEEN).await.unwrap_or_default();
+    if seen.is_empty() || seen.iter().any(|room| room.name.as_ref() == Some(own)) {
+        return Vec::new();
+    }
+    let guesses: BTreeMap<String, RoomName> =
+        guesses(own).map(|name| (RoomId::of(&name).topic().short(), name)).collect();
+    let named = seen
+        .into_iter()
+        .filter_map(|room| Some((room.name.or_else(|| guesses.get(&room.topic).cloned())?, room.peers)));
+    let mut rooms: Vec<_> = named.filter(|(name, _)| node.room(name).is_none()).collect();
+    rooms.sort_by_key(|(_, peers)| std::cmp::Reverse(*peers));
+    rooms.truncate(SUGGESTED);
+    rooms
+}
+
+/// Says where the others are, unless there is no such room.
+pub(crate) fn describe(rooms: &[(RoomName, usize)]) -> Option<String> {
+    let listed: Vec<String> = rooms.iter().map(|(name, peers)| format!("{name} ({peers})")).collect();
+    (!listed.is_empty()).then(|| format!("others are in {}", listed.join(", ")))
+}
+
+/// Returns the common names, and those that differ from `own` by one character or by a swap of two.
+fn guesses(own: &RoomName) -> impl Iterator<Item = RoomName> {
+    let mut names: Vec<String> = COMMON.split(' ').flat_map(|name| [name.to_owned(), format!("#{name}")]).collect();
+    let own = own.as_str();
+    for at in (0..=own.len()).filter(|at| own.is_char_boundary(*at)) {
+        let (before, from) = own.split_at(at);
+        let mut rest = from.chars();
+        let here = rest.next();
+        let after = rest.as_str();
+        names.push(format!("{before}{after}"));
+        names.extend(ALPHABET.chars().flat_map(|c| [format!("{before}{c}{from}"), format!("{before}{c}{after}")]));
+        names.extend(here.zip(rest.next()).map(|(here, next)| format!("{before}{next}{here}{}", rest.as_str())));
+    }
+    names.into_iter().filter_map(|name| RoomName::parse(&name).ok())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn common_and_near_names_are_guessed() {
+        let is_guessed = |own: &str, other: &str| guesses(&own.parse().unwrap()).any(|name| name.as_str() == other);
+        for own in ["#whales", "whale", "whlaes", "whalez", "whhales"] {
+            assert!(is_guessed(own, "whales"), "{own}");
+        }
+        assert!(is_guessed("lobby", "general") && is_guessed("会议", "#会议"));
+        assert!(!is_guessed("lobby", "whales"));
+    }
+}

@@ -1,0 +1,64 @@
+//! Converts a stream of UTF-16, as Windows PowerShell writes it, to UTF-8. Other streams pass unchanged.
+
+use std::borrow::Cow;
+
+/// Converts a stream that arrives in pieces.
+#[derive(Debug, Default)]
+pub(super) struct Decoder {
+    encoding: Option<Encoding>,
+    /// The first bytes while the encoding is unknown, or an incomplete character.
+    held: Vec<u8>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Encoding {
+    Utf8,
+    Utf16 { big_endian: bool },
+}
+
+impl Encoding {
+    /// Recognises UTF-16 by its byte order mark, or by two ASCII characters. `None` if more bytes are needed.
+    fn of(start: &[u8]) -> Option<Self> {
+        match start {
+            [0xff, 0xfe, ..] | [1..0x80, 0, 1..0x80, 0, ..] => Some(Self::Utf16 { big_endian: false }),
+            [0xfe, 0xff, ..] | [0, 1..0x80, 0, 1..0x80, ..] => Some(Self::Utf16 { big_endian: true }),
+            // A short line must not wait.
+            [.., b'\n'] if !start.contains(&0) => Some(Self::Utf8),
+            [] | [_] | [_, _] | [_, _, _] => None,
+            _ => Some(Self::Utf8),
+        }
+    }
+}
+
+impl Decoder {
+    /// Returns the UTF-8 that these bytes complete. `last` says that the stream ends.
+    pub(super) fn decode<'a>(&mut self, bytes: &'a [u8], last: bool) -> Cow<'a, [u8]> {
+        if self.encoding == Some(Encoding::Utf8) {
+            return bytes.into();
+        }
+        self.held.extend_from_slice(bytes);
+        self.encoding = self.encoding.or_else(|| Encoding::of(&self.held)).or(last.then_some(Encoding::Utf8));
+        match self.encoding {
+            None => Cow::default(),
+            Some(Encoding::Utf8) => std::mem::take(&mut self.held).into(),
+            Some(Encoding::Utf16 { big_endian }) => self.utf16(big_endian, last).into(),
+        }
+    }
+
+    /// What is not UTF-16 becomes a byte that is not UTF-8, so that it is reported.
+    fn utf16(&mut self, big_endian: bool, last: bool) -> Vec<u8> {
+        let unit = if big_endian { u16::from_be_bytes } else { u16::from_le_bytes };
+        let mut units: Vec<u16> = self.held.as_chunks().0.iter().copied().map(unit).collect();
+        units.pop_if(|unit| !last && (0xd800..0xdc00).contains(unit));
+        self.held.drain(..2 * units.len());
+        let mut text = Vec::new();
+        for c in char::decode_utf16(units) {
+            match c {
+                Ok(c) => text.extend_from_slice(c.encode_utf8(&mut [0; 4]).as_bytes()),
+                Err(_) => text.push(0xff),
+            }
+        }
+        text.extend((last && !self.held.is_empty()).then_some(0xff));
+        text
+    }
+}

@@ -1,0 +1,86 @@
+//! Scenes with what people know from other chats.
+
+use crossterm::event::{KeyCode, KeyModifiers};
+use distchat_node::{Event, Form, Message, RoomState, RoomTopic};
+
+use super::scene::{OWN, Scene, member, message, who};
+use crate::client::execute::Outcome;
+use crate::client::report::Report;
+use crate::client::slash::Command;
+use crate::client::testing::room_name;
+use crate::tui::app::Effect;
+use crate::tui::app::done::Done;
+
+fn enter(scene: &mut Scene, line: &str) {
+    scene.types(line);
+    scene.press(KeyCode::Enter);
+}
+
+#[test]
+fn changes_leave_quiet_lines_that_fold() {
+    let mut scene = Scene::new(80, 24).with_history([message(0, 2, "first")]);
+    scene.members[1].nick = "anna".into();
+    scene.members[2].online = false;
+    scene.members[3].online = true;
+    scene.settle();
+    for line in ["ana is now anna·", "bob·4040 left", "carol·7575 joined"] {
+        scene.shows(line);
+    }
+    let topic = RoomTopic { key: message(9, 3, "").key, author: who(3), text: "whales".into() };
+    scene.app.event(Event::Topic { room: room_name("general"), topic });
+    scene.arrives(message(3601, 2, "second"));
+    scene.shows("joins: 1, leaves: 1, new names: 1");
+    scene.now += 5000;
+    scene.settle();
+    scene.room("general", RoomState::Restarted);
+    scene.now += 60_000;
+    scene.settle();
+    let row = |text: &str| scene.rows().iter().rposition(|row| row.contains(text)).unwrap();
+    assert!(["first", "set the topic: whales", "second", "task crashed"].map(row).is_sorted(), "{}", scene.screen());
+}
+
+#[test]
+fn empty_room_shows_who_has_come() {
+    let mut scene = Scene::new(80, 24).with_history([]);
+    scene.members.push(member(5, "dave", true));
+    scene.settle();
+    scene.shows("dave·aaaa joined");
+}
+
+#[test]
+fn reply_to_the_reader_is_a_mention_and_a_link_is_none() {
+    let own = message(0, OWN, "question");
+    let mut scene = Scene::new(100, 24).with_history([own.clone()]);
+    scene.app.focus(false);
+    scene.arrives(message(1, 2, "https://x.org/me/repo"));
+    scene.shows_not("┃");
+    assert_eq!(scene.effects, []);
+    scene.arrives(Message { form: Form::Reply(own.key), ..message(2, 2, "answer") });
+    scene.shows("┃ answer");
+    assert!(matches!(scene.effects[..], [Effect::Notify { .. }]));
+}
+
+#[test]
+fn wrapped_link_is_shown_whole() {
+    let link = format!("https://example.org/{}", "long/".repeat(30));
+    let mut scene = Scene::new(80, 24).with_history([message(0, 2, &format!("see {link}."))]);
+    scene.key(KeyCode::Char('o'), KeyModifiers::ALT);
+    scene.click(60, scene.rows().iter().position(|row| row.contains("long/long")).unwrap());
+    assert!(matches!(&scene.effects[..], [Effect::Bare(one), Effect::Bare(two)] if one[0] == link && one == two));
+}
+
+#[test]
+fn history_lists_the_newest_and_mute_lists_names() {
+    let mut scene = Scene::new(80, 24).with_history([]);
+    enter(&mut scene, "/mute bob");
+    enter(&mut scene, "/mute");
+    scene.shows("muted here: bob·4040");
+    enter(&mut scene, "/history 2");
+    assert_eq!(scene.effects, [Effect::Command(Command::History(2))]);
+    let messages = vec![message(0, 2, "shown"), message(1, 3, "hidden")];
+    let reports = vec![Report::History { room: room_name("general"), messages }];
+    scene.app.done(Done::Ran { from: None, outcome: Outcome { reports, ..Outcome::default() } });
+    scene.settle();
+    scene.shows("<ana> shown");
+    scene.shows_not("hidden");
+}
