@@ -185,15 +185,20 @@ pub(crate) enum Command {
     Quit,
 }
 
-/// Parses a line. One that starts with a slash is a command, unless it looks like a path or a comment.
+/// Parses a line of the full-screen chat, where `// comment` is meant as written. A script that doubles the slash of
+/// `/ text` sends the same, so line mode cannot make this exception.
+pub(crate) fn read_typed(line: String) -> Typed {
+    let is_comment = line.starts_with("//") && line.trim_start_matches('/').starts_with([' ', '\t', '!']);
+    if is_comment { Typed::Text(line) } else { read(line) }
+}
+
+/// Parses a line. One that starts with a slash is a command, unless it looks like a path. Two slashes stand for one.
 pub(crate) fn read(line: String) -> Typed {
     let Some(rest) = line.strip_prefix('/') else {
         return if line.is_empty() { Typed::Nothing } else { Typed::Text(line) };
     };
     if rest.starts_with('/') {
-        // Two slashes stand for one, except in `// comment`.
-        let is_comment = rest.trim_start_matches('/').starts_with(|c: char| c.is_whitespace() || c == '!');
-        return Typed::Text(if is_comment { line } else { rest.to_owned() });
+        return Typed::Text(rest.to_owned());
     }
     let word = rest.split(char::is_whitespace).next().unwrap_or_default();
     if word.contains(|c: char| !c.is_ascii_alphabetic() && c != '?') || word.is_empty() && !rest.trim().is_empty() {
@@ -216,7 +221,7 @@ fn parse(text: &str) -> Result<Command, Problem> {
 /// Returns the line that a user types for a post.
 pub(crate) fn line(post: &Post) -> String {
     match post {
-        Post::Text { text } if text.starts_with('/') && read(text.clone()) != Typed::Text(text.clone()) => {
+        Post::Text { text } if text.starts_with('/') && read_typed(text.clone()) != Typed::Text(text.clone()) => {
             format!("/{text}")
         }
         Post::Text { text } => text.clone(),
@@ -255,8 +260,9 @@ mod tests {
             ("/ is full", text("/ is full")),
             ("/quit", Typed::Command(Command::Quit)),
         ] {
-            assert_eq!(read(line.to_owned()), expect, "{line:?}");
+            assert_eq!(read_typed(line.to_owned()), expect, "{line:?}");
         }
+        assert_eq!(read("// nick".to_owned()), text("/ nick"), "scripts double every slash at the start");
     }
 
     #[test]

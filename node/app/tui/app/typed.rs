@@ -27,7 +27,7 @@ impl App {
         let text = self.editor.take();
         self.dismiss_notices();
         self.history.add(&text);
-        match slash::read(emoji::expand(&text)) {
+        match slash::read_typed(emoji::expand(&text)) {
             Typed::Nothing => {}
             Typed::Text(text) => self.post(Post::text(text)),
             Typed::Wrong(complaint) => self.notice(&complaint.message, true),

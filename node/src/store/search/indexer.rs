@@ -162,7 +162,7 @@ impl Indexer {
                 taken_in => taken_in?,
             }
             indexer.take_up_marks()?;
-            for _ in 0..QUICK_STEPS {
+            for () in std::iter::repeat_n((), QUICK_STEPS) {
                 if indexer.pause_until.is_none() && indexer.work.as_ref().is_some_and(Work::is_nearly_complete) {
                     indexer.attempt(Self::step);
                 }
