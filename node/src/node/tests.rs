@@ -162,12 +162,15 @@ async fn who_stops_waiting_for_a_room_to_be_left_has_left_it_all_the_same() {
 async fn who_waits_for_a_room_and_does_not_look_holds_up_nobody() {
     let (node, room) = start("alice").await;
     let name = "other".parse().unwrap();
+    let (release, held) = sync_channel(0);
+    node.0.shared.store.hold(held).await;
     let mut opening = Box::pin(node.open_room(&name));
     assert!((&mut opening).now_or_never().is_none(), "it needs the store");
     let mut leaving = Box::pin(node.leave_room(room.name()));
     assert!((&mut leaving).now_or_never().is_none(), "it waits for its turn");
     let mut ending = Box::pin(node.shutdown());
     assert!((&mut ending).now_or_never().is_none(), "it waits for its turn, too");
+    drop(release);
     tokio::time::timeout(Duration::from_secs(60), node.shutdown()).await.expect("the node shuts down");
     // What was asked for before was done.
     assert_eq!(opening.await.map(|room| room.name().clone()), Ok(name));
