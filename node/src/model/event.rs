@@ -60,7 +60,7 @@ pub struct Message {
     /// The author's display name at this place in the transcript, or the first digits of the author's key. Never empty.
     pub nick: String,
     /// Whether the nick may be mistaken for another author: somebody else uses the same name or one that looks alike
-    /// ([`fn@super::lookalike`]), or it looks like the digits of a key. Then show the author's key, too.
+    /// ([`fn@crate::look`]), or it looks like the digits of a key. Then show the author's key, too.
     pub nick_shared: bool,
     /// How many messages the author wrote in this room before this one.
     pub seq: u64,

@@ -7,7 +7,7 @@ use thiserror::Error;
 /// only counted.
 pub const MAX_PROBLEMS: usize = 100;
 
-/// The result of one step of a [`Verification`].
+/// The result of one step of a [`crate::Verification`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verified {
     /// The problems of the database as a whole, apart from the messages of its rooms. Comes once, and first.
