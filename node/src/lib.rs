@@ -16,7 +16,7 @@
 //!     # let node = Node::builder().profile("alice").memory(true).offline(true).start().await?;
 //!     let mut updates = node.updates();
 //!     let room = node.open_room(&"general".parse()?).await?;
-//!     room.post(Post::text("hello")).await?;
+//!     room.post(&Post::text("hello")).await?;
 //!     while let Some(update) = updates.next().await {
 //!         if let Update::Event(Event::Message { message, .. }) = update {
 //!             println!("<{}> {}", message.nick, message.text);
