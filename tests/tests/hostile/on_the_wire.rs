@@ -111,10 +111,12 @@ fn whoever_changes_a_byte_ends_the_connection_and_changes_nothing_else() {
         let (calls, mark) = (link.calls(), bob.mark());
         link.change_one();
         ann.say_and_wait(&format!("line {number}"));
-        bob.wait_from(mark, "the connection to end", PATIENCE, |event| {
-            is(event, "peer") && event["state"] == "disconnected"
+        // The message may have passed in front of the changed byte, so its arrival does not show a new connection.
+        let mut ended = false;
+        bob.wait_from(mark, "the connection to end, and a new one", PATIENCE, |event| {
+            ended |= is(event, "peer") && event["state"] == "disconnected";
+            ended && is(event, "peer") && event["state"] == "connected" && !event["author"].is_null()
         });
-        // A new connection begins, and the message arrives as it was said.
         bob.wait_text(&format!("line {number}"));
         assert!(link.calls() > calls, "by the same connection");
     }
