@@ -203,3 +203,28 @@ fn help_is_a_command() {
     let finished = run(&machine, &["help", "send"], b"");
     assert!(finished.code == Some(0) && finished.stdout.iter().any(|line| line.contains("--wait")), "{finished:?}");
 }
+
+#[test]
+fn leave_with_a_name_leaves_that_room_and_keeps_the_current_one() {
+    let ann = Machine::loopback().chat("ann").room("general").room("rust").start();
+    ann.send("/leave rust");
+    ann.wait_for("rust to be left", PATIENCE, |event| distchat_tests::is_room(event, "rust", "left"));
+    let rooms = ann.ask("/rooms", "rooms");
+    assert_eq!((rooms["rooms"].as_array().unwrap().len(), &rooms["rooms"][0]["room"]), (1, &"general".into()));
+    ann.say_and_wait("still here");
+}
+
+#[test]
+fn line_mode_notes_a_new_name_and_a_new_topic() {
+    let machine = Machine::loopback();
+    let ann = Chat::start(machine.chat("ann").plain().room("general"));
+    let bob = machine.chat("bob").room("general").start();
+    bob.wait_peers(1);
+    bob.say("hello");
+    ann.wait_for("bob's name", PATIENCE, |line| line.as_str().is_some_and(|line| line.ends_with("hello")));
+    bob.send("/nick robert");
+    ann.wait_told("is now robert", PATIENCE);
+    bob.send("/topic lunch");
+    let told = ann.wait_told("set the topic: lunch", PATIENCE);
+    assert!(told.contains("general: robert"), "{told}");
+}
