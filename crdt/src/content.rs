@@ -19,6 +19,14 @@ pub mod kind {
     pub const REACTION: u32 = 4;
     /// The body is the room's topic from here on, in UTF-8.
     pub const TOPIC: u32 = 5;
+    /// The body is the key of a line of the same author, followed by its new text in UTF-8.
+    pub const EDIT: u32 = 6;
+    /// The body is the key of a line of the same author, which is no longer shown.
+    pub const RETRACTION: u32 = 7;
+    /// The body is a sealed part of a conversation: see [`crate::private::Conversation::seal`].
+    pub const ENVELOPE: u32 = 8;
+    /// The body is a [`crate::private::Invitation`]. It counts only in a conversation.
+    pub const INVITATION: u32 = 9;
 }
 
 /// The parsed content of a message body. Texts are raw, so code that displays them must escape them.
@@ -65,7 +73,7 @@ pub enum Content<'a> {
 }
 
 impl<'a> Content<'a> {
-    /// Parses a body. Returns `None` if this version does not know the kind, or if the body does not have the kind's form.
+    /// Parses a body. Returns `None` if this enum has no variant for the kind, or the body does not have the kind's form.
     pub fn read(kind: u32, body: &'a [u8]) -> Option<Self> {
         let about = || {
             let (key, text) = body.split_first_chunk::<KEY_LEN>()?;

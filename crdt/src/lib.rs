@@ -14,6 +14,7 @@
 //! | [`sync::Replica`] | a room, and its side of every exchange with peers |
 //! | [`Commit`], [`Snapshot`] | what a store writes, and what it loads |
 //! | [`bundle`] | a room's messages in a file |
+//! | [`private`] | names that cannot be guessed, the keys of conversations, envelopes and invitations |
 //!
 //! ```
 //! use std::sync::Arc;
@@ -56,6 +57,7 @@ mod name;
 pub mod plant;
 #[cfg(not(planted))]
 mod plant;
+pub mod private;
 mod ranges;
 mod room;
 mod sign;

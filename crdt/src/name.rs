@@ -7,6 +7,8 @@ use thiserror::Error;
 use unicode_normalization::UnicodeNormalization;
 use unicode_properties::{GeneralCategory, GeneralCategoryGroup, UnicodeGeneralCategory};
 
+use crate::private::{self, CONVERSATION};
+
 /// The longest room name, in characters after normalisation.
 pub const MAX_ROOM_NAME: usize = 64;
 
@@ -20,7 +22,10 @@ pub const MAX_ROOM_NAME: usize = 64;
 /// assert_eq!("Café".parse::<RoomName>()?.to_string(), "café");
 /// # Ok::<(), distchat_crdt::RoomNameError>(())
 /// ```
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+///
+/// The name of a [private room](crate::private) is a secret, so a node calls such a room by an *alias*: `p/team`, or
+/// `dm/ann` for a conversation. This type also holds aliases. They mean something only in one profile, and have no room id.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RoomName(Arc<str>);
 
 /// Why a text is not a room name.
@@ -69,7 +74,36 @@ impl RoomName {
         Ok(Self(name.into()))
     }
 
-    /// Returns the normalised name.
+    /// Like [`RoomName::parse`], but also accepts an alias.
+    ///
+    /// # Errors
+    /// If the text, or the part after `p/` or `dm/`, is not a room name.
+    pub fn parse_local(text: &str) -> Result<Self, RoomNameError> {
+        let split = text.trim().split_once('/').map(|(prefix, rest)| (prefix.to_ascii_lowercase(), rest));
+        match split {
+            Some((prefix, rest)) if prefix == "p" || prefix == CONVERSATION => {
+                Ok(Self(format!("{prefix}/{}", Self::parse(rest)?.0).into()))
+            }
+            _ => Self::parse(text),
+        }
+    }
+
+    /// Whether this is the alias of a private room or a conversation.
+    pub fn is_alias(&self) -> bool {
+        self.0.contains('/')
+    }
+
+    /// Whether this is the alias of a conversation.
+    pub fn is_conversation(&self) -> bool {
+        self.0.starts_with("dm/")
+    }
+
+    /// Whether this is the full name of a private room or a conversation.
+    pub fn is_secret(&self) -> bool {
+        private::label(self).is_some()
+    }
+
+    /// Returns the normalised name. Unlike `Display` and `Debug`, this includes the secret of a private room.
     pub fn as_str(&self) -> &str {
         &self.0
     }
@@ -84,7 +118,7 @@ impl Serialize for RoomName {
 impl<'de> Deserialize<'de> for RoomName {
     fn deserialize<D: Deserializer<'de>>(d: D) -> Result<Self, D::Error> {
         let text = String::deserialize(d)?;
-        Self::parse(&text).map_err(de::Error::custom)
+        Self::parse_local(&text).map_err(de::Error::custom)
     }
 }
 
@@ -108,7 +142,17 @@ fn forbidden(c: char) -> Option<&'static str> {
 
 impl fmt::Display for RoomName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
+        match private::label(self) {
+            None => f.write_str(&self.0),
+            Some(CONVERSATION) => f.write_str("dm/unknown"),
+            Some(label) => write!(f, "p/{label}"),
+        }
+    }
+}
+
+impl fmt::Debug for RoomName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("RoomName").field(&self.to_string()).finish()
     }
 }
 

@@ -94,3 +94,8 @@ fn checksum(frame: &[u8]) -> [u8; CHECKSUM] {
 
 #[cfg(test)]
 mod tests;
+
+/// Returns the author that a message of a bundle names, without checking its signature.
+pub fn author_of(message: &[u8]) -> Option<crate::AuthorId> {
+    crate::Message::decode(message).ok().map(|message| message.author())
+}

@@ -61,6 +61,12 @@ impl<W: Write> Writer<W> {
     }
 
     fn write_messages(&mut self) -> io::Result<()> {
+        if self.room.is_alias() {
+            return Err(io::Error::new(
+                io::ErrorKind::InvalidInput,
+                "a bundle needs the room's full name, not an alias",
+            ));
+        }
         if !self.content.is_empty() {
             self.to.write_all(&frame(kind::MESSAGES, &self.room, &self.content))?;
             self.content.clear();

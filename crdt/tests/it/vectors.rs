@@ -11,6 +11,7 @@ mod frames;
 mod index;
 mod malformed;
 mod messages;
+mod private;
 mod rules;
 
 use std::{collections::BTreeMap, fs};
@@ -81,7 +82,9 @@ fn every_vector_of_the_document_is_true_and_none_is_missing() {
     let mut written = written(&document());
     let mut wrong = String::new();
     for Vector { name, lines } in
-        [messages::all(), malformed::all(), index::all(), frames::all(), bundles::all()].into_iter().flatten()
+        [messages::all(), malformed::all(), index::all(), frames::all(), bundles::all(), private::all()]
+            .into_iter()
+            .flatten()
     {
         let computed = lines.join("\n");
         if written.remove(&name).as_ref() != Some(&computed) {
@@ -126,6 +129,9 @@ fn the_document_states_the_limits_as_they_are() {
         ("MAX_CUTS", sync::MAX_CUTS as u64),
         ("MAX_SHORTS", sync::MAX_SHORTS as u64),
         ("SHORT_LEN", sync::SHORT_LEN as u64),
+        ("MAX_LABEL", crdt::private::MAX_LABEL as u64),
+        ("MAX_DIRECT_BODY", crdt::private::MAX_DIRECT_BODY as u64),
+        ("MAX_INVITED", crdt::private::MAX_INVITED as u64),
         ("MAX_BUNDLE_CONTENT", crdt::bundle::MAX_BUNDLE_CONTENT as u64),
     ];
     let document = document();

@@ -23,7 +23,7 @@ use self::{
     serving::Reading,
 };
 use super::receipts::Receipts;
-use super::{Input, MAX_GOSSIP, Output, Peer, Response, Ticket, Verdict};
+use super::{Blob, Input, MAX_GOSSIP, Offer, Output, Peer, Request, Response, Ticket, Verdict};
 use crate::{
     AuthorId, Commit, DecodeError, Key, Message, Room, RoomId, Signature,
     clock::{Clock, Clocks, Now},
@@ -157,6 +157,14 @@ impl Replica {
     /// The peers that have entered the room, and their authors.
     pub fn peers(&self) -> impl Iterator<Item = (&Peer, AuthorId)> + '_ {
         self.peers.iter().filter_map(|(peer, state)| Some((peer, state.entered.as_ref()?.author)))
+    }
+
+    /// Returns an offer of a published frame for each peer in the room. A room without gossip sends these instead of the
+    /// frame, and need not pass on the answers: anti-entropy makes up for what is lost.
+    pub fn offers_of<'a>(&'a self, frame: &'a [u8]) -> impl Iterator<Item = (&'a Peer, Request)> {
+        self.peers.iter().filter_map(|(peer, state)| {
+            Some((peer, Request::Offer(Offer { handle: state.handle()?, messages: Blob::cut(frame.to_vec()) })))
+        })
     }
 
     /// How far a peer's clock is ahead of this node's clock, in milliseconds.
