@@ -45,6 +45,7 @@ mod util;
 pub use distchat_crdt::{
     AuthorId, Fingerprint, KEY_LEN, Key, MAX_BODY, MessageId, RoomId, RoomName, RoomNameError, Timestamp, Topic,
     bundle,
+    private::{MAX_DIRECT_BODY, safety_code},
     sync::{Imported, MAX_LOOKED_UP, SyncState},
 };
 pub use libp2p::{Multiaddr, PeerId};
@@ -53,7 +54,8 @@ pub use model::event::{
     Event, FingerprintInfo, Form, Member, Message, PeerInfo, Reaction, Receipt, RoomInfo, RoomState, RoomTopic,
 };
 pub use model::lookalike::look;
-pub use model::post::{Post, Posted};
+pub use model::post::{Post, Posted, Revision};
+pub use model::private::{Contact, Invitation, Person, PrivateError, Standing, Trust};
 pub use model::search::{Found, Hit, Indexing, Query};
 pub use model::text::is_unspaced;
 pub use model::update::{Update, Updates};

@@ -68,7 +68,7 @@ pub struct Message {
     pub time: Timestamp,
     /// Whether it is a text, an action or a reply.
     pub form: Form,
-    /// The text. If the message is not valid UTF-8, a note that says so.
+    /// The text as last edited; empty if it was deleted. If the message is not valid UTF-8, a note that says so.
     pub text: String,
     /// Whether this node's author wrote it.
     pub own: bool,
@@ -295,4 +295,21 @@ pub enum Event {
         /// What is wrong and what to do.
         message: String,
     },
+}
+
+impl Event {
+    /// The room in which this happened, if it concerns one.
+    pub fn room(&self) -> Option<&RoomName> {
+        match self {
+            Self::Room { room, .. }
+            | Self::Message { room, .. }
+            | Self::Named { room, .. }
+            | Self::Receipt { room, .. }
+            | Self::Reacted { room, .. }
+            | Self::Topic { room, .. }
+            | Self::Synced { room, .. }
+            | Self::Forked { room, .. } => Some(room),
+            Self::Peer { .. } | Self::ClockOff { .. } | Self::Lagged { .. } | Self::Warning { .. } => None,
+        }
+    }
 }

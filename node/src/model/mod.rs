@@ -5,6 +5,7 @@ pub(crate) mod event;
 pub(crate) mod limits;
 pub(crate) mod lookalike;
 pub(crate) mod post;
+pub(crate) mod private;
 pub(crate) mod search;
 mod serial;
 pub(crate) mod text;

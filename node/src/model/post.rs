@@ -1,6 +1,6 @@
 //! What users write into a room.
 
-use distchat_crdt::Key;
+use distchat_crdt::{AuthorId, Key};
 use serde::{Deserialize, Serialize};
 
 use super::event::Message;
@@ -52,6 +52,20 @@ pub enum Post {
         /// 1 to 32 characters, none of them a control character. Whitespace around them is removed.
         nick: String,
     },
+    /// A new text for a line. It has no effect on another author's line, or a deleted one.
+    #[serde(rename = "edit")]
+    Edit {
+        /// The line.
+        to: Key,
+        /// The new text, which is not empty.
+        text: String,
+    },
+    /// Takes back a line for good. It has no effect on another author's line. The signed bytes stay on members' disks.
+    #[serde(rename = "delete")]
+    Retraction {
+        /// The line.
+        to: Key,
+    },
 }
 
 impl Post {
@@ -65,10 +79,17 @@ impl Post {
         matches!(self, Self::Text { .. } | Self::Action { .. } | Self::Reply { .. })
     }
 
+    /// Whether this changes a line of the same author.
+    pub fn is_revision(&self) -> bool {
+        matches!(self, Self::Edit { .. } | Self::Retraction { .. })
+    }
+
     /// The key of the message that this is about, if it is about one.
     pub fn target_mut(&mut self) -> Option<&mut Key> {
         match self {
-            Self::Reply { to, .. } | Self::Reaction { to, .. } => Some(to),
+            Self::Reply { to, .. } | Self::Reaction { to, .. } | Self::Edit { to, .. } | Self::Retraction { to } => {
+                Some(to)
+            }
             Self::Text { .. } | Self::Action { .. } | Self::Topic { .. } | Self::Nick { .. } => None,
         }
     }
@@ -82,4 +103,18 @@ pub struct Posted {
     pub key: Key,
     /// The post as a line of the transcript, if it is one.
     pub line: Option<Message>,
+}
+
+/// The edit or retraction that holds for a line.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Revision {
+    /// Its own place in the transcript.
+    pub key: Key,
+    /// The line.
+    pub to: Key,
+    /// The author of both.
+    pub author: AuthorId,
+    /// The line's text now. Empty if the line is deleted.
+    pub text: String,
 }

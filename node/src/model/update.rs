@@ -5,10 +5,15 @@ use std::{
     sync::{Mutex, PoisonError, RwLock, RwLockReadGuard},
 };
 
+use distchat_crdt::{Key, RoomName};
 use serde::{Deserialize, Serialize};
 use tokio::sync::broadcast;
 
-use super::event::Event;
+use super::{
+    event::Event,
+    post::Revision,
+    private::{Contact, Invitation},
+};
 
 /// How many events a reader may fall behind before it misses some. [`Event::Lagged`] reports how many it missed.
 const EVENT_BUFFER: usize = 32 * 1024;
@@ -23,6 +28,31 @@ const EARLY_WARNINGS: usize = 256;
 pub enum Update {
     /// Anything that release 0.4 reports.
     Event(Event),
+    /// A line was edited or deleted. If the line arrives later than that, this follows its [`Event::Message`].
+    Revised {
+        /// In which room.
+        room: RoomName,
+        /// What holds now.
+        revision: Revision,
+    },
+    /// An author wants to begin a conversation.
+    Request(Contact),
+    /// An invitation to a private room has come.
+    Invited(Box<Invitation>),
+    /// Another node has own messages of a conversation in an envelope, and will pass it on.
+    Carried {
+        /// The conversation.
+        room: RoomName,
+        /// The messages.
+        keys: Vec<Key>,
+    },
+    /// An alias stands for the successor of its private room from now on.
+    Replaced {
+        /// The alias.
+        room: RoomName,
+        /// The alias that the old room has now.
+        old: RoomName,
+    },
 }
 
 impl From<Event> for Update {
@@ -36,6 +66,7 @@ impl Update {
     pub fn into_event(self) -> Option<Event> {
         match self {
             Self::Event(event) => Some(event),
+            _ => None,
         }
     }
 }

@@ -6,7 +6,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard},
+    sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard},
 };
 
 use distchat_crdt::AuthorId;
@@ -15,7 +15,11 @@ use libp2p::PeerId;
 /// The handles of the rooms that each peer has entered, and the author as which it entered last. Bounded by the numbers of
 /// connections and rooms.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Entered(Arc<RwLock<Members>>);
+pub(crate) struct Entered {
+    members: Arc<RwLock<Members>>,
+    /// Peers that have entered a request for a conversation. Anybody can do that, so it makes no member.
+    strangers: Arc<Mutex<BTreeSet<(PeerId, u32)>>>,
+}
 
 type Members = BTreeMap<PeerId, (BTreeSet<u32>, AuthorId)>;
 
@@ -27,9 +31,14 @@ impl Entered {
         *as_whom = author;
     }
 
+    pub(super) fn note_stranger(&self, peer: PeerId, room: u32) {
+        self.strangers().insert((peer, room));
+    }
+
     /// Whether a peer has entered a room.
     pub(super) fn has(&self, peer: &PeerId, room: u32) -> bool {
         self.read().get(peer).is_some_and(|(rooms, _)| rooms.contains(&room))
+            || self.strangers().contains(&(*peer, room))
     }
 
     /// Whether a peer has entered any room.
@@ -39,11 +48,13 @@ impl Entered {
 
     /// Forgets a peer. Returns true if it had entered any room.
     pub(super) fn gone(&self, peer: &PeerId) -> bool {
+        self.strangers().retain(|(stranger, _)| stranger != peer);
         self.write().remove(peer).is_some()
     }
 
     /// Forgets that a peer has entered a room.
     pub(super) fn take_out(&self, peer: &PeerId, room: u32) {
+        self.strangers().remove(&(*peer, room));
         let mut members = self.write();
         if let Some((rooms, _)) = members.get_mut(peer) {
             rooms.remove(&room);
@@ -70,11 +81,13 @@ impl Entered {
 
     /// Forgets peers that are not connected any more. A room may have recorded one after it disconnected.
     pub(super) fn keep(&self, connected: impl Fn(&PeerId) -> bool) {
+        self.strangers().retain(|(peer, _)| connected(peer));
         self.write().retain(|peer, _| connected(peer));
     }
 
     /// Forgets a room that has been left.
     pub(super) fn left(&self, room: u32) {
+        self.strangers().retain(|(_, entered)| *entered != room);
         self.write().retain(|_, (rooms, _)| {
             rooms.remove(&room);
             !rooms.is_empty()
@@ -83,10 +96,14 @@ impl Entered {
 
     // The map is consistent at any time, so it does not matter if a thread panicked while it held the lock.
     fn read(&self) -> RwLockReadGuard<'_, Members> {
-        self.0.read().unwrap_or_else(PoisonError::into_inner)
+        self.members.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn strangers(&self) -> MutexGuard<'_, BTreeSet<(PeerId, u32)>> {
+        self.strangers.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn write(&self) -> RwLockWriteGuard<'_, Members> {
-        self.0.write().unwrap_or_else(PoisonError::into_inner)
+        self.members.write().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -24,6 +24,7 @@ mod error;
 mod gossip;
 mod limits;
 mod offline;
+mod pins;
 pub mod probe;
 mod swarm;
 mod sync;
@@ -52,6 +53,7 @@ pub(crate) use error::{Closed, NetError, RequestError};
 pub(crate) use gossip::{GossipTicket, MAX_TOPICS};
 pub(crate) use limits::budget::Offence;
 pub(crate) use offline::offline;
+pub(crate) use pins::{Pin, Pins, RECEPTION};
 pub(crate) use swarm::start::start;
 pub(crate) use sync::inbox::{Doorbell, Inbox, InputSender, Inputs, inputs};
 
@@ -154,7 +156,8 @@ enum Command {
     },
     Join {
         topic: Topic,
-        key: GossipKey,
+        /// `None` for a room without gossip.
+        key: Option<GossipKey>,
         inbox: Inbox,
         joined: oneshot::Sender<u32>,
     },
@@ -255,9 +258,18 @@ impl Network {
     /// # Errors
     /// If the network task has ended for good.
     pub(crate) async fn join(&self, room: &RoomId, inbox: Inbox) -> Result<u32, Closed> {
+        self.join_with(room.topic(), Some(GossipKey::of(room)), inbox).await
+    }
+
+    /// Like [`Network::join`], but without gossip, whose subscriptions every peer sees.
+    pub(crate) async fn join_directly(&self, topic: Topic, inbox: Inbox) -> Result<u32, Closed> {
+        self.join_with(topic, None, inbox).await
+    }
+
+    async fn join_with(&self, topic: Topic, key: Option<GossipKey>, inbox: Inbox) -> Result<u32, Closed> {
         loop {
             let (joined, handle) = oneshot::channel();
-            let join = Command::Join { topic: room.topic(), key: GossipKey::of(room), inbox: inbox.clone(), joined };
+            let join = Command::Join { topic, key: key.clone(), inbox: inbox.clone(), joined };
             self.commands.send(join).await.map_err(|_| Closed)?;
             if let Ok(handle) = handle.await {
                 return Ok(handle);
@@ -314,6 +326,15 @@ impl Network {
     pub(crate) fn entered(&self, handle: u32, peer: PeerId, author: AuthorId) {
         self.entered.note(peer, handle, author);
         self.members.roster().entered(handle, peer);
+    }
+
+    /// Like [`Network::entered`], for a conversation. It has no member records, and only an accepted author gets the
+    /// privileges of a member.
+    pub(crate) fn entered_directly(&self, handle: u32, peer: PeerId, accepted: Option<AuthorId>) {
+        match accepted {
+            Some(author) => self.entered.note(peer, handle, author),
+            None => self.entered.note_stranger(peer, handle),
+        }
     }
 
     /// Notes that a peer is no longer in that room. If it has reconnected in the meantime, it enters again.

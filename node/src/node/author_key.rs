@@ -1,11 +1,11 @@
 //! The key with which this node's author signs.
 
 use aws_lc_rs::signature::{Ed25519KeyPair, KeyPair};
-use distchat_crdt::{AuthorId, Signature, Signer};
+use distchat_crdt::{AuthorId, Signature, Signer, private::Conversation};
 
 /// Makes the same signatures as [`distchat_crdt::Keypair`], but faster: signing limits how fast one author can write.
-#[derive(Debug)]
 pub(crate) struct AuthorKey {
+    seed: [u8; 32],
     pair: Ed25519KeyPair,
     author: AuthorId,
 }
@@ -14,7 +14,17 @@ impl AuthorKey {
     pub(super) fn from_seed(seed: [u8; 32]) -> std::io::Result<Self> {
         let pair = Ed25519KeyPair::from_seed_unchecked(&seed).map_err(std::io::Error::other)?;
         let author = AuthorId(pair.public_key().as_ref().try_into().map_err(std::io::Error::other)?);
-        Ok(Self { pair, author })
+        Ok(Self { seed, pair, author })
+    }
+
+    pub(super) fn conversation(&self, other: AuthorId) -> Option<Conversation> {
+        Conversation::between(&self.seed, self.author, other)
+    }
+}
+
+impl std::fmt::Debug for AuthorKey {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_tuple("AuthorKey").field(&self.author).finish()
     }
 }
 

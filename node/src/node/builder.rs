@@ -10,12 +10,14 @@ use super::{Node, config::Config, error::StartError};
 #[derive(Clone, Debug, Default)]
 #[must_use]
 pub struct Builder {
-    config: Config,
+    pub(super) config: Config,
+    pub(super) conversations: bool,
+    pub(super) no_envelopes: bool,
 }
 
 impl From<Config> for Builder {
     fn from(config: Config) -> Self {
-        Self { config }
+        Self { config, ..Self::default() }
     }
 }
 
@@ -44,12 +46,31 @@ impl Builder {
         room_limit: u64 => room_limit;
     }
 
+    /// Whether the node takes part in conversations. If so, it opens them by itself, also when a stranger writes first.
+    /// Off by default.
+    pub fn conversations(mut self, conversations: bool) -> Self {
+        self.conversations = conversations;
+        self
+    }
+
+    /// Whether a direct message to an author who cannot be reached is sealed and posted in a common room, whose members
+    /// carry it. On by default.
+    pub fn envelopes(mut self, envelopes: bool) -> Self {
+        self.no_envelopes = !envelopes;
+        self
+    }
+
+    /// The settings that release 0.4 has, too.
+    pub fn config(&self) -> &Config {
+        &self.config
+    }
+
     /// Starts the node.
     ///
     /// # Errors
     /// As for [`Node::start`].
     pub async fn start(self) -> Result<Node, StartError> {
-        Node::start(self.config).await
+        super::start::start(self).await
     }
 }
 

@@ -7,11 +7,13 @@ pub(crate) mod config;
 mod disk;
 pub(crate) mod error;
 pub mod inspect;
+mod private;
 mod profile;
 mod registry;
 mod rooms;
 mod search;
 mod shorthands;
+mod start;
 mod supervisor;
 pub(crate) mod verification;
 
@@ -22,39 +24,29 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use distchat_crdt::{AuthorId, RoomName, Signer, Zip215};
+use distchat_crdt::{AuthorId, RoomName};
 use futures::FutureExt;
 use libp2p::{Multiaddr, PeerId};
 use tokio::{
     sync::{mpsc, oneshot},
     task::JoinHandle,
-    time::Instant,
 };
 use tokio_util::sync::CancellationToken;
 
-use self::{
-    config::{Config, DEFAULT_PROFILE, default_run_dir},
-    error::{StartError, StartErrorKind},
-    profile::Profile,
-    supervisor::{Order, Supervisor},
-};
+use self::{config::Config, error::StartError, private::Private, profile::Profile, supervisor::Order};
 use crate::{
     model::{
         error::RoomError,
-        event::{Event, PeerInfo, RoomInfo, RoomState},
-        update::{EventHub, Updates},
+        event::{PeerInfo, RoomInfo, RoomState},
+        update::Updates,
     },
-    net::{self, AddressBook, ConnectError, Counters, DEFAULT_PORT, NetConfig, NetEvent},
-    room::{self, Room, Shared, Slot, Wakes, check_nick},
-    store::{self, Store},
+    net::{AddressBook, ConnectError, Counters},
+    room::{self, Room, Shared, Slot},
 };
 pub use builder::Builder;
 use registry::{MAX_ROOMS, Registry};
 pub use rooms::{LineCount, SeenRoom, StoredRoom};
 pub use shorthands::Events;
-
-/// How many network events, and how many orders to the supervisor, may wait.
-const QUEUE: usize = 256;
 
 /// A running node. Cloning is cheap; the node runs until [`Node::shutdown`].
 #[derive(Clone)]
@@ -69,7 +61,8 @@ struct Inner {
     locked: Mutex<Option<Profile>>,
     shared: Arc<Shared>,
     book: AddressBook,
-    /// The open rooms. [`watch_network`] has them, too.
+    private: Private,
+    /// The open rooms. The monitors of network and disk have them, too.
     rooms: Arc<Mutex<Registry>>,
     /// Held while a room is opened or left. So two calls cannot open the same room twice, and no room is opened once
     /// the node has begun to shut down. Only the node's own tasks wait for it: see [`Inner::in_turn`].
@@ -131,90 +124,7 @@ impl Node {
     /// If called outside of a tokio runtime, or in one without I/O and time. The node's tasks run in that runtime,
     /// which must live as long as the node.
     pub async fn start(config: Config) -> Result<Self, StartError> {
-        if let Some(nick) = &config.nick {
-            check_nick(nick)?;
-        }
-        let (memory, name, data_dir) = (config.memory, config.profile.clone(), config.data_dir.clone());
-        let opened = tokio::task::spawn_blocking(move || open(memory, &name, data_dir)).await;
-        let (profile, store, book, told) = opened.map_err(|_| StartErrorKind::Thread)??;
-        let events = EventHub::new();
-
-        let run_dir = config.same_machine.then(|| config.run_dir.clone().unwrap_or_else(default_run_dir));
-        // The default profile returns to the default port once that is free again. Others keep the port that they had.
-        let ports = [(config.profile == DEFAULT_PROFILE).then_some(DEFAULT_PORT), book.port(), Some(DEFAULT_PORT)];
-        let net_config = NetConfig {
-            listen: config.listen,
-            ports: ports.into_iter().flatten().collect(),
-            book: book.clone(),
-            connect: config.connect,
-            mdns: config.mdns,
-            run_dir,
-        };
-        let saver = profile.dir().map(|directory| book.saver(directory));
-        let (net_events, net_event_receiver) = mpsc::channel(QUEUE);
-        let stop_network = CancellationToken::new();
-        let started = if config.offline {
-            Ok(net::offline(book.clone(), stop_network.clone()))
-        } else {
-            net::start(net_config, net_events, stop_network.clone()).await
-        };
-        let (network, network_task) = match started {
-            Ok(started) => started,
-            Err(error) => {
-                store.close().await;
-                return Err(error.into());
-            }
-        };
-
-        let default_nick = (config.profile != DEFAULT_PROFILE)
-            .then(|| config.profile.chars().take(crate::model::limits::MAX_NICK).collect());
-        let shared = Arc::new(Shared {
-            store,
-            network,
-            events,
-            signer: profile.key().clone(),
-            verifier: Arc::new(Zip215::new(rand::random())),
-            epoch: Instant::now(),
-            wakes: Wakes::default().into(),
-            told_clock: Mutex::default(),
-            proven: Mutex::new(BTreeMap::new()),
-            nick: config.nick.map(|nick| nick.trim().to_owned()),
-            default_nick,
-            room_limit: config.room_limit,
-        });
-        let (stop, rooms) = (CancellationToken::new(), Arc::new(Mutex::new(Registry::default())));
-        let (starts, start_receiver) = mpsc::channel(QUEUE);
-        let (restarts, restart_receiver) = mpsc::channel(QUEUE);
-        let supervisor = Supervisor::new(shared.clone()).run(start_receiver, restart_receiver, stop.clone());
-        let tasks = Tasks {
-            supervisor: tokio::spawn(supervisor),
-            network: tokio::spawn(watch_network(
-                network_task,
-                net_event_receiver,
-                shared.clone(),
-                rooms.clone(),
-                stop_network.clone(),
-            )),
-            disk: tokio::spawn(watch_disk(shared.clone(), rooms.clone(), stop.clone())),
-            book: saver.map(|saver| tokio::spawn(addresses::save(saver, shared.clone(), stop_network.clone()))),
-        };
-        Ok(Self(Arc::new(Inner {
-            profile: profile.name().to_owned(),
-            directory: profile.dir().map(Path::to_owned),
-            author: profile.key().author(),
-            warnings: [profile.warnings(), &told].concat(),
-            locked: Mutex::new(Some(profile)),
-            shared,
-            book,
-            rooms,
-            opening: Arc::default(),
-            starts,
-            restarts,
-            stop,
-            stop_network,
-            tasks: Mutex::new(Some(tasks)),
-            ended: CancellationToken::new(),
-        })))
+        Builder::from(config).start().await
     }
 
     /// The author whose key this node's profile holds.
@@ -263,13 +173,15 @@ impl Node {
     /// waiting.
     ///
     /// A history of more than about 20,000 messages is still loading when this returns. [`Room::messages`] does not
-    /// wait for that, but all other commands do. [`Event::Room`] reports when the history is loaded.
+    /// wait for that, but all other commands do. [`crate::Event::Room`] reports when the history is loaded.
     ///
     /// Idle rooms cost next to nothing, so thousands may be open. If more than a few dozen are, the idle ones are put
     /// to sleep. They wake when something happens in them, or when they are used.
     ///
+    /// A private room or a conversation is opened by its alias or its full name, and [`Room::name`] is the alias.
+    ///
     /// # Errors
-    /// If the room's history cannot be read, the node has shut down, or too many rooms are open.
+    /// If the room's history cannot be read, the node has shut down, too many rooms are open, or an alias is unknown.
     pub async fn open_room(&self, name: &RoomName) -> Result<Room, RoomError> {
         let opening = self.0.in_turn(self.clone().open(name.clone())).await;
         opening.unwrap_or_else(|_| Err(RoomError::Crashed(name.clone())))
@@ -288,10 +200,11 @@ impl Node {
             return Err(RoomError::TooManyRooms { max: MAX_ROOMS });
         }
         let Shared { store, network, wakes, .. } = &*inner.shared;
-        let number = store.room(&name).await?;
+        let access = Box::pin(self.access(name)).await?;
+        let number = store.room(&access.full_name).await?;
         let is_long = store.is_long(number).await?;
-        let said = inner.rooms().recall(&name);
-        let slot = Slot::new(name, number, inner.stop.child_token(), &network.peer_id(), wakes.clone(), said);
+        let said = inner.rooms().recall(&access.name);
+        let slot = Slot::new(access, number, inner.stop.child_token(), &network.peer_id(), wakes.clone(), said);
         let rests = inner.enter(&slot, wakes.are_many_awake() && !is_long).await?;
         let room = Room::new(slot, inner.restarts.clone());
         if !rests && !is_long {
@@ -304,7 +217,7 @@ impl Node {
 
     /// Returns the open room with this name.
     pub fn room(&self, name: &RoomName) -> Option<Room> {
-        let slot = self.0.rooms().get(name)?.clone();
+        let slot = self.0.rooms().get(&self.0.private.directory.alias(name))?.clone();
         Some(Room::new(slot, self.0.restarts.clone()))
     }
 
@@ -319,10 +232,11 @@ impl Node {
     /// waiting.
     ///
     /// # Errors
-    /// If the room is not open.
+    /// If the room is not open, or it cannot be saved that a private room was left.
     pub async fn leave_room(&self, name: &RoomName) -> Result<(), RoomError> {
-        let (inner, name) = (Arc::clone(&self.0), name.clone());
+        let (inner, name) = (Arc::clone(&self.0), self.0.private.directory.alias(name));
         let leaving = self.0.in_turn(async move {
+            inner.private.directory.edit(&name, |entry| entry.joined = false).await?;
             let slot = inner.rooms().remove(&name).ok_or(RoomError::Left(name))?;
             inner.leave(&slot).await;
             Ok(())
@@ -412,12 +326,16 @@ impl Node {
     pub async fn shutdown(&self) {
         let tasks = self.0.tasks.lock().unwrap_or_else(PoisonError::into_inner).take();
         if let Some(tasks) = tasks {
-            let inner = Arc::clone(&self.0);
+            let node = self.clone();
             tokio::spawn(async move {
-                if AssertUnwindSafe(inner.end(tasks)).catch_unwind().await.is_err() {
+                let end = async {
+                    node.stop_private().await;
+                    node.0.end(tasks).await;
+                };
+                if AssertUnwindSafe(end).catch_unwind().await.is_err() {
                     tracing::error!("the node crashed while shutting down");
                 }
-                inner.ended.cancel();
+                node.0.ended.cancel();
             });
         }
         self.0.ended.cancelled().await;
@@ -481,6 +399,11 @@ impl Inner {
 
     /// Leaves a room that was removed from the registry. Reports this even if a step on the way panics.
     async fn leave(&self, slot: &Arc<Slot>) {
+        self.leave_unreported(slot).await;
+        self.shared.events.emit(slot.event());
+    }
+
+    async fn leave_unreported(&self, slot: &Arc<Slot>) {
         if AssertUnwindSafe(self.part_with(slot)).catch_unwind().await.is_err() {
             tracing::error!(room = %slot.name, "the node crashed while leaving a room");
             slot.stop.cancel();
@@ -491,7 +414,6 @@ impl Inner {
         self.shared.store.settle().await.ok();
         self.rooms().remember(slot.name.clone(), slot.take_said());
         slot.set_state(RoomState::Left);
-        self.shared.events.emit(slot.event());
     }
 
     /// Lets a room handle the commands given before, and ends its task.
@@ -526,6 +448,7 @@ impl Inner {
             join(book, "the task that saves the address book").await;
         }
         self.shared.store.close().await;
+        self.private.directory.close().await;
         drop(self.locked.lock().unwrap_or_else(PoisonError::into_inner).take());
         self.shared.events.end();
     }
@@ -546,81 +469,9 @@ async fn join(task: JoinHandle<()>, name: &str) -> bool {
     crashed
 }
 
-/// Opens the profile and its history. This blocks.
-fn open(
-    memory: bool,
-    name: &str,
-    data_dir: Option<PathBuf>,
-) -> Result<(Profile, Store, AddressBook, Vec<String>), StartError> {
-    let profile = if memory { Profile::in_memory(name)? } else { Profile::open(data_dir.as_deref(), name)? };
-    let (store, mut told) = match profile.history() {
-        Some(path) => store::open(&path, profile.key().author())?,
-        None => (Store::open(None)?, Vec::new()),
-    };
-    let book = profile.dir().map_or(Ok(AddressBook::default()), AddressBook::load).unwrap_or_else(|warning| {
-        told.push(warning);
-        AddressBook::default()
-    });
-    Ok((profile, store, book, told))
-}
-
 /// The slots of all open rooms, in a copy, so that the registry need not stay locked.
 fn open_slots(rooms: &Mutex<Registry>) -> Vec<Arc<Slot>> {
     rooms.lock().unwrap_or_else(PoisonError::into_inner).iter().cloned().collect()
-}
-
-/// Reports network events to users. If the network's task ends by itself, it reports this, too, and the rooms go on
-/// without a network.
-async fn watch_network(
-    mut task: JoinHandle<()>,
-    mut events: mpsc::Receiver<NetEvent>,
-    shared: Arc<Shared>,
-    rooms: Arc<Mutex<Registry>>,
-    stop: CancellationToken,
-) {
-    loop {
-        let event = tokio::select! {
-            Some(event) = events.recv() => event,
-            ended = &mut task => {
-                if !stop.is_cancelled() {
-                    let why = ended.err().map_or_else(|| "it ended by itself".to_owned(), |error| error.to_string());
-                    let message =
-                        format!("the network has stopped ({why}): messages stay on this node until it restarts");
-                    shared.events.emit(Event::Warning { code: "network-stopped".into(), message });
-                    stop.cancelled().await;
-                }
-                return;
-            }
-        };
-        match event {
-            NetEvent::Connected { peer, address } => {
-                shared.events.emit(Event::Peer { peer_id: peer, author: None, connected: true, address });
-            }
-            NetEvent::Disconnected { peer, address } => {
-                let author = shared.forget_proof(&peer);
-                open_slots(&rooms).iter().for_each(|slot| slot.peer_gone(&peer));
-                shared.events.emit(Event::Peer { peer_id: peer, author, connected: false, address });
-            }
-            NetEvent::Warning { code, message } => shared.events.emit(Event::Warning { code: code.into(), message }),
-            NetEvent::ListenersChanged => {}
-        }
-    }
-}
-
-/// Watches the disk. Whenever it works again, lets the sleeping rooms go on; those that are awake see it themselves.
-async fn watch_disk(shared: Arc<Shared>, rooms: Arc<Mutex<Registry>>, stop: CancellationToken) {
-    let mut disk = shared.store.disk();
-    let resume = async {
-        while disk.changed().await.is_ok() {
-            if disk.borrow_and_update().is_none() {
-                open_slots(&rooms).iter().for_each(|slot| slot.disk_works(&shared.events));
-            }
-        }
-    };
-    tokio::select! {
-        () = disk::watch(shared.clone(), stop) => {}
-        () = resume => {}
-    }
 }
 
 #[cfg(test)]

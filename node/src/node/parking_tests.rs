@@ -7,6 +7,7 @@ use tokio::time::{sleep, timeout};
 
 use super::tests::config;
 use super::*;
+use crate::Event;
 
 /// Longer than anything here takes on a busy machine.
 const PATIENCE: Duration = Duration::from_secs(120);

@@ -50,7 +50,10 @@ impl Node {
     /// If the history cannot be read or the node has shut down.
     pub async fn stored_rooms(&self) -> Result<Vec<StoredRoom>, RoomError> {
         let rooms = self.0.shared.store.rooms().await?;
-        Ok(rooms.into_iter().map(|(name, messages)| StoredRoom { name, messages }).collect())
+        let stored = |(name, messages)| StoredRoom { name: self.0.private.directory.shown(&name), messages };
+        let mut rooms: Vec<StoredRoom> = rooms.into_iter().map(stored).collect();
+        rooms.sort_by(|a, b| a.name.cmp(&b.name));
+        Ok(rooms)
     }
 
     /// Counts the lines of each author in a stored room, or in all of them.
@@ -58,8 +61,12 @@ impl Node {
     /// # Errors
     /// If the history cannot be read or the node has shut down.
     pub async fn line_counts(&self, room: Option<&RoomName>) -> Result<Vec<LineCount>, RoomError> {
-        let counts = self.0.shared.store.line_counts(room.cloned()).await?;
-        Ok(counts.into_iter().map(|(room, author, lines)| LineCount { room, author, lines }).collect())
+        let directory = &self.0.private.directory;
+        let counts = self.0.shared.store.line_counts(room.map(|room| directory.full_name(room))).await?;
+        Ok(counts
+            .into_iter()
+            .map(|(room, author, lines)| LineCount { room: directory.shown(&room), author, lines })
+            .collect())
     }
 
     /// Leaves a room, deletes its history from this profile, and frees the space. Returns whether the profile had it.
@@ -70,14 +77,16 @@ impl Node {
     /// # Errors
     /// If the history cannot be written or the node has shut down.
     pub async fn forget_room(&self, name: &RoomName) -> Result<bool, RoomError> {
-        let (inner, name) = (Arc::clone(&self.0), name.clone());
+        let (inner, name) = (Arc::clone(&self.0), self.0.private.directory.alias(name));
         let forgetting = self.0.in_turn(async move {
             let open = inner.rooms().remove(&name);
             if let Some(slot) = open {
                 inner.leave(&slot).await;
             }
             drop(inner.rooms().recall(&name));
-            Ok(inner.shared.store.forget(name).await?)
+            let had = inner.shared.store.forget(inner.private.directory.full_name(&name)).await?;
+            inner.private.directory.forget(&name).await?;
+            Ok(had)
         });
         forgetting.await.unwrap_or(Err(RoomError::Closed))
     }
@@ -93,8 +102,9 @@ impl Node {
     pub async fn seen_rooms(&self, at_most: usize) -> Result<Vec<SeenRoom>, RoomError> {
         let mut names: Vec<RoomName> = self.rooms().into_iter().map(|room| room.name).collect();
         names.extend(self.0.shared.store.rooms().await?.into_iter().map(|(name, _)| name));
-        let names: BTreeMap<Topic, RoomName> =
-            names.into_iter().map(|name| (RoomId::of(&name).topic(), name)).collect();
+        let directory = &self.0.private.directory;
+        let by_topic = |name: RoomName| (RoomId::of(&directory.full_name(&name)).topic(), directory.shown(&name));
+        let names: BTreeMap<Topic, RoomName> = names.into_iter().map(by_topic).collect();
         let seen = self.0.shared.network.subscribers().await.map_err(|_| RoomError::Closed)?;
         let seen = seen.into_iter().map(|(topic, peers)| SeenRoom { topic, name: names.get(&topic).cloned(), peers });
         let mut seen: Vec<SeenRoom> = seen.collect();
@@ -142,6 +152,7 @@ impl Node {
     /// If the history cannot be read or the node has shut down.
     pub async fn verify(&self) -> Result<Verification, VerifyError> {
         let shared = &self.0.shared;
-        Verification::start(&shared.store, self.0.author, shared.verifier.clone()).await
+        let audit = shared.store.audit(self.0.author, shared.verifier.clone()).await?;
+        Ok(Verification::new(audit, self.0.private.directory.clone()))
     }
 }

@@ -57,13 +57,19 @@ impl Node {
     /// # Errors
     /// As for [`Node::search`].
     pub async fn find(&self, query: &Query, limit: usize) -> Result<Found, SearchError> {
-        let question = Question::new(query)?;
+        let directory = &self.0.private.directory;
+        let rooms = query.rooms.iter().map(|room| directory.full_name(room)).collect();
+        let question = Question::new(&Query { rooms, ..query.clone() })?;
         let shared = &self.0.shared;
         let found = shared.store.find(question, limit).await?;
         let horizon = Clocks::default().read(shared.now()).horizon;
-        let hits = found.hits.into_iter().map(|hit| {
-            let message = room::shown(self.0.author, &hit.message, hit.nick, horizon);
-            Hit { room: hit.room, message }
+        let is_shown = |room, author| {
+            author == self.0.author
+                || directory.contact_in(&directory.alias(room)).is_none_or(|with| with.author == author)
+        };
+        let hits = found.hits.iter().filter(|hit| is_shown(&hit.room, hit.message.author)).map(|hit| {
+            let message = room::shown(self.0.author, &hit.message, hit.nick.clone(), horizon);
+            Hit { room: directory.shown(&hit.room), message }
         });
         Ok(Found { hits: hits.collect(), indexing: found.indexing })
     }

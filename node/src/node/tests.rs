@@ -4,7 +4,10 @@ use std::{sync::mpsc::sync_channel, time::Duration};
 
 use distchat_crdt::{Draft, Keypair, RoomId, Timestamp};
 
+use distchat_crdt::Signer;
+
 use super::*;
+use crate::Event;
 use crate::SearchError;
 use crate::util::restart::MAX_RESTARTS;
 

@@ -1,12 +1,9 @@
 //! Verifying a profile's history.
 
-use std::sync::Arc;
-
-use distchat_crdt::{AuthorId, Verifier};
-
+use super::private::Directory;
 use crate::{
-    model::verify::{Verified, VerifyError},
-    store::{Audit, Store},
+    model::verify::{RoomReport, Verified, VerifyError},
+    store::Audit,
 };
 
 /// A verification of the history. It judges every message, step by step, by the rules for messages from peers: see
@@ -16,11 +13,14 @@ use crate::{
 /// beginning, whatever is written meanwhile. Until the verification is dropped, the history's `-wal` file grows with
 /// everything that is written.
 #[derive(Debug)]
-pub struct Verification(Audit);
+pub struct Verification {
+    audit: Audit,
+    directory: Directory,
+}
 
 impl Verification {
-    pub(crate) async fn start(store: &Store, own: AuthorId, verifier: Arc<dyn Verifier>) -> Result<Self, VerifyError> {
-        Ok(Self(store.audit(own, verifier).await?))
+    pub(super) fn new(audit: Audit, directory: Directory) -> Self {
+        Self { audit, directory }
     }
 
     /// Does the next step, usually some thousand messages. Returns `None` when everything is done.
@@ -31,6 +31,10 @@ impl Verification {
     /// # Errors
     /// If the history cannot be read at all, or the node has shut down. Problems in the history are not errors.
     pub async fn step(&mut self) -> Result<Option<Verified>, VerifyError> {
-        self.0.step().await
+        let mut step = self.audit.step().await?;
+        if let Some(Verified::Progress { room, .. } | Verified::Room(RoomReport { room, .. })) = &mut step {
+            *room = self.directory.shown(room);
+        }
+        Ok(step)
     }
 }

@@ -42,7 +42,7 @@ impl Room {
     /// let room = node.open_room(&"general".parse()?).await?;
     /// room.broadcast("carry me").await?;
     ///
-    /// let mut bundle = Writer::new(Vec::new(), room.name().clone());
+    /// let mut bundle = Writer::new(Vec::new(), room.full_name().clone());
     /// let mut before = None;
     /// loop {
     ///     let page = room.export(before, MAX_CARRY_PAGE).await?;

@@ -1,5 +1,6 @@
 //! Rooms: the handle [`Room`] for users, and in the submodules the task behind it.
 
+mod access;
 mod clock;
 mod content;
 mod export;
@@ -16,7 +17,7 @@ mod view;
 
 use std::{sync::Arc, time::Duration};
 
-use distchat_crdt::{Key, MAX_BODY, RoomName};
+use distchat_crdt::{Key, RoomName};
 use tokio::sync::{mpsc, oneshot};
 
 use crate::{
@@ -24,9 +25,11 @@ use crate::{
         error::RoomError,
         event::{FingerprintInfo, Member, Message, Receipt, RoomInfo, RoomState},
         post::{Post, Posted},
+        private::Standing,
     },
     store::Lines,
 };
+pub(crate) use access::Access;
 pub use content::check_nick;
 pub use export::{ExportPage, MAX_CARRY_PAGE};
 pub(crate) use failure::RoomFailure;
@@ -67,9 +70,25 @@ impl Room {
         Self { slot, restart }
     }
 
-    /// The room's name.
+    /// The room's name; for a private room or a conversation, its alias.
     pub fn name(&self) -> &RoomName {
         &self.slot.name
+    }
+
+    /// The name from which the room's id derives, and which a bundle needs. That of a private room is its invitation:
+    /// whoever has it can read the room for good.
+    pub fn full_name(&self) -> &RoomName {
+        &self.slot.access.full_name
+    }
+
+    pub(crate) fn slot(&self) -> &Slot {
+        &self.slot
+    }
+
+    /// Has a conversation enter at the other author's peers, and take up its standing. `asked`: one of them wants that.
+    pub(crate) async fn greet(&self, standing: Standing, asked: bool) -> Result<(), RoomError> {
+        self.slot.access.set_standing(standing);
+        self.call(|reply| Command::Greet { asked, reply }).await
     }
 
     /// Writes something for everybody who is in the room now, or enters it later. Returns once it is on this node's disk.
@@ -93,8 +112,9 @@ impl Room {
     /// ```
     ///
     /// # Errors
-    /// If the post is invalid or longer than [`MAX_BODY`] bytes, of which a key takes [`crate::KEY_LEN`]. If the room has
-    /// failed, is paused or was left, or the message could not be stored. In all these cases nothing was written.
+    /// If the post is invalid or longer than [`crate::MAX_BODY`] bytes (in a conversation [`crate::MAX_DIRECT_BODY`]), of
+    /// which a key takes [`crate::KEY_LEN`]. If the room has failed, is paused or was left, or the message could not be stored.
+    /// In all these cases nothing was written.
     pub async fn post(&self, post: &Post) -> Result<Posted, RoomError> {
         let message = self.write(post).await?;
         Ok(Posted { key: message.key(), line: post.is_line().then(|| self.own_line(&message)) })
@@ -102,8 +122,16 @@ impl Room {
 
     pub(crate) async fn write(&self, post: &Post) -> Result<distchat_crdt::Message, RoomError> {
         let (kind, body) = content::encode(post)?;
-        if body.len() > MAX_BODY {
-            return Err(RoomError::TooLong { len: body.len(), max: MAX_BODY });
+        match self.slot.access.refusal(post) {
+            Some(why) => Err(self.slot.paused(why.to_owned())),
+            None => self.write_body(kind, body).await,
+        }
+    }
+
+    pub(crate) async fn write_body(&self, kind: u32, body: Vec<u8>) -> Result<distchat_crdt::Message, RoomError> {
+        let max = self.slot.access.max_body();
+        if body.len() > max {
+            return Err(RoomError::TooLong { len: body.len(), max });
         }
         let message = self.call(|reply| Command::Post { kind, body: body.clone(), reply }).await?;
         if kind == distchat_crdt::kind::NICK {

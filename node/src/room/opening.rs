@@ -5,6 +5,7 @@ use std::{collections::VecDeque, sync::Arc};
 use distchat_crdt::{Key, Room, RoomName, clock::Clocks};
 
 use super::{
+    content::revision,
     failure::RoomFailure,
     parking::{Parked, Resumed},
     quarantine,
@@ -14,7 +15,7 @@ use super::{
     view::View,
 };
 use crate::{
-    model::{error::RoomError, event::Event},
+    model::event::Event,
     store::{Loaded, Mended, StoreError},
 };
 
@@ -53,7 +54,10 @@ pub(super) async fn open(
     }
     let own = shared.signer.author();
     let withheld = shared.store.withheld(slot.number).await?;
-    let view = View::without(withheld, own, shared.store.nicks(slot.number).await?, Key::MIN);
+    let mut view = View::without(withheld, own, shared.store.nicks(slot.number).await?, Key::MIN);
+    if let Some(partner) = slot.access.partner() {
+        view.bind(partner, slot.name.as_str().trim_start_matches("dm/"));
+    }
     let mut aside = VecDeque::new();
     let load = shared.store.load(slot.number, own);
     tokio::pin!(load);
@@ -62,11 +66,9 @@ pub(super) async fn open(
             loaded = &mut load => break loaded?,
             Some(command) = mailbox.commands.recv(), if aside.len() < ASIDE => match command {
                 Command::Lines { lines, reply } => {
-                    let lines = shared.store.lines(slot.number, lines).await;
                     let horizon = Clocks::default().read(shared.now()).horizon;
-                    let shown = |messages: Vec<_>| messages.iter().map(|message| view.stored(message, horizon)).collect();
                     // The caller may have stopped waiting.
-                    reply.send(lines.map(shown).map_err(RoomError::from)).ok();
+                    reply.send(revision::lines((&slot, &shared, &view), lines, horizon).await).ok();
                 }
                 command => aside.push_back(command),
             },

@@ -289,7 +289,17 @@ mod tests {
         let store = Store::open(None).unwrap();
         let number: RoomNo = store.room(&name).await.unwrap();
         store.close().await;
-        (me, Slot::new(name, number, CancellationToken::new(), &me, wakes.clone(), Said::default()))
+        (
+            me,
+            Slot::new(
+                crate::room::Access::new(name.clone(), name),
+                number,
+                CancellationToken::new(),
+                &me,
+                wakes.clone(),
+                Said::default(),
+            ),
+        )
     }
 
     fn parked(count: u64, newest: u64) -> Parked {

@@ -69,7 +69,8 @@ impl Command {
             Self::Receipts { reply, .. } => tell(reply, why),
             Self::Export { reply, .. } => tell(reply, why),
             Self::Import { reply, .. } => tell(reply, why),
-            Self::CatchUp { reply } => tell(reply, why),
+            Self::Revisions { reply, .. } => tell(reply, why),
+            Self::CatchUp { reply } | Self::Greet { reply, .. } => tell(reply, why),
             // There is nothing to crash.
             Self::Crash => {}
         }

@@ -59,7 +59,8 @@ fn crashes(room: &RoomName, own: AuthorId, message: &Message) -> Option<Key> {
             late: false,
             body: message.body().to_vec(),
         };
-        let arrival = Arrival { room, horizon: Timestamp::MAX, at_ms: 0, frontier: nothing };
+        let arrival =
+            Arrival { room, horizon: Timestamp::MAX, at_ms: 0, frontier: nothing, revisions: &Default::default() };
         (content::arrived(&mut view, message, &arrival), view.stored(&stored, Timestamp::MAX))
     };
     catch_unwind(AssertUnwindSafe(look)).is_err().then(|| message.key())

@@ -7,12 +7,12 @@ use std::{
 };
 
 use distchat_crdt::{AuthorId, Signer, Verifier, clock::Now};
-use tokio::time::Instant;
+use tokio::{sync::Notify, time::Instant};
 
 use super::{clock::ToldClock, parking::Wakes, slot::Slot, view::View};
 use crate::{
     model::update::EventHub,
-    net::Network,
+    net::{Network, Pins},
     store::Store,
     util::time::{now_ms, since_boot},
 };
@@ -36,6 +36,9 @@ pub(crate) struct Shared {
     pub(crate) default_nick: Option<String>,
     /// How many bytes of messages a room may hold.
     pub(crate) room_limit: u64,
+    pub(crate) pins: Arc<Pins>,
+    /// Wakes the courier: there may be a direct message to send, an envelope to open, or an invitation to report.
+    pub(crate) mail: Notify,
 }
 
 impl Shared {
@@ -50,9 +53,9 @@ impl Shared {
     }
 
     /// The display name of this node's author in a room, or the one that it will use once it writes something.
-    pub(super) fn own_nick<'a>(&'a self, slot: &Slot, view: &'a View) -> Option<&'a str> {
+    pub(super) fn own_nick<'a>(&'a self, slot: &'a Slot, view: &'a View) -> Option<&'a str> {
         let told = self.nick.as_deref().filter(|_| !slot.is_introduced());
-        told.or(view.own_nick()).or(self.default_nick.as_deref())
+        told.or(view.own_nick()).or(slot.access.nick.as_deref()).or(self.default_nick.as_deref())
     }
 
     pub(crate) fn now(&self) -> Now {

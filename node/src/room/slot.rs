@@ -1,7 +1,7 @@
 //! The part of a room that outlives its task: the mailbox, the state, and the commits on their way to the disk.
 
 use std::{
-    collections::VecDeque,
+    collections::{BTreeSet, VecDeque},
     sync::{
         Arc, Mutex, MutexGuard, PoisonError, Weak,
         atomic::{AtomicBool, AtomicU32, Ordering},
@@ -21,6 +21,7 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 
 use super::{
+    Access,
     export::ExportPage,
     parking::{Parked, Parking, Wakes},
     sent::Said,
@@ -29,6 +30,7 @@ use crate::{
     model::{
         error::RoomError,
         event::{self, FingerprintInfo, RoomInfo, RoomState},
+        post::Revision,
     },
     net::{self, Doorbell, Inbox, InputSender, Inputs, Network},
     store::{About, Annotation, Frontier, Lines, RoomNo},
@@ -52,6 +54,7 @@ const INPUTS: usize = 16;
 pub(crate) struct Slot {
     pub(crate) name: RoomName,
     pub(crate) id: RoomId,
+    pub(crate) access: Access,
     /// The room's number in the store.
     pub(crate) number: RoomNo,
     commands: mpsc::Sender<Box<Command>>,
@@ -149,6 +152,8 @@ pub(crate) enum Command {
     Receipts { of: Vec<Key>, reply: Reply<Vec<Option<event::Receipt>>> },
     Export { before: Option<Key>, max_bytes: usize, reply: Reply<ExportPage> },
     Import { messages: Arc<Vec<Vec<u8>>>, reply: Reply<Imported> },
+    Revisions { of: BTreeSet<Key>, reply: Reply<Vec<Revision>> },
+    Greet { asked: bool, reply: Reply<()> },
     CatchUp { reply: Reply<()> },
     Crash,
 }
@@ -163,18 +168,18 @@ impl Slot {
     /// Creates the slot of a room that is being opened. `me` is this node's peer id, and `said` what was written in the
     /// room while it was open before.
     pub(crate) fn new(
-        name: RoomName,
+        access: Access,
         number: RoomNo,
         stop: CancellationToken,
         me: &PeerId,
         wakes: Arc<Wakes>,
         said: Said,
     ) -> Arc<Self> {
-        Arc::new_cyclic(|slot| Self::ringing(name, number, stop, me, wakes, said, slot.clone()))
+        Arc::new_cyclic(|slot| Self::ringing(access, number, stop, me, wakes, said, slot.clone()))
     }
 
     fn ringing(
-        name: RoomName,
+        access: Access,
         number: RoomNo,
         stop: CancellationToken,
         me: &PeerId,
@@ -193,11 +198,12 @@ impl Slot {
             own_nick: None,
             peers: Vec::new(),
         };
-        let id = RoomId::of(&name);
+        let id = RoomId::of(&access.full_name);
         Self {
             id,
             parking: Arc::new(Parking::new(me, id, slot, wakes)),
-            name,
+            name: access.name.clone(),
+            access,
             number,
             commands,
             turn: tokio::sync::Mutex::new(()),
@@ -302,7 +308,11 @@ impl Slot {
     /// Joins the network. If the network's task has ended for good, the room does without, like all others. Users have
     /// been told that.
     pub(crate) async fn join(&self, network: &Network) {
-        if let Ok(handle) = network.join(&self.id, self.inbox()).await {
+        let joined = match self.access.partner() {
+            Some(_) => network.join_directly(self.id.topic(), self.inbox()).await,
+            None => network.join(&self.id, self.inbox()).await,
+        };
+        if let Ok(handle) = joined {
             self.handle.store(handle, Ordering::Relaxed);
         }
     }

@@ -67,6 +67,8 @@ pub(super) struct View {
     users: BTreeMap<String, BTreeSet<AuthorId>>,
     /// Messages that are not shown, because they crash the program.
     withheld: BTreeSet<Key>,
+    /// The other author of a conversation, and the look of the name by which this profile knows them.
+    bound: Option<(AuthorId, String)>,
     /// The newest message shown that was not future-dated.
     pub(super) newest_shown: Key,
 }
@@ -83,7 +85,8 @@ impl View {
         nicks: Vec<(AuthorId, Key, Vec<u8>)>,
         newest_shown: Key,
     ) -> Self {
-        let mut view = Self { own, names: BTreeMap::new(), users: BTreeMap::new(), withheld, newest_shown };
+        let mut view =
+            Self { own, names: BTreeMap::new(), users: BTreeMap::new(), withheld, bound: None, newest_shown };
         for (author, key, body) in nicks {
             if !view.withheld.contains(&key) {
                 view.names.entry(author).or_default().insert(key, Name::new(&body, &author));
@@ -95,6 +98,11 @@ impl View {
             }
         }
         view
+    }
+
+    /// Has every other name of this author shown with their key: it may be that of somebody in another room.
+    pub(super) fn bind(&mut self, author: AuthorId, nick: &str) {
+        self.bound = Some((author, look(nick)));
     }
 
     /// Notes that an author has a new name from this place on, and returns it.
@@ -160,6 +168,8 @@ impl View {
     fn is_shared(&self, author: &AuthorId, name: &Name) -> bool {
         self.users.get(&name.look).is_some_and(|users| users.iter().any(|user| user != author))
             || (is_like_a_key(&name.look) && name.nick != author.short())
+            || (self.bound.as_ref().is_some_and(|(bound, look)| bound == author && *look != name.look)
+                && name.nick != author.short())
     }
 
     /// The last name that this node's author has chosen.

@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use distchat_crdt::{AuthorId, AuthorLog, Claim, Key, Message};
+use distchat_crdt::{AuthorId, AuthorLog, Claim, Key, Message, kind};
 use rusqlite::{Connection, params};
 
 use super::{
     CommitJob, Frontier, RoomNo, authors,
     error::StoreError,
-    keys,
+    keys, mail,
     repair::checksums::{self, Change, Checksums},
     size,
 };
@@ -20,6 +20,7 @@ struct Row<'a> {
     own: bool,
     arrived_ms: u64,
     late: bool,
+    is_outgoing: bool,
 }
 
 /// A claim without its key: who makes it, and for which sequence number.
@@ -48,6 +49,7 @@ impl<'a> Merged<'a> {
             own: message.author() == *own,
             arrived_ms: *arrived_ms,
             late: message.key() < frontier.key,
+            is_outgoing: job.is_outgoing,
         }));
         self.frontiers.insert(room, *frontier);
         // Within one commit, removals come after additions: a message that is referred to stays so, and is never a head
@@ -89,7 +91,7 @@ pub(super) fn apply<'a>(conn: &Connection, jobs: impl Iterator<Item = &'a Commit
 
     let mut insert = conn.prepare_cached("INSERT OR IGNORE INTO message VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)")?;
     let mut grown: BTreeMap<(RoomNo, AuthorId), usize> = BTreeMap::new();
-    for Row { room, message, own, arrived_ms, late } in &merged.rows {
+    for Row { room, message, own, arrived_ms, late, is_outgoing } in &merged.rows {
         let Key { time, id } = message.key();
         let new = insert.execute(params![
             room.0,
@@ -105,6 +107,11 @@ pub(super) fn apply<'a>(conn: &Connection, jobs: impl Iterator<Item = &'a Commit
         ])?;
         if new > 0 {
             changes.entry(*room).or_default().message(&message.key());
+            if *is_outgoing {
+                mail::enqueue(conn, "outbox", (*room, message.key()))?;
+            } else if message.kind() == kind::ENVELOPE && !own {
+                mail::enqueue(conn, "unopened", (*room, message.key()))?;
+            }
         }
         *grown.entry((*room, message.author())).or_default() += new * message.bytes().len();
     }

@@ -11,10 +11,12 @@ mod error;
 mod export;
 mod guard;
 mod keys;
+mod mail;
 mod query;
 mod ranges;
 mod reader;
 mod repair;
+mod revisions;
 mod rooms;
 mod schema;
 mod search;
@@ -42,6 +44,7 @@ use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use crate::model::{error::SearchError, event::RoomTopic};
 pub(crate) use about::{About, Annotation};
 pub(crate) use error::{Closed, StoreError};
+pub(crate) use mail::{Place, Stage};
 pub(crate) use query::MAX_NAMES;
 pub(crate) use repair::audit::Audit;
 pub(crate) use repair::check::check;
@@ -75,6 +78,8 @@ pub(crate) struct CommitJob {
     pub(crate) arrived_ms: u64,
     /// The room's frontier before this commit.
     pub(crate) frontier: Frontier,
+    /// Whether the messages go into the outbox, because they were written here in a conversation.
+    pub(crate) is_outgoing: bool,
     /// Called once the commit is durable or has failed. It runs on the writer's thread, so it must neither block nor
     /// panic. After a failure every later commit of the room fails too, until the room is loaded again.
     pub(crate) done: Box<dyn FnOnce(Result<(), StoreError>) + Send>,

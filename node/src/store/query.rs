@@ -313,7 +313,7 @@ pub(super) fn line(row: &Row<'_>, room: RoomNo, doubts: &Doubts) -> Result<Optio
 
 /// Reads a message from a row that begins with time and id, and has the bytes in column `at`. Returns `None` if the
 /// bytes do not match the key.
-fn whole(row: &Row<'_>, at: usize, room: RoomNo, doubts: &Doubts) -> Option<(Key, Message)> {
+pub(super) fn whole(row: &Row<'_>, at: usize, room: RoomNo, doubts: &Doubts) -> Option<(Key, Message)> {
     let key = read_key(row).ok();
     let bytes = row.get_ref(at).ok().and_then(|value| value.as_blob().ok());
     match (key, bytes) {

@@ -1,24 +1,71 @@
-//! Whole rooms: counting their lines, and deleting them.
+//! Whole rooms: their lines and authors, and deleting them.
 
 use distchat_crdt::{AuthorId, RoomName};
-use rusqlite::{Connection, OptionalExtension, Transaction, TransactionBehavior};
+use rusqlite::{Connection, OptionalExtension, Row, Transaction, TransactionBehavior};
 
 use super::{RoomNo, Store, error::StoreError};
 
 /// The tables with rows of a room. `message` is last, so that its triggers find nothing to do.
-const TABLES: [&str; 9] =
-    ["sums", "key_page", "author", "author_page", "head", "claim", "withheld", "set_aside", "message"];
+const TABLES: [&str; 11] = [
+    "sums",
+    "key_page",
+    "author",
+    "author_page",
+    "head",
+    "claim",
+    "withheld",
+    "set_aside",
+    "outbox",
+    "unopened",
+    "message",
+];
 
-/// Nicks, reactions and topics have indexes, so subtracting them spares reading all messages.
+/// All kinds but lines have indexes, so subtracting them spares reading all messages.
 const LINES: &str = "WITH chosen AS (SELECT no FROM room WHERE ?1 IS NULL OR name = ?1)
     SELECT name, author, sum(count) FROM (
         SELECT room, author, count FROM author WHERE room IN chosen
         UNION ALL SELECT room, substr(bytes, 39, 32), -1 FROM message INDEXED BY message_nick WHERE room IN chosen AND kind = 1
         UNION ALL SELECT room, substr(bytes, 39, 32), -1 FROM message INDEXED BY message_reaction WHERE room IN chosen AND kind = 4
         UNION ALL SELECT room, substr(bytes, 39, 32), -1 FROM message INDEXED BY message_topic WHERE room IN chosen AND kind = 5
+        UNION ALL SELECT room, substr(bytes, 39, 32), -1 FROM message INDEXED BY message_kind WHERE room IN chosen AND kind > 5
     ) JOIN room ON no = room GROUP BY no, author";
 
+/// Each room with each of its authors, and the author's last nick there.
+const AUTHORS: &str = "SELECT name, a.author, (
+        SELECT substr(m.bytes, body_at + 1, min(length(m.bytes) - 66 - body_at, 512)) FROM message AS m INDEXED BY message_nick
+        WHERE m.room = no AND kind = 1 AND substr(m.bytes, 39, 32) = a.author ORDER BY time DESC, m.id DESC LIMIT 1
+    ) FROM room CROSS JOIN author AS a ON a.room = no";
+
 impl Store {
+    /// Returns who has written in which room, and under which name last: all authors, or only one.
+    pub(crate) async fn authors(
+        &self,
+        only: Option<AuthorId>,
+    ) -> Result<Vec<(RoomName, AuthorId, Vec<u8>)>, StoreError> {
+        self.on_reader(move |conn| {
+            let filter = if only.is_some() { "a.author = ?" } else { "? IS NULL" };
+            let mut statement = conn.prepare_cached(&format!("{AUTHORS} WHERE {filter}"))?;
+            let (mut rows, mut authors) = (statement.query([only.map(|author| author.0)])?, Vec::new());
+            while let Some(row) = rows.next()? {
+                if let (Some(name), Ok(author)) = (name_in(row, 0), row.get(1)) {
+                    authors.push((name, AuthorId(author), row.get_ref(2)?.as_blob().unwrap_or_default().to_vec()));
+                }
+            }
+            Ok(authors)
+        })
+        .await
+    }
+
+    /// Returns the full names of the private rooms and conversations.
+    pub(crate) async fn secret_rooms(&self) -> Result<Vec<RoomName>, StoreError> {
+        self.on_reader(|conn| {
+            let mut statement = conn.prepare("SELECT name FROM room WHERE name GLOB '*~*' ORDER BY no")?;
+            let names: Vec<_> = statement.query_map([], |row| Ok(name_in(row, 0)))?.collect::<Result<_, _>>()?;
+            Ok(names.into_iter().flatten().filter(RoomName::is_secret).collect())
+        })
+        .await
+    }
+
     /// Returns how many lines each author has written in a room, or in each room.
     pub(crate) async fn line_counts(
         &self,
@@ -28,7 +75,7 @@ impl Store {
             let mut statement = conn.prepare_cached(LINES)?;
             let (mut rows, mut counts) = (statement.query([room.as_ref().map(RoomName::as_str)])?, Vec::new());
             while let Some(row) = rows.next()? {
-                if let Ok(name) = RoomName::parse(row.get_ref(0)?.as_str().unwrap_or_default()) {
+                if let Some(name) = name_in(row, 0) {
                     counts.push((name, AuthorId(row.get(1)?), row.get::<_, i64>(2)?.try_into().unwrap_or(0)));
                 }
             }
@@ -49,6 +96,11 @@ impl Store {
         }
         Ok(true)
     }
+}
+
+/// Reads a room's name. Returns `None` for a damaged one, which `verify` reports.
+pub(super) fn name_in(row: &Row<'_>, column: usize) -> Option<RoomName> {
+    RoomName::parse(row.get_ref(column).ok()?.as_str().ok()?).ok()
 }
 
 fn delete(conn: &Connection, name: &RoomName) -> Result<Option<RoomNo>, StoreError> {

@@ -12,7 +12,7 @@ const APPLICATION: i64 = 0x4443_6874;
 
 /// One script for each version, in order. A script that was released is never edited; changes go into a new one. Each
 /// version has tables of its own, by which it is known if its number was damaged.
-pub(super) const VERSIONS: [&str; 7] = [V1, V2, V3, V4, V5, V6, V7];
+pub(super) const VERSIONS: [&str; 8] = [V1, V2, V3, V4, V5, V6, V7, V8];
 const NEWEST: i32 = VERSIONS.len() as i32;
 
 /// The first tables.
@@ -209,6 +209,28 @@ UPDATE sums SET bytes = (
 );
 ";
 
+/// Adds one index for all later kinds, and the queues of direct messages, see `mail.rs`. It also keeps release 0.4 from
+/// opening a conversation as an ordinary room.
+const V8: &str = "
+CREATE INDEX message_kind ON message (room, kind, substr(bytes, body_at + 1, 40), time, id) WHERE kind > 5;
+CREATE TABLE outbox (
+    room INTEGER NOT NULL,
+    time INTEGER NOT NULL,
+    id BLOB NOT NULL,
+    stage INTEGER NOT NULL DEFAULT 0,
+    carrier INTEGER,
+    envelope BLOB,
+    PRIMARY KEY (room, time, id)
+) WITHOUT ROWID;
+CREATE TABLE unopened (
+    room INTEGER NOT NULL,
+    time INTEGER NOT NULL,
+    id BLOB NOT NULL,
+    PRIMARY KEY (room, time, id)
+) WITHOUT ROWID;
+INSERT INTO unopened SELECT room, time, id FROM message INDEXED BY message_kind WHERE kind > 5 AND kind = 8;
+";
+
 /// How long to wait for a lock. Users may open their history with another program, which may lock it for a moment.
 pub(super) const BUSY: Duration = Duration::from_secs(10);
 
@@ -282,7 +304,7 @@ pub(super) fn open_reader(path: &Path) -> Result<Connection, StoreError> {
 /// of (time, id) is planned again whenever its bounds are bound, which took a third of a lookup's time.
 fn settle_plans(conn: &Connection) -> Result<(), StoreError> {
     conn.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_QPSG, true)?;
-    conn.set_prepared_statement_cache_capacity(32);
+    conn.set_prepared_statement_cache_capacity(48);
     Ok(())
 }
 

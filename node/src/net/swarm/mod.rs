@@ -214,7 +214,9 @@ impl Task {
                     let _ = done.send(self.forget(&address));
                 }
                 Command::Join { topic, key, inbox, joined } => {
-                    self.swarm.behaviour_mut().gossip.subscribe(topic, key.clone());
+                    if let Some(key) = &key {
+                        self.swarm.behaviour_mut().gossip.subscribe(topic, key.clone());
+                    }
                     let handle = self.rooms.join(topic, inbox.clone(), self.peers.ready().map(|(peer, _)| peer));
                     self.supervised.joined(handle, topic, key, inbox);
                     if self.swarm.behaviour().gossip.is_shared(&topic) {

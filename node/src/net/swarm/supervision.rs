@@ -43,7 +43,7 @@ pub(super) struct Supervised {
 
 #[derive(Default)]
 struct Changing {
-    rooms: BTreeMap<u32, (Topic, GossipKey, Inbox)>,
+    rooms: BTreeMap<u32, (Topic, Option<GossipKey>, Inbox)>,
     topics: BTreeMap<Topic, u32>,
     /// Addresses that the user has asked to connect to.
     wanted: Vec<(Multiaddr, Reason)>,
@@ -107,7 +107,7 @@ impl Supervised {
     }
 
     /// Records a room that has joined.
-    pub(super) fn joined(&self, handle: u32, topic: Topic, key: GossipKey, inbox: Inbox) {
+    pub(super) fn joined(&self, handle: u32, topic: Topic, key: Option<GossipKey>, inbox: Inbox) {
         let mut changing = self.changing();
         if let Some(before) = changing.topics.insert(topic, handle) {
             changing.rooms.remove(&before);
@@ -168,7 +168,9 @@ impl Supervised {
             }
         }
         for (handle, (topic, key, inbox)) in rooms {
-            task.swarm.behaviour_mut().gossip.subscribe(topic, key);
+            if let Some(key) = key {
+                task.swarm.behaviour_mut().gossip.subscribe(topic, key);
+            }
             task.rooms.rejoin(handle, topic, inbox);
         }
         // The new task has no connections yet.

@@ -25,7 +25,7 @@ use tokio::{
 
 use super::{fair_queue::FairQueue, inbox::Inbox};
 use crate::{
-    net::{NetInput, entered::Entered, error::RequestError},
+    net::{NetInput, RECEPTION, entered::Entered, error::RequestError},
     util::time::now_ms,
 };
 
@@ -226,7 +226,7 @@ impl Rooms {
     pub(crate) fn ask(&mut self, peer: PeerId, request: Request, room_for: usize) -> Asked {
         let handle = match &request {
             Request::Hello(_) => None,
-            Request::Enter(enter) => self.of_topic(&enter.topic),
+            Request::Enter(enter) => self.of_topic(&enter.topic).or_else(|| self.of_topic(&RECEPTION)),
             Request::Nodes(nodes) => Some(nodes.handle),
             Request::Fetch(fetch) => Some(fetch.handle),
             Request::Offer(offer) => Some(offer.handle),

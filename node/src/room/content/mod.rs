@@ -2,6 +2,7 @@
 
 mod nick;
 mod reaction;
+pub(super) mod revision;
 pub(super) mod text;
 mod topic;
 
@@ -23,6 +24,8 @@ pub(super) struct Arrival<'a> {
     pub(super) at_ms: u64,
     /// How far the room had been shown by then.
     pub(super) frontier: Frontier,
+    /// What holds for the lines among them.
+    pub(super) revisions: &'a revision::Revisions,
 }
 
 /// Checks a post, and returns the kind and body of its message.
@@ -34,6 +37,10 @@ pub(super) fn encode(post: &Post) -> Result<(u32, Vec<u8>), RoomError> {
         Post::Reaction { to, emoji } => Content::Reaction { to: *to, emoji },
         Post::Topic { text } => Content::Topic(text),
         Post::Nick { nick } => Content::Nick(check_nick(nick)?),
+        Post::Edit { to, text } => {
+            return Ok((kind::EDIT, [to.to_bytes().as_slice(), text::check(text)?.as_bytes()].concat()));
+        }
+        Post::Retraction { to } => return Ok((kind::RETRACTION, to.to_bytes().to_vec())),
     };
     Ok((content.kind(), content.body()))
 }

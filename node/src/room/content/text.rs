@@ -29,7 +29,8 @@ pub(in crate::room) fn read(kind: u32, body: &[u8]) -> (Form, String) {
 }
 
 pub(super) fn arrived(view: &mut View, message: &distchat_crdt::Message, arrival: &Arrival<'_>) -> Update {
-    Event::Message { room: arrival.room.clone(), message: Arc::new(view.arrived(message, arrival)) }.into()
+    let line = super::revision::apply(view.arrived(message, arrival), arrival.revisions);
+    Event::Message { room: arrival.room.clone(), message: Arc::new(line) }.into()
 }
 
 impl Room {

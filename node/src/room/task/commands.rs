@@ -15,6 +15,7 @@ use crate::{
     },
     room::{
         ExportPage, RoomFailure,
+        content::revision,
         slot::{Command, Reply},
     },
 };
@@ -43,21 +44,29 @@ impl Task {
             Command::Post { .. } => {}
             Command::Lines { lines, reply } => {
                 self.catch_up().await?;
-                let lines = self.shared.store.lines(self.slot.number, lines).await;
                 let horizon = self.replica.clock(self.shared.now()).horizon;
-                let shown =
-                    |messages: Vec<_>| messages.iter().map(|message| self.view.stored(message, horizon)).collect();
-                reply.send(lines.map(shown).map_err(RoomError::from)).ok();
+                reply.send(revision::lines((&self.slot, &self.shared, &self.view), lines, horizon).await).ok();
+            }
+            Command::Revisions { of, reply } => {
+                let horizon = self.replica.clock(self.shared.now()).horizon;
+                let found = self.shared.store.revisions(self.slot.number, of, horizon).await;
+                reply.send(found.map(|found| found.into_values().collect()).map_err(RoomError::from)).ok();
             }
             Command::About { about, reply } => {
                 let horizon = self.replica.clock(self.shared.now()).horizon;
-                let found = self.shared.store.about(self.slot.number, about, horizon).await;
+                let mut found = self.shared.store.about(self.slot.number, about, horizon).await;
+                found.iter_mut().for_each(|found| found.retain(|each| self.slot.access.admits(&each.author)));
                 reply.send(found.map_err(RoomError::from)).ok();
             }
             Command::Topic { reply } => {
                 let horizon = self.replica.clock(self.shared.now()).horizon;
                 let topic = self.shared.store.topic(self.slot.number, horizon).await;
+                let topic = topic.map(|topic| topic.filter(|topic| self.slot.access.admits(&topic.author)));
                 reply.send(topic.map_err(RoomError::from)).ok();
+            }
+            Command::Greet { asked, reply } => {
+                self.greet(asked).await?;
+                reply.send(Ok(())).ok();
             }
             Command::Members { at_most, reply } => {
                 self.catch_up().await?;
@@ -143,7 +152,8 @@ impl Task {
         let (said, waiting) = std::mem::take(&mut self.to_say).into_iter().unzip();
         let ticket = self.tickets.next();
         let outputs = self.replica.handle(self.shared.now(), Input::Say { ticket, said });
-        self.perform(outputs, waiting).await
+        self.perform(outputs, waiting).await?;
+        self.greet(false).await
     }
 
     async fn import(&mut self, messages: &[Vec<u8>], reply: Reply<Imported>) -> Result<(), RoomFailure> {

@@ -24,7 +24,8 @@ impl Task {
         let silent =
             here.iter().filter(|author| !room.authors().contains_key(author)).map(|author| (*author, 0, false));
         let authors = room.authors().iter().map(|(author, log)| (*author, log.count(), log.is_forked()));
-        let mut all: Vec<(AuthorId, u64, bool)> = authors.chain(silent).collect();
+        let mut all: Vec<(AuthorId, u64, bool)> =
+            authors.chain(silent).filter(|(author, ..)| self.slot.access.admits(author)).collect();
         let rank = |(author, messages, _): &(AuthorId, u64, bool)| {
             (std::cmp::Reverse((*author == own, here.contains(author), *messages)), *author)
         };

@@ -1,8 +1,10 @@
 //! The task that runs a room. It gives every input to the replica, and carries out the replica's outputs.
 
 mod activity;
+mod announce;
 mod commands;
 mod commits;
+mod conversation;
 mod members;
 mod pausing;
 mod perform;
@@ -70,6 +72,8 @@ pub(super) struct Task {
     size: u64,
     /// Whether the room accepts no new messages.
     paused: bool,
+    /// The greatest key that an edit or a retraction is about. Newer lines need no lookup.
+    last_revised: Option<Key>,
 }
 
 /// Runs the room until it is stopped, or parked because nothing happens in it.
@@ -86,9 +90,10 @@ pub(crate) async fn run(slot: Arc<Slot>, shared: Arc<Shared>) -> Result<(), Room
     let (mut task, early) = opened.map_err(RoomFailure::while_loading)?;
     task.size = task.shared.store.size(slot.number).await.map_err(RoomFailure::Loading)?;
     let mut written = task.commits.watch();
-    task.tell_unannounced();
+    task.last_revised = task.shared.store.last_revised(slot.number).await.map_err(RoomFailure::Loading)?;
+    task.tell_unannounced().await?;
     for (peer, _) in task.shared.network.peers() {
-        task.handle(Input::PeerUp(peer_of(&peer))).await?;
+        task.peer_up(&peer).await?;
     }
     task.show_status();
     if task.slot.opened() {
@@ -191,6 +196,7 @@ impl Task {
             disk,
             size: 0,
             paused: false,
+            last_revised: None,
         }
     }
 
@@ -258,11 +264,18 @@ impl Task {
         self.perform(outputs, Vec::new()).await
     }
 
+    async fn peer_up(&mut self, peer: &libp2p::PeerId) -> Result<(), RoomFailure> {
+        match self.slot.access.partner() {
+            Some(_) => self.greet(false).await,
+            None => self.handle(Input::PeerUp(peer_of(peer))).await,
+        }
+    }
+
     async fn input(&mut self, input: NetInput) -> Result<(), RoomFailure> {
         self.activity.heard();
         self.look_at_pause().await?;
         let input = match input {
-            NetInput::PeerUp { peer } => Input::PeerUp(peer_of(&peer)),
+            NetInput::PeerUp { peer } => return self.peer_up(&peer).await,
             NetInput::PeerDown { peer } => self.gone(&peer),
             NetInput::Gossip { ticket, .. } if self.paused => {
                 self.shared.network.drop_unread(ticket);
@@ -272,6 +285,11 @@ impl Task {
                 Input::Frame { peer: peer_of(&from), ticket: self.tickets.issue(Waiter::Frame(ticket)), bytes: frame }
             }
             NetInput::Request { peer, request, room_for, reply } => {
+                if let Some(refusal) = self.refusal(&request) {
+                    // The peer may be gone.
+                    reply.send(refusal).ok();
+                    return Ok(());
+                }
                 self.replica.limit_answers(&peer_of(&peer), room_for);
                 // Offers count only from peers that have entered the room: those of others are refused.
                 let entered = || self.replica.peers().any(|(entered, _)| *entered == peer_of(&peer));
@@ -282,6 +300,11 @@ impl Task {
             // If a peer enters and disconnects at once, it may be gone before this room has heard that it connected.
             // Then the network reports neither, and only this response shows that the peer is gone.
             NetInput::Response { peer, response: Err(RequestError::Gone), .. } => self.gone(&peer),
+            NetInput::Response { peer, response: Ok(Response::Entered(entered)), .. }
+                if !self.slot.access.admits(&entered.author) =>
+            {
+                self.gone(&peer)
+            }
             NetInput::Response { peer, id, response } => {
                 self.frontier.unfinished |= brings_messages(&response) && !self.paused;
                 Input::Answered { peer: peer_of(&peer), id, response: response.ok() }
@@ -313,7 +336,7 @@ impl Task {
             .collect();
         let messages = room.index().len();
         let own_nick = self.own_nick().map(str::to_owned);
-        if self.announced_nick.as_ref() != Some(&own_nick) {
+        if self.announced_nick.as_ref() != Some(&own_nick) && self.slot.access.partner().is_none() {
             let nick = self.announced_nick.insert(own_nick.clone()).as_deref().unwrap_or_default();
             self.shared.network.introduce(self.slot.handle(), self.slot.id, self.shared.signer.clone(), nick);
         }

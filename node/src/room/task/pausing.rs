@@ -4,8 +4,8 @@ use distchat_crdt::sync::Input;
 
 use super::Task;
 use crate::{
-    model::{error::RoomError, event::Event},
-    room::RoomFailure,
+    model::{error::RoomError, event::Event, private::Standing},
+    room::{RoomFailure, access::REQUEST_LIMIT},
 };
 
 impl Task {
@@ -36,13 +36,22 @@ impl Task {
     }
 
     fn is_full(&self) -> bool {
-        self.size >= self.shared.room_limit
+        self.size >= self.shared.room_limit || self.is_full_request()
+    }
+
+    fn is_full_request(&self) -> bool {
+        self.size >= REQUEST_LIMIT && self.slot.access.standing() == Standing::Request
     }
 
     /// Why the room is paused, if it is.
     pub(super) fn why_paused(&self) -> Option<RoomError> {
         if !self.paused {
             return None;
+        }
+        if self.is_full_request() {
+            return Some(
+                self.slot.paused("it is a request, and has reached the limit for one; `accept` lets it go on".into()),
+            );
         }
         if self.is_full() {
             let limit = in_units(self.shared.room_limit);

@@ -5,6 +5,7 @@ use std::sync::{Arc, PoisonError, atomic::Ordering};
 use distchat_crdt::{
     Commit, Message,
     clock::Now,
+    kind,
     sync::{Imported, Input, Output, Peer, Ticket},
 };
 use libp2p::PeerId;
@@ -12,9 +13,9 @@ use tokio::sync::oneshot;
 
 use super::{Task, commits::Written, tickets::Waiter};
 use crate::{
-    model::{error::RoomError, event::Event, update::Update},
+    model::{error::RoomError, event::Event},
     net::Offence,
-    room::{RoomFailure, content, slot::Unannounced},
+    room::RoomFailure,
     store::{CommitJob, Frontier},
 };
 
@@ -30,7 +31,7 @@ impl Task {
             if let Output::Entered { peer, author } = output
                 && let Some(peer) = peer_id(peer)
             {
-                self.shared.network.entered(self.slot.handle(), peer, *author);
+                self.note_entered(peer, *author);
             }
         }
         for output in outputs {
@@ -56,8 +57,8 @@ impl Task {
                 // The store has answered the caller, and does so even if this task crashes: see [`Task::commit`].
                 Output::Said { .. } => {}
                 Output::Imported { ticket, imported, .. } => self.imported(ticket, imported),
-                Output::Stored { .. } => self.announce(),
-                Output::Publish { frame } => self.shared.network.publish(&self.slot.id, &frame),
+                Output::Stored { .. } => self.announce().await?,
+                Output::Publish { frame } => self.publish(&frame),
                 Output::Entered { peer, author } => self.entered(&peer, author),
                 Output::Receipt { author, through } => self.receipt(author, through),
                 Output::Holds { .. } => self.slot.receipts.send_modify(|receipts| *receipts += 1),
@@ -128,7 +129,11 @@ impl Task {
         let own_author = self.shared.signer.author();
         let room = self.slot.number;
         let arrived_ms = now.wall_ms;
-        let job = CommitJob { room, own: own_author, commit, arrived_ms, frontier, done: Box::new(done) };
+        // A new name alone is not worth an envelope.
+        let is_outgoing = is_own
+            && self.slot.access.partner().is_some()
+            && commit.messages.iter().any(|message| message.kind() != kind::NICK);
+        let job = CommitJob { room, own: own_author, commit, arrived_ms, frontier, is_outgoing, done: Box::new(done) };
         self.shared.store.submit(job).await.map_err(|closed| RoomFailure::Store(closed.into()))
     }
 
@@ -172,48 +177,6 @@ impl Task {
         }));
     }
 
-    /// Reports the messages of the oldest commit, which is on disk, to users.
-    fn announce(&mut self) {
-        let Some(commit) = self.slot.to_announce() else { return };
-        self.tell(&commit);
-        if !self.frontier.unfinished {
-            self.frontier.key = self.view.newest_shown;
-        }
-    }
-
-    /// Reports the messages of the oldest commit to users, all or none. If one of them crashes the task, the next task
-    /// finds the commit again, and nothing is reported twice.
-    fn tell(&mut self, commit: &Unannounced) {
-        let horizon = self.replica.clock(self.shared.now()).horizon;
-        // In the order of acceptance, a voucher comes before what it vouches for. Users read the transcript's order.
-        let mut ascending: Vec<&Message> = commit.commit.messages.iter().collect();
-        ascending.sort_unstable_by_key(|message| message.key());
-        let arrival =
-            content::Arrival { room: &self.slot.name, horizon, at_ms: commit.arrived_ms, frontier: commit.frontier };
-        let updates = ascending.into_iter().filter_map(|message| content::arrived(&mut self.view, message, &arrival));
-        let updates: Vec<Update> = updates.collect();
-        // From here on nothing can panic.
-        updates.into_iter().for_each(|update| self.shared.events.emit(update));
-        for author in &commit.forked {
-            self.shared.events.emit(Event::Forked { room: self.slot.name.clone(), author: *author });
-        }
-        self.slot.announced(self.view.newest_shown);
-    }
-
-    /// Reports to users and peers what the previous task had stored but not reported.
-    pub(super) fn tell_unannounced(&mut self) {
-        self.slot.forget_failed();
-        self.view.newest_shown = self.slot.newest_shown(self.view.newest_shown);
-        let own = self.shared.signer.author();
-        while let Some(commit) = self.slot.to_announce() {
-            self.tell(&commit);
-            // Anti-entropy would bring these messages to peers, but gossip is faster.
-            for message in commit.commit.messages.iter().filter(|message| message.author() == own) {
-                self.shared.network.publish(&self.slot.id, message.bytes());
-            }
-        }
-    }
-
     /// Marks the room as caught up. The messages on disk have been shown. Those still on their way to the disk keep the
     /// frontier that they arrived with.
     fn caught_up(&mut self) {
@@ -253,6 +216,6 @@ impl Task {
     }
 }
 
-fn peer_id(peer: &Peer) -> Option<PeerId> {
+pub(super) fn peer_id(peer: &Peer) -> Option<PeerId> {
     PeerId::from_bytes(peer.as_bytes()).ok()
 }

@@ -12,7 +12,7 @@ use rusqlite::{Connection, params, types::Value};
 
 use crate::store::{RoomNo, error::StoreError};
 
-const NAMES: [&str; 4] = ["message_own", "message_nick", "message_reaction", "message_topic"];
+const NAMES: [&str; 5] = ["message_own", "message_nick", "message_reaction", "message_topic", "message_kind"];
 
 /// Whether each of the indexes lacks one of a room's rows from one key up to another, which is excluded.
 pub(in crate::store) const LACKING: &str = "SELECT
@@ -31,7 +31,12 @@ pub(in crate::store) const LACKING: &str = "SELECT
                 AND i.time = m.time AND i.id = m.id) END),
         max(CASE WHEN kind = 5 THEN NOT EXISTS (
             SELECT 1 FROM message AS i INDEXED BY message_topic
-            WHERE i.room = m.room AND i.kind = 5 AND i.time = m.time AND i.id = m.id) END)
+            WHERE i.room = m.room AND i.kind = 5 AND i.time = m.time AND i.id = m.id) END),
+        max(CASE WHEN kind > 5 THEN NOT EXISTS (
+            SELECT 1 FROM message AS i INDEXED BY message_kind
+            WHERE i.room = m.room AND i.kind > 5 AND i.kind = m.kind
+                AND substr(i.bytes, i.body_at + 1, 40) = substr(m.bytes, m.body_at + 1, 40)
+                AND i.time = m.time AND i.id = m.id) END)
     FROM message AS m WHERE room = ? AND (time, id) >= (?, ?) AND (time, id) < (?, ?)";
 
 /// Returns the indexes that lack one of a room's rows: those from one key up to another, which is excluded, or all.
@@ -46,8 +51,8 @@ pub(crate) fn lacking(
         || ((Value::Integer(i64::MIN), Value::Blob(Vec::new())), (Value::Blob(Vec::new()), Value::Blob(Vec::new())));
     let (from, to) = between.map_or_else(all, |(from, to)| (bounds(from), bounds(to)));
     let mut statement = conn.prepare_cached(LACKING)?;
-    let lacks: [Option<bool>; 4] = statement.query_row(params![room.0, from.0, from.1, to.0, to.1], |row| {
-        Ok([row.get(0)?, row.get(1)?, row.get(2)?, row.get(3)?])
+    let lacks: [Option<bool>; 5] = statement.query_row(params![room.0, from.0, from.1, to.0, to.1], |row| {
+        Ok([row.get(0)?, row.get(1)?, row.get(2)?, row.get(3)?, row.get(4)?])
     })?;
     Ok(NAMES.into_iter().zip(lacks).filter(|(_, lacks)| *lacks == Some(true)).map(|(name, _)| name).collect())
 }

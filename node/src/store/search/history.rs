@@ -8,7 +8,7 @@ use std::{
     path::PathBuf,
 };
 
-use distchat_crdt::{AuthorId, Content, Key, RoomName};
+use distchat_crdt::{AuthorId, Content, KEY_LEN, Key, RoomName, Timestamp, clock::FUTURE_LIMIT_MS, kind};
 use rusqlite::{Connection, params};
 use tokio::sync::{mpsc, oneshot};
 
@@ -20,8 +20,9 @@ use crate::store::{
     guard::Patience,
     keys, query,
     repair::{doubts::Doubts, salvage},
-    writer,
+    revisions, writer,
 };
+use crate::util::time::now_ms;
 
 /// A line that was found, with everything needed to show it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -179,17 +180,31 @@ impl History {
 
 /// Returns the text of a message in which users can search.
 fn said(kind: u32, body: &[u8]) -> Option<&str> {
+    if kind == kind::EDIT {
+        return std::str::from_utf8(body.get(KEY_LEN..)?).ok();
+    }
     match Content::read(kind, body)? {
         Content::Text(text) | Content::Action(text) | Content::Reply { text, .. } => Some(text),
         Content::Nick(_) | Content::Reaction { .. } | Content::Topic(_) => None,
     }
 }
 
-fn hit(conn: &Connection, room: RoomNo, key: Key, doubts: &Doubts) -> Result<Option<StoredHit>, StoreError> {
+/// `found` is a line or an edit. It counts only if it has the line's current text.
+fn hit(conn: &Connection, room: RoomNo, found: Key, doubts: &Doubts) -> Result<Option<StoredHit>, StoreError> {
+    let key = revisions::edited_by(conn, room, found)?.unwrap_or(found);
+    let horizon = Timestamp::from_millis(now_ms().saturating_add(FUTURE_LIMIT_MS));
+    let revision = revisions::read(conn, room, &[key].into(), horizon, doubts)?.remove(&key);
+    if revision.as_ref().map_or(key, |revision| revision.key) != found {
+        return Ok(None);
+    }
     let mut statement = conn.prepare_cached(HIT)?;
     let mut rows = statement.query(params![room.0, key.time.0.cast_signed(), key.id.0])?;
     let Some(row) = rows.next()? else { return Ok(None) };
-    let Some(message) = query::line(row, room, doubts)? else { return Ok(None) };
+    let Some(mut message) = query::line(row, room, doubts)? else { return Ok(None) };
+    if let Some(revision) = revision {
+        message.body.truncate(if message.kind == kind::REPLY { KEY_LEN } else { 0 });
+        message.body.extend(revision.text.bytes());
+    }
     // Skip a room with an invalid name: nobody could open it.
     let Ok(name) = RoomName::parse(row.get_ref(5)?.as_str().unwrap_or_default()) else { return Ok(None) };
     let nick = query::nicks_of(conn, room, &message.author, doubts)?.into_iter().find(|(nick, _)| *nick < key);

@@ -79,7 +79,10 @@ async fn a_job_that_crashes_is_its_own_error_and_nobody_elses() {
     let done = Box::new(|_| panic!("as the test wants"));
     let commit = Arc::new(commit_of(vec![message(0, 0, 9, 0, b"x")]));
     let own = keypair(0).author();
-    store.submit(CommitJob { room, own, commit, arrived_ms: 0, frontier: FRONTIER, done }).await.unwrap();
+    store
+        .submit(CommitJob { is_outgoing: false, room, own, commit, arrived_ms: 0, frontier: FRONTIER, done })
+        .await
+        .unwrap();
     save(&store, room, vec![message(0, 1, 10, 0, b"x")]).await.unwrap();
     assert_eq!(store.load(room, own).await.unwrap().index.len(), 2);
     assert_eq!(store.rooms().await.unwrap().len(), 1, "what was half done is not done");
@@ -122,6 +125,7 @@ async fn sizes_that_an_older_program_has_counted_are_kept() {
         save(&store, room, vec![message]).await.unwrap();
     }
     let size = store.size(room).await.unwrap();
+    store.sql("DROP INDEX message_kind; DROP TABLE outbox; DROP TABLE unopened").await;
     store.sql("ALTER TABLE sums DROP COLUMN bytes; PRAGMA user_version = 6").await;
     store.close().await;
     let store = Store::open(Some(&path)).unwrap();

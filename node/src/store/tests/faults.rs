@@ -80,7 +80,15 @@ fn writer_to_be_killed() {
             });
             let commit = Arc::new(commit_of(vec![message]));
             store
-                .submit(CommitJob { room, own: keypair(0).author(), commit, arrived_ms: 0, frontier: FRONTIER, done })
+                .submit(CommitJob {
+                    is_outgoing: false,
+                    room,
+                    own: keypair(0).author(),
+                    commit,
+                    arrived_ms: 0,
+                    frontier: FRONTIER,
+                    done,
+                })
                 .await
                 .unwrap();
         }
@@ -391,6 +399,8 @@ fn the_indexes_are_used() {
         (query::LINES_BEFORE, "USING PRIMARY KEY (room=? AND (time,id)<(?,?))"),
         (query::LINES_AFTER, "USING PRIMARY KEY (room=? AND (time,id)>(?,?))"),
         (&about::query(distchat_crdt::kind::REACTION), "USING INDEX message_reaction (room=? AND <expr>=? AND time<?)"),
+        (super::super::revisions::IN_RANGE, "USING INDEX message_kind (room=? AND kind=? AND <expr>>? AND <expr><?)"),
+        (indexes::LACKING, "USING COVERING INDEX message_kind (room=? AND kind=? AND <expr>=? AND time=? AND id=?)"),
         (query::TOPICS, "USING INDEX message_topic (room=? AND time<?)"),
         (keys::BELOW, "USING PRIMARY KEY (room=? AND (time,id)<(?,?))"),
         (keys::BELOW_UNPAGED, "USING PRIMARY KEY (room=? AND (time,id)<(?,?))"),

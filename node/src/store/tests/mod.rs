@@ -59,7 +59,15 @@ async fn submit(
 ) -> oneshot::Receiver<Result<(), StoreError>> {
     let (sender, done) = oneshot::channel();
     let done_fn = Box::new(move |result| drop(sender.send(result)));
-    let job = CommitJob { room, own, commit: Arc::new(commit), arrived_ms: 1234, frontier: FRONTIER, done: done_fn };
+    let job = CommitJob {
+        is_outgoing: false,
+        room,
+        own,
+        commit: Arc::new(commit),
+        arrived_ms: 1234,
+        frontier: FRONTIER,
+        done: done_fn,
+    };
     store.submit(job).await.unwrap();
     done
 }

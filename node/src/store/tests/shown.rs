@@ -128,7 +128,10 @@ async fn what_came_late_is_remembered() {
         let (sender, done) = oneshot::channel();
         let commit = Arc::new(commit_of(messages[range].to_vec()));
         let done_fn = Box::new(move |result| drop(sender.send(result)));
-        store.submit(CommitJob { room, own, commit, arrived_ms: 7, frontier, done: done_fn }).await.unwrap();
+        store
+            .submit(CommitJob { is_outgoing: false, room, own, commit, arrived_ms: 7, frontier, done: done_fn })
+            .await
+            .unwrap();
         done.await.unwrap().unwrap();
     }
     store.close().await;

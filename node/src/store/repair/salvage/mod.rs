@@ -265,6 +265,9 @@ impl<'a> Pouring<'a> {
             ])?;
             if is_new > 0 {
                 new.entry(*room).or_default().insert(key);
+                if message.kind() == distchat_crdt::kind::ENVELOPE {
+                    crate::store::mail::enqueue(&tx, "unopened", (*room, key))?;
+                }
             }
         }
         drop(insert);

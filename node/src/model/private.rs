@@ -1,0 +1,160 @@
+//! The data of private rooms and conversations. None of it contains a secret.
+
+use distchat_crdt::{
+    AuthorId, Key, RoomName,
+    private::{MAX_INVITED, MAX_LABEL},
+};
+use serde::{Deserialize, Serialize};
+use thiserror::Error;
+
+use super::error::RoomError;
+
+/// Whether an author's direct messages are wanted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Standing {
+    /// The author has written first. A limited amount is taken in, until the user accepts or answers.
+    Request,
+    /// They are wanted.
+    Accepted,
+    /// They are refused.
+    Blocked,
+}
+
+/// The result of comparing the [safety code](crate::safety_code) with a person.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Trust {
+    /// It was not compared.
+    #[default]
+    Unverified,
+    /// Both saw the same code.
+    Verified,
+    /// The codes differed: the key is not that person's.
+    Mismatch,
+}
+
+/// The other author of a conversation.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Contact {
+    /// The author.
+    pub author: AuthorId,
+    /// The conversation's alias.
+    pub room: RoomName,
+    /// Whether their messages are wanted.
+    pub standing: Standing,
+    /// Whether their key was verified.
+    pub trust: Trust,
+    /// Other authors who go by the same name. [`crate::Node::contacts`] leaves this empty.
+    pub namesakes: Vec<AuthorId>,
+}
+
+/// An author, and their name if this profile knows one.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Person {
+    /// The author.
+    pub author: AuthorId,
+    /// The name, which is raw.
+    pub nick: Option<String>,
+}
+
+/// An invitation that has come in a conversation, and was not accepted yet.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Invitation {
+    /// Identifies it for [`crate::Node::accept_invitation`].
+    pub key: Key,
+    /// The conversation in which it came.
+    pub via: RoomName,
+    /// Who sent it.
+    pub from: Person,
+    /// The label of the private room.
+    pub label: String,
+    /// The private room that the new one replaces.
+    pub replaces: Option<RoomName>,
+    /// Who is invited, as the sender says.
+    pub invited: Vec<Person>,
+}
+
+/// Why something could not be done with a private room or a conversation.
+#[derive(Clone, Debug, PartialEq, Eq, Error)]
+#[non_exhaustive]
+pub enum PrivateError {
+    /// The label is too long, or reserved.
+    #[error("a private room's label has at most {MAX_LABEL} characters, and is not `dm`: choose another")]
+    Label,
+    /// The text is no invitation.
+    #[error("this is no invitation, or it has a typo: it looks like `team~` and 32 letters and digits")]
+    Invitation,
+    /// The invitation is unknown, or was accepted.
+    #[error("there is no such invitation")]
+    NoInvitation,
+    /// The room is public, or a conversation.
+    #[error("{0} is not a private room: those begin with `p/`")]
+    NotPrivate(RoomName),
+    /// No room has this alias.
+    #[error("this profile has no room {0}: create it with `private`, or `accept` an invitation")]
+    UnknownRoom(RoomName),
+    /// Nobody has this name or key.
+    #[error("nobody is known as {0}: use a name from a room that you share, or the key that `distchat id` prints")]
+    UnknownPerson(String),
+    /// Several authors have this name, or keys that begin with these digits.
+    #[error("there is more than one {who}: use a key instead, one of {}", keys(.authors))]
+    Ambiguous {
+        /// What was asked for.
+        who: String,
+        /// The authors that it fits.
+        authors: Vec<AuthorId>,
+    },
+    /// The key is this node's own, or not a valid one.
+    #[error("no conversation is possible with {}: it is your own key, or not a valid one", .0.short())]
+    Key(AuthorId),
+    /// The contact is blocked.
+    #[error("{0} is blocked: `unblock` undoes that")]
+    Blocked(RoomName),
+    /// The conversation's other author is unknown.
+    #[error("this conversation is not yours, or its other author is not known in this profile")]
+    ForeignConversation,
+    /// There is no place for a further request.
+    #[error("too many requests for conversations wait: further ones are refused until you accept or block some")]
+    TooManyRequests,
+    /// An invitation cannot list that many.
+    #[error("at most {MAX_INVITED} members can move to a new room together")]
+    TooManyMembers,
+    /// The node was started without [`crate::Builder::conversations`].
+    #[error("this node was started without conversations")]
+    Off,
+    /// A room refused.
+    #[error(transparent)]
+    Room(#[from] RoomError),
+}
+
+fn keys(authors: &[AuthorId]) -> String {
+    authors.iter().take(8).map(AuthorId::short).collect::<Vec<_>>().join(", ")
+}
+
+impl PrivateError {
+    /// A short name for programs.
+    pub fn code(&self) -> &'static str {
+        match self {
+            Self::Label => "bad-label",
+            Self::Invitation => "bad-invitation",
+            Self::NoInvitation => "no-invitation",
+            Self::NotPrivate(_) => "not-private",
+            Self::UnknownRoom(_) => "no-such-room",
+            Self::UnknownPerson(_) => "unknown-person",
+            Self::Ambiguous { .. } => "ambiguous-person",
+            Self::Key(_) => "bad-key",
+            Self::Blocked(_) => "blocked",
+            Self::ForeignConversation => "foreign-conversation",
+            Self::TooManyRequests => "too-many-requests",
+            Self::TooManyMembers => "too-many-members",
+            Self::Off => "no-conversations",
+            Self::Room(error) => error.code(),
+        }
+    }
+}

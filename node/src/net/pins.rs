@@ -1,0 +1,74 @@
+//! Which author each connected peer belongs to, also without a common room.
+//!
+//! Every enter carries its author's signature over the peer id. Enters for unknown topics go to the node's *reception*,
+//! which joins the network like a room, and pins the first author that a peer proves.
+
+use std::{
+    collections::BTreeMap,
+    sync::{Mutex, MutexGuard, PoisonError},
+};
+
+use distchat_crdt::{
+    AuthorId, Topic,
+    sync::{Refusal, Request, Response},
+};
+use libp2p::PeerId;
+
+use super::Doorbell;
+
+/// The topic under which the reception joins. No room has it.
+pub(crate) const RECEPTION: Topic = Topic([0; 32]);
+
+/// A peer's author, and the topic of the conversation with them, if one is possible.
+pub(crate) type Pin = (AuthorId, Option<Topic>);
+
+#[derive(Debug, Default)]
+pub(crate) struct Pins(Mutex<BTreeMap<PeerId, Pin>>);
+
+impl Pins {
+    pub(crate) fn get(&self, peer: &PeerId) -> Option<Pin> {
+        self.lock().get(peer).copied()
+    }
+
+    pub(crate) fn pin(&self, peer: PeerId, pin: Pin) {
+        self.lock().insert(peer, pin);
+    }
+
+    pub(crate) fn retain(&self, is_connected: impl Fn(&PeerId) -> bool) {
+        self.lock().retain(|peer, _| is_connected(peer));
+    }
+
+    pub(crate) fn count(&self) -> usize {
+        self.lock().len()
+    }
+
+    pub(crate) fn authors(&self) -> Vec<AuthorId> {
+        self.lock().values().map(|(author, _)| *author).collect()
+    }
+
+    pub(crate) fn peers_of(&self, author: AuthorId) -> Vec<PeerId> {
+        self.lock().iter().filter(|(_, pin)| pin.0 == author).map(|(peer, _)| *peer).collect()
+    }
+
+    // The map is consistent at any time, so a poisoned lock can be used.
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<PeerId, Pin>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Doorbell for Pins {
+    fn is_awake(&self) -> bool {
+        true
+    }
+
+    fn ring(&self) -> bool {
+        true
+    }
+
+    /// A peer may ask for thousands of rooms that are not here. Only the first of these requests needs the reception.
+    fn answer(&self, asker: &PeerId, request: &Request) -> Option<Response> {
+        let (_, topic) = self.get(asker)?;
+        let is_conversation = matches!(request, Request::Enter(enter) if Some(enter.topic) == topic);
+        (!is_conversation).then_some(Response::Refused(Refusal::Unknown))
+    }
+}

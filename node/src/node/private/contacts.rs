@@ -1,0 +1,191 @@
+//! The other authors of conversations: finding them by name or key, requests, blocking and verifying.
+
+use std::collections::BTreeSet;
+
+use distchat_crdt::{AuthorId, RoomName};
+
+use super::{
+    directory::{Entries, Entry, Partner},
+    people::{alias_for, is_key},
+};
+use crate::{
+    model::{
+        error::RoomError,
+        private::{Contact, PrivateError, Standing, Trust},
+        update::Update,
+    },
+    node::Node,
+    room::Room,
+};
+
+/// How many requests may wait before strangers are refused, and before authors of common rooms are.
+const STRANGERS: usize = 32;
+const REQUESTS: usize = 128;
+
+impl Node {
+    /// The other authors of this profile's conversations, by alias.
+    pub fn contacts(&self) -> Vec<Contact> {
+        self.0.private.directory.read().contacts().collect()
+    }
+
+    /// Finds a person by key, by at least 8 first digits of a known key, by the alias of a conversation, or by nick.
+    ///
+    /// A nick is bound to its key at first use, and means that key from then on. Nothing is sent.
+    ///
+    /// # Errors
+    /// If nobody fits or several do, the key is not valid, or the contact cannot be saved.
+    pub async fn contact(&self, who: &str) -> Result<Contact, PrivateError> {
+        let who = who.trim().trim_start_matches('@');
+        let who = who.strip_prefix("dm/").unwrap_or(who);
+        let (directory, everybody) = (&self.0.private.directory, self.people(None).await?);
+        let colleagues = everybody.in_rooms();
+        let nick = alias_for(who);
+        let alias = nick.clone().or_else(|| RoomName::parse_local(&format!("dm/{who}")).ok());
+        let mut contact = match alias.and_then(|alias| directory.read().contact_called(&alias)) {
+            Some(contact) => contact,
+            None if is_key(who) => {
+                let contacts = self.contacts().into_iter().map(|contact| contact.author);
+                let known = everybody.authors().chain(contacts).chain(self.0.shared.pins.authors());
+                let digits = who.to_ascii_lowercase();
+                let fitting =
+                    known.chain(AuthorId::from_hex(who)).filter(|author| author.to_string().starts_with(&digits));
+                self.add_contact(the_one(who, fitting.collect())?, Standing::Accepted).await?
+            }
+            None => {
+                let called =
+                    [&colleagues, &everybody].into_iter().filter_map(|people| Some(people.called(nick.as_ref()?)));
+                let mut called = called.into_iter().find(|authors| !authors.is_empty()).unwrap_or_default();
+                if called.len() > 1 {
+                    called.remove(&self.author());
+                }
+                let contact = self.add_contact(the_one(who, called)?, Standing::Accepted).await?;
+                if nick.as_ref() != Some(&contact.room) {
+                    self.edit_partner(&contact.room, |partner| partner.called.clone_from(&nick)).await?;
+                }
+                contact
+            }
+        };
+        contact.namesakes = nick.iter().flat_map(|nick| colleagues.called(nick)).collect();
+        contact.namesakes.retain(|author| ![contact.author, self.author()].contains(author));
+        Ok(contact)
+    }
+
+    /// Accepts an author's request, or undoes [`Node::block`].
+    ///
+    /// # Errors
+    /// If the key is not valid, or the decision cannot be saved.
+    pub async fn allow(&self, author: AuthorId) -> Result<Contact, PrivateError> {
+        let contact = self.add_contact(author, Standing::Accepted).await?;
+        self.edit_partner(&contact.room, |partner| partner.standing = Standing::Accepted).await?;
+        if let Some(room) = self.room(&contact.room) {
+            room.greet(Standing::Accepted, false).await?;
+        }
+        Ok(Contact { standing: Standing::Accepted, ..contact })
+    }
+
+    /// Refuses an author's direct messages and invitations, also in envelopes, and leaves the conversation. Its history
+    /// stays. The author sees only that nothing is delivered.
+    ///
+    /// # Errors
+    /// As for [`Node::allow`].
+    pub async fn block(&self, author: AuthorId) -> Result<Contact, PrivateError> {
+        let contact = self.add_contact(author, Standing::Blocked).await?;
+        self.edit_partner(&contact.room, |partner| partner.standing = Standing::Blocked).await?;
+        match self.leave_room(&contact.room).await {
+            Ok(()) | Err(RoomError::Left(_)) => Ok(Contact { standing: Standing::Blocked, ..contact }),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    /// Remembers the result of comparing the [safety code](crate::safety_code) with a person.
+    ///
+    /// # Errors
+    /// As for [`Node::allow`].
+    pub async fn set_trust(&self, author: AuthorId, trust: Trust) -> Result<Contact, PrivateError> {
+        let contact = self.add_contact(author, Standing::Accepted).await?;
+        self.edit_partner(&contact.room, |partner| partner.trust = trust).await?;
+        Ok(Contact { trust, ..contact })
+    }
+
+    async fn edit_partner(&self, alias: &RoomName, edit: impl FnOnce(&mut Partner)) -> Result<(), PrivateError> {
+        Ok(self.0.private.directory.edit(alias, |entry| _ = entry.partner.as_mut().map(edit)).await?)
+    }
+
+    /// Opens the conversation with an author who has something to say. If there is none yet, it begins as a request.
+    pub(super) async fn admit(&self, author: AuthorId) -> Result<(Room, Standing), PrivateError> {
+        let is_new = self.0.private.directory.read().contact_of(author).is_none();
+        let contact = self.add_contact(author, Standing::Request).await?;
+        if contact.standing == Standing::Blocked {
+            return Err(PrivateError::Blocked(contact.room));
+        }
+        if is_new {
+            self.0.shared.events.emit(Update::Request(contact.clone()));
+        }
+        Ok((self.join(&contact.room).await?, contact.standing))
+    }
+
+    /// Returns an author's contact, and adds it with this standing if it is new.
+    pub(super) async fn add_contact(&self, author: AuthorId, standing: Standing) -> Result<Contact, PrivateError> {
+        let private = &self.0.private;
+        if let Some(contact) = private.directory.read().contact_of(author) {
+            return Ok(contact);
+        }
+        if !private.conversations {
+            return Err(PrivateError::Off);
+        }
+        let full_name = private.key.conversation(author).ok_or(PrivateError::Key(author))?.name().clone();
+        let known = self.people(Some(author)).await?.in_rooms();
+        let places = if known.authors().next().is_some() { REQUESTS } else { STRANGERS };
+        let nick = known.nick_of(author).and_then(|nick| alias_for(&nick));
+        let mut namesakes = match &nick {
+            Some(nick) => self.people(None).await?.in_rooms().called(nick),
+            None => BTreeSet::new(),
+        };
+        let add = |entries: &mut Entries| {
+            if let Some(contact) = entries.contact_of(author) {
+                return Ok(contact);
+            }
+            let requests = entries.contacts().filter(|contact| contact.standing == Standing::Request).count();
+            if standing == Standing::Request && requests >= places {
+                return Err(PrivateError::TooManyRequests);
+            }
+            namesakes.extend(nick.iter().filter_map(|nick| Some(entries.contact_called(nick)?.author)));
+            namesakes.retain(|other| ![author, self.author()].contains(other));
+            let wanted = match &nick {
+                Some(nick) if namesakes.is_empty() && !entries.is_taken(nick) => nick.to_string(),
+                Some(nick) => format!("{nick}-{}", author.short()),
+                None => format!("dm/{}", author.short()),
+            };
+            let trust = Trust::Unverified;
+            let partner = Some(Partner { author, standing, trust, called: None });
+            let room = entries.add(&wanted, Entry { full_name, joined: false, replaced_ms: None, partner });
+            Ok(Contact { author, room, standing, trust, namesakes: namesakes.into_iter().collect() })
+        };
+        private.directory.change(add).await?
+    }
+
+    /// Finds the other author of a conversation that has no alias, and returns the alias that it gets.
+    pub(super) async fn restore_conversation(
+        &self,
+        name: &RoomName,
+        authors: &[AuthorId],
+    ) -> Result<RoomName, PrivateError> {
+        let candidates: BTreeSet<AuthorId> =
+            self.people(None).await?.authors().chain(authors.iter().copied()).collect();
+        let (key, name) = (self.0.private.key.clone(), name.clone());
+        let is_partner = move |author: &AuthorId| key.conversation(*author).is_some_and(|with| *with.name() == name);
+        let found = tokio::task::spawn_blocking(move || candidates.into_iter().find(is_partner)).await;
+        let partner = found.ok().flatten().ok_or(PrivateError::ForeignConversation)?;
+        let alias = self.add_contact(partner, Standing::Accepted).await?.room;
+        self.0.private.directory.edit(&alias, |entry| entry.joined = true).await?;
+        Ok(alias)
+    }
+}
+
+fn the_one(who: &str, mut authors: BTreeSet<AuthorId>) -> Result<AuthorId, PrivateError> {
+    let who = who.chars().take(64).collect();
+    if authors.len() > 1 {
+        return Err(PrivateError::Ambiguous { who, authors: authors.into_iter().collect() });
+    }
+    authors.pop_first().ok_or(PrivateError::UnknownPerson(who))
+}

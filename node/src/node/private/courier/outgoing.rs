@@ -1,0 +1,214 @@
+//! The outbox of conversations: noting what was delivered, and sealing what cannot be.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use distchat_crdt::{
+    AuthorId, Key, RoomName, kind,
+    private::ENVELOPE_CONTENT,
+    sync::{MAX_LOOKED_UP, MAX_PAGE},
+};
+use tokio::time::Instant;
+
+use crate::{
+    model::{
+        error::RoomError,
+        private::{Contact, PrivateError, Standing},
+        update::Update,
+    },
+    node::Node,
+    room::Room,
+    store::{Place, RoomNo, Stage},
+};
+
+/// For how long the other author must be out of reach before messages are sealed. While they are connected, however
+/// slowly, an envelope would be no faster.
+const OVERDUE: Duration = Duration::from_secs(2);
+
+/// Since when messages have been waiting for each author who is out of reach.
+#[derive(Default)]
+pub(in crate::node::private) struct Unreachable(BTreeMap<AuthorId, Instant>);
+
+/// Which undelivered messages are sealed.
+pub(in crate::node::private) enum Urgency<'a> {
+    Overdue(&'a mut Unreachable),
+    /// All, into a common room that is open.
+    Now,
+    /// All, and a common room is opened for that if none is.
+    OpeningRooms,
+}
+
+/// A conversation with messages in the outbox.
+struct Outbox<'a> {
+    node: &'a Node,
+    number: RoomNo,
+    contact: Contact,
+}
+
+impl Node {
+    /// Seals all undelivered direct messages now, and opens a stored common room for them if none is open. For a program
+    /// that is about to exit, and can still wait a moment for others to fetch the envelopes.
+    ///
+    /// # Errors
+    /// If the history cannot be used, or the common room refuses. The messages then stay in the outbox.
+    pub async fn hand_over(&self) -> Result<(), PrivateError> {
+        self.send_envelopes(Urgency::OpeningRooms).await.map(drop)
+    }
+
+    /// Returns the own messages of a conversation that another node carries in an envelope, and that the other author has
+    /// not confirmed yet. For that, see [`Room::receipt`].
+    ///
+    /// # Errors
+    /// If the history cannot be read or the node has shut down.
+    pub async fn carried(&self, conversation: &RoomName) -> Result<Vec<Key>, RoomError> {
+        let room = self.room(conversation).ok_or_else(|| RoomError::Left(conversation.clone()))?;
+        let letters =
+            self.0.shared.store.outbox(room.slot().number, Stage::Carried..=Stage::Carried, usize::MAX).await?;
+        Ok(letters.into_iter().map(|letter| letter.key).collect())
+    }
+
+    /// Works through the outbox. Returns whether anything is left in it.
+    pub(in crate::node::private) async fn send_envelopes(
+        &self,
+        mut urgency: Urgency<'_>,
+    ) -> Result<bool, PrivateError> {
+        let private = &self.0.private;
+        if !private.conversations {
+            return Ok(false);
+        }
+        let _turn = private.outbox.lock().await;
+        let rooms = self.0.shared.store.outbox_rooms().await.map_err(RoomError::from)?;
+        let mut result = Ok(!rooms.is_empty());
+        for (number, name) in rooms {
+            let contact = private.directory.contact_in(&private.directory.alias(&name));
+            let Some(contact) = contact.filter(|contact| contact.standing != Standing::Blocked) else { continue };
+            // One conversation's failure does not hold up the others.
+            if let Err(error) = (Outbox { node: self, number, contact }).work(&mut urgency).await {
+                result = Err(error);
+            }
+        }
+        result
+    }
+}
+
+impl Outbox<'_> {
+    async fn work(&self, urgency: &mut Urgency<'_>) -> Result<(), PrivateError> {
+        let (node, Contact { author, room: alias, standing, .. }) = (self.node, &self.contact);
+        if *standing == Standing::Request {
+            // The user has answered.
+            node.allow(*author).await?;
+        }
+        let is_connected = !node.0.shared.pins.peers_of(*author).is_empty();
+        let room = if is_connected { Some(node.open_room(alias).await?) } else { node.room(alias) };
+        let has_entered = |room: &Room| room.slot().status.borrow().peers.iter().any(|peer| peer.author == *author);
+        let is_reachable = room.as_ref().is_some_and(has_entered);
+        let waits = !self.keys(Stage::Waiting).await?.is_empty();
+        let is_due = match urgency {
+            Urgency::Overdue(Unreachable(since)) if is_reachable || !waits => {
+                since.remove(author);
+                false
+            }
+            Urgency::Overdue(Unreachable(since)) => {
+                since.entry(*author).or_insert_with(Instant::now).elapsed() >= OVERDUE
+            }
+            Urgency::Now | Urgency::OpeningRooms => waits,
+        };
+        if let Some(room) = room.filter(|_| is_reachable || is_due) {
+            self.note_delivered(&room).await?;
+        }
+        if is_due && node.0.private.envelopes {
+            self.seal(matches!(urgency, Urgency::OpeningRooms)).await?;
+        }
+        Ok(self.note_carried().await?)
+    }
+
+    /// Returns the oldest messages up to a stage, as many as peers are asked about at once.
+    async fn keys(&self, up_to: Stage) -> Result<Vec<Key>, RoomError> {
+        let letters = self.node.0.shared.store.outbox(self.number, Stage::Waiting..=up_to, MAX_LOOKED_UP).await?;
+        Ok(letters.into_iter().map(|letter| letter.key).collect())
+    }
+
+    fn places(&self, keys: &[Key]) -> Vec<Place> {
+        keys.iter().map(|key| (self.number, *key)).collect()
+    }
+
+    async fn note_delivered(&self, room: &Room) -> Result<(), RoomError> {
+        loop {
+            let keys = self.keys(Stage::Carried).await?;
+            let receipts = keys.iter().zip(room.receipts(&keys).await?);
+            // A message without a receipt is not in the history any more.
+            let done =
+                receipts.filter(|(_, receipt)| receipt.as_ref().is_none_or(|it| it.on.contains(&self.contact.author)));
+            let done: Vec<Key> = done.map(|(key, _)| *key).collect();
+            if done.is_empty() {
+                return Ok(());
+            }
+            self.node.0.shared.store.mark_delivered(self.places(&done)).await?;
+        }
+    }
+
+    async fn seal(&self, may_open: bool) -> Result<(), PrivateError> {
+        let (store, author) = (&self.node.0.shared.store, self.contact.author);
+        let conversation = self.node.0.private.key.conversation(author).ok_or(PrivateError::Key(author))?;
+        let mut carrier = None;
+        loop {
+            let keys = self.keys(Stage::Waiting).await?.into_iter().rev().collect();
+            let messages = store.read(self.number, keys, MAX_PAGE).await.map_err(RoomError::from)?;
+            let mut batches: Vec<(Vec<Key>, Vec<u8>)> = Vec::new();
+            for (key, bytes) in messages.into_iter().rev() {
+                match batches.last_mut().filter(|(_, batch)| batch.len() + bytes.len() <= ENVELOPE_CONTENT) {
+                    Some((keys, batch)) => {
+                        keys.push(key);
+                        batch.extend(bytes);
+                    }
+                    None => batches.push((vec![key], bytes)),
+                }
+            }
+            if carrier.is_none() && !batches.is_empty() {
+                carrier = self.carrier(may_open).await?;
+            }
+            let Some(carrier) = carrier.as_ref().filter(|_| !batches.is_empty()) else { return Ok(()) };
+            for (keys, batch) in batches {
+                let too_long = RoomError::TooLong { len: batch.len(), max: ENVELOPE_CONTENT };
+                let body = conversation.seal(rand::random(), &batch).ok_or(too_long)?;
+                let envelope = (carrier.slot().number, carrier.write_body(kind::ENVELOPE, body).await?.key());
+                store.mark_sealed(self.places(&keys), envelope).await.map_err(RoomError::from)?;
+            }
+        }
+    }
+
+    /// Returns the common room with the most peers.
+    async fn carrier(&self, may_open: bool) -> Result<Option<Room>, RoomError> {
+        let people = self.node.people(Some(self.contact.author)).await?.in_rooms();
+        let common = || people.rooms_of(self.contact.author);
+        let open = common().filter_map(|name| self.node.room(name)).max_by_key(|room| room.info().peers);
+        match (open, common().last().filter(|_| may_open)) {
+            (None, Some(stored)) => self.node.open_room(stored).await.map(Some),
+            (open, _) => Ok(open),
+        }
+    }
+
+    async fn note_carried(&self) -> Result<(), RoomError> {
+        let shared = &self.node.0.shared;
+        let mut sealed = BTreeMap::<RoomName, (Vec<Key>, Vec<Key>)>::new();
+        for letter in shared.store.outbox(self.number, Stage::Sealed..=Stage::Sealed, MAX_LOOKED_UP).await? {
+            if let Some((carrier, envelope)) = letter.envelope {
+                let (keys, envelopes) = sealed.entry(carrier).or_default();
+                keys.push(letter.key);
+                envelopes.push(envelope);
+            }
+        }
+        for (carrier, (keys, envelopes)) in sealed {
+            let Some(carrier) = self.node.room(&carrier).filter(|carrier| carrier.info().peers > 0) else { continue };
+            let receipts = keys.into_iter().zip(carrier.receipts(&envelopes).await?);
+            let carried =
+                receipts.filter(|(_, receipt)| receipt.as_ref().is_some_and(|receipt| !receipt.on.is_empty()));
+            let keys: Vec<Key> = carried.map(|(key, _)| key).collect();
+            if !keys.is_empty() {
+                shared.store.mark_carried(self.places(&keys)).await?;
+                shared.events.emit(Update::Carried { room: self.contact.room.clone(), keys });
+                shared.mail.notify_one();
+            }
+        }
+        Ok(())
+    }
+}

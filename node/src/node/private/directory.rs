@@ -1,0 +1,235 @@
+//! The aliases of a profile's private rooms and conversations, and what the user has decided about each.
+//!
+//! The invariant: full names stay below the node's interface, except where a caller asks for one. Everything above sees
+//! aliases, and so cannot leak a secret.
+//!
+//! This is a file beside the history, so that it survives damage there. A change is on disk before anybody sees it.
+
+use std::{
+    collections::BTreeMap,
+    fs::OpenOptions,
+    io::{BufReader, ErrorKind},
+    path::{Path, PathBuf},
+    sync::{Arc, Mutex, PoisonError},
+};
+
+use distchat_crdt::{AuthorId, RoomName};
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    model::{
+        error::RoomError,
+        lookalike::look,
+        private::{Contact, Standing, Trust},
+    },
+    node::profile::ProfileError,
+    util::{durable, private},
+};
+
+const FILE: &str = "private.cbor";
+
+/// A private room or a conversation.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(in crate::node) struct Entry {
+    pub(super) full_name: RoomName,
+    /// Whether the node opens it when it starts.
+    pub(in crate::node) joined: bool,
+    /// When it got a successor, in milliseconds since 1970.
+    pub(super) replaced_ms: Option<u64>,
+    pub(super) partner: Option<Partner>,
+}
+
+/// The other author of a conversation.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(super) struct Partner {
+    pub(super) author: AuthorId,
+    pub(super) standing: Standing,
+    pub(super) trust: Trust,
+    /// A further alias: the nick by which the user has first addressed them.
+    pub(super) called: Option<RoomName>,
+}
+
+/// The entries by alias.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(super) struct Entries {
+    pub(super) rooms: BTreeMap<RoomName, Entry>,
+}
+
+impl Entries {
+    pub(super) fn alias_of(&self, full_name: &RoomName) -> Option<&RoomName> {
+        self.rooms.iter().find(|(_, entry)| entry.full_name == *full_name).map(|(alias, _)| alias)
+    }
+
+    pub(super) fn contacts(&self) -> impl Iterator<Item = Contact> {
+        self.rooms.iter().filter_map(|(alias, entry)| contact(alias, entry))
+    }
+
+    pub(super) fn contact_of(&self, author: AuthorId) -> Option<Contact> {
+        self.contacts().find(|contact| contact.author == author)
+    }
+
+    /// Returns the contact with this alias, or who is called so.
+    pub(super) fn contact_called(&self, alias: &RoomName) -> Option<Contact> {
+        let is_called =
+            |entry: &Entry| entry.partner.as_ref().is_some_and(|partner| partner.called.as_ref() == Some(alias));
+        let found = self.rooms.get_key_value(alias).or_else(|| self.rooms.iter().find(|(_, entry)| is_called(entry)));
+        found.and_then(|(alias, entry)| contact(alias, entry))
+    }
+
+    /// Whether an alias is in use, or one that looks like it.
+    pub(super) fn is_taken(&self, alias: &RoomName) -> bool {
+        let wanted = look(alias.as_str());
+        let called = self.rooms.values().filter_map(|entry| entry.partner.as_ref()?.called.as_ref());
+        self.rooms.keys().chain(called).any(|taken| look(taken.as_str()) == wanted)
+    }
+
+    /// Adds an entry under the alias `wanted`, with a number behind it if that is taken. Returns the alias.
+    pub(super) fn add(&mut self, wanted: &str, entry: Entry) -> RoomName {
+        let numbered = (2..=self.rooms.len() * 2 + 2).map(|number| format!("{wanted}-{number}"));
+        let mut aliases =
+            [wanted.to_owned()].into_iter().chain(numbered).flat_map(|alias| RoomName::parse_local(&alias));
+        // The digits of a key tell two conversations apart, although `look` ignores them.
+        let is_free = |alias: &RoomName| {
+            if alias.is_conversation() { self.contact_called(alias).is_none() } else { !self.is_taken(alias) }
+        };
+        let alias = aliases.find(is_free).unwrap_or_else(|| redacted(&entry.full_name));
+        self.rooms.insert(alias.clone(), entry);
+        alias
+    }
+}
+
+fn contact(alias: &RoomName, entry: &Entry) -> Option<Contact> {
+    let Partner { author, standing, trust, .. } = *entry.partner.as_ref()?;
+    Some(Contact { author, room: alias.clone(), standing, trust, namesakes: Vec::new() })
+}
+
+/// Returns a full name without its secret, as `Display` writes it.
+fn redacted(full_name: &RoomName) -> RoomName {
+    RoomName::parse_local(&full_name.to_string()).unwrap_or_else(|_| full_name.clone())
+}
+
+#[derive(Clone, Debug)]
+pub(in crate::node) struct Directory {
+    entries: Arc<Mutex<Arc<Entries>>>,
+    /// Held during a change.
+    file: Arc<tokio::sync::Mutex<File>>,
+}
+
+#[derive(Debug)]
+enum File {
+    At(PathBuf),
+    InMemory,
+    /// The profile is no longer locked.
+    Closed,
+}
+
+impl Directory {
+    /// Reads the file in a profile's directory. If it is damaged, moves it aside and returns a warning. Blocks.
+    pub(in crate::node) fn load(profile: Option<&Path>) -> Result<(Self, Option<String>), ProfileError> {
+        let new = |entries, file: File| Self {
+            entries: Arc::new(Mutex::new(Arc::new(entries))),
+            file: Arc::new(file.into()),
+        };
+        let Some(path) = profile.map(|profile| profile.join(FILE)) else {
+            return Ok((new(Entries::default(), File::InMemory), None));
+        };
+        let failed = |error| ProfileError::Io { path: path.clone(), error };
+        let (entries, warning) = match private::open(OpenOptions::new().read(true), &path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => (Entries::default(), None),
+            opened => match ciborium::from_reader(BufReader::new(opened.map_err(failed)?)) {
+                Ok(entries) => (entries, None),
+                Err(ciborium::de::Error::Io(error)) if error.kind() != ErrorKind::UnexpectedEof => {
+                    return Err(failed(error));
+                }
+                Err(_) => {
+                    std::fs::rename(&path, path.with_extension("damaged")).map_err(failed)?;
+                    let warning = format!(
+                        "{} was damaged: private rooms and conversations are restored from the history, but their aliases \
+                         may differ, and who was blocked, verified or removed is forgotten",
+                        path.display()
+                    );
+                    (Entries::default(), Some(warning))
+                }
+            },
+        };
+        Ok((new(entries, File::At(path)), warning))
+    }
+
+    pub(super) fn read(&self) -> Arc<Entries> {
+        self.entries.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// Returns what users call a room. Only a full name changes.
+    pub(in crate::node) fn alias(&self, name: &RoomName) -> RoomName {
+        if !name.is_secret() {
+            return name.clone();
+        }
+        self.read().alias_of(name).cloned().unwrap_or_else(|| name.clone())
+    }
+
+    /// Like [`Self::alias`], for a name from the store, which never comes out with its secret.
+    pub(in crate::node) fn shown(&self, stored: &RoomName) -> RoomName {
+        let alias = self.alias(stored);
+        if alias.is_secret() { redacted(&alias) } else { alias }
+    }
+
+    /// Returns what the store calls a room. Only a known alias changes.
+    pub(in crate::node) fn full_name(&self, name: &RoomName) -> RoomName {
+        self.read().rooms.get(name).map_or(name, |entry| &entry.full_name).clone()
+    }
+
+    pub(in crate::node) fn contact_in(&self, alias: &RoomName) -> Option<Contact> {
+        contact(alias, self.read().rooms.get(alias)?)
+    }
+
+    /// Changes the entries, all or nothing. Once the file is being written, this completes even if the caller is gone.
+    pub(super) async fn change<T>(&self, change: impl FnOnce(&mut Entries) -> T) -> Result<T, RoomError> {
+        let file = self.file.clone().lock_owned().await;
+        let before = self.read();
+        let mut after = Entries::clone(&before);
+        let result = change(&mut after);
+        if after == *before {
+            return Ok(result);
+        }
+        let entries = self.entries.clone();
+        let written = tokio::task::spawn_blocking(move || {
+            match &*file {
+                File::At(path) => write(path, &after)?,
+                File::InMemory => {}
+                File::Closed => return Err(RoomError::Closed),
+            }
+            *entries.lock().unwrap_or_else(PoisonError::into_inner) = Arc::new(after);
+            Ok(())
+        });
+        written.await.unwrap_or(Err(RoomError::Closed)).map(|()| result)
+    }
+
+    /// Changes the entry with this alias, if there is one.
+    pub(in crate::node) async fn edit(&self, alias: &RoomName, edit: impl FnOnce(&mut Entry)) -> Result<(), RoomError> {
+        if !alias.is_alias() {
+            return Ok(());
+        }
+        self.change(|entries| entries.rooms.get_mut(alias).map(edit)).await.map(drop)
+    }
+
+    /// Removes an entry. That of a blocked or verified contact stays, because the decision outlasts the messages.
+    pub(in crate::node) async fn forget(&self, alias: &RoomName) -> Result<(), RoomError> {
+        let contact = self.contact_in(alias);
+        if contact.is_some_and(|contact| contact.standing == Standing::Blocked || contact.trust != Trust::Unverified) {
+            return self.edit(alias, |entry| entry.joined = false).await;
+        }
+        self.change(|entries| drop(entries.rooms.remove(alias))).await
+    }
+
+    /// Waits for a change in progress, and refuses further ones.
+    pub(in crate::node) async fn close(&self) {
+        *self.file.lock().await = File::Closed;
+    }
+}
+
+fn write(path: &Path, entries: &Entries) -> Result<(), RoomError> {
+    let mut bytes = Vec::new();
+    let encoded = ciborium::into_writer(entries, &mut bytes).map_err(std::io::Error::other);
+    let written = encoded.and_then(|()| durable::write(path, &bytes));
+    written.map_err(|error| RoomError::Store(format!("{} cannot be written: {error}", path.display())))
+}

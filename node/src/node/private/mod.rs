@@ -1,0 +1,185 @@
+//! Private rooms and conversations.
+//!
+//! The [`directory`] has their aliases. [`rooms`] and [`contacts`] are what users do with them. Two tasks run
+//! conversations: the [`reception`] learns who the peers are, and the [`courier`] sends and opens envelopes.
+
+mod contacts;
+mod courier;
+mod directory;
+mod people;
+mod reception;
+mod rooms;
+
+use std::{
+    collections::BTreeSet,
+    panic::AssertUnwindSafe,
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
+
+use distchat_crdt::{
+    AuthorId, Key, RoomName,
+    private::{self, CONVERSATION},
+};
+use futures::FutureExt;
+use tokio::time::Instant;
+use tokio_util::{sync::CancellationToken, task::TaskTracker};
+
+pub(super) use self::directory::Directory;
+use self::directory::Entry;
+use super::{Node, author_key::AuthorKey};
+use crate::{
+    model::{
+        error::RoomError,
+        event::Event,
+        private::{PrivateError, Standing},
+    },
+    room::{Access, Room},
+    util::{
+        restart::{Decision, Intensity},
+        time::now_ms,
+    },
+};
+
+/// For how long a replaced room stays open, so that it carries the invitations of members who are away.
+const GRACE_MS: u64 = 30 * 24 * 60 * 60 * 1000;
+/// How long a shutdown waits for the last envelopes.
+const LAST_ENVELOPES: Duration = Duration::from_secs(2);
+
+/// A node's part for private rooms and conversations.
+pub(super) struct Private {
+    pub(super) directory: Directory,
+    key: Arc<AuthorKey>,
+    conversations: bool,
+    envelopes: bool,
+    /// Held while the outbox is worked on, so that no message is sealed twice.
+    outbox: tokio::sync::Mutex<()>,
+    /// The invitations that had come before the start. Users ask for these; later ones are reported.
+    invited_before: OnceLock<BTreeSet<Key>>,
+    tasks: TaskTracker,
+    stop: CancellationToken,
+}
+
+impl Private {
+    pub(super) fn new(directory: Directory, key: Arc<AuthorKey>, conversations: bool, envelopes: bool) -> Self {
+        let (outbox, invited_before, tasks, stop) = Default::default();
+        Self { directory, key, conversations, envelopes, outbox, invited_before, tasks, stop }
+    }
+}
+
+impl Node {
+    /// Returns the name under which this node reports a room. That of a public room stays as it is.
+    ///
+    /// The full name of a private room gets an alias. `dm/WHO` is looked up with [`Node::contact`]. For the full name of a
+    /// conversation, the other author must be known in this profile, or be among `authors`.
+    ///
+    /// # Errors
+    /// If the alias, the person or the other author is unknown, or the alias cannot be saved.
+    pub async fn resolve(&self, name: &RoomName, authors: &[AuthorId]) -> Result<RoomName, PrivateError> {
+        let directory = &self.0.private.directory;
+        let name = directory.alias(name);
+        match private::label(&name) {
+            Some(CONVERSATION) => self.restore_conversation(&name, authors).await,
+            Some(_) => Ok(self.add_private(name).await?),
+            None if !name.is_alias() || directory.read().rooms.contains_key(&name) => Ok(name),
+            None if name.is_conversation() => Ok(self.contact(name.as_str()).await?.room),
+            None => Err(PrivateError::UnknownRoom(name)),
+        }
+    }
+
+    /// [Resolves](Node::resolve) a name, and opens the room. A private room or a conversation is also opened at every
+    /// later start, until it is left.
+    ///
+    /// # Errors
+    /// As for [`Node::resolve`] and [`Node::open_room`].
+    pub async fn join(&self, name: &RoomName) -> Result<Room, PrivateError> {
+        let name = self.resolve(name, &[]).await?;
+        self.0.private.directory.edit(&name, |entry| entry.joined = true).await?;
+        Ok(self.open_room(&name).await?)
+    }
+
+    /// Finds out what a room that is being opened is, and who may enter it.
+    pub(super) async fn access(&self, name: RoomName) -> Result<Access, RoomError> {
+        if !name.is_alias() && !name.is_secret() {
+            return Ok(Access::new(name.clone(), name));
+        }
+        let alias = match name.is_alias() {
+            true => name,
+            false => self.resolve(&name, &[]).await.map_err(|error| RoomError::Store(error.to_string()))?,
+        };
+        let entry = self.0.private.directory.read().rooms.get(&alias).cloned();
+        let Entry { full_name, replaced_ms, partner, .. } = entry.ok_or_else(|| RoomError::Left(alias.clone()))?;
+        let mut access = Access::new(alias, full_name);
+        access.is_replaced = replaced_ms.is_some();
+        access.nick = self.people(Some(self.author())).await?.nick_of(self.author());
+        Ok(match partner {
+            Some(partner) => access.between(self.author(), partner.author, partner.standing),
+            None => access,
+        })
+    }
+
+    /// Opens the rooms that are joined, and starts the tasks of conversations.
+    pub(super) async fn resume_private(&self) {
+        let private = &self.0.private;
+        // They have no alias if release 0.4 has stored them, or the directory was lost. A history that cannot be read is
+        // reported when a room is opened.
+        for name in self.0.shared.store.secret_rooms().await.unwrap_or_default() {
+            if let Err(error) = self.resolve(&name, &[]).await {
+                tracing::warn!(room = %name, %error, "a private room has no alias");
+            }
+        }
+        let pending = self.pending().await.unwrap_or_default();
+        private.invited_before.get_or_init(|| pending.iter().map(|pending| pending.key).collect());
+        for (alias, entry) in &private.directory.read().rooms {
+            let is_wanted =
+                entry.partner.as_ref().is_none_or(|with| private.conversations && with.standing != Standing::Blocked);
+            let is_over = entry.replaced_ms.is_some_and(|replaced| now_ms().saturating_sub(replaced) > GRACE_MS);
+            if entry.joined
+                && is_wanted
+                && !is_over
+                && let Err(error) = self.open_room(alias).await
+            {
+                self.warn(error.code(), format!("{alias} cannot be opened: {error}"));
+            }
+        }
+        if private.conversations {
+            self.supervise("reception", reception::run);
+            self.supervise("courier", courier::run);
+        }
+    }
+
+    /// Ends the tasks of conversations, and seals what is not delivered.
+    pub(super) async fn stop_private(&self) {
+        let private = &self.0.private;
+        // The courier is not interrupted between posting an envelope and noting that.
+        let idle = tokio::time::timeout(LAST_ENVELOPES, private.outbox.lock()).await;
+        private.stop.cancel();
+        private.tasks.close();
+        private.tasks.wait().await;
+        drop(idle);
+        match tokio::time::timeout(LAST_ENVELOPES, self.send_envelopes(courier::Urgency::Now)).await {
+            Ok(Ok(_)) => {}
+            failed => tracing::warn!(?failed, "direct messages stay in the outbox until the next start"),
+        }
+    }
+
+    /// Runs a task until the shutdown, and restarts it like a room if it crashes.
+    fn supervise<F: Future<Output = ()> + Send + 'static>(&self, name: &'static str, task: fn(Node) -> F) {
+        let (node, stop) = (self.clone(), self.0.private.stop.clone());
+        self.0.private.tasks.spawn(stop.run_until_cancelled_owned(async move {
+            let mut intensity = Intensity::default();
+            while AssertUnwindSafe(task(node.clone())).catch_unwind().await.is_err() {
+                let Decision::Restart(pause) = intensity.crashed(Instant::now()) else {
+                    let message =
+                        format!("the {name} of direct messages keeps crashing: restart the node; nothing is lost");
+                    return node.warn("conversations-stopped", message);
+                };
+                tokio::time::sleep(pause).await;
+            }
+        }));
+    }
+
+    fn warn(&self, code: &'static str, message: String) {
+        self.0.shared.events.emit(Event::Warning { code: code.into(), message });
+    }
+}

@@ -1,0 +1,202 @@
+//! Starting a node, and the tasks that watch its network and its disk.
+
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+    sync::{Arc, Mutex},
+};
+
+use distchat_crdt::{Signer, Zip215};
+use tokio::{
+    sync::{Notify, mpsc},
+    task::JoinHandle,
+    time::Instant,
+};
+use tokio_util::sync::CancellationToken;
+
+use super::{
+    Builder, Inner, Node, Tasks, addresses,
+    config::{DEFAULT_PROFILE, default_run_dir},
+    disk,
+    error::{StartError, StartErrorKind},
+    open_slots,
+    private::{Directory, Private},
+    profile::Profile,
+    registry::Registry,
+    supervisor::Supervisor,
+};
+use crate::{
+    model::{event::Event, update::EventHub},
+    net::{self, AddressBook, DEFAULT_PORT, NetConfig, NetEvent},
+    room::{Shared, Wakes, check_nick},
+    store::{self, Store},
+};
+
+/// How many network events, and how many orders to the supervisor, may wait.
+const QUEUE: usize = 256;
+
+pub(super) async fn start(Builder { config, conversations, no_envelopes }: Builder) -> Result<Node, StartError> {
+    if let Some(nick) = &config.nick {
+        check_nick(nick)?;
+    }
+    let (memory, name, data_dir) = (config.memory, config.profile.clone(), config.data_dir.clone());
+    let opened = tokio::task::spawn_blocking(move || open(memory, &name, data_dir)).await;
+    let (profile, store, book, aliases, told) = opened.map_err(|_| StartErrorKind::Thread)??;
+    let events = EventHub::new();
+
+    let run_dir = config.same_machine.then(|| config.run_dir.clone().unwrap_or_else(default_run_dir));
+    // The default profile returns to the default port once that is free again. Others keep the port that they had.
+    let ports = [(config.profile == DEFAULT_PROFILE).then_some(DEFAULT_PORT), book.port(), Some(DEFAULT_PORT)];
+    let net_config = NetConfig {
+        listen: config.listen,
+        ports: ports.into_iter().flatten().collect(),
+        book: book.clone(),
+        connect: config.connect,
+        mdns: config.mdns,
+        run_dir,
+    };
+    let saver = profile.dir().map(|directory| book.saver(directory));
+    let (net_events, net_event_receiver) = mpsc::channel(QUEUE);
+    let stop_network = CancellationToken::new();
+    let started = if config.offline {
+        Ok(net::offline(book.clone(), stop_network.clone()))
+    } else {
+        net::start(net_config, net_events, stop_network.clone()).await
+    };
+    let (network, network_task) = match started {
+        Ok(started) => started,
+        Err(error) => {
+            store.close().await;
+            return Err(error.into());
+        }
+    };
+
+    let default_nick = (config.profile != DEFAULT_PROFILE)
+        .then(|| config.profile.chars().take(crate::model::limits::MAX_NICK).collect());
+    let shared = Arc::new(Shared {
+        store,
+        network,
+        events,
+        signer: profile.key().clone(),
+        verifier: Arc::new(Zip215::new(rand::random())),
+        epoch: Instant::now(),
+        wakes: Wakes::default().into(),
+        told_clock: Mutex::default(),
+        proven: Mutex::new(BTreeMap::new()),
+        nick: config.nick.map(|nick| nick.trim().to_owned()),
+        default_nick,
+        room_limit: config.room_limit,
+        pins: Arc::default(),
+        mail: Notify::new(),
+    });
+    let (stop, rooms) = (CancellationToken::new(), Arc::new(Mutex::new(Registry::default())));
+    let (starts, start_receiver) = mpsc::channel(QUEUE);
+    let (restarts, restart_receiver) = mpsc::channel(QUEUE);
+    let supervisor = Supervisor::new(shared.clone()).run(start_receiver, restart_receiver, stop.clone());
+    let tasks = Tasks {
+        supervisor: tokio::spawn(supervisor),
+        network: tokio::spawn(watch_network(
+            network_task,
+            net_event_receiver,
+            shared.clone(),
+            rooms.clone(),
+            stop_network.clone(),
+        )),
+        disk: tokio::spawn(watch_disk(shared.clone(), rooms.clone(), stop.clone())),
+        book: saver.map(|saver| tokio::spawn(addresses::save(saver, shared.clone(), stop_network.clone()))),
+    };
+    let node = Node(Arc::new(Inner {
+        profile: profile.name().to_owned(),
+        directory: profile.dir().map(Path::to_owned),
+        author: profile.key().author(),
+        warnings: [profile.warnings(), &told].concat(),
+        private: Private::new(aliases, profile.key().clone(), conversations, !no_envelopes),
+        locked: Mutex::new(Some(profile)),
+        shared,
+        book,
+        rooms,
+        opening: Arc::default(),
+        starts,
+        restarts,
+        stop,
+        stop_network,
+        tasks: Mutex::new(Some(tasks)),
+        ended: CancellationToken::new(),
+    }));
+    node.resume_private().await;
+    Ok(node)
+}
+
+/// Opens the profile and its history. This blocks.
+fn open(
+    memory: bool,
+    name: &str,
+    data_dir: Option<PathBuf>,
+) -> Result<(Profile, Store, AddressBook, Directory, Vec<String>), StartError> {
+    let profile = if memory { Profile::in_memory(name)? } else { Profile::open(data_dir.as_deref(), name)? };
+    let (directory, lost) = Directory::load(profile.dir())?;
+    let (store, mut told) = match profile.history() {
+        Some(path) => store::open(&path, profile.key().author())?,
+        None => (Store::open(None)?, Vec::new()),
+    };
+    told.extend(lost);
+    let book = profile.dir().map_or(Ok(AddressBook::default()), AddressBook::load).unwrap_or_else(|warning| {
+        told.push(warning);
+        AddressBook::default()
+    });
+    Ok((profile, store, book, directory, told))
+}
+
+/// Reports network events to users. If the network's task ends by itself, it reports this, too, and the rooms go on
+/// without a network.
+async fn watch_network(
+    mut task: JoinHandle<()>,
+    mut events: mpsc::Receiver<NetEvent>,
+    shared: Arc<Shared>,
+    rooms: Arc<Mutex<Registry>>,
+    stop: CancellationToken,
+) {
+    loop {
+        let event = tokio::select! {
+            Some(event) = events.recv() => event,
+            ended = &mut task => {
+                if !stop.is_cancelled() {
+                    let why = ended.err().map_or_else(|| "it ended by itself".to_owned(), |error| error.to_string());
+                    let message =
+                        format!("the network has stopped ({why}): messages stay on this node until it restarts");
+                    shared.events.emit(Event::Warning { code: "network-stopped".into(), message });
+                    stop.cancelled().await;
+                }
+                return;
+            }
+        };
+        match event {
+            NetEvent::Connected { peer, address } => {
+                shared.events.emit(Event::Peer { peer_id: peer, author: None, connected: true, address });
+            }
+            NetEvent::Disconnected { peer, address } => {
+                let author = shared.forget_proof(&peer);
+                open_slots(&rooms).iter().for_each(|slot| slot.peer_gone(&peer));
+                shared.events.emit(Event::Peer { peer_id: peer, author, connected: false, address });
+            }
+            NetEvent::Warning { code, message } => shared.events.emit(Event::Warning { code: code.into(), message }),
+            NetEvent::ListenersChanged => {}
+        }
+    }
+}
+
+/// Watches the disk. Whenever it works again, lets the sleeping rooms go on; those that are awake see it themselves.
+async fn watch_disk(shared: Arc<Shared>, rooms: Arc<Mutex<Registry>>, stop: CancellationToken) {
+    let mut disk = shared.store.disk();
+    let resume = async {
+        while disk.changed().await.is_ok() {
+            if disk.borrow_and_update().is_none() {
+                open_slots(&rooms).iter().for_each(|slot| slot.disk_works(&shared.events));
+            }
+        }
+    };
+    tokio::select! {
+        () = disk::watch(shared.clone(), stop) => {}
+        () = resume => {}
+    }
+}

@@ -1,0 +1,66 @@
+//! What a room is called, and who may enter it and write in it.
+
+use std::sync::{Mutex, PoisonError};
+
+use distchat_crdt::{AuthorId, MAX_BODY, RoomName, private::MAX_DIRECT_BODY};
+
+use crate::model::{post::Post, private::Standing};
+
+/// How many bytes of a request are taken in before it is accepted. One page more may be on its way by then.
+pub(super) const REQUEST_LIMIT: u64 = 256 * 1024;
+
+#[derive(Debug)]
+pub(crate) struct Access {
+    /// The name for users: that of a public room, or an alias.
+    pub(crate) name: RoomName,
+    pub(crate) full_name: RoomName,
+    /// This node's author and the other one, if this is a conversation.
+    pair: Option<[AuthorId; 2]>,
+    standing: Mutex<Standing>,
+    /// Whether this is a private room that has a successor.
+    pub(crate) is_replaced: bool,
+    /// The name that this node's author has in other rooms.
+    pub(crate) nick: Option<String>,
+}
+
+impl Access {
+    pub(crate) fn new(name: RoomName, full_name: RoomName) -> Self {
+        Self { name, full_name, pair: None, standing: Standing::Accepted.into(), is_replaced: false, nick: None }
+    }
+
+    pub(crate) fn between(self, own: AuthorId, partner: AuthorId, standing: Standing) -> Self {
+        Self { pair: Some([own, partner]), standing: standing.into(), ..self }
+    }
+
+    /// The other author, if this is a conversation.
+    pub(crate) fn partner(&self) -> Option<AuthorId> {
+        self.pair.map(|[_, partner]| partner)
+    }
+
+    /// Whether an author may enter, and their messages are shown.
+    pub(super) fn admits(&self, author: &AuthorId) -> bool {
+        self.pair.is_none_or(|pair| pair.contains(author))
+    }
+
+    pub(super) fn standing(&self) -> Standing {
+        *self.standing.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn set_standing(&self, standing: Standing) {
+        *self.standing.lock().unwrap_or_else(PoisonError::into_inner) = standing;
+    }
+
+    pub(super) fn max_body(&self) -> usize {
+        if self.pair.is_some() { MAX_DIRECT_BODY } else { MAX_BODY }
+    }
+
+    /// Returns why a post is refused, if it is.
+    pub(super) fn refusal(&self, post: &Post) -> Option<&'static str> {
+        match post {
+            Post::Nick { .. } | Post::Retraction { .. } => None,
+            _ if self.is_replaced => Some("it has a successor, and removed members would read this"),
+            _ if self.standing() == Standing::Blocked => Some("you have blocked this person; `unblock` undoes that"),
+            _ => None,
+        }
+    }
+}

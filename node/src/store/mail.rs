@@ -1,0 +1,160 @@
+//! The durable queues of direct messages.
+//!
+//! `outbox` lists own messages of conversations until the other author has confirmed them. `unopened` lists the envelopes of
+//! others until they were tried, and imported if they are for this node. A row is added in the transaction that stores its
+//! message, so none is missed, however late it arrives.
+
+use std::ops::RangeInclusive;
+
+use distchat_crdt::{Key, Message, RoomName, sync::MAX_PAGE};
+use rusqlite::{Connection, ToSql, params};
+
+use super::{
+    RoomNo, Store,
+    error::StoreError,
+    query::{read_key, whole},
+    rooms::name_in,
+};
+
+/// Where a message is stored.
+pub(crate) type Place = (RoomNo, Key);
+
+/// How many of the invitations in a conversation count: the newest.
+const INVITATIONS: usize = 16;
+/// How many envelopes are read at once, if they are short.
+const ENVELOPES: usize = 4096;
+
+/// How far a message in the outbox has come.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Stage {
+    Waiting,
+    /// It is in an envelope, which may be on this node only.
+    Sealed,
+    /// Another node has the envelope.
+    Carried,
+}
+
+/// A message in the outbox.
+#[derive(Clone, Debug)]
+pub(crate) struct Letter {
+    pub(crate) key: Key,
+    /// The full name of the room with its envelope, and the envelope's key.
+    pub(crate) envelope: Option<(RoomName, Key)>,
+}
+
+pub(super) fn enqueue(conn: &Connection, table: &str, (room, key): Place) -> Result<(), StoreError> {
+    let mut insert =
+        conn.prepare_cached(&format!("INSERT OR IGNORE INTO {table} (room, time, id) VALUES (?, ?, ?)"))?;
+    insert.execute(params![room.0, key.time.0.cast_signed(), key.id.0])?;
+    Ok(())
+}
+
+/// Runs a statement for each place, in one transaction. `values` are its parameters before those of the place.
+fn for_each(conn: &Connection, change: &str, values: &[&dyn ToSql], places: &[Place]) -> Result<(), StoreError> {
+    let tx = rusqlite::Transaction::new_unchecked(conn, rusqlite::TransactionBehavior::Immediate)?;
+    let mut statement = tx.prepare_cached(&format!("{change} WHERE room = ? AND time = ? AND id = ?"))?;
+    for (room, key) in places {
+        statement.execute(&*[values, params![room.0, key.time.0.cast_signed(), key.id.0]].concat())?;
+    }
+    drop(statement);
+    Ok(tx.commit()?)
+}
+
+impl Store {
+    /// Returns the conversations with messages in the outbox, with their full names.
+    pub(crate) async fn outbox_rooms(&self) -> Result<Vec<(RoomNo, RoomName)>, StoreError> {
+        self.on_reader(|conn| rooms(conn, "EXISTS (SELECT 1 FROM outbox WHERE outbox.room = no)")).await
+    }
+
+    /// Returns the oldest messages of a conversation at these stages.
+    pub(crate) async fn outbox(
+        &self,
+        room: RoomNo,
+        stages: RangeInclusive<Stage>,
+        at_most: usize,
+    ) -> Result<Vec<Letter>, StoreError> {
+        let (from, to, limit) = (*stages.start() as u8, *stages.end() as u8, i64::try_from(at_most).unwrap_or(-1));
+        self.on_reader(move |conn| {
+            let mut statement = conn.prepare_cached(
+                "SELECT time, outbox.id, name, envelope FROM outbox LEFT JOIN room ON no = carrier
+                WHERE outbox.room = ? AND stage BETWEEN ? AND ? ORDER BY time, outbox.id LIMIT ?",
+            )?;
+            let letters = statement.query_map(params![room.0, from, to, limit], |row| {
+                let envelope = name_in(row, 2).zip(row.get(3).ok().map(|bytes| Key::from_bytes(&bytes)));
+                Ok(Letter { key: read_key(row)?, envelope })
+            })?;
+            Ok(letters.collect::<Result<_, _>>()?)
+        })
+        .await
+    }
+
+    pub(crate) async fn mark_sealed(&self, letters: Vec<Place>, (carrier, envelope): Place) -> Result<(), StoreError> {
+        let change = "UPDATE outbox SET stage = 1, carrier = ?, envelope = ?";
+        self.on_writer(move |conn| for_each(conn, change, params![carrier.0, envelope.to_bytes()], &letters)).await
+    }
+
+    pub(crate) async fn mark_carried(&self, letters: Vec<Place>) -> Result<(), StoreError> {
+        self.on_writer(move |conn| for_each(conn, "UPDATE outbox SET stage = 2", &[], &letters)).await
+    }
+
+    pub(crate) async fn mark_delivered(&self, letters: Vec<Place>) -> Result<(), StoreError> {
+        self.on_writer(move |conn| for_each(conn, "DELETE FROM outbox", &[], &letters)).await
+    }
+
+    /// Returns the unopened envelopes after a place, at most [`MAX_PAGE`] bytes of them. A damaged one is `None`, and is
+    /// queued again when an intact copy arrives.
+    pub(crate) async fn unopened(&self, after: Option<Place>) -> Result<Vec<(Place, Option<Message>)>, StoreError> {
+        let (doubts, (room, key)) = (self.doubts(), after.unwrap_or((RoomNo(i64::MIN), Key::MIN)));
+        self.on_reader(move |conn| {
+            let mut statement = conn.prepare_cached(
+                "SELECT u.time, u.id, bytes, u.room FROM unopened AS u CROSS JOIN message USING (room, time, id)
+                WHERE (u.room, u.time, u.id) > (?, ?, ?) ORDER BY u.room, u.time, u.id",
+            )?;
+            let mut rows = statement.query(params![room.0, key.time.0.cast_signed(), key.id.0])?;
+            let (mut page, mut bytes) = (Vec::new(), 0);
+            while let Some(row) = rows.next()? {
+                let place = (RoomNo(row.get(3)?), read_key(row)?);
+                let envelope = whole(row, 2, place.0, &doubts).map(|(_, message)| message);
+                bytes += envelope.as_ref().map_or(0, |envelope| envelope.bytes().len());
+                if bytes > MAX_PAGE || page.len() == ENVELOPES {
+                    break;
+                }
+                page.push((place, envelope));
+            }
+            Ok(page)
+        })
+        .await
+    }
+
+    pub(crate) async fn mark_opened(&self, envelopes: Vec<Place>) -> Result<(), StoreError> {
+        self.on_writer(move |conn| for_each(conn, "DELETE FROM unopened", &[], &envelopes)).await
+    }
+
+    /// Returns the invitations that others have sent, each with the full name of its conversation.
+    pub(crate) async fn invitations(&self) -> Result<Vec<(RoomName, Message)>, StoreError> {
+        let doubts = self.doubts();
+        self.on_reader(move |conn| {
+            let mut statement = conn.prepare_cached(
+                "SELECT time, id, bytes FROM message INDEXED BY message_kind
+                WHERE room = ? AND kind > 5 AND kind = 9 AND own = 0 ORDER BY time DESC LIMIT ?",
+            )?;
+            let mut found = Vec::new();
+            for (room, name) in rooms(conn, "TRUE")? {
+                let mut rows = statement.query(params![room.0, INVITATIONS as i64])?;
+                while let Some(row) = rows.next()? {
+                    found.extend(whole(row, 2, room, &doubts).map(|(_, message)| (name.clone(), message)));
+                }
+            }
+            Ok(found)
+        })
+        .await
+    }
+}
+
+/// Returns the conversations that meet a condition.
+fn rooms(conn: &Connection, condition: &str) -> Result<Vec<(RoomNo, RoomName)>, StoreError> {
+    let mut statement =
+        conn.prepare_cached(&format!("SELECT no, name FROM room WHERE name GLOB 'dm~*' AND {condition}"))?;
+    let rooms = statement.query_map([], |row| Ok(Some(RoomNo(row.get(0)?)).zip(name_in(row, 1))))?;
+    Ok(rooms.filter_map(Result::transpose).collect::<Result<_, _>>()?)
+}
