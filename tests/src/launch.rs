@@ -69,6 +69,14 @@ impl Launch {
         self.options(["--room", room])
     }
 
+    /// Removes every `--room`, which commands refuse.
+    pub fn without_rooms(mut self) -> Self {
+        while let Some(at) = self.options.iter().position(|option| option == "--room") {
+            self.options.drain(at..at + 2);
+        }
+        self
+    }
+
     /// `--nick`
     pub fn nick(self, nick: &str) -> Self {
         self.options(["--nick", nick])

@@ -8,6 +8,7 @@
 //! | `hostile` | peers that break the rules |
 //! | `lan` | nodes on a virtual LAN: how they meet, and what they do when the network fails |
 //! | `library` | what programs that embed the library can rely on |
+//! | `private` | private rooms, direct messages and edits |
 //! | `project` | layering, and documents that name code |
 //! | `release` | compatibility with release 0.4 and with other builds |
 //! | `tui` | the full-screen chat on a pseudo-terminal |
@@ -35,6 +36,8 @@ mod disk;
 mod hostile;
 mod lan;
 mod library;
+#[cfg(target_os = "linux")]
+mod private;
 mod project;
 mod random;
 mod release;
@@ -44,4 +47,4 @@ mod tui;
 #[cfg(not(unix))]
 skipped!("skipped: needs the signals, terminals or sockets of Unix": tui);
 #[cfg(not(target_os = "linux"))]
-skipped!("skipped: needs /proc or LD_PRELOAD of Linux": hostile);
+skipped!("skipped: needs /proc or LD_PRELOAD of Linux": hostile, private);

@@ -17,7 +17,7 @@ use tracing_subscriber::EnvFilter;
 use super::commands::Verb;
 use super::help;
 use crate::client::address;
-use crate::client::rpc::Client;
+use crate::client::rpc::{Client, Problem};
 use crate::client::session;
 use crate::tui::terminal::notify::Notify;
 use crate::tui::theme::Ground;
@@ -45,7 +45,7 @@ pub(crate) struct Args {
 
     /// Room to open; may be repeated, and what you type goes to the first; without it, the full-screen chat opens the
     /// rooms that you were in
-    #[arg(long = "room", value_name = "NAME", default_value = "lobby", value_parser = RoomName::parse)]
+    #[arg(long = "room", value_name = "NAME", default_value = "lobby", value_parser = RoomName::parse_local)]
     pub(crate) rooms: Vec<RoomName>,
 
     /// Whether the rooms were given in any way, and are not the default.
@@ -107,6 +107,10 @@ pub(crate) struct Args {
     /// Maximum size of the messages kept per room, such as 500M or 2G; a full room accepts no more
     #[arg(long, value_name = "SIZE", default_value = "1G", value_parser = size)]
     pub(crate) room_limit: u64,
+
+    /// Deliver direct messages only in person; by default, a common room carries them sealed to somebody who is away
+    #[arg(long)]
+    pub(crate) no_envelopes: bool,
 
     /// Keep nothing on disk
     #[arg(long)]
@@ -257,9 +261,20 @@ fn filter(text: &str) -> Result<String, String> {
 }
 
 impl Args {
+    /// Replaces the names of private rooms and conversations by those under which the node reports them.
+    pub(super) async fn resolve_rooms(&mut self, node: &Client) -> Result<(), Problem> {
+        let uses_rooms = self.rooms_are_typed || matches!(self.verb, None | Some(Verb::Daemon));
+        let rooms = self.rooms.iter_mut().filter(|_| uses_rooms);
+        for room in rooms.chain(self.verb.as_mut().and_then(Verb::target_mut)) {
+            *room = node.resolve(room, Vec::new()).await?;
+        }
+        Ok(())
+    }
+
     /// Returns the options of a chat on this node.
     pub(super) fn session(&self, node: &Client) -> session::Options {
-        let given = [("--listen", !self.listen.is_empty()), ("--no-mdns", self.no_mdns)];
+        let given =
+            [("--listen", !self.listen.is_empty()), ("--no-mdns", self.no_mdns), ("--no-envelopes", self.no_envelopes)];
         let idle: Vec<&str> = given.iter().filter(|(_, given)| *given).map(|(option, _)| *option).collect();
         let but = if idle.is_empty() { String::new() } else { format!(", which ignores {}", idle.join(" and ")) };
         let nick = self.nick.as_deref().filter(|_| self.nick_is_new && node.attached_to().is_some());

@@ -20,6 +20,8 @@ Examples:
   distchat config                          print the options in force, as a file to start from
   uptime | distchat send general --wait 2  send it, and wait until two others have it on disk
   distchat tail general -f --json          print new messages, for a program to read
+  distchat send dm/ana hello               write to one person
+  distchat private team                    make p/team, which only invited people can read
   distchat daemon --room general           run a node for chats and commands to use
 
 One node per profile:
@@ -57,7 +59,7 @@ Exit codes:
   6  cannot listen on an address, or connect to it
   7  `send --wait`: the message is stored here, but not yet by as many others as requested;
      `--sync`: the room could not catch up
-  8  nothing was found: no such room, or no message with these words
+  8  nothing was found: no such room or person, or no message with these words
   9  `import`, `verify`: something is damaged or was changed; the output says what
  10  `doctor`: there are warnings
  11  `doctor`: something keeps nodes from connecting";

@@ -12,7 +12,7 @@ use std::convert::Infallible;
 use std::io::{IsTerminal, Write};
 use std::process::ExitCode;
 
-use distchat_node::{Config, Event, Update};
+use distchat_node::{Builder, Config, Event, Update};
 use tokio::sync::mpsc;
 
 use self::args::Args;
@@ -137,13 +137,14 @@ async fn start(
     }
     let face = args.verb.as_ref().map_or(Face::Chat, Verb::face);
     // This runs in a task of its own, since it may wait for the disk, and a signal must end the program at once.
-    let starting = tokio::spawn(open(config(args), face));
+    let starting = tokio::spawn(open(args.clone(), face));
     let client = tokio::select! {
         client = starting => client,
         () = signals.recv() => return args.verb.as_ref().map_or(Ok(()), Verb::interrupted),
     };
     let failure = match client {
-        Ok(Ok(client)) => {
+        Ok(Ok((client, args))) => {
+            let args = &args;
             return match mode {
                 Mode::Terminal => {
                     let options = tui::Options {
@@ -172,8 +173,10 @@ async fn start(
 }
 
 /// Uses the node that runs for this profile, or starts one. A daemon always starts its own.
-async fn open(config: Config, face: Face) -> Result<Client, Failure> {
-    let connect = config.connect.clone();
+/// Returns the options with the node's names for their rooms.
+async fn open(mut args: Args, face: Face) -> Result<(Client, Args), Failure> {
+    let connect = args.connect.clone();
+    let config = Builder::from(config(&args)).conversations(true).envelopes(!args.no_envelopes);
     let client = match face {
         Face::Daemon => Client::start(config, face).await?,
         Face::Chat | Face::Command => Client::open(config, face).await?,
@@ -185,7 +188,11 @@ async fn open(config: Config, face: Face) -> Result<Client, Failure> {
             client.connect(address).await?;
         }
     }
-    Ok(client)
+    if let Err(problem) = args.resolve_rooms(&client).await {
+        client.shutdown().await;
+        return Err(problem.into());
+    }
+    Ok((client, args))
 }
 
 /// Runs a command, or else a chat in lines or JSON.

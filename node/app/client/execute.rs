@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use distchat_node::{Message, Multiaddr, Post, RoomInfo, RoomName};
+use distchat_node::{Message, Multiaddr, Post, RoomInfo, RoomName, Standing};
 
-use super::report::Report;
+use super::private::{self, Action, report::Private};
+use super::report::{COPIES_STAY, Report};
 use super::rpc::{Client, Problem, Room};
 use super::slash::Command;
 use super::{counts, search};
@@ -32,6 +33,8 @@ pub(crate) struct Outcome {
     pub(crate) closed: Option<RoomName>,
     /// The nick chosen.
     pub(crate) nick: Option<String>,
+    /// Why a direct message was not sent.
+    pub(crate) unsent: Option<Problem>,
     /// Whether the user wants to leave.
     pub(crate) quit: bool,
     /// Why it makes no sense to go on.
@@ -72,17 +75,22 @@ async fn try_to(context: &Context, command: Command, outcome: &mut Outcome) -> R
                 left => left?,
             }
             if is_current {
-                outcome.current = context.node.rooms().pop().map(|room| room.name);
+                // Lines must not pass between a private room and a public one unasked.
+                let next = context.node.rooms().into_iter().rfind(|room| !room.name.is_alias() && !name.is_alias());
+                outcome.current = next.map(|room| room.name);
             }
             outcome.closed = Some(name);
         }
         Command::Post(mut post) => {
             let room = context.room(None)?;
+            let is_revision = post.is_revision();
             if let Some(target) = post.target_mut() {
-                *target = newest_of_others(&room).await?.key;
+                *target = if is_revision { own_line(&room, None).await? } else { newest_of_others(&room).await? }.key;
             }
             room.post(post).await?;
+            reports.extend(is_revision.then(|| Report::Notice(COPIES_STAY.to_owned())));
         }
+        Command::Private(action) => in_private(context, action, outcome).await?,
         Command::Topic => {
             let room = context.room(None)?;
             let topic = room.topic().await?.map(|topic| topic.text).filter(|topic| !topic.is_empty());
@@ -108,7 +116,11 @@ async fn try_to(context: &Context, command: Command, outcome: &mut Outcome) -> R
         Command::History(newest) => {
             let room = context.room(None)?;
             let messages = room.messages(newest).await?;
-            reports.push(Report::History { room: room.name().clone(), messages });
+            reports.push(Report::History {
+                room: room.name().clone(),
+                edited: room.edited(&messages).await?,
+                messages,
+            });
         }
         Command::Fingerprint => {
             let room = context.room(None)?;
@@ -140,10 +152,50 @@ impl Context {
     }
 }
 
+async fn in_private(context: &Context, action: Action, outcome: &mut Outcome) -> Result<(), Problem> {
+    let enters = match &action {
+        Action::Accept(text) => text.as_ref().is_some_and(|text| text.contains('~')),
+        action => matches!(action, Action::Create(_)),
+    };
+    let is_message = matches!(action, Action::Message { .. });
+    let done = private::run(&context.node, context.current.as_ref(), action).await;
+    outcome.unsent = done.as_ref().err().filter(|_| is_message).cloned();
+    if enters && done.is_err() {
+        // The next lines are meant for the private room.
+        outcome.current = None;
+    }
+    for report in done? {
+        if let Private::Joined(room) = &report {
+            enter(&context.node, room, context.nick.as_deref()).await?;
+            (outcome.entered, outcome.current) = (Some(room.clone()), Some(room.clone()));
+        }
+        outcome.reports.push(Report::Private(report));
+    }
+    Ok(())
+}
+
+/// Returns the room that a user means. If that fails, the next lines go nowhere: they are meant for a private room.
+async fn resolve(context: &Context, typed: RoomName, outcome: &mut Outcome) -> Result<RoomName, Problem> {
+    if !typed.is_alias() {
+        return Ok(typed);
+    }
+    (outcome.current, outcome.closed) = (None, Some(typed.clone()));
+    let mut doubts = Vec::new();
+    let name = match typed.is_conversation() {
+        true => private::addressee(&context.node, typed.as_str(), &mut doubts).await?.room,
+        false => context.node.resolve(&typed, Vec::new()).await?,
+    };
+    outcome.reports.extend(doubts.into_iter().map(Report::Private));
+    outcome.closed.take_if(|typed| *typed == name);
+    Ok(name)
+}
+
 async fn join(context: &Context, name: RoomName, outcome: &mut Outcome) -> Result<(), Problem> {
+    let name = resolve(context, name, outcome).await?;
     // A room that is open already is entered all the same: it may be open only for as long as somebody reads it.
     let open = context.node.room_info(&name);
-    let nick = context.nick.as_deref().filter(|_| open.is_none());
+    // Opening a conversation sends nothing, not even a name.
+    let nick = context.nick.as_deref().filter(|_| open.is_none() && !name.is_conversation());
     if let Err(problem) = enter(&context.node, &name, nick).await {
         // If only the nick was refused, the room is open.
         outcome.closed = Some(name).filter(|name| context.node.room(name).is_none());
@@ -183,7 +235,15 @@ pub(crate) async fn go_by(
     reports: &mut Vec<Report>,
 ) -> Result<(), Problem> {
     let mut problems = Vec::new();
-    for info in rooms {
+    let has_conversation = rooms.iter().any(|info| info.name.is_conversation());
+    let contacts = if has_conversation { node.contacts().await? } else { Vec::new() };
+    // A name must not begin a conversation, or answer a request.
+    let is_silent = |info: &RoomInfo| {
+        contacts
+            .iter()
+            .any(|with| with.room == info.name && (info.messages == 0 || with.standing != Standing::Accepted))
+    };
+    for info in rooms.iter().filter(|info| !is_silent(info)) {
         let Some(room) = node.room(&info.name) else { continue };
         match room.post(Post::Nick { nick: nick.into() }).await {
             // The nick would be refused in every room.
@@ -230,6 +290,24 @@ async fn newest_of_others(room: &Room) -> Result<Message, Problem> {
     let of_others = messages.into_iter().rfind(|message| !message.own && !message.future);
     let message = || format!("there are no recent messages from others in {}", room.name());
     of_others.ok_or_else(|| Problem::new("nothing-to-answer", message()))
+}
+
+/// Returns the user's line whose id begins with these digits, or else their newest one that is not deleted.
+pub(crate) async fn own_line(room: &Room, id: Option<&str>) -> Result<Message, Problem> {
+    let is_it =
+        |line: &&Message| line.own && !line.text.is_empty() && id.is_none_or(|id| line.id.to_string().starts_with(id));
+    let mut page = room.messages(LOOK_BACK).await?;
+    while let Some(first) = page.first() {
+        if let Some(line) = page.iter().rfind(is_it) {
+            return Ok(line.clone());
+        }
+        page = room.messages_before(first.key, LOOK_BACK).await?;
+    }
+    let which = id.map(|id| format!(" with the id {id}")).unwrap_or_default();
+    Err(Problem::new(
+        "nothing-to-change",
+        format!("{} has no message of yours{which} that is not deleted", room.name()),
+    ))
 }
 
 /// Stops dialling an address, and forgets it.

@@ -7,6 +7,10 @@ impl From<Problem> for Failure {
     fn from(problem: Problem) -> Self {
         let code = match problem.code.as_ref() {
             "too-long" | "empty" | "bad-nick" | "no-words" | "too-many-words" => USAGE,
+            "bad-label" | "bad-invitation" | "bad-key" | "not-private" | "ambiguous-person" | "blocked" | "usage" => {
+                USAGE
+            }
+            "unknown-person" | "no-invitation" | "nothing-to-change" => NOTHING,
             "attach" => IN_USE,
             "unknown-address" | "no-such-room" => NOTHING,
             _ => UNEXPECTED,

@@ -16,14 +16,14 @@ const COMMON: &str = "general lobby random chat main team office all everyone de
 /// The characters that a typo may have left out or replaced.
 const ALPHABET: &str = "abcdefghijklmnopqrstuvwxyz0123456789-_.#";
 /// How many rooms of peers are looked at, and how many are suggested.
-const SEEN: usize = 200;
+pub(crate) const SEEN: usize = 200;
 const SUGGESTED: usize = 3;
 
 /// Returns rooms that peers are in and this node is not, with their numbers of peers, the largest first. Returns none if
 /// a peer is in `own`, or the node cannot say: this is only a hint.
 pub(crate) async fn rooms(node: &Client, own: &RoomName) -> Vec<(RoomName, usize)> {
     let seen = node.seen_rooms(SEEN).await.unwrap_or_default();
-    if seen.is_empty() || seen.iter().any(|room| room.name.as_ref() == Some(own)) {
+    if seen.is_empty() || own.is_alias() || seen.iter().any(|room| room.name.as_ref() == Some(own)) {
         return Vec::new();
     }
     let guesses: BTreeMap<String, RoomName> =

@@ -154,8 +154,8 @@ impl Outbox {
         let posting = async move {
             // Only the node knows for certain whether the room is open.
             let must_open = opens_rooms && node.room(&room).is_none();
-            let open =
-                if must_open { Box::pin(node.open_room(&room)).await } else { Ok(Room::new(node, room.clone())) };
+            let opening = || async { node.open_room(&node.resolve(&room, Vec::new()).await?).await };
+            let open = if must_open { Box::pin(opening()).await } else { Ok(Room::new(node.clone(), room.clone())) };
             let result = match open {
                 Ok(open) => open.post(post.clone()).await,
                 Err(problem) => Err(problem),

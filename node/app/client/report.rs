@@ -1,17 +1,18 @@
 //! What a user can be told, before it is formatted.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use distchat_node::bundle::Tally;
 use distchat_node::{
-    AuthorId, Counters, Event, FingerprintInfo, Found, Imported, Member, Message, MessageId, Multiaddr, PeerInfo,
-    Receipt, Remembered, RoomInfo, RoomName, RoomState,
+    AuthorId, Counters, Event, FingerprintInfo, Found, Imported, Key, Member, Message, MessageId, Multiaddr, PeerInfo,
+    Receipt, Remembered, Revision, RoomInfo, RoomName, RoomState, Update,
 };
 
 use super::clock;
+use super::private::report::Private;
 use super::rpc::{Judged, Problem, Wrong};
 use crate::process::escape::visible_start;
 
@@ -23,7 +24,11 @@ pub(crate) enum Report {
     /// Something happened in the library.
     Event(Event),
     /// A message that a command was asked to print.
-    Message { room: RoomName, message: Arc<Message> },
+    Message { room: RoomName, message: Arc<Message>, edited: bool },
+    /// A line was edited or deleted.
+    Revised { room: RoomName, revision: Revision },
+    /// Something about a private room or a conversation.
+    Private(Private),
     /// A message that a command has sent, and that is on this machine's disk.
     Said { room: RoomName, message: Message },
     /// On whose disks that message is.
@@ -40,8 +45,8 @@ pub(crate) enum Report {
     Damaged { problems: Vec<Wrong> },
     /// The result of verifying a room.
     Judged(Judged),
-    /// The newest messages of a room.
-    History { room: RoomName, messages: Vec<Message> },
+    /// The newest messages of a room, and which of them were edited.
+    History { room: RoomName, messages: Vec<Message>, edited: BTreeSet<Key> },
     /// A room's fingerprint.
     Fingerprint { room: RoomName, info: FingerprintInfo },
     /// Who is connected, what they are called in the rooms, and where this node can be reached.
@@ -85,6 +90,27 @@ pub(crate) struct Row {
     /// `None` if it is not open.
     pub(crate) state: Option<RoomState>,
 }
+
+impl Report {
+    /// Returns the report of an update, unless this program does not know its kind.
+    pub(crate) fn of(update: Update) -> Option<Self> {
+        Some(match update {
+            Update::Event(event) => Self::Event(event),
+            Update::Revised { room, revision } => Self::Revised { room, revision },
+            Update::Request(contact) => Self::Private(Private::Request(contact)),
+            Update::Invited(invitation) => Self::Private(Private::Invited(invitation)),
+            Update::Carried { room, keys } => Self::Private(Private::Carried { room, keys }),
+            Update::Replaced { room, old } => Self::Private(Private::Replaced { room, old }),
+            _ => return None,
+        })
+    }
+}
+
+/// What stands for the text of a deleted line, and behind that of an edited one.
+pub(crate) const DELETED: &str = "(deleted)";
+pub(crate) const EDITED: &str = " (edited)";
+/// What a user must know who edits or deletes a line.
+pub(crate) const COPIES_STAY: &str = "the old text stays on members' disks, and release 0.4 still shows it";
 
 impl From<Problem> for Report {
     fn from(problem: Problem) -> Self {

@@ -9,7 +9,11 @@ use super::rpc::{Client, Problem};
 const FOUND: usize = 200;
 
 pub(crate) async fn run(node: &Client, text: &str) -> Result<Found, Problem> {
-    node.find(&query(text).map_err(|why| Problem::new("usage", why))?, FOUND).await
+    let mut query = query(text).map_err(|why| Problem::new("usage", why))?;
+    for room in &mut query.rooms {
+        *room = node.resolve(room, Vec::new()).await?;
+    }
+    node.find(&query, FOUND).await
 }
 
 fn query(text: &str) -> Result<Query, String> {
@@ -17,7 +21,9 @@ fn query(text: &str) -> Result<Query, String> {
     for word in text.split_whitespace() {
         let moment = |when| Moment::parse(when).map(|when| Some(when.millis())).map_err(|why| format!("{word}: {why}"));
         match word.split_once(':').filter(|(_, value)| !value.is_empty()) {
-            Some(("in", room)) => query.rooms.push(RoomName::parse(room).map_err(|why| format!("{word}: {why}"))?),
+            Some(("in", room)) => {
+                query.rooms.push(RoomName::parse_local(room).map_err(|why| format!("{word}: {why}"))?)
+            }
             Some(("from", who)) => query.author = Some(who.trim_start_matches('@').to_owned()),
             Some(("since", when)) => query.since_ms = moment(when)?,
             Some(("until", when)) => query.until_ms = moment(when)?,

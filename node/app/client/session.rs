@@ -5,11 +5,15 @@ use std::time::Duration;
 use distchat_node::RoomName;
 
 use super::execute::{self, Outcome};
+use super::private;
 use super::report::Report;
 use super::rpc::Client;
 
 /// How often to check whether the messages have reached somebody.
 const DELIVERY: Duration = Duration::from_millis(50);
+
+/// How long a direct message may take to reach its addressee before it is sealed at the end.
+const DIRECT: Duration = Duration::from_millis(1500);
 
 /// The options that all chats have.
 #[derive(Clone, Debug)]
@@ -59,7 +63,32 @@ pub(crate) async fn open(node: Client, rooms: impl IntoIterator<Item = RoomName>
 /// Gives other nodes this long to get all messages that were written here.
 pub(crate) async fn linger(node: Client, time: Duration) {
     // Either way, the messages are on disk, and are sent when this profile runs again.
-    let _ = tokio::time::timeout(time, delivered(node)).await;
+    let _ = tokio::time::timeout(time, handing_over(&node, time, delivered(node.clone()))).await;
+}
+
+/// Waits for something that takes at most `time`. If the node ends with this program, direct messages that are not
+/// delivered soon are sealed meanwhile, early enough for others to fetch the envelopes.
+pub(crate) async fn handing_over<T>(node: &Client, time: Duration, waiting: impl Future<Output = T>) -> T {
+    let hand_over = async {
+        tokio::time::sleep(DIRECT.min(time / 2)).await;
+        if node.attached_to().is_none()
+            && let Err(problem) = node.hand_over().await
+        {
+            tracing::warn!(%problem, "direct messages stay here until the next start");
+        }
+        std::future::pending().await
+    };
+    tokio::select! {
+        done = waiting => done,
+        never = hand_over => never,
+    }
+}
+
+/// Opens the first rooms of a chat, and reports the requests and invitations that wait.
+pub(crate) async fn begin(node: Client, rooms: impl IntoIterator<Item = RoomName>, nick: Option<String>) -> Outcome {
+    let mut outcome = open(node.clone(), rooms, nick).await;
+    outcome.reports.extend(private::waiting(&node).await.into_iter().map(Report::Private));
+    outcome
 }
 
 async fn delivered(node: Client) {

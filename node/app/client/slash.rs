@@ -1,8 +1,8 @@
 //! Parses the lines that a user types.
 
-use distchat_node::{Key, Multiaddr, Post, RoomName};
+use distchat_node::{Key, Multiaddr, Post, RoomName, Trust};
 
-use super::{address, emoji, rpc::Problem};
+use super::{address, emoji, private::Action, rpc::Problem};
 
 /// How many messages `/history` shows by default.
 pub(crate) const HISTORY: usize = 50;
@@ -28,7 +28,8 @@ const TARGET: Key = Key::MIN;
 /// All commands, for parsing, help and completion.
 pub(crate) const COMMANDS: &[Slash] = &[
     slash("/join ROOM", "open a room, or switch to it if it is open", |arg| {
-        room(arg.given("the name of a room")?).map(Command::Join)
+        let name = room(arg.given("the name of a room")?)?;
+        Ok(if name.is_secret() { Command::Private(Action::Accept(Some(arg.text.into()))) } else { Command::Join(name) })
     }),
     slash("/leave [ROOM]", "leave a room; its history is kept", |arg| {
         arg.optional().map(room).transpose().map(Command::Leave)
@@ -41,6 +42,18 @@ pub(crate) const COMMANDS: &[Slash] = &[
     }),
     slash("/react EMOJI", "react to a message; without EMOJI, undo the reaction", |arg| {
         Ok(Command::Post(Post::Reaction { to: TARGET, emoji: emoji::expand(arg.text) }))
+    }),
+    slash("/edit TEXT", "change the selected message, or your latest", |arg| {
+        Ok(Command::Post(Post::Edit { to: TARGET, text: arg.text.into() }))
+    }),
+    slash("/delete", "take back the selected message, or your latest", |arg| {
+        arg.none(Command::Post(Post::Retraction { to: TARGET }))
+    }),
+    slash("/msg WHO [TEXT]", "write to one person, by name or key", |arg| {
+        let (who, text) = arg.given("a name or a key")?.split_once(char::is_whitespace).unwrap_or((arg.text, ""));
+        let to = room(&format!("dm/{}", who.trim_start_matches('@').trim_start_matches("dm/")))?;
+        let text = text.trim_start().to_owned();
+        Ok(if text.is_empty() { Command::Join(to) } else { Command::Private(Action::Message { to, text }) })
     }),
     slash("/topic [TEXT]", "show or set the room's topic; `/topic -` removes it", |arg| {
         let set = |text: &str| Command::Post(Post::Topic { text: if text == "-" { "" } else { text }.into() });
@@ -55,6 +68,37 @@ pub(crate) const COMMANDS: &[Slash] = &[
     }),
     slash("/unmute WHO", "show a muted member's messages again", |arg| {
         Ok(Command::Unmute(arg.given("a name or a key")?.into()))
+    }),
+    slash("/private LABEL", "make a room that only invited people can read", |arg| {
+        Ok(Command::Private(Action::Create(room(arg.given("a label")?)?)))
+    }),
+    slash("/invite [WHO]", "invite to this private room, or show the invitation", |arg| {
+        Ok(Command::Private(Action::Invite(arg.optional().map(Into::into))))
+    }),
+    slash("/accept [WHO]", "accept an invitation or a request; or paste one", |arg| {
+        Ok(Command::Private(Action::Accept(arg.optional().map(Into::into))))
+    }),
+    slash("/remove WHO", "list who moves on without WHO; add `yes` to do it", |arg| {
+        let mut who: Vec<String> = arg.given("a name or a key")?.split_whitespace().map(Into::into).collect();
+        let confirmed = who.len() > 1 && who.pop_if(|last| last == "yes").is_some();
+        Ok(Command::Private(Action::Remove { who, confirmed }))
+    }),
+    slash("/contacts", "list conversations, requests and invitations", |arg| {
+        arg.none(Command::Private(Action::Contacts))
+    }),
+    slash("/verify WHO", "show a code to compare in person; then add yes or no", |arg| {
+        let (who, trust) = match arg.given("a name or a key")?.rsplit_once(' ') {
+            Some((who, "yes")) => (who, Some(Trust::Verified)),
+            Some((who, "no")) => (who, Some(Trust::Mismatch)),
+            _ => (arg.text, None),
+        };
+        Ok(Command::Private(Action::Verify(who.into(), trust)))
+    }),
+    slash("/block WHO", "refuse somebody's direct messages", |arg| {
+        Ok(Command::Private(Action::Block(arg.given("a name or a key")?.into())))
+    }),
+    slash("/unblock WHO", "take them again", |arg| {
+        Ok(Command::Private(Action::Unblock(arg.given("a name or a key")?.into())))
     }),
     slash("/rooms", "list the open rooms", |arg| arg.none(Command::Rooms)),
     slash("/peers", "list the connected peers", |arg| arg.none(Command::Peers)),
@@ -99,6 +143,8 @@ const ALIASES: &[(&str, &str)] = &[
     ("/exit", "/quit"),
     ("/names", "/who"),
     ("/ignore", "/mute"),
+    ("/query", "/msg"),
+    ("/dm", "/msg"),
     ("/?", "/help"),
 ];
 
@@ -139,7 +185,7 @@ impl<'a> Argument<'a> {
 }
 
 fn room(text: &str) -> Result<RoomName, String> {
-    RoomName::parse(text).map_err(|error| error.to_string())
+    RoomName::parse_local(text).map_err(|error| error.to_string())
 }
 
 /// A typed line.
@@ -162,6 +208,7 @@ pub(crate) enum Command {
     Leave(Option<RoomName>),
     /// Something to write into the current room. If it is about a message, the front end sets its target.
     Post(Post),
+    Private(Action),
     /// Show the topic.
     Topic,
     Search(String),
@@ -218,6 +265,14 @@ fn parse(text: &str) -> Result<Command, Problem> {
     parsed.map_err(|why| Problem::new("usage", format!("{why}; usage: {}", slash.usage)))
 }
 
+/// Whether a line has an invitation in it, perhaps with a typo. Such a line is not remembered.
+pub(crate) fn has_secret(line: &str) -> bool {
+    let mut words = line.split_whitespace();
+    line.contains('~')
+        && (line.to_ascii_lowercase().starts_with("/accept")
+            || words.any(|word| room(word).is_ok_and(|name| name.is_secret())))
+}
+
 /// Returns the line that a user types for a post.
 pub(crate) fn line(post: &Post) -> String {
     match post {
@@ -228,6 +283,8 @@ pub(crate) fn line(post: &Post) -> String {
         Post::Action { text } => format!("/me {text}"),
         Post::Reply { text, .. } => format!("/reply {text}"),
         Post::Reaction { emoji, .. } => format!("/react {emoji}"),
+        Post::Edit { text, .. } => format!("/edit {text}"),
+        Post::Retraction { .. } => "/delete".to_owned(),
         Post::Topic { text } => format!("/topic {}", if text.is_empty() { "-" } else { text }),
         _ => String::new(),
     }

@@ -23,6 +23,7 @@ pub(crate) struct TextView {
     nicks: HashMap<AuthorId, String>,
     /// The authors of the connected peers, as far as these have proven who they are.
     peers: HashMap<PeerId, AuthorId>,
+    /// The open public rooms. Lines of other rooms always name theirs.
     rooms: BTreeSet<RoomName>,
     future: Future,
     shown: Shown,
@@ -69,7 +70,19 @@ impl TextView {
                 lines.extend(listen.iter().map(|address| notice(&format!("listening on {address}"))));
             }
             Report::Event(event) => self.event(event, &mut lines),
-            Report::Message { message, .. } => lines.push(Line::Data(self.dated(message))),
+            Report::Message { message, edited, .. } => lines.push(Line::Data(self.dated(message, *edited))),
+            Report::Revised { room, revision } if is_recent(revision.key) => {
+                let (who, time) = (self.who(revision.author), self.clock.time(revision.to.time.millis()));
+                lines.push(notice(&match &*revision.text {
+                    "" => format!("{room}: {who} deleted their message of {time}"),
+                    text => format!("{room}: {who} edited their message of {time}: {text}"),
+                }));
+            }
+            Report::Revised { .. } => {}
+            Report::Private(private) => {
+                let (data, text) = private.text();
+                lines.extend(data.into_iter().map(Line::Data).chain(text.map(|text| notice(&text))));
+            }
             Report::Catalogue { rooms } if rooms.is_empty() => lines.push(notice("there are no rooms")),
             Report::Catalogue { rooms } => lines.extend(rooms.iter().map(|row| Line::Data(self::row(row)))),
             Report::Imported { file, tally, rooms } => {
@@ -114,7 +127,7 @@ impl TextView {
                 lines.push(Line::Data(format!("directory  {}", visible(&directory))));
                 lines.extend(process.map(|process| Line::Data(format!("process    {process}"))));
             }
-            Report::History { room, messages } => self.history(room, messages, &mut lines),
+            Report::History { room, messages, edited } => self.history(room, messages, edited, &mut lines),
             Report::Fingerprint { room, info } => {
                 let full = info.fingerprint.to_string();
                 lines.push(Line::Data(format!(
@@ -243,6 +256,7 @@ impl TextView {
             | Event::Receipt { .. }
             | Event::Topic { .. }
             | Event::Synced { received: 0, sent: 0, .. } => {}
+            Event::Synced { room, .. } if room.is_conversation() => {}
             Event::Synced { room, peer_id, received, sent, .. } => {
                 let who = self.peers.get(peer_id).map_or_else(|| format!("peer {peer_id}"), |author| self.who(*author));
                 let text = format!("{room}: synced with {who}, {} received, {sent} sent", entries(*received));
@@ -260,12 +274,13 @@ impl TextView {
 
     fn room_event(&mut self, room: &RoomName, state: &RoomState, lines: &mut Vec<Line>) {
         match state {
+            RoomState::Open if room.is_alias() => {}
             RoomState::Open => {
                 let what = if self.rooms.insert(room.clone()) { "is open" } else { "is no longer paused" };
                 lines.push(notice(&format!("{room} {what}")));
             }
             RoomState::Restarted => {
-                self.rooms.insert(room.clone());
+                self.rooms.extend(Some(room.clone()).filter(|room| !room.is_alias()));
                 lines.push(notice(&format!("{room} was restarted after a crash; nothing was lost")));
             }
             RoomState::Paused => {
@@ -283,7 +298,7 @@ impl TextView {
         }
     }
 
-    fn history(&mut self, room: &RoomName, messages: &[Message], lines: &mut Vec<Line>) {
+    fn history(&mut self, room: &RoomName, messages: &[Message], edited: &BTreeSet<Key>, lines: &mut Vec<Line>) {
         if messages.is_empty() {
             lines.push(notice(&format!("{room} has no messages yet")));
         }
@@ -294,7 +309,7 @@ impl TextView {
             } else {
                 // The user asked for it, so it is shown again.
                 self.shown.insert(message.id);
-                lines.push(self.line(room, message));
+                lines.push(self.line(room, message, edited.contains(&message.key)));
             }
         }
     }
@@ -302,21 +317,25 @@ impl TextView {
     /// Shows a message that has arrived, unless it was shown before.
     fn message(&mut self, room: &RoomName, message: &Message, lines: &mut Vec<Line>) {
         if self.shown.insert(message.id) {
-            lines.push(self.line(room, message));
+            lines.push(self.line(room, message, false));
         }
     }
 
     /// Formats a message with its date, for readers who have no other context.
-    pub(crate) fn dated(&self, message: &Message) -> String {
+    pub(crate) fn dated(&self, message: &Message, edited: bool) -> String {
         let millis = message.time.millis();
         let (day, time) = (self.clock.date(millis), self.clock.time(millis));
-        format!("[{day} {time}] {}", who_what(message))
+        format!("[{day} {time}] {}", who_what(message, edited))
     }
 
-    fn line(&self, room: &RoomName, message: &Message) -> Line {
+    fn line(&self, room: &RoomName, message: &Message, edited: bool) -> Line {
         let time = self.clock.time(message.time.millis());
-        let room = if self.rooms.len() > 1 { format!("{} ", visible(room.as_str())) } else { String::new() };
-        Line::Data([&room, "[", &time, "] ", &who_what(message)].concat())
+        let room = if self.rooms.len() > 1 || room.is_alias() {
+            format!("{} ", visible(room.as_str()))
+        } else {
+            String::new()
+        };
+        Line::Data([&room, "[", &time, "] ", &who_what(message, edited)].concat())
     }
 
     fn remember(&mut self, author: AuthorId, nick: &str) {
@@ -350,7 +369,7 @@ fn is_recent(key: Key) -> bool {
     key.time.millis().abs_diff(clock::now_millis()) < 60_000
 }
 
-fn who_what(message: &Message) -> String {
+fn who_what(message: &Message, edited: bool) -> String {
     // Escape the characters that end a name. Otherwise a name could forge a text, or another author's line.
     let mut nick = name(&message.nick);
     if nick.contains(['<', '>']) {
@@ -363,7 +382,8 @@ fn who_what(message: &Message) -> String {
         Form::Text | Form::Reply(_) => ("<", "> "),
         Form::Action => ("* ", " "),
     };
-    [before, &nick, after, &visible(&message.text)].concat()
+    let text = if message.text.is_empty() { report::DELETED.into() } else { visible(&message.text) };
+    [before, &nick, after, &text, if edited { report::EDITED } else { "" }].concat()
 }
 
 /// Formats a notice. The text may quote anybody, so it is escaped.

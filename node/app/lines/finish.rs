@@ -52,7 +52,9 @@ impl Session {
                 event = self.events.next(), if events && !pending => match event {
                     // A person who leaves does not need to be told that the rooms are left.
                     Some(Told::Update(Update::Event(Event::Room { .. }))) if self.printer.is_text() => {}
-                    Some(Told::Update(Update::Event(event))) if readable => self.printer.say(&Report::Event(event)),
+                    Some(Told::Update(update)) if readable => {
+                        Report::of(update).iter().for_each(|report| self.printer.say(report));
+                    }
                     Some(_) => {}
                     None => events = false,
                 },

@@ -160,7 +160,7 @@ impl Session {
         for warning in self.node.warnings() {
             self.printer.say(&Report::Error { code: "profile".into(), message: warning });
         }
-        self.outbox.begin(session::open(self.node.clone(), self.options.rooms.clone(), self.options.nick.clone()));
+        self.outbox.begin(session::begin(self.node.clone(), self.options.rooms.clone(), self.options.nick.clone()));
         let stop = loop {
             self.leave_if_done();
             let step = self.wait().await;
@@ -262,7 +262,7 @@ impl Session {
     fn say_event(&mut self, told: Told) {
         let event = match told {
             Told::Update(Update::Event(event)) => event,
-            Told::Update(_) => return,
+            Told::Update(update) => return Report::of(update).iter().for_each(|report| self.printer.say(report)),
             Told::Gone => return self.printer.say(&Report::Gone),
             Told::Back => return self.printer.say(&Report::Back),
         };
@@ -308,6 +308,7 @@ impl Session {
         for report in &outcome.reports {
             self.printer.say(report);
         }
+        self.dropped = self.dropped.or(outcome.unsent.map(|problem| Failure::from(problem).code));
         if self.current != outcome.current && self.printer.is_text() {
             self.hint = outcome.current.clone().map(|room| hint(self.node.clone(), room).boxed());
         }

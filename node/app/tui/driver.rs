@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use distchat_node::Update;
 use futures::FutureExt;
 use futures::StreamExt;
 use futures::future::BoxFuture;
@@ -152,15 +151,13 @@ impl Chat {
         let (first, others): (Vec<_>, Vec<_>) =
             rooms.into_iter().partition(|room| Some(room) == self.app.current.as_ref());
         let nick = &options.session.nick;
-        let open = |rooms| {
-            // They are listed already. One that cannot be opened stays in the list: the next time, it may be possible.
-            let opening = session::open(self.node.clone(), rooms, nick.clone());
-            opening.map(|outcome| Outcome { current: None, failure: None, ..outcome })
-        };
-        self.outbox.begin(open(Unopened::new(first)));
+        // They are listed already. One that cannot be opened stays in the list: the next time, it may be possible.
+        let listed = |outcome| Outcome { current: None, failure: None, ..outcome };
+        self.outbox.begin(session::begin(self.node.clone(), Unopened::new(first), nick.clone()).map(listed));
         if !others.is_empty() {
             self.unopened = Unopened::new(others);
-            self.opening = Some(open(self.unopened.clone()).map(|outcome| Some(Done::Opened(outcome))).boxed());
+            let opening = session::open(self.node.clone(), self.unopened.clone(), nick.clone());
+            self.opening = Some(opening.map(move |outcome| Some(Done::Opened(listed(outcome)))).boxed());
         }
         let mut ticks = tokio::time::interval(Duration::from_secs(1));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -278,8 +275,7 @@ impl Chat {
 
     fn told(&mut self, told: Told) {
         match told {
-            Told::Update(Update::Event(event)) => self.app.event(event),
-            Told::Update(_) => {}
+            Told::Update(update) => self.app.update(update),
             Told::Gone => self.app.node_gone(),
             Told::Back => {
                 let rooms = self.app.rooms.iter().filter(|room| room.wanted != Some(false));
@@ -351,7 +347,10 @@ impl Chat {
                 Effect::Count { room, before } => {
                     self.doing.push(effects::count(node, room, before).map(Some).boxed());
                 }
-                Effect::Members(room) => self.doing.push(effects::members(node, room).boxed()),
+                Effect::Members(room) => {
+                    self.doing.extend(room.is_conversation().then(|| effects::contacts(node.clone()).boxed()));
+                    self.doing.push(effects::members(node, room).boxed());
+                }
                 Effect::Receipts { room, keys } => self.doing.push(effects::receipts(node, room, keys).boxed()),
                 Effect::Look { room, horizon } => self.doing.push(effects::look(node, room, horizon).boxed()),
                 Effect::Post { room, post } if self.outbox.is_full() => {

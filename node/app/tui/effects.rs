@@ -53,6 +53,7 @@ async fn lines(node: &Client, name: &RoomName, load: Load, horizon: Key) -> Resu
         }
     }
     let keys: Vec<Key> = loaded.messages.iter().map(|message| message.key).collect();
+    loaded.edited = room.edited(&loaded.messages).await?;
     loaded.reactions = room.reactions(&keys).await?;
     Ok(loaded)
 }
@@ -72,17 +73,23 @@ pub(super) async fn members(node: Client, name: RoomName) -> Option<Done> {
     Some(Done::Members { room: name, members })
 }
 
+pub(super) async fn contacts(node: Client) -> Option<Done> {
+    node.contacts().await.ok().map(Done::Contacts)
+}
+
 /// Fetches on how many other disks the user's messages are, as far as known.
 pub(super) async fn receipts(node: Client, name: RoomName, keys: Vec<Key>) -> Option<Done> {
     let room = room(&node, &name).ok()?;
     let receipts = room.receipts(&keys).await.ok()?;
-    let disks = receipts.into_iter().map(|receipt| match receipt {
+    let carried = if name.is_conversation() { node.carried(&name).await.ok()? } else { Vec::new() };
+    let disks = keys.iter().zip(receipts).map(|(key, receipt)| match receipt {
+        Some(Receipt { on, .. }) if on.is_empty() && carried.binary_search(key).is_ok() => Disks::Carried,
         // The message is older than this run of the node, so others may have it although no receipt is known.
         Some(Receipt { on, said_before: true, .. }) if on.is_empty() => Disks::Unknown,
         Some(Receipt { on, of, .. }) => Disks::On(on.len(), of),
         None => Disks::Unknown,
     });
-    Some(Done::Receipts { room: name, receipts: keys.into_iter().zip(disks).collect() })
+    Some(Done::Receipts { room: name, receipts: keys.iter().copied().zip(disks).collect() })
 }
 
 /// Fetches the topic of a room, and its messages dated in the future.

@@ -78,12 +78,14 @@ pub(super) struct RoomMemory {
     pub(super) muted: BTreeSet<AuthorId>,
     /// The room's place in the list, unless it was left. A room that is not opened for a while keeps its place.
     pub(super) place: Option<usize>,
+    /// How many messages a conversation had when it was closed. It is listed again once it has more.
+    pub(super) hidden_at: u64,
 }
 
 impl Memory {
     /// Returns the rooms that were not left, in the order of the list.
     pub(super) fn open_rooms(&self) -> Vec<RoomName> {
-        let open = self.rooms.iter().filter_map(|(name, room)| Some((room.place?, RoomName::parse(name).ok()?)));
+        let open = self.rooms.iter().filter_map(|(name, room)| Some((room.place?, RoomName::parse_local(name).ok()?)));
         let mut open: Vec<_> = open.collect();
         open.sort_unstable();
         open.into_iter().map(|(_, name)| name).collect()
@@ -105,13 +107,23 @@ impl Memory {
         };
         match read() {
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(Self::default()),
-            read => read.map_err(|error| {
+            read => read.map(Self::with_aliases).map_err(|error| {
                 format!(
                     "{} cannot be read ({error}): open rooms, read positions, drafts and mutes are lost",
                     path.display()
                 )
             }),
         }
+    }
+
+    /// Release 0.4 knows a private room by its full name, which must not be shown.
+    fn with_aliases(mut self) -> Self {
+        let alias = |name: String| {
+            RoomName::parse(&name).ok().filter(RoomName::is_secret).map_or(name, |name| name.to_string())
+        };
+        self.rooms = self.rooms.into_iter().map(|(name, room)| (alias(name), room)).collect();
+        self.current = self.current.map(alias);
+        self
     }
 
     /// Writes what has changed since `before`. Whatever happens, either the old or the new file is there afterwards.
@@ -172,6 +184,9 @@ impl RoomMemory {
         if after.place != before.place {
             self.place = after.place;
         }
+        if after.hidden_at != before.hidden_at {
+            self.hidden_at = after.hidden_at;
+        }
         self.muted.retain(|author| after.muted.contains(author) || !before.muted.contains(author));
         self.muted.extend(after.muted.difference(&before.muted));
     }
@@ -203,6 +218,7 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         assert_eq!(Memory::read(directory.path()), Ok(Memory::default()));
         let room = RoomMemory {
+            hidden_at: 0,
             read: Some(message(1, "ana", "x").key),
             draft: "half a".to_owned(),
             selected: Some(message(1, "ana", "x").key),
@@ -243,6 +259,7 @@ mod tests {
     fn two_chats_of_one_profile_keep_what_both_remember() {
         let directory = tempfile::tempdir().unwrap();
         let room = |read: u8, draft: &str, muted: &[u8]| RoomMemory {
+            hidden_at: 0,
             read: Some(message(read, "ana", "x").key),
             draft: draft.to_owned(),
             selected: None,

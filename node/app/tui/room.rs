@@ -168,7 +168,7 @@ impl RoomView {
     pub(super) fn memory(&self, at: Option<usize>) -> RoomMemory {
         let (draft, muted) = (self.draft.clone(), self.transcript.muted.clone());
         let place = self.wanted.map_or(self.place, |wanted| at.filter(|_| wanted));
-        RoomMemory { read: self.read, draft, selected: self.selected, muted, place }
+        RoomMemory { read: self.read, draft, selected: self.selected, muted, place, hidden_at: 0 }
     }
 
     /// Takes the result of a load. `None` if it failed. `now` is in milliseconds since 1970.
@@ -213,11 +213,16 @@ impl RoomView {
         }
     }
 
+    /// Whether a message is meant for the user: it mentions or answers them, or is a direct message.
+    pub(super) fn concerns(&self, message: &Message) -> bool {
+        !message.text.is_empty() && (self.name.is_conversation() || self.transcript.concerns(message, self.own_nick()))
+    }
+
     /// Counts a new message, unless it has been counted already.
     pub(super) fn count_new(&mut self, message: &Message) {
         if self.counted.insert(message.key) {
             self.unread += 1;
-            self.mentions += u64::from(self.transcript.concerns(message, self.own_nick()));
+            self.mentions += u64::from(self.concerns(message));
         }
         if self.counted.len() > COUNTED {
             self.counted.pop_first();

@@ -244,7 +244,8 @@ fn what_a_disk_does_not_give_is_all_that_is_lost() {
     let mut bytes = fs::read(&history).unwrap();
     bytes[20] ^= 1;
     fs::write(history, bytes).unwrap();
-    disk.fail(Operations::Reads, DiskError::Io, 200, 203);
+    // These reads fetch parts of messages. Some others only find that a page has no rows, and lose nothing.
+    disk.fail(Operations::Reads, DiskError::Io, 209, 212);
     ann.restart();
     let told = ann.wait_told("were recovered", PATIENCE);
     assert!(told.contains("was damaged (its header") && told.contains("could not be recovered"), "{told}");

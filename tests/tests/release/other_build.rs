@@ -67,3 +67,24 @@ fn each_attaches_to_the_node_of_the_other() {
         assert!(succeeds(client, &["tail", "general"]).contains("\"one\""));
     }
 }
+
+#[test]
+#[ignore = "`.ci/full` runs it with another build"]
+fn carries_an_envelope_and_attaches_beside_a_conversation() {
+    let Some(lan) = lan() else { return };
+    let carrier = other(lan.host(1).chat("cem")).room("general").start();
+    let mut bob = lan.host(0).chat("bob").room("general").start();
+    bob.say("back soon");
+    carrier.wait_text("back soon");
+    bob.stop();
+    let mut ann = lan.host(0).chat("ann").room("general").start();
+    ann.wait_text("back soon");
+    ann.send(&format!("/msg {} sealed", bob.author()));
+    ann.wait_for("the envelope to be carried", PATIENCE, |event| event["event"] == "carried");
+    let rooms = succeeds(other(lan.host(0).chat("ann")), &["rooms"]);
+    assert!(rooms.contains("general") && !rooms.contains("dm"), "{rooms}");
+    ann.stop();
+    bob.restart();
+    assert_eq!(bob.wait_text("sealed").author, ann.author());
+    assert_eq!(carrier.history().len(), 1);
+}

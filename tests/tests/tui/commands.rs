@@ -61,11 +61,11 @@ fn reactions_and_topics_are_seen_on_both_sides() {
 
     enter(&ann, "/topic whales");
     for terminal in [&ann, &bob] {
-        terminal.wait("the topic", |screen| screen.row(0) == " lobby  whales");
+        terminal.wait("the topic", |screen| super::title(screen) == "lobby  whales");
     }
     enter(&bob, "/topic -");
     for terminal in [&ann, &bob] {
-        terminal.wait("no topic", |screen| screen.row(0) == " lobby");
+        terminal.wait("no topic", |screen| super::title(screen) == "lobby");
     }
 }
 
@@ -150,9 +150,11 @@ fn help_lists_keys_and_commands() {
     ann.key(Key::F(1));
     ann.wait("the keys", |screen| screen.contains("─ help ─") && screen.contains("Ctrl-U, Ctrl-Z"));
     ann.key(Key::PageDown);
-    ann.wait("the commands", |screen| screen.contains("/search WORDS") && screen.contains("/quit"));
+    ann.wait_text("/search WORDS");
+    ann.key(Key::PageDown);
+    ann.wait_text("/quit");
     ann.key(Key::Escape);
-    wait_gone(&ann, "/search WORDS");
+    wait_gone(&ann, "/quit");
     // Typed text goes to the input again.
     enter(&ann, "thank you");
     ann.wait_text("│ thank you");

@@ -61,7 +61,7 @@ fn a_late_message_does_not_move_what_is_read_and_can_be_gone_to() {
     scroll_to(&ann, "and then?");
     let before = unmarked(&ann.screen());
     meet(&mut bob, &here);
-    let screen = ann.wait("the word of it", |screen| screen.row(0).ends_with("▲ 1 earlier message arrived"));
+    let screen = ann.wait("the word of it", |screen| super::title(screen).ends_with("▲ 1 earlier message arrived"));
     assert_eq!(unmarked(&screen), before, "{screen}");
 
     ann.key(Key::Alt('e'));

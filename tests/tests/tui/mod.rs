@@ -47,6 +47,11 @@ fn in_a_room(screen: &Screen) -> bool {
     screen.row(0).len() > 1 && (bar(screen).contains("alone") || bar(screen).contains("in sync"))
 }
 
+/// Returns the top line of a public room, without the words that say so.
+pub(crate) fn title(screen: &Screen) -> String {
+    screen.row(0).trim_end_matches("open to the LAN").trim().to_owned()
+}
+
 /// Returns the status bar, if the input takes one row.
 pub(crate) fn bar(screen: &Screen) -> String {
     screen.row(screen.size().1 - 2)

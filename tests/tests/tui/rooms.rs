@@ -2,7 +2,7 @@
 
 use distchat_tests::{Chat, Key, Machine, Modifier, Terminal};
 
-use super::{SIZE, bar, enter, sit, wait_company, wait_gone, wait_room, wait_typed};
+use super::{SIZE, bar, enter, sit, wait_company, wait_gone, wait_room};
 
 /// Ann at a terminal and bob with a pipe, both in two rooms; she looks at the first, he talks in the second.
 fn pair() -> (Terminal, Chat) {
@@ -44,7 +44,7 @@ fn on_a_narrow_screen_the_bar_tells_of_other_rooms() {
     let (ann, bob) = pair();
     ann.resize(50, 20);
     bob.say("hello");
-    ann.wait("the count", |screen| screen.row(18).starts_with(" rust 1 · 1 peer"));
+    ann.wait("the count", |screen| screen.row(18).starts_with(" public · rust 1 · 1 peer"));
 }
 
 #[test]
@@ -78,7 +78,7 @@ fn a_click_goes_to_a_room_and_selects_a_message() {
 }
 
 #[test]
-fn a_click_on_a_name_writes_it() {
+fn click_on_a_member_opens_a_conversation() {
     let machine = Machine::loopback();
     let ann = sit(machine.chat("ann").options(["--memory"]), (120, 24));
     let bob = machine.chat("bob").options(["--memory"]).start();
@@ -86,8 +86,11 @@ fn a_click_on_a_name_writes_it() {
     ann.wait_text("│ hello");
     let (column, row) = ann.wait_text("● bob").find("● bob").expect("it was there");
     ann.click(column + 2, row);
-    ann.type_text("are you there?");
-    wait_typed(&ann, "bob are you there?");
+    enter(&ann, "are you there?");
+    wait_room(&ann, "dm/bob");
+    bob.wait_for("the direct message", distchat_tests::PATIENCE, |event| {
+        event["text"] == "are you there?" && event["room"] == "dm/ann"
+    });
 }
 
 #[test]

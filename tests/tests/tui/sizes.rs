@@ -13,7 +13,7 @@ const TEXT: &str = "a sentence that is longer than a narrow window, so that it n
 fn resized(ann: &Terminal, columns: u16, rows: u16) -> Screen {
     ann.resize(columns, rows);
     ann.wait(&format!("a screen of {columns} by {rows}"), |screen| {
-        screen.row(0).trim() == "lobby" && bar(screen).contains("1 peer · in sync") && typed(screen) == "half a"
+        super::title(screen) == "lobby" && bar(screen).contains("1 peer · in sync") && typed(screen) == "half a"
     })
 }
 
@@ -77,7 +77,7 @@ fn no_window_is_too_small() {
         ann.resize(columns, rows);
     }
     ann.type_text("y");
-    ann.wait("the window as before", |screen| screen.row(0).trim() == "lobby" && typed(screen) == "xy");
+    ann.wait("the window as before", |screen| super::title(screen) == "lobby" && typed(screen) == "xy");
 }
 
 #[test]

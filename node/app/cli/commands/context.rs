@@ -10,6 +10,7 @@ use crate::client::report::Report;
 use crate::client::rpc::{Client, Room};
 use crate::client::session;
 use crate::process::exit::Failure;
+use crate::process::input::{Input, LONGEST, Stdin};
 use crate::process::output::Closed;
 
 /// The node, options and output of a command.
@@ -53,6 +54,17 @@ impl Context {
     /// Writes a notice to stderr.
     pub(super) async fn notice(&mut self, text: String) -> Result<(), Failure> {
         self.mention(&Report::Notice(text)).await
+    }
+
+    /// Asks a question, and fails with the text `otherwise` unless the answer is yes.
+    pub(super) async fn confirm(&mut self, question: &str, otherwise: &str) -> Result<(), Failure> {
+        self.notice(format!("{question} [y/N]")).await?;
+        let mut stdin =
+            Stdin::start(LONGEST).map_err(|error| Failure::unexpected(format!("stdin cannot be read: {error}")))?;
+        match stdin.next().await {
+            Some(Input::Line(answer)) if matches!(&*answer.trim().to_lowercase(), "y" | "yes") => Ok(()),
+            _ => Err(Failure::usage(format!("{otherwise}: answer y, or give --yes"))),
+        }
     }
 
     /// Shows the warnings about the profile. If another program runs the node, that one has shown them.

@@ -26,13 +26,17 @@ pub(super) async fn run(context: &mut Context) -> Result<(), Failure> {
         return Err(Failure::unexpected(failure));
     }
     while let Some(told) = events.next().await {
-        if let Told::Update(Update::Event(event)) = told
-            && matches!(
-                event,
-                Event::Room { .. } | Event::ClockOff { .. } | Event::Forked { .. } | Event::Warning { .. }
-            )
-        {
-            context.say(&Report::Event(event)).await?;
+        let Told::Update(update) = told else { continue };
+        let is_news = matches!(
+            update,
+            Update::Request(_)
+                | Update::Invited(_)
+                | Update::Event(
+                    Event::Room { .. } | Event::ClockOff { .. } | Event::Forked { .. } | Event::Warning { .. }
+                )
+        );
+        if is_news && let Some(report) = Report::of(update) {
+            context.say(&report).await?;
         }
     }
     Ok(())

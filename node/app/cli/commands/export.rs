@@ -20,8 +20,8 @@ use crate::process::exit::Failure;
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Export {
     /// The room to export
-    #[arg(value_name = "ROOM", value_parser = RoomName::parse)]
-    target: RoomName,
+    #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
+    pub(super) target: RoomName,
 
     /// Write to this file instead of stdout; an existing file is replaced once everything is written
     #[arg(short, long, value_name = "FILE")]
@@ -51,12 +51,21 @@ impl Write for To {
 }
 
 impl To {
-    fn open(path: Option<&Path>) -> std::io::Result<Self> {
+    fn open(path: Option<&Path>, is_private: bool) -> std::io::Result<Self> {
         let Some(path) = path else { return Ok(Self::Stdout(BufWriter::new(std::io::stdout()))) };
         let mut part = path.as_os_str().to_owned();
         part.push(".part");
         let part = PathBuf::from(part);
-        Ok(Self::File { file: BufWriter::new(File::create(&part)?), path: path.to_owned(), part })
+        let mut options = File::options();
+        options.write(true).create(true).truncate(true);
+        if is_private {
+            #[cfg(unix)]
+            std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+            // A file that exists would keep its permissions. If it cannot be removed, creating the new one fails.
+            let _ = std::fs::remove_file(&part);
+            options.create_new(true);
+        }
+        Ok(Self::File { file: BufWriter::new(options.open(&part)?), path: path.to_owned(), part })
     }
 
     /// Moves the file into place once it is on disk. When this returns, its name is on disk as well.
@@ -99,14 +108,18 @@ impl Export {
             return Err(Failure::usage("the output is binary: write it to a file with -o FILE".to_owned()));
         }
         let room = context.open_stored(&self.target).await?;
-        let path = self.output.clone();
+        let (path, is_private) = (self.output.clone(), self.target.is_alias());
+        let full_name = context.client.full_name(&self.target).await?;
+        if is_private {
+            context.notice(format!("an export is not encrypted, and has the secret of {}", self.target)).await?;
+        }
         let failed = |error: std::io::Error| match (&self.output, error.kind()) {
             (None, std::io::ErrorKind::BrokenPipe) => Failure::unread(),
             (None, _) => Failure::unexpected(format!("cannot write to stdout: {error}")),
             (Some(path), _) => Failure::unexpected(format!("{} cannot be written: {error}", path.display())),
         };
-        let to = blocking(move || To::open(path.as_deref())).await.map_err(failed)?;
-        let messages = self.write(&room, to).await?.map_err(failed)?;
+        let to = blocking(move || To::open(path.as_deref(), is_private)).await.map_err(failed)?;
+        let messages = self.write(&room, full_name, to).await?.map_err(failed)?;
         // In JSON this report would go to stdout, where the bundle is.
         let file = self.output.as_ref().map(|path| path.display().to_string());
         if file.is_some() || !context.args.json {
@@ -116,10 +129,10 @@ impl Export {
     }
 
     /// Writes all pages, and returns the number of messages.
-    async fn write(&self, room: &Room, to: To) -> Result<std::io::Result<u64>, Failure> {
+    async fn write(&self, room: &Room, full_name: RoomName, to: To) -> Result<std::io::Result<u64>, Failure> {
         let of = room.fingerprint().await?.messages;
         let progress = Progress::new(self.target.as_str(), of);
-        let (mut writer, mut before) = (Writer::new(to, self.target.clone()), None);
+        let (mut writer, mut before) = (Writer::new(to, full_name), None);
         loop {
             let page = room.export(before).await?;
             let written = blocking(move || {

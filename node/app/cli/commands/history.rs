@@ -18,8 +18,8 @@ const PAGE: usize = 256;
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct History {
     /// The room to read
-    #[arg(value_name = "ROOM", value_parser = RoomName::parse)]
-    target: RoomName,
+    #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
+    pub(super) target: RoomName,
 
     /// Print only the newest N messages [default: 50]
     #[arg(short = 'n', value_name = "N", conflicts_with = "since")]
@@ -89,8 +89,10 @@ pub(super) async fn since_then(
 
 /// Prints messages.
 pub(super) async fn show(context: &mut Context, room: &Room, messages: Vec<Message>) -> Result<(), Failure> {
+    let edited = room.edited(&messages).await?;
     for message in messages {
-        context.say(&Report::Message { room: room.name().clone(), message: message.into() }).await?;
+        let edited = edited.contains(&message.key);
+        context.say(&Report::Message { room: room.name().clone(), message: message.into(), edited }).await?;
     }
     Ok(())
 }

@@ -1,13 +1,13 @@
 //! `distchat import`: imports rooms from files.
 
 use std::cell::Cell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{BufReader, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use distchat_node::bundle::{Part, Reader, Tally};
+use distchat_node::bundle::{Part, Reader, Tally, author_of};
 use distchat_node::{Imported, RoomName};
 use tokio::sync::mpsc;
 
@@ -94,13 +94,17 @@ async fn take_in(context: &mut Context, path: &Path) -> Result<(Tally, Rooms), F
                 let room = match opened.get(&name) {
                     Some(room) => room.clone(),
                     None => {
-                        let room = context.client.open_room(&name).await?;
-                        opened.insert(name.clone(), room.clone());
+                        // The other author of a conversation may be known only from its messages.
+                        let authors: BTreeSet<_> =
+                            messages.iter().filter(|_| name.is_secret()).filter_map(|bytes| author_of(bytes)).collect();
+                        let alias = context.client.resolve(&name, Vec::from_iter(authors)).await?;
+                        let room = context.client.open_room(&alias).await?;
+                        opened.insert(name, room.clone());
                         room
                     }
                 };
                 done += messages.len() as u64;
-                *rooms.entry(name).or_default() += room.import(messages).await?;
+                *rooms.entry(room.name().clone()).or_default() += room.import(messages).await?;
                 progress.set(done, done);
             }
             Next::End(tally) => end = Some(tally),

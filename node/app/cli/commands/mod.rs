@@ -14,7 +14,9 @@ mod history;
 mod id;
 mod import;
 mod peers;
+mod private;
 mod progress;
+mod revise;
 mod rooms;
 mod search;
 mod send;
@@ -22,6 +24,7 @@ mod tail;
 mod verify;
 
 use clap::Subcommand;
+use distchat_node::RoomName;
 
 pub(crate) use self::context::Context;
 use crate::{client::rpc::Face, process::exit::Failure};
@@ -33,11 +36,14 @@ pub(crate) enum Verb {
     Tail(tail::Tail),
     History(history::History),
     Search(search::Search),
+    Edit(revise::Edit),
+    Delete(revise::Delete),
+    #[command(flatten)]
+    Private(private::Verb),
     Export(export::Export),
     Import(import::Import),
     Forget(forget::Forget),
-    /// Check every byte of the stored histories
-    Verify,
+    Verify(verify::Verify),
     Rooms(rooms::Rooms),
     Peers(peers::Peers),
     Addresses(addresses::Addresses),
@@ -58,6 +64,25 @@ impl Verb {
         match self {
             Self::Completions(completions) => Some(completions.text()),
             Self::Man(man) => Some(man.text()),
+            _ => None,
+        }
+    }
+
+    /// Returns the room that the command is about, if it names one.
+    pub(super) fn target_mut(&mut self) -> Option<&mut RoomName> {
+        match self {
+            // `send` looks up a person itself, to warn of namesakes.
+            Self::Send(send) if send.target.is_conversation() => None,
+            Self::Send(send::Send { target, .. })
+            | Self::Tail(tail::Tail { target, .. })
+            | Self::History(history::History { target, .. })
+            | Self::Export(export::Export { target, .. })
+            | Self::Forget(forget::Forget { target, .. })
+            | Self::Edit(revise::Edit { line: revise::Line { target, .. }, .. })
+            | Self::Delete(revise::Delete { line: revise::Line { target, .. } })
+            | Self::Private(private::Verb::Invite { target, .. } | private::Verb::Remove { target, .. }) => {
+                Some(target)
+            }
             _ => None,
         }
     }
@@ -86,7 +111,10 @@ impl Verb {
             Self::Export(export) => export.run(context).await,
             Self::Import(import) => import.run(context).await,
             Self::Forget(forget) => forget.run(context).await,
-            Self::Verify => verify::run(context).await,
+            Self::Verify(verify) => verify.run(context).await,
+            Self::Edit(edit) => edit.run(context).await,
+            Self::Delete(delete) => delete.run(context).await,
+            Self::Private(verb) => verb.run(context).await,
             Self::Rooms(rooms) => rooms.run(context).await,
             Self::Peers(peers) => peers.run(context).await,
             Self::Addresses(addresses) => addresses.run(context).await,

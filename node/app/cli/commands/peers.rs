@@ -7,8 +7,8 @@ use clap::Args;
 use distchat_node::{RoomId, RoomName};
 
 use super::Context;
-use super::rooms::SEEN;
 use crate::client::execute;
+use crate::client::nearby::SEEN;
 use crate::client::report::Report;
 use crate::process::exit::Failure;
 use crate::tui;

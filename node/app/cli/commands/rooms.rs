@@ -7,11 +7,9 @@ use distchat_node::{RoomInfo, RoomName};
 
 use super::Context;
 use crate::client::counts;
+use crate::client::nearby::SEEN;
 use crate::client::report::{Report, Row};
 use crate::process::exit::Failure;
-
-/// How many rooms of others are listed at most.
-pub(super) const SEEN: usize = 200;
 
 /// List the rooms of this profile, and those that others on the network are in.
 ///

@@ -6,12 +6,13 @@ use clap::Args;
 use distchat_node::{Key, MAX_BODY, Message, Post, RoomName};
 
 use super::Context;
-use super::rooms::SEEN;
 use crate::cli::args;
+use crate::client::nearby::SEEN;
 use crate::client::outbox::{Finished, Outbox};
+use crate::client::private::{self, report::Private};
 use crate::client::report::Report;
 use crate::client::rpc::Room;
-use crate::client::{execute, nearby};
+use crate::client::{execute, nearby, session};
 use crate::process::exit::Failure;
 use crate::process::input::{ENDLESS, Input, LONGEST, Stdin};
 
@@ -24,9 +25,9 @@ const LOOK_BACK: usize = 200;
 /// room have confirmed that they have it on disk.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Send {
-    /// The room to send to
-    #[arg(value_name = "ROOM", value_parser = RoomName::parse)]
-    target: RoomName,
+    /// The room to send to: a name, p/LABEL for a private room, or dm/WHO for a person
+    #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
+    pub(super) target: RoomName,
 
     /// The message, after `--` if it begins with a dash; without it, all of stdin is one message
     #[arg(value_name = "TEXT")]
@@ -47,6 +48,16 @@ pub(crate) struct Send {
 
 impl Send {
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+        if !self.target.is_conversation() {
+            return self.send(context).await;
+        }
+        let mut doubts = Vec::new();
+        let target = private::addressee(&context.client, self.target.as_str(), &mut doubts).await?.room;
+        super::private::tell(context, doubts).await?;
+        Self { target, ..self.clone() }.send(context).await
+    }
+
+    async fn send(&self, context: &mut Context) -> Result<(), Failure> {
         let nick = context.args.session(&context.client).nick;
         let is_new = !context.is_stored(&self.target).await?;
         let room = execute::enter(&context.client, &self.target, nick.as_deref()).await?;
@@ -64,7 +75,9 @@ impl Send {
             self.wait(context, &room, last).await?;
         } else {
             context.linger().await;
-            if is_new {
+            if self.target.is_conversation() {
+                self.report_delivery(context, &room, last).await?;
+            } else if is_new && !self.target.is_alias() {
                 self.warn_if_alone(context, &room).await?;
             }
         }
@@ -87,6 +100,22 @@ impl Send {
             }
         }
         Ok(())
+    }
+
+    /// Says where a direct message is, if the node ends now and the other author does not have it.
+    async fn report_delivery(&self, context: &mut Context, room: &Room, last: Option<Key>) -> Result<(), Failure> {
+        if context.client.attached_to().is_some() || last.is_none() || room.delivered().await? {
+            return Ok(());
+        }
+        let (room, keys) = (self.target.clone(), context.client.carried(&self.target).await?);
+        let is_carried = last.is_some_and(|last| keys.contains(&last));
+        context
+            .mention(&Report::Private(if is_carried {
+                Private::Carried { room, keys }
+            } else {
+                Private::Undelivered(room)
+            }))
+            .await
     }
 
     /// Says that a new room is empty: its name may be a typo.
@@ -135,7 +164,13 @@ impl Send {
                         }
                     }
                 },
-                Some(Finished::Post { result, .. }) = outbox.next() => match result {
+                Some(Finished::Post { number, result, .. }) = outbox.next() => match result {
+                    // The limit of a conversation is lower.
+                    Err(problem) if problem.code == "too-long" => {
+                        *skipped += 1;
+                        let message = format!("line {number} was not sent: {problem}");
+                        context.mention(&Report::Error { code: problem.code, message }).await?;
+                    }
                     Ok(said) => last = self.report(context, said).await?,
                     Err(problem) => {
                         outbox.discard_waiting();
@@ -150,7 +185,8 @@ impl Send {
 
     async fn wait(&self, context: &mut Context, room: &Room, last: Option<Key>) -> Result<(), Failure> {
         let Some(last) = last else { return Ok(()) };
-        match tokio::time::timeout(self.timeout, room.on_disks(last, self.wait)).await {
+        let confirmed = session::handing_over(&context.client, self.timeout, room.on_disks(last, self.wait));
+        match tokio::time::timeout(self.timeout, confirmed).await {
             Ok(Ok(receipt)) => {
                 let room = self.target.clone();
                 context.mention(&Report::OnDisks { room, message: last.id, receipt }).await

@@ -28,8 +28,8 @@ const BEFORE_ALL: Key = Key { time: Timestamp(0), id: MessageId([0; 32]) };
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Tail {
     /// The room to read
-    #[arg(value_name = "ROOM", value_parser = RoomName::parse)]
-    target: RoomName,
+    #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
+    pub(super) target: RoomName,
 
     /// Start with the newest N messages
     #[arg(short = 'n', value_name = "N", default_value_t = 10, conflicts_with = "since")]
@@ -167,7 +167,7 @@ async fn follow(
                 if let Some(between) = between.as_mut().filter(|between| between.len() < BETWEEN) {
                     between.push(message);
                 } else if printed.told(&message) {
-                    context.say(&Report::Message { room: name, message }).await?;
+                    context.say(&Report::Message { room: name, message, edited: false }).await?;
                 }
             }
             // Read what was missed after the last printed message. Missed messages that were written before it are only
@@ -177,12 +177,17 @@ async fn follow(
                 since_then(context, room, printed.last, None, |message| printed.read(message)).await?;
                 for message in between.take().into_iter().flatten() {
                     if printed.told(&message) {
-                        context.say(&Report::Message { room: room.name().clone(), message }).await?;
+                        context.say(&Report::Message { room: room.name().clone(), message, edited: false }).await?;
                     }
                 }
             }
             Told::Update(Update::Event(event)) if context.args.all_events && is_change_in(&event, room.name()) => {
                 context.say(&Report::Event(event)).await?;
+            }
+            Told::Update(Update::Revised { room: name, revision })
+                if name == *room.name() && (context.args.all_events || context.printer.is_text()) =>
+            {
+                context.say(&Report::Revised { room: name, revision }).await?;
             }
             Told::Gone => between = Some(Vec::new()),
             Told::Update(_) => {}

@@ -1,12 +1,35 @@
-//! `distchat verify`: checks every byte of the histories.
+//! `distchat verify`: checks every byte of the histories, or a person's key.
+
+use clap::Args;
+use distchat_node::Trust;
 
 use super::Context;
 use super::progress::Progress;
+use crate::client::private::Action;
 use crate::client::report::Report;
 use crate::client::rpc::Step;
 use crate::process::exit::Failure;
 
-pub(super) async fn run(context: &mut Context) -> Result<(), Failure> {
+/// Check every byte of the stored histories; with WHO, show a code to compare with that person
+#[derive(Args, Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Verify {
+    /// A name or a key
+    who: Option<String>,
+
+    /// Remember whether both of you saw the same code
+    #[arg(value_parser = ["yes", "no"])]
+    same: Option<String>,
+}
+
+impl Verify {
+    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+        let Some(who) = self.who.clone() else { return histories(context).await };
+        let trust = self.same.as_ref().map(|same| if same == "yes" { Trust::Verified } else { Trust::Mismatch });
+        super::private::act(context, None, Action::Verify(who, trust)).await
+    }
+}
+
+async fn histories(context: &mut Context) -> Result<(), Failure> {
     let (mut fine, mut progress) = (true, None);
     while let Some(step) = context.client.verify_step().await? {
         match step {

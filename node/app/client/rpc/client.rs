@@ -6,8 +6,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use distchat_node::{
-    AuthorId, Config, Counters, Found, LineCount, Multiaddr, Node, PeerInfo, Query, Remembered, RoomInfo, RoomName,
-    StartError, StoredRoom,
+    AuthorId, Builder, Config, Counters, Found, LineCount, Multiaddr, Node, PeerInfo, Query, Remembered, RoomInfo,
+    RoomName, StartError, StoredRoom,
 };
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
@@ -103,17 +103,17 @@ enum Got {
 }
 
 /// Attaches to the profile's node if it is running, otherwise starts it.
-async fn attach_or_start(config: &Config) -> Result<Got, OpenError> {
+async fn attach_or_start(config: &Builder) -> Result<Got, OpenError> {
     let until = Instant::now() + BETWEEN;
     loop {
         // A socket that another user has prepared could lead to another node of this user, who would then speak there
         // under the wrong name. So a directory that is not safe is left to the start, which corrects or refuses it.
-        if let Some(directory) = config.private_directory().await?
+        if let Some(directory) = config.config().private_directory().await?
             && let Some((remote, attached)) = remote::attach(directory).await?
         {
             return Ok(Got::There(remote, Box::new(attached)));
         }
-        match Node::start(config.clone()).await {
+        match config.clone().start().await {
             Ok(node) => return Ok(Got::Here(node)),
             // Another process has just begun to start the node, or has not quite stopped it.
             Err(error) if error.exit_code() == IN_USE && Instant::now() < until => tokio::time::sleep(PAUSE).await,
@@ -131,7 +131,8 @@ pub(crate) async fn running_peers(config: &Config) -> Option<Vec<PeerInfo>> {
 
 impl Client {
     /// Uses the profile's node if it is running, otherwise starts it and lets other programs use it.
-    pub(crate) async fn open(config: Config, face: Face) -> Result<Self, OpenError> {
+    pub(crate) async fn open(config: impl Into<Builder>, face: Face) -> Result<Self, OpenError> {
+        let config = config.into();
         Ok(match attach_or_start(&config).await? {
             Got::Here(node) => Self::host(node, face),
             Got::There(remote, attached) => Self::guest(remote, attached, config, face),
@@ -139,8 +140,8 @@ impl Client {
     }
 
     /// Starts the node in this process and lets other programs use it. Never uses another process's node.
-    pub(crate) async fn start(config: Config, face: Face) -> Result<Self, OpenError> {
-        Ok(Self::host(Node::start(config).await?, face))
+    pub(crate) async fn start(config: impl Into<Builder>, face: Face) -> Result<Self, OpenError> {
+        Ok(Self::host(config.into().start().await?, face))
     }
 
     fn host(node: Node, face: Face) -> Self {
@@ -162,7 +163,7 @@ impl Client {
         }))
     }
 
-    fn guest(remote: Remote, attached: Box<Attached>, config: Config, face: Face) -> Self {
+    fn guest(remote: Remote, attached: Box<Attached>, config: Builder, face: Face) -> Self {
         let hello = Arc::clone(&remote.hello);
         let client = Self(Arc::new(Inner {
             author: hello.author,
@@ -262,7 +263,7 @@ impl Client {
     }
 
     pub(crate) async fn search(&self, words: &str, limit: usize) -> Result<Found, Problem> {
-        answered!(self.ask(Request::Search { words: words.to_owned(), limit }).await?, Found)
+        answered!(self.ask(Request::Search { words: words.to_owned(), limit, private: true }).await?, Found)
     }
 
     pub(crate) async fn find(&self, query: &Query, limit: usize) -> Result<Found, Problem> {
@@ -288,17 +289,17 @@ impl Client {
 
     /// Returns the rooms in the history by name, open or not, with their numbers of messages.
     pub(crate) async fn stored_rooms(&self) -> Result<Vec<StoredRoom>, Problem> {
-        answered!(self.ask(Request::StoredRooms).await?, StoredRooms)
+        answered!(self.ask(Request::StoredRooms { private: true }).await?, StoredRooms)
     }
 
     /// Returns at most `at_most` of the rooms that connected peers are in.
     pub(crate) async fn seen_rooms(&self, at_most: usize) -> Result<Vec<Seen>, Problem> {
-        answered!(self.ask(Request::SeenRooms { at_most }).await?, SeenRooms)
+        answered!(self.ask(Request::SeenRooms { at_most, private: true }).await?, SeenRooms)
     }
 
     /// Returns the next step in verifying the whole history, or `None` at its end.
     pub(crate) async fn verify_step(&self) -> Result<Option<Step>, Problem> {
-        answered!(self.ask(Request::VerifyStep).await?, Verified)
+        answered!(self.ask(Request::VerifyStep { private: true }).await?, Verified)
     }
 
     pub(crate) async fn connect(&self, address: Multiaddr) -> Result<(), Problem> {
@@ -405,7 +406,7 @@ fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
 
 /// Maintains the node behind the client. When another process's node ends, the next one takes its place, perhaps in
 /// this process.
-async fn keep(inner: Arc<Inner>, attached: Box<Attached>, config: Config, face: Face) {
+async fn keep(inner: Arc<Inner>, attached: Box<Attached>, config: Builder, face: Face) {
     let client = Client(inner);
     let mut attached = Some(attached);
     let mut passing_on = FuturesUnordered::new();

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-use distchat_node::{Event, Node, Update, Updates};
+use distchat_node::{Event, Node, RoomName, Update, Updates};
 use futures::{FutureExt, SinkExt, StreamExt};
 use tokio::time::{Instant, MissedTickBehavior};
 use tokio_util::codec::{Framed, LinesCodec, LinesCodecError};
@@ -185,7 +185,9 @@ impl Connection<'_> {
         for update in events {
             if self.wants_updates {
                 self.say(&Told::Update { update });
-            } else if let Some(event) = update.into_event() {
+            } else if let Some(event) =
+                update.into_event().filter(|event| !event.room().is_some_and(RoomName::is_alias))
+            {
                 self.say(&Told::Event { event });
             }
         }

@@ -6,7 +6,7 @@ use distchat_node::{ExportPage, Message, Node, Room, RoomError, RoomName, SeenRo
 use tokio::sync::Mutex;
 
 use super::problem::Problem;
-use super::verified::Step;
+use super::verified::{Judged, Step};
 use super::visits::{Visitor, Visits};
 use super::wire::{Answer, EXPORT_PAGE, MAX_FOUND, PAGE, Request, Seen, Which};
 
@@ -49,8 +49,13 @@ pub(super) async fn perform(seat: &Seat, request: Request) -> Result<Answer, Pro
         // The connection does this itself.
         Request::Watch { .. } => Answer::Done,
         Request::Open { room, visit } => {
-            seat.visits.open(&room, visit.then_some(seat.visitor));
-            let opened = node.open_room(&room).await;
+            // The node opens private rooms by itself, and a visitor must not close these.
+            let is_kept = room.is_alias() && node.room(&room).is_some() && !seat.visits.knows(&room);
+            seat.visits.open(&room, (visit && !is_kept).then_some(seat.visitor));
+            let opened = match room.is_alias() && !visit {
+                true => Box::pin(node.join(&room)).await.map_err(Problem::from),
+                false => node.open_room(&room).await.map_err(Problem::from),
+            };
             if opened.is_err() && node.room(&room).is_none() {
                 seat.visits.forget(&room);
             }
@@ -61,6 +66,8 @@ pub(super) async fn perform(seat: &Seat, request: Request) -> Result<Answer, Pro
             node.leave_room(&room).await.map(|()| Answer::Done)?
         }
         Request::Post { room, post } => kept(&room)?.post(&post).await?.line.map_or(Answer::Done, Answer::Message),
+        Request::Private(request) => Box::pin(super::private::perform(node, request)).await?,
+        Request::Revisions { room, of } => Answer::Revisions(opened(&room)?.revisions(&of).await?),
         Request::Messages { room, which, count } => Answer::Messages(page(&opened(&room)?, which, count).await?),
         Request::Reactions { room, to } => Answer::Reactions(opened(&room)?.reactions(&to).await?),
         Request::Topic { room } => Answer::Topic(opened(&room)?.topic().await?),
@@ -71,10 +78,12 @@ pub(super) async fn perform(seat: &Seat, request: Request) -> Result<Answer, Pro
         Request::OnDisks { room, key, others } => Answer::Receipt(opened(&room)?.on_disks(key, others).await?),
         Request::Crash { room } => opened(&room)?.crash().await.map(|()| Answer::Done)?,
         Request::Restart { room } => opened(&room)?.restart().await.map(|()| Answer::Done)?,
-        Request::Search { words, limit } => {
+        Request::Search { words, limit, private } => {
             #[cfg(test)]
             assert_ne!(words, CRASHES);
-            Answer::Found(node.search(&words, limit.min(MAX_FOUND)).await?)
+            let mut found = node.search(&words, limit.min(MAX_FOUND)).await?;
+            found.hits.retain(|hit| private || !hit.room.is_alias());
+            Answer::Found(found)
         }
         Request::Find { query, limit } => Answer::Found(node.find(&query, limit.min(MAX_FOUND)).await?),
         Request::LineCounts { room } => Answer::LineCounts(node.line_counts(room.as_ref()).await?),
@@ -84,9 +93,16 @@ pub(super) async fn perform(seat: &Seat, request: Request) -> Result<Answer, Pro
             node.forget_room(&room).await?.then_some(Answer::Done).ok_or(unknown)?
         }
         Request::Counters => Answer::Counters(node.counters()),
-        Request::StoredRooms => Answer::StoredRooms(node.stored_rooms().await?),
-        Request::SeenRooms { at_most } => {
-            let seen = |SeenRoom { topic, name, peers }| Seen { topic: topic.short(), name, peers: peers.len() };
+        Request::StoredRooms { private } => {
+            let rooms = node.stored_rooms().await?.into_iter();
+            Answer::StoredRooms(rooms.filter(|room| private || !room.name.is_alias()).collect())
+        }
+        Request::SeenRooms { at_most, private } => {
+            let seen = |SeenRoom { topic, name, peers }| Seen {
+                topic: topic.short(),
+                name: name.filter(|name| private || !name.is_alias()),
+                peers: peers.len(),
+            };
             Answer::SeenRooms(node.seen_rooms(at_most).await?.into_iter().map(seen).collect())
         }
         Request::Export { room, before } => {
@@ -94,13 +110,19 @@ pub(super) async fn perform(seat: &Seat, request: Request) -> Result<Answer, Pro
             Answer::Exported { messages, next }
         }
         Request::Import { room, messages } => Answer::Imported(kept(&room)?.import(messages).await?),
-        Request::VerifyStep => {
+        Request::VerifyStep { private } => {
             let mut verification = seat.verification.lock().await;
             let mut running = match verification.take() {
                 Some(running) => running,
                 None => node.verify().await?,
             };
-            let step = running.step().await?.map(Step::from);
+            let mut step = running.step().await?.map(Step::from);
+            while let Some(Step::Progress { room, .. } | Step::Room(Judged { room, .. })) = &step
+                && !private
+                && room.is_alias()
+            {
+                step = running.step().await?.map(Step::from);
+            }
             // After the last step the verification is dropped, and the next request starts a new one.
             *verification = step.is_some().then_some(running);
             Answer::Verified(step)

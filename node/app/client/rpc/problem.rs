@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::fmt;
 
-use distchat_node::{ConnectError, RoomError, SearchError, VerifyError};
+use distchat_node::{ConnectError, PrivateError, RoomError, SearchError, VerifyError};
 use serde::{Deserialize, Serialize};
 
 /// Why a request failed.
@@ -18,6 +18,14 @@ pub(crate) struct Problem {
 impl Problem {
     pub(crate) fn new(code: &'static str, message: impl Into<String>) -> Self {
         Self { code: code.into(), message: message.into() }
+    }
+
+    /// Explains the answer of a node that does not know a request.
+    pub(super) fn or_too_old(self) -> Self {
+        if self.code != "question" {
+            return self;
+        }
+        Self::new("node-too-old", "the running node is of an older release, which cannot do this: restart it")
     }
 }
 
@@ -38,4 +46,4 @@ macro_rules! problem_from {
         }
     )+};
 }
-problem_from!(RoomError, SearchError, ConnectError, VerifyError);
+problem_from!(PrivateError, RoomError, SearchError, ConnectError, VerifyError);

@@ -1,5 +1,7 @@
 //! A room of the client's node, with the methods of [`distchat_node::Room`].
 
+use std::collections::BTreeSet;
+
 use distchat_node::{
     ExportPage, FingerprintInfo, Imported, Key, Member, Message, Post, Reaction, Receipt, RoomName, RoomTopic,
 };
@@ -45,7 +47,7 @@ impl Room {
 
     /// Returns the post as a line of the transcript, if it is one.
     pub(crate) async fn post(&self, post: Post) -> Result<Option<Message>, Problem> {
-        match self.client.ask(Request::Post { room: self.room(), post }).await? {
+        match self.client.ask(Request::Post { room: self.room(), post }).await.map_err(Problem::or_too_old)? {
             Answer::Done => Ok(None),
             answer => answered!(answer, Message).map(Some),
         }
@@ -99,6 +101,20 @@ impl Room {
 
     pub(crate) async fn reactions(&self, to: &[Key]) -> Result<Vec<Reaction>, Problem> {
         answered!(self.client.ask(Request::Reactions { room: self.room(), to: to.to_vec() }).await?, Reactions)
+    }
+
+    /// Returns which of these lines were edited. A node of release 0.4 knows of none.
+    pub(crate) async fn edited(&self, lines: &[Message]) -> Result<BTreeSet<Key>, Problem> {
+        let mut edited = BTreeSet::new();
+        for page in lines.chunks(PAGE) {
+            let of = page.iter().map(|line| line.key).collect();
+            let revisions = match self.client.ask(Request::Revisions { room: self.room(), of }).await {
+                Err(problem) if problem.code == "question" => break,
+                answer => answered!(answer?, Revisions)?,
+            };
+            edited.extend(revisions.iter().filter(|revision| !revision.text.is_empty()).map(|revision| revision.to));
+        }
+        Ok(edited)
     }
 
     pub(crate) async fn topic(&self) -> Result<Option<RoomTopic>, Problem> {

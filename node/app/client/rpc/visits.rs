@@ -47,6 +47,11 @@ impl Visits {
         }
     }
 
+    /// Whether a program has opened the room.
+    pub(super) fn knows(&self, room: &RoomName) -> bool {
+        self.rooms().contains_key(room)
+    }
+
     /// Notes that somebody does more in a room than read, so that it stays open.
     pub(super) fn keep(&self, room: &RoomName) {
         if let Some(needed) = self.rooms().get_mut(room) {

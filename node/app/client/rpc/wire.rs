@@ -17,13 +17,15 @@
 use std::path::PathBuf;
 
 use distchat_node::{
-    AuthorId, Counters, Event, FingerprintInfo, Found, Imported, Key, LineCount, Member, Message, Multiaddr, PeerInfo,
-    Post, Query, Reaction, Receipt, Remembered, RoomInfo, RoomName, RoomTopic, StoredRoom, Timestamp, Update,
+    AuthorId, Contact, Counters, Event, FingerprintInfo, Found, Imported, Invitation, Key, LineCount, Member, Message,
+    Multiaddr, PeerInfo, Post, Query, Reaction, Receipt, Remembered, Revision, RoomInfo, RoomName, RoomTopic,
+    StoredRoom, Timestamp, Update,
 };
 use serde::{Deserialize, Serialize, Serializer};
 use serde_json::Value;
 
 use super::base64;
+use super::private_wire::PrivateRequest;
 use super::problem::Problem;
 use super::verified::Step;
 
@@ -94,11 +96,46 @@ pub(super) struct AnyHello {
 
 /// A summary of the node's current state.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "EncodedState", into = "EncodedState")]
 pub(super) struct State {
     pub(super) peer_id: String,
     pub(super) rooms: Vec<RoomInfo>,
     pub(super) peers: Vec<PeerInfo>,
     pub(super) listen: Vec<Multiaddr>,
+}
+
+/// Release 0.4 cannot decode an alias. So `rooms` and `peers` leave them out, and `private` has the whole lists.
+#[derive(Serialize, Deserialize)]
+struct EncodedState {
+    peer_id: String,
+    rooms: Vec<RoomInfo>,
+    peers: Vec<PeerInfo>,
+    listen: Vec<Multiaddr>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    private: Option<Lists>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Lists {
+    rooms: Vec<RoomInfo>,
+    peers: Vec<PeerInfo>,
+}
+
+impl From<State> for EncodedState {
+    fn from(State { peer_id, mut rooms, mut peers, listen }: State) -> Self {
+        let mut names = rooms.iter().map(|room| &room.name).chain(peers.iter().flat_map(|peer| &peer.rooms));
+        let private = names.any(RoomName::is_alias).then(|| Lists { rooms: rooms.clone(), peers: peers.clone() });
+        rooms.retain(|room| !room.name.is_alias());
+        peers.iter_mut().for_each(|peer| peer.rooms.retain(|room| !room.is_alias()));
+        Self { peer_id, rooms, peers, listen, private }
+    }
+}
+
+impl From<EncodedState> for State {
+    fn from(EncodedState { peer_id, rooms, peers, listen, private }: EncodedState) -> Self {
+        let Lists { rooms, peers } = private.unwrap_or(Lists { rooms, peers });
+        Self { peer_id, rooms, peers, listen }
+    }
 }
 
 impl State {
@@ -138,10 +175,14 @@ struct Addressed {
     room: RoomName,
 }
 
+#[derive(Deserialize)]
+struct Nothing {}
+
 impl Serialize for Asked {
     fn serialize<S: Serializer>(&self, s: S) -> Result<S::Ok, S::Error> {
         match &self.request {
             Request::Post { room, post } => Numbered { id: self.id, request: InRoom { room, post } }.serialize(s),
+            Request::Private(request) => Numbered { id: self.id, request }.serialize(s),
             request => Numbered { id: self.id, request }.serialize(s),
         }
     }
@@ -151,20 +192,29 @@ impl TryFrom<Value> for Asked {
     type Error = serde_json::Error;
 
     fn try_from(line: Value) -> Result<Self, Self::Error> {
-        match Post::deserialize(&line) {
-            Ok(post) => {
-                let Numbered { id, request: Addressed { room } } = Numbered::deserialize(&line)?;
-                Ok(Self { id, request: Request::Post { room, post } })
-            }
-            Err(error) if error.to_string().starts_with("unknown variant") => {
-                Numbered::deserialize(&line).map(|Numbered { id, request }| Self { id, request })
-            }
-            Err(error) => Err(error),
+        if let Some(post) = if_known(Post::deserialize(&line))? {
+            let Numbered { id, request: Addressed { room } } = Numbered::deserialize(&line)?;
+            return Ok(Self { id, request: Request::Post { room, post } });
         }
+        if let Some(request) = if_known(PrivateRequest::deserialize(&line))? {
+            let Numbered { id, request: Nothing {} } = Numbered::deserialize(&line)?;
+            return Ok(Self { id, request: Request::Private(request) });
+        }
+        Numbered::deserialize(&line).map(|Numbered { id, request }| Self { id, request })
+    }
+}
+
+/// Tells a verb of another enum from a request that is wrong.
+fn if_known<T>(parsed: Result<T, serde_json::Error>) -> Result<Option<T>, serde_json::Error> {
+    match parsed {
+        Err(error) if error.to_string().starts_with("unknown variant") => Ok(None),
+        parsed => parsed.map(Some),
     }
 }
 
 /// A request to the node. Most variants correspond to a method of [`distchat_node::Node`] or [`distchat_node::Room`].
+///
+/// Without `private`, an answer leaves out private rooms and conversations, whose aliases release 0.4 cannot decode.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "do", rename_all = "kebab-case")]
 pub(super) enum Request {
@@ -189,6 +239,12 @@ pub(super) enum Request {
     Post {
         room: RoomName,
         post: Post,
+    },
+    #[serde(skip)]
+    Private(PrivateRequest),
+    Revisions {
+        room: RoomName,
+        of: Vec<Key>,
     },
     /// Gets a page of at most [`PAGE`] messages.
     Messages {
@@ -233,6 +289,8 @@ pub(super) enum Request {
     Search {
         words: String,
         limit: usize,
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        private: bool,
     },
     /// A search with filters. It has a verb of its own, because release 0.4 would ignore them.
     Find {
@@ -257,9 +315,14 @@ pub(super) enum Request {
         address: Multiaddr,
     },
     Counters,
-    StoredRooms,
+    StoredRooms {
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        private: bool,
+    },
     SeenRooms {
         at_most: usize,
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        private: bool,
     },
     /// Gets a page of at most [`EXPORT_PAGE`] bytes, newest messages first.
     Export {
@@ -273,7 +336,10 @@ pub(super) enum Request {
         messages: Vec<Vec<u8>>,
     },
     /// Starts or continues the verification of the whole history. At its end the answer is `Answer::Verified(None)`.
-    VerifyStep,
+    VerifyStep {
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        private: bool,
+    },
 }
 
 /// What a request does to the node.
@@ -305,10 +371,18 @@ impl Request {
             | Self::LineCounts { .. }
             | Self::Addresses
             | Self::Counters
-            | Self::StoredRooms
+            | Self::Revisions { .. }
+            | Self::StoredRooms { .. }
             | Self::SeenRooms { .. }
             | Self::Export { .. }
-            | Self::VerifyStep => Effect::None,
+            | Self::VerifyStep { .. } => Effect::None,
+            Self::Private(
+                PrivateRequest::CreatePrivate { .. }
+                | PrivateRequest::Invite { .. }
+                | PrivateRequest::AcceptInvitation { .. }
+                | PrivateRequest::ReplacePrivate { .. },
+            ) => Effect::Once,
+            Self::Private(_) => Effect::Idempotent,
             Self::Watch { .. } | Self::Open { .. } | Self::Connect { .. } | Self::Import { .. } => Effect::Idempotent,
             Self::Post { .. }
             | Self::Leave { .. }
@@ -356,6 +430,12 @@ pub(super) enum Answer {
     },
     Imported(Imported),
     Verified(Option<Step>),
+    Revisions(Vec<Revision>),
+    Room(RoomName),
+    Contact(Contact),
+    Contacts(Vec<Contact>),
+    Invitations(Vec<Invitation>),
+    Keys(Vec<Key>),
 }
 
 /// A room that connected peers are in.

@@ -93,13 +93,14 @@ fn the_future_is_folded_until_it_comes() {
 fn what_is_asked_for_is_shown_again_and_nothing_else_is() {
     let mut view = view();
     let messages = vec![message(1, "ann", "one"), message(2, "ann", "two")];
-    let history = || Report::History { room: room_name("general"), messages: messages.clone() };
+    let history =
+        || Report::History { room: room_name("general"), messages: messages.clone(), edited: Default::default() };
     arrives(&mut view, "general", message(1, "ann", "one"));
     for _ in 0..2 {
         assert_eq!(shown(&mut view, history()), ["[22:13] <ann> one", "[22:13] <ann> two"]);
     }
     assert!(arrives(&mut view, "general", message(2, "ann", "two")).is_empty(), "shown once");
-    let empty = Report::History { room: room_name("x"), messages: Vec::new() };
+    let empty = Report::History { room: room_name("x"), messages: Vec::new(), edited: Default::default() };
     assert_eq!(shown(&mut view, empty), ["| * x has no messages yet"]);
 }
 

@@ -1,13 +1,15 @@
 //! Handles the results of the chat's effects.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use distchat_node::{Found, Indexing, Key, Member, Message, Post, RoomName, RoomTopic};
+use distchat_node::{Contact, Found, Indexing, Key, Member, Message, Post, RoomName, RoomTopic};
 
 use super::popup::Popup;
 use super::status::thousands;
 use super::{App, Effect};
 use crate::client::execute::Outcome;
+use crate::client::private::report::Private;
 use crate::client::report::{Line, Report};
 use crate::client::rpc::Problem;
 use crate::client::slash;
@@ -32,6 +34,7 @@ pub(crate) enum Done {
         room: RoomName,
         members: Vec<Member>,
     },
+    Contacts(Vec<Contact>),
     /// The rooms that peers are in, while the user is alone in this one.
     Nearby {
         room: RoomName,
@@ -104,6 +107,7 @@ impl App {
                     room.set_members(members, now);
                 }
             }
+            Done::Contacts(contacts) => self.contacts = contacts,
             Done::Nearby { room, rooms } => {
                 if let Some(room) = self.room_named(&room) {
                     room.nearby = rooms;
@@ -121,7 +125,11 @@ impl App {
                 }
             }
             Done::NotSaid { room, post, why } => self.not_said(&room, post, &why),
-            Done::Ran { from, outcome } => self.ran(from, outcome),
+            Done::Ran { from, outcome } => {
+                self.entering &=
+                    !outcome.reports.iter().any(|report| matches!(report, Report::Private(_) | Report::Error { .. }));
+                self.ran(from, outcome);
+            }
             Done::Opened(outcome) => self.ran(None, outcome),
             Done::Back(problems) => {
                 self.node_back();
@@ -157,14 +165,37 @@ impl App {
     }
 
     /// Shows the result of `/history` in a popup, at its end.
-    fn show_history(&mut self, room: &RoomName, messages: &[Message]) {
+    fn show_history(&mut self, room: &RoomName, messages: &[Message], edited: &BTreeSet<Key>) {
         let muted = self.room_named(room).map(|room| room.transcript.muted.clone()).unwrap_or_default();
         let shown =
             messages.iter().filter(|message| !muted.contains(&message.author) && (message.own || !message.future));
-        let lines: Vec<String> = shown.map(|message| self.text.dated(message)).collect();
+        let lines: Vec<String> = shown.map(|message| self.text.dated(message, edited.contains(&message.key))).collect();
         let mut popup = Popup::text(&format!("{}: the newest {}", visible(room.as_str()), lines.len()), lines);
         popup.scroll(isize::MAX);
         self.popup = Some(popup);
+    }
+
+    /// Shows a result that needs a form of its own. Returns false for others.
+    fn show_private(&mut self, private: &Private) -> bool {
+        self.rooms.iter_mut().for_each(|room| room.names_stale = true);
+        let (mut lines, note) = private.text();
+        let note = note.unwrap_or_default();
+        lines.extend([String::new(), visible(&note).into_owned()]);
+        match private {
+            // It can be copied there, and does not stay among the notices.
+            Private::Invitation { .. } => {
+                lines.push("Any key returns.".to_owned());
+                self.effects.push(Effect::Bare(lines));
+            }
+            Private::Joined(_) => self.notice(&note, false),
+            Private::Code { .. } => self.popup = Some(Popup::text("verify", lines)),
+            Private::Remaining { .. } => {
+                lines.push("To go ahead, repeat the command with `yes` behind it.".to_owned());
+                self.popup = Some(Popup::text("remove", lines));
+            }
+            _ => return false,
+        }
+        true
     }
 
     fn ran(&mut self, from: Option<RoomName>, outcome: Outcome) {
@@ -174,10 +205,15 @@ impl App {
                 // This is visible.
                 continue;
             }
-            if let Report::History { room, messages } = report
+            if let Report::History { room, messages, edited } = report
                 && !messages.is_empty()
             {
-                self.show_history(room, messages);
+                self.show_history(room, messages, edited);
+                continue;
+            }
+            if let Report::Private(private) = report
+                && self.show_private(private)
+            {
                 continue;
             }
             let error = matches!(report, Report::Error { .. });
@@ -192,6 +228,14 @@ impl App {
             0 => {}
             1 => self.notice(&data.concat(), false),
             _ => self.popup = Some(Popup::text("", data)),
+        }
+        if let Some((typed, meant)) = outcome.closed.as_ref().zip(outcome.entered.as_ref())
+            && self.current.as_ref() == Some(typed)
+        {
+            // The room was listed under the name that the user typed. The text in the input belongs to it.
+            let draft = self.editor.take();
+            self.switch(meant);
+            self.editor.insert(&draft);
         }
         if let Some(closed) = &outcome.closed {
             self.close(closed);

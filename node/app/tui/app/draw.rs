@@ -1,6 +1,6 @@
 //! Lays out the screen.
 
-use distchat_node::{Key, RoomName};
+use distchat_node::{AuthorId, Key, RoomName};
 use ratatui::Frame;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
@@ -9,7 +9,7 @@ use ratatui::text::{Line, Span};
 
 use super::App;
 use super::status;
-use crate::process::escape::{visible, visible_start};
+use crate::process::escape::visible;
 use crate::tui::transcript::Transcript;
 use crate::tui::transcript::lines::Look;
 use crate::tui::transcript::names::Names;
@@ -35,7 +35,7 @@ const PROMPT: &str = "› ";
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Target {
     Room(RoomName),
-    Member(String),
+    Member(AuthorId),
     Message(Key),
     /// A link in that message.
     Link(Key),
@@ -133,7 +133,7 @@ pub(crate) fn draw(frame: &mut Frame<'_>, app: &mut App) {
     draw_topic(buffer, topic, app, &mut targets);
     draw_rooms(buffer, side, app, &mut targets);
     draw_members(buffer, members, app, &mut targets);
-    draw_bar(buffer, bar, app, &mut targets);
+    draw_bar(buffer, bar, topic.height > 0, app, &mut targets);
 
     let first = shown.cursor.0.saturating_sub(input_rows - 1);
     for (number, (row, y)) in shown.rows.iter().skip(first).zip(input.top()..input.bottom()).enumerate() {
@@ -205,11 +205,15 @@ fn draw_transcript(buffer: &mut Buffer, area: Rect, app: &mut App, targets: &mut
             buffer.set_style(area, Style { fg: None, ..row.line.style });
         }
         targets.push((area, Target::Message(row.key)));
+        let entry = app.room().and_then(|room| room.transcript.entries().get(&row.key));
+        let author = entry.filter(|entry| !entry.message.own).map(|entry| entry.message.author);
         let mut x = area.x;
         for span in &row.line.spans {
             let width = u16::try_from(cells(&span.content)).unwrap_or(0);
             targets
                 .extend((span.style == app.theme.link).then_some((Rect { x, width, ..area }, Target::Link(row.key))));
+            let named = author.filter(|author| span.style == app.theme.nick(*author) && span.style != Style::new());
+            targets.extend(named.map(|author| (Rect { x, width, ..area }, Target::Member(author))));
             x = x.saturating_add(width);
         }
     }
@@ -235,6 +239,13 @@ fn draw_topic(buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(Rec
     let mut line = Line::from(vec![Span::styled(format!(" {name}"), Style::new().add_modifier(Modifier::BOLD))]);
     if let Some(topic) = topic.filter(|topic| !topic.is_empty()) {
         line.push_span(Span::raw(format!("  {topic}")));
+    }
+    let mut area = area;
+    if area.width >= WITH_ROOMS {
+        let (_, audience, style) = status::audience(app, room);
+        let width = u16::try_from(columns(&audience) + 2).unwrap_or(0).min(area.width);
+        area.width -= width;
+        buffer.set_string(area.right() + 1, area.y, audience, style);
     }
     let late = room.transcript.earlier();
     let chip = match late {
@@ -301,7 +312,7 @@ fn draw_members(buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(R
         let line =
             Line::from(vec![Span::styled(dot, style), Span::styled(text, name), Span::styled(fork, app.theme.warning)]);
         buffer.set_line(area.x, y, &line, area.width);
-        targets.push((Rect { y, height: 1, ..area }, Target::Member(visible_start(&member.nick, 32))));
+        targets.push((Rect { y, height: 1, ..area }, Target::Member(member.author)));
     }
     if fitting < members.len() && height > 0 {
         let text = format!("and {} more: /who", members.len() - fitting);
@@ -309,7 +320,7 @@ fn draw_members(buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(R
     }
 }
 
-fn draw_bar(buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(Rect, Target)>) {
+fn draw_bar(buffer: &mut Buffer, area: Rect, has_topic: bool, app: &App, targets: &mut Vec<(Rect, Target)>) {
     if area.height == 0 {
         return;
     }
@@ -326,7 +337,7 @@ fn draw_bar(buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(Rect,
         buffer.set_string(right, area.y, &chip, app.theme.mention);
         targets.push((Rect { x: right, width, ..area }, Target::Newest));
     }
-    let line = status::line(app, narrow);
+    let line = status::line(app, narrow, narrow || !has_topic);
     buffer.set_line(area.x, area.y, &line, right - area.x);
     let hint = right.saturating_sub(HELP.len() as u16);
     if app.greets && usize::from(hint) > line.width() {

@@ -2,14 +2,51 @@
 
 use std::sync::Arc;
 
-use distchat_node::{AuthorId, Event, Message, RoomName, RoomState};
+use distchat_node::{AuthorId, Event, Message, RoomName, RoomState, Update};
 
 use super::{App, Effect};
-use crate::client::report;
+use crate::client::private::report::Private;
+use crate::client::report::{self, Report};
 use crate::process::escape::{visible, visible_start};
+use crate::tui::transcript::names::Names;
 use crate::tui::transcript::notes::Note;
 
 impl App {
+    pub(crate) fn update(&mut self, update: Update) {
+        match Report::of(update) {
+            Some(Report::Event(event)) => self.event(event),
+            Some(Report::Revised { room, revision }) => {
+                if let Some(room) = self.room_named(&room) {
+                    room.transcript.revised(revision.to, &revision.text);
+                    if let Some(held) = room.future.get_mut(&revision.to) {
+                        Arc::make_mut(held).text = revision.text;
+                    }
+                }
+            }
+            Some(Report::Private(private)) => self.private_news(&private),
+            _ => {}
+        }
+    }
+
+    fn private_news(&mut self, private: &Private) {
+        let Some(text) = private.text().1 else { return };
+        match private {
+            // The mark behind the message shows this.
+            Private::Carried { .. } => return,
+            Private::Invited(_) => {
+                self.effects.push(Effect::Notify { title: "invitation".to_owned(), text: visible_start(&text, 200) });
+            }
+            Private::Replaced { room, .. } => {
+                if let Some(room) = self.room_named(room) {
+                    (room.topic, room.selected, room.names_stale) = (None, None, true);
+                    room.names = Names::default();
+                }
+            }
+            _ => {}
+        }
+        self.notice(&text, false);
+    }
+
     /// Handles an event of the library.
     pub(crate) fn event(&mut self, event: Event) {
         match event {
@@ -91,6 +128,8 @@ impl App {
 
     fn room_event(&mut self, name: RoomName, state: RoomState) {
         match state {
+            // It is listed once it has something new.
+            RoomState::Open if name.is_conversation() && self.room_named(&name).is_none() => {}
             RoomState::Open => {
                 let was_paused = self
                     .room_named(&name)
@@ -122,6 +161,9 @@ impl App {
     /// Takes a message that has arrived, or whose time has come.
     pub(super) fn message(&mut self, name: &RoomName, message: Arc<Message>) {
         let looking = self.focused && self.current.as_ref() == Some(name);
+        if name.is_conversation() && self.room_named(name).is_none() {
+            self.open(name.clone());
+        }
         let Some(room) = self.room_named(name) else { return };
         if message.future && !message.own {
             return room.hold(message);
@@ -144,7 +186,7 @@ impl App {
         if room.read.is_none_or(|read| message.key <= read && !counts_late) {
             return;
         }
-        let mentioned = room.transcript.concerns(&message, room.own_nick());
+        let mentioned = room.concerns(&message);
         // Until the history is loaded, `read` tells what was read before the start.
         if looking && room.transcript.is_up_to_date() {
             room.read = Some(message.key);

@@ -35,6 +35,7 @@ const KEYS: &[(&str, &str)] = &[
     ("Ctrl-L", "redraw the screen"),
     ("Ctrl-D", "leave once another node has your messages; Ctrl-C: now"),
     ("○ ✓3/5 ✓", "who else has your message on disk: nobody, 3 of 5, all"),
+    ("→", "others carry your direct message, sealed"),
 ];
 
 impl App {
@@ -326,7 +327,7 @@ impl App {
                         }
                     }
                     Some(Target::Link(key)) => self.show_links(Some(key)),
-                    Some(Target::Member(nick)) => self.editor.insert(&format!("{nick} ")),
+                    Some(Target::Member(author)) => self.talk_to(author),
                     Some(Target::Hit(_)) | None => {}
                 }
             }

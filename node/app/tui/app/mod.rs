@@ -10,7 +10,7 @@ mod rooms;
 mod status;
 mod typed;
 
-use distchat_node::{AuthorId, Key, Post, RoomInfo, RoomName};
+use distchat_node::{AuthorId, Contact, Key, Post, RoomInfo, RoomName};
 
 use self::draw::MouseMap;
 use self::popup::Popup;
@@ -91,6 +91,11 @@ pub(super) struct App {
     /// What is remembered of rooms, including those that are not open.
     pub(super) memory: Memory,
     pub(super) text: TextView,
+    /// Whether a private room is being entered. What is typed meanwhile must not go to the room on the screen.
+    pub(super) entering: bool,
+    pub(super) contacts: Vec<Contact>,
+    /// Whether the user was told what an edit leaves behind.
+    pub(super) knows_of_copies: bool,
     now: u64,
     pub(super) effects: Vec<Effect>,
 }
@@ -120,6 +125,9 @@ impl App {
             mouse_map: MouseMap::default(),
             counting: false,
             memory: Memory::default(),
+            entering: false,
+            contacts: Vec::new(),
+            knows_of_copies: false,
             now,
             effects: Vec::new(),
         }
@@ -151,7 +159,7 @@ impl App {
                 at = self.rooms.iter().position(|room| room.name == info.name).unwrap_or(self.rooms.len());
             }
             // Another program that uses the node may have opened it.
-            if at == self.rooms.len() {
+            if at == self.rooms.len() && !self.is_hidden(&info) {
                 self.open(info.name.clone());
             }
             if let Some(room) = self.rooms.get_mut(at) {

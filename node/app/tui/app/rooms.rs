@@ -1,10 +1,11 @@
 //! The list of rooms, the current one, and what is remembered of each.
 
-use distchat_node::RoomName;
+use distchat_node::{Key, RoomInfo, RoomName};
 
 use super::App;
+use crate::client::slash::has_secret;
 use crate::tui::input::history::History;
-use crate::tui::memory::Memory;
+use crate::tui::memory::{Memory, RoomMemory};
 use crate::tui::room::RoomView;
 
 impl App {
@@ -15,7 +16,8 @@ impl App {
             None => {
                 let memory = self.memory.rooms.get(name.as_str()).cloned().unwrap_or_default();
                 let mut room = RoomView::new(name);
-                room.read = memory.read;
+                // In a new conversation, everything is unread.
+                room.read = memory.read.or(room.name.is_conversation().then_some(Key::MIN));
                 room.draft = memory.draft;
                 room.selected = memory.selected;
                 room.transcript.muted = memory.muted;
@@ -23,6 +25,12 @@ impl App {
                 self.rooms.push(room);
             }
         }
+    }
+
+    /// Whether an open room stays out of the list. The node opens conversations by itself, also if nothing is new in them.
+    pub(super) fn is_hidden(&self, info: &RoomInfo) -> bool {
+        info.name.is_conversation()
+            && self.memory.rooms.get(info.name.as_str()).map_or(0, |room| room.hidden_at) == info.messages
     }
 
     /// Removes a room that is no longer open, and remembers it for the next time.
@@ -33,7 +41,8 @@ impl App {
         if was_current {
             room.draft = self.editor.take();
         }
-        self.memory.rooms.insert(name.as_str().to_owned(), room.memory(None));
+        let hidden_at = room.info.as_ref().filter(|_| name.is_conversation()).map_or(0, |info| info.messages);
+        self.memory.rooms.insert(name.as_str().to_owned(), RoomMemory { hidden_at, ..room.memory(None) });
         if was_current && let Some(room) = self.rooms.last().map(|room| room.name.clone()) {
             self.switch(&room);
         }
@@ -68,6 +77,7 @@ impl App {
             }
             self.memory.rooms.insert(room.name.as_str().to_owned(), memory);
         }
+        self.memory.rooms.values_mut().filter(|room| has_secret(&room.draft)).for_each(|room| room.draft.clear());
         self.memory.current = self.current.as_ref().map(ToString::to_string);
         self.memory.typed = self.history.lines().to_vec();
         &self.memory

@@ -1,9 +1,10 @@
 //! The status bar.
 
-use distchat_node::{RoomState, SyncState};
+use distchat_node::{RoomState, Standing, SyncState, Trust};
 use ratatui::text::{Line, Span};
 
 use super::App;
+use crate::client::private::report::trust;
 use crate::client::{clock, nearby};
 use crate::process::escape::{visible, visible_start};
 use crate::tui::room::RoomView;
@@ -12,7 +13,7 @@ use crate::tui::room::RoomView;
 const FEW: u64 = 50;
 
 /// Returns the status bar. On a narrow screen it also shows unread messages in other rooms.
-pub(super) fn line(app: &App, narrow: bool) -> Line<'static> {
+pub(super) fn line(app: &App, narrow: bool, with_audience: bool) -> Line<'static> {
     let mut spans = vec![Span::raw(" ")];
     let mut say = |text: String, style| {
         if spans.len() > 1 {
@@ -22,6 +23,9 @@ pub(super) fn line(app: &App, narrow: bool) -> Line<'static> {
     };
     let theme = &app.theme;
     let plain = ratatui::style::Style::new();
+    if let Some((word, _, style)) = app.room().filter(|_| with_audience).map(|room| audience(app, room)) {
+        say(word.to_owned(), style);
+    }
     if app.leaving {
         say("leaving once another node has your messages".to_owned(), theme.warning);
     }
@@ -43,6 +47,24 @@ pub(super) fn line(app: &App, narrow: bool) -> Line<'static> {
     Line::from(spans)
 }
 
+/// Says who can read a room: in a word, and in full.
+pub(super) fn audience(app: &App, room: &RoomView) -> (&'static str, String, ratatui::style::Style) {
+    let (theme, plain) = (&app.theme, ratatui::style::Style::new());
+    let contact = app.contacts.iter().find(|contact| contact.room == room.name);
+    match contact {
+        _ if !room.name.is_alias() => ("public", "open to the LAN".to_owned(), plain),
+        _ if !room.name.is_conversation() => ("private", "private".to_owned(), theme.good),
+        None => ("direct", "conversation".to_owned(), theme.good),
+        Some(with) if with.standing == Standing::Request => {
+            ("request", "request: /accept or /block".to_owned(), theme.warning)
+        }
+        Some(with) => {
+            let style = if with.trust == Trust::Mismatch { theme.error } else { theme.good };
+            ("direct", format!("conversation with {}, {}", with.author.short(), trust(with.trust)), style)
+        }
+    }
+}
+
 fn room_state(room: &RoomView, theme: &crate::tui::theme::Theme, say: &mut impl FnMut(String, ratatui::style::Style)) {
     let plain = ratatui::style::Style::new();
     let Some(info) = &room.info else { return say("opening".to_owned(), plain) };
@@ -53,6 +75,10 @@ fn room_state(room: &RoomView, theme: &crate::tui::theme::Theme, say: &mut impl 
         say("paused: no new messages".to_owned(), theme.error);
     }
     match info.sync {
+        SyncState::Alone if room.name.is_conversation() && info.messages == 0 => {
+            say("nothing sent yet".to_owned(), plain)
+        }
+        SyncState::Alone if room.name.is_conversation() => say("out of reach".to_owned(), theme.warning),
         SyncState::Alone => say("alone".to_owned(), theme.warning),
         SyncState::Comparing => say(peers(info.peers), plain),
         SyncState::CatchingUp { held, of } if of.saturating_sub(held) > FEW => {

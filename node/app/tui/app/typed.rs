@@ -1,11 +1,14 @@
 //! Handles the lines that are typed.
 
-use distchat_node::{Key, Post, RoomName};
+use distchat_node::{AuthorId, Key, Post, RoomName};
 
 use super::{App, Effect, status};
 use crate::client::emoji;
+use crate::client::private::Action;
+use crate::client::report::COPIES_STAY;
 use crate::client::slash::{self, Command, Typed};
 use crate::tui::room::RoomView;
+use crate::tui::transcript::Entry;
 
 const NO_ROOM: &str = "no room is open; /join ROOM opens one";
 /// How many messages `/history` shows at most. The transcript has all.
@@ -23,6 +26,9 @@ impl App {
         }
         if self.leaving {
             return self.notice("you are leaving, so this is not sent; Ctrl-C leaves at once", true);
+        }
+        if self.entering {
+            return self.notice("the private room is not open yet, so this was not sent", true);
         }
         let text = self.editor.take();
         self.dismiss_notices();
@@ -46,14 +52,23 @@ impl App {
 
     /// Writes into the current room. If it is not clear which message the post is about, gives the line back.
     fn post(&mut self, mut post: Post) {
+        let is_revision = post.is_revision();
         if let Some(target) = post.target_mut() {
-            match self.subject() {
+            match if is_revision { self.own_subject() } else { self.subject() } {
                 Ok(subject) => *target = subject,
                 Err(why) => {
                     self.editor.insert(&slash::line(&post));
                     return self.notice(why, true);
                 }
             }
+        }
+        if let Post::Edit { to, text } = &post
+            && text.is_empty()
+        {
+            return self.begin_edit(*to);
+        }
+        if is_revision && !(std::mem::replace(&mut self.knows_of_copies, true) && matches!(post, Post::Edit { .. })) {
+            self.notice(COPIES_STAY, false);
         }
         let Some(room) = self.room_mut() else {
             return self.notice(NO_ROOM, true);
@@ -66,6 +81,41 @@ impl App {
             self.go(|room| room.transcript.follow());
         }
         self.effects.push(Effect::Post { room: name, post });
+    }
+
+    /// Puts a line's text into the input, to be changed there.
+    fn begin_edit(&mut self, to: Key) {
+        let Some(room) = self.room_mut() else { return };
+        room.selected = Some(to);
+        let text = room.transcript.entries().get(&to).map(|entry| entry.message.text.clone()).unwrap_or_default();
+        self.editor.insert(&slash::line(&Post::Edit { to, text }));
+    }
+
+    /// Returns the message that an edit or a retraction refers to: the selected one, or else the user's newest.
+    fn own_subject(&self) -> Result<Key, &'static str> {
+        let room = self.room().ok_or(NO_ROOM)?;
+        let entries = room.transcript.entries();
+        let can_change = |entry: &&Entry| entry.message.own && !entry.message.text.is_empty();
+        let (entry, otherwise) = match room.selected {
+            Some(selected) => (
+                entries.get(&selected).filter(can_change),
+                "you can change only your own messages, unless they are deleted",
+            ),
+            None if room.transcript.is_up_to_date() => {
+                (entries.values().rfind(can_change), "you have no recent message here")
+            }
+            None => (None, "no message is selected: select one with Ctrl-Up"),
+        };
+        entry.map(|entry| entry.message.key).ok_or(otherwise)
+    }
+
+    /// Goes to the conversation with an author.
+    pub(super) fn talk_to(&mut self, author: AuthorId) {
+        if let Ok(name) = RoomName::parse_local(&format!("dm/{author}"))
+            && author != self.own
+        {
+            self.command(Command::Join(name));
+        }
     }
 
     /// Joins the first of the rooms that are suggested to a user who is alone.
@@ -90,6 +140,14 @@ impl App {
                     self.want_room(&name, false);
                 }
                 self.effects.push(Effect::Command(Command::Leave(named)));
+            }
+            Command::Private(Action::Message { to, text }) => {
+                self.command(Command::Join(to));
+                self.post(Post::text(text));
+            }
+            Command::Private(action) => {
+                self.entering = matches!(action, Action::Create(_) | Action::Accept(_));
+                self.effects.push(Effect::Command(Command::Private(action)));
             }
             Command::Help => self.help(),
             Command::History(newest) => self.effects.push(Effect::Command(Command::History(newest.min(HISTORY)))),

@@ -92,7 +92,7 @@ mod tests {
         check("", &[]);
         check("hello ", &[]);
         check("/jo", &["/join "]);
-        check("/re", &["/reply ", "/react ", "/restart "]);
+        check("/re", &["/reply ", "/react ", "/remove ", "/restart "]);
         check("/join ", &["/join general ", "/join rust "]);
         check("/join r", &["/join rust "]);
         check("/mute an", &["/mute Ana ", "/mute andrea "]);

@@ -1,5 +1,7 @@
 //! The lines that were typed before.
 
+use crate::client::slash::has_secret;
+
 /// How many lines are remembered.
 pub(crate) const MOST: usize = 500;
 
@@ -25,7 +27,7 @@ impl History {
     /// Adds a line that was typed.
     pub(crate) fn add(&mut self, line: &str) {
         self.at = None;
-        if line.is_empty() || self.lines.last().is_some_and(|last| last == line) {
+        if line.is_empty() || has_secret(line) || self.lines.last().is_some_and(|last| last == line) {
             return;
         }
         if self.lines.len() >= MOST {

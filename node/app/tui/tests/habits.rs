@@ -78,7 +78,7 @@ fn history_lists_the_newest_and_mute_lists_names() {
     enter(&mut scene, "/history 2");
     assert_eq!(scene.effects, [Effect::Command(Command::History(2))]);
     let messages = vec![message(0, 2, "shown"), message(1, 3, "hidden")];
-    let reports = vec![Report::History { room: room_name("general"), messages }];
+    let reports = vec![Report::History { room: room_name("general"), messages, edited: Default::default() }];
     scene.app.done(Done::Ran { from: None, outcome: Outcome { reports, ..Outcome::default() } });
     scene.settle();
     scene.shows("<ana> shown");

@@ -525,7 +525,7 @@ fn whoever_has_no_name_is_told_how_others_see_them() {
 fn a_list_is_wrapped_and_can_be_read_to_its_end() {
     const SHIFT: &str = "To select text with the mouse, hold Shift.";
     const LEAVE: &str = "leave once another node has your messages; Ctrl-C: now";
-    let mut scene = Scene::new(40, 90);
+    let mut scene = Scene::new(40, 130);
     scene.press(KeyCode::F(1));
     assert!([SHIFT, LEAVE].iter().all(|text| scene.prose().contains(text)), "{}", scene.screen());
     scene.resize(40, 12);

@@ -14,6 +14,7 @@ use super::page::{Block, Layout};
 use super::receipts::Disks;
 use super::{Entry, Transcript, lateness};
 use crate::client::clock::{self, Clock};
+use crate::client::report::{DELETED, EDITED};
 use crate::process::escape::{visible, visible_start};
 use crate::tui::theme::Theme;
 use crate::tui::wrap::{Piece, cells, columns, fit, span_columns, wrap};
@@ -53,7 +54,7 @@ impl Layout for Look<'_> {
         let first = if rows.len() > lead { indent.clone() } else { head };
         let marked = message.own && self.width >= ALIGNED;
         let width = if marked { self.width - Disks::COLUMNS } else { self.width };
-        let (mut text, cut) = wrap(first, indent.clone(), &self.text(message, most), width, most);
+        let (mut text, cut) = wrap(first, indent.clone(), &self.text(entry, most), width, most);
         if let (Some(mark), Some(last)) = (entry.disks.mark().filter(|_| marked), text.last_mut()) {
             let missing = self.width.saturating_sub(span_columns(&last.spans) + columns(&mark));
             last.push_span(Span::styled(format!("{}{mark}", " ".repeat(missing)), self.theme.dim));
@@ -171,7 +172,7 @@ impl Look<'_> {
         ]
     }
 
-    fn text(&self, message: &Message, most: usize) -> Vec<Piece> {
+    fn text(&self, Entry { message, edited, .. }: &Entry, most: usize) -> Vec<Piece> {
         // More than this cannot be visible: a column holds at most a few code points.
         let most = most.saturating_mul(self.width).saturating_mul(8);
         let end = message.text.char_indices().nth(most).map_or(message.text.len(), |(end, _)| end);
@@ -183,6 +184,9 @@ impl Look<'_> {
             pieces.push((" ".to_owned(), Style::new()));
         }
         self.highlighted(lines.join("\n").trim_end_matches('\n'), message.own, &mut pieces);
+        if message.text.is_empty() || *edited {
+            pieces.push(((if *edited { EDITED } else { DELETED }).to_owned(), self.theme.dim));
+        }
         if let Some(delay) = lateness(message) {
             let about = clock::about(u64::try_from(delay.as_millis()).unwrap_or(u64::MAX));
             pieces.push((format!(" ({about} late)"), self.theme.warning));
@@ -215,7 +219,7 @@ impl Look<'_> {
     fn quote(&self, transcript: &Transcript, head: &[Span<'static>], to: Key) -> Line<'static> {
         let text = match transcript.entries().get(&to) {
             Some(Entry { message, .. }) => {
-                let start = message.text.lines().next().unwrap_or_default();
+                let start = message.text.lines().next().unwrap_or(DELETED);
                 format!("↪ {}: {}", self.names.called(message), visible_start(start, 200))
             }
             None => "↪ an earlier message".to_owned(),

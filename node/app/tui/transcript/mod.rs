@@ -51,6 +51,7 @@ pub(super) struct Entry {
     pub(super) reactions: Vec<Reaction>,
     /// On how many other disks the message is. Only known for the user's own messages.
     pub(super) disks: Disks,
+    pub(super) edited: bool,
 }
 
 /// The reader's position.
@@ -91,6 +92,7 @@ pub(super) struct Loaded {
     /// In the transcript's order.
     pub(super) messages: Vec<Message>,
     pub(super) reactions: Vec<Reaction>,
+    pub(super) edited: BTreeSet<Key>,
     /// Whether the room has nothing before these messages, and nothing after them.
     pub(super) from_start: bool,
     pub(super) to_end: bool,
@@ -307,7 +309,7 @@ impl Transcript {
     }
 
     fn take(&mut self, load: Load, loaded: Loaded) {
-        let Loaded { messages, reactions, from_start, to_end } = loaded;
+        let Loaded { messages, reactions, edited, from_start, to_end } = loaded;
         let first = messages.first().map(|message| message.key);
         let last = messages.last().map(|message| message.key);
         let mut known = BTreeMap::new();
@@ -329,6 +331,9 @@ impl Transcript {
         for message in messages {
             let key = message.key;
             self.insert(Arc::new(message));
+            if let Some(entry) = self.entries.get_mut(&key) {
+                entry.edited = edited.contains(&key);
+            }
             if let Some(Entry { disks, .. }) = known.remove(&key) {
                 self.confirmed(key, disks);
             }
@@ -389,9 +394,21 @@ impl Transcript {
     fn insert(&mut self, message: Arc<Message>) {
         if !self.muted.contains(&message.author) {
             let key = message.key;
-            let (reactions, disks) =
-                self.entries.remove(&key).map(|entry| (entry.reactions, entry.disks)).unwrap_or_default();
-            self.entries.insert(key, Entry { message, reactions, disks });
+            let known = self.entries.remove(&key).map(|entry| (entry.reactions, entry.disks, entry.edited));
+            let (reactions, disks, edited) = known.unwrap_or_default();
+            self.entries.insert(key, Entry { message, reactions, disks, edited });
+        }
+    }
+
+    /// Takes the new text of a line.
+    pub(super) fn revised(&mut self, to: Key, text: &str) {
+        // A load may have read the old text, and a held line has no place for its mark.
+        self.stale |= self.loading.is_some();
+        self.held_more |= self.held.remove(&to).is_some();
+        self.meanwhile.retain(|message| message.key != to);
+        if let Some(entry) = self.entries.get_mut(&to) {
+            text.clone_into(&mut Arc::make_mut(&mut entry.message).text);
+            entry.edited = !text.is_empty();
         }
     }
 

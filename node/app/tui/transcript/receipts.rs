@@ -6,6 +6,8 @@ pub(crate) enum Disks {
     /// Not known.
     #[default]
     Unknown,
+    /// A direct message that only third parties have, in an envelope.
+    Carried,
     /// On this many disks, out of this many.
     On(usize, usize),
 }
@@ -17,7 +19,7 @@ impl Disks {
     /// Whether further receipts may come.
     pub(crate) fn is_open(self) -> bool {
         match self {
-            Self::Unknown => true,
+            Self::Unknown | Self::Carried => true,
             Self::On(on, of) => on == 0 || on < of,
         }
     }
@@ -26,6 +28,7 @@ impl Disks {
     pub(crate) fn mark(self) -> Option<String> {
         match self {
             Self::Unknown => None,
+            Self::Carried => Some("→".to_owned()),
             Self::On(0, _) => Some("○".to_owned()),
             Self::On(on, of) if on == of => Some("✓".to_owned()),
             Self::On(on, of) => Some(format!("✓{}/{}", on.min(99), of.min(99))),

@@ -2,6 +2,8 @@
 
 #[path = "../../../../node/app/client/rpc/base64.rs"]
 mod base64;
+#[path = "../../../../node/app/client/rpc/private_wire.rs"]
+mod private_wire;
 #[path = "../../../../node/app/client/rpc/problem.rs"]
 mod problem;
 #[path = "../../../../node/app/client/rpc/verified.rs"]

@@ -170,7 +170,7 @@ async fn a_question_that_the_node_crashes_over_is_answered_so_and_the_others_go_
     let said = room.broadcast("is anybody there?").await.unwrap();
     let (mut guest, attending) = connect(&node);
     let waits = Request::OnDisks { room: name("quiet"), key: said.key, others: 1 };
-    let crashes = Request::Search { words: CRASHES.to_owned(), limit: 1 };
+    let crashes = Request::Search { words: CRASHES.to_owned(), limit: 1, private: true };
     let say = Request::Post { room: name("quiet"), post: distchat_node::Post::text("hello?".to_owned()) };
     ask(&mut guest, [waits, crashes, say, Request::Counters, Request::Leave { room: name("quiet") }]).await;
     let mut lines = BufReader::new(guest).lines();

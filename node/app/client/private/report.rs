@@ -1,0 +1,207 @@
+//! What users are told about private rooms and conversations, as text and as JSON.
+
+use distchat_node::{AuthorId, Contact, Invitation, Key, Member, Person, RoomName, Standing, Trust};
+use serde_json::{Value, json};
+
+use crate::client::fold::name;
+use crate::process::escape::visible;
+
+/// How many invited members a notice names.
+const NAMED: usize = 30;
+
+#[derive(Clone, Debug)]
+pub(crate) enum Private {
+    Joined(RoomName),
+    /// The only report with a secret.
+    Invitation {
+        room: RoomName,
+        full_name: RoomName,
+    },
+    InvitationSent {
+        room: RoomName,
+        to: Contact,
+    },
+    Invited(Box<Invitation>),
+    Request(Contact),
+    /// A contact has changed.
+    Contact(Contact),
+    /// The user may mean somebody else than this contact.
+    Doubt(Contact),
+    Code {
+        contact: Contact,
+        code: String,
+    },
+    Contacts {
+        contacts: Vec<Contact>,
+        invitations: Vec<Invitation>,
+    },
+    /// These members would move on to a successor.
+    Remaining {
+        room: RoomName,
+        members: Vec<Member>,
+    },
+    /// These members were invited to the successor.
+    Moved {
+        room: RoomName,
+        members: Vec<Member>,
+    },
+    Replaced {
+        room: RoomName,
+        old: RoomName,
+    },
+    Carried {
+        room: RoomName,
+        keys: Vec<Key>,
+    },
+    /// A direct message is on this node only.
+    Undelivered(RoomName),
+}
+
+impl Private {
+    /// Returns the lines of data, escaped, and a notice, which is not.
+    pub(crate) fn text(&self) -> (Vec<String>, Option<String>) {
+        let (data, notice) = match self {
+            Self::Joined(room) => {
+                (vec![room.to_string()], format!("you are in the private room {room}; `invite` lets others in"))
+            }
+            Self::Invitation { room, full_name } => (
+                vec![full_name.as_str().to_owned()],
+                format!("whoever has this can read all of {room}, for good; they join with `accept`"),
+            ),
+            Self::InvitationSent { room, to } => (vec![], format!("{} is invited to {room}", who(to))),
+            Self::Invited(invitation) => {
+                (vec![], format!("{}; `accept {}` joins", invited(invitation), word(&invitation.via)))
+            }
+            Self::Request(contact) => {
+                let (word, doubt) = (word(&contact.room), namesakes(contact));
+                let choices = format!("answer there, `accept {word}` or `block {word}`");
+                (vec![], format!("{} writes to you for the first time{doubt}: {choices}", who(contact)))
+            }
+            Self::Contact(contact) => return (vec![visible(&row(contact)).into_owned()], None),
+            Self::Doubt(contact) => {
+                (vec![], format!("this goes to {}, {}{}", who(contact), trust(contact.trust), namesakes(contact)))
+            }
+            Self::Code { contact, code } => {
+                let groups: Vec<&str> = code.split(' ').collect();
+                let mut lines = vec![row(contact)];
+                lines.extend(groups.chunks(4).map(|groups| groups.join(" ")));
+                let word = word(&contact.room);
+                (
+                    lines,
+                    format!(
+                        "compare this in person with their screen; then `verify {word} yes`, or `verify {word} no`"
+                    ),
+                )
+            }
+            Self::Contacts { contacts, invitations } if contacts.is_empty() && invitations.is_empty() => {
+                (vec![], "there are no conversations yet".to_owned())
+            }
+            Self::Contacts { contacts, invitations } => {
+                let lines = contacts.iter().map(row).chain(invitations.iter().map(invited));
+                return (lines.map(|line| visible(&line).into_owned()).collect(), None);
+            }
+            Self::Remaining { room, members } => {
+                let mut lines = vec![format!("who moves on from {room} with you: {}", members.len())];
+                lines.extend(members.iter().map(|member| format!("{}  {}", member.author.short(), name(&member.nick))));
+                (lines, "check that the removed person has no second key in this list".to_owned())
+            }
+            Self::Moved { room, members } => {
+                let names = list(members.iter().map(|member| named(member.author, Some(&member.nick))));
+                (vec![], format!("invited to the new {room}: {names}; they use the old room until they accept"))
+            }
+            Self::Replaced { room, old } => (vec![], format!("{room} is a new room now; the old one is {old}")),
+            Self::Carried { room, .. } => {
+                (vec![], format!("{room} is out of reach: others carry your message, sealed"))
+            }
+            Self::Undelivered(room) => {
+                (vec![], format!("{room} is out of reach: the message waits here, and is sent while this profile runs"))
+            }
+        };
+        (data.iter().map(|line| visible(line).into_owned()).collect(), Some(notice))
+    }
+
+    pub(crate) fn json(&self) -> Value {
+        let members = |members: &[Member]| -> Value {
+            members.iter().map(|member| json!({"author": member.author, "nick": member.nick})).collect()
+        };
+        let invitation = |Invitation { via, from, label, replaces, invited, .. }: &Invitation| json!({"via": via, "from": from, "label": label, "replaces": replaces, "invited": invited});
+        let (event, mut object) = match self {
+            Self::Joined(room) => ("joined", json!({"room": room})),
+            Self::Invitation { room, full_name } => ("invitation", json!({"room": room, "invitation": full_name})),
+            Self::InvitationSent { room, to } => ("invitation_sent", json!({"room": room, "to": to.author})),
+            Self::Invited(invited) => ("invited", invitation(invited)),
+            Self::Request(contact) => ("request", json!(contact)),
+            Self::Contact(contact) => ("contact", json!(contact)),
+            Self::Doubt(contact) => ("doubt", json!(contact)),
+            Self::Code { contact, code } => ("code", json!({"contact": contact, "code": code})),
+            Self::Contacts { contacts, invitations } => {
+                let invitations: Value = invitations.iter().map(invitation).collect();
+                ("contacts", json!({"contacts": contacts, "invitations": invitations}))
+            }
+            Self::Remaining { room, members: all } => ("remaining", json!({"room": room, "members": members(all)})),
+            Self::Moved { room, members: all } => ("moved", json!({"room": room, "members": members(all)})),
+            Self::Replaced { room, old } => ("replaced", json!({"room": room, "old": old})),
+            Self::Carried { room, keys } => {
+                ("carried", json!({"room": room, "ids": keys.iter().map(|key| key.id).collect::<Vec<_>>()}))
+            }
+            Self::Undelivered(room) => ("undelivered", json!({"room": room})),
+        };
+        object.as_object_mut().map(|object| object.insert("event".to_owned(), event.into()));
+        object
+    }
+}
+
+/// What users type for the other author of a conversation.
+fn word(conversation: &RoomName) -> &str {
+    conversation.as_str().trim_start_matches("dm/")
+}
+
+fn who(contact: &Contact) -> String {
+    let key = contact.author.short();
+    if contact.room.as_str().ends_with(&key) { contact.room.to_string() } else { format!("{} ({key})", contact.room) }
+}
+
+fn named(author: AuthorId, nick: Option<&String>) -> String {
+    let key = author.short();
+    nick.filter(|nick| **nick != key).map_or(key.clone(), |nick| format!("{} ({key})", name(nick)))
+}
+
+fn list(names: impl ExactSizeIterator<Item = String>) -> String {
+    let more = names.len().saturating_sub(NAMED);
+    let names: Vec<String> = names.take(NAMED).chain((more > 0).then(|| format!("{more} more"))).collect();
+    if names.is_empty() { "nobody".to_owned() } else { names.join(", ") }
+}
+
+pub(crate) fn trust(trust: Trust) -> &'static str {
+    match trust {
+        Trust::Verified => "verified",
+        Trust::Mismatch => "FAILED verification",
+        _ => "not verified",
+    }
+}
+
+fn row(contact: &Contact) -> String {
+    let standing = match contact.standing {
+        Standing::Request => "request",
+        Standing::Blocked => "blocked",
+        _ => "accepted",
+    };
+    format!("{}: {standing}, {}", who(contact), trust(contact.trust))
+}
+
+fn namesakes(contact: &Contact) -> String {
+    if contact.namesakes.is_empty() {
+        return String::new();
+    }
+    format!("; another key goes by the same name: {}", list(contact.namesakes.iter().map(AuthorId::short)))
+}
+
+fn invited(invitation: &Invitation) -> String {
+    let person = |person: &Person| named(person.author, person.nick.as_ref());
+    let from = person(&invitation.from);
+    let with = list(invitation.invited.iter().map(person));
+    match &invitation.replaces {
+        Some(old) => format!("{from} moves {old} to a new room, and invites only {with}"),
+        None => format!("{from} invites you to the private room {}", invitation.label),
+    }
+}

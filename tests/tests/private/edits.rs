@@ -1,0 +1,116 @@
+//! Edits and retractions.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::{SystemTime, UNIX_EPOCH},
+};
+
+use distchat_crdt::{
+    Keypair, Message, RoomId, RoomName, Signer, Zip215,
+    clock::{Clocks, Now},
+    kind,
+};
+use distchat_node::{Event, Key, Node, Post, Query, Update};
+use distchat_tests::Machine;
+
+use super::{greet, run, texts, wait_event};
+use crate::{common::pair, random::Random};
+
+/// Writes lines of three authors, and edits and retractions of any of them by any author. Returns the messages, and the
+/// text that each line must end with. The last edits are dated in the future.
+fn story(room: &RoomName, random: &mut Random) -> (Vec<Message>, BTreeMap<Key, String>) {
+    let keys = [1, 2, 3].map(|seed| Keypair::from_seed([seed; 32]));
+    let mut rooms = keys
+        .each_ref()
+        .map(|key| distchat_crdt::Room::new(RoomId::of(room), key.author(), Arc::new(Zip215::new([0; 32]))));
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis() as u64;
+    let (mut messages, mut view) = (Vec::<Message>::new(), BTreeMap::<Key, String>::new());
+    for step in 0..40 {
+        let (who, text, is_future) = (random.below(3), format!("word{step}x"), step >= 34);
+        let kind =
+            if step < 8 { kind::TEXT } else { [kind::EDIT, kind::EDIT, kind::EDIT, kind::RETRACTION][random.below(4)] };
+        // Some are about another edit, which is no line.
+        let target = (kind != kind::TEXT).then(|| messages[random.below(messages.len().min(10))].clone());
+        let to = target.iter().flat_map(|target| target.key().to_bytes());
+        let body = to.chain(text.bytes().filter(|_| kind != kind::RETRACTION)).collect();
+        let wall_ms = if is_future { now + 3_600_000 + step } else { now - 1000 + step };
+        let clock = Clocks::default().read(Now { wall_ms, ..Now::default() });
+        let message = rooms[who].say(&keys[who], &clock, vec![(kind, body)]).0.messages.remove(0);
+        match target.map(|target| (target.author() == message.author(), view.get_mut(&target.key()))) {
+            None => drop(view.insert(message.key(), text)),
+            Some((true, Some(line))) if kind == kind::RETRACTION => line.clear(),
+            Some((true, Some(line))) if !line.is_empty() && !is_future => *line = text,
+            Some(_) => {}
+        }
+        messages.push(message);
+    }
+    (messages, view)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn every_order_of_arrival_gives_one_view_and_only_authors_change_it() {
+    let mut random = Random::new();
+    let node = Node::builder().memory(true).offline(true).start().await.unwrap();
+    for round in 0..30 {
+        let name: RoomName = format!("room{round}").parse().unwrap();
+        let (mut messages, expected) = story(&name, &mut random);
+        let (room, mut updates) = (node.open_room(&name).await.unwrap(), node.updates());
+        random.shuffle(&mut messages);
+        while !messages.is_empty() {
+            let batch = messages.split_off(messages.len().saturating_sub(1 + random.below(4)));
+            room.import(batch.iter().map(|message| message.bytes().to_vec()).collect()).await.unwrap();
+        }
+        let read = room.messages(100).await.unwrap().into_iter().map(|line| (line.key, line.text));
+        assert_eq!(read.collect::<BTreeMap<_, _>>(), expected, "the history");
+
+        room.post(&Post::Topic { text: "the end".into() }).await.unwrap();
+        let mut followed = BTreeMap::new();
+        loop {
+            match updates.next().await.unwrap() {
+                Update::Event(Event::Message { message, .. }) => {
+                    drop(followed.insert(message.key, message.text.clone()))
+                }
+                Update::Revised { revision, .. } => drop(followed.insert(revision.to, revision.text)),
+                Update::Event(Event::Topic { room, .. }) if room == name => break,
+                _ => {}
+            }
+        }
+        assert_eq!(followed, expected, "the updates");
+
+        let mut query = Query::new("word");
+        query.rooms.push(name);
+        let found = loop {
+            let found = node.find(&query, 100).await.unwrap();
+            if found.indexing.is_none() {
+                break found.hits.into_iter().map(|hit| (hit.message.key, hit.message.text)).collect::<Vec<_>>();
+            }
+        };
+        let current: BTreeSet<_> = expected.into_iter().filter(|(_, text)| !text.is_empty()).collect();
+        assert_eq!((found.len(), found.into_iter().collect::<BTreeSet<_>>()), (current.len(), current), "the search");
+    }
+    node.shutdown().await;
+}
+
+#[test]
+fn commands_edit_and_delete_only_own_messages() {
+    let (ann, bob) = pair(&Machine::loopback(), &["general"]);
+    let first = ann.say_and_wait("meet at tne");
+    bob.wait_text("meet at tne");
+    ann.say_and_wait("my password");
+    greet(&[&bob]);
+    ann.send("/delete");
+    assert_eq!(wait_event(&bob, "deleted")["id"], bob.wait_text("my password").id);
+    run(ann.launch(), &["edit", "general", "meet at ten"]);
+    assert_eq!(wait_event(&bob, "edited")["id"], first.id);
+
+    let foreign = bob.launch().clone().without_rooms().options(["delete", "general", "--id", &first.id]).run(b"");
+    assert_eq!(foreign.code, Some(8), "{foreign:?}");
+    let printed = bob.launch().clone().without_rooms().plain().options(["history", "general"]).run(b"").stdout;
+    assert!(printed[0].ends_with("meet at ten (edited)") && printed[1].ends_with("> (deleted)"), "{printed:?}");
+    for (word, code) in [("ten", 0), ("tne", 8), ("password", 8)] {
+        assert_eq!(bob.launch().clone().without_rooms().options(["search", word]).run(b"").code, Some(code), "{word}");
+    }
+    run(ann.launch(), &["delete", "general", "--id", &first.id[..8]]);
+    assert_eq!(texts(ann.launch(), "general")[..2], ["", ""]);
+}

@@ -1,0 +1,71 @@
+//! Private rooms, direct messages and edits, with the real program.
+
+mod direct;
+mod edits;
+mod requests;
+mod rooms;
+mod screen;
+mod storage;
+
+use std::sync::Arc;
+
+use distchat_tests::{Chat, Finished, Launch, PATIENCE, is, is_message};
+use serde_json::Value;
+
+/// Runs a command that must succeed, and returns the objects that it prints.
+#[track_caller]
+fn run(launch: &Launch, command: &[&str]) -> Vec<Value> {
+    objects(&launch.clone().without_rooms().options(command).run(b""))
+}
+
+#[track_caller]
+fn objects(finished: &Finished) -> Vec<Value> {
+    assert_eq!(finished.code, Some(0), "{finished:?}");
+    finished.stdout.iter().map(|line| serde_json::from_str(line).unwrap()).collect()
+}
+
+/// Returns the texts of a room's history.
+#[track_caller]
+fn texts(launch: &Launch, room: &str) -> Vec<String> {
+    let messages = run(launch, &["history", room, "-n", "10000"]);
+    messages.iter().map(|message| message["text"].as_str().unwrap().to_owned()).collect()
+}
+
+fn author(launch: &Launch) -> String {
+    run(launch, &["id"])[0]["author"].as_str().unwrap().to_owned()
+}
+
+fn wait_event(chat: &Chat, kind: &str) -> Arc<Value> {
+    chat.wait_for(kind, PATIENCE, |event| is(event, kind))
+}
+
+/// Waits for a message, and returns its room.
+fn room_of(chat: &Chat, text: &str) -> String {
+    chat.wait_for(text, PATIENCE, |event| is_message(event, text))["room"].as_str().unwrap().to_owned()
+}
+
+/// Lets each chat say hello in its current room, and waits until all have heard all, under their names.
+fn greet(chats: &[&Chat]) {
+    let hello = |chat: &Chat| format!("hello from {}", chat.author());
+    chats.iter().for_each(|chat| chat.say(&hello(chat)));
+    for chat in chats {
+        chats.iter().for_each(|other| drop(chat.wait_text(&hello(other))));
+        crate::common::ask_until(chat, "/fingerprint", "fingerprint", |answer| answer["missing"] == 0);
+    }
+}
+
+/// Makes `p/team` on the first chat, and lets the others join it by its invitation. Returns that.
+fn team(chats: &[&Chat]) -> String {
+    assert_eq!(chats[0].ask("/private team", "joined")["room"], "p/team");
+    let printed = run(chats[0].launch(), &["invite", "p/team"]);
+    let invitation = printed[0]["invitation"].as_str().unwrap().to_owned();
+    for chat in &chats[1..] {
+        assert_eq!(chat.ask(&format!("/accept {invitation}"), "joined")["room"], "p/team");
+    }
+    invitation
+}
+
+/// Returns the part of an invitation that must never be shown.
+fn secret(invitation: &str) -> &str {
+    invitation.rsplit_once('~').unwrap().1
+}

@@ -1,0 +1,96 @@
+//! Private rooms, conversations and edits in the full-screen chat.
+
+use distchat_tests::{Key, Machine};
+
+use super::{room_of, run, secret, wait_event};
+use crate::tui::{SIZE, bar, enter, sit, stop, wait_gone, wait_room, wait_typed};
+
+#[test]
+fn screen_says_who_can_read_and_never_shows_the_secret() {
+    let machine = Machine::loopback();
+    let bob = machine.chat("bob").room("general").start();
+    bob.ask("/private team", "joined");
+    bob.say_and_wait("the plan");
+    let invitation = run(bob.launch(), &["invite", "p/team"])[0]["invitation"].as_str().unwrap().to_owned();
+    let mut ann = sit(machine.chat("ann").room("general"), SIZE);
+    assert!(ann.screen().row(0).ends_with("open to the LAN"));
+    bob.send(&format!("/invite {}", super::author(&machine.chat("ann"))));
+    ann.wait_text("invites you to the private room team");
+    enter(&ann, "/accept");
+    ann.wait_text("the plan");
+    assert!(wait_room(&ann, "p/team").row(0).ends_with("private"));
+    ann.resize(40, 15);
+    ann.wait("the narrow bar", |screen| screen.size().0 == 40 && bar(screen).starts_with(" private · "));
+    assert!(!String::from_utf8_lossy(&ann.raw()).contains(&secret(&invitation)[..8]));
+
+    ann.resize(80, 24);
+    enter(&ann, "/invite");
+    ann.wait_text(&invitation);
+    ann.type_text(" ");
+    wait_gone(&ann, &invitation);
+    enter(&ann, &format!("/accept {invitation}"));
+    wait_typed(&ann, "");
+    ann.type_text(&format!("/join {invitation}"));
+    wait_typed(&ann, &format!("/join {invitation}"));
+    stop(&mut ann);
+    let memory = std::fs::read(machine.chat("ann").profile_dir().join("chat.cbor")).unwrap();
+    assert!(!String::from_utf8_lossy(&memory).contains(secret(&invitation)));
+}
+
+#[test]
+fn direct_message_rings_and_a_click_on_a_name_answers() {
+    let machine = Machine::loopback();
+    let ann = sit(machine.chat("ann").room("general").options(["--notify", "bell"]), SIZE);
+    let bob = machine.chat("bob").room("general").start();
+    enter(&ann, "morning");
+    bob.wait_text("morning");
+    bob.say("hello all");
+    ann.wait_text("hello all");
+    bob.send("/msg ann just for you");
+    let screen = ann.wait_text("dm/bob 1@1");
+    assert!(ann.raw().contains(&7), "the bell");
+    let (column, row) = screen.find("bob·").unwrap();
+    ann.click(column, row);
+    ann.wait_text("just for you");
+    ann.wait_text("request: /accept or /block");
+    enter(&ann, "thanks");
+    assert_eq!(room_of(&bob, "thanks"), "dm/ann");
+    enter(&ann, "/verify bob yes");
+    ann.wait("the result", |screen| screen.row(0).ends_with(", verified"));
+
+    enter(&ann, "/leave");
+    wait_room(&ann, "general");
+    enter(&ann, "/msg nobody for nobody");
+    ann.wait_text("nobody is known as nobody");
+    bob.send("/msg ann again");
+    ann.wait_text("dm/bob 1@1");
+    assert!(bob.history().iter().all(|message| !message.text.contains("for nobody")));
+}
+
+#[test]
+fn edited_and_deleted_text_leaves_screen_and_quotes() {
+    let machine = Machine::loopback();
+    let ann = sit(machine.chat("ann").room("general"), SIZE);
+    let bob = machine.chat("bob").room("general").start();
+    enter(&ann, "at tne");
+    bob.wait_text("at tne");
+    bob.send("/reply when?");
+    ann.wait_text("↪ ann: at tne");
+    enter(&ann, "/edit");
+    wait_typed(&ann, "/edit at tne");
+    ann.key(Key::Backspace);
+    ann.key(Key::Backspace);
+    enter(&ann, "en");
+    ann.wait("the edit", |screen| screen.contains("at ten (edited)") && screen.contains("↪ ann: at ten"));
+    assert_eq!(wait_event(&bob, "edited")["text"], "at ten");
+
+    let (column, row) = ann.screen().find("when?").unwrap();
+    ann.click(column, row);
+    enter(&ann, "/delete");
+    ann.wait_text("only your own messages");
+    let again = sit(machine.chat("ann").room("general"), SIZE);
+    again.wait_text("at ten (edited)");
+    enter(&again, "/delete");
+    again.wait_text("stays on members' disks");
+    ann.wait("the retraction", |screen| screen.contains("↪ ann: (deleted)") && !screen.contains("at ten"));
+}
