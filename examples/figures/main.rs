@@ -16,6 +16,7 @@
 //! | `joiner-death` | the same, and the first of the three shuts down when half of the messages have arrived |
 //! | `opening` | a node starts on a room of `--messages`: first screen, fingerprint, memory |
 //! | `search` | queries of every kind over `--messages` lines, and the size of the index |
+//! | `private` | a private room and a conversation against a public room; trying `--messages` envelopes for others |
 //! | `echo` | the program on a terminal, from a key to its echo: joining `--messages`, idle, and at 5,000 a second |
 //! | `writer` | one of five programs on a LAN writes `--messages` lines: in line mode, and with `send --lines` |
 //! | `slow-link` | `--joiners` nodes fetch `--messages` over one link of `--kbit` and `--round-trip` ms; so does raw TCP |
@@ -35,6 +36,7 @@ mod joiner;
 mod least;
 mod machine;
 mod opening;
+mod private;
 mod search;
 mod slow_link;
 mod talk;
@@ -47,7 +49,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail};
 use tokio::task::block_in_place;
 
-const ROWS: [&str; 11] = [
+const ROWS: [&str; 12] = [
     "latency",
     "broadcasts",
     "joiner",
@@ -55,6 +57,7 @@ const ROWS: [&str; 11] = [
     "joiner-death",
     "opening",
     "search",
+    "private",
     "echo",
     "writer",
     "slow-link",
@@ -127,6 +130,7 @@ async fn main() -> Result<()> {
                 #[cfg(unix)]
                 "echo" => echo::run(&history::of(kept, options.messages).await?, &empty).await?,
                 "search" => search::run(&empty, options.messages).await?,
+                "private" => private::run(&empty, options.messages).await?,
                 "writer" => block_in_place(|| writer::run(&empty, options.messages))?,
                 "slow-link" => {
                     let history = history::of(kept, options.messages).await?;

@@ -90,7 +90,7 @@ pub(crate) async fn latency(disk: &Path) -> Result<()> {
     Ok(())
 }
 
-async fn arrival(events: &mut Events, text: &str) -> Option<Instant> {
+pub(crate) async fn arrival(events: &mut Events, text: &str) -> Option<Instant> {
     while let Some(event) = events.next().await {
         if matches!(&event, Event::Message { message, .. } if message.text == text) {
             return Some(Instant::now());
@@ -143,7 +143,7 @@ pub(crate) fn line(number: usize) -> String {
     format!("line {number}, and it goes on to be about as long as lines are in a chat")
 }
 
-async fn say(room: &Room, count: usize) -> Result<()> {
+pub(crate) async fn say(room: &Room, count: usize) -> Result<()> {
     let mut pending = FuturesOrdered::new();
     for n in 0..count {
         if pending.len() >= PIPELINE {
