@@ -159,7 +159,9 @@ async fn start(
                     Box::pin(serve(client, args, View::Json { all_events: args.all_events }, signals, diagnostics))
                         .await
                 }
-                Mode::Lines => Box::pin(serve(client, args, View::text(), signals, diagnostics)).await,
+                Mode::Lines => {
+                    Box::pin(serve(client, args, View::text(args.verb.is_none()), signals, diagnostics)).await
+                }
             };
         }
         Ok(Err(failure)) => failure,

@@ -15,8 +15,9 @@ pub(crate) enum View {
 
 impl View {
     /// Returns a view for people, in their time zone.
-    pub(crate) fn text() -> Self {
-        Self::Text(Box::new(TextView::new(Clock::local())))
+    pub(crate) fn text(is_chat: bool) -> Self {
+        let view = TextView::new(Clock::local());
+        Self::Text(Box::new(if is_chat { view } else { view.outside_chat() }))
     }
 }
 

@@ -18,6 +18,8 @@ const NICKS: usize = 4096;
 /// Formats reports as lines, and remembers what it needs for later ones.
 pub(crate) struct TextView {
     clock: Clock,
+    /// What users type before the name of a command.
+    run: &'static str,
     /// How far this computer's clock is ahead of the others', as far as known.
     ahead_ms: i64,
     nicks: HashMap<AuthorId, String>,
@@ -35,6 +37,7 @@ impl TextView {
     pub(crate) fn new(clock: Clock) -> Self {
         Self {
             clock,
+            run: "/",
             ahead_ms: 0,
             nicks: HashMap::new(),
             peers: HashMap::new(),
@@ -43,6 +46,11 @@ impl TextView {
             shown: Shown::default(),
             missing: HashMap::new(),
         }
+    }
+
+    /// Has hints name the program's commands instead of the chat's.
+    pub(crate) fn outside_chat(self) -> Self {
+        Self { run: "distchat ", ..self }
     }
 
     /// Whether [`TextView::tick`] has something to do.
@@ -80,7 +88,7 @@ impl TextView {
             }
             Report::Revised { .. } => {}
             Report::Private(private) => {
-                let (data, text) = private.text();
+                let (data, text) = private.text(self.run);
                 lines.extend(data.into_iter().map(Line::Data).chain(text.map(|text| notice(&text))));
             }
             Report::Catalogue { rooms } if rooms.is_empty() => lines.push(notice("there are no rooms")),

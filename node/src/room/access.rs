@@ -46,7 +46,7 @@ impl Access {
         *self.standing.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(super) fn set_standing(&self, standing: Standing) {
+    pub(crate) fn set_standing(&self, standing: Standing) {
         *self.standing.lock().unwrap_or_else(PoisonError::into_inner) = standing;
     }
 

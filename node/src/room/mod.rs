@@ -25,7 +25,6 @@ use crate::{
         error::RoomError,
         event::{FingerprintInfo, Member, Message, Receipt, RoomInfo, RoomState},
         post::{Post, Posted},
-        private::Standing,
     },
     store::Lines,
 };
@@ -85,9 +84,8 @@ impl Room {
         &self.slot
     }
 
-    /// Has a conversation enter at the other author's peers, and take up its standing. `asked`: one of them wants that.
-    pub(crate) async fn greet(&self, standing: Standing, asked: bool) -> Result<(), RoomError> {
-        self.slot.access.set_standing(standing);
+    /// Has a conversation enter at the other author's peers. `asked`: one of them wants that.
+    pub(crate) async fn greet(&self, asked: bool) -> Result<(), RoomError> {
         self.call(|reply| Command::Greet { asked, reply }).await
     }
 

@@ -170,3 +170,20 @@ fn known_nick_with_a_new_key_is_somebody_else() {
     cem.send("/msg bob which?");
     cem.wait_for("the refusal", PATIENCE, |event| is(event, "error") && event["code"] == "ambiguous-person");
 }
+
+#[test]
+fn busy_writer_on_a_slow_link_needs_no_envelope() {
+    let Some(lan) = skip::lan_or_skip(2) else { return };
+    let [ann, bob] = [(0, "ann"), (1, "bob")].map(|(host, name)| lan.host(host).chat(name).room("general").start());
+    greet(&[&ann, &bob]);
+    let before = bob.fingerprint();
+    ann.send("/msg bob");
+    ann.say("here it comes");
+    bob.wait_text("here it comes");
+    let _link = lan.slow_link(0, 128, 0);
+    let long = (0..3).map(|number| format!("{number:.<MAX_DIRECT_BODY$}"));
+    let lines: Vec<String> = long.chain((0..100).map(|number| format!("line {number}"))).collect();
+    lines.iter().for_each(|line| ann.say(line));
+    lines.iter().for_each(|line| drop(bob.wait_text(line)));
+    assert_eq!((texts(bob.launch(), "dm/ann")[1..].to_vec(), bob.fingerprint()), (lines, before));
+}

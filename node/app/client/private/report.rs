@@ -58,23 +58,23 @@ pub(crate) enum Private {
 }
 
 impl Private {
-    /// Returns the lines of data, escaped, and a notice, which is not.
-    pub(crate) fn text(&self) -> (Vec<String>, Option<String>) {
+    /// Returns the lines of data, escaped, and a notice, which is not. `run` is what stands before a command's name.
+    pub(crate) fn text(&self, run: &str) -> (Vec<String>, Option<String>) {
         let (data, notice) = match self {
             Self::Joined(room) => {
-                (vec![room.to_string()], format!("you are in the private room {room}; `invite` lets others in"))
+                (vec![room.to_string()], format!("you are in the private room {room}; `{run}invite` lets others in"))
             }
             Self::Invitation { room, full_name } => (
                 vec![full_name.as_str().to_owned()],
-                format!("whoever has this can read all of {room}, for good; they join with `accept`"),
+                format!("whoever has this can read all of {room}, for good; they join with `{run}accept`"),
             ),
             Self::InvitationSent { room, to } => (vec![], format!("{} is invited to {room}", who(to))),
             Self::Invited(invitation) => {
-                (vec![], format!("{}; `accept {}` joins", invited(invitation), word(&invitation.via)))
+                (vec![], format!("{}; `{run}accept {}` joins", invited(invitation), word(&invitation.via)))
             }
             Self::Request(contact) => {
                 let (word, doubt) = (word(&contact.room), namesakes(contact));
-                let choices = format!("answer there, `accept {word}` or `block {word}`");
+                let choices = format!("answer there, `{run}accept {word}` or `{run}block {word}`");
                 (vec![], format!("{} writes to you for the first time{doubt}: {choices}", who(contact)))
             }
             Self::Contact(contact) => return (vec![visible(&row(contact)).into_owned()], None),
@@ -89,7 +89,7 @@ impl Private {
                 (
                     lines,
                     format!(
-                        "compare this in person with their screen; then `verify {word} yes`, or `verify {word} no`"
+                        "compare this in person with their screen; then `{run}verify {word} yes`, or `{run}verify {word} no`"
                     ),
                 )
             }
@@ -105,6 +105,7 @@ impl Private {
                 lines.extend(members.iter().map(|member| format!("{}  {}", member.author.short(), name(&member.nick))));
                 (lines, "check that the removed person has no second key in this list".to_owned())
             }
+            Self::Moved { room, members } if members.is_empty() => (vec![], format!("you are alone in the new {room}")),
             Self::Moved { room, members } => {
                 let names = list(members.iter().map(|member| named(member.author, Some(&member.nick))));
                 (vec![], format!("invited to the new {room}: {names}; they use the old room until they accept"))

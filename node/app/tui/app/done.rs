@@ -178,7 +178,7 @@ impl App {
     /// Shows a result that needs a form of its own. Returns false for others.
     fn show_private(&mut self, private: &Private) -> bool {
         self.rooms.iter_mut().for_each(|room| room.names_stale = true);
-        let (mut lines, note) = private.text();
+        let (mut lines, note) = private.text("/");
         let note = note.unwrap_or_default();
         lines.extend([String::new(), visible(&note).into_owned()]);
         match private {

@@ -8,7 +8,6 @@ use super::{App, Effect};
 use crate::client::private::report::Private;
 use crate::client::report::{self, Report};
 use crate::process::escape::{visible, visible_start};
-use crate::tui::transcript::names::Names;
 use crate::tui::transcript::notes::Note;
 
 impl App {
@@ -29,7 +28,7 @@ impl App {
     }
 
     fn private_news(&mut self, private: &Private) {
-        let Some(text) = private.text().1 else { return };
+        let Some(text) = private.text("/").1 else { return };
         match private {
             // The mark behind the message shows this.
             Private::Carried { .. } => return,
@@ -39,7 +38,7 @@ impl App {
             Private::Replaced { room, .. } => {
                 if let Some(room) = self.room_named(room) {
                     (room.topic, room.selected, room.names_stale) = (None, None, true);
-                    room.names = Names::default();
+                    (room.names, room.notes) = Default::default();
                 }
             }
             _ => {}

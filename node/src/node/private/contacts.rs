@@ -78,7 +78,8 @@ impl Node {
         let contact = self.add_contact(author, Standing::Accepted).await?;
         self.edit_partner(&contact.room, |partner| partner.standing = Standing::Accepted).await?;
         if let Some(room) = self.room(&contact.room) {
-            room.greet(Standing::Accepted, false).await?;
+            room.slot().access.set_standing(Standing::Accepted);
+            room.greet(false).await?;
         }
         Ok(Contact { standing: Standing::Accepted, ..contact })
     }
@@ -112,7 +113,7 @@ impl Node {
     }
 
     /// Opens the conversation with an author who has something to say. If there is none yet, it begins as a request.
-    pub(super) async fn admit(&self, author: AuthorId) -> Result<(Room, Standing), PrivateError> {
+    pub(super) async fn admit(&self, author: AuthorId) -> Result<Room, PrivateError> {
         let is_new = self.0.private.directory.read().contact_of(author).is_none();
         let contact = self.add_contact(author, Standing::Request).await?;
         if contact.standing == Standing::Blocked {
@@ -121,7 +122,7 @@ impl Node {
         if is_new {
             self.0.shared.events.emit(Update::Request(contact.clone()));
         }
-        Ok((self.join(&contact.room).await?, contact.standing))
+        self.join(&contact.room).await
     }
 
     /// Returns an author's contact, and adds it with this standing if it is new.

@@ -15,7 +15,7 @@ use libp2p::PeerId;
 use tokio::{sync::oneshot, time::MissedTickBehavior};
 
 use crate::{
-    model::private::{PrivateError, Standing},
+    model::private::PrivateError,
     net::{self, Inbox, NetInput, Pin, RECEPTION, RequestError},
     node::Node,
 };
@@ -95,9 +95,9 @@ impl Reception {
         };
         let greeted = if topic == Some(enter.topic) {
             match self.node.admit(author).await {
-                Ok((room, standing)) => {
+                Ok(room) => {
                     refuse(reply, Refusal::Unknown);
-                    room.greet(standing, true).await
+                    room.greet(true).await
                 }
                 Err(error) => {
                     self.report(&error);
@@ -107,12 +107,9 @@ impl Reception {
             }
         } else {
             refuse(reply, Refusal::Unknown);
-            let contact = self.node.0.private.directory.read().contact_of(author);
-            let contact = contact.filter(|contact| known.is_none() && contact.standing != Standing::Blocked);
-            let Some((room, contact)) = contact.and_then(|with| Some((self.node.room(&with.room)?, with))) else {
-                return;
-            };
-            room.greet(contact.standing, false).await
+            let contact = self.node.0.private.directory.read().contact_of(author).filter(|_| known.is_none());
+            let Some(room) = contact.and_then(|with| self.node.room(&with.room)) else { return };
+            room.greet(false).await
         };
         if let Err(error) = greeted {
             tracing::debug!(%error, "a conversation does not greet its peer");

@@ -36,7 +36,7 @@ impl Node {
             let ((mut done, opened), kept) = sorted.map_err(|_| RoomError::Closed)?;
             keys = kept;
             for (author, Opened { envelopes, messages }) in opened {
-                let imported = async { Ok(self.admit(author).await?.0.import(messages).await?) };
+                let imported = async { Ok(self.admit(author).await?.import(messages).await?) };
                 match imported.await {
                     Ok(_) | Err(PrivateError::Blocked(_)) => done.extend(envelopes),
                     Err(error) => {
