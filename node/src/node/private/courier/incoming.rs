@@ -26,15 +26,21 @@ impl Node {
     /// Tries all unopened envelopes, and imports those for this node. Returns whether any have to wait.
     pub(super) async fn open_envelopes(&self) -> Result<bool, PrivateError> {
         let (store, mut keys) = (&self.0.shared.store, Keys::new());
-        let (mut after, mut waits) = (None, false);
+        let (mut after, mut waits, mut done) = (None, false, Vec::new());
         loop {
-            let page = store.unopened(after).await.map_err(RoomError::from)?;
-            let Some((last, _)) = page.last() else { return Ok(waits) };
-            after = Some(*last);
             let own = self.0.private.key.clone();
-            let sorted = tokio::task::spawn_blocking(move || (sort(page, &own, &mut keys), keys)).await;
-            let ((mut done, opened), kept) = sorted.map_err(|_| RoomError::Closed)?;
-            keys = kept;
+            let next = async move {
+                let page = store.unopened(after).await?;
+                let Some(&(last, _)) = page.last() else { return Ok(None) };
+                let sorted = tokio::task::spawn_blocking(move || (last, sort(page, &own, &mut keys), keys)).await;
+                sorted.map(Some).map_err(|_| RoomError::Closed)
+            };
+            // The writer notes one page while the next is tried.
+            let noted = async move { if done.is_empty() { Ok(()) } else { store.mark_opened(done).await } };
+            let (next, noted) = tokio::join!(next, noted);
+            noted.map_err(RoomError::from)?;
+            let Some((last, (foreign, opened), kept)) = next? else { return Ok(waits) };
+            (after, done, keys) = (Some(last), foreign, kept);
             for (author, Opened { envelopes, messages }) in opened {
                 let imported = async { Ok(self.admit(author).await?.import(messages).await?) };
                 match imported.await {
@@ -44,9 +50,6 @@ impl Node {
                         waits = true;
                     }
                 }
-            }
-            if !done.is_empty() {
-                store.mark_opened(done).await.map_err(RoomError::from)?;
             }
         }
     }
