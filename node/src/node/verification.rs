@@ -13,14 +13,11 @@ use crate::{
 /// beginning, whatever is written meanwhile. Until the verification is dropped, the history's `-wal` file grows with
 /// everything that is written.
 #[derive(Debug)]
-pub struct Verification {
-    audit: Audit,
-    directory: Directory,
-}
+pub struct Verification(Audit, Directory);
 
 impl Verification {
     pub(super) fn new(audit: Audit, directory: Directory) -> Self {
-        Self { audit, directory }
+        Self(audit, directory)
     }
 
     /// Does the next step, usually some thousand messages. Returns `None` when everything is done.
@@ -31,9 +28,10 @@ impl Verification {
     /// # Errors
     /// If the history cannot be read at all, or the node has shut down. Problems in the history are not errors.
     pub async fn step(&mut self) -> Result<Option<Verified>, VerifyError> {
-        let mut step = self.audit.step().await?;
+        let Self(audit, directory) = self;
+        let mut step = audit.step().await?;
         if let Some(Verified::Progress { room, .. } | Verified::Room(RoomReport { room, .. })) = &mut step {
-            *room = self.directory.shown(room);
+            *room = directory.shown(room);
         }
         Ok(step)
     }
