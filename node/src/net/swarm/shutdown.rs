@@ -5,17 +5,19 @@ use std::{collections::HashSet, time::Duration};
 use distchat_crdt::sync::{Have, List, Request};
 use futures::StreamExt;
 use libp2p::{PeerId, request_response::OutboundRequestId};
-use tokio::time::timeout;
+use tokio::time::{error::Elapsed, timeout};
 use tracing::debug;
 
 use super::{Inputs, Task};
 use crate::net::gossip::publish_queue::Publications;
 
-/// How long each of the two steps may take: publishing the last messages, and closing the connections.
+/// How long to wait if no peer answers, and for the connections to close.
 const FAREWELL: Duration = Duration::from_millis(700);
+/// How long publishing the last messages may take while peers keep answering, as on a slow link or a busy machine.
+const MOST_PUBLISHING: Duration = Duration::from_secs(5);
 /// Frames published longer ago than this have been sent.
 const LATELY: Duration = Duration::from_secs(2);
-/// How long the others wait for a peer that does not answer before more is published.
+/// How long after the first answer the other peers are waited for, before more is published.
 const NOTICED: Duration = Duration::from_millis(100);
 /// How many frames, and how many bytes of them, are published before peers are asked whether they have arrived. A yamux
 /// stream takes ten pieces of 16 KiB at once. A question on another stream would overtake anything beyond that.
@@ -29,27 +31,30 @@ impl Task {
             self.judge(std::iter::once(judged));
         }
         inputs.publications.close();
-        let all = timeout(FAREWELL, async {
-            let mut slow = HashSet::new();
-            loop {
-                let asked = self.ask_what_has_arrived(&slow);
-                if timeout(NOTICED, self.answered(&asked)).await.is_err() {
-                    slow.extend(asked.iter().filter_map(|id| self.outbound.awaited(id)));
-                }
-                if !self.publish_a_few(&mut inputs.publications) {
-                    break;
-                }
-            }
-            let asked = self.ask_what_has_arrived(&HashSet::new());
-            self.answered(&asked).await;
-        });
-        if all.await.is_err() {
+        if !matches!(timeout(MOST_PUBLISHING, self.publish_in_steps(&mut inputs.publications)).await, Ok(Ok(()))) {
             debug!("what was said last may not have reached everybody by gossip");
         }
         // Anti-entropy delivers what others would not accept now.
         while inputs.publications.try_recv().is_ok() {
             self.out.counting.publish_left.add();
         }
+    }
+
+    /// Publishes at the pace of the fastest peer. Fails if peers do not answer.
+    async fn publish_in_steps(&mut self, publications: &mut Publications) -> Result<(), Elapsed> {
+        let mut slow = HashSet::new();
+        loop {
+            let asked = self.ask_what_has_arrived(&slow);
+            timeout(FAREWELL, self.answered(&asked, 1)).await?;
+            if timeout(NOTICED, self.answered(&asked, asked.len())).await.is_err() {
+                slow.extend(asked.iter().filter_map(|id| self.outbound.awaited(id)));
+            }
+            if !self.publish_a_few(publications) {
+                break;
+            }
+        }
+        let asked = self.ask_what_has_arrived(&HashSet::new());
+        timeout(FAREWELL, self.answered(&asked, asked.len())).await
     }
 
     /// Publishes as much as cannot be overtaken by a question asked afterwards. Returns whether there may be more.
@@ -87,8 +92,9 @@ impl Task {
             .collect()
     }
 
-    async fn answered(&mut self, asked: &[OutboundRequestId]) {
-        while asked.iter().any(|id| self.outbound.awaited(id).is_some()) {
+    /// Waits until `count` of these questions have been answered or have failed.
+    async fn answered(&mut self, asked: &[OutboundRequestId], count: usize) {
+        while asked.iter().filter(|id| self.outbound.awaited(id).is_none()).count() < count.min(asked.len()) {
             let event = self.swarm.select_next_some().await;
             self.on_swarm_event(event);
         }

@@ -280,7 +280,9 @@ async fn one_who_does_not_answer_keeps_no_last_words_from_others() {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         let _node = runtime.block_on(async {
             let node = Node::start(NetConfig { connect, ..quiet() }).await;
-            node.join(1).await.up().await;
+            let mut room = node.join(1).await;
+            // Gossip may come before the peer has identified itself.
+            while !matches!(room.next().await, NetInput::PeerUp { .. }) {}
             let _ = told.await;
             node
         });
