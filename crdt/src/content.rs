@@ -27,6 +27,8 @@ pub mod kind {
     pub const ENVELOPE: u32 = 8;
     /// The body is a [`crate::private::Invitation`]. It counts only in a conversation.
     pub const INVITATION: u32 = 9;
+    /// The body is a [`crate::file::Manifest`].
+    pub const FILE: u32 = 10;
 }
 
 /// The parsed content of a message body. Texts are raw, so code that displays them must escape them.

@@ -143,6 +143,11 @@ fixed_bytes!(
     32
 );
 fixed_bytes!(
+    /// The BLAKE3 hash of a file's content, as `b3sum` prints it.
+    FileRoot,
+    32
+);
+fixed_bytes!(
     /// An Ed25519 signature (RFC 8032), verified by the rules of ZIP 215.
     Signature,
     64

@@ -21,8 +21,10 @@
 //! | `writer` | one of five programs on a LAN writes `--messages` lines: in line mode, and with `send --lines` |
 //! | `slow-link` | `--joiners` nodes fetch `--messages` over one link of `--kbit` and `--round-trip` ms; so does raw TCP |
 //! | `crowd` | `--hosts` programs start together on a LAN: first message, idle traffic and CPU, a newcomer |
+//! | `file` | a host fetches `--megabytes` from another, over a link of `--kbit` (0: no limit); so does `scp` or raw TCP |
+//! | `file-class` | `--joiners` hosts fetch `--megabytes` at once, each on a link of `--kbit` |
 //!
-//! The last three need root, for network namespaces. `--round-trip` needs the programs of Debian's package `vde2`.
+//! The last five need root, for network namespaces. `--round-trip` needs the programs of Debian's package `vde2`.
 
 #![allow(clippy::print_stdout, reason = "it prints figures")]
 
@@ -31,6 +33,7 @@ mod cores;
 mod crowd;
 #[cfg(unix)]
 mod echo;
+mod files;
 mod history;
 mod joiner;
 mod least;
@@ -49,7 +52,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail};
 use tokio::task::block_in_place;
 
-const ROWS: [&str; 12] = [
+const ROWS: [&str; 14] = [
     "latency",
     "broadcasts",
     "joiner",
@@ -62,6 +65,8 @@ const ROWS: [&str; 12] = [
     "writer",
     "slow-link",
     "crowd",
+    "file",
+    "file-class",
 ];
 
 /// The command line's options.
@@ -74,12 +79,14 @@ struct Options {
     keep: Option<PathBuf>,
     link: slow_link::Link,
     hosts: usize,
+    megabytes: u64,
 }
 
 impl Options {
     fn parse(mut args: impl Iterator<Item = String>) -> Result<Self> {
         let link = slow_link::Link { kilobits: 10_000, round_trip_ms: 0, joiners: 1 };
-        let mut options = Self { rows: Vec::new(), messages: 100_000, times: 1, keep: None, link, hosts: 60 };
+        let mut options =
+            Self { rows: Vec::new(), messages: 100_000, times: 1, keep: None, link, hosts: 60, megabytes: 20 };
         while let Some(arg) = args.next() {
             let mut value = || args.next().with_context(|| format!("{arg} wants a value"));
             match &*arg {
@@ -91,6 +98,7 @@ impl Options {
                 }
                 "--joiners" => options.link.joiners = value()?.parse().context("--joiners takes a number")?,
                 "--hosts" => options.hosts = value()?.parse().context("--hosts takes a number")?,
+                "--megabytes" => options.megabytes = value()?.parse().context("--megabytes takes a number")?,
                 "--keep" => options.keep = Some(value()?.into()),
                 row if ROWS.contains(&row) => options.rows.push(arg),
                 other => bail!("{other} is no row: there are {}", ROWS.join(", ")),
@@ -136,6 +144,8 @@ async fn main() -> Result<()> {
                     let history = history::of(kept, options.messages).await?;
                     block_in_place(|| slow_link::run(&history, &empty, options.link))?;
                 }
+                "file" => block_in_place(|| files::pair(&empty, options.megabytes * 1_000_000, options.link))?,
+                "file-class" => block_in_place(|| files::class(&empty, options.megabytes * 1_000_000, options.link))?,
                 _ => block_in_place(|| crowd::run(options.hosts))?,
             }
             std::fs::remove_dir_all(&empty)?;

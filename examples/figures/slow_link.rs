@@ -112,7 +112,7 @@ fn catch_up(lan: &Lan, hosts: &[Host]) -> Result<(Duration, Vec<Duration>)> {
 }
 
 /// Returns how long it takes to send `bytes` to each joiner at once, from dialling.
-fn raw_tcp(lan: &Lan, joiners: usize, bytes: u64) -> Result<Duration> {
+pub(crate) fn raw_tcp(lan: &Lan, joiners: usize, bytes: u64) -> Result<Duration> {
     let listener = lan.on(0, || TcpListener::bind((lan.address(0), 0)))?;
     let (address, start) = (listener.local_addr()?, Instant::now());
     let send = || {

@@ -35,6 +35,7 @@
 //! that speaks libp2p uses them to identify and address peers. They are re-exported here, so programs that embed this
 //! library need not depend on libp2p.
 
+mod files;
 mod model;
 mod net;
 mod node;
@@ -43,16 +44,19 @@ mod store;
 mod util;
 
 pub use distchat_crdt::{
-    AuthorId, Fingerprint, KEY_LEN, Key, MAX_BODY, MessageId, RoomId, RoomName, RoomNameError, Timestamp, Topic,
-    bundle,
+    AuthorId, FileRoot, Fingerprint, KEY_LEN, Key, MAX_BODY, MessageId, RoomId, RoomName, RoomNameError, Timestamp,
+    Topic, bundle,
+    file::MAX_FILE,
     private::{MAX_DIRECT_BODY, safety_code},
     sync::{Imported, MAX_LOOKED_UP, SyncState},
 };
+pub use files::{AUTO_FETCH, Files, MAX_READ, Upload};
 pub use libp2p::{Multiaddr, PeerId};
 pub use model::error::{NickError, RoomError, SearchError};
 pub use model::event::{
     Event, FingerprintInfo, Form, Member, Message, PeerInfo, Reaction, Receipt, RoomInfo, RoomState, RoomTopic,
 };
+pub use model::file::{ByteSize, FILE_MARK, FileError, FileState, FileStatus, SharedFile};
 pub use model::lookalike::look;
 pub use model::post::{Post, Posted, Revision};
 pub use model::private::{Contact, Invitation, Person, PrivateError, Standing, Trust};

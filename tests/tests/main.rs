@@ -5,6 +5,7 @@
 //! | --- | --- |
 //! | `cli` | the program without a terminal: commands, options, lines and JSON |
 //! | `disk` | profiles and histories: permissions, kills, power cuts, damage |
+//! | `files` | sharing and fetching files |
 //! | `hostile` | peers that break the rules |
 //! | `lan` | nodes on a virtual LAN: how they meet, and what they do when the network fails |
 //! | `library` | what programs that embed the library can rely on |
@@ -33,6 +34,8 @@ mod cli;
 mod common;
 mod disk;
 #[cfg(target_os = "linux")]
+mod files;
+#[cfg(target_os = "linux")]
 mod hostile;
 mod lan;
 mod library;
@@ -47,4 +50,4 @@ mod tui;
 #[cfg(not(unix))]
 skipped!("skipped: needs the signals, terminals or sockets of Unix": tui);
 #[cfg(not(target_os = "linux"))]
-skipped!("skipped: needs /proc or LD_PRELOAD of Linux": hostile, private);
+skipped!("skipped: needs /proc or LD_PRELOAD of Linux": files, hostile, private);

@@ -7,6 +7,7 @@
 #![allow(clippy::panic)]
 
 mod bundles;
+mod files;
 mod frames;
 mod index;
 mod malformed;
@@ -82,7 +83,7 @@ fn every_vector_of_the_document_is_true_and_none_is_missing() {
     let mut written = written(&document());
     let mut wrong = String::new();
     for Vector { name, lines } in
-        [messages::all(), malformed::all(), index::all(), frames::all(), bundles::all(), private::all()]
+        [messages::all(), malformed::all(), index::all(), frames::all(), bundles::all(), private::all(), files::all()]
             .into_iter()
             .flatten()
     {

@@ -108,6 +108,18 @@ pub(crate) struct Args {
     #[arg(long, value_name = "SIZE", default_value = "1G", value_parser = size)]
     pub(crate) room_limit: u64,
 
+    /// Maximum size of the files fetched from others; the oldest are removed to make space
+    #[arg(long, value_name = "SIZE", default_value = "10G", value_parser = size)]
+    pub(crate) file_quota: u64,
+
+    /// Fetch all files of the open rooms unasked, and not only the newest ones of up to 5 MB
+    #[arg(long)]
+    pub(crate) keep_files: bool,
+
+    /// Where /get saves files, instead of ~/Downloads
+    #[arg(long, value_name = "DIR")]
+    pub(crate) download_dir: Option<PathBuf>,
+
     /// Deliver direct messages only in person; by default, a common room carries them sealed to somebody who is away
     #[arg(long)]
     pub(crate) no_envelopes: bool,
@@ -273,8 +285,12 @@ impl Args {
 
     /// Returns the options of a chat on this node.
     pub(super) fn session(&self, node: &Client) -> session::Options {
-        let given =
-            [("--listen", !self.listen.is_empty()), ("--no-mdns", self.no_mdns), ("--no-envelopes", self.no_envelopes)];
+        let given = [
+            ("--listen", !self.listen.is_empty()),
+            ("--no-mdns", self.no_mdns),
+            ("--no-envelopes", self.no_envelopes),
+            ("--keep-files", self.keep_files),
+        ];
         let idle: Vec<&str> = given.iter().filter(|(_, given)| *given).map(|(option, _)| *option).collect();
         let but = if idle.is_empty() { String::new() } else { format!(", which ignores {}", idle.join(" and ")) };
         let nick = self.nick.as_deref().filter(|_| self.nick_is_new && node.attached_to().is_some());
@@ -283,6 +299,7 @@ impl Args {
             rooms_are_given: self.rooms_are_given,
             nick: nick.map(|nick| nick.trim().to_owned()),
             linger: self.linger,
+            download_dir: self.download_dir.clone(),
             attached: node.attached_to().map(|process| format!("using the node of process {process}{but}")),
         }
     }

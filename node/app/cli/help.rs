@@ -21,6 +21,7 @@ Examples:
   uptime | distchat send general --wait 2  send it, and wait until two others have it on disk
   distchat tail general -f --json          print new messages, for a program to read
   distchat send dm/ana hello               write to one person
+  distchat share general photo.jpg         share a file; `get general photo.jpg` saves it
   distchat private team                    make p/team, which only invited people can read
   distchat daemon --room general           run a node for chats and commands to use
 
@@ -57,10 +58,10 @@ Exit codes:
   4  the profile's key cannot be read or written
   5  the history is from a newer version or cannot be opened (a damaged one is replaced)
   6  cannot listen on an address, or connect to it
-  7  `send --wait`: the message is stored here, but not yet by as many others as requested;
-     `--sync`: the room could not catch up
-  8  nothing was found: no such room or person, or no message with these words
-  9  `import`, `verify`: something is damaged or was changed; the output says what
+  7  `--wait`: the message or file is stored here, but not yet by as many others as requested;
+     `--sync`: the room could not catch up; `get --timeout`: the time is up
+  8  nothing was found: no such room, person or file, or no message with these words
+  9  `import`, `verify`, `share`, `get`: something is damaged or was changed
  10  `doctor`: there are warnings
  11  `doctor`: something keeps nodes from connecting";
 

@@ -12,7 +12,7 @@ use std::convert::Infallible;
 use std::io::{IsTerminal, Write};
 use std::process::ExitCode;
 
-use distchat_node::{Builder, Config, Event, Update};
+use distchat_node::{AUTO_FETCH, Builder, Config, Event, Update};
 use tokio::sync::mpsc;
 
 use self::args::Args;
@@ -179,6 +179,8 @@ async fn start(
 async fn open(mut args: Args, face: Face) -> Result<(Client, Args), Failure> {
     let connect = args.connect.clone();
     let config = Builder::from(config(&args)).conversations(true).envelopes(!args.no_envelopes);
+    let config =
+        config.file_quota(args.file_quota).fetch_files_up_to(if args.keep_files { u64::MAX } else { AUTO_FETCH });
     let client = match face {
         Face::Daemon => Client::start(config, face).await?,
         Face::Chat | Face::Command => Client::open(config, face).await?,

@@ -8,7 +8,7 @@ use super::private::{self, Action, report::Private};
 use super::report::{COPIES_STAY, Report};
 use super::rpc::{Client, Problem, Room};
 use super::slash::Command;
-use super::{counts, search};
+use super::{counts, files, search};
 
 /// What a command starts from.
 pub(crate) struct Context {
@@ -35,6 +35,8 @@ pub(crate) struct Outcome {
     pub(crate) nick: Option<String>,
     /// Why a direct message was not sent.
     pub(crate) unsent: Option<Problem>,
+    /// What is to be done with a file. The outbox runs it beside what follows.
+    pub(crate) transfer: Option<files::Action>,
     /// Whether the user wants to leave.
     pub(crate) quit: bool,
     /// Why it makes no sense to go on.
@@ -91,6 +93,7 @@ async fn try_to(context: &Context, command: Command, outcome: &mut Outcome) -> R
             reports.extend(is_revision.then(|| Report::Notice(COPIES_STAY.to_owned())));
         }
         Command::Private(action) => in_private(context, action, outcome).await?,
+        Command::File(action) => outcome.transfer = Some(action),
         Command::Topic => {
             let room = context.room(None)?;
             let topic = room.topic().await?.map(|topic| topic.text).filter(|topic| !topic.is_empty());

@@ -1,7 +1,7 @@
 //! The exit codes of the node's errors.
 
 use super::rpc::{OpenError, Problem};
-use crate::process::exit::{Failure, IN_USE, NOTHING, UNEXPECTED, USAGE};
+use crate::process::exit::{DAMAGED, Failure, IN_USE, NOTHING, UNEXPECTED, USAGE};
 
 impl From<Problem> for Failure {
     fn from(problem: Problem) -> Self {
@@ -11,6 +11,9 @@ impl From<Problem> for Failure {
                 USAGE
             }
             "unknown-person" | "no-invitation" | "nothing-to-change" => NOTHING,
+            "file-too-large" | "unreadable" | "file-exists" | "ambiguous-file" | "not-accepted" => USAGE,
+            "no-such-file" => NOTHING,
+            "wrong-bytes" | "wrong-size" | "source-changed" => DAMAGED,
             "attach" => IN_USE,
             "unknown-address" | "no-such-room" => NOTHING,
             _ => UNEXPECTED,

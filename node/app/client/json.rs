@@ -284,6 +284,7 @@ pub(crate) fn render(report: &Report) -> Vec<Line> {
             }
         }
         Report::Private(private) => return vec![line(&private.json())],
+        Report::File(file) => return vec![line(&file.json())],
         Report::Said { room, message: one } => Object::Said(message(room, one)),
         Report::OnDisks { room, message, receipt } => Object::OnDisks {
             room: room.as_str(),

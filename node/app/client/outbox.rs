@@ -1,9 +1,11 @@
 //! Sends what a user has written, in order, and many messages at a time.
 //!
 //! The invariant: posts reach their rooms in the order given. A command waits until all posts before it are on disk, and
-//! everything after it waits until it is done.
+//! everything after it waits until it is done. The transfer of a file only begins in its turn.
 
 use std::collections::VecDeque;
+use std::path::PathBuf;
+use std::time::Duration;
 
 use distchat_node::{Message, Post, RoomName};
 use futures::future::BoxFuture;
@@ -11,7 +13,10 @@ use futures::stream::FuturesOrdered;
 use futures::{FutureExt, StreamExt};
 
 use super::execute::{self, Context, Outcome};
+use super::files::transfers::Transfers;
+use super::report::Report;
 use super::rpc::{Client, Problem, Room};
+use super::session;
 use super::slash::Command;
 
 /// How many posts may be on their way to the disk, and how many more may wait. The room signs some while the disk takes others.
@@ -24,6 +29,8 @@ pub(crate) enum Finished {
     Post { number: u64, room: RoomName, post: Post, result: Result<Option<Message>, Problem> },
     /// A command that was given in the room `from`.
     Command { from: Option<RoomName>, outcome: Outcome },
+    /// News of a file that is being shared or saved.
+    Transfer(Vec<Report>),
 }
 
 enum Turn {
@@ -45,6 +52,7 @@ pub(crate) struct Outbox {
     /// How many commands wait or run.
     commands: usize,
     command_runs: bool,
+    pub(crate) transfers: Transfers,
 }
 
 impl Outbox {
@@ -59,6 +67,7 @@ impl Outbox {
             running,
             commands: 0,
             command_runs: false,
+            transfers: Transfers::default(),
         }
     }
 
@@ -71,6 +80,12 @@ impl Outbox {
     /// Sets whether people read the results of commands, or a program.
     pub(crate) fn for_people(self, for_people: bool) -> Self {
         Self { for_people, ..self }
+    }
+
+    /// Sets the folder into which files are saved, if it is not the usual one.
+    pub(crate) fn saving_to(mut self, folder: Option<PathBuf>) -> Self {
+        self.transfers.download_dir = folder;
+        self
     }
 
     /// Runs the opening of the first rooms like a command, before anything else.
@@ -101,7 +116,13 @@ impl Outbox {
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.waiting.is_empty() && self.running.is_empty()
+        self.waiting.is_empty() && self.running.is_empty() && self.transfers.is_empty()
+    }
+
+    /// Gives other nodes this long to get the messages and small files that were sent.
+    pub(crate) fn linger(&self, time: Duration) -> BoxFuture<'static, ()> {
+        let files = tokio::time::timeout(time, self.transfers.handed_over(&self.node));
+        futures::future::join(session::linger(self.node.clone(), time), files).map(drop).boxed()
     }
 
     /// Drops what has not been started.
@@ -114,8 +135,16 @@ impl Outbox {
     pub(crate) async fn next(&mut self) -> Option<Finished> {
         // Only now, so that the caller could react to the last result first.
         self.start_due();
-        let finished = self.running.next().await?;
-        if let Finished::Command { outcome, .. } = &finished {
+        let mut finished = tokio::select! {
+            biased;
+            Some(reports) = self.transfers.next(), if !self.transfers.is_empty() => Finished::Transfer(reports),
+            Some(finished) = self.running.next() => finished,
+            else => return None,
+        };
+        if let Finished::Command { from, outcome } = &mut finished {
+            if let Some(action) = outcome.transfer.take() {
+                self.transfers.start(&self.node, from.clone(), action);
+            }
             (self.commands, self.command_runs) = (self.commands - 1, false);
             self.nick = outcome.nick.clone().or(self.nick.take());
         }
@@ -197,7 +226,7 @@ mod tests {
         }
         let lines = lines.into_iter().filter_map(|finished| match finished {
             Finished::Post { result, .. } => result.unwrap(),
-            Finished::Command { .. } => None,
+            Finished::Command { .. } | Finished::Transfer(_) => None,
         });
         let stored = node.room(&room).unwrap().messages(4 * WINDOW).await.unwrap();
         assert!(lines.map(|line| line.key).eq(stored.iter().map(|line| line.key)));

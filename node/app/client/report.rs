@@ -12,6 +12,7 @@ use distchat_node::{
 };
 
 use super::clock;
+use super::files::report::FileReport;
 use super::private::report::Private;
 use super::rpc::{Judged, Problem, Wrong};
 use crate::process::escape::visible_start;
@@ -29,6 +30,8 @@ pub(crate) enum Report {
     Revised { room: RoomName, revision: Revision },
     /// Something about a private room or a conversation.
     Private(Private),
+    /// Something about a file.
+    File(Box<FileReport>),
     /// A message that a command has sent, and that is on this machine's disk.
     Said { room: RoomName, message: Message },
     /// On whose disks that message is.
@@ -101,6 +104,8 @@ impl Report {
             Update::Invited(invitation) => Self::Private(Private::Invited(invitation)),
             Update::Carried { room, keys } => Self::Private(Private::Carried { room, keys }),
             Update::Replaced { room, old } => Self::Private(Private::Replaced { room, old }),
+            Update::Shared { room, file } => Self::File(FileReport::Arrived { room, file: *file }.into()),
+            Update::Transfer { room, status } => Self::File(FileReport::Transfer { room, status: *status }.into()),
             _ => return None,
         })
     }

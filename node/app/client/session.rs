@@ -1,5 +1,6 @@
 //! How a front end begins and ends: opening the rooms, and waiting until others have its messages.
 
+use std::path::PathBuf;
 use std::time::Duration;
 
 use distchat_node::RoomName;
@@ -25,6 +26,8 @@ pub(crate) struct Options {
     pub(crate) nick: Option<String>,
     /// How long to wait at the end until others have the messages.
     pub(crate) linger: Duration,
+    /// Where files are saved, if not in the usual folder.
+    pub(crate) download_dir: Option<PathBuf>,
     /// A notice that another process's node is used.
     pub(crate) attached: Option<String>,
 }

@@ -2,7 +2,7 @@
 
 use distchat_node::{Key, Multiaddr, Post, RoomName, Trust};
 
-use super::{address, emoji, private::Action, rpc::Problem};
+use super::{address, emoji, files, private::Action, rpc::Problem};
 
 /// How many messages `/history` shows by default.
 pub(crate) const HISTORY: usize = 50;
@@ -55,6 +55,16 @@ pub(crate) const COMMANDS: &[Slash] = &[
         let text = text.trim_start().to_owned();
         Ok(if text.is_empty() { Command::Join(to) } else { Command::Private(Action::Message { to, text }) })
     }),
+    slash("/share PATH", "share a file or a folder; a caption may follow", |arg| {
+        Ok(Command::File(files::Action::Share(arg.given("a path")?.into())))
+    }),
+    slash("/get [NAME]", "save a file: this, the selected, or the newest", |arg| {
+        Ok(Command::File(files::Action::Get(arg.optional().map(Into::into))))
+    }),
+    slash("/cancel [NAME]", "stop fetching a file, or all transfers here", |arg| {
+        Ok(Command::File(files::Action::Cancel(arg.optional().map(Into::into))))
+    }),
+    slash("/files", "list the files of the room", |arg| arg.none(Command::File(files::Action::List))),
     slash("/topic [TEXT]", "show or set the room's topic; `/topic -` removes it", |arg| {
         let set = |text: &str| Command::Post(Post::Topic { text: if text == "-" { "" } else { text }.into() });
         Ok(arg.optional().map_or(Command::Topic, set))
@@ -145,6 +155,8 @@ const ALIASES: &[(&str, &str)] = &[
     ("/ignore", "/mute"),
     ("/query", "/msg"),
     ("/dm", "/msg"),
+    ("/upload", "/share"),
+    ("/save", "/get"),
     ("/?", "/help"),
 ];
 
@@ -209,6 +221,7 @@ pub(crate) enum Command {
     /// Something to write into the current room. If it is about a message, the front end sets its target.
     Post(Post),
     Private(Action),
+    File(files::Action),
     /// Show the topic.
     Topic,
     Search(String),

@@ -91,6 +91,10 @@ impl TextView {
                 let (data, text) = private.text(self.run);
                 lines.extend(data.into_iter().map(Line::Data).chain(text.map(|text| notice(&text))));
             }
+            Report::File(file) => {
+                let (data, text) = file.text(&self.clock);
+                lines.extend(data.into_iter().map(Line::Data).chain(text.map(|text| notice(&text))));
+            }
             Report::Catalogue { rooms } if rooms.is_empty() => lines.push(notice("there are no rooms")),
             Report::Catalogue { rooms } => lines.extend(rooms.iter().map(|row| Line::Data(self::row(row)))),
             Report::Imported { file, tally, rooms } => {

@@ -127,7 +127,7 @@ impl Session {
         Self {
             events: node.events().await,
             receipts: (!printer.is_text()).then(|| receipts::watch(node.clone()).boxed()),
-            outbox: Outbox::new(node.clone()).for_people(printer.is_text()),
+            outbox: Outbox::new(node.clone()).for_people(printer.is_text()).saving_to(options.download_dir.clone()),
             node,
             stdin,
             printer,
@@ -206,8 +206,12 @@ impl Session {
 
     /// Starts to leave once there is nothing more to do.
     fn leave_if_done(&mut self) {
-        if self.ended && self.outbox.is_empty() && self.leaving.is_none() && !self.stay {
-            self.leaving = Some(session::linger(self.node.clone(), self.options.linger).boxed());
+        if !self.ended || self.stay {
+            return;
+        }
+        self.outbox.transfers.leave();
+        if self.outbox.is_empty() && self.leaving.is_none() {
+            self.leaving = Some(self.outbox.linger(self.options.linger));
         }
     }
 
@@ -278,6 +282,10 @@ impl Session {
         loop {
             match finished {
                 Finished::Command { outcome, .. } => return self.see_to_outcome(outcome),
+                Finished::Transfer(reports) => reports.into_iter().for_each(|report| match report {
+                    Report::Error { code, message } => self.drop_message(Problem { code, message }),
+                    report => self.printer.say(&report),
+                }),
                 Finished::Post { result: Ok(_), .. } => {}
                 Finished::Post { number, result: Err(error), .. } => {
                     self.drop_message(self.not_sent(number, error.code, &error.message));

@@ -106,7 +106,7 @@ impl Chat {
         let now = Instant::now();
         Self {
             events: node.events().await,
-            outbox: Outbox::new(node.clone()).opening_rooms(),
+            outbox: Outbox::new(node.clone()).opening_rooms().saving_to(options.session.download_dir.clone()),
             node,
             app,
             screen,
@@ -352,6 +352,8 @@ impl Chat {
                     self.doing.push(effects::members(node, room).boxed());
                 }
                 Effect::Receipts { room, keys } => self.doing.push(effects::receipts(node, room, keys).boxed()),
+                Effect::Files { room, lines } => self.doing.push(effects::files(node, room, lines).boxed()),
+                Effect::CompletePath { before, from } => self.doing.push(effects::complete_path(before, from).boxed()),
                 Effect::Look { room, horizon } => self.doing.push(effects::look(node, room, horizon).boxed()),
                 Effect::Post { room, post } if self.outbox.is_full() => {
                     let why = "earlier messages are still being written to disk; try again soon".to_owned();
@@ -382,11 +384,17 @@ impl Chat {
                 }
                 Effect::LeaveNow => return Ok(false),
                 Effect::Leave if self.app.leaving => return Ok(false),
-                Effect::Leave => self.app.leaving = true,
+                Effect::Leave => {
+                    self.app.leaving = true;
+                    self.outbox.transfers.leave();
+                    if !self.outbox.transfers.is_empty() {
+                        self.app.notice("a file is still being shared or saved; Ctrl-C leaves at once", false);
+                    }
+                }
             }
         }
         if self.app.leaving && self.leaving.is_none() && self.outbox.is_empty() {
-            self.leaving = Some(session::linger(self.node.clone(), self.linger).boxed());
+            self.leaving = Some(self.outbox.linger(self.linger));
         }
         Ok(true)
     }
@@ -420,6 +428,7 @@ impl Chat {
     async fn complete(&mut self) {
         // Nobody needs the other rooms any more, and there may be thousands.
         self.opening = None;
+        self.outbox.transfers.abandon();
         while !self.outbox.is_empty() {
             let done = tokio::select! {
                 Some(finished) = self.outbox.next() => done(finished),
@@ -427,6 +436,7 @@ impl Chat {
                 () = self.signals.recv() => return,
             };
             done.into_iter().for_each(|done| self.take(done));
+            self.outbox.transfers.abandon();
         }
     }
 
@@ -470,6 +480,7 @@ fn done(finished: Finished) -> Option<Done> {
         Finished::Post { room, post, result, .. } => {
             result.err().map(|why| Done::NotSaid { room, post, why: why.message })
         }
+        Finished::Transfer(reports) => Some(Done::Transfer(reports)),
         Finished::Command { from, outcome } => Some(Done::Ran { from, outcome }),
     }
 }

@@ -5,6 +5,7 @@ use distchat_node::{Key, Receipt, RoomError, RoomName};
 use super::app::done::Done;
 use super::transcript::receipts::Disks;
 use super::transcript::{Load, Loaded};
+use crate::client::files::paths;
 use crate::client::rpc::{Client, Problem, Room};
 use crate::client::{nearby, search};
 
@@ -90,6 +91,17 @@ pub(super) async fn receipts(node: Client, name: RoomName, keys: Vec<Key>) -> Op
         None => Disks::Unknown,
     });
     Some(Done::Receipts { room: name, receipts: keys.iter().copied().zip(disks).collect() })
+}
+
+pub(super) async fn files(node: Client, name: RoomName, lines: Vec<Key>) -> Option<Done> {
+    let files = room(&node, &name).ok()?.files_among(lines).await.ok()?;
+    Some(Done::Files { room: name, files })
+}
+
+pub(super) async fn complete_path(before: String, from: usize) -> Option<Done> {
+    let typed = before.get(from..)?.to_owned();
+    let paths = tokio::task::spawn_blocking(move || paths::complete(&typed)).await.ok()?;
+    Some(Done::Paths { before, from, paths })
 }
 
 /// Fetches the topic of a room, and its messages dated in the future.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use distchat_node::{Key, Member, Message, MessageId, RoomInfo, RoomName, RoomTopic, Timestamp};
 
 use super::memory::RoomMemory;
+use super::transcript::files::Files;
 use super::transcript::names::Names;
 use super::transcript::notes::{Note, Notes};
 use super::transcript::{Loaded, Transcript};
@@ -26,6 +27,7 @@ pub(super) struct RoomView {
     /// Whether the names have to be fetched again, because somebody came, left, or has another name.
     pub(super) names_stale: bool,
     pub(super) notes: Notes,
+    pub(super) files: Files,
     /// The rooms that peers are in, while the user is alone in this one.
     pub(super) nearby: Vec<(RoomName, usize)>,
     pub(super) topic: Option<RoomTopic>,
@@ -64,6 +66,7 @@ impl RoomView {
             names: Names::default(),
             names_stale: true,
             notes: Notes::default(),
+            files: Files::default(),
             nearby: Vec::new(),
             topic: None,
             draft: String::new(),

@@ -11,6 +11,7 @@ use tokio::sync::broadcast;
 
 use super::{
     event::Event,
+    file::{FileStatus, SharedFile},
     post::Revision,
     private::{Contact, Invitation},
 };
@@ -52,6 +53,20 @@ pub enum Update {
         room: RoomName,
         /// The alias that the old room has now.
         old: RoomName,
+    },
+    /// A file was shared. This follows the [`Event::Message`] of its line.
+    Shared {
+        /// In which room.
+        room: RoomName,
+        /// The file.
+        file: Box<SharedFile>,
+    },
+    /// A fetch has begun, waits, or has ended. Its progress in between is not reported.
+    Transfer {
+        /// In which room.
+        room: RoomName,
+        /// The file and its new state.
+        status: Box<FileStatus>,
     },
 }
 

@@ -14,13 +14,14 @@
 //! # Modules
 //! * [`swarm`]: the task, its start and its supervision. [`mod@offline`] replaces it in a node without a network.
 //! * [`discovery`] finds peers, [`transport`] connects to them, [`limits`] bounds what they may cost.
-//! * The protocols: [`gossip`], [`sync`], and [`probe`], which tests the network between two nodes.
+//! * The protocols: [`gossip`], [`sync`], [`files`], and [`probe`], which tests the network between two nodes.
 
 mod address;
 mod counters;
 mod discovery;
 mod entered;
 mod error;
+mod files;
 mod gossip;
 mod limits;
 mod offline;
@@ -36,7 +37,7 @@ mod tests;
 use std::{path::PathBuf, sync::Arc};
 
 use distchat_crdt::{
-    AuthorId, RoomId, Signer, Topic,
+    AuthorId, RoomId, Signer, Topic, file,
     sync::{GossipKey, Request, Response, Verdict},
 };
 use libp2p::{Multiaddr, PeerId};
@@ -50,6 +51,7 @@ pub use discovery::port::DEFAULT_PORT;
 pub(crate) use discovery::rundir::look as neighbours;
 pub use error::ConnectError;
 pub(crate) use error::{Closed, NetError, RequestError};
+pub(crate) use files::{FileReply, FileRequest, REQUESTS_PER_PEER};
 pub(crate) use gossip::{GossipTicket, MAX_TOPICS};
 pub(crate) use limits::budget::Offence;
 pub(crate) use offline::offline;
@@ -77,6 +79,8 @@ pub(crate) struct NetConfig {
     pub(crate) mdns: bool,
     /// The run directory, through which nodes on the same machine find each other.
     pub(crate) run_dir: Option<PathBuf>,
+    /// Where peers' requests for files go.
+    pub(crate) files: Option<mpsc::Sender<FileRequest>>,
 }
 
 /// What the network task puts into a room's inbox.
@@ -165,6 +169,11 @@ enum Command {
         handle: u32,
     },
     Request(Outgoing),
+    File {
+        peer: PeerId,
+        request: file::wire::Request,
+        reply: oneshot::Sender<file::wire::Response>,
+    },
     Charge {
         peer: PeerId,
         offence: Offence,
@@ -291,6 +300,17 @@ impl Network {
         if self.commands.try_send(command).is_err() {
             self.counting.requests_dropped.add();
         }
+    }
+
+    /// Sends a request of the file protocol. Returns `None` if it fails, or the peer does not speak that.
+    pub(crate) async fn request_file(
+        &self,
+        peer: PeerId,
+        request: file::wire::Request,
+    ) -> Option<file::wire::Response> {
+        let (reply, response) = oneshot::channel();
+        self.commands.send(Command::File { peer, request, reply }).await.ok()?;
+        response.await.ok()
     }
 
     /// Publishes a frame to all reachable members of the room, as soon as they would accept it. The frame is encrypted here,

@@ -67,7 +67,7 @@ fn take(command: Command, last: &mut u32, book: &AddressBook, members: &Members)
             let _ = done.send(Vec::new());
         }
         // These concern peers, and there are none.
-        Command::Request(_) | Command::Charge { .. } => {}
+        Command::Request(_) | Command::File { .. } | Command::Charge { .. } => {}
         #[cfg(test)]
         Command::Crash => panic!("the network was asked to crash"),
     }

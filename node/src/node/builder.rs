@@ -13,6 +13,7 @@ pub struct Builder {
     pub(super) config: Config,
     pub(super) conversations: bool,
     pub(super) no_envelopes: bool,
+    pub(super) files: crate::files::Settings,
 }
 
 impl From<Config> for Builder {
@@ -57,6 +58,19 @@ impl Builder {
     /// carry it. On by default.
     pub fn envelopes(mut self, envelopes: bool) -> Self {
         self.no_envelopes = !envelopes;
+        self
+    }
+
+    /// How many bytes the copies of files that others have shared may take. The oldest are evicted. 10 GiB by default.
+    pub fn file_quota(mut self, bytes: u64) -> Self {
+        self.files.quota = bytes;
+        self
+    }
+
+    /// Has the newest 200 files of each room fetched unasked, if they have at most this size, such as
+    /// [`crate::AUTO_FETCH`]. `u64::MAX` fetches all files, however old. By default none is.
+    pub fn fetch_files_up_to(mut self, bytes: u64) -> Self {
+        self.files.fetch_up_to = bytes;
         self
     }
 

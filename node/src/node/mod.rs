@@ -35,6 +35,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::{config::Config, error::StartError, private::Private, profile::Profile, supervisor::Order};
 use crate::{
+    files::{self, Files},
     model::{
         error::RoomError,
         event::{PeerInfo, RoomInfo, RoomState},
@@ -62,6 +63,7 @@ struct Inner {
     shared: Arc<Shared>,
     book: AddressBook,
     private: Private,
+    files: Arc<files::Service>,
     /// The open rooms. The monitors of network and disk have them, too.
     rooms: Arc<Mutex<Registry>>,
     /// Held while a room is opened or left. So two calls cannot open the same room twice, and no room is opened once
@@ -206,6 +208,7 @@ impl Node {
         let said = inner.rooms().recall(&access.name);
         let slot = Slot::new(access, number, inner.stop.child_token(), &network.peer_id(), wakes.clone(), said);
         let rests = inner.enter(&slot, wakes.are_many_awake() && !is_long).await?;
+        inner.files.watch(&slot);
         let room = Room::new(slot, inner.restarts.clone());
         if !rests && !is_long {
             // This is answered once the history is loaded. So the caller sees the room as it is, and so does the next
@@ -219,6 +222,11 @@ impl Node {
     pub fn room(&self, name: &RoomName) -> Option<Room> {
         let slot = self.0.rooms().get(&self.0.private.directory.alias(name))?.clone();
         Some(Room::new(slot, self.0.restarts.clone()))
+    }
+
+    /// Returns the shared files of a room that is open on this node.
+    pub fn files(&self, room: &Room) -> Files {
+        Files::new(self.0.files.clone(), room.clone())
     }
 
     /// The open rooms, in the order in which they were opened. A failed room is still open.
@@ -329,6 +337,7 @@ impl Node {
             let node = self.clone();
             tokio::spawn(async move {
                 let end = async {
+                    node.0.files.stop().await;
                     node.stop_private().await;
                     node.0.end(tasks).await;
                 };

@@ -69,7 +69,7 @@ impl Node {
             .collect())
     }
 
-    /// Leaves a room, deletes its history from this profile, and frees the space. Returns whether the profile had it.
+    /// Leaves a room, deletes its history and its files from this profile, and frees the space. Returns whether the profile had it.
     ///
     /// The history's file is rewritten, and other rooms wait for that. The search index is built anew. If the room is opened
     /// again, let it catch up before writing: otherwise others see an author who writes from two places.
@@ -84,7 +84,10 @@ impl Node {
                 inner.leave(&slot).await;
             }
             drop(inner.rooms().recall(&name));
-            let had = inner.shared.store.forget(inner.private.directory.full_name(&name)).await?;
+            let full_name = inner.private.directory.full_name(&name);
+            let files = inner.files.forget(RoomId::of(&full_name).topic()).await;
+            files.map_err(|error| RoomError::Store(error.to_string()))?;
+            let had = inner.shared.store.forget(full_name).await?;
             inner.private.directory.forget(&name).await?;
             Ok(had)
         });

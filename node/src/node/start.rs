@@ -26,22 +26,24 @@ use super::{
     supervisor::Supervisor,
 };
 use crate::{
+    files::{self, Catalog},
     model::{event::Event, update::EventHub},
     net::{self, AddressBook, DEFAULT_PORT, NetConfig, NetEvent},
-    room::{Shared, Wakes, check_nick},
+    room::{ChangedRooms, Shared, Wakes, check_nick},
     store::{self, Store},
 };
 
-/// How many network events, and how many orders to the supervisor, may wait.
+/// How many network events, requests for files, and orders to the supervisor may wait.
 const QUEUE: usize = 256;
 
-pub(super) async fn start(Builder { config, conversations, no_envelopes }: Builder) -> Result<Node, StartError> {
+pub(super) async fn start(Builder { config, conversations, no_envelopes, files }: Builder) -> Result<Node, StartError> {
     if let Some(nick) = &config.nick {
         check_nick(nick)?;
     }
     let (memory, name, data_dir) = (config.memory, config.profile.clone(), config.data_dir.clone());
-    let opened = tokio::task::spawn_blocking(move || open(memory, &name, data_dir)).await;
-    let (profile, store, book, aliases, told) = opened.map_err(|_| StartErrorKind::Thread)??;
+    let opened = tokio::task::spawn_blocking(move || open(memory, &name, data_dir, files.quota)).await;
+    let (profile, store, book, aliases, catalog, told) = opened.map_err(|_| StartErrorKind::Thread)??;
+    let (file_requests, file_request_receiver) = mpsc::channel(QUEUE);
     let events = EventHub::new();
 
     let run_dir = config.same_machine.then(|| config.run_dir.clone().unwrap_or_else(default_run_dir));
@@ -54,6 +56,7 @@ pub(super) async fn start(Builder { config, conversations, no_envelopes }: Build
         connect: config.connect,
         mdns: config.mdns,
         run_dir,
+        files: Some(file_requests),
     };
     let saver = profile.dir().map(|directory| book.saver(directory));
     let (net_events, net_event_receiver) = mpsc::channel(QUEUE);
@@ -88,6 +91,7 @@ pub(super) async fn start(Builder { config, conversations, no_envelopes }: Build
         room_limit: config.room_limit,
         pins: Arc::default(),
         mail: Notify::new(),
+        changed_files: ChangedRooms::default(),
     });
     let (stop, rooms) = (CancellationToken::new(), Arc::new(Mutex::new(Registry::default())));
     let (starts, start_receiver) = mpsc::channel(QUEUE);
@@ -111,6 +115,7 @@ pub(super) async fn start(Builder { config, conversations, no_envelopes }: Build
         author: profile.key().author(),
         warnings: [profile.warnings(), &told].concat(),
         private: Private::new(aliases, profile.key().clone(), conversations, !no_envelopes),
+        files: files::Service::start(shared.clone(), files, catalog, file_request_receiver),
         locked: Mutex::new(Some(profile)),
         shared,
         book,
@@ -127,12 +132,11 @@ pub(super) async fn start(Builder { config, conversations, no_envelopes }: Build
     Ok(node)
 }
 
+/// What a profile holds, and warnings about it.
+type Opened = (Profile, Store, AddressBook, Directory, Catalog, Vec<String>);
+
 /// Opens the profile and its history. This blocks.
-fn open(
-    memory: bool,
-    name: &str,
-    data_dir: Option<PathBuf>,
-) -> Result<(Profile, Store, AddressBook, Directory, Vec<String>), StartError> {
+fn open(memory: bool, name: &str, data_dir: Option<PathBuf>, file_quota: u64) -> Result<Opened, StartError> {
     let profile = if memory { Profile::in_memory(name)? } else { Profile::open(data_dir.as_deref(), name)? };
     let (directory, lost) = Directory::load(profile.dir())?;
     let (store, mut told) = match profile.history() {
@@ -144,7 +148,9 @@ fn open(
         told.push(warning);
         AddressBook::default()
     });
-    Ok((profile, store, book, directory, told))
+    let (catalog, unlisted) = Catalog::load(profile.dir(), file_quota);
+    told.extend(unlisted);
+    Ok((profile, store, book, directory, catalog, told))
 }
 
 /// Reports network events to users. If the network's task ends by itself, it reports this, too, and the rooms go on

@@ -4,7 +4,7 @@ use std::sync::{Mutex, PoisonError};
 
 use distchat_crdt::{AuthorId, MAX_BODY, RoomName, private::MAX_DIRECT_BODY};
 
-use crate::model::{post::Post, private::Standing};
+use crate::model::private::Standing;
 
 /// How many bytes of a request are taken in before it is accepted. One page more may be on its way by then.
 pub(super) const REQUEST_LIMIT: u64 = 256 * 1024;
@@ -38,11 +38,11 @@ impl Access {
     }
 
     /// Whether an author may enter, and their messages are shown.
-    pub(super) fn admits(&self, author: &AuthorId) -> bool {
+    pub(crate) fn admits(&self, author: &AuthorId) -> bool {
         self.pair.is_none_or(|pair| pair.contains(author))
     }
 
-    pub(super) fn standing(&self) -> Standing {
+    pub(crate) fn standing(&self) -> Standing {
         *self.standing.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -50,17 +50,15 @@ impl Access {
         *self.standing.lock().unwrap_or_else(PoisonError::into_inner) = standing;
     }
 
-    pub(super) fn max_body(&self) -> usize {
+    pub(crate) fn max_body(&self) -> usize {
         if self.pair.is_some() { MAX_DIRECT_BODY } else { MAX_BODY }
     }
 
-    /// Returns why a post is refused, if it is.
-    pub(super) fn refusal(&self, post: &Post) -> Option<&'static str> {
-        match post {
-            Post::Nick { .. } | Post::Retraction { .. } => None,
-            _ if self.is_replaced => Some("it has a successor, and removed members would read this"),
-            _ if self.standing() == Standing::Blocked => Some("you have blocked this person; `unblock` undoes that"),
-            _ => None,
+    /// Returns why users must not write here, if that is so.
+    pub(super) fn refusal(&self) -> Option<&'static str> {
+        if self.is_replaced {
+            return Some("it has a successor, and removed members would read this");
         }
+        (self.standing() == Standing::Blocked).then_some("you have blocked this person; `unblock` undoes that")
     }
 }

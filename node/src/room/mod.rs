@@ -30,6 +30,7 @@ use crate::{
 };
 pub(crate) use access::Access;
 pub use content::check_nick;
+pub(crate) use content::file::{ChangedRooms, FileChange};
 pub use export::{ExportPage, MAX_CARRY_PAGE};
 pub(crate) use failure::RoomFailure;
 pub(crate) use opening::glance;
@@ -80,7 +81,7 @@ impl Room {
         &self.slot.access.full_name
     }
 
-    pub(crate) fn slot(&self) -> &Slot {
+    pub(crate) fn slot(&self) -> &Arc<Slot> {
         &self.slot
     }
 
@@ -120,10 +121,15 @@ impl Room {
 
     pub(crate) async fn write(&self, post: &Post) -> Result<distchat_crdt::Message, RoomError> {
         let (kind, body) = content::encode(post)?;
-        match self.slot.access.refusal(post) {
-            Some(why) => Err(self.slot.paused(why.to_owned())),
-            None => self.write_body(kind, body).await,
+        if !matches!(post, Post::Nick { .. } | Post::Retraction { .. }) {
+            self.check_writable()?;
         }
+        self.write_body(kind, body).await
+    }
+
+    /// Fails if users must not write here.
+    pub(crate) fn check_writable(&self) -> Result<(), RoomError> {
+        self.slot.access.refusal().map_or(Ok(()), |why| Err(self.slot.paused(why.to_owned())))
     }
 
     pub(crate) async fn write_body(&self, kind: u32, body: Vec<u8>) -> Result<distchat_crdt::Message, RoomError> {

@@ -9,7 +9,7 @@ use std::{
 use distchat_crdt::{AuthorId, Signer, Verifier, clock::Now};
 use tokio::{sync::Notify, time::Instant};
 
-use super::{clock::ToldClock, parking::Wakes, slot::Slot, view::View};
+use super::{ChangedRooms, clock::ToldClock, parking::Wakes, slot::Slot, view::View};
 use crate::{
     model::update::EventHub,
     net::{Network, Pins},
@@ -39,6 +39,7 @@ pub(crate) struct Shared {
     pub(crate) pins: Arc<Pins>,
     /// Wakes the courier: there may be a direct message to send, an envelope to open, or an invitation to report.
     pub(crate) mail: Notify,
+    pub(crate) changed_files: ChangedRooms,
 }
 
 impl Shared {

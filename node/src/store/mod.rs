@@ -9,6 +9,7 @@ mod authors;
 mod disk;
 mod error;
 mod export;
+mod files;
 mod guard;
 mod keys;
 mod mail;
@@ -41,6 +42,7 @@ use distchat_crdt::{AuthorId, Commit, Key, RoomName, Snapshot, Timestamp, index:
 use rusqlite::Connection;
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 
+pub(crate) use self::files::{Selection, StoredFile};
 use crate::model::{error::SearchError, event::RoomTopic};
 pub(crate) use about::{About, Annotation};
 pub(crate) use error::{Closed, StoreError};

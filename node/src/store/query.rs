@@ -50,10 +50,10 @@ pub(super) const NICKS: &str = "SELECT time, id, substr(bytes, body_at + 1, min(
         AND NOT EXISTS (SELECT 1 FROM withheld AS w WHERE w.room = m.room AND w.time = m.time AND w.id = m.id)
     ORDER BY time DESC, id DESC LIMIT ?";
 
-/// The condition for the kinds that are lines of the transcript: texts, actions and replies.
+/// The condition for the kinds that are lines of the transcript: texts, actions, replies and files.
 macro_rules! is_line {
     () => {
-        "kind IN (0, 2, 3)"
+        "kind IN (0, 2, 3, 10)"
     };
 }
 pub(super) use is_line;

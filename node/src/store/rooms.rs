@@ -20,14 +20,14 @@ const TABLES: [&str; 11] = [
     "message",
 ];
 
-/// All kinds but lines have indexes, so subtracting them spares reading all messages.
+/// All kinds but texts, actions and replies have indexes, so subtracting them spares reading all messages.
 const LINES: &str = "WITH chosen AS (SELECT no FROM room WHERE ?1 IS NULL OR name = ?1)
     SELECT name, author, sum(count) FROM (
         SELECT room, author, count FROM author WHERE room IN chosen
         UNION ALL SELECT room, substr(bytes, 39, 32), -1 FROM message INDEXED BY message_nick WHERE room IN chosen AND kind = 1
         UNION ALL SELECT room, substr(bytes, 39, 32), -1 FROM message INDEXED BY message_reaction WHERE room IN chosen AND kind = 4
         UNION ALL SELECT room, substr(bytes, 39, 32), -1 FROM message INDEXED BY message_topic WHERE room IN chosen AND kind = 5
-        UNION ALL SELECT room, substr(bytes, 39, 32), -1 FROM message INDEXED BY message_kind WHERE room IN chosen AND kind > 5
+        UNION ALL SELECT room, substr(bytes, 39, 32), -1 FROM message INDEXED BY message_kind WHERE room IN chosen AND kind > 5 AND kind != 10
     ) JOIN room ON no = room GROUP BY no, author";
 
 /// Each room with each of its authors, and the author's last nick there.

@@ -13,8 +13,9 @@
 //! assert_eq!(intensity.crashed(now), Decision::Restart(Duration::from_millis(20)));
 //! ```
 
-use std::{collections::VecDeque, time::Duration};
+use std::{collections::VecDeque, panic::AssertUnwindSafe, time::Duration};
 
+use futures::FutureExt;
 use tokio::time::Instant;
 
 /// How many restarts are allowed within [`WINDOW`]. After one more crash the task stays down.
@@ -57,6 +58,16 @@ impl Intensity {
         };
         Decision::Restart(pause)
     }
+}
+
+/// Runs a task, and restarts it like a room whenever it panics. Returns false if that has happened too often.
+pub(crate) async fn keep<F: Future<Output = ()>>(task: impl Fn() -> F) -> bool {
+    let mut intensity = Intensity::default();
+    while AssertUnwindSafe(task()).catch_unwind().await.is_err() {
+        let Decision::Restart(pause) = intensity.crashed(Instant::now()) else { return false };
+        tokio::time::sleep(pause).await;
+    }
+    true
 }
 
 #[cfg(test)]

@@ -11,6 +11,7 @@ use std::{
     task::{Context, Poll},
 };
 
+use distchat_crdt::file::wire::FILE_PROTOCOL;
 use distchat_crdt::sync::{Peer, SYNC_PROTOCOL};
 use futures::{AsyncReadExt, AsyncWriteExt, io::AsyncRead};
 use libp2p::{
@@ -332,6 +333,9 @@ async fn answer_one(stream: &mut Stream, known: &Known) -> io::Result<()> {
     stream.flush().await?;
     if let (SYNC_PROTOCOL, Some(answers)) = (&*protocol, &known.answers) {
         return answers.on(stream, &known.me, &known.node).await;
+    }
+    if let (FILE_PROTOCOL, Some(answers)) = (&*protocol, &known.answers) {
+        return answers.on_file(stream).await;
     }
     swallow(stream, protocol.starts_with("/meshsub/").then_some(&*known.heard)).await
 }

@@ -10,6 +10,7 @@ use std::{
 
 use distchat_crdt::{
     Keypair, RoomId, Signer,
+    file::wire as file,
     sync::{
         Blob, Entered, Greeting, List, MAX_FRAME, Page, Peer, Request, Response, RoomGreeting, Summaries, proof,
         sign_peer,
@@ -20,10 +21,11 @@ use futures::{AsyncReadExt, AsyncWriteExt};
 use crate::{Stream, member::framed};
 
 type Answer = dyn Fn(&Request) -> Option<Response> + Send + Sync;
+type FileAnswer = dyn Fn(&file::Request) -> file::Response + Send + Sync;
 
 /// What a member of a room answers. Clones count together.
 #[derive(Clone)]
-pub struct Answers(Arc<Shared>);
+pub struct Answers(Arc<Shared>, Option<Arc<FileAnswer>>);
 
 struct Shared {
     room: RoomId,
@@ -42,7 +44,22 @@ impl Answers {
         answer: impl Fn(&Request) -> Option<Response> + Send + Sync + 'static,
     ) -> Self {
         let (asked, bytes) = (AtomicU64::new(0), AtomicU64::new(0));
-        Self(Arc::new(Shared { room, keys: keys.clone(), answer: Box::new(answer), asked, bytes }))
+        Self(Arc::new(Shared { room, keys: keys.clone(), answer: Box::new(answer), asked, bytes }), None)
+    }
+
+    /// Also answers requests for files.
+    #[must_use]
+    pub fn with_files(self, answer: impl Fn(&file::Request) -> file::Response + Send + Sync + 'static) -> Self {
+        Self(self.0, Some(Arc::new(answer)))
+    }
+
+    pub(crate) async fn on_file(&self, stream: &mut Stream) -> io::Result<()> {
+        let mut bytes = [0; file::REQUEST_LEN];
+        stream.read_exact(&mut bytes).await?;
+        let request = file::Request::decode(&bytes).expect("a node sends valid requests");
+        let (header, payload) = self.1.as_ref().map_or(file::Response::Absent, |answer| answer(&request)).encode();
+        stream.write_all(&[&header[..], &payload].concat()).await?;
+        stream.close().await
     }
 
     pub(crate) fn room(&self) -> RoomId {

@@ -25,7 +25,7 @@ impl Lan {
         let joins = "link set near master br1 txqueuelen 10000 up\nlink set far master br0 txqueuelen 10000 up";
         let bridge = format!("link add br1 up type bridge mcast_snooping 0\nlink set {} master br1", cable(host));
         ip(Some(&switch), &format!("{ends}\n{bridge}\n{joins}\n"));
-        let queue = format!("root tbf rate {kilobits}kbit burst {} latency 100ms", (kilobits * 2).max(4096));
+        let queue = queue(kilobits);
         let queues = format!("qdisc add dev near {queue}\nqdisc add dev far {queue}\n");
         pipe(Command::new("tc").args(["-n", &switch, "-batch", "-"]), &queues)
             .unwrap_or_else(|error| panic!("{error}"));
@@ -37,6 +37,15 @@ impl Lan {
         let link = SlowLink { delay: (round_trip_ms > 0).then(|| command.spawn().expect("ip runs")) };
         self.settle();
         link
+    }
+
+    /// Limits a host's own cable to this rate in each direction. Unlike [`Lan::slow_link`], this works for many hosts.
+    pub fn limit(&self, host: usize, kilobits: u64) {
+        for (namespace, device) in [(self.bridge(), cable(host)), (self.name(host), "eth0".to_owned())] {
+            let command = format!("qdisc add dev {device} {}\n", queue(kilobits));
+            pipe(Command::new("tc").args(["-n", &namespace, "-batch", "-"]), &command)
+                .unwrap_or_else(|error| panic!("{error}"));
+        }
     }
 
     /// Makes the switch drop multicasts, as some access points do. It passes broadcasts, and so ARP.
@@ -72,6 +81,10 @@ impl Lan {
         let count = list.split("counter packets ").nth(1).and_then(|rest| rest.split(' ').next()?.parse().ok());
         count.expect("the host counts packets")
     }
+}
+
+fn queue(kilobits: u64) -> String {
+    format!("root tbf rate {kilobits}kbit burst {} latency 100ms", (kilobits * 2).max(4096))
 }
 
 impl Drop for SlowLink {

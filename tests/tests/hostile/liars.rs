@@ -67,7 +67,7 @@ fn offer(member: &Member, messages: &[Message]) -> Request {
 }
 
 /// Offers messages, as many at once as an offer may have. Returns how many the node has accepted.
-async fn give(member: &Member, messages: &[Message]) -> u32 {
+pub(crate) async fn give(member: &Member, messages: &[Message]) -> u32 {
     let mut taken = 0;
     let mut rest = messages;
     while !rest.is_empty() {

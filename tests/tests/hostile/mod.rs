@@ -6,7 +6,7 @@ mod text;
 
 mod discovery;
 
-mod liars;
+pub(crate) mod liars;
 
 mod frames;
 

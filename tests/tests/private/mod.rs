@@ -14,7 +14,7 @@ use serde_json::Value;
 
 /// Runs a command that must succeed, and returns the objects that it prints.
 #[track_caller]
-fn run(launch: &Launch, command: &[&str]) -> Vec<Value> {
+pub(crate) fn run(launch: &Launch, command: &[&str]) -> Vec<Value> {
     objects(&launch.clone().without_rooms().options(command).run(b""))
 }
 
@@ -35,7 +35,7 @@ fn author(launch: &Launch) -> String {
     run(launch, &["id"])[0]["author"].as_str().unwrap().to_owned()
 }
 
-fn wait_event(chat: &Chat, kind: &str) -> Arc<Value> {
+pub(crate) fn wait_event(chat: &Chat, kind: &str) -> Arc<Value> {
     chat.wait_for(kind, PATIENCE, |event| is(event, kind))
 }
 
@@ -45,7 +45,7 @@ fn room_of(chat: &Chat, text: &str) -> String {
 }
 
 /// Lets each chat say hello in its current room, and waits until all have heard all, under their names.
-fn greet(chats: &[&Chat]) {
+pub(crate) fn greet(chats: &[&Chat]) {
     let hello = |chat: &Chat| format!("hello from {}", chat.author());
     chats.iter().for_each(|chat| chat.say(&hello(chat)));
     for chat in chats {
@@ -55,7 +55,7 @@ fn greet(chats: &[&Chat]) {
 }
 
 /// Makes `p/team` on the first chat, and lets the others join it by its invitation. Returns that.
-fn team(chats: &[&Chat]) -> String {
+pub(crate) fn team(chats: &[&Chat]) -> String {
     assert_eq!(chats[0].ask("/private team", "joined")["room"], "p/team");
     let printed = run(chats[0].launch(), &["invite", "p/team"]);
     let invitation = printed[0]["invitation"].as_str().unwrap().to_owned();

@@ -47,7 +47,7 @@ impl CatchUp {
 }
 
 /// Waits until the room is in sync with its peers.
-async fn wait(context: &Context, name: &RoomName) -> Result<(), Failure> {
+pub(super) async fn wait(context: &Context, name: &RoomName) -> Result<(), Failure> {
     // Another process's node reports its state only to programs that want its events.
     let _events = context.client.events().await;
     let (mut state, mut since) = (SyncState::Alone, Instant::now());

@@ -9,6 +9,7 @@ mod context;
 mod daemon;
 mod doctor;
 mod export;
+mod files;
 mod forget;
 mod history;
 mod id;
@@ -38,6 +39,9 @@ pub(crate) enum Verb {
     Search(search::Search),
     Edit(revise::Edit),
     Delete(revise::Delete),
+    Share(files::Share),
+    Files(files::List),
+    Get(files::Get),
     #[command(flatten)]
     Private(private::Verb),
     Export(export::Export),
@@ -71,13 +75,17 @@ impl Verb {
     /// Returns the room that the command is about, if it names one.
     pub(super) fn target_mut(&mut self) -> Option<&mut RoomName> {
         match self {
-            // `send` looks up a person itself, to warn of namesakes.
+            // These look up a person themselves, to warn of namesakes.
             Self::Send(send) if send.target.is_conversation() => None,
+            Self::Share(share) if share.target.is_conversation() => None,
             Self::Send(send::Send { target, .. })
             | Self::Tail(tail::Tail { target, .. })
             | Self::History(history::History { target, .. })
             | Self::Export(export::Export { target, .. })
             | Self::Forget(forget::Forget { target, .. })
+            | Self::Share(files::Share { target, .. })
+            | Self::Files(files::List { target, .. })
+            | Self::Get(files::Get { target, .. })
             | Self::Edit(revise::Edit { line: revise::Line { target, .. }, .. })
             | Self::Delete(revise::Delete { line: revise::Line { target, .. } })
             | Self::Private(private::Verb::Invite { target, .. } | private::Verb::Remove { target, .. }) => {
@@ -114,6 +122,9 @@ impl Verb {
             Self::Verify(verify) => verify.run(context).await,
             Self::Edit(edit) => edit.run(context).await,
             Self::Delete(delete) => delete.run(context).await,
+            Self::Share(share) => share.run(context).await,
+            Self::Files(list) => list.run(context).await,
+            Self::Get(get) => get.run(context).await,
             Self::Private(verb) => verb.run(context).await,
             Self::Rooms(rooms) => rooms.run(context).await,
             Self::Peers(peers) => peers.run(context).await,

@@ -1,7 +1,7 @@
-//! Messages in their encoding between nodes, as a JSON list of base64 texts (RFC 4648).
+//! Bytes as base64 (RFC 4648): a part of a file as one text, and messages in their encoding between nodes as a list.
 
 use data_encoding::BASE64;
-use serde::{Deserialize, Deserializer, Serializer, de};
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 /// Returns how many bytes a message takes in the list: its text, two quotes and a comma.
 pub(crate) fn listed_len(message: &[u8]) -> usize {
@@ -17,4 +17,20 @@ pub(super) fn deserialize<'de, D: Deserializer<'de>>(d: D) -> Result<Vec<Vec<u8>
         .iter()
         .map(|text| BASE64.decode(text.as_bytes()).map_err(de::Error::custom))
         .collect()
+}
+
+/// Bytes as one base64 text.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Bytes(pub(crate) Vec<u8>);
+
+impl Serialize for Bytes {
+    fn serialize<S: Serializer>(&self, s: S) -> Result<S::Ok, S::Error> {
+        s.serialize_str(&BASE64.encode(&self.0))
+    }
+}
+
+impl<'de> Deserialize<'de> for Bytes {
+    fn deserialize<D: Deserializer<'de>>(d: D) -> Result<Self, D::Error> {
+        BASE64.decode(String::deserialize(d)?.as_bytes()).map(Self).map_err(de::Error::custom)
+    }
 }

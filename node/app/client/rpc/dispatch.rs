@@ -5,6 +5,7 @@ use std::sync::Arc;
 use distchat_node::{ExportPage, Message, Node, Room, RoomError, RoomName, SeenRoom, Verification};
 use tokio::sync::Mutex;
 
+use super::files::{self, Uploads};
 use super::problem::Problem;
 use super::verified::{Judged, Step};
 use super::visits::{Visitor, Visits};
@@ -17,12 +18,13 @@ pub(super) struct Seat {
     visits: Arc<Visits>,
     visitor: Visitor,
     verification: Mutex<Option<Verification>>,
+    uploads: Uploads,
 }
 
 impl Seat {
     /// `visits` is shared by all programs that use the node.
     pub(super) fn new(node: Node, visits: Arc<Visits>) -> Self {
-        Self { node, visitor: visits.visitor(), visits, verification: Mutex::new(None) }
+        Self { node, visitor: visits.visitor(), visits, verification: Mutex::new(None), uploads: Uploads::default() }
     }
 
     /// Ends the program's visits, because it has gone.
@@ -67,6 +69,7 @@ pub(super) async fn perform(seat: &Seat, request: Request) -> Result<Answer, Pro
         }
         Request::Post { room, post } => kept(&room)?.post(&post).await?.line.map_or(Answer::Done, Answer::Message),
         Request::Private(request) => Box::pin(super::private::perform(node, request)).await?,
+        Request::File(request) => Box::pin(files::perform(node, &seat.uploads, request)).await?,
         Request::Revisions { room, of } => Answer::Revisions(opened(&room)?.revisions(&of).await?),
         Request::Messages { room, which, count } => Answer::Messages(page(&opened(&room)?, which, count).await?),
         Request::Reactions { room, to } => Answer::Reactions(opened(&room)?.reactions(&to).await?),

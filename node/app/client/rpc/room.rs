@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use distchat_node::{
-    ExportPage, FingerprintInfo, Imported, Key, Member, Message, Post, Reaction, Receipt, RoomName, RoomTopic,
+    AuthorId, ExportPage, FingerprintInfo, Imported, Key, Member, Message, Post, Reaction, Receipt, RoomName, RoomTopic,
 };
 
 use super::client::Client;
@@ -39,6 +39,14 @@ impl Room {
 
     pub(crate) fn name(&self) -> &RoomName {
         &self.name
+    }
+
+    pub(crate) fn own_author(&self) -> AuthorId {
+        self.client.author()
+    }
+
+    pub(super) fn client(&self) -> &Client {
+        &self.client
     }
 
     fn room(&self) -> RoomName {

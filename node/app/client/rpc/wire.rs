@@ -17,14 +17,15 @@
 use std::path::PathBuf;
 
 use distchat_node::{
-    AuthorId, Contact, Counters, Event, FingerprintInfo, Found, Imported, Invitation, Key, LineCount, Member, Message,
-    Multiaddr, PeerInfo, Post, Query, Reaction, Receipt, Remembered, Revision, RoomInfo, RoomName, RoomTopic,
-    StoredRoom, Timestamp, Update,
+    AuthorId, Contact, Counters, Event, FileStatus, FingerprintInfo, Found, Imported, Invitation, Key, LineCount,
+    Member, Message, Multiaddr, PeerInfo, Post, Query, Reaction, Receipt, Remembered, Revision, RoomInfo, RoomName,
+    RoomTopic, SharedFile, StoredRoom, Timestamp, Update,
 };
 use serde::{Deserialize, Serialize, Serializer};
 use serde_json::Value;
 
 use super::base64;
+use super::files::wire::FileRequest;
 use super::private_wire::PrivateRequest;
 use super::problem::Problem;
 use super::verified::Step;
@@ -183,6 +184,7 @@ impl Serialize for Asked {
         match &self.request {
             Request::Post { room, post } => Numbered { id: self.id, request: InRoom { room, post } }.serialize(s),
             Request::Private(request) => Numbered { id: self.id, request }.serialize(s),
+            Request::File(request) => Numbered { id: self.id, request }.serialize(s),
             request => Numbered { id: self.id, request }.serialize(s),
         }
     }
@@ -196,9 +198,10 @@ impl TryFrom<Value> for Asked {
             let Numbered { id, request: Addressed { room } } = Numbered::deserialize(&line)?;
             return Ok(Self { id, request: Request::Post { room, post } });
         }
-        if let Some(request) = if_known(PrivateRequest::deserialize(&line))? {
+        let private = if_known(PrivateRequest::deserialize(&line))?.map(Request::Private);
+        if let Some(request) = private.or(if_known(FileRequest::deserialize(&line))?.map(Request::File)) {
             let Numbered { id, request: Nothing {} } = Numbered::deserialize(&line)?;
-            return Ok(Self { id, request: Request::Private(request) });
+            return Ok(Self { id, request });
         }
         Numbered::deserialize(&line).map(|Numbered { id, request }| Self { id, request })
     }
@@ -242,6 +245,8 @@ pub(super) enum Request {
     },
     #[serde(skip)]
     Private(PrivateRequest),
+    #[serde(skip)]
+    File(FileRequest),
     Revisions {
         room: RoomName,
         of: Vec<Key>,
@@ -383,6 +388,19 @@ impl Request {
                 | PrivateRequest::ReplacePrivate { .. },
             ) => Effect::Once,
             Self::Private(_) => Effect::Idempotent,
+            Self::File(
+                FileRequest::Files { .. }
+                | FileRequest::FilesAmong { .. }
+                | FileRequest::ReadFile { .. }
+                | FileRequest::FileHolders { .. },
+            ) => Effect::None,
+            Self::File(
+                FileRequest::BeginUpload { .. }
+                | FileRequest::DropUpload { .. }
+                | FileRequest::FetchFile { .. }
+                | FileRequest::CancelFetch { .. },
+            ) => Effect::Idempotent,
+            Self::File(FileRequest::WriteUpload { .. } | FileRequest::ShareUpload { .. }) => Effect::Once,
             Self::Watch { .. } | Self::Open { .. } | Self::Connect { .. } | Self::Import { .. } => Effect::Idempotent,
             Self::Post { .. }
             | Self::Leave { .. }
@@ -436,6 +454,11 @@ pub(super) enum Answer {
     Contacts(Vec<Contact>),
     Invitations(Vec<Invitation>),
     Keys(Vec<Key>),
+    Upload(u32),
+    File(SharedFile),
+    Files(Vec<FileStatus>),
+    Bytes(base64::Bytes),
+    Authors(Vec<AuthorId>),
 }
 
 /// A room that connected peers are in.

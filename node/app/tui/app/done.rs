@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use distchat_node::{Contact, Found, Indexing, Key, Member, Message, Post, RoomName, RoomTopic};
+use distchat_node::{Contact, FileStatus, Found, Indexing, Key, Member, Message, Post, RoomName, RoomTopic};
 
 use super::popup::Popup;
 use super::status::thousands;
 use super::{App, Effect};
 use crate::client::execute::Outcome;
+use crate::client::files::report::FileReport;
 use crate::client::private::report::Private;
 use crate::client::report::{Line, Report};
 use crate::client::rpc::Problem;
@@ -60,6 +61,18 @@ pub(crate) enum Done {
         from: Option<RoomName>,
         outcome: Outcome,
     },
+    Files {
+        room: RoomName,
+        files: Vec<FileStatus>,
+    },
+    /// The candidates for [`Effect::CompletePath`].
+    Paths {
+        before: String,
+        from: usize,
+        paths: Vec<String>,
+    },
+    /// News of a file that is being shared or saved.
+    Transfer(Vec<Report>),
     /// The rooms that are not on the screen were opened at the start.
     Opened(Outcome),
     /// There is a node again, and the rooms are open, except for these problems.
@@ -129,6 +142,19 @@ impl App {
                 self.entering &=
                     !outcome.reports.iter().any(|report| matches!(report, Report::Private(_) | Report::Error { .. }));
                 self.ran(from, outcome);
+            }
+            Done::Files { room, files } => {
+                if let Some(room) = self.room_named(&room) {
+                    files.into_iter().for_each(|status| room.files.set(status));
+                }
+            }
+            Done::Paths { before, from, paths } => self.completed(&before, from, paths),
+            Done::Transfer(mut reports) => {
+                // Its line shows that a file was shared.
+                reports.retain(
+                    |report| !matches!(report, Report::File(file) if matches!(**file, FileReport::Shared { .. })),
+                );
+                self.ran(None, Outcome { reports, ..Outcome::default() });
             }
             Done::Opened(outcome) => self.ran(None, outcome),
             Done::Back(problems) => {

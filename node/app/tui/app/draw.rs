@@ -73,6 +73,7 @@ pub(super) fn with_look<T>(app: &mut App, width: usize, f: impl FnOnce(&mut Tran
         theme,
         names: &room.names,
         notes: &room.notes,
+        files: &room.files,
         own: *own,
         own_nick: &own_nick,
         read: room.read_line,

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use distchat_node::{AuthorId, Event, Message, RoomName, RoomState, Update};
 
 use super::{App, Effect};
+use crate::client::files::report::FileReport;
 use crate::client::private::report::Private;
 use crate::client::report::{self, Report};
 use crate::process::escape::{visible, visible_start};
@@ -20,6 +21,13 @@ impl App {
                     if let Some(held) = room.future.get_mut(&revision.to) {
                         Arc::make_mut(held).text = revision.text;
                     }
+                }
+            }
+            Some(Report::File(report)) => {
+                if let FileReport::Transfer { room, status } = *report
+                    && let Some(room) = self.room_named(&room)
+                {
+                    room.files.set(status);
                 }
             }
             Some(Report::Private(private)) => self.private_news(&private),

@@ -20,7 +20,7 @@ const PASTE: usize = 3;
 /// What `F1` shows besides the commands.
 const KEYS: &[(&str, &str)] = &[
     ("Enter", "send; Alt-Enter or Ctrl-J starts a new line"),
-    ("Tab", "complete a name, a room, a command or an :emoji"),
+    ("Tab", "complete a name, room, command, path or :emoji"),
     ("Up, Down", "go through what you typed before"),
     ("Ctrl-U, Ctrl-Z", "clear the line, undo"),
     ("PageUp, PageDown", "scroll; Ctrl-Home to the start, Ctrl-End to the newest"),
@@ -214,6 +214,9 @@ impl App {
     fn complete(&mut self, under_way: Option<Completion>, back: bool) {
         let mut completion = under_way;
         if completion.is_none() {
+            if self.complete_file() {
+                return;
+            }
             let room = self.room();
             // People who wrote last are the most likely to be addressed.
             let mut nicks: Vec<&str> = Vec::new();
@@ -288,6 +291,7 @@ impl App {
             self.popup = Some(Popup::Paste { text: text.to_owned() });
         } else {
             self.editor.insert(text);
+            self.offer_to_share();
         }
     }
 

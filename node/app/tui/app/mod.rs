@@ -4,6 +4,7 @@
 pub(super) mod done;
 pub(super) mod draw;
 mod events;
+mod files;
 mod keys;
 mod popup;
 mod rooms;
@@ -40,6 +41,10 @@ pub(super) enum Effect {
     Members(RoomName),
     /// Find out on whose disks own messages are.
     Receipts { room: RoomName, keys: Vec<Key> },
+    /// Find out which of these lines are files, and their state.
+    Files { room: RoomName, lines: Vec<Key> },
+    /// Find the paths that begin with the text before the cursor, from this byte on.
+    CompletePath { before: String, from: usize },
     /// Find out the topic of a room, and which of its messages are dated in the future.
     Look { room: RoomName, horizon: Key },
     /// Write into a room.
@@ -201,6 +206,7 @@ impl App {
     /// Requests what is missing near the visible part of the current room, the first load of some other rooms, and what
     /// is still to be counted.
     pub(super) fn want(&mut self) {
+        self.look_up_files(false);
         let current = self.current.clone();
         let looking = |room: &&RoomView| !room.transcript.is_loaded() && room.transcript.is_loading();
         let mut looks = LOOKS.saturating_sub(self.rooms.iter().filter(looking).count());
@@ -228,6 +234,7 @@ impl App {
 
     /// Requests what is updated once a second.
     pub(super) fn tick(&mut self) {
+        self.look_up_files(true);
         let Some(room) = self.room_mut().filter(|room| room.is_open()) else { return };
         let (name, names_stale) = (room.name.clone(), std::mem::take(&mut room.names_stale));
         let keys = room.transcript.unconfirmed();

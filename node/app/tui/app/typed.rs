@@ -149,6 +149,7 @@ impl App {
                 self.entering = matches!(action, Action::Create(_) | Action::Accept(_));
                 self.effects.push(Effect::Command(Command::Private(action)));
             }
+            Command::File(action) => self.file_command(action),
             Command::Help => self.help(),
             Command::History(newest) => self.effects.push(Effect::Command(Command::History(newest.min(HISTORY)))),
             Command::Search(words) => self.effects.push(Effect::Search(words)),

@@ -48,7 +48,12 @@ impl Completion {
                 fitting(known.nicks.iter().map(|nick| format!("{nick}{end}")).collect())
             }
         };
-        (!candidates.is_empty()).then_some(Self { candidates, at: 0, length: word.len() })
+        Self::among(candidates, word.len())
+    }
+
+    /// Offers these candidates for so many bytes before the cursor.
+    pub(crate) fn among(candidates: Vec<String>, length: usize) -> Option<Self> {
+        (!candidates.is_empty()).then_some(Self { candidates, at: 0, length })
     }
 
     /// Returns how many bytes before the cursor to replace, and by what.

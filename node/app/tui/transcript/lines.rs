@@ -7,6 +7,7 @@ use distchat_node::{AuthorId, Form, Key, Message};
 use ratatui::style::{Modifier, Style};
 use ratatui::text::{Line, Span};
 
+use super::files::Files;
 use super::links::links;
 use super::names::{self, Names};
 use super::notes::Notes;
@@ -34,6 +35,7 @@ pub(crate) struct Look<'a> {
     pub(crate) theme: &'a Theme,
     pub(crate) names: &'a Names,
     pub(crate) notes: &'a Notes,
+    pub(crate) files: &'a Files,
     pub(crate) own: AuthorId,
     pub(crate) own_nick: &'a str,
     /// The last message that was read. The line above new messages follows it.
@@ -63,6 +65,7 @@ impl Layout for Look<'_> {
             text.push(self.aside(&indent, "… more: select this and press Enter"));
         }
         rows.append(&mut text);
+        rows.extend(self.files.row(entry).map(|state| self.aside(&indent, &state)));
         rows.extend(self.reactions(&indent, entry));
         if self.selected == Some(message.key) {
             for row in rows.iter_mut().skip(lead) {

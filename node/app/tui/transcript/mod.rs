@@ -7,6 +7,7 @@
 //! A message may arrive anywhere in the transcript. While the user reads older messages, nothing is inserted between
 //! the lines on the screen: it waits in `held` until the reader moves.
 
+pub(super) mod files;
 pub(super) mod lines;
 pub(super) mod links;
 pub(super) mod names;

@@ -2,6 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
+use distchat_crdt::file::wire::FILE_PROTOCOL;
 use libp2p::{
     StreamProtocol,
     allow_block_list::{self, BlockedPeers},
@@ -16,6 +17,7 @@ use crate::net::{
     counters::Counting,
     discovery::members::{self, MembersCodec},
     entered::Entered,
+    files::{FileCodec, REQUESTS_PER_PEER},
     gossip::Gossip,
     limits::{admission::Admission, connections::Limits},
     probe::{self, ECHO_PROTOCOL, EchoCodec, ProbeCodec},
@@ -50,6 +52,7 @@ pub(super) struct Behaviour {
     pub(super) probe: request_response::Behaviour<ProbeCodec>,
     pub(super) echo: request_response::Behaviour<EchoCodec>,
     pub(super) members: request_response::Behaviour<MembersCodec>,
+    pub(super) files: request_response::Behaviour<FileCodec>,
     identify: identify::Behaviour,
     ping: ping::Behaviour,
 }
@@ -65,6 +68,8 @@ impl Behaviour {
         let sync = request_response::Config::default()
             .with_request_timeout(REQUEST_TIMEOUT)
             .with_max_concurrent_streams(MAX_REQUESTS);
+        // Both directions count, and so do the requests of a fetch that has just ended.
+        let files = sync.clone().with_max_concurrent_streams(2 * REQUESTS_PER_PEER + 8);
         Ok(Self {
             refused: allow_block_list::Behaviour::default(),
             limits: Limits::new(Arc::clone(&counting)),
@@ -78,6 +83,10 @@ impl Behaviour {
             probe: short_requests(probe::protocol()),
             echo: short_requests(ECHO_PROTOCOL),
             members: short_requests(StreamProtocol::new(members::PROTOCOL)),
+            files: request_response::Behaviour::new(
+                [(StreamProtocol::new(FILE_PROTOCOL), ProtocolSupport::Full)],
+                files,
+            ),
             identify: identify::Behaviour::new(identify),
             ping: ping::Behaviour::new(ping::Config::new().with_interval(PING_INTERVAL).with_timeout(PING_TIMEOUT)),
         })

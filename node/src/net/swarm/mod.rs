@@ -3,6 +3,7 @@
 pub(super) mod behaviour;
 mod dialling;
 mod events;
+mod files;
 mod listeners;
 mod members;
 mod other_versions;
@@ -30,8 +31,8 @@ use tokio_util::sync::CancellationToken;
 use tracing::debug;
 
 use self::{
-    behaviour::Behaviour, dialling::Dials, listeners::Listeners, other_versions::Foreign, peers::Peers, probes::Probes,
-    requests::Answer, supervision::Supervised,
+    behaviour::Behaviour, dialling::Dials, files::FileRequests, listeners::Listeners, other_versions::Foreign,
+    peers::Peers, probes::Probes, requests::Answer, supervision::Supervised,
 };
 use super::{
     Command, Judged, NetEvent,
@@ -84,6 +85,7 @@ struct Task {
     offences: Offences,
     foreign: Foreign,
     probed: Probes,
+    files: FileRequests,
     listeners: Listeners,
     ends: Teardown,
     /// The first listening addresses are known. From now on, changes are reported as events.
@@ -171,6 +173,7 @@ impl Task {
                 }
                 Some(answer) = self.answers.next(), if !self.answers.is_empty() => self.send_answer(answer),
                 Some(done) = self.probed.next() => self.answer_probe(done),
+                Some(served) = self.files.next() => self.answer_file(served),
                 _ = retry.tick(), if self.rooms.waiting() => self.rooms.flush(),
                 _ = wake.tick(), if self.rooms.are_due() => self.rooms.wake_due(),
                 _ = member_updates.tick(), if has_member_updates => self.send_member_updates(),
@@ -205,6 +208,7 @@ impl Task {
         for command in commands {
             match command {
                 Command::Request(request) => requests.push(request),
+                Command::File { peer, request, reply } => self.request_file(peer, request, reply),
                 Command::Charge { peer, offence } => self.charge(peer, offence),
                 Command::Connect { address, reason, done } => {
                     // Here and below, this fails if the caller no longer waits for the result.

@@ -9,13 +9,13 @@ use std::{
 
 use distchat_crdt::{Topic, sync::GossipKey};
 use libp2p::{Multiaddr, identity::Keypair};
-use tokio::sync::watch;
+use tokio::sync::{mpsc, watch};
 use tracing::{debug, error};
 
 use super::{Inputs, Outputs, Task, listeners::Start, start};
 use crate::{
     net::{
-        NetConfig, NetError, NetEvent, NetInput,
+        FileRequest, NetConfig, NetError, NetEvent, NetInput,
         address::dialable_or_named,
         discovery::{
             address_book::AddressBook,
@@ -70,6 +70,11 @@ impl Supervised {
 
     pub(super) fn mdns(&self) -> bool {
         self.config.mdns
+    }
+
+    /// The queue to the file service.
+    pub(super) fn files(&self) -> Option<&mpsc::Sender<FileRequest>> {
+        self.config.files.as_ref()
     }
 
     pub(super) fn out(&self) -> &Outputs {

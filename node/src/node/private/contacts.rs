@@ -79,6 +79,7 @@ impl Node {
         self.edit_partner(&contact.room, |partner| partner.standing = Standing::Accepted).await?;
         if let Some(room) = self.room(&contact.room) {
             room.slot().access.set_standing(Standing::Accepted);
+            self.0.files.watch(room.slot());
             room.greet(false).await?;
         }
         Ok(Contact { standing: Standing::Accepted, ..contact })

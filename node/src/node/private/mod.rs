@@ -12,7 +12,6 @@ mod rooms;
 
 use std::{
     collections::BTreeSet,
-    panic::AssertUnwindSafe,
     sync::{Arc, OnceLock},
     time::Duration,
 };
@@ -21,8 +20,6 @@ use distchat_crdt::{
     AuthorId, Key, RoomName,
     private::{self, CONVERSATION},
 };
-use futures::FutureExt;
-use tokio::time::Instant;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
 pub(super) use self::directory::Directory;
@@ -35,10 +32,7 @@ use crate::{
         private::{PrivateError, Standing},
     },
     room::{Access, Room},
-    util::{
-        restart::{Decision, Intensity},
-        time::now_ms,
-    },
+    util::{restart, time::now_ms},
 };
 
 /// For how long a replaced room stays open, so that it carries the invitations of members who are away.
@@ -167,14 +161,10 @@ impl Node {
     fn supervise<F: Future<Output = ()> + Send + 'static>(&self, name: &'static str, task: fn(Node) -> F) {
         let (node, stop) = (self.clone(), self.0.private.stop.clone());
         self.0.private.tasks.spawn(stop.run_until_cancelled_owned(async move {
-            let mut intensity = Intensity::default();
-            while AssertUnwindSafe(task(node.clone())).catch_unwind().await.is_err() {
-                let Decision::Restart(pause) = intensity.crashed(Instant::now()) else {
-                    let message =
-                        format!("the {name} of direct messages keeps crashing: restart the node; nothing is lost");
-                    return node.warn("conversations-stopped", message);
-                };
-                tokio::time::sleep(pause).await;
+            if !restart::keep(|| task(node.clone())).await {
+                let message =
+                    format!("the {name} of direct messages keeps crashing: restart the node; nothing is lost");
+                node.warn("conversations-stopped", message);
             }
         }));
     }

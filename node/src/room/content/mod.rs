@@ -1,5 +1,6 @@
 //! The kinds of messages, one file each: how a post is encoded, what users are told when one arrives, and its queries.
 
+pub(super) mod file;
 mod nick;
 mod reaction;
 pub(super) mod revision;
@@ -49,7 +50,7 @@ pub(super) fn encode(post: &Post) -> Result<(u32, Vec<u8>), RoomError> {
 pub(super) fn arrived(view: &mut View, message: &Message, arrival: &Arrival<'_>) -> Option<Update> {
     match message.kind() {
         _ if view.is_withheld(&message.key()) => None,
-        kind::TEXT | kind::ACTION | kind::REPLY => Some(text::arrived(view, message, arrival)),
+        kind::TEXT | kind::ACTION | kind::REPLY | kind::FILE => Some(text::arrived(view, message, arrival)),
         kind::NICK => Some(nick::arrived(view, message, arrival)),
         kind::REACTION => reaction::arrived(message, arrival),
         kind::TOPIC => topic::arrived(message, arrival),

@@ -1,14 +1,15 @@
-//! Lines of the transcript: texts, actions and replies.
+//! Lines of the transcript: texts, actions, replies and files.
 
 use std::sync::Arc;
 
-use distchat_crdt::Content;
+use distchat_crdt::{Content, kind};
 
 use super::Arrival;
 use crate::{
     model::{
         error::RoomError,
         event::{Event, Form, Message},
+        file,
         update::Update,
     },
     room::{Room, view::View},
@@ -24,7 +25,10 @@ pub(in crate::room) fn read(kind: u32, body: &[u8]) -> (Form, String) {
         Some(Content::Action(text)) => (Form::Action, text.to_owned()),
         Some(Content::Reply { to, text }) => (Form::Reply(to), text.to_owned()),
         Some(Content::Text(text)) => (Form::Text, text.to_owned()),
-        _ => (Form::Text, format!("[{} bytes that are not text]", body.len())),
+        _ => {
+            let file = (kind == kind::FILE).then(|| file::line_text(body)).flatten();
+            (Form::Text, file.unwrap_or_else(|| format!("[{} bytes that are not text]", body.len())))
+        }
     }
 }
 

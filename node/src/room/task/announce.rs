@@ -55,7 +55,9 @@ impl Task {
         let (room, at_ms, frontier) = (&self.slot.name, commit.arrived_ms, commit.frontier);
         let arrival = content::Arrival { room, horizon, at_ms, frontier, revisions: &revisions };
         let updates = ascending.iter().filter_map(|message| content::arrived(&mut self.view, message, &arrival));
-        let updates: Vec<Update> = updates.collect();
+        let mut updates: Vec<Update> = updates.collect();
+        let shown = ascending.iter().filter(|message| !self.view.is_withheld(&message.key()));
+        updates.extend(shown.filter_map(|message| content::file::arrived(message, &arrival)));
         // From here on nothing can panic.
         updates.into_iter().for_each(|update| self.shared.events.emit(update));
         let is_new = |key: Key| ascending.binary_search_by_key(&key, |message| message.key()).is_ok();
@@ -68,6 +70,7 @@ impl Task {
         if self.slot.access.partner().is_some() || ascending.iter().any(|message| message.kind() == kind::ENVELOPE) {
             self.shared.mail.notify_one();
         }
+        self.shared.changed_files.note(&self.slot.id, &ascending);
         self.slot.announced(self.view.newest_shown);
         Ok(())
     }

@@ -4,11 +4,14 @@
 //! cannot be read is left out.
 
 use std::{
+    borrow::Cow,
     collections::{BTreeMap, BTreeSet},
     path::PathBuf,
 };
 
-use distchat_crdt::{AuthorId, Content, KEY_LEN, Key, RoomName, Timestamp, clock::FUTURE_LIMIT_MS, kind};
+use distchat_crdt::{
+    AuthorId, Content, KEY_LEN, Key, RoomName, Timestamp, clock::FUTURE_LIMIT_MS, file::Manifest, kind,
+};
 use rusqlite::{Connection, params};
 use tokio::sync::{mpsc, oneshot};
 
@@ -166,7 +169,7 @@ impl History {
         self.read_room(room, move |conn| {
             query::read_as(conn, room, &keys, max_bytes, |key, bytes| {
                 let message = doubts.check(room, key, bytes)?;
-                Some(said(message.kind(), message.body()).map(|text| tokens::document(room, &message.author(), text)))
+                Some(said(message.kind(), message.body()).map(|text| tokens::document(room, &message.author(), &text)))
             })
         })
     }
@@ -179,12 +182,14 @@ impl History {
 }
 
 /// Returns the text of a message in which users can search.
-fn said(kind: u32, body: &[u8]) -> Option<&str> {
-    if kind == kind::EDIT {
-        return std::str::from_utf8(body.get(KEY_LEN..)?).ok();
+fn said(kind: u32, body: &[u8]) -> Option<Cow<'_, str>> {
+    match kind {
+        kind::EDIT => return std::str::from_utf8(body.get(KEY_LEN..)?).ok().map(Cow::from),
+        kind::FILE => return Manifest::read(body).map(|file| format!("{} {}", file.name, file.caption).into()),
+        _ => {}
     }
     match Content::read(kind, body)? {
-        Content::Text(text) | Content::Action(text) | Content::Reply { text, .. } => Some(text),
+        Content::Text(text) | Content::Action(text) | Content::Reply { text, .. } => Some(text.into()),
         Content::Nick(_) | Content::Reaction { .. } | Content::Topic(_) => None,
     }
 }
@@ -202,6 +207,7 @@ fn hit(conn: &Connection, room: RoomNo, found: Key, doubts: &Doubts) -> Result<O
     let Some(row) = rows.next()? else { return Ok(None) };
     let Some(mut message) = query::line(row, room, doubts)? else { return Ok(None) };
     if let Some(revision) = revision {
+        message.kind = if message.kind == kind::FILE { kind::TEXT } else { message.kind };
         message.body.truncate(if message.kind == kind::REPLY { KEY_LEN } else { 0 });
         message.body.extend(revision.text.bytes());
     }

@@ -2,6 +2,7 @@
 
 mod address;
 mod bundle;
+mod file;
 mod frame;
 mod line;
 mod mdns;
@@ -16,9 +17,10 @@ mod store;
 pub type Target = fn(&[u8]);
 
 /// All targets, by the names of their files in `corpus/`.
-const TARGETS: [(&str, Target); 11] = [
+const TARGETS: [(&str, Target); 12] = [
     ("address", address::run),
     ("bundle", bundle::run),
+    ("file", file::run),
     ("frame", frame::run),
     ("line", line::run),
     ("mdns", mdns::run),

@@ -2,6 +2,12 @@
 
 #[path = "../../../../node/app/client/rpc/base64.rs"]
 mod base64;
+#[path = "../../../../node/app/client/rpc/files"]
+mod files {
+    use super::base64::Bytes;
+
+    pub(super) mod wire;
+}
 #[path = "../../../../node/app/client/rpc/private_wire.rs"]
 mod private_wire;
 #[path = "../../../../node/app/client/rpc/problem.rs"]

@@ -1,0 +1,37 @@
+//! The vectors of shared files. The node checks root and proof, since this crate has no BLAKE3.
+
+use distchat_crdt::{
+    FileRoot, RoomId,
+    file::{
+        BLOCK, ContentId, Manifest,
+        wire::{Request, Response},
+    },
+};
+
+use super::Vector;
+
+pub fn all() -> Vec<Vector> {
+    let content = ContentId { root: FileRoot([7; 32]), size: 2 * BLOCK + 3 };
+    let manifest = Manifest { content, name: "ü.png".into(), media_type: "image/png".into(), caption: "hi".into() };
+    let body = manifest.body().unwrap();
+    assert_eq!(Manifest::read(&body), Some(manifest));
+    let request =
+        Request { topic: RoomId::of(&"general".parse().unwrap()).topic(), content, range: 2 * BLOCK..content.size };
+    assert_eq!(Request::decode(&request.encode()).as_ref(), Some(&request));
+    let frame = |response: Response| {
+        let (header, payload) = response.clone().encode();
+        assert_eq!(Response::decode(header, payload.clone()), Some(response));
+        [&header[..], &payload].concat()
+    };
+    vec![
+        Vector::new("file-frames")
+            .note("the root is 32 bytes 07, and the size 32771; \"ü.png\", \"image/png\", \"hi\"")
+            .hex("manifest", &body)
+            .note("for the last block, in \"general\"")
+            .hex("request", &request.encode())
+            .hex("absent", &frame(Response::Absent))
+            .note("the first block and the last")
+            .hex("held", &frame(Response::Held(vec![0..BLOCK, request.range])))
+            .hex("other-size", &frame(Response::OtherSize(3))),
+    ]
+}

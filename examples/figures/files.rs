@@ -1,0 +1,164 @@
+//! The real program passes files between the hosts of a LAN. Baselines are `scp` and raw TCP on the same link.
+
+use std::{
+    fs::{self, File},
+    io::{self, Read},
+    net::TcpStream,
+    path::Path,
+    process::{Command, Stdio},
+    thread::sleep,
+    time::{Duration, Instant},
+};
+
+use anyhow::{Context, Error, Result, ensure};
+use distchat_tests::{Chat, Lan, gauge, is, skip};
+
+use crate::slow_link::{Link, raw_tcp};
+
+const PATIENCE: Duration = Duration::from_secs(1800);
+/// The pause between the messages that are timed.
+const PAUSE: Duration = Duration::from_millis(50);
+
+/// One host fetches a file from another. A link of 0 kbit/s has no limit.
+pub(crate) fn pair(empty: &Path, bytes: u64, Link { kilobits, round_trip_ms, .. }: Link) -> Result<()> {
+    skip::namespaces_available().map_err(Error::msg)?;
+    let lan = Lan::new(2);
+    let _link = (kilobits > 0).then(|| lan.slow_link(0, kilobits, round_trip_ms));
+    let (chats, source) = (start(&lan, empty, 2), empty.join("source"));
+    let [sender, fetcher] = &chats[..] else { return Ok(()) };
+    let mut quiet: Vec<Duration> = (0..20).map(|number| latency(sender, fetcher, &format!("quiet {number}"))).collect();
+    let idle = [sender, fetcher].map(|chat| gauge::rss(chat.pid()));
+    chats.iter().for_each(|chat| gauge::forget_peak(chat.pid()));
+    let shared = share(&chats, &source, bytes)?;
+
+    let (mut busy, start, cpu) = (Vec::new(), Instant::now(), cpu_of(&chats));
+    fetcher.send("/get");
+    let (held, saved) = std::thread::scope(|scope| {
+        let done = scope.spawn(|| (wait(fetcher, "held", "source", start), wait(fetcher, "saved", "source", start)));
+        // On a link without a limit, the messages would only take processor time from the transfer.
+        while kilobits > 0 && !done.is_finished() {
+            busy.push(latency(sender, fetcher, &format!("busy {}", busy.len())));
+            sleep(PAUSE * (10_000 / kilobits).max(1) as u32);
+        }
+        done.join().ok().context("the file has not arrived")
+    })?;
+    let cpu = cpu_of(&chats) - cpu;
+    let grown = |chat: &Chat, idle: u64| gauge::peak(chat.pid()).saturating_sub(idle) as f64 / 1e6;
+    println!(
+        "  {} MB: shared in {shared:.2?}; held after {held:.2?}, saved after {saved:.2?}; {cpu:.1?} of CPU",
+        bytes / 1_000_000
+    );
+    println!("  memory above idle: sender {:.0} MB, fetcher {:.0} MB", grown(sender, idle[0]), grown(fetcher, idle[1]));
+    fs::remove_dir_all(empty.join("1"))?;
+    if kilobits == 0 {
+        let (copied, synced) = scp(&lan, empty, &source)?;
+        let ratio = |ours: Duration| 100. * synced.div_duration_f64(ours);
+        println!(
+            "  scp {copied:.2?}, on disk after {synced:.2?}: held {:.0} %, saved {:.0} %",
+            ratio(held),
+            ratio(saved)
+        );
+    } else {
+        let raw = raw_tcp(&lan, 1, bytes)?;
+        println!(
+            "  {kilobits} kbit/s, {round_trip_ms} ms: raw TCP {raw:.2?}: {:.0} %",
+            100. * raw.div_duration_f64(held)
+        );
+        let (quiet, p50, p99) = (percentile(&mut quiet, 50), percentile(&mut busy, 50), percentile(&mut busy, 99));
+        println!("  a message takes {quiet:.1?} before; meanwhile {p50:.1?}, p99 {p99:.1?} of {}", busy.len());
+    }
+    Ok(())
+}
+
+/// One host fetches a file alone, and then all fetch another at once. Each host has a link of its own.
+pub(crate) fn class(empty: &Path, bytes: u64, Link { kilobits, joiners, .. }: Link) -> Result<()> {
+    skip::namespaces_available().map_err(Error::msg)?;
+    let lan = Lan::new(1 + joiners);
+    (0..=joiners).for_each(|host| lan.limit(host, kilobits));
+    let (chats, mut times) = (start(&lan, empty, 1 + joiners), Vec::new());
+    for (name, count) in [("one", 1), ("all", joiners)] {
+        share(&chats, &empty.join(name), bytes + count as u64)?;
+        let (fetchers, start) = (chats.iter().skip(1).take(count), Instant::now());
+        fetchers.clone().for_each(|chat| chat.send("/get"));
+        times.extend(fetchers.map(|chat| wait(chat, "held", name, start)).max());
+    }
+    if let [one, all] = times[..] {
+        println!("  one host {one:.1?}; {joiners} at once {all:.1?}: a ratio of {:.2}", all.div_duration_f64(one));
+    }
+    Ok(())
+}
+
+fn start(lan: &Lan, empty: &Path, hosts: usize) -> Vec<Chat> {
+    let start = |host: usize| {
+        let launch = lan.host(host).chat("user").data_dir(empty.join(host.to_string())).options(["--file-quota", "1T"]);
+        launch.options(["--download-dir".as_ref(), empty.join(format!("{host}/saved")).as_os_str()]).start()
+    };
+    let chats: Vec<Chat> = (0..hosts).map(start).collect();
+    chats.iter().for_each(|chat| chat.wait_peers(hosts - 1));
+    chats
+}
+
+/// Lets the first chat share a new file, and waits until all know of it. Returns how long sharing took.
+fn share(chats: &[Chat], path: &Path, bytes: u64) -> Result<Duration> {
+    let (mut file, sender) = (File::create(path)?, chats.first().context("no hosts")?);
+    io::copy(&mut io::repeat(7).take(bytes), &mut io::BufWriter::with_capacity(1 << 20, &mut file))?;
+    file.sync_all()?;
+    let (name, start) = (path.file_name().unwrap_or_default().to_string_lossy(), Instant::now());
+    sender.send(&format!("/share {}", path.display()));
+    let took = wait(sender, "shared", &name, start);
+    chats.iter().for_each(|chat| _ = wait(chat, "file", &name, start));
+    Ok(took)
+}
+
+/// Waits for an event or a state of a file. Returns the time since `start`.
+fn wait(chat: &Chat, what: &str, name: &str, start: Instant) -> Duration {
+    chat.wait_for(what, PATIENCE, |event| (is(event, what) || event["state"] == what) && event["name"] == name);
+    start.elapsed()
+}
+
+fn latency(from: &Chat, to: &Chat, text: &str) -> Duration {
+    let start = Instant::now();
+    from.say(text);
+    to.wait_text(text);
+    start.elapsed()
+}
+
+fn percentile(times: &mut [Duration], percent: usize) -> Duration {
+    times.sort();
+    times.get(times.len() * percent / 100).copied().unwrap_or_default()
+}
+
+fn cpu_of(chats: &[Chat]) -> Duration {
+    chats.iter().map(|chat| gauge::cpu(chat.pid())).sum()
+}
+
+/// Copies a file from the first host to the second. Returns when `scp` had ended, and when the copy was on disk.
+fn scp(lan: &Lan, empty: &Path, source: &Path) -> Result<(Duration, Duration)> {
+    let (key, address) = (empty.join("key"), lan.address(0));
+    ensure!(Command::new("ssh-keygen").args(["-q", "-t", "ed25519", "-N", "", "-f"]).arg(&key).status()?.success());
+    fs::create_dir_all("/run/sshd")?;
+    let (key, mut server, mut client) = (key.display(), Command::new("/usr/sbin/sshd"), Command::new("scp"));
+    server.args(["-D", "-f", "/dev/null", "-oStrictModes=no", "-oPidFile=none", "-oSubsystem=sftp internal-sftp"]);
+    server.args([
+        format!("-oListenAddress={address}"),
+        format!("-oHostKey={key}"),
+        format!("-oAuthorizedKeysFile={key}.pub"),
+    ]);
+    client.args([
+        "-q",
+        "-F",
+        "/dev/null",
+        "-oStrictHostKeyChecking=no",
+        "-oUserKnownHostsFile=/dev/null",
+        "-oBatchMode=yes",
+    ]);
+    client.args([format!("-i{key}"), format!("{address}:{}", source.display())]).arg(empty.join("copy"));
+    let mut server = lan.on(0, || server.stderr(Stdio::null()).spawn()).context("Debian's openssh-server is needed")?;
+    let is_up = (0..200).any(|_| lan.on(1, || TcpStream::connect((&*address, 22))).map_err(|_| sleep(PAUSE)).is_ok());
+    let start = Instant::now();
+    let (status, copied) = (lan.on(1, || client.status()), start.elapsed());
+    server.kill().and_then(|()| server.wait())?;
+    ensure!(is_up && status?.success(), "scp has failed");
+    File::open(empty.join("copy"))?.sync_all()?;
+    Ok((copied, start.elapsed()))
+}

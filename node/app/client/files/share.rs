@@ -1,0 +1,92 @@
+//! Passes a source to the node, and shares it.
+
+use std::collections::BTreeSet;
+use std::io::{self, Write};
+use std::time::Duration;
+
+use distchat_node::{AuthorId, FileError, SharedFile};
+use tokio::sync::mpsc;
+use tokio::time::{Instant, sleep};
+use tokio_util::sync::CancellationToken;
+
+use super::source::Source;
+use super::{Progress, blocking};
+use crate::client::rpc::{Problem, Room, UPLOAD_PART};
+
+/// How often the peers are asked whether they hold a file: at first, and at least.
+const ASK: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(2));
+
+pub(crate) async fn share(
+    room: &Room,
+    source: Source,
+    caption: String,
+    stop: &CancellationToken,
+    mut progress: impl FnMut(Progress),
+) -> Result<SharedFile, Problem> {
+    let upload = room.begin_upload(source.name.clone(), caption, source.size.unwrap_or(0)).await?;
+    let (sender, mut parts) = mpsc::channel(2);
+    let reading = blocking(move || {
+        let mut parts = Parts { part: Vec::new(), sender };
+        source.write_to(&mut parts)?;
+        // If the receiver has gone, it has an error of its own.
+        let _ = parts.flush();
+        Ok(())
+    });
+    let writing = async {
+        let mut done = 0;
+        while let Some(part) = parts.recv().await {
+            done += part.len() as u64;
+            room.write_upload(upload, part).await?;
+            progress(Progress::Reading(done));
+        }
+        Ok(())
+    };
+    let copied = stop.run_until_cancelled(Box::pin(async { tokio::try_join!(reading, writing) })).await;
+    if let Err(problem) = copied.unwrap_or(Err(FileError::Cancelled.into())) {
+        // If this fails, the node has gone, and the upload with it.
+        let _ = room.drop_upload(upload).await;
+        return Err(problem);
+    }
+    progress(Progress::Hashing);
+    room.share_upload(upload).await
+}
+
+/// Waits until so many others have held a file, or the time is up. Returns them.
+pub(crate) async fn holders(
+    room: &Room,
+    file: &SharedFile,
+    wanted: usize,
+    until: Option<Instant>,
+) -> Result<Vec<AuthorId>, Problem> {
+    let (mut holders, mut pause) = (BTreeSet::new(), ASK.0);
+    loop {
+        holders.extend(room.file_holders(file.key).await?);
+        if holders.len() >= wanted || until.is_some_and(|until| until <= Instant::now()) {
+            return Ok(holders.into_iter().collect());
+        }
+        sleep(pause).await;
+        pause = ASK.1.min(pause + ASK.0 / 10);
+    }
+}
+
+/// Cuts what is written into parts. It blocks while their receiver is busy.
+struct Parts {
+    part: Vec<u8>,
+    sender: mpsc::Sender<Vec<u8>>,
+}
+
+impl Write for Parts {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        if self.part.len() == UPLOAD_PART {
+            self.flush()?;
+        }
+        let (taken, _) = bytes.split_at(bytes.len().min(UPLOAD_PART - self.part.len()));
+        self.part.extend_from_slice(taken);
+        Ok(taken.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        let part = std::mem::replace(&mut self.part, Vec::with_capacity(UPLOAD_PART));
+        self.sender.blocking_send(part).map_err(|_| io::ErrorKind::BrokenPipe.into())
+    }
+}

@@ -1,0 +1,207 @@
+//! The files that a chat is sharing and saving. They may take hours, so they run beside what is typed next.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::path::PathBuf;
+
+use distchat_node::{AUTO_FETCH, ByteSize, FileError, FileState, RoomName, SharedFile};
+use futures::future::BoxFuture;
+use futures::stream::FuturesUnordered;
+use futures::{FutureExt, StreamExt};
+use tokio::sync::mpsc;
+use tokio_util::sync::CancellationToken;
+
+use super::get::{self, Target};
+use super::report::FileReport;
+use super::source::Source;
+use super::{Action, Progress, blocking, paths, share};
+use crate::client::execute::no_room;
+use crate::client::report::Report;
+use crate::client::rpc::{Client, Problem, Room};
+
+/// How many transfers may run.
+const MOST: usize = 64;
+/// How many files are listed, and looked at for fetches to cancel.
+const LISTED: usize = 1_000;
+/// From which size on the user is told that a file is being read.
+const LARGE: u64 = 50_000_000;
+
+pub(crate) struct Transfers {
+    running: FuturesUnordered<BoxFuture<'static, Vec<Report>>>,
+    /// What transfers report before they end.
+    news: (mpsc::Sender<Report>, mpsc::Receiver<Report>),
+    /// Cancels the transfers of each room.
+    stops: BTreeMap<RoomName, CancellationToken>,
+    /// Cancelled when the user leaves. Nobody waits for a holder then.
+    leaving: CancellationToken,
+    /// The files that were shared last, if others fetch them unasked.
+    shared: VecDeque<(RoomName, SharedFile)>,
+    /// `None` for the usual folder.
+    pub(crate) download_dir: Option<PathBuf>,
+}
+
+impl Default for Transfers {
+    fn default() -> Self {
+        let (running, stops, leaving, shared, download_dir) = Default::default();
+        Self { running, news: mpsc::channel(MOST), stops, leaving, shared, download_dir }
+    }
+}
+
+impl Transfers {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.running.is_empty()
+    }
+
+    pub(crate) fn leave(&self) {
+        self.leaving.cancel();
+    }
+
+    /// Drops all transfers. The node goes on with the fetches, also after its next start.
+    pub(crate) fn abandon(&mut self) {
+        self.running.clear();
+    }
+
+    /// Waits for something to report. Returns `None` if no transfer runs. Cancel safe.
+    pub(crate) async fn next(&mut self) -> Option<Vec<Report>> {
+        let reports = tokio::select! {
+            biased;
+            Some(report) = self.news.1.recv() => vec![report],
+            reports = self.running.next() => reports?,
+        };
+        for report in &reports {
+            if let Report::File(report) = report
+                && let FileReport::Shared { room, file } = &**report
+                && file.size <= AUTO_FETCH
+            {
+                self.shared.truncate(MOST);
+                self.shared.push_front((room.clone(), file.clone()));
+            }
+        }
+        Some(reports)
+    }
+
+    /// Waits until somebody else holds each small file that was shared, if the node ends with this program.
+    pub(crate) fn handed_over(&self, node: &Client) -> impl Future<Output = ()> + use<> {
+        let shared = self.shared.iter().filter(|_| node.attached_to().is_none());
+        let shared: Vec<_> = shared.filter_map(|(room, file)| Some((node.room(room)?, file.clone()))).collect();
+        async move {
+            for (room, file) in shared {
+                // This fails if the file was deleted, or the room was left.
+                let _ = share::holders(&room, &file, 1, None).await;
+            }
+        }
+    }
+
+    pub(crate) fn start(&mut self, node: &Client, room: Option<RoomName>, action: Action) {
+        if self.is_empty() {
+            self.stops.clear();
+        }
+        let job = self.job(node, room, &action);
+        self.running.push(
+            async move {
+                let mut reports = Vec::new();
+                let done = async { job?.run(action, &mut reports).await }.await;
+                // `/cancel` has its own answer.
+                reports
+                    .extend(done.err().filter(|problem| problem.code != FileError::Cancelled.code()).map(Report::from));
+                reports
+            }
+            .boxed(),
+        );
+    }
+
+    fn job(&mut self, node: &Client, room: Option<RoomName>, action: &Action) -> Result<Job, Problem> {
+        let room = room.ok_or_else(no_room)?;
+        if self.running.len() >= MOST && !matches!(action, Action::Cancel(_)) {
+            return Err(Problem::new(
+                "too-many-transfers",
+                format!("{MOST} transfers run, which is the limit: /cancel stops them"),
+            ));
+        }
+        if *action == Action::Cancel(None) {
+            self.stops.remove(&room).inspect(|stop| stop.cancel());
+        }
+        Ok(Job {
+            stop: self.stops.entry(room.clone()).or_default().clone(),
+            room: Room::new(node.clone(), room),
+            news: self.news.0.clone(),
+            leaving: self.leaving.clone(),
+            download_dir: self.download_dir.clone(),
+        })
+    }
+}
+
+struct Job {
+    room: Room,
+    news: mpsc::Sender<Report>,
+    stop: CancellationToken,
+    leaving: CancellationToken,
+    download_dir: Option<PathBuf>,
+}
+
+impl Job {
+    async fn run(self, action: Action, reports: &mut Vec<Report>) -> Result<(), Problem> {
+        let report = match action {
+            Action::Share(text) => return self.share(text, reports).await,
+            Action::Get(which) => self.get(which).await?,
+            Action::Cancel(which) => self.cancel(which).await?,
+            Action::List => Report::File(super::list(&self.room, LISTED).await?.into()),
+        };
+        reports.push(report);
+        Ok(())
+    }
+
+    async fn share(&self, text: String, reports: &mut Vec<Report>) -> Result<(), Problem> {
+        let look = move || {
+            let (paths, caption) = paths::split(&text);
+            Ok((paths.into_iter().map(Source::at).collect::<Result<Vec<_>, _>>()?, caption))
+        };
+        let (sources, caption) = blocking(look).await?;
+        for source in sources {
+            if let Some(size) = source.size.filter(|size| *size >= LARGE) {
+                let text = format!("reading {} ({}); /cancel stops that", source.name, ByteSize(size));
+                // The receiver lives as long as this job.
+                let _ = self.news.send(Report::Notice(text)).await;
+            }
+            let file = share::share(&self.room, source, caption.clone(), &self.stop, |_| {}).await?;
+            reports.push(Report::File(FileReport::Shared { room: self.room.name().clone(), file }.into()));
+        }
+        Ok(())
+    }
+
+    async fn get(&self, which: Option<String>) -> Result<Report, Problem> {
+        let (room, file) = (self.room.name().clone(), super::find(&self.room, which.as_deref()).await?);
+        let folder = self.download_dir.clone();
+        let target = blocking(move || Ok(folder.map_or_else(Target::downloads, Target::Folder))).await?;
+        let mut untold = Some(Report::File(FileReport::NoHolder { room: room.clone(), file: file.clone() }.into()));
+        let progress = |progress| match progress {
+            Progress::NoHolder if self.leaving.is_cancelled() => {
+                let why = format!("nobody who holds {} is online, so it is not saved; /get it later", file.name);
+                Err(Problem::new("no-holder", why))
+            }
+            Progress::NoHolder => {
+                untold =
+                    untold.take().and_then(|report| self.news.try_send(report).err()).map(|full| full.into_inner());
+                Ok(())
+            }
+            _ => Ok(()),
+        };
+        let Some(path) = self.stop.run_until_cancelled(get::get(&self.room, &file, target, progress)).await else {
+            return self.room.cancel_fetch(file.key).await.and(Err(FileError::Cancelled.into()));
+        };
+        Ok(Report::File(FileReport::Saved { room, file, path: path?.unwrap_or_default() }.into()))
+    }
+
+    async fn cancel(&self, which: Option<String>) -> Result<Report, Problem> {
+        if which.is_some() {
+            let file = super::find(&self.room, which.as_deref()).await?;
+            self.room.cancel_fetch(file.key).await?;
+            return Ok(Report::Notice(format!("{} is not being fetched any more", file.name)));
+        }
+        for status in self.room.files(LISTED).await? {
+            if matches!(status.state, FileState::Queued | FileState::Waiting { .. } | FileState::Fetching { .. }) {
+                self.room.cancel_fetch(status.file.key).await?;
+            }
+        }
+        Ok(Report::Notice(format!("all transfers in {} are stopped", self.room.name())))
+    }
+}

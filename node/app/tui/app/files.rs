@@ -1,0 +1,73 @@
+//! Files in the chat: their state, the selected one, and paths in the input.
+
+use super::{App, Effect};
+use crate::client::files::{Action, paths};
+use crate::client::slash::{Command, Slash};
+use crate::tui::input::completion::Completion;
+
+impl App {
+    pub(super) fn look_up_files(&mut self, again: bool) {
+        let Some(room) = self.room_mut().filter(|room| room.is_open()) else { return };
+        let (name, lines) = (room.name.clone(), room.files.due(&room.transcript, again));
+        if !lines.is_empty() {
+            self.effects.push(Effect::Files { room: name, lines });
+        }
+    }
+
+    /// Carries out a command, for the selected line if it names no file.
+    pub(super) fn file_command(&mut self, mut action: Action) {
+        if let (Action::Get(which @ None) | Action::Cancel(which @ None), Some(room)) = (&mut action, self.room_mut())
+            && let Some(selected) = room.selected.take()
+        {
+            if room.files.get(&selected).is_none() {
+                return self.notice("the selected message is not a file", true);
+            }
+            *which = Some(selected.id.to_string());
+        }
+        if let (Action::Share(_), Some(room)) = (&action, self.room_mut()) {
+            room.transcript.follow();
+        }
+        self.effects.push(Effect::Command(Command::File(action)));
+    }
+
+    /// Offers to share a path that was dropped. It stays a text otherwise: the user may only want to mention it.
+    pub(super) fn offer_to_share(&mut self) {
+        if paths::is_dropped(&self.editor.text()) {
+            self.notice("to share this file, press Tab and Enter", false);
+        }
+    }
+
+    /// Handles Tab if the input has a path or the name of a file. Returns whether it has.
+    pub(super) fn complete_file(&mut self) -> bool {
+        let (text, before) = (self.editor.text(), self.editor.before_cursor().to_owned());
+        if paths::is_dropped(&text) {
+            self.dismiss_notices();
+            self.editor.replace(&format!("/share {text}"));
+            return true;
+        }
+        let Some((command, typed)) = before.split_once(' ') else { return false };
+        let from = before.len() - typed.trim_start().len();
+        match Slash::named(command).map(Slash::name) {
+            Some("/share") => self.effects.push(Effect::CompletePath { before, from }),
+            Some("/get" | "/cancel") => {
+                let names = self.room().map(|room| room.files.names(typed.trim_start())).unwrap_or_default();
+                self.completed(&before, from, names);
+            }
+            _ => return false,
+        }
+        true
+    }
+
+    /// Offers these candidates for the text from a byte on, unless the user has typed more.
+    pub(super) fn completed(&mut self, before: &str, from: usize, candidates: Vec<String>) {
+        let is_only = candidates.len() == 1;
+        if let Some(mut completion) = Completion::among(candidates, before.len() - from)
+            && self.editor.before_cursor() == before
+        {
+            let (erase, candidate) = completion.step(false);
+            self.editor.replace_before(erase, &candidate);
+            // The next Tab then looks into a folder.
+            self.completion = (!is_only).then_some(completion);
+        }
+    }
+}

@@ -1,0 +1,208 @@
+//! This node's copy of a file in one room, whole or in part.
+//!
+//! On disk it is one blob, `TOPIC/ROOT-SIZE.ROLE`. The time of that file is the copy's rank.
+
+use std::{
+    fs::{self, OpenOptions},
+    io,
+    ops::Range,
+    path::{Path, PathBuf},
+    sync::{Arc, Mutex},
+    time::{Duration, UNIX_EPOCH},
+};
+
+use distchat_crdt::{FileRoot, Topic, file::ContentId};
+use tokio_util::sync::CancellationToken;
+
+use super::{
+    blob::{self, Blob, Medium},
+    lock,
+    ranges::{self, ByteRanges},
+};
+use crate::{
+    model::file::FileError,
+    util::{durable, private},
+};
+
+/// A copy belongs to one room, so that no other room can get at it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct CopyId {
+    pub(super) topic: Topic,
+    pub(super) content: ContentId,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Role {
+    /// Unfinished.
+    Part,
+    /// Unfinished, and the user has asked for it.
+    Wanted,
+    Fetched,
+    /// Shared by this node's user.
+    Own,
+}
+
+const EXTENSIONS: [(Role, &str); 4] =
+    [(Role::Part, "part"), (Role::Wanted, "wanted"), (Role::Fetched, "fetched"), (Role::Own, "own")];
+
+impl CopyId {
+    pub(super) fn path(&self, folder: &Path, role: Role) -> PathBuf {
+        let name = format!("{}-{}", self.content.root, self.content.size);
+        folder.join(self.topic.to_string()).join(name).with_extension(role.extension())
+    }
+
+    pub(super) fn parse(path: &Path) -> Option<(Self, Role)> {
+        let topic = Topic::from_hex(path.parent()?.file_name()?.to_str()?)?;
+        let (root, size) = path.file_stem()?.to_str()?.split_once('-')?;
+        let (role, _) = EXTENSIONS.into_iter().find(|(_, name)| path.extension().is_some_and(|is| is == *name))?;
+        Some((Self { topic, content: ContentId { root: FileRoot::from_hex(root)?, size: size.parse().ok()? } }, role))
+    }
+}
+
+impl Role {
+    fn extension(self) -> &'static str {
+        EXTENSIONS.into_iter().find(|(role, _)| *role == self).map_or("part", |(_, name)| name)
+    }
+
+    pub(super) fn is_finished(self) -> bool {
+        matches!(self, Self::Fetched | Self::Own)
+    }
+}
+
+#[derive(Clone, Debug)]
+pub(super) enum Location {
+    Disk(PathBuf),
+    Memory(Medium),
+    Removed,
+}
+
+impl Location {
+    pub(super) fn open(&self, options: &mut OpenOptions) -> io::Result<Medium> {
+        match self {
+            Self::Disk(path) => Ok(Medium::Disk(Arc::new(private::open(options.read(true).write(true), path)?))),
+            Self::Memory(medium) => Ok(medium.clone()),
+            Self::Removed => Err(io::Error::other("the copy was removed")),
+        }
+    }
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct State {
+    pub(super) role: Role,
+    /// `None` until an unfinished copy from an earlier run has been scanned.
+    pub(super) held: Option<ByteRanges>,
+    /// Whether it counts towards the quota.
+    pub(super) is_allocated: bool,
+    /// When it was shared or asked for, in milliseconds since 1970. The lowest rank is evicted first.
+    pub(super) rank_ms: u64,
+}
+
+#[derive(Debug)]
+pub(super) struct FileCopy {
+    pub(super) id: CopyId,
+    /// Held during file operations, so only on blocking threads.
+    location: Mutex<Location>,
+    state: Mutex<State>,
+}
+
+impl FileCopy {
+    pub(super) fn new(id: CopyId, location: Location, state: State) -> Arc<Self> {
+        Arc::new(Self { id, location: location.into(), state: state.into() })
+    }
+
+    pub(super) fn state(&self) -> State {
+        lock(&self.state).clone()
+    }
+
+    pub(super) fn held(&self) -> ByteRanges {
+        self.state().held.unwrap_or_else(ByteRanges::empty)
+    }
+
+    pub(super) fn is_whole(&self) -> bool {
+        self.state().role.is_finished() && ranges::covers(&self.held(), &(0..self.id.content.size))
+    }
+
+    fn open(&self, create: bool) -> io::Result<Blob> {
+        Ok(Blob { medium: lock(&self.location).open(OpenOptions::new().create(create))?, content: self.id.content })
+    }
+
+    /// Returns what is held, and first finds that out if necessary. Blocks.
+    pub(super) fn scan(&self, stop: &CancellationToken) -> Result<ByteRanges, FileError> {
+        if self.state().held.is_none() {
+            let held = self.open(true)?.scan(stop).ok_or(FileError::Cancelled)?;
+            lock(&self.state).held.get_or_insert(held);
+        }
+        Ok(self.held())
+    }
+
+    /// Creates the file, and fails if what is missing does not fit on the disk. Blocks.
+    pub(super) fn check_space(&self) -> Result<(), FileError> {
+        let held = self.state().held.map_or(self.id.content.size, |held| ranges::bytes(&held));
+        self.open(true)?.medium.check_space(blob::stored_size(self.id.content) - held)
+    }
+
+    /// Gives the file its full length, with holes where the system has them. Blocks.
+    pub(super) fn allocate(&self) -> Result<(), FileError> {
+        self.check_space()?;
+        if let Medium::Disk(file) = self.open(true)?.medium {
+            file.set_len(blob::stored_size(self.id.content))?;
+        }
+        lock(&self.state).is_allocated = true;
+        Ok(())
+    }
+
+    /// Verifies an encoded range, and stores it. Blocks.
+    pub(super) fn store(&self, range: &Range<u64>, encoded: &[u8]) -> Result<(), FileError> {
+        self.open(false)?.store(range, encoded)?;
+        *lock(&self.state).held.get_or_insert_with(ByteRanges::empty) |= ByteRanges::from(range.clone());
+        Ok(())
+    }
+
+    /// Returns a range with its proof. What turns out to be damaged is no longer held. Blocks.
+    pub(super) fn encode(&self, range: &Range<u64>) -> Result<Vec<u8>, FileError> {
+        if !ranges::covers(&self.held(), range) {
+            return Err(FileError::NotHeld);
+        }
+        let damaged = match self.open(false).map(|blob| blob.encode(range)) {
+            Ok(Ok(encoded)) => return Ok(encoded),
+            Ok(Err(damaged)) => damaged,
+            Err(error) if error.kind() == io::ErrorKind::NotFound => 0..self.id.content.size,
+            Err(error) => return Err(error.into()),
+        };
+        *lock(&self.state).held.get_or_insert_with(ByteRanges::empty) -= ByteRanges::from(damaged);
+        Err(FileError::Damaged)
+    }
+
+    /// Makes what was stored durable. Blocks.
+    pub(super) fn sync(&self) -> Result<(), FileError> {
+        Ok(self.open(false)?.medium.sync()?)
+    }
+
+    /// Changes the role unless the copy is finished, and raises the rank. Blocks.
+    pub(super) fn update(&self, role: Role, rank_ms: u64) -> Result<(), FileError> {
+        let (mut location, old) = (lock(&self.location), self.state());
+        let (role, rank_ms) = (if old.role.is_finished() { old.role } else { role }, rank_ms.max(old.rank_ms));
+        if let Medium::Disk(file) = location.open(OpenOptions::new().create(true))? {
+            file.set_modified(UNIX_EPOCH + Duration::from_millis(rank_ms))?;
+        }
+        if let Location::Disk(path) = &mut *location
+            && role != old.role
+        {
+            let renamed = path.with_extension(role.extension());
+            fs::rename(&path, &renamed)?;
+            *path = renamed;
+            path.parent().map_or(Ok(()), durable::sync_dir)?;
+        }
+        let mut state = lock(&self.state);
+        (state.role, state.rank_ms) = (role, rank_ms);
+        Ok(())
+    }
+
+    /// Blocks.
+    pub(super) fn remove(&self) -> io::Result<()> {
+        match std::mem::replace(&mut *lock(&self.location), Location::Removed) {
+            Location::Disk(path) => durable::remove(&path),
+            Location::Memory(_) | Location::Removed => Ok(()),
+        }
+    }
+}

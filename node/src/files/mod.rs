@@ -1,0 +1,179 @@
+//! Shared files. A room holds only their manifests; the content moves between its members in verified ranges.
+//!
+//! The [`catalog`] lists this node's [copies](copy), each a [`blob`]. Three supervised tasks work on it:
+//! * [`serve`] answers peers.
+//! * [`reconcile`] follows the rooms, and notes in [`wants`] what is to be fetched.
+//! * [`scheduler`] runs attempts to [`fetch`] that, each by a [`plan`].
+
+mod blob;
+mod catalog;
+mod copy;
+mod fetch;
+mod handle;
+mod plan;
+mod ranges;
+mod reconcile;
+mod scheduler;
+mod serve;
+mod upload;
+mod wants;
+mod window;
+
+use std::{
+    collections::BTreeMap,
+    ops::Range,
+    sync::{Arc, Mutex, MutexGuard, PoisonError, Weak},
+};
+
+use distchat_crdt::{Topic, clock::Clocks};
+use tokio::sync::{Notify, mpsc};
+use tokio_util::{sync::CancellationToken, task::TaskTracker};
+
+pub(crate) use self::catalog::Catalog;
+use self::{
+    copy::{CopyId, FileCopy},
+    fetch::Limits,
+    wants::Wants,
+};
+pub use self::{
+    handle::{Files, MAX_READ},
+    upload::Upload,
+};
+use crate::{
+    model::{error::RoomError, event::Event, file::FileError},
+    net::FileRequest,
+    room::{FileChange, Shared, Slot},
+    store::{Selection, StoredFile},
+    util::restart,
+};
+
+/// The size up to which the program fetches files unasked: 5 MB.
+pub const AUTO_FETCH: u64 = 5 << 20;
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Settings {
+    /// How many bytes fetched copies may take.
+    pub(crate) quota: u64,
+    /// The size up to which files are fetched unasked. The greatest value also includes a room's old files.
+    pub(crate) fetch_up_to: u64,
+}
+
+impl Default for Settings {
+    fn default() -> Self {
+        Self { quota: 10 << 30, fetch_up_to: 0 }
+    }
+}
+
+/// What a node knows about files.
+pub(crate) struct Service {
+    shared: Arc<Shared>,
+    settings: Settings,
+    catalog: Catalog,
+    rooms: Mutex<BTreeMap<Topic, Weak<Slot>>>,
+    wants: Mutex<Wants>,
+    /// Wakes the scheduler.
+    wanted: Notify,
+    limits: Limits,
+    requests: tokio::sync::Mutex<mpsc::Receiver<FileRequest>>,
+    /// Held while an own copy has no message yet, so that it is not taken for that of a deleted file.
+    posting: tokio::sync::Mutex<()>,
+    tasks: TaskTracker,
+    stop: CancellationToken,
+}
+
+impl Service {
+    pub(crate) fn start(
+        shared: Arc<Shared>,
+        settings: Settings,
+        catalog: Catalog,
+        requests: mpsc::Receiver<FileRequest>,
+    ) -> Arc<Self> {
+        let (rooms, wants, wanted, limits, posting, tasks, stop) = Default::default();
+        let requests = requests.into();
+        let service =
+            Arc::new(Self { shared, settings, catalog, rooms, wants, wanted, limits, requests, posting, tasks, stop });
+        service.supervise(serve::run);
+        service.supervise(reconcile::run);
+        service.supervise(scheduler::run);
+        service
+    }
+
+    fn supervise<F: Future<Output = ()> + Send + 'static>(self: &Arc<Self>, task: fn(Arc<Self>) -> F) {
+        let service = self.clone();
+        self.tasks.spawn(self.stop.clone().run_until_cancelled_owned(async move {
+            if !restart::keep(|| task(service.clone())).await {
+                service.warn("files-stopped", "file transfers keep crashing: restart the node; nothing is lost".into());
+            }
+        }));
+    }
+
+    /// Ends all transfers, and waits until nothing writes to the profile.
+    pub(crate) async fn stop(&self) {
+        self.stop.cancel();
+        self.tasks.close();
+        self.tasks.wait().await;
+    }
+
+    /// Looks after the files of a room that was opened, or of a conversation that was accepted.
+    pub(crate) fn watch(&self, slot: &Arc<Slot>) {
+        let (topic, mut rooms) = (slot.id.topic(), lock(&self.rooms));
+        rooms.insert(topic, Arc::downgrade(slot));
+        if rooms.len().is_power_of_two() {
+            rooms.retain(|_, slot| slot.strong_count() > 0);
+        }
+        self.shared.changed_files.mark(topic, FileChange::Any);
+    }
+
+    /// Removes all copies of a room that is not open.
+    pub(crate) async fn forget(self: &Arc<Self>, topic: Topic) -> Result<(), FileError> {
+        let remove = move |Self { catalog, .. }: &Self| {
+            catalog.in_room(topic, None).iter().try_for_each(|copy| catalog.remove(&copy.id))
+        };
+        self.blocking(remove).await
+    }
+
+    fn slot(&self, topic: &Topic) -> Option<Arc<Slot>> {
+        lock(&self.rooms).get(topic)?.upgrade().filter(|slot| !slot.stop.is_cancelled())
+    }
+
+    async fn stored(&self, slot: &Slot, selection: Selection) -> Result<Vec<StoredFile>, RoomError> {
+        let horizon = Clocks::default().read(self.shared.now()).horizon;
+        let mut stored = self.shared.store.files(slot.number, selection, horizon).await?;
+        // Only an import can bring those of a third author into a conversation.
+        stored.iter_mut().for_each(|stored| stored.is_deleted |= !slot.access.admits(&stored.file.author));
+        Ok(stored)
+    }
+
+    /// Returns a range with its proof. If the copy is damaged there, has it repaired.
+    async fn encode(self: &Arc<Self>, copy: Arc<FileCopy>, range: Range<u64>) -> Result<Vec<u8>, FileError> {
+        let (CopyId { topic, content }, was_whole) = (copy.id, copy.is_whole());
+        let encoded = self.blocking(move |_| copy.encode(&range)).await;
+        if encoded == Err(FileError::Damaged) {
+            self.shared.changed_files.mark(topic, FileChange::Any);
+            if was_whole {
+                let (root, why) = (content.root.short(), FileError::Damaged);
+                self.warn(why.code(), format!("the file with the hash {root}: {why}"));
+            }
+        }
+        encoded
+    }
+
+    async fn blocking<T: Send + 'static>(
+        self: &Arc<Self>,
+        work: impl FnOnce(&Self) -> Result<T, FileError> + Send + 'static,
+    ) -> Result<T, FileError> {
+        let service = self.clone();
+        // After the stop, another process may own the profile.
+        let work = move || if service.stop.is_cancelled() { Err(RoomError::Closed.into()) } else { work(&service) };
+        self.tasks.spawn_blocking(work).await.map_err(|error| FileError::Io(error.to_string()))?
+    }
+
+    fn warn(&self, code: &'static str, message: String) {
+        self.shared.events.emit(Event::Warning { code: code.into(), message });
+    }
+}
+
+/// Locks a mutex. The data here is consistent at any time, so a poisoned one can be used.
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

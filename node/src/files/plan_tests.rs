@@ -1,0 +1,72 @@
+use distchat_crdt::FileRoot;
+
+use super::*;
+
+const SIZE: u64 = 100 * BLOCK + 7;
+
+/// Returns a plan whose peers have said that they hold these ranges.
+fn plan<const N: usize>(now: Instant, held: [Range<u64>; N]) -> (Plan, [PeerId; N]) {
+    let seed = rand::random();
+    eprintln!("seed {seed}");
+    let mut plan = Plan::new(ContentId { root: FileRoot([1; 32]), size: SIZE }, &ByteRanges::empty(), seed);
+    let peers = held.each_ref().map(|_| PeerId::random());
+    plan.set_peers(now, peers.iter().map(|peer| (*peer, false)).collect());
+    assert_eq!(plan.questions(now).len(), N);
+    for (peer, held) in peers.iter().zip(held) {
+        plan.answered(now, peer, &(0..0), Answer::Holds(held.into()));
+    }
+    (plan, peers)
+}
+
+/// Answers all requests, except those to `silent`. Returns them.
+fn serve(plan: &mut Plan, now: Instant, silent: Option<PeerId>) -> Vec<(PeerId, Range<u64>)> {
+    let mut served = Vec::new();
+    while let requests @ [_, ..] = &plan.requests(now)[..] {
+        for (peer, range) in requests.iter().filter(|(peer, _)| Some(*peer) != silent) {
+            plan.answered(now, peer, range, Answer::Stored(Duration::from_millis(1)));
+            served.push((*peer, range.clone()));
+        }
+    }
+    served
+}
+
+#[test]
+fn partial_holders_together_give_each_byte_once() {
+    let now = Instant::now();
+    let (mut plan, _) = plan(now, [0..60 * BLOCK, 40 * BLOCK..SIZE]);
+    let served = serve(&mut plan, now, None);
+    assert!(plan.is_complete());
+    assert_eq!(served.iter().map(|(_, range)| range.end - range.start).sum::<u64>(), SIZE);
+    assert!(served.iter().all(|(_, range)| plan.content.is_aligned(range)));
+}
+
+#[test]
+fn whole_holder_is_first_asked_for_what_others_lack() {
+    let now = Instant::now();
+    let (mut plan, [whole, partial]) = plan(now, [0..SIZE, 0..90 * BLOCK]);
+    let served = serve(&mut plan, now, Some(partial));
+    let rare = served.iter().take_while(|(peer, range)| *peer == whole && range.start >= 90 * BLOCK);
+    assert_eq!(rare.map(|(_, range)| range.end - range.start).sum::<u64>(), SIZE - 90 * BLOCK);
+}
+
+#[test]
+fn ranges_of_a_silent_holder_go_to_another() {
+    let now = Instant::now();
+    let (mut plan, [_, silent]) = plan(now, [0..SIZE, 0..SIZE]);
+    serve(&mut plan, now, Some(silent));
+    assert!(!plan.is_complete());
+    serve(&mut plan, now + Duration::from_secs(6), Some(silent));
+    assert!(plan.is_complete());
+}
+
+#[test]
+fn faulty_holder_is_not_asked_again() {
+    let now = Instant::now();
+    let (mut plan, [honest, faulty]) = plan(now, [0..SIZE, 0..SIZE]);
+    for (peer, range) in plan.requests(now) {
+        let answer = if peer == faulty { Answer::Wrong(FileError::WrongBytes) } else { Answer::Stored(PAUSE) };
+        plan.answered(now, &peer, &range, answer);
+    }
+    assert!(!plan.questions(now + LONGEST_PAUSE).contains(&faulty));
+    assert!(serve(&mut plan, now, None).iter().all(|(peer, _)| *peer == honest) && plan.is_complete());
+}

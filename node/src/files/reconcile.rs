@@ -1,0 +1,104 @@
+//! The task that keeps copies and fetches in step with the rooms' manifests.
+
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
+
+use distchat_crdt::Topic;
+
+use super::{
+    Service,
+    copy::{CopyId, Role},
+    lock,
+    wants::Job,
+};
+use crate::{
+    model::{file::FileError, private::Standing},
+    room::{FileChange, Slot},
+    store::{Selection, StoredFile},
+    util::time::now_ms,
+};
+
+/// How many of a room's newest files are fetched unasked, unless all are kept.
+const NEWEST: usize = 200;
+/// The pause between two rounds, in which the changes of a busy room gather.
+const PAUSE: Duration = Duration::from_millis(50);
+/// After how long a room is looked at again if that has failed.
+const RETRY: Duration = Duration::from_secs(30);
+
+pub(super) async fn run(service: Arc<Service>) {
+    let (changed, mut failed) = (&service.shared.changed_files, BTreeSet::<Topic>::new());
+    loop {
+        let rooms = tokio::select! {
+            rooms = changed.take() => rooms,
+            () = tokio::time::sleep(RETRY), if !failed.is_empty() => {
+                failed.iter().map(|topic| (*topic, FileChange::Any)).collect()
+            }
+        };
+        for (topic, change) in rooms {
+            match reconcile(&service, topic, change).await {
+                Ok(()) => drop(failed.remove(&topic)),
+                // The room itself reports a history that cannot be read.
+                Err(FileError::Room(error)) if failed.insert(topic) => tracing::debug!(%error, "files wait"),
+                Err(error) if failed.insert(topic) => service.warn(error.code(), format!("files wait: {error}")),
+                Err(_) => {}
+            }
+        }
+        tokio::time::sleep(PAUSE).await;
+    }
+}
+
+async fn reconcile(service: &Arc<Service>, topic: Topic, change: FileChange) -> Result<(), FileError> {
+    let Some(slot) = service.slot(&topic) else { return Ok(()) };
+    if change == FileChange::Any {
+        let mut ids: BTreeSet<CopyId> = service.catalog.in_room(topic, None).iter().map(|copy| copy.id).collect();
+        ids.extend(lock(&service.wants).in_room(topic));
+        for id in ids {
+            review(service, &slot, id).await?;
+        }
+    }
+    match service.settings.fetch_up_to > 0 && slot.access.standing() == Standing::Accepted {
+        true => fetch_unasked(service, &slot).await,
+        false => Ok(()),
+    }
+}
+
+/// Removes a copy whose file was deleted, resumes one that the user has asked for, and repairs a damaged one.
+async fn review(service: &Arc<Service>, slot: &Arc<Slot>, id: CopyId) -> Result<(), FileError> {
+    let _posting = service.posting.lock().await;
+    let copy = service.catalog.get(&id);
+    let role = copy.as_ref().map(|copy| copy.state().role);
+    let mut files = service.stored(slot, Selection::Content(id.content)).await?;
+    files.retain(|stored| role != Some(Role::Own) || stored.file.author == service.shared.signer.author());
+    let has_any = !files.is_empty();
+    match (files.into_iter().find(|stored| !stored.is_deleted), copy) {
+        // A copy without any manifest is kept: a damaged history gets its messages back from peers.
+        (None, _) if has_any => {
+            service.end(&id, Err(FileError::Unknown));
+            service.blocking(move |service| service.catalog.remove(&id)).await
+        }
+        (Some(StoredFile { file, .. }), Some(copy)) if role != Some(Role::Part) && !copy.is_whole() => {
+            service.want(Job::new(slot, file, copy.state().rank_ms), role == Some(Role::Wanted))
+        }
+        _ => Ok(()),
+    }
+}
+
+async fn fetch_unasked(service: &Arc<Service>, slot: &Arc<Slot>) -> Result<(), FileError> {
+    let mut before = None;
+    loop {
+        let page = service.stored(slot, Selection::Before(before, NEWEST)).await?;
+        let Some(last) = page.last() else { return Ok(()) };
+        before = Some(last.file.key);
+        for StoredFile { file, .. } in page.into_iter().filter(|stored| !stored.is_deleted) {
+            // A date in the future must not protect a copy from eviction.
+            let rank_ms = file.key.time.millis().min(now_ms());
+            let job = Job::new(slot, file, rank_ms);
+            let is_here = service.catalog.get(&job.id).is_some_and(|copy| copy.is_whole());
+            if !is_here && (1..=service.settings.fetch_up_to).contains(&job.id.content.size) {
+                service.want(job, false)?;
+            }
+        }
+        if service.settings.fetch_up_to < u64::MAX {
+            return Ok(());
+        }
+    }
+}

@@ -1,0 +1,76 @@
+//! The task that runs the attempts to fetch files.
+
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+use futures::{StreamExt, stream::FuturesUnordered};
+
+use super::{
+    Service,
+    copy::Role,
+    fetch::{self, End},
+    lock,
+    wants::Job,
+};
+use crate::model::file::{FileError, FileState};
+
+/// How often new peers and pauses are looked at, while files are wanted.
+const TICK: Duration = Duration::from_millis(200);
+
+pub(super) async fn run(service: Arc<Service>) {
+    lock(&service.wants).reset();
+    let mut running = FuturesUnordered::new();
+    loop {
+        let due = lock(&service.wants).due(Instant::now());
+        running.extend(due.into_iter().map(|job| job.stop.clone().run_until_cancelled_owned(attempt(&service, job))));
+        let is_idle = lock(&service.wants).is_empty();
+        tokio::select! {
+            Some(_) = running.next() => {}
+            () = service.wanted.notified() => {}
+            () = tokio::time::sleep(TICK), if !is_idle => {}
+        }
+    }
+}
+
+async fn attempt(service: &Arc<Service>, job: Job) {
+    let end = Box::pin(fetch::attempt(service, &job)).await;
+    if let Ok(End::NoHolder { done, .. }) = end {
+        service.report(&job, FileState::Waiting { done });
+    }
+    let Some(result) = lock(&service.wants).attempted(Instant::now(), &job, end) else { return };
+    if result.is_err() {
+        // What has arrived is kept, but the next start does not try again.
+        let id = job.id;
+        let kept = service.blocking(move |service| match service.catalog.get(&id) {
+            Some(copy) if copy.state().is_allocated => copy.update(Role::Part, 0),
+            _ => service.catalog.remove(&id),
+        });
+        if let Err(error) = kept.await {
+            tracing::warn!(%error, "a failed fetch may be tried again at the next start");
+        }
+    }
+    service.end(&job.id, result);
+}
+
+impl Service {
+    pub(super) fn want(&self, job: Job, is_requested: bool) -> Result<(), FileError> {
+        lock(&self.wants).add(Instant::now(), job, is_requested)?;
+        self.wanted.notify_one();
+        Ok(())
+    }
+
+    pub(super) fn report(&self, job: &Job, state: FileState) {
+        let update = lock(&self.wants).report(job, state);
+        update.into_iter().for_each(|update| self.shared.events.emit(update));
+    }
+
+    /// Ends a fetch, and tells the users.
+    pub(super) fn end(&self, id: &super::CopyId, result: Result<(), FileError>) {
+        // A deleted file may be shared again.
+        let reason = result.clone().err().filter(|error| *error != FileError::Unknown);
+        let Some(job) = lock(&self.wants).remove(id, reason) else { return };
+        self.shared.events.emit(job.update(result.map_or_else(FileState::from, |()| FileState::Held)));
+    }
+}

@@ -1,0 +1,88 @@
+//! How much is requested from one holder at a time.
+//!
+//! Chat shares the link, and waits behind whatever is queued there. So the window follows the delay, as in FAST TCP: it
+//! settles where a response takes a little longer than the fastest one did.
+
+use std::time::Duration;
+
+use distchat_crdt::file::{BLOCK, wire::MAX_RANGE};
+
+use crate::net::REQUESTS_PER_PEER;
+
+const LEAST: u64 = 2 * BLOCK;
+/// How long a response may wait in queues, besides an eighth of the least latency.
+const QUEUEING: Duration = Duration::from_millis(40);
+/// A response that exceeds its stream's window takes a second round trip, which matters unless the holder is this near.
+const NEAR: Duration = Duration::from_millis(10);
+const FAR_RANGE: u64 = 15 * BLOCK;
+
+#[derive(Debug)]
+pub(super) struct Window {
+    bytes: u64,
+    least_latency: Option<Duration>,
+}
+
+impl Default for Window {
+    fn default() -> Self {
+        Self { bytes: LEAST, least_latency: None }
+    }
+}
+
+impl Window {
+    /// Returns the length of the next request, if one may be sent beside those under way.
+    pub(super) fn allows(&self, requests: usize, bytes: u64) -> Option<u64> {
+        let length = (self.bytes / 3 / BLOCK * BLOCK).clamp(BLOCK, self.longest());
+        (requests < REQUESTS_PER_PEER && bytes + length <= self.bytes).then_some(length)
+    }
+
+    pub(super) fn answered(&mut self, bytes: u64, latency: Duration) {
+        let least = self.least_latency.map_or(latency, |least| least.min(latency));
+        self.least_latency = Some(least);
+        let queueing = least / 8 + QUEUEING;
+        // Without a queue, the window doubles in each round trip.
+        let gain = if latency < least + queueing / 2 { 1. } else { (least + queueing).div_duration_f64(latency) - 1. };
+        let most = self.longest() * REQUESTS_PER_PEER as u64;
+        self.bytes = self.bytes.saturating_add_signed((bytes as f64 * gain) as i64).clamp(LEAST, most);
+    }
+
+    /// After how long a request is so late that another holder is asked, too.
+    pub(super) fn patience(&self) -> Duration {
+        Duration::from_secs(3) + 4 * self.least_latency.unwrap_or(Duration::from_millis(500))
+    }
+
+    fn longest(&self) -> u64 {
+        if self.least_latency.is_some_and(|least| least < NEAR) { MAX_RANGE } else { FAR_RANGE }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::VecDeque;
+
+    use super::*;
+
+    /// Fetches over a link with one queue for a minute. Returns the use of the link, and the last delay in the queue.
+    fn simulate(kilobits: f64, round_trip: f64) -> (f64, f64) {
+        let (rate, mut window) = (kilobits * 125., Window::default());
+        let (mut open, mut now, mut link_free, mut got) = (VecDeque::<(f64, f64, u64)>::new(), 0_f64, 0_f64, 0);
+        while now < 60. {
+            while let Some(length) = window.allows(open.len(), open.iter().map(|(.., length)| length).sum()) {
+                link_free = link_free.max(now + round_trip) + length as f64 / rate;
+                open.push_back((now, link_free, length));
+            }
+            let (sent, arrived, length) = open.pop_front().unwrap();
+            window.answered(length, Duration::from_secs_f64(arrived - sent));
+            (now, got) = (arrived, got + length);
+        }
+        (got as f64 / rate / now, link_free - now - round_trip)
+    }
+
+    #[test]
+    fn fills_the_link_and_keeps_its_queue_short() {
+        for (kilobits, round_trip) in [(64., 0.3), (1e3, 0.001), (1e3, 0.3), (1e5, 0.001), (1e5, 0.05), (5e4, 0.3)] {
+            let (used, queued) = simulate(kilobits, round_trip);
+            assert!(used > 0.9, "{kilobits} kbit/s, {round_trip} s: {used}");
+            assert!(kilobits < 1e4 || queued < 0.1, "{kilobits} kbit/s, {round_trip} s: {queued}");
+        }
+    }
+}

@@ -1,0 +1,245 @@
+//! Shared files, and how far this node has their content.
+
+use std::fmt;
+
+use distchat_crdt::{
+    AuthorId, FileRoot, Key,
+    file::{ContentId, Manifest, safe_name},
+};
+use serde::{Deserialize, Serialize};
+use thiserror::Error;
+
+use super::error::RoomError;
+
+/// What the text of a file's line begins with.
+pub const FILE_MARK: &str = "[file] ";
+
+/// A file that somebody has shared in a room. It is also a line of the transcript, with the same key.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct SharedFile {
+    /// Its place in the transcript.
+    pub key: Key,
+    /// Who shared it.
+    pub author: AuthorId,
+    /// The sender's name for it, changed so that it is harmless as the name of a file on every system.
+    pub name: String,
+    /// Its size in bytes.
+    pub size: u64,
+    /// The hash of its content.
+    pub root: FileRoot,
+    /// The media type that the sender claims.
+    pub media_type: String,
+    /// The sender's caption, or the text by which they have replaced the line. It is raw, and may be empty.
+    pub caption: String,
+}
+
+impl SharedFile {
+    pub(crate) fn new(key: Key, author: AuthorId, manifest: Manifest) -> Self {
+        let Manifest { content: ContentId { root, size }, name, media_type, caption } = manifest;
+        Self { key, author, name: safe_name(&name), size, root, media_type, caption }
+    }
+
+    /// Reads the file that a message shares, if it does.
+    pub(crate) fn of(message: &distchat_crdt::Message) -> Option<Self> {
+        let body = (message.kind() == distchat_crdt::kind::FILE).then(|| message.body())?;
+        Some(Self::new(message.key(), message.author(), Manifest::read(body)?))
+    }
+
+    pub(crate) fn content(&self) -> ContentId {
+        ContentId { root: self.root, size: self.size }
+    }
+}
+
+/// Returns the text of the line with this manifest.
+pub(crate) fn line_text(body: &[u8]) -> Option<String> {
+    let Manifest { content, name, caption, .. } = Manifest::read(body)?;
+    let text = format!("{FILE_MARK}{} ({})", safe_name(&name), ByteSize(content.size));
+    Some(if caption.is_empty() { text } else { format!("{text} {caption}") })
+}
+
+/// How far this node has a file's content.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "state", rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum FileState {
+    /// It is not here, and is not being fetched.
+    Remote,
+    /// It is fetched when other transfers are done.
+    Queued,
+    /// No connected member holds what is missing. The fetch goes on when one does.
+    Waiting {
+        /// How many bytes are here.
+        done: u64,
+    },
+    /// It is being fetched.
+    Fetching {
+        /// How many bytes are here.
+        done: u64,
+        /// In bytes a second.
+        rate: u64,
+    },
+    /// It is here, whole and verified.
+    Held,
+    /// The fetch has ended. Another one goes on from where it stopped.
+    Failed {
+        /// The [`FileError::code`].
+        code: String,
+        /// What is wrong and what to do.
+        message: String,
+    },
+}
+
+/// A shared file, and its state on this node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct FileStatus {
+    /// The file.
+    #[serde(flatten)]
+    pub file: SharedFile,
+    /// Its state.
+    #[serde(flatten)]
+    pub state: FileState,
+}
+
+/// Why a file could not be shared, fetched or read.
+#[derive(Clone, Debug, PartialEq, Eq, Error)]
+#[non_exhaustive]
+pub enum FileError {
+    /// The room refused.
+    #[error(transparent)]
+    Room(#[from] RoomError),
+    /// The message is not a file, or was deleted.
+    #[error("there is no such file in this room, or its sender has deleted it")]
+    Unknown,
+    /// The file exceeds this limit: [`crate::MAX_FILE`], or less in a profile in memory.
+    #[error("the file is larger than {}, which is the limit", ByteSize(*.0))]
+    TooLarge(u64),
+    /// The file is in a conversation that is still a request.
+    #[error("files of a stranger are not fetched: accept the conversation first")]
+    NotAccepted,
+    /// The content is not here, or not all of it.
+    #[error("the file is not here: fetch it first")]
+    NotHeld,
+    /// This node's copy does not match its hash.
+    #[error("the copy on this disk is damaged; that part is being fetched again")]
+    Damaged,
+    /// All connected holders sent bytes that do not match the hash.
+    #[error("what its holders send does not match the file's hash: ask the sender to share it again")]
+    WrongBytes,
+    /// Holders have this content with another size.
+    #[error("its size is false: the message says {claimed} bytes, and a holder of the content says {held}")]
+    WrongSize {
+        /// The size in the message.
+        claimed: u64,
+        /// The size that a holder has.
+        held: u64,
+    },
+    /// Fetched files would take more than their quota.
+    #[error("{} do not fit into the quota of {} for fetched files: raise --file-quota", ByteSize(*size), ByteSize(*quota))]
+    Quota {
+        /// The file's size.
+        size: u64,
+        /// The quota.
+        quota: u64,
+    },
+    /// The disk has no space for it.
+    #[error("the disk that holds the profile is too full for this file: free some space, and try again")]
+    DiskFull,
+    /// Too many fetches are unfinished.
+    #[error("{0} files are being fetched or waited for, which is the limit: cancel some")]
+    TooMany(usize),
+    /// The fetch was cancelled.
+    #[error("the fetch was cancelled")]
+    Cancelled,
+    /// The profile's files cannot be read or written.
+    #[error("the profile's folder `files` cannot be used: {0}")]
+    Io(String),
+}
+
+impl FileError {
+    /// A short name for programs.
+    pub fn code(&self) -> &'static str {
+        match self {
+            Self::Room(error) => error.code(),
+            Self::Unknown => "no-such-file",
+            Self::TooLarge(_) => "file-too-large",
+            Self::NotAccepted => "not-accepted",
+            Self::NotHeld => "file-not-here",
+            Self::Damaged => "copy-damaged",
+            Self::WrongBytes => "wrong-bytes",
+            Self::WrongSize { .. } => "wrong-size",
+            Self::Quota { .. } => "file-quota",
+            Self::DiskFull => "disk-full",
+            Self::TooMany(_) => "too-many-fetches",
+            Self::Cancelled => "cancelled",
+            Self::Io(_) => "file-store",
+        }
+    }
+}
+
+impl From<FileError> for FileState {
+    fn from(error: FileError) -> Self {
+        Self::Failed { code: error.code().to_owned(), message: error.to_string() }
+    }
+}
+
+impl From<std::io::Error> for FileError {
+    fn from(error: std::io::Error) -> Self {
+        match error.kind() {
+            std::io::ErrorKind::StorageFull | std::io::ErrorKind::QuotaExceeded => Self::DiskFull,
+            _ => Self::Io(error.to_string()),
+        }
+    }
+}
+
+/// A number of bytes, displayed in decimal units: `512 B`, `1.2 MB`, `34 GB`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ByteSize(pub u64);
+
+impl fmt::Display for ByteSize {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (mut number, mut unit) = (self.0 as f64, "B");
+        for larger in ["kB", "MB", "GB", "TB"] {
+            if number >= 999.5 {
+                (number, unit) = (number / 1000., larger);
+            }
+        }
+        let decimals = usize::from(unit != "B" && number < 9.95);
+        f.pad(&format!("{number:.decimals$} {unit}"))
+    }
+}
+
+/// Guesses a media type from the extension of a name.
+pub(crate) fn media_type(name: &str) -> &'static str {
+    match &*name.rsplit_once('.').unwrap_or_default().1.to_ascii_lowercase() {
+        "png" => "image/png",
+        "jpg" | "jpeg" => "image/jpeg",
+        "gif" => "image/gif",
+        "webp" => "image/webp",
+        "svg" => "image/svg+xml",
+        "mp3" => "audio/mpeg",
+        "mp4" => "video/mp4",
+        "txt" | "log" | "md" => "text/plain",
+        "csv" => "text/csv",
+        "html" | "htm" => "text/html",
+        "json" => "application/json",
+        "pdf" => "application/pdf",
+        "zip" => "application/zip",
+        "tar" => "application/x-tar",
+        "gz" | "tgz" => "application/gzip",
+        _ => "application/octet-stream",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sizes_have_at_most_three_digits() {
+        let shown =
+            [0, 999, 1000, 9_949, 9_950, 999_499, 999_500, crate::MAX_FILE].map(|size| ByteSize(size).to_string());
+        assert_eq!(shown, ["0 B", "999 B", "1.0 kB", "9.9 kB", "10 kB", "999 kB", "1.0 MB", "1.0 TB"]);
+    }
+}

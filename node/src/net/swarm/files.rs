@@ -1,0 +1,83 @@
+//! Passes requests for files between peers and the file service. Only peers that have entered a room get through.
+
+use std::collections::HashMap;
+
+use distchat_crdt::file::wire::{Request, Response};
+use futures::{FutureExt, StreamExt, future::BoxFuture, stream::FuturesUnordered};
+use libp2p::{
+    PeerId,
+    request_response::{Event, Message, OutboundRequestId, ResponseChannel},
+};
+use tokio::sync::oneshot;
+use tracing::debug;
+
+use super::Task;
+use crate::net::{FileReply, FileRequest};
+
+/// How many requests of peers may wait for the file service.
+const MAX_SERVING: usize = 1024;
+
+type Served = (ResponseChannel<FileReply>, FileReply);
+
+/// The open requests in both directions.
+#[derive(Default)]
+pub(super) struct FileRequests {
+    /// The file service bounds their number.
+    outbound: HashMap<OutboundRequestId, oneshot::Sender<Response>>,
+    serving: FuturesUnordered<BoxFuture<'static, Served>>,
+}
+
+impl FileRequests {
+    /// Waits for the next answer of the file service. Returns `None` if none is due.
+    pub(super) async fn next(&mut self) -> Option<Served> {
+        self.serving.next().await
+    }
+}
+
+impl Task {
+    pub(super) fn request_file(&mut self, peer: PeerId, request: Request, reply: oneshot::Sender<Response>) {
+        // Otherwise libp2p would dial the peer.
+        if self.peers.is_ready(&peer) {
+            let id = self.swarm.behaviour_mut().files.send_request(&peer, request);
+            self.files.outbound.insert(id, reply);
+        }
+    }
+
+    pub(super) fn on_files(&mut self, event: Event<Request, FileReply>) {
+        match event {
+            Event::Message { peer, message: Message::Request { request, channel, .. }, .. } => {
+                self.serve_file(peer, request, channel);
+            }
+            Event::Message { message: Message::Response { request_id, response }, .. } => {
+                if let Some(reply) = self.files.outbound.remove(&request_id) {
+                    // This fails if the fetch has ended.
+                    let _ = reply.send(response.response);
+                }
+            }
+            Event::OutboundFailure { peer, request_id, error, .. } => {
+                debug!(%peer, %error, "a request for a file failed");
+                self.files.outbound.remove(&request_id);
+            }
+            Event::InboundFailure { peer, error, .. } => debug!(%peer, %error, "a file was not served"),
+            Event::ResponseSent { .. } => {}
+        }
+    }
+
+    fn serve_file(&mut self, peer: PeerId, request: Request, channel: ResponseChannel<FileReply>) {
+        let is_member = self.rooms.of_topic(&request.topic).is_some_and(|room| self.rooms.entered.has(&peer, room));
+        let Some(service) = self.supervised.files().filter(|_| is_member) else {
+            return self.answer_file((channel, Response::Absent.into()));
+        };
+        let (reply, answer) = oneshot::channel();
+        if self.files.serving.len() >= MAX_SERVING || service.try_send(FileRequest { request, reply }).is_err() {
+            return self.answer_file((channel, Response::Busy.into()));
+        }
+        self.files.serving.push(answer.map(|reply| (channel, reply.unwrap_or(Response::Busy.into()))).boxed());
+    }
+
+    pub(super) fn answer_file(&mut self, (channel, reply): Served) {
+        if self.swarm.behaviour_mut().files.send_response(channel, reply).is_err() {
+            debug!("a peer that asked for a file has gone");
+        }
+    }
+}

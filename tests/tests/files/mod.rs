@@ -1,0 +1,115 @@
+//! Files, with the real program.
+
+mod commands;
+mod faults;
+mod liars;
+mod screen;
+mod transfers;
+
+use std::{
+    fs,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+use distchat_tests::{Chat, Finished, Launch, PATIENCE, is};
+use serde_json::Value;
+
+use crate::private::run;
+
+/// More than is fetched unasked.
+const LARGE: usize = 6_000_000;
+
+/// Returns content in which no two blocks are equal, and which differs with the size.
+fn content(size: usize) -> Vec<u8> {
+    let mut bytes = vec![0x5a; size];
+    for (number, part) in bytes.chunks_exact_mut(512).enumerate() {
+        part[..8].copy_from_slice(&((number + size) as u64).to_le_bytes());
+    }
+    bytes
+}
+
+/// Returns a folder of this user, for what they share or save.
+fn folder(launch: &Launch, name: &str) -> PathBuf {
+    let folder = launch.profile_dir().with_extension(name);
+    fs::create_dir_all(&folder).unwrap();
+    folder
+}
+
+fn text(path: &Path) -> &str {
+    path.to_str().unwrap()
+}
+
+fn names(folder: &Path) -> Vec<String> {
+    let mut names: Vec<_> =
+        fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
+    names.sort();
+    names
+}
+
+fn command(launch: &Launch, words: &[&str]) -> Launch {
+    launch.clone().without_rooms().options(words)
+}
+
+/// Shares a new file, and returns its description.
+#[track_caller]
+fn share(launch: &Launch, room: &str, name: &str, size: usize) -> Value {
+    let path = folder(launch, "out").join(name);
+    fs::write(&path, content(size)).unwrap();
+    let shared = run(launch, &["share", room, text(&path)]).remove(0);
+    fs::remove_file(path).unwrap();
+    shared
+}
+
+/// Returns the command that saves a file in the user's folder `in`.
+fn getting(launch: &Launch, room: &str, name: &str) -> Launch {
+    command(launch, &["get", room, "-o", text(&folder(launch, "in")), "--", name])
+}
+
+#[track_caller]
+fn get(launch: &Launch, room: &str, name: &str, size: usize) {
+    let finished = getting(launch, room, name).run(b"");
+    assert_eq!(finished.code, Some(0), "{finished:?}");
+    assert_saved(&serde_json::from_str(finished.stdout.last().unwrap()).unwrap(), size);
+}
+
+#[track_caller]
+fn assert_saved(saved: &Value, size: usize) {
+    assert!(fs::read(saved["path"].as_str().unwrap()).unwrap() == content(size), "{saved}");
+}
+
+#[track_caller]
+fn assert_fails(finished: &Finished, code: i32, words: &str) {
+    assert!(finished.code == Some(code) && finished.stderr.concat().contains(words), "{finished:?}");
+}
+
+fn wait_file(chat: &Chat, name: &str) -> Arc<Value> {
+    chat.wait_for(name, PATIENCE, |event| is(event, "file") && event["name"] == name)
+}
+
+fn wait_state(chat: &Chat, name: &str, state: &str) -> Arc<Value> {
+    chat.wait_for(state, PATIENCE, |event| is(event, "transfer") && event["name"] == name && event["state"] == state)
+}
+
+/// Returns the names and states of a room's files, the oldest first.
+fn states(launch: &Launch, room: &str) -> Vec<String> {
+    let listed = run(launch, &["files", room]).remove(0);
+    let state = |file: &Value| format!("{} {}", file["name"].as_str().unwrap(), file["state"].as_str().unwrap());
+    listed["files"].as_array().unwrap().iter().map(state).collect()
+}
+
+/// Returns everything below a profile's folder `files`.
+fn copies(launch: &Launch) -> Vec<PathBuf> {
+    let rooms = fs::read_dir(launch.profile_dir().join("files")).into_iter().flatten();
+    rooms.flat_map(|room| fs::read_dir(room.unwrap().path()).unwrap()).map(|copy| copy.unwrap().path()).collect()
+}
+
+/// Waits for something that no event reports.
+#[track_caller]
+fn eventually(what: &str, mut is_so: impl FnMut() -> bool) {
+    let start = std::time::Instant::now();
+    while !is_so() {
+        assert!(start.elapsed() < PATIENCE, "{what}");
+        std::thread::sleep(std::time::Duration::from_millis(20));
+    }
+}

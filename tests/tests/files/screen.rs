@@ -1,0 +1,59 @@
+//! Files in the full-screen chat.
+
+use distchat_tests::{Key, Machine};
+
+use super::*;
+use crate::tui::{SIZE, enter, sit, wait_typed};
+
+#[test]
+fn paths_are_completed_and_dropped_ones_are_shared_on_request() {
+    let machine = Machine::loopback();
+    let bob = machine.chat("bob").room("general").start();
+    let launch = machine.chat("ann").room("general");
+    let out = folder(&launch, "out");
+    fs::create_dir(out.join("My Pictures")).unwrap();
+    fs::write(out.join("My Pictures/cat.png"), content(2000)).unwrap();
+    let (ann, at) = (sit(launch, (140, 24)), out.display());
+    ann.type_text(&format!("/share {at}/my"));
+    ann.key(Key::Tab);
+    wait_typed(&ann, &format!("/share {at}/My Pictures/"));
+    ann.key(Key::Tab);
+    wait_typed(&ann, &format!("/share {at}/My Pictures/cat.png"));
+    enter(&ann, " so cute");
+    bob.wait_text("[file] cat.png (2.0 kB) so cute");
+    ann.wait_text("served from here");
+
+    let dropped = format!("'{at}/My Pictures/cat.png'");
+    ann.paste(&dropped);
+    ann.wait_text("to share this file, press Tab and Enter");
+    ann.key(Key::Tab);
+    wait_typed(&ann, &format!("/share {dropped}"));
+    ann.key(Key::Enter);
+    bob.wait_text("[file] cat.png (2.0 kB)");
+}
+
+#[test]
+fn line_shows_the_fetch_which_can_be_cancelled() {
+    let machine = Machine::loopback();
+    let mut bob = machine.chat("bob").room("general").start();
+    let launch = machine.chat("ann").room("general");
+    let saved = folder(&launch, "in");
+    let ann = sit(launch.options(["--download-dir", text(&saved)]), SIZE);
+    share(bob.launch(), "general", "image.iso", LARGE);
+    ann.wait_text("[file] image.iso (6.0 MB)");
+    ann.wait_text("fetches it");
+    bob.stop();
+    enter(&ann, "/get");
+    ann.wait_text("waiting: no holder is online");
+    enter(&ann, "/cancel");
+    ann.wait_text("fetches it");
+
+    ann.type_text("/get im");
+    ann.key(Key::Tab);
+    wait_typed(&ann, "/get image.iso");
+    ann.key(Key::Enter);
+    bob.restart();
+    ann.wait_text("saves it");
+    eventually("it is saved", || names(&saved) == ["image.iso"]);
+    assert!(fs::read(saved.join("image.iso")).unwrap() == content(LARGE));
+}
