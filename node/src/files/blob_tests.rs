@@ -55,7 +55,7 @@ fn damage_costs_only_its_block() {
     assert_eq!(scan(&blob), [(0, 70 * BLOCK), (71 * BLOCK, 200 * BLOCK)]);
 }
 
-/// The vector `file` of PROTOCOL.md.
+/// The last vector of PROTOCOL.md.
 #[test]
 fn encoding_is_as_documented() {
     let blob = blob_of(&content(2 * BLOCK + 3));

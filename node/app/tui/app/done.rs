@@ -149,13 +149,7 @@ impl App {
                 }
             }
             Done::Paths { before, from, paths } => self.completed(&before, from, paths),
-            Done::Transfer(mut reports) => {
-                // Its line shows that a file was shared.
-                reports.retain(
-                    |report| !matches!(report, Report::File(file) if matches!(**file, FileReport::Shared { .. })),
-                );
-                self.ran(None, Outcome { reports, ..Outcome::default() });
-            }
+            Done::Transfer(reports) => self.ran(None, Outcome { reports, ..Outcome::default() }),
             Done::Opened(outcome) => self.ran(None, outcome),
             Done::Back(problems) => {
                 self.node_back();
@@ -240,6 +234,15 @@ impl App {
             if let Report::Private(private) = report
                 && self.show_private(private)
             {
+                continue;
+            }
+            if let Report::File(file) = report
+                && let FileReport::List { room, .. } = &**file
+                && let (rows, None) = file.text(&self.clock)
+            {
+                let mut popup = Popup::text(&format!("files of {}", visible(room.as_str())), rows);
+                popup.scroll(isize::MAX);
+                self.popup = Some(popup);
                 continue;
             }
             let error = matches!(report, Report::Error { .. });
