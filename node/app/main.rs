@@ -8,6 +8,7 @@ mod doctor;
 mod lines;
 mod process;
 mod tui;
+mod web;
 
 use std::process::ExitCode;
 

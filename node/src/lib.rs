@@ -55,8 +55,10 @@ pub use libp2p::{Multiaddr, PeerId};
 pub use model::error::{NickError, RoomError, SearchError};
 pub use model::event::{
     Event, FingerprintInfo, Form, Member, Message, PeerInfo, Reaction, Receipt, RoomInfo, RoomState, RoomTopic,
+    Statistics,
 };
 pub use model::file::{ByteSize, FILE_MARK, FileError, FileState, FileStatus, SharedFile};
+pub use model::guest::{GUEST_MARK, GuestId};
 pub use model::lookalike::look;
 pub use model::post::{Post, Posted, Revision};
 pub use model::private::{Contact, Invitation, Person, PrivateError, Standing, Trust};

@@ -32,6 +32,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a harness reports by panicking")]
 
 pub mod binary;
+mod browser;
 pub mod clock;
 pub mod converge;
 mod disk;
@@ -55,6 +56,7 @@ pub mod tame;
 mod terminal;
 pub mod transcript;
 
+pub use browser::Browser;
 pub use disk::SmallDisk;
 pub use event::{Fingerprint, Message, is, is_message, is_room};
 pub use keys::{Key, Modifier, Mouse};

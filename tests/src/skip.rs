@@ -39,6 +39,11 @@ pub fn root_or_skip() -> bool {
     allowed(&rustix::process::geteuid().is_root().then_some(()).ok_or_else(|| "needs root".to_owned()))
 }
 
+/// Returns whether a [`crate::Browser`] can be opened.
+pub fn browser_or_skip() -> bool {
+    allowed(&crate::browser::available().map(drop))
+}
+
 /// Returns whether a program is installed.
 pub fn program_or_skip(program: &str) -> bool {
     let found = Command::new(program).arg("--version").output();

@@ -13,6 +13,7 @@
 //! | `project` | layering, and documents that name code |
 //! | `release` | compatibility with release 0.4 and with other builds |
 //! | `tui` | the full-screen chat on a pseudo-terminal |
+//! | `web` | the web page in Chromium, and its routes |
 //!
 //! `common` has helpers for several folders, and `random` has numbers for tests that leave something to chance. Tests
 //! that need a network create one (see [`distchat_tests::Lan`]). Where that is not possible, they say so and pass; with
@@ -46,8 +47,10 @@ mod random;
 mod release;
 #[cfg(unix)]
 mod tui;
+#[cfg(target_os = "linux")]
+mod web;
 
 #[cfg(not(unix))]
 skipped!("skipped: needs the signals, terminals or sockets of Unix": tui);
 #[cfg(not(target_os = "linux"))]
-skipped!("skipped: needs /proc or LD_PRELOAD of Linux": files, hostile, private);
+skipped!("skipped: needs /proc or LD_PRELOAD of Linux": files, hostile, private, web);

@@ -208,8 +208,22 @@ impl Room {
     /// If the body is longer than [`crate::MAX_BODY`]. Also if the time or the sequence number has reached its limit,
     /// which never happens with honest clocks.
     pub fn sign(&self, signer: &dyn Signer, clock: &Clock, kind: u32, body: Vec<u8>) -> Result<Message, DecodeError> {
+        self.sign_after(self.own.newest_to(&Key::last_of(clock.follow_own)), signer, clock, kind, body)
+    }
+
+    /// Like [`Room::sign`], for any author. `prev` is the key and sequence number of that author's last message.
+    ///
+    /// # Errors
+    /// As for [`Room::sign`].
+    pub fn sign_after(
+        &self,
+        prev: Option<(Key, u64)>,
+        signer: &dyn Signer,
+        clock: &Clock,
+        kind: u32,
+        body: Vec<u8>,
+    ) -> Result<Message, DecodeError> {
         let follow = Key::last_of(clock.follow);
-        let prev = self.own.newest_to(&Key::last_of(clock.follow_own));
         let newest = self.index.last_to(&follow).max(prev.map(|(key, _)| key)).map_or(Timestamp(0), |key| key.time);
         let time = Timestamp::from_millis(clock.stamp_ms).max(Timestamp(newest.0 + 1));
         let mut seen: Vec<Key> = self

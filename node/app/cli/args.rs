@@ -275,7 +275,7 @@ fn filter(text: &str) -> Result<String, String> {
 impl Args {
     /// Replaces the names of private rooms and conversations by those under which the node reports them.
     pub(super) async fn resolve_rooms(&mut self, node: &Client) -> Result<(), Problem> {
-        let uses_rooms = self.rooms_are_typed || matches!(self.verb, None | Some(Verb::Daemon));
+        let uses_rooms = self.rooms_are_typed || matches!(self.verb, None | Some(Verb::Daemon | Verb::Web(_)));
         let rooms = self.rooms.iter_mut().filter(|_| uses_rooms);
         for room in rooms.chain(self.verb.as_mut().and_then(Verb::target_mut)) {
             *room = node.resolve(room, Vec::new()).await?;

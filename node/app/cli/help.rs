@@ -23,6 +23,7 @@ Examples:
   distchat send dm/ana hello               write to one person
   distchat share general photo.jpg         share a file; `get general photo.jpg` saves it
   distchat private team                    make p/team, which only invited people can read
+  distchat web --guests general            chat in the browser; guests scan a QR code
   distchat daemon --room general           run a node for chats and commands to use
 
 One node per profile:

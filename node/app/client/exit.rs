@@ -1,7 +1,7 @@
 //! The exit codes of the node's errors.
 
 use super::rpc::{OpenError, Problem};
-use crate::process::exit::{DAMAGED, Failure, IN_USE, NOTHING, UNEXPECTED, USAGE};
+use crate::process::exit::{ADDRESS, DAMAGED, Failure, IN_USE, NOTHING, UNEXPECTED, USAGE};
 
 impl From<Problem> for Failure {
     fn from(problem: Problem) -> Self {
@@ -14,6 +14,7 @@ impl From<Problem> for Failure {
             "file-too-large" | "unreadable" | "file-exists" | "ambiguous-file" | "not-accepted" => USAGE,
             "no-such-file" => NOTHING,
             "wrong-bytes" | "wrong-size" | "source-changed" => DAMAGED,
+            "listen" => ADDRESS,
             "attach" => IN_USE,
             "unknown-address" | "no-such-room" => NOTHING,
             _ => UNEXPECTED,

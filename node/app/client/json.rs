@@ -285,6 +285,9 @@ pub(crate) fn render(report: &Report) -> Vec<Line> {
         }
         Report::Private(private) => return vec![line(&private.json())],
         Report::File(file) => return vec![line(&file.json())],
+        Report::Web { url, guest_url } => {
+            return vec![line(&serde_json::json!({"event": "web", "url": url, "guest_url": guest_url}))];
+        }
         Report::Said { room, message: one } => Object::Said(message(room, one)),
         Report::OnDisks { room, message, receipt } => Object::OnDisks {
             room: room.as_str(),

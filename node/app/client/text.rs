@@ -126,6 +126,10 @@ impl TextView {
                 }
             }
             // The user knows what they have just sent.
+            Report::Web { url, guest_url } => {
+                lines.push(Line::Data(format!("your page: {url}")));
+                lines.extend(guest_url.iter().map(|url| Line::Data(format!("for guests: {url}"))));
+            }
             Report::Said { .. } => {}
             Report::OnDisks { receipt, .. } => {
                 let (on, of) = (receipt.on.len(), receipt.of);

@@ -6,6 +6,8 @@ pub(crate) const UNEXPECTED: u8 = 1;
 pub(crate) const USAGE: u8 = 2;
 /// The exit code if the profile is in use by a process that cannot be attached to.
 pub(crate) const IN_USE: u8 = 3;
+/// The exit code if an address cannot be listened on.
+pub(crate) const ADDRESS: u8 = 6;
 /// The exit code if fewer others than requested have a message on disk.
 pub(crate) const UNCONFIRMED: u8 = 7;
 /// The exit code if nothing matches the request.

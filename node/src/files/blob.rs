@@ -4,10 +4,8 @@
 //! blob needs no record of what it holds, and a crash cannot make it wrong.
 
 use std::{
-    fs::File,
     io::{self, Read, Write},
     ops::Range,
-    sync::{Arc, PoisonError, RwLock},
 };
 
 use bao_tree::{
@@ -15,7 +13,7 @@ use bao_tree::{
     io::{
         BaoContentItem, EncodeError,
         outboard::PreOrderOutboard,
-        sync::{DecodeResponseIter, OutboardMut, ReadAt, WriteAt, encode_ranges_validated, outboard},
+        sync::{DecodeResponseIter, OutboardMut, ReadAt, encode_ranges_validated, outboard},
     },
 };
 use distchat_crdt::{
@@ -24,94 +22,38 @@ use distchat_crdt::{
 };
 use tokio_util::sync::CancellationToken;
 
+use super::medium::{Buffered, Medium};
 use crate::model::file::FileError;
 
 const BLOCK_SIZE: BlockSize = BlockSize::from_chunk_log(4);
 const _: () = assert!(BLOCK_SIZE.bytes() as u64 == BLOCK);
 /// How much is read at once when a whole blob is read.
 const STEP: u64 = 64 * BLOCK;
-/// How much of the disk is left for the history.
-const RESERVE: u64 = 32 << 20;
 
-/// Where the bytes of a blob are.
-#[derive(Clone, Debug)]
-pub(super) enum Medium {
-    Disk(Arc<File>),
-    Memory(Arc<RwLock<Vec<u8>>>),
-}
-
-impl Medium {
-    pub(super) fn write(&self, at: u64, bytes: &[u8]) -> io::Result<()> {
-        Part { medium: self, start: 0 }.write_all_at(at, bytes)
-    }
-
-    pub(super) fn sync(&self) -> io::Result<()> {
-        match self {
-            Self::Disk(file) => file.sync_all(),
-            Self::Memory(_) => Ok(()),
-        }
-    }
-
-    /// Fails if so many more bytes would leave too little of the disk. Elsewhere than on Unix, only the write tells.
-    pub(super) fn check_space(&self, bytes: u64) -> Result<(), FileError> {
-        let free = match self {
-            #[cfg(unix)]
-            Self::Disk(file) => {
-                let disk = rustix::fs::fstatvfs(file).ok().filter(|disk| disk.f_blocks > 0);
-                disk.map(|disk| disk.f_bavail.saturating_mul(disk.f_frsize))
-            }
-            _ => None::<u64>,
-        };
-        if free.is_some_and(|free| free < bytes + RESERVE) { Err(FileError::DiskFull) } else { Ok(()) }
-    }
-}
-
-/// A medium from an offset on.
-struct Part<'a> {
+/// Reads a medium from an offset on, until it is told to stop.
+struct Reader<'a> {
     medium: &'a Medium,
-    start: u64,
+    at: u64,
+    stop: &'a CancellationToken,
 }
-
-impl ReadAt for Part<'_> {
-    fn read_at(&self, at: u64, buffer: &mut [u8]) -> io::Result<usize> {
-        match self.medium {
-            Medium::Disk(file) => file.read_at(self.start + at, buffer),
-            Medium::Memory(bytes) => {
-                bytes.read().unwrap_or_else(PoisonError::into_inner).read_at(self.start + at, buffer)
-            }
-        }
-    }
-}
-
-impl WriteAt for Part<'_> {
-    fn write_at(&mut self, at: u64, buffer: &[u8]) -> io::Result<usize> {
-        match self.medium {
-            #[cfg(unix)]
-            Medium::Disk(file) => std::os::unix::fs::FileExt::write_at(&**file, buffer, self.start + at),
-            #[cfg(windows)]
-            Medium::Disk(file) => std::os::windows::fs::FileExt::seek_write(&**file, buffer, self.start + at),
-            Medium::Memory(bytes) => {
-                bytes.write().unwrap_or_else(PoisonError::into_inner).write_at(self.start + at, buffer)
-            }
-        }
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        Ok(())
-    }
-}
-
-/// Reads a medium from its start, until it is told to stop.
-struct Reader<'a>(Part<'a>, &'a CancellationToken);
 
 impl Read for Reader<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        if self.1.is_cancelled() {
+        if self.stop.is_cancelled() {
             return Err(io::Error::other("the node has shut down"));
         }
-        let read = self.0.read_at(0, buffer)?;
-        self.0.start += read as u64;
+        let read = self.medium.read_at(self.at, buffer)?;
+        self.at += read as u64;
         Ok(read)
+    }
+}
+
+/// Bytes that stand at an offset of the content.
+struct Excerpt<'a>(u64, &'a [u8]);
+
+impl ReadAt for Excerpt<'_> {
+    fn read_at(&self, at: u64, buffer: &mut [u8]) -> io::Result<usize> {
+        self.1.read_at(at.checked_sub(self.0).ok_or(io::ErrorKind::InvalidInput)?, buffer)
     }
 }
 
@@ -125,29 +67,34 @@ impl Blob {
     /// Hashes the first `size` bytes of a medium, and appends their tree.
     pub(super) fn hash(medium: Medium, size: u64, stop: &CancellationToken) -> io::Result<Self> {
         let mut blob = Self { medium, content: ContentId { root: FileRoot([0; 32]), size } };
-        let reader = Reader(blob.data(), stop);
-        blob.content.root = FileRoot(outboard(reader, tree(blob.content), blob.outboard())?.into());
+        let (reader, mut hashes) = (Reader { medium: &blob.medium, at: 0, stop }, blob.outboard());
+        let root = outboard(reader, tree(blob.content), &mut hashes)?;
+        hashes.sync()?;
+        blob.content.root = FileRoot(root.into());
         Ok(blob)
     }
 
-    fn data(&self) -> Part<'_> {
-        Part { medium: &self.medium, start: 0 }
-    }
-
-    fn outboard(&self) -> PreOrderOutboard<Part<'_>> {
-        let data = Part { medium: &self.medium, start: self.content.size };
+    fn outboard(&self) -> PreOrderOutboard<Buffered<'_>> {
+        let data = Buffered::new(&self.medium, self.content.size);
         PreOrderOutboard { root: self.content.root.0.into(), tree: tree(self.content), data }
     }
 
     /// Returns a range with its proof, or else the bytes that are damaged.
     pub(super) fn encode(&self, range: &Range<u64>) -> Result<Vec<u8>, Range<u64>> {
         let mut encoded = Vec::with_capacity((range.end - range.start) as usize + 8192);
-        self.encode_to(range, &mut encoded).map(|()| encoded)
+        self.encode_to(&self.medium, range, &mut encoded).map(|()| encoded)
     }
 
-    fn encode_to(&self, range: &Range<u64>, to: impl Write) -> Result<(), Range<u64>> {
+    /// Returns the verified content of a range, or else the bytes that are damaged.
+    pub(super) fn read(&self, range: &Range<u64>) -> Result<Vec<u8>, Range<u64>> {
+        let mut bytes = vec![0; (range.end - range.start) as usize];
+        self.medium.read_exact_at(range.start, &mut bytes).map_err(|_| range.clone())?;
+        self.encode_to(Excerpt(range.start, &bytes), range, io::sink()).map(|()| bytes)
+    }
+
+    fn encode_to(&self, data: impl ReadAt, range: &Range<u64>, to: impl Write) -> Result<(), Range<u64>> {
         let chunks = chunks(self.content, range);
-        let damaged = match encode_ranges_validated(self.data(), self.outboard(), &chunks, to) {
+        let damaged = match encode_ranges_validated(data, self.outboard(), &chunks, to) {
             Ok(()) => return Ok(()),
             Err(EncodeError::LeafHashMismatch(chunk)) => chunk.to_bytes()..chunk.to_bytes() + BLOCK,
             Err(EncodeError::ParentHashMismatch(node)) => {
@@ -160,9 +107,16 @@ impl Blob {
 
     /// Verifies an encoded range, and stores it.
     pub(super) fn store(&self, range: &Range<u64>, encoded: &[u8]) -> Result<(), FileError> {
-        let mut outboard = self.outboard();
-        let data = decode(self.content, range, encoded, |parent| outboard.save(parent.node, &parent.pair))?;
+        let (chunks, mut hashes) = (chunks(self.content, range), self.outboard());
+        let mut data = Vec::with_capacity(encoded.len());
+        for item in DecodeResponseIter::new(hashes.root, hashes.tree, encoded, &chunks) {
+            match item.map_err(|_| FileError::WrongBytes)? {
+                BaoContentItem::Parent(parent) => hashes.save(parent.node, &parent.pair)?,
+                BaoContentItem::Leaf(leaf) => data.extend_from_slice(&leaf.data),
+            }
+        }
         self.medium.check_space(data.len() as u64)?;
+        hashes.sync()?;
         Ok(self.medium.write(range.start, &data)?)
     }
 
@@ -171,7 +125,7 @@ impl Blob {
         let (mut held, mut at) = (ByteRanges::empty(), 0);
         while at < self.content.size {
             let range = at..self.content.size.min(at + STEP);
-            let damaged = self.encode_to(&range, io::sink()).err().unwrap_or(range.end..range.end);
+            let damaged = self.encode_to(&self.medium, &range, io::sink()).err().unwrap_or(range.end..range.end);
             held |= ByteRanges::from(at..damaged.start.max(at));
             at = damaged.end.max(at + BLOCK);
             if stop.is_cancelled() {
@@ -180,23 +134,6 @@ impl Blob {
         }
         Some(held)
     }
-}
-
-/// Verifies an encoded range, and returns its content. `verified` gets the hashes in it.
-pub(super) fn decode(
-    content: ContentId,
-    range: &Range<u64>,
-    encoded: &[u8],
-    mut verified: impl FnMut(bao_tree::io::Parent) -> io::Result<()>,
-) -> Result<Vec<u8>, FileError> {
-    let (chunks, mut data) = (chunks(content, range), Vec::with_capacity(encoded.len()));
-    for item in DecodeResponseIter::new(content.root.0.into(), tree(content), encoded, &chunks) {
-        match item.map_err(|_| FileError::WrongBytes)? {
-            BaoContentItem::Parent(parent) => verified(parent)?,
-            BaoContentItem::Leaf(leaf) => data.extend_from_slice(&leaf.data),
-        }
-    }
-    Ok(data)
 }
 
 pub(super) fn empty_root() -> FileRoot {

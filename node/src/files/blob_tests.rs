@@ -1,3 +1,5 @@
+use std::sync::Arc;
+
 use super::*;
 use crate::files::ranges;
 
@@ -29,7 +31,7 @@ fn blocks_arrive_in_any_order_and_can_be_passed_on() {
             assert_eq!(copy.encode(&range), whole.encode(&range));
             assert_eq!(scan(&copy), [(start, size)]);
         }
-        assert_eq!(decode(whole.content, &(0..size), &copy.encode(&(0..size)).unwrap(), |_| Ok(())), Ok(bytes));
+        assert_eq!(copy.read(&(0..size)), Ok(bytes));
     }
 }
 
@@ -52,6 +54,7 @@ fn damage_costs_only_its_block() {
     let blob = blob_of(&content(200 * BLOCK));
     blob.medium.write(70 * BLOCK + 5, &[255]).unwrap();
     assert_eq!(blob.encode(&(64 * BLOCK..80 * BLOCK)), Err(70 * BLOCK..71 * BLOCK));
+    assert_eq!(blob.read(&(64 * BLOCK..80 * BLOCK)), Err(70 * BLOCK..71 * BLOCK));
     assert_eq!(scan(&blob), [(0, 70 * BLOCK), (71 * BLOCK, 200 * BLOCK)]);
 }
 

@@ -15,9 +15,9 @@ use distchat_crdt::{
 };
 
 use super::{
-    blob::{Blob, Medium},
     copy::{CopyId, FileCopy, Location, Role, State},
     lock,
+    medium::Medium,
     ranges::ByteRanges,
 };
 use crate::{
@@ -89,24 +89,28 @@ impl Catalog {
     /// Makes space for a copy within the quota, by evicting fetched copies of a lower rank. Blocks.
     pub(super) fn allocate(&self, copy: &FileCopy) -> Result<(), FileError> {
         let (_changing, own) = (lock(&self.changing), copy.state());
-        if own.is_allocated {
-            return copy.allocate();
+        if !own.is_allocated {
+            self.evict(copy.id.content.size, own.rank_ms)?;
         }
+        copy.allocate()
+    }
+
+    /// Evicts nothing unless that makes enough space.
+    fn evict(&self, size: u64, rank_ms: u64) -> Result<(), FileError> {
         let all: Vec<Arc<FileCopy>> = lock(&self.copies).values().cloned().collect();
         let mut fetched: Vec<(State, CopyId)> = all.iter().map(|copy| (copy.state(), copy.id)).collect();
         fetched.retain(|(state, _)| state.is_allocated && state.role != Role::Own);
         let used: u64 = fetched.iter().map(|(_, id)| id.content.size).sum();
-        fetched.retain(|(state, _)| state.role != Role::Wanted && state.rank_ms < own.rank_ms);
+        fetched.retain(|(state, _)| state.role != Role::Wanted && state.rank_ms < rank_ms);
         fetched.sort_by_key(|(state, _)| state.rank_ms);
-        let (size, mut evicted) = (copy.id.content.size, Vec::new());
+        let mut evicted = Vec::new();
         let (mut excess, mut candidates) = ((used + size).saturating_sub(self.quota), fetched.into_iter());
         while excess > 0 {
             let (_, id) = candidates.next().ok_or(FileError::Quota { size, quota: self.quota })?;
             excess = excess.saturating_sub(id.content.size);
             evicted.push(id);
         }
-        evicted.iter().try_for_each(|id| self.remove_now(id))?;
-        copy.allocate()
+        evicted.iter().try_for_each(|id| self.remove_now(id))
     }
 
     /// Blocks.
@@ -127,21 +131,26 @@ impl Catalog {
         Ok((location, medium))
     }
 
-    /// Makes an upload the user's own copy in a room. Returns whether there was none before. Blocks.
-    pub(super) fn add_own(&self, topic: Topic, mut location: Location, blob: &Blob) -> Result<bool, FileError> {
-        let (id, _changing) = (CopyId { topic, content: blob.content }, lock(&self.changing));
-        let is_new = self.get(&id).is_none_or(|copy| copy.state().role != Role::Own);
+    /// Makes an upload the copy in a room. Returns whether there was none in that role before. Blocks.
+    pub(super) fn add_upload(&self, id: CopyId, mut location: Location, role: Role) -> Result<bool, FileError> {
+        let _changing = lock(&self.changing);
+        let before = self.get(&id).map(|copy| copy.state().role);
+        let role = if before == Some(Role::Own) { Role::Own } else { role };
+        let is_new = before != Some(role);
         if is_new {
             self.remove_now(&id)?;
         }
-        if let (Location::Disk(from), Location::Disk(to)) = (&mut location, self.locate(|at| id.path(at, Role::Own))?) {
+        if is_new && role != Role::Own {
+            self.evict(id.content.size, now_ms())?;
+        }
+        if let (Location::Disk(from), Location::Disk(to)) = (&mut location, self.locate(|at| id.path(at, role))?) {
             fs::rename(&from, &to)?;
             // The room's folder and `files` may be new, too.
             to.ancestors().skip(1).take(3).try_for_each(durable::sync_dir)?;
             *from = to;
         }
         let held = Some(ByteRanges::from(0..id.content.size));
-        let state = State { role: Role::Own, held, is_allocated: true, rank_ms: now_ms() };
+        let state = State { role, held, is_allocated: true, rank_ms: now_ms() };
         lock(&self.copies).insert(id, FileCopy::new(id, location, state));
         Ok(is_new)
     }

@@ -15,14 +15,18 @@ use distchat_crdt::{FileRoot, Topic, file::ContentId};
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    blob::{self, Blob, Medium},
+    blob::{self, Blob},
     lock,
+    medium::Medium,
     ranges::{self, ByteRanges},
 };
 use crate::{
     model::file::FileError,
     util::{durable, private},
 };
+
+/// [`Blob::read`] or [`Blob::encode`].
+pub(super) type Form = fn(&Blob, &Range<u64>) -> Result<Vec<u8>, Range<u64>>;
 
 /// A copy belongs to one room, so that no other room can get at it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -158,13 +162,13 @@ impl FileCopy {
         Ok(())
     }
 
-    /// Returns a range with its proof. What turns out to be damaged is no longer held. Blocks.
-    pub(super) fn encode(&self, range: &Range<u64>) -> Result<Vec<u8>, FileError> {
+    /// Returns a range in this form. What turns out to be damaged is no longer held. Blocks.
+    pub(super) fn read(&self, range: &Range<u64>, form: Form) -> Result<Vec<u8>, FileError> {
         if !ranges::covers(&self.held(), range) {
             return Err(FileError::NotHeld);
         }
-        let damaged = match self.open(false).map(|blob| blob.encode(range)) {
-            Ok(Ok(encoded)) => return Ok(encoded),
+        let damaged = match self.open(false).map(|blob| form(&blob, range)) {
+            Ok(Ok(bytes)) => return Ok(bytes),
             Ok(Err(damaged)) => damaged,
             Err(error) if error.kind() == io::ErrorKind::NotFound => 0..self.id.content.size,
             Err(error) => return Err(error.into()),

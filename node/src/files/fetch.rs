@@ -127,7 +127,7 @@ pub(super) async fn attempt(service: &Arc<Service>, job: &Job) -> Result<End, Fi
             Some(copy) => copy,
             None => copy.insert(service.blocking(move |service| allocate(service, id, rank_ms)).await?),
         };
-        let requests = plan.requests(Instant::now()).into_iter();
+        let requests = plan.requests(Instant::now(), meter.rate.unwrap_or_default() as u64).into_iter();
         open.extend(requests.map(|(peer, range)| exchange(service, id, Some(copy.clone()), peer, range)));
         if syncing.is_empty() && plan.done() - synced > SYNC_EVERY {
             let copy = copy.clone();

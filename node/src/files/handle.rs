@@ -171,9 +171,8 @@ impl Files {
         }
         let start = offset / BLOCK * BLOCK;
         let range = start..id.content.size.min(start + MAX_READ as u64);
-        let encoded =
-            self.service.encode(self.service.catalog.get(&id).ok_or(FileError::NotHeld)?, range.clone()).await?;
-        let mut bytes = self.service.blocking(move |_| blob::decode(id.content, &range, &encoded, |_| Ok(()))).await?;
+        let copy = self.service.catalog.get(&id).ok_or(FileError::NotHeld)?;
+        let mut bytes = self.service.read(copy, range, blob::Blob::read).await?;
         bytes.drain(..(offset - start) as usize);
         Ok(bytes)
     }

@@ -10,6 +10,7 @@ mod catalog;
 mod copy;
 mod fetch;
 mod handle;
+mod medium;
 mod plan;
 mod ranges;
 mod reconcile;
@@ -31,7 +32,7 @@ use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
 pub(crate) use self::catalog::Catalog;
 use self::{
-    copy::{CopyId, FileCopy},
+    copy::{CopyId, FileCopy, Form},
     fetch::Limits,
     wants::Wants,
 };
@@ -144,18 +145,18 @@ impl Service {
         Ok(stored)
     }
 
-    /// Returns a range with its proof. If the copy is damaged there, has it repaired.
-    async fn encode(self: &Arc<Self>, copy: Arc<FileCopy>, range: Range<u64>) -> Result<Vec<u8>, FileError> {
+    /// Returns a verified range. If the copy is damaged there, has it repaired.
+    async fn read(self: &Arc<Self>, copy: Arc<FileCopy>, range: Range<u64>, form: Form) -> Result<Vec<u8>, FileError> {
         let (CopyId { topic, content }, was_whole) = (copy.id, copy.is_whole());
-        let encoded = self.blocking(move |_| copy.encode(&range)).await;
-        if encoded == Err(FileError::Damaged) {
+        let read = self.blocking(move |_| copy.read(&range, form)).await;
+        if read == Err(FileError::Damaged) {
             self.shared.changed_files.mark(topic, FileChange::Any);
             if was_whole {
                 let (root, why) = (content.root.short(), FileError::Damaged);
                 self.warn(why.code(), format!("the file with the hash {root}: {why}"));
             }
         }
-        encoded
+        read
     }
 
     async fn blocking<T: Send + 'static>(

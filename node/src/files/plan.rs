@@ -21,6 +21,8 @@ use crate::model::file::FileError;
 
 /// With so many useful holders, no further peers are asked.
 const ENOUGH_HOLDERS: usize = 12;
+/// How many fast holders are used at a time. More would only share the same link.
+const FAST_HOLDERS: usize = 3;
 /// How many peers that are not known to hold anything are asked at a time.
 const SEARCHING: usize = 6;
 /// The pause before a peer is asked again what it holds. It doubles while the answer stays the same.
@@ -130,8 +132,8 @@ impl Plan {
         asked
     }
 
-    /// Returns the requests for content to send now.
-    pub(super) fn requests(&mut self, now: Instant) -> Vec<(PeerId, Range<u64>)> {
+    /// Returns the requests for content to send now. `rate` is that of the fetch so far.
+    pub(super) fn requests(&mut self, now: Instant, rate: u64) -> Vec<(PeerId, Range<u64>)> {
         let whole = 0..self.content.size;
         let in_time = self.sources.values().flat_map(|source| {
             source
@@ -148,13 +150,19 @@ impl Plan {
             }
         }
         let mut requests = Vec::new();
-        for (peer, source) in &mut self.sources {
-            while let Some(range) = source.choose(&free, &common, &mut self.random) {
+        let mut in_use = self.sources.values().filter(|source| source.is_fast_and_in_use(now)).count();
+        for peer in &self.order {
+            let Some(source) = self.sources.get_mut(peer) else { continue };
+            in_use -= usize::from(source.is_fast_and_in_use(now));
+            while (in_use < FAST_HOLDERS || !source.window.is_fast())
+                && let Some(range) = source.choose(&free, &common, rate, &mut self.random)
+            {
                 free -= ByteRanges::from(range.clone());
                 source.cursor = Some(range.end);
                 source.open.push((range.clone(), now));
                 requests.push((*peer, range));
             }
+            in_use += usize::from(source.is_fast_and_in_use(now));
         }
         requests
     }
@@ -186,15 +194,19 @@ impl Source {
         self.held.as_ref().is_some_and(|held| held.intersects(missing))
     }
 
+    fn is_fast_and_in_use(&self, now: Instant) -> bool {
+        self.window.is_fast() && self.open.iter().any(|(_, sent)| now < *sent + self.window.patience())
+    }
+
     fn learn(&mut self, now: Instant, held: Option<ByteRanges>) {
         self.pause = if held == self.held { LONGEST_PAUSE.min(2 * self.pause) } else { PAUSE };
         (self.held, self.ask_at) = (held, now + self.pause);
     }
 
     /// Chooses among the `free` bytes, and avoids the `common` ones if it can.
-    fn choose(&self, free: &ByteRanges, common: &ByteRanges, random: &mut SmallRng) -> Option<Range<u64>> {
+    fn choose(&self, free: &ByteRanges, common: &ByteRanges, rate: u64, random: &mut SmallRng) -> Option<Range<u64>> {
         let open = ranges::union(self.open.iter().map(|(range, _)| range.clone()));
-        let length = self.window.allows(self.open.len(), ranges::bytes(&open))?;
+        let length = self.window.allows(self.open.len(), ranges::bytes(&open), rate)?;
         let offered = &(self.held.as_ref()? & free) - &open;
         let rare = &offered - common;
         let candidates: Vec<Range<u64>> = ranges::list(if rare.is_empty() { &offered } else { &rare }).collect();

@@ -21,7 +21,7 @@ fn plan<const N: usize>(now: Instant, held: [Range<u64>; N]) -> (Plan, [PeerId; 
 /// Answers all requests, except those to `silent`. Returns them.
 fn serve(plan: &mut Plan, now: Instant, silent: Option<PeerId>) -> Vec<(PeerId, Range<u64>)> {
     let mut served = Vec::new();
-    while let requests @ [_, ..] = &plan.requests(now)[..] {
+    while let requests @ [_, ..] = &plan.requests(now, 0)[..] {
         for (peer, range) in requests.iter().filter(|(peer, _)| Some(*peer) != silent) {
             plan.answered(now, peer, range, Answer::Stored(Duration::from_millis(1)));
             served.push((*peer, range.clone()));
@@ -63,7 +63,7 @@ fn ranges_of_a_silent_holder_go_to_another() {
 fn faulty_holder_is_not_asked_again() {
     let now = Instant::now();
     let (mut plan, [honest, faulty]) = plan(now, [0..SIZE, 0..SIZE]);
-    for (peer, range) in plan.requests(now) {
+    for (peer, range) in plan.requests(now, 0) {
         let answer = if peer == faulty { Answer::Wrong(FileError::WrongBytes) } else { Answer::Stored(PAUSE) };
         plan.answered(now, &peer, &range, answer);
     }

@@ -6,7 +6,7 @@ use distchat_crdt::file::wire::{MAX_HELD, Request, Response};
 use futures::{StreamExt, stream::FuturesUnordered};
 use tokio::sync::Semaphore;
 
-use super::{Service, copy::CopyId, ranges};
+use super::{Service, blob::Blob, copy::CopyId, ranges};
 use crate::net::{FileReply, FileRequest};
 
 /// How many bytes of content may be on their way to all peers together.
@@ -42,7 +42,9 @@ async fn answer(service: &Arc<Service>, request: Request, memory: &Arc<Semaphore
     }
     let memory = memory.clone().acquire_many_owned((range.end - range.start) as u32).await.ok();
     let _read = reads.acquire().await;
-    let encoded =
-        service.encode(copy, range).await.inspect_err(|error| tracing::debug!(%error, "a range is not served"));
+    let encoded = service
+        .read(copy, range, Blob::encode)
+        .await
+        .inspect_err(|error| tracing::debug!(%error, "a range is not served"));
     FileReply { response: encoded.map_or(Response::Absent, Response::Data), memory }
 }

@@ -9,13 +9,15 @@ use distchat_crdt::{
 
 use super::{
     Service,
-    blob::{Blob, Medium},
-    copy::{CopyId, Location},
+    blob::Blob,
+    copy::{CopyId, Location, Role},
+    medium::Medium,
 };
 use crate::{
     model::{
         error::RoomError,
         file::{FileError, SharedFile, media_type},
+        guest::GuestId,
     },
     room::Room,
     util::durable,
@@ -31,6 +33,7 @@ pub struct Upload {
     manifest: Manifest,
     location: Location,
     medium: Medium,
+    guest: Option<GuestId>,
 }
 
 impl std::fmt::Debug for Upload {
@@ -51,12 +54,9 @@ impl Upload {
             (safe_name(name), distchat_crdt::file::ContentId { root: super::blob::empty_root(), size: 0 });
         let manifest =
             Manifest { content, media_type: media_type(&name).to_owned(), name, caption: caption.to_owned() };
-        let (len, max) = (manifest.body().unwrap_or_default().len(), room.slot().access.max_body());
-        if len > max {
-            return Err(RoomError::TooLong { len, max }.into());
-        }
+        room.check_length(&manifest.body().unwrap_or_default())?;
         let (location, medium) = service.blocking(|service| service.catalog.begin_upload()).await?;
-        let upload = Self { service, room, manifest, location, medium };
+        let upload = Self { service, room, manifest, location, medium, guest: None };
         upload.reserve(expected, |_| Ok(())).await.map(|()| upload)
     }
 
@@ -104,16 +104,30 @@ impl Upload {
         self.service.tasks.clone().spawn(self.post(blob)).await.map_err(|_| RoomError::Closed)?
     }
 
+    /// Shares the file under a guest's key. Its copy counts towards the quota, like a fetched one.
+    ///
+    /// # Errors
+    /// As for [`Upload::share`], and if it does not fit into the quota.
+    pub async fn share_as(mut self, guest: GuestId) -> Result<SharedFile, FileError> {
+        self.guest = Some(guest);
+        self.share().await
+    }
+
     async fn post(self, blob: Blob) -> Result<SharedFile, FileError> {
-        let Self { service, room, manifest, location, .. } = &self;
+        let Self { service, room, manifest, location, guest, .. } = &self;
         let (id, location) = (CopyId { topic: room.slot().id.topic(), content: blob.content }, location.clone());
         let manifest = Manifest { content: id.content, ..manifest.clone() };
         let _posting = service.posting.lock().await;
         room.check_writable()?;
         service.end(&id, Ok(()));
-        let add = move |service: &Service| service.catalog.add_own(id.topic, location, &blob);
+        let role = if guest.is_some() { Role::Fetched } else { Role::Own };
+        let add = move |service: &Service| service.catalog.add_upload(id, location, role);
         let is_new = id.content.size > 0 && service.blocking(add).await?;
-        let posted = room.write_body(kind::FILE, manifest.body().unwrap_or_default()).await;
+        let body = manifest.body().unwrap_or_default();
+        let posted = match guest {
+            Some(guest) => room.write_as(&service.shared, *guest, kind::FILE, body).await,
+            None => room.write_body(kind::FILE, body).await,
+        };
         if posted.is_err() && is_new {
             service.blocking(move |service| service.catalog.remove(&id)).await?;
         }

@@ -15,6 +15,9 @@ const QUEUEING: Duration = Duration::from_millis(40);
 /// A response that exceeds its stream's window takes a second round trip, which matters unless the holder is this near.
 const NEAR: Duration = Duration::from_millis(10);
 const FAR_RANGE: u64 = 15 * BLOCK;
+/// Fast holders get at most so many requests of a fetch together. Each costs as much processor time as two blocks, so on a
+/// busy machine short ones would only add to the delay.
+const REQUESTS_PER_SECOND: u64 = 50;
 
 #[derive(Debug)]
 pub(super) struct Window {
@@ -29,10 +32,15 @@ impl Default for Window {
 }
 
 impl Window {
-    /// Returns the length of the next request, if one may be sent beside those under way.
-    pub(super) fn allows(&self, requests: usize, bytes: u64) -> Option<u64> {
-        let length = (self.bytes / 3 / BLOCK * BLOCK).clamp(BLOCK, self.longest());
-        (requests < REQUESTS_PER_PEER && bytes + length <= self.bytes).then_some(length)
+    /// Returns the length of the next request, if one may be sent beside those under way. `rate` is that of the whole fetch.
+    pub(super) fn allows(&self, requests: usize, bytes: u64, rate: u64) -> Option<u64> {
+        let least = if self.is_fast() { rate / REQUESTS_PER_SECOND } else { 0 };
+        let length = (least.max(self.bytes / 3) / BLOCK * BLOCK).clamp(BLOCK, self.longest());
+        (requests == 0 || (requests < REQUESTS_PER_PEER && bytes + length <= self.bytes)).then_some(length)
+    }
+
+    pub(super) fn is_fast(&self) -> bool {
+        self.least_latency.is_some_and(|least| least < QUEUEING)
     }
 
     pub(super) fn answered(&mut self, bytes: u64, latency: Duration) {
@@ -66,7 +74,7 @@ mod tests {
         let (rate, mut window) = (kilobits * 125., Window::default());
         let (mut open, mut now, mut link_free, mut got) = (VecDeque::<(f64, f64, u64)>::new(), 0_f64, 0_f64, 0);
         while now < 60. {
-            while let Some(length) = window.allows(open.len(), open.iter().map(|(.., length)| length).sum()) {
+            while let Some(length) = window.allows(open.len(), open.iter().map(|(.., length)| length).sum(), 0) {
                 link_free = link_free.max(now + round_trip) + length as f64 / rate;
                 open.push_back((now, link_free, length));
             }

@@ -169,6 +169,18 @@ pub struct FingerprintInfo {
     pub missing: u64,
 }
 
+/// What has happened in a room since it was opened.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Statistics {
+    /// How many new messages came by gossip.
+    pub by_gossip: u64,
+    /// How many came by anti-entropy.
+    pub by_anti_entropy: u64,
+    /// How often the room's task was restarted.
+    pub restarts: u64,
+}
+
 /// A connected peer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PeerInfo {

@@ -113,6 +113,9 @@ pub enum PrivateError {
     /// The key is this node's own, or not a valid one.
     #[error("no conversation is possible with {}: it is your own key, or not a valid one", .0.short())]
     Key(AuthorId),
+    /// The author is a guest, whom no node would give the message.
+    #[error("{0} is a guest, and takes no direct messages")]
+    Guest(String),
     /// The contact is blocked.
     #[error("{0} is blocked: `unblock` undoes that")]
     Blocked(RoomName),
@@ -148,7 +151,7 @@ impl PrivateError {
             Self::UnknownRoom(_) => "no-such-room",
             Self::UnknownPerson(_) => "unknown-person",
             Self::Ambiguous { .. } => "ambiguous-person",
-            Self::Key(_) => "bad-key",
+            Self::Key(_) | Self::Guest(_) => "bad-key",
             Self::Blocked(_) => "blocked",
             Self::ForeignConversation => "foreign-conversation",
             Self::TooManyRequests => "too-many-requests",

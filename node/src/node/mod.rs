@@ -24,7 +24,7 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use distchat_crdt::{AuthorId, RoomName};
+use distchat_crdt::{AuthorId, Key, RoomName, Signer};
 use futures::FutureExt;
 use libp2p::{Multiaddr, PeerId};
 use tokio::{
@@ -39,6 +39,8 @@ use crate::{
     model::{
         error::RoomError,
         event::{PeerInfo, RoomInfo, RoomState},
+        guest::GuestId,
+        post::Post,
         update::Updates,
     },
     net::{AddressBook, ConnectError, Counters},
@@ -222,6 +224,21 @@ impl Node {
     pub fn room(&self, name: &RoomName) -> Option<Room> {
         let slot = self.0.rooms().get(&self.0.private.directory.alias(name))?.clone();
         Some(Room::new(slot, self.0.restarts.clone()))
+    }
+
+    /// Returns the author as which a guest writes.
+    pub fn guest_author(&self, guest: GuestId) -> AuthorId {
+        self.0.shared.guest_key(guest).author()
+    }
+
+    /// Like [`Room::post`], but under a guest's key, and only in a public room. Returns the message's key.
+    ///
+    /// A guest's first post should be a nick that ends with [`crate::GUEST_MARK`].
+    ///
+    /// # Errors
+    /// As for [`Room::post`].
+    pub async fn post_as(&self, guest: GuestId, room: &Room, post: &Post) -> Result<Key, RoomError> {
+        room.post_as(&self.0.shared, guest, post).await
     }
 
     /// Returns the shared files of a room that is open on this node.

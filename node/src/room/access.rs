@@ -50,7 +50,7 @@ impl Access {
         *self.standing.lock().unwrap_or_else(PoisonError::into_inner) = standing;
     }
 
-    pub(crate) fn max_body(&self) -> usize {
+    pub(super) fn max_body(&self) -> usize {
         if self.pair.is_some() { MAX_DIRECT_BODY } else { MAX_BODY }
     }
 

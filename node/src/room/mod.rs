@@ -5,6 +5,7 @@ mod clock;
 mod content;
 mod export;
 mod failure;
+mod guest;
 mod opening;
 mod parking;
 mod pausing;
@@ -23,7 +24,7 @@ use tokio::sync::{mpsc, oneshot};
 use crate::{
     model::{
         error::RoomError,
-        event::{FingerprintInfo, Member, Message, Receipt, RoomInfo, RoomState},
+        event::{FingerprintInfo, Member, Message, Receipt, RoomInfo, RoomState, Statistics},
         post::{Post, Posted},
     },
     store::Lines,
@@ -132,11 +133,13 @@ impl Room {
         self.slot.access.refusal().map_or(Ok(()), |why| Err(self.slot.paused(why.to_owned())))
     }
 
-    pub(crate) async fn write_body(&self, kind: u32, body: Vec<u8>) -> Result<distchat_crdt::Message, RoomError> {
+    pub(crate) fn check_length(&self, body: &[u8]) -> Result<(), RoomError> {
         let max = self.slot.access.max_body();
-        if body.len() > max {
-            return Err(RoomError::TooLong { len: body.len(), max });
-        }
+        if body.len() > max { Err(RoomError::TooLong { len: body.len(), max }) } else { Ok(()) }
+    }
+
+    pub(crate) async fn write_body(&self, kind: u32, body: Vec<u8>) -> Result<distchat_crdt::Message, RoomError> {
+        self.check_length(&body)?;
         let message = self.call(|reply| Command::Post { kind, body: body.clone(), reply }).await?;
         if kind == distchat_crdt::kind::NICK {
             // After this, the room's status has the new name, which the next line is returned with. If this fails, the
@@ -345,6 +348,11 @@ impl Room {
     /// it counts no messages.
     pub fn info(&self) -> RoomInfo {
         self.slot.info()
+    }
+
+    /// Returns how messages have arrived since the room was opened, and how often it was restarted.
+    pub fn statistics(&self) -> Statistics {
+        *self.slot.statistics.borrow()
     }
 
     /// Waits until the room's task has handled all commands given before.

@@ -53,13 +53,13 @@ impl Slot {
 impl Command {
     /// Whether the command adds messages to the room.
     pub(super) fn adds(&self) -> bool {
-        matches!(self, Self::Post { .. } | Self::Import { .. })
+        matches!(self, Self::Post { .. } | Self::PostAs { .. } | Self::Import { .. })
     }
 
     /// Tells the caller why the command is refused.
     pub(super) fn refuse(self, why: RoomError) {
         match self {
-            Self::Post { reply, .. } => tell(reply, why),
+            Self::Post { reply, .. } | Self::PostAs { reply, .. } => tell(reply, why),
             Self::Lines { reply, .. } => tell(reply, why),
             Self::About { reply, .. } => tell(reply, why),
             Self::Topic { reply } => tell(reply, why),

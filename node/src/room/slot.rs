@@ -10,7 +10,7 @@ use std::{
 };
 
 use distchat_crdt::{
-    AuthorId, Commit, Fingerprint, Key, Message, RoomId, RoomName, Timestamp,
+    AuthorId, Commit, Fingerprint, Key, Keypair, Message, RoomId, RoomName, Timestamp,
     sync::{Imported, SyncState},
 };
 use libp2p::PeerId;
@@ -23,13 +23,14 @@ use tokio_util::sync::CancellationToken;
 use super::{
     Access,
     export::ExportPage,
+    guest::{GuestTips, Tip},
     parking::{Parked, Parking, Wakes},
     sent::Said,
 };
 use crate::{
     model::{
         error::RoomError,
-        event::{self, FingerprintInfo, RoomInfo, RoomState},
+        event::{self, FingerprintInfo, RoomInfo, RoomState, Statistics},
         post::Revision,
     },
     net::{self, Doorbell, Inbox, InputSender, Inputs, Network},
@@ -73,6 +74,8 @@ pub(crate) struct Slot {
     pub(crate) state: watch::Sender<RoomState>,
     /// How many receipts have arrived. [`super::Room::on_disks`] waits for changes.
     pub(crate) receipts: watch::Sender<u64>,
+    pub(super) statistics: watch::Sender<Statistics>,
+    pub(super) guests: GuestTips,
     /// Ends the task for good.
     pub(crate) stop: CancellationToken,
     /// The recent crashes of the room's task, including those before it last slept.
@@ -143,6 +146,7 @@ pub(super) type Reply<T> = oneshot::Sender<Result<T, RoomError>>;
 /// A request from the room's users to its task.
 pub(crate) enum Command {
     Post { kind: u32, body: Vec<u8>, reply: Reply<Message> },
+    PostAs { signer: Arc<Keypair>, prev: Tip, kind: u32, body: Vec<u8>, reply: Reply<Message> },
     Lines { lines: Lines, reply: Reply<Vec<event::Message>> },
     About { about: About, reply: Reply<Vec<Annotation>> },
     Topic { reply: Reply<Option<event::RoomTopic>> },
@@ -213,6 +217,8 @@ impl Slot {
             status: watch::Sender::new(status),
             state: watch::Sender::new(RoomState::Open),
             receipts: watch::Sender::new(0),
+            statistics: watch::Sender::default(),
+            guests: GuestTips::default(),
             stop,
             intensity: Mutex::default(),
             backoff: Mutex::default(),
@@ -350,6 +356,7 @@ impl Slot {
                 status.sync = SyncState::Alone;
             });
         }
+        self.statistics.send_modify(|so_far| so_far.restarts += u64::from(state == RoomState::Restarted));
         self.state.send_replace(state);
     }
 

@@ -1,9 +1,9 @@
 //! Whole rooms: their lines and authors, and deleting them.
 
-use distchat_crdt::{AuthorId, RoomName};
-use rusqlite::{Connection, OptionalExtension, Row, Transaction, TransactionBehavior};
+use distchat_crdt::{AuthorId, Key, RoomName};
+use rusqlite::{Connection, OptionalExtension, Row, Transaction, TransactionBehavior, params};
 
-use super::{RoomNo, Store, error::StoreError};
+use super::{RoomNo, Store, error::StoreError, query::read_key};
 
 /// The tables with rows of a room. `message` is last, so that its triggers find nothing to do.
 const TABLES: [&str; 11] = [
@@ -52,6 +52,19 @@ impl Store {
                 }
             }
             Ok(authors)
+        })
+        .await
+    }
+
+    /// Returns the key and sequence number of an author's last message. It reads all messages after that.
+    pub(crate) async fn tip(&self, room: RoomNo, author: AuthorId) -> Result<Option<(Key, u64)>, StoreError> {
+        self.on_reader(move |conn| {
+            let whose = params![room.0, author.0];
+            if !conn.prepare_cached("SELECT 1 FROM author WHERE room = ? AND author = ?")?.exists(whose)? {
+                return Ok(None);
+            }
+            let last = "SELECT time, id, seq FROM message WHERE room = ? AND substr(bytes, 39, 32) = ? ORDER BY time DESC LIMIT 1";
+            Ok(conn.query_row(last, whose, |row| Ok((read_key(row)?, row.get::<_, i64>(2)?.cast_unsigned()))).optional()?)
         })
         .await
     }

@@ -29,5 +29,7 @@ mod process;
 mod targets;
 #[path = "../../../node/app/tui/mod.rs"]
 mod tui;
+#[path = "../../../node/app/web/mod.rs"]
+mod web;
 
 pub use targets::{Target, target};

@@ -82,7 +82,17 @@ fn whoever_embeds_the_library_pays_for_no_terminal() {
         String::from_utf8(output.stdout).unwrap()
     };
     let (whole, embedded) = (tree(&[]), tree(&["--no-default-features"]));
-    for package in ["clap v", "crossterm v", "ratatui v", "indicatif v", "tracing-subscriber v", "toml v"] {
+    for package in [
+        "axum v",
+        "qrcode v",
+        "tar v",
+        "clap v",
+        "crossterm v",
+        "ratatui v",
+        "indicatif v",
+        "tracing-subscriber v",
+        "toml v",
+    ] {
         let has = |tree: &str| tree.lines().any(|line| line.starts_with(package));
         assert!(has(&whole) && !has(&embedded), "{package}");
     }

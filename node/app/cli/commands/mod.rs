@@ -23,6 +23,7 @@ mod search;
 mod send;
 mod tail;
 mod verify;
+mod web;
 
 use clap::Subcommand;
 use distchat_node::RoomName;
@@ -55,6 +56,7 @@ pub(crate) enum Verb {
     Id,
     /// Run a node for chats and commands to use
     Daemon,
+    Web(web::Web),
     Doctor(doctor::Doctor),
     /// Print the options in force, and where they come from, as a configuration file
     Config,
@@ -97,14 +99,18 @@ impl Verb {
 
     /// Returns what kind of program runs the node if this command starts it.
     pub(super) fn face(&self) -> Face {
-        if *self == Self::Daemon { Face::Daemon } else { Face::Command }
+        match self {
+            Self::Daemon => Face::Daemon,
+            Self::Web(_) => Face::Chat,
+            _ => Face::Command,
+        }
     }
 
     /// Returns the command's result if a signal has ended it.
     pub(super) fn interrupted(&self) -> Result<(), Failure> {
         match self {
             // These run until a signal ends them.
-            Self::Daemon | Self::Tail(_) => Ok(()),
+            Self::Daemon | Self::Tail(_) | Self::Web(_) => Ok(()),
             _ => Err(Failure::unexpected("the command was interrupted before it was done".to_owned())),
         }
     }
@@ -129,6 +135,7 @@ impl Verb {
             Self::Rooms(rooms) => rooms.run(context).await,
             Self::Peers(peers) => peers.run(context).await,
             Self::Addresses(addresses) => addresses.run(context).await,
+            Self::Web(web) => Box::pin(web.run(context)).await,
             Self::Id => id::run(context).await,
             Self::Daemon => daemon::run(context).await,
             Self::Config | Self::Completions(_) | Self::Doctor(_) | Self::Man(_) => Ok(()),

@@ -48,7 +48,7 @@ pub(crate) async fn share(
         return Err(problem);
     }
     progress(Progress::Hashing);
-    room.share_upload(upload).await
+    room.share_upload(upload, None).await
 }
 
 /// Waits until so many others have held a file, or the time is up. Returns them.

@@ -70,6 +70,11 @@ pub(super) async fn perform(seat: &Seat, request: Request) -> Result<Answer, Pro
         Request::Post { room, post } => kept(&room)?.post(&post).await?.line.map_or(Answer::Done, Answer::Message),
         Request::Private(request) => Box::pin(super::private::perform(node, request)).await?,
         Request::File(request) => Box::pin(files::perform(node, &seat.uploads, request)).await?,
+        Request::Guest { guest } => Answer::Author(node.guest_author(guest)),
+        Request::PostAs { guest, room, post } => {
+            Answer::Key(Box::pin(node.post_as(guest, &kept(&room)?, &post)).await?)
+        }
+        Request::Statistics { room } => Answer::Statistics(opened(&room)?.statistics()),
         Request::Revisions { room, of } => Answer::Revisions(opened(&room)?.revisions(&of).await?),
         Request::Messages { room, which, count } => Answer::Messages(page(&opened(&room)?, which, count).await?),
         Request::Reactions { room, to } => Answer::Reactions(opened(&room)?.reactions(&to).await?),

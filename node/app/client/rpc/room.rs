@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use distchat_node::{
-    AuthorId, ExportPage, FingerprintInfo, Imported, Key, Member, Message, Post, Reaction, Receipt, RoomName, RoomTopic,
+    AuthorId, ExportPage, FingerprintInfo, GuestId, Imported, Key, Member, Message, Post, Reaction, Receipt, RoomName,
+    RoomTopic, Statistics,
 };
 
 use super::client::Client;
@@ -59,6 +60,21 @@ impl Room {
             Answer::Done => Ok(None),
             answer => answered!(answer, Message).map(Some),
         }
+    }
+
+    pub(crate) async fn post_as(&self, guest: GuestId, post: Post) -> Result<Key, Problem> {
+        answered!(self.client.ask(Request::PostAs { guest, room: self.room(), post }).await?, Key)
+    }
+
+    pub(crate) async fn guest_author(&self, guest: GuestId) -> Result<AuthorId, Problem> {
+        answered!(self.client.ask(Request::Guest { guest }).await.map_err(Problem::or_too_old)?, Author)
+    }
+
+    pub(crate) async fn statistics(&self) -> Result<Statistics, Problem> {
+        answered!(
+            self.client.ask(Request::Statistics { room: self.room() }).await.map_err(Problem::or_too_old)?,
+            Statistics
+        )
     }
 
     pub(crate) async fn messages(&self, newest: usize) -> Result<Vec<Message>, Problem> {

@@ -17,9 +17,9 @@
 use std::path::PathBuf;
 
 use distchat_node::{
-    AuthorId, Contact, Counters, Event, FileStatus, FingerprintInfo, Found, Imported, Invitation, Key, LineCount,
-    Member, Message, Multiaddr, PeerInfo, Post, Query, Reaction, Receipt, Remembered, Revision, RoomInfo, RoomName,
-    RoomTopic, SharedFile, StoredRoom, Timestamp, Update,
+    AuthorId, Contact, Counters, Event, FileStatus, FingerprintInfo, Found, GuestId, Imported, Invitation, Key,
+    LineCount, Member, Message, Multiaddr, PeerInfo, Post, Query, Reaction, Receipt, Remembered, Revision, RoomInfo,
+    RoomName, RoomTopic, SharedFile, Statistics, StoredRoom, Timestamp, Update,
 };
 use serde::{Deserialize, Serialize, Serializer};
 use serde_json::Value;
@@ -247,6 +247,19 @@ pub(super) enum Request {
     Private(PrivateRequest),
     #[serde(skip)]
     File(FileRequest),
+    /// Is answered with the guest's author.
+    Guest {
+        guest: GuestId,
+    },
+    /// Is answered with the message's key.
+    PostAs {
+        guest: GuestId,
+        room: RoomName,
+        post: Post,
+    },
+    Statistics {
+        room: RoomName,
+    },
     Revisions {
         room: RoomName,
         of: Vec<Key>,
@@ -376,6 +389,8 @@ impl Request {
             | Self::LineCounts { .. }
             | Self::Addresses
             | Self::Counters
+            | Self::Guest { .. }
+            | Self::Statistics { .. }
             | Self::Revisions { .. }
             | Self::StoredRooms { .. }
             | Self::SeenRooms { .. }
@@ -403,6 +418,7 @@ impl Request {
             Self::File(FileRequest::WriteUpload { .. } | FileRequest::ShareUpload { .. }) => Effect::Once,
             Self::Watch { .. } | Self::Open { .. } | Self::Connect { .. } | Self::Import { .. } => Effect::Idempotent,
             Self::Post { .. }
+            | Self::PostAs { .. }
             | Self::Leave { .. }
             | Self::Forget { .. }
             | Self::ForgetRoom { .. }
@@ -454,6 +470,9 @@ pub(super) enum Answer {
     Contacts(Vec<Contact>),
     Invitations(Vec<Invitation>),
     Keys(Vec<Key>),
+    Author(AuthorId),
+    Key(Key),
+    Statistics(Statistics),
     Upload(u32),
     File(SharedFile),
     Files(Vec<FileStatus>),

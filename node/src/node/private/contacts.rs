@@ -8,6 +8,7 @@ use super::{
     directory::{Entries, Entry, Partner},
     people::{alias_for, is_key},
 };
+use crate::model::guest::GUEST_MARK;
 use crate::{
     model::{
         error::RoomError,
@@ -137,6 +138,11 @@ impl Node {
         }
         let full_name = private.key.conversation(author).ok_or(PrivateError::Key(author))?.name().clone();
         let known = self.people(Some(author)).await?.in_rooms();
+        if let Some(guest) = known.nick_of(author).filter(|nick| nick.ends_with(GUEST_MARK))
+            && standing == Standing::Accepted
+        {
+            return Err(PrivateError::Guest(guest));
+        }
         let places = if known.authors().next().is_some() { REQUESTS } else { STRANGERS };
         let nick = known.nick_of(author).and_then(|nick| alias_for(&nick));
         let mut namesakes = match &nick {

@@ -22,6 +22,11 @@ impl Task {
     pub(super) async fn announce(&mut self) -> Result<(), RoomFailure> {
         let Some(commit) = self.slot.to_announce() else { return Ok(()) };
         self.tell(&commit).await?;
+        for message in &commit.commit.messages {
+            if self.of_guests.remove(&message.key()) {
+                self.publish(message.bytes());
+            }
+        }
         if !self.frontier.unfinished {
             self.frontier.key = self.view.newest_shown;
         }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use distchat_crdt::{
-    AuthorId, Key, kind,
+    AuthorId, Key, Message, kind,
     sync::{Imported, Input},
 };
 
@@ -42,6 +42,13 @@ impl Task {
         self.say().await?;
         match command {
             Command::Post { .. } => {}
+            Command::PostAs { signer, prev, kind, body, reply } => {
+                let clock = self.replica.clock(self.shared.now());
+                match self.replica.room().sign_after(prev, &*signer, &clock, kind, body) {
+                    Ok(message) => self.take_from_guest(&message, reply).await?,
+                    Err(_) => drop(reply.send(Err(RoomError::Clock))),
+                }
+            }
             Command::Lines { lines, reply } => {
                 self.catch_up().await?;
                 let horizon = self.replica.clock(self.shared.now()).horizon;
@@ -168,5 +175,13 @@ impl Task {
             self.frontier = frontier;
         }
         Ok(())
+    }
+
+    /// Merges a guest's message like an import. It is published once it is on disk.
+    async fn take_from_guest(&mut self, message: &Message, reply: Reply<Message>) -> Result<(), RoomFailure> {
+        self.of_guests.insert(message.key());
+        let import = Input::Import { ticket: self.tickets.next(), messages: vec![message.bytes().to_vec()] };
+        let outputs = self.replica.handle(self.shared.now(), import);
+        self.perform(outputs, vec![Some(reply)]).await
     }
 }

@@ -74,6 +74,8 @@ pub(super) struct Task {
     paused: bool,
     /// The greatest key that an edit or a retraction is about. Newer lines need no lookup.
     last_revised: Option<Key>,
+    /// The messages of guests that are on their way to the disk.
+    of_guests: BTreeSet<Key>,
 }
 
 /// Runs the room until it is stopped, or parked because nothing happens in it.
@@ -197,6 +199,7 @@ impl Task {
             size: 0,
             paused: false,
             last_revised: None,
+            of_guests: BTreeSet::new(),
         }
     }
 
@@ -260,7 +263,15 @@ impl Task {
 
     /// Gives an input to the replica, and carries out its outputs.
     async fn handle(&mut self, input: Input) -> Result<(), RoomFailure> {
+        let (before, is_gossip) = (self.replica.room().index().len(), matches!(input, Input::Frame { .. }));
+        let is_from_peer = !matches!(input, Input::Import { .. });
         let outputs = self.replica.handle(self.shared.now(), input);
+        let new = self.replica.room().index().len() - before;
+        if new > 0 && is_from_peer {
+            self.slot.statistics.send_modify(|so_far| {
+                *if is_gossip { &mut so_far.by_gossip } else { &mut so_far.by_anti_entropy } += new;
+            });
+        }
         self.perform(outputs, Vec::new()).await
     }
 

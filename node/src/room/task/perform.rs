@@ -25,7 +25,7 @@ pub(super) type Waiting = Option<oneshot::Sender<Result<Message, RoomError>>>;
 impl Task {
     /// Carries out the replica's outputs. `waiting` has one entry for each message that was just written here.
     pub(super) async fn perform(&mut self, outputs: Vec<Output>, mut waiting: Vec<Waiting>) -> Result<(), RoomFailure> {
-        let is_own = !waiting.is_empty();
+        let has_callers = !waiting.is_empty();
         // This is noted before the peer gets its answer. Otherwise its next request might be taken for a stranger's.
         for output in &outputs {
             if let Output::Entered { peer, author } = output
@@ -36,7 +36,11 @@ impl Task {
         }
         for output in outputs {
             match output {
-                Output::Commit { number, commit } => self.commit(number, commit, &mut waiting, is_own).await?,
+                Output::Commit { number, commit } => {
+                    let own = self.shared.signer.author();
+                    let is_own = has_callers && commit.messages.first().is_some_and(|first| first.author() == own);
+                    self.commit(number, commit, &mut waiting, is_own).await?;
+                }
                 Output::Ask { peer, id, request } => {
                     if let Some(peer) = peer_id(&peer) {
                         self.shared.network.request(self.slot.handle(), peer, id, request);

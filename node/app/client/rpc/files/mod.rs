@@ -7,7 +7,7 @@ pub(super) mod wire;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use distchat_node::{AuthorId, FileStatus, Key, Node, RoomError, RoomName, SharedFile, Upload};
+use distchat_node::{AuthorId, FileStatus, GuestId, Key, Node, RoomError, RoomName, SharedFile, Upload};
 
 use self::wire::FileRequest;
 use super::base64::Bytes;
@@ -54,7 +54,10 @@ pub(super) async fn perform(node: &Node, uploads: &Uploads, request: FileRequest
             uploads.all().insert(number, upload);
             Answer::Done
         }
-        FileRequest::ShareUpload { upload } => Answer::File(uploads.take(upload)?.share().await?),
+        FileRequest::ShareUpload { upload, guest: None } => Answer::File(uploads.take(upload)?.share().await?),
+        FileRequest::ShareUpload { upload, guest: Some(guest) } => {
+            Answer::File(uploads.take(upload)?.share_as(guest).await?)
+        }
         FileRequest::DropUpload { upload } => {
             uploads.all().remove(&upload);
             Answer::Done
@@ -83,8 +86,8 @@ impl Room {
         self.ask_files(FileRequest::WriteUpload { upload, bytes: Bytes(bytes) }).await.map(drop)
     }
 
-    pub(crate) async fn share_upload(&self, upload: u32) -> Result<SharedFile, Problem> {
-        answered!(self.ask_files(FileRequest::ShareUpload { upload }).await?, File)
+    pub(crate) async fn share_upload(&self, upload: u32, guest: Option<GuestId>) -> Result<SharedFile, Problem> {
+        answered!(self.ask_files(FileRequest::ShareUpload { upload, guest }).await?, File)
     }
 
     pub(crate) async fn drop_upload(&self, upload: u32) -> Result<(), Problem> {

@@ -1,6 +1,6 @@
 //! The requests about files.
 
-use distchat_node::{Key, RoomName};
+use distchat_node::{GuestId, Key, RoomName};
 use serde::{Deserialize, Serialize};
 
 use super::Bytes;
@@ -23,6 +23,8 @@ pub(crate) enum FileRequest {
     },
     ShareUpload {
         upload: u32,
+        #[serde(default)]
+        guest: Option<GuestId>,
     },
     DropUpload {
         upload: u32,

@@ -1,0 +1,150 @@
+//! The guests of a room, and their limits.
+
+use std::net::{IpAddr, SocketAddr};
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use distchat_node::{AuthorId, GUEST_MARK, GuestId, Post, RoomName, check_nick};
+use serde_json::{Value, json};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio_util::sync::CancellationToken;
+
+use super::saved::{Saved, SavedGuest, Secret};
+use super::{Web, lock, qr_code};
+use crate::client::rpc::Problem;
+
+const MAX_GUESTS: usize = 200;
+/// How many pages a guest may have open.
+const MAX_PAGES: usize = 4;
+/// With the mark, a nick of 32 characters.
+const MAX_NAME: usize = 24;
+/// The size of the files that a guest may share or have fetched.
+pub(super) const MAX_UPLOAD: u64 = 25_000_000;
+/// For posts and uploads, and for all calls: one in this time, and so many at once.
+const POSTS: (Duration, u32) = (Duration::from_secs(1), 20);
+const CALLS: (Duration, u32) = (Duration::from_millis(20), 200);
+
+pub(super) struct Guest {
+    pub(super) saved: SavedGuest,
+    pub(super) removed: CancellationToken,
+    /// Held while the guest posts: see [`super::calls`].
+    pub(super) posting: tokio::sync::Mutex<()>,
+    pages: Arc<Semaphore>,
+    /// When the guest's posts, and calls, are paid off.
+    posts: Mutex<Instant>,
+    calls: Mutex<Instant>,
+}
+
+impl Guest {
+    fn new(saved: SavedGuest) -> Arc<Self> {
+        let (pages, now) = (Semaphore::new(MAX_PAGES).into(), Instant::now());
+        let (removed, posting) = Default::default();
+        Arc::new(Self { saved, removed, posting, pages, posts: now.into(), calls: now.into() })
+    }
+
+    pub(super) fn open_page(&self) -> Result<OwnedSemaphorePermit, Problem> {
+        let why = format!("you have {MAX_PAGES} pages of this chat open, which is the limit: close one");
+        self.pages.clone().try_acquire_owned().map_err(|_| Problem::new("too-many-pages", why))
+    }
+
+    pub(super) fn is_online(&self) -> bool {
+        self.pages.available_permits() < MAX_PAGES
+    }
+
+    pub(super) fn admit_post(&self) -> Result<(), Problem> {
+        admit(&self.posts, POSTS, "guests can send one message a second: wait a moment")
+    }
+
+    pub(super) fn admit_call(&self) -> Result<(), Problem> {
+        admit(&self.calls, CALLS, "this page asks too often: wait a moment")
+    }
+}
+
+fn admit(paid_off: &Mutex<Instant>, (cost, burst): (Duration, u32), why: &str) -> Result<(), Problem> {
+    let (mut paid_off, now) = (lock(paid_off), Instant::now());
+    let next = now.max(*paid_off) + cost;
+    if next > now + cost * burst {
+        return Err(Problem::new("rate-limit", why));
+    }
+    *paid_off = next;
+    Ok(())
+}
+
+pub(super) struct Guests {
+    pub(super) room: RoomName,
+    address: SocketAddr,
+    all: Mutex<Vec<Arc<Guest>>>,
+    /// Held while a guest joins, so that the limit holds.
+    joining: tokio::sync::Mutex<()>,
+}
+
+impl Guests {
+    pub(super) fn new(room: RoomName, address: SocketAddr, saved: &Saved) -> Self {
+        let before = saved.read(|saved| saved.guests.clone()).into_iter().filter(|guest| guest.room == room);
+        Self { all: Mutex::new(before.map(Guest::new).collect()), room, address, joining: Default::default() }
+    }
+
+    pub(super) fn all(&self) -> Vec<Arc<Guest>> {
+        lock(&self.all).clone()
+    }
+
+    pub(super) fn with_cookie(&self, cookie: &str) -> Option<Arc<Guest>> {
+        lock(&self.all).iter().find(|guest| guest.saved.cookie.is(cookie)).cloned()
+    }
+
+    /// Returns the URL at which guests join. The machine's address may have changed since the last call.
+    pub(super) async fn url(&self, saved: &Saved) -> String {
+        let mut address = self.address;
+        if address.ip().is_unspecified() {
+            address
+                .set_ip(tokio::task::spawn_blocking(lan_address).await.ok().flatten().unwrap_or([127, 0, 0, 1].into()));
+        }
+        format!("http://{address}/?code={}", saved.read(|saved| saved.code.clone()).as_str())
+    }
+
+    /// Admits a guest, and returns their cookie.
+    pub(super) async fn join(&self, web: &Web, code: &str, name: &str) -> Result<Secret, Problem> {
+        if !web.saved.read(|saved| saved.code.is(code)) {
+            return Err(Problem::new("unauthorized", "this code is no longer valid: ask the host for the current one"));
+        }
+        let name = check_nick(name).ok().filter(|name| name.chars().count() <= MAX_NAME);
+        let name = name.ok_or_else(|| Problem::new("bad-nick", format!("a name has 1 to {MAX_NAME} characters")))?;
+        let _joining = self.joining.lock().await;
+        if lock(&self.all).len() >= MAX_GUESTS {
+            let why = format!("this room has {MAX_GUESTS} guests, which is the limit: ask the host to remove some");
+            return Err(Problem::new("too-many-guests", why));
+        }
+        let (room, id) = (web.room(&self.room), GuestId(rand::random()));
+        let author = room.guest_author(id).await?;
+        let guest = SavedGuest { id, author, room: self.room.clone(), name: name.to_owned(), cookie: Secret::new() };
+        room.post_as(id, Post::Nick { nick: format!("{name}{GUEST_MARK}") }).await?;
+        web.saved.change(|saved| saved.guests.push(guest.clone())).await?;
+        lock(&self.all).push(Guest::new(guest.clone()));
+        Ok(guest.cookie)
+    }
+
+    pub(super) async fn remove(&self, saved: &Saved, author: AuthorId) -> Result<(), Problem> {
+        saved.change(|saved| saved.guests.retain(|guest| guest.author != author)).await?;
+        lock(&self.all).extract_if(.., |guest| guest.saved.author == author).for_each(|guest| guest.removed.cancel());
+        Ok(())
+    }
+
+    /// Returns what the host sees.
+    pub(super) async fn describe(&self, saved: &Saved) -> Value {
+        let one = |guest: &Arc<Guest>| json!({"author": guest.saved.author, "name": super::lines::plain(&guest.saved.name), "online": guest.is_online()});
+        let (url, guests) = (self.url(saved).await, self.all().iter().map(one).collect::<Value>());
+        json!({"room": self.room, "qr": qr_code(&url), "url": url, "guests": guests})
+    }
+}
+
+/// Returns the IPv4 address that guests most likely reach: that of the default route, unless it is a tunnel's. Blocks.
+fn lan_address() -> Option<IpAddr> {
+    // Connecting a UDP socket sends nothing. The address is reserved for documentation.
+    let routed =
+        std::net::UdpSocket::bind("0.0.0.0:0").and_then(|udp| udp.connect("192.0.2.1:9").and(udp.local_addr()));
+    let interfaces = if_addrs::get_if_addrs().ok()?.into_iter().filter(|one| one.ip().is_ipv4() && !one.is_loopback());
+    let is_routed = |ip| routed.as_ref().is_ok_and(|routed| routed.ip() == ip);
+    interfaces
+        .min_by_key(|one| (one.is_p2p(), !is_routed(one.ip()), !one.is_oper_up(), one.is_link_local()))
+        .map(|one| one.ip())
+}

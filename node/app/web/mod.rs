@@ -1,0 +1,129 @@
+//! The web page: one more front end on the client layer.
+//!
+//! The owner's [`listener`] is on loopback; that for [`guests`] is on the LAN. Both have the same [`routes`], behind
+//! [`access`]. A page makes [`calls`] over its [`socket`], and gets from the [`hub`] what has changed. The page's own source is
+//! in `page/`.
+
+mod access;
+mod calls;
+mod files;
+mod guests;
+mod hub;
+mod lines;
+mod listener;
+mod network;
+mod routes;
+mod saved;
+mod socket;
+
+use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use distchat_node::RoomName;
+
+use self::guests::Guests;
+use self::hub::Hub;
+use self::listener::Listener;
+use self::saved::{Saved, Secret};
+use crate::client::rpc::{Client, Events, Problem, Room};
+
+const OWNER_PORT: u16 = 7660;
+const GUEST_PORT: u16 = 7661;
+
+#[derive(Clone, Debug)]
+pub(crate) struct Options {
+    pub(crate) port: Option<u16>,
+    /// The room for guests, and where they connect.
+    pub(crate) guests: Option<(RoomName, Option<SocketAddr>)>,
+}
+
+/// What all connections share.
+struct Web {
+    node: Client,
+    saved: Saved,
+    /// Lets the browser that the program opens log in once. Other users can see its command line.
+    ticket: Mutex<Option<Secret>>,
+    hub: Hub,
+    guests: Option<Guests>,
+    /// Held while the owner posts: see [`calls`].
+    posting: tokio::sync::Mutex<()>,
+}
+
+impl Web {
+    fn room(&self, name: &RoomName) -> Room {
+        Room::new(self.node.clone(), name.clone())
+    }
+}
+
+/// A server that listens, and does not answer yet.
+pub(crate) struct Server {
+    web: Arc<Web>,
+    owner: Listener,
+    guests: Option<Listener>,
+}
+
+impl Server {
+    pub(crate) async fn bind(node: Client, options: Options) -> Result<Self, Problem> {
+        let saved = Saved::load(node.directory()).await?;
+        let [owner_port, guest_port] = saved.read(|saved| saved.ports);
+        let loopback = |port| SocketAddr::from((Ipv4Addr::LOCALHOST, port));
+        let owner = Listener::bind(options.port.map(loopback), loopback(owner_port.unwrap_or(OWNER_PORT))).await?;
+        let (mut guests, mut listener) = (None, None);
+        if let Some((room, address)) = options.guests {
+            let usual = (Ipv4Addr::UNSPECIFIED, guest_port.unwrap_or(GUEST_PORT)).into();
+            let address = listener.insert(Listener::bind(address, usual).await?).address;
+            guests = Some(Guests::new(room, address, &saved));
+        }
+        let ports = [Some(owner.address.port()), listener.as_ref().map(|guests| guests.address.port()).or(guest_port)];
+        saved.change(move |saved| saved.ports = ports).await?;
+        let (ticket, hub, posting) = (Some(Secret::new()).into(), Hub::default(), Default::default());
+        Ok(Self { web: Arc::new(Web { node, saved, ticket, hub, guests, posting }), owner, guests: listener })
+    }
+
+    pub(crate) fn url(&self) -> String {
+        self.url_with(&self.web.saved.read(|saved| saved.token.clone()))
+    }
+
+    /// A URL that works once.
+    pub(crate) fn ticket_url(&self) -> Option<String> {
+        lock(&self.web.ticket).as_ref().map(|ticket| self.url_with(ticket))
+    }
+
+    fn url_with(&self, token: &Secret) -> String {
+        format!("http://{}/?token={}", self.owner.address, token.as_str())
+    }
+
+    pub(crate) async fn guest_url(&self) -> Option<String> {
+        Some(self.web.guests.as_ref()?.url(&self.web.saved).await)
+    }
+
+    /// Serves until the node has ended for good.
+    pub(crate) async fn run(self, events: Events) -> Result<(), Problem> {
+        let Self { web, owner, guests } = self;
+        let guests = async {
+            match guests {
+                Some(listener) => listener.serve(routes::router(web.clone(), access::Audience::Guests)).await,
+                None => std::future::pending().await,
+            }
+        };
+        tokio::select! {
+            failed = owner.serve(routes::router(web.clone(), access::Audience::Owner)) => failed,
+            failed = guests => failed,
+            () = Box::pin(hub::run(&web, events)) => Err(Problem::new("closed", "the node has stopped")),
+        }
+    }
+}
+
+/// Returns the rows of a text's QR code; `true` is dark.
+pub(crate) fn qr_code(text: &str) -> Vec<Vec<bool>> {
+    let Ok(code) = qrcode::QrCode::with_error_correction_level(text, qrcode::EcLevel::L) else { return Vec::new() };
+    code.to_colors()
+        .chunks(code.width())
+        .map(|row| row.iter().map(|color| color.select(true, false)).collect())
+        .collect()
+}
+
+/// Locks a mutex. The data here is consistent at any time, so a poisoned one can be used.
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,73 @@
+//! The node's state for the network view, and for Prometheus.
+
+use std::fmt::Write;
+
+use axum::extract::State;
+use distchat_node::{PeerInfo, RoomError, RoomName};
+use serde_json::{Value, json};
+
+use super::Web;
+use super::access::Site;
+use crate::client::rpc::Problem;
+use crate::process::escape::visible;
+
+const MEMBERS: usize = 1_000;
+
+pub(super) async fn view(web: &Web, name: &RoomName) -> Result<Value, Problem> {
+    let (room, info) = (web.room(name), web.node.room_info(name).ok_or_else(|| RoomError::Left(name.clone()))?);
+    // A room that has failed names nobody, and is still shown.
+    let members = room.members(MEMBERS).await.unwrap_or_default();
+    let peer = |peer: PeerInfo| {
+        let nick = members.iter().find(|member| Some(member.author) == peer.author).map(|member| visible(&member.nick));
+        let state = match web.hub.synced_at(peer.peer_id, name) {
+            _ if !peer.rooms.contains(name) => "elsewhere",
+            Some(fingerprint) if fingerprint == info.fingerprint => "equal",
+            _ => "unconfirmed",
+        };
+        json!({"id": peer.peer_id.to_string(), "nick": nick, "address": peer.address, "state": state})
+    };
+    Ok(json!({
+        "peers": web.node.peers().into_iter().map(peer).collect::<Value>(), "statistics": room.statistics().await?,
+        "messages": info.messages, "fingerprint": info.fingerprint, "state": info.state,
+    }))
+}
+
+/// Private rooms and conversations are left out: whoever collects metrics need not know them.
+pub(super) async fn metrics(
+    State(Site { web, .. }): State<Site>,
+    _owner: super::access::User,
+) -> Result<String, Problem> {
+    let mut text = String::new();
+    let mut family = |name: &str, kind: &str, samples: Vec<(String, u64)>| {
+        // Writing to a string cannot fail.
+        let _ = writeln!(text, "# TYPE distchat_{name} {kind}");
+        samples.iter().for_each(|(labels, value)| _ = writeln!(text, "distchat_{name}{labels} {value}"));
+    };
+    for (name, value) in json!(web.node.counters().await?).as_object().into_iter().flatten() {
+        family(&format!("{name}_total"), "counter", vec![(String::new(), value.as_u64().unwrap_or(0))]);
+    }
+    family("peers", "gauge", vec![(String::new(), web.node.peers().len() as u64)]);
+    let mut rooms = Vec::new();
+    for info in web.node.rooms().into_iter().filter(|info| !info.name.is_alias()) {
+        let (label, so_far) = (format!("{{room={}}}", json!(info.name)), web.room(&info.name).statistics().await?);
+        rooms.push((
+            label,
+            [info.messages, info.peers as u64, so_far.by_gossip, so_far.by_anti_entropy, so_far.restarts],
+        ));
+    }
+    let families = [
+        ("room_messages", "gauge"),
+        ("room_peers", "gauge"),
+        ("room_by_gossip_total", "counter"),
+        ("room_by_anti_entropy_total", "counter"),
+        ("room_restarts_total", "counter"),
+    ];
+    for (at, (name, kind)) in families.into_iter().enumerate() {
+        family(
+            name,
+            kind,
+            rooms.iter().filter_map(|(label, values)| Some((label.clone(), *values.get(at)?))).collect(),
+        );
+    }
+    Ok(text)
+}

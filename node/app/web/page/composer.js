@@ -1,0 +1,98 @@
+// The input: a text, a reply or an edit. Each room has its own draft.
+
+import { byId, h } from "./dom.js";
+
+/** @import { Remembered } from "./dom.js" */
+/** @import { Draft, Line } from "./types.js" */
+
+export class Composer {
+  #input = /** @type {HTMLTextAreaElement} */ (byId("text"));
+  #remembered;
+  #room = "";
+  /** @type {{kind: "text" | "edit", line: Line} | null} */
+  #context = null;
+
+  /**
+   * @param {Remembered} remembered
+   * @param {{send: (draft: Draft) => void, command: (line: string) => void, lastOwn: () => Line | undefined}} actions
+   */
+  constructor(remembered, actions) {
+    this.#remembered = remembered;
+    this.#input.addEventListener("input", () => this.#changed());
+    this.#input.addEventListener("keydown", (event) => {
+      // Safari ends the composition before its Enter arrives, and marks that key only by this code.
+      if (event.isComposing || event.keyCode === 229) return;
+      const last = event.key === "ArrowUp" && !this.#input.value && actions.lastOwn();
+      if (event.key === "Enter" && !event.shiftKey) this.#submit(actions);
+      else if (event.key === "Escape") this.#endContext();
+      else if (last) this.begin("edit", last);
+      else return;
+      event.preventDefault();
+    });
+    byId("composer").addEventListener("submit", (event) => (event.preventDefault(), this.#submit(actions)));
+    byId("end-context").addEventListener("click", () => this.#endContext());
+  }
+
+  /** @param {string} room */
+  open(room) {
+    this.#room = room;
+    this.#context = null;
+    this.#input.placeholder = room ? `Message ${room}` : "/join ROOM opens a room";
+    this.#set(this.#remembered.get(`draft ${room}`));
+  }
+
+  /** @type {(kind: "text" | "edit", line: Line) => void} */
+  begin(kind, line) {
+    this.#endContext();
+    this.#context = { kind, line };
+    byId("context-text").replaceChildren(
+      ...(kind === "edit" ? ["Editing"] : ["Replying to ", h("bdi", {}, line.nick), ": ", h("bdi", {}, line.text)]),
+    );
+    this.#set(kind === "edit" ? (line.file?.caption ?? line.text) : this.#input.value);
+    this.#input.focus();
+  }
+
+  /**
+   * Puts a text that was not sent back into its room's draft.
+   * @type {(room: string, text: string) => void}
+   */
+  giveBack(room, text) {
+    this.#remembered.set(`draft ${room}`, [this.#remembered.get(`draft ${room}`), text].filter(Boolean).join("\n"));
+    if (room === this.#room) this.open(room);
+  }
+
+  #endContext() {
+    const wasEdit = this.#context?.kind === "edit";
+    this.#context = null;
+    this.#set(wasEdit ? this.#remembered.get(`draft ${this.#room}`) : this.#input.value);
+  }
+
+  /** @param {string} text */
+  #set(text) {
+    this.#input.value = text;
+    byId("context").hidden = !this.#context;
+    this.#changed();
+  }
+
+  #changed() {
+    const text = this.#input.value;
+    // An invitation is a secret, and is not stored.
+    if (this.#context?.kind !== "edit")
+      this.#remembered.set(`draft ${this.#room}`, /~[a-z2-7]{32}/i.test(text) ? "" : text);
+    this.#input.style.height = "auto";
+    if (text) this.#input.style.height = `${this.#input.scrollHeight}px`;
+  }
+
+  /** @param {{send: (draft: Draft) => void, command: (line: string) => void}} actions */
+  #submit({ send, command }) {
+    const [text, context] = [this.#input.value.trimEnd(), this.#context];
+    if (!text) return;
+    this.#set("");
+    this.#endContext();
+    if (context) send({ kind: context.kind, text, to: context.line.key });
+    else if (text.startsWith("/me ")) send({ kind: "action", text: text.slice(4) });
+    else if (/^\/[a-z?]+(\s|$)/i.test(text)) command(text);
+    else send({ kind: "text", text: text.replace(/^\/(\/[^\s/!])/, "$1") });
+    this.#input.focus();
+  }
+}

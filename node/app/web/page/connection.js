@@ -1,0 +1,96 @@
+// The WebSocket to the program. It reconnects by itself.
+
+import { sleep } from "./dom.js";
+
+/** @import { Answers, Push } from "./types.js" */
+
+/** The program sends its state at least every 5 s. */
+const SILENCE_MS = 15_000;
+
+export class Problem extends Error {
+  /**
+   * @param {string} code
+   * @param {string} message
+   */
+  constructor(code, message) {
+    super(message);
+    this.code = code;
+  }
+}
+
+const disconnected = () => new Problem("disconnected", "There is no connection to the program.");
+
+/** @type {Map<number, {resolve: (answer: never) => void, reject: (problem: Problem) => void}>} */
+const open = new Map();
+/** @type {WebSocket | null} */
+let socket = null;
+let lastId = 0;
+
+/**
+ * @template {keyof Answers} Verb
+ * @param {Verb} verb
+ * @param {object} parameters
+ * @returns {Promise<Answers[Verb]>}
+ */
+export function call(verb, parameters = {}) {
+  return new Promise((resolve, reject) => {
+    if (!socket) throw disconnected();
+    open.set(++lastId, { resolve, reject });
+    socket.send(JSON.stringify({ id: lastId, do: verb, ...parameters }));
+  });
+}
+
+/**
+ * For what is asked again and again, and after each reconnection: a failure only delays it.
+ * @type {(error: unknown) => void}
+ */
+export function tryLater(error) {
+  if (!(error instanceof Problem)) throw error;
+}
+
+/**
+ * Keeps a connection. Returns the reason once the program refuses this browser.
+ * @type {(onPush: (push: Push) => void, onLink: (isUp: boolean) => void) => Promise<string>}
+ */
+export async function stayConnected(onPush, onLink) {
+  for (let pause = 250; ; pause = Math.min(2 * pause, 3000)) {
+    if (await connect(onPush, onLink)) pause = 125;
+    onLink(false);
+    await sleep(pause);
+    const session = await fetch("session", { signal: AbortSignal.timeout(SILENCE_MS) }).catch(() => null);
+    if (session?.status === 401) return "You are no longer logged in here. Ask for a new link.";
+  }
+}
+
+/**
+ * Runs one connection to its end. Returns whether it has worked.
+ * @type {(onPush: (push: Push) => void, onLink: (isUp: boolean) => void) => Promise<boolean>}
+ */
+function connect(onPush, onLink) {
+  return new Promise((resolve) => {
+    const own = new WebSocket(`ws://${location.host}/socket`);
+    const end = () => {
+      clearTimeout(watchdog);
+      own.onmessage = own.onclose = null;
+      own.close();
+      resolve(socket === own);
+      socket = null;
+      for (const { reject } of open.values()) reject(disconnected());
+      open.clear();
+    };
+    let watchdog = setTimeout(end, SILENCE_MS);
+    own.onclose = end;
+    own.onmessage = ({ data }) => {
+      clearTimeout(watchdog);
+      watchdog = setTimeout(end, SILENCE_MS);
+      const [message, isFirst] = [JSON.parse(data), socket !== own];
+      socket = own;
+      if (message.push) onPush(message);
+      else if (message.problem)
+        open.get(message.id)?.reject(new Problem(message.problem.code, message.problem.message));
+      else open.get(message.id)?.resolve(/** @type {never} */ (message.answer));
+      open.delete(message.id);
+      if (isFirst) onLink(true);
+    };
+  });
+}

@@ -1,0 +1,127 @@
+// Building elements. Strings always become text nodes: nothing here parses markup.
+
+/** @typedef {Node | string | false | null | undefined} Child */
+/** @typedef {Record<string, string | number | boolean | undefined | ((event: Event) => void)>} Attributes */
+
+/**
+ * @template {Element} E
+ * @param {E} element
+ * @param {Attributes} attributes A function listens to the event of that name.
+ * @param {Child[]} children
+ * @returns {E}
+ */
+function fill(element, attributes, children) {
+  for (const [name, value] of Object.entries(attributes)) {
+    if (typeof value === "function") element.addEventListener(name, value);
+    else if (value !== false && value !== undefined) element.setAttribute(name, value === true ? "" : String(value));
+  }
+  element.append(...children.filter((child) => child !== false && child !== null && child !== undefined));
+  return element;
+}
+
+/**
+ * @template {keyof HTMLElementTagNameMap} Tag
+ * @param {Tag} tag
+ * @param {Attributes} attributes
+ * @param {Child[]} children
+ * @returns {HTMLElementTagNameMap[Tag]}
+ */
+export function h(tag, attributes = {}, ...children) {
+  return fill(document.createElement(tag), attributes, children);
+}
+
+/** @type {(tag: string, attributes: Attributes, ...children: Child[]) => SVGElement} */
+export const svg = (tag, attributes, ...children) =>
+  fill(document.createElementNS("http://www.w3.org/2000/svg", tag), attributes, children);
+
+/** @type {(id: string) => HTMLElement} */
+export const byId = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
+
+/**
+ * Returns a button. If its action fails, the user is told.
+ * @type {(label: Child, action: () => unknown, attributes?: Attributes) => HTMLButtonElement}
+ */
+export const button = (label, action, attributes = {}) =>
+  h("button", { type: "button", ...attributes, click: () => attempt(action) }, label);
+
+/** @type {WeakMap<Element, string>} */
+const shown = new WeakMap();
+
+/**
+ * Builds an element's content again if its data has changed, and keeps the focus at the same place.
+ * @type {(element: Element, data: unknown, build: () => Node[]) => void}
+ */
+export function update(element, data, build) {
+  const json = JSON.stringify(data);
+  if (shown.get(element) === json) return;
+  shown.set(element, json);
+  const focused = [...element.querySelectorAll("button")].findIndex((each) => each === document.activeElement);
+  element.replaceChildren(...build());
+  element.querySelectorAll("button")[focused]?.focus();
+}
+
+/** @type {(text: string, isError?: boolean) => void} */
+export function toast(text, isError = false) {
+  const toasts = document.querySelector("dialog[open] .messages") ?? byId("toasts");
+  const element = h("p", { class: isError ? "card error" : "card", click: () => element.remove() }, text);
+  toasts.replaceChildren(...[...toasts.children].filter((each) => each.textContent !== text).slice(-2), element);
+  setTimeout(() => element.remove(), 8000);
+}
+
+/** @type {(error: unknown) => string} */
+export const messageOf = (error) => (error instanceof Error ? error.message : String(error));
+
+/** @type {(action: () => unknown) => Promise<void>} */
+export async function attempt(action) {
+  try {
+    await action();
+  } catch (error) {
+    toast(messageOf(error), true);
+  }
+}
+
+/** @type {(ms: number) => Promise<void>} */
+export const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
+
+/** @type {(bytes: number) => string} */
+export function byteSize(bytes) {
+  const step = Math.max(0, Math.min(4, Math.floor(Math.log10(bytes + 0.5) / 3)));
+  const number = bytes / 1000 ** step;
+  return `${number.toFixed(step > 0 && number < 9.95 ? 1 : 0)} ${["B", "kB", "MB", "GB", "TB"][step]}`;
+}
+
+/** Values that outlive a reload. A browser may refuse to store them; then they last as long as the page. */
+export class Remembered {
+  /** @type {Map<string, string>} */
+  #values = new Map();
+  #prefix;
+  #storage;
+
+  /**
+   * @param {string} prefix
+   * @param {"localStorage" | "sessionStorage"} storage
+   */
+  constructor(prefix, storage = "localStorage") {
+    this.#prefix = prefix;
+    this.#storage = storage;
+  }
+
+  /** @type {(name: string) => string} */
+  get(name) {
+    try {
+      return this.#values.get(name) ?? window[this.#storage].getItem(`${this.#prefix} ${name}`) ?? "";
+    } catch {
+      return "";
+    }
+  }
+
+  /** @type {(name: string, value: string) => void} */
+  set(name, value) {
+    try {
+      window[this.#storage].setItem(`${this.#prefix} ${name}`, value);
+      this.#values.delete(name);
+    } catch {
+      this.#values.set(name, value);
+    }
+  }
+}

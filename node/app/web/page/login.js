@@ -1,0 +1,69 @@
+// Turns the token or code in the URL into a cookie.
+
+import { byId, h, messageOf } from "./dom.js";
+
+/** @type {(...children: Node[]) => void} */
+function show(...children) {
+  byId("app").hidden = true;
+  byId("login").hidden = false;
+  byId("login").replaceChildren(h("h1", {}, "DistributedChat"), ...children);
+}
+
+/** @type {(why: string) => void} */
+export const showRefusal = (why) => show(h("p", { role: "alert" }, why));
+
+/** @type {(route: string, parameters: Record<string, string>) => Promise<Response>} */
+const post = (route, parameters) => fetch(`${route}?${new URLSearchParams(parameters)}`, { method: "POST" });
+
+/** @type {(code: string) => Promise<void>} */
+function join(code) {
+  return new Promise((resolve) => {
+    const name = h("input", { id: "name", required: true, maxlength: 24, dir: "auto", autocomplete: "nickname" });
+    const [error, send] = [h("p", { class: "error", role: "alert" }), h("button", { class: "primary" }, "Join")];
+    /** @type {(event: Event) => Promise<void>} */
+    const submit = async (event) => {
+      event.preventDefault();
+      send.disabled = true;
+      try {
+        const response = await post("join", { code, name: name.value });
+        if (response.ok) resolve();
+        else error.textContent = await response.text();
+      } catch (failure) {
+        error.textContent = `The host cannot be reached: ${messageOf(failure)}`;
+      }
+      send.disabled = false;
+    };
+    const warning =
+      "You join through the host's computer. The host can read and forge what you write. " +
+      "The connection is not encrypted, so others on this network can read it.";
+    show(
+      h("form", { class: "stack", submit }, h("label", {}, "Your name", name), error, send),
+      h("small", {}, warning),
+    );
+    name.focus();
+  });
+}
+
+/**
+ * Returns whether this browser is logged in. If not, the page says why.
+ * @returns {Promise<boolean>}
+ */
+export async function logIn() {
+  const given = new URLSearchParams(location.search);
+  const [token, code] = [given.get("token"), given.get("code")];
+  if (token) await post("login", { token });
+  let session = await fetch("session");
+  if (session.status === 401 && code) {
+    await join(code);
+    session = await fetch("session");
+  }
+  if (!session.ok) {
+    const advice = "Open the link that `distchat web` has printed, or scan the host's code. Cookies must be allowed.";
+    showRefusal(session.status === 401 ? advice : await session.text());
+    return false;
+  }
+  // The secret must not end up in a bookmark or a screenshot.
+  history.replaceState(null, "", "/");
+  byId("login").hidden = true;
+  return true;
+}

@@ -1,0 +1,100 @@
+// Logs in, connects, and wires up the controls around the chat.
+
+import { Chat } from "./chat.js";
+import { stayConnected } from "./connection.js";
+import { ask, search, showGuests } from "./dialogs.js";
+import { Remembered, attempt, byId, h, messageOf } from "./dom.js";
+import { logIn, showRefusal } from "./login.js";
+import { showNetwork } from "./network.js";
+import { acceptFiles } from "./uploads.js";
+
+/** @import { State } from "./types.js" */
+
+const settings = new Remembered("settings");
+
+/** @type {(id: string, action: () => unknown) => void} */
+const onClick = (id, action) => byId(id).addEventListener("click", () => void attempt(action));
+
+function switchTheme() {
+  const isDark =
+    (settings.get("theme") || (matchMedia("(prefers-color-scheme: dark)").matches ? "dark" : "")) === "dark";
+  settings.set("theme", (document.documentElement.dataset.theme = isDark ? "light" : "dark"));
+}
+
+/**
+ * On a narrow screen, a panel slides over the chat. Escape or any click closes it.
+ * @param {string} id
+ */
+function makeDrawer(id) {
+  const [panel, opener] = [byId(id), byId(`show-${id}`)];
+  const set = (/** @type {boolean} */ isOpen) =>
+    opener.setAttribute("aria-expanded", String(panel.classList.toggle("open", isOpen)));
+  document.addEventListener("click", ({ target }) => {
+    set(target === opener && !panel.classList.contains("open"));
+    if (target === opener) panel.querySelector("button")?.focus();
+  });
+  document.addEventListener(
+    "keydown",
+    ({ key }) => key === "Escape" && panel.classList.contains("open") && (set(false), opener.focus()),
+  );
+}
+
+/** @type {(state: State) => Chat} */
+function begin(state) {
+  document.body.classList.toggle("is-guest", state.guest);
+  [byId("app").hidden, byId("guest-note").hidden] = [false, !state.guest];
+  const chat = new Chat(state);
+  const hint = h(
+    "small",
+    {},
+    "Anybody on this network can join a room by its name. A private room needs an invitation.",
+  );
+  const choices = {
+    Join: (/** @type {string} */ name) => chat.command(name.includes("~") ? `/accept ${name}` : `/join ${name}`),
+    "Create as private": (/** @type {string} */ name) => chat.command(`/private ${name}`),
+  };
+  onClick("add-room", () => ask("Join or create a room", "Its name, or an invitation", choices, hint));
+  onClick("rename", () =>
+    ask("Your name", "The name beside your messages", { Change: (nick) => chat.command(`/nick ${nick}`) }),
+  );
+  onClick("show-network", () => showNetwork(chat.room));
+  onClick("show-guests", showGuests);
+  onClick("theme", switchTheme);
+  onClick("notify", async () => (byId("notify").hidden = (await Notification.requestPermission()) !== "default"));
+  byId("notify").hidden = !isSecureContext || window.Notification?.permission !== "default";
+  byId("search").addEventListener("submit", (event) => {
+    event.preventDefault();
+    void attempt(() =>
+      search(/** @type {HTMLInputElement} */ (byId("words")).value, (room, key) => chat.jump(room, key)),
+    );
+  });
+  ["sidebar", "members"].forEach(makeDrawer);
+  acceptFiles(() => chat.room, state.guest);
+  if (matchMedia("(pointer: fine)").matches) byId("text").focus();
+  return chat;
+}
+
+async function main() {
+  document.documentElement.dataset.theme = settings.get("theme");
+  if (!(await logIn())) return;
+  /** @type {Chat | undefined} */
+  let chat;
+  let wasUp = false;
+  const refusal = await stayConnected(
+    (push) => {
+      if (push.push === "state") byId("show-guests").hidden = push.guest || !push.hosts;
+      if (push.push === "state") chat ??= begin(push);
+      chat?.receive(push);
+    },
+    (isUp) => {
+      byId("offline").hidden = isUp;
+      if (isUp) chat?.receive(wasUp ? { push: "reload" } : { push: "inbox" });
+      wasUp ||= isUp;
+    },
+  );
+  showRefusal(refusal);
+}
+
+main().catch((error) =>
+  showRefusal(`The program cannot be reached (${messageOf(error)}). Reload the page to try again.`),
+);

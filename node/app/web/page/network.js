@@ -1,0 +1,76 @@
+// The network view: how this node's copy of a room converges with those of its peers.
+
+import { call } from "./connection.js";
+import { openDialog, whileOpen } from "./dialogs.js";
+import { button, h, svg, update } from "./dom.js";
+
+/** @import { Network } from "./types.js" */
+
+const STATES = { equal: "in sync", unconfirmed: "not compared yet", elsewhere: "in other rooms" };
+/** With more peers, their names would overlap. */
+const MAX_LABELS = 16;
+
+/** @type {(network: Network, isArriving: boolean) => SVGElement} */
+function graph({ peers }, isArriving) {
+  const nodes = peers.map(({ nick, id, address, state }, at) => {
+    const angle = (2 * Math.PI * at) / peers.length - 0.45;
+    const [x, y] = [190 * Math.cos(angle), 95 * Math.sin(angle)];
+    const [name, isLabelled] = [nick ?? id.slice(-6), peers.length <= MAX_LABELS];
+    return svg(
+      "g",
+      { class: state },
+      svg("title", {}, `${name}, ${address}: ${STATES[state]}`),
+      svg("line", { x2: x, y2: y }),
+      svg("circle", { cx: x, cy: y, r: isLabelled ? 11 : 4 }),
+      isLabelled && svg("text", { x, y: y - 18 }, name),
+      isLabelled && svg("text", { x, y: y + 28 }, STATES[state]),
+    );
+  });
+  const own = svg(
+    "g",
+    { class: isArriving ? "own arriving" : "own" },
+    svg("circle", { r: 16 }),
+    svg("text", { y: 36 }, "this node"),
+  );
+  const label = `${peers.length} peers, of which ${peers.filter((peer) => peer.state === "equal").length} are in sync`;
+  return svg("svg", { class: "graph", viewBox: "-260 -130 520 265", role: "img", "aria-label": label }, ...nodes, own);
+}
+
+/** @type {(network: Network) => HTMLElement} */
+function figures({ messages, statistics }) {
+  const { by_gossip, by_anti_entropy, restarts } = statistics;
+  const all = { "entries here": messages, "by gossip": by_gossip, "by anti-entropy": by_anti_entropy, restarts };
+  const items = Object.entries(all).map(([name, value]) =>
+    h("li", {}, h("b", {}, value.toLocaleString()), h("small", {}, name)),
+  );
+  return h("ul", { class: "figures" }, ...items);
+}
+
+/** @param {string} room */
+export function showNetwork(room) {
+  const content = h("div", { class: "stack" });
+  const explanation =
+    "Gossip brings new messages at once. Anti-entropy compares fingerprints with each peer, and fetches what gossip has missed. " +
+    "A supervisor restarts the room when it crashes, and nothing is lost.";
+  const { closed } = openDialog(`Network of ${room}`, content, h("small", {}, explanation));
+  let before = Infinity;
+  void whileOpen(closed, async () => {
+    const network = await call("network", { room });
+    const [isArriving, hasFailed] = [network.messages > before, network.state === "failed"];
+    before = network.messages;
+    const fingerprint = h(
+      "span",
+      {},
+      "Fingerprint ",
+      h("code", {}, network.fingerprint.slice(0, 16).replace(/(.{4})(?!$)/g, "$1 ")),
+    );
+    const act = () => call("command", { room, line: hasFailed ? "/restart" : "/crash" });
+    const actions = h(
+      "div",
+      { class: "between" },
+      fingerprint,
+      button(hasFailed ? "Restart the room" : "Crash the room", act),
+    );
+    update(content, [network, isArriving], () => [graph(network, isArriving), figures(network), actions]);
+  });
+}

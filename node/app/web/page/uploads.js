@@ -1,0 +1,86 @@
+// Sharing files: by the picker, by dropping and by pasting.
+
+import { openDialog } from "./dialogs.js";
+import { attempt, button, byId, byteSize, h } from "./dom.js";
+
+/** The program refuses more. Checked here, too, because a browser hides an answer that comes before the upload ends. */
+const MAX_OF_GUEST = 25_000_000;
+
+/** @type {(room: string, file: File, caption: string, progress: HTMLProgressElement, signal: AbortSignal) => Promise<void>} */
+function upload(room, file, caption, progress, signal) {
+  // Unlike `fetch`, this reports the progress of an upload.
+  const request = new XMLHttpRequest();
+  return new Promise((resolve, reject) => {
+    request.upload.onprogress = ({ loaded, total }) => (progress.value = loaded / total);
+    request.onabort = () => reject(new Error(`${file.name} was not shared.`));
+    request.onerror = () =>
+      reject(new Error(`${file.name} was not shared: the connection has ended, or it was refused.`));
+    request.onload = () =>
+      request.status < 300 ? resolve() : reject(new Error(`${file.name} was not shared: ${request.responseText}`));
+    signal.addEventListener("abort", () => request.abort());
+    request.open("POST", `file?${new URLSearchParams({ room, name: file.name, caption })}`);
+    request.send(file);
+  });
+}
+
+/**
+ * Asks before sharing, because a file is easily dropped or pasted by mistake.
+ * @type {(room: string, files: File[], isGuest: boolean) => void}
+ */
+function offer(room, files, isGuest) {
+  const large = files.find((file) => isGuest && file.size > MAX_OF_GUEST);
+  if (large) throw new Error(`${large.name} is too large: guests can share up to ${byteSize(MAX_OF_GUEST)}.`);
+  const caption = h("input", { dir: "auto", autofocus: true });
+  const [progress, share] = [
+    h("progress", { hidden: true, "aria-label": "Upload" }),
+    h("button", { class: "primary" }, "Share"),
+  ];
+  const shareAll = async () => {
+    [share.disabled, progress.hidden] = [true, false];
+    try {
+      for (let file = files[0]; file; files.shift(), file = files[0])
+        await upload(room, file, caption.value, progress, closed);
+      close();
+    } finally {
+      [share.disabled, progress.hidden] = [false, true];
+    }
+  };
+  const form = h(
+    "form",
+    { class: "stack", submit: (event) => (event.preventDefault(), void attempt(shareAll)) },
+    h("ul", {}, ...files.map((file) => h("li", {}, h("bdi", {}, file.name), " ", h("small", {}, byteSize(file.size))))),
+    h("label", {}, "Caption", caption),
+    progress,
+    h(
+      "div",
+      { class: "buttons" },
+      share,
+      button("Cancel", () => close()),
+    ),
+  );
+  const { close, closed } = openDialog(`Share in ${room}`, form);
+}
+
+/** @type {(currentRoom: () => string, isGuest: boolean) => void} */
+export function acceptFiles(currentRoom, isGuest) {
+  const [picker, chat] = [/** @type {HTMLInputElement} */ (byId("picker")), byId("chat")];
+  /** @type {(event: Event, files: FileList | null | undefined) => void} */
+  const take = (event, files) => {
+    if (!files?.length) return;
+    event.preventDefault();
+    void attempt(() => offer(currentRoom(), [...files], isGuest));
+  };
+  byId("attach").addEventListener("click", () => picker.click());
+  picker.addEventListener("change", (event) => (take(event, picker.files), (picker.value = "")));
+  chat.addEventListener("paste", (event) => take(event, event.clipboardData?.files));
+  document.addEventListener("dragover", (event) => {
+    if (!event.dataTransfer?.types.includes("Files")) return;
+    event.preventDefault();
+    chat.classList.add("dropping");
+  });
+  document.addEventListener("dragleave", () => chat.classList.remove("dropping"));
+  document.addEventListener(
+    "drop",
+    (event) => (chat.classList.remove("dropping"), take(event, event.dataTransfer?.files)),
+  );
+}

@@ -1,0 +1,106 @@
+//! What the page keeps in the profile, so that open pages and guests go on after a restart.
+
+use std::io::{ErrorKind, Write};
+use std::path::{Path, PathBuf};
+use std::sync::Mutex;
+
+use distchat_node::{AuthorId, GuestId, RoomName};
+use serde::{Deserialize, Serialize};
+
+use super::lock;
+use crate::client::files::blocking;
+use crate::client::rpc::Problem;
+
+const FILE: &str = "web.json";
+
+/// 128 random bits in hex.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct Secret(String);
+
+impl Secret {
+    pub(super) fn new() -> Self {
+        Self(format!("{:032x}", rand::random::<u128>()))
+    }
+
+    pub(super) fn as_str(&self) -> &str {
+        &self.0
+    }
+
+    /// Takes the same time wherever the two differ.
+    pub(super) fn is(&self, given: &str) -> bool {
+        self.0.len() == given.len() && self.0.bytes().zip(given.bytes()).fold(0, |differ, (a, b)| differ | (a ^ b)) == 0
+    }
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct SavedGuest {
+    pub(super) id: GuestId,
+    pub(super) author: AuthorId,
+    pub(super) room: RoomName,
+    pub(super) name: String,
+    pub(super) cookie: Secret,
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct Content {
+    /// The owner's token.
+    pub(super) token: Secret,
+    /// What guests need to join.
+    pub(super) code: Secret,
+    /// The owner's and the guests'.
+    pub(super) ports: [Option<u16>; 2],
+    pub(super) guests: Vec<SavedGuest>,
+}
+
+pub(super) struct Saved {
+    /// `None` for a profile in memory.
+    path: Option<PathBuf>,
+    content: Mutex<Content>,
+    writing: tokio::sync::Mutex<()>,
+}
+
+impl Saved {
+    pub(super) async fn load(profile: Option<&Path>) -> Result<Self, Problem> {
+        let path = profile.map(|profile| profile.join(FILE));
+        let from = path.clone();
+        let read = blocking(move || from.map_or(Ok(None), |path| read(&path).map_err(unusable(&path)))).await?;
+        let new = || Content { token: Secret::new(), code: Secret::new(), ports: [None; 2], guests: Vec::new() };
+        Ok(Self { path, content: read.unwrap_or_else(new).into(), writing: Default::default() })
+    }
+
+    pub(super) fn read<T>(&self, look: impl FnOnce(&Content) -> T) -> T {
+        look(&lock(&self.content))
+    }
+
+    /// The change holds once it is on disk.
+    pub(super) async fn change<T>(&self, change: impl FnOnce(&mut Content) -> T) -> Result<T, Problem> {
+        let _writing = self.writing.lock().await;
+        let mut changed = self.read(Content::clone);
+        let result = change(&mut changed);
+        let (path, content) = (self.path.clone(), changed.clone());
+        blocking(move || path.map_or(Ok(()), |path| write(&path, &content).map_err(unusable(&path)))).await?;
+        *lock(&self.content) = changed;
+        Ok(result)
+    }
+}
+
+fn read(path: &Path) -> std::io::Result<Option<Content>> {
+    match std::fs::read(path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+        read => Ok(Some(serde_json::from_slice(&read?)?)),
+    }
+}
+
+fn write(path: &Path, content: &Content) -> std::io::Result<()> {
+    let mut file = tempfile::NamedTempFile::new_in(path.parent().unwrap_or(path))?;
+    file.write_all(&serde_json::to_vec(content)?)?;
+    file.as_file().sync_all()?;
+    Ok(file.persist(path).map(drop)?)
+}
+
+fn unusable(path: &Path) -> impl FnOnce(std::io::Error) -> Problem + '_ {
+    move |error| {
+        let remedy = "if it is damaged, delete it: you get a new token, and guests join anew";
+        Problem::new("web-state", format!("{} cannot be used ({error}); {remedy}", path.display()))
+    }
+}

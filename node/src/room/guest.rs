@@ -1,0 +1,82 @@
+//! Writing as a guest, under a key that this node derives and keeps.
+//!
+//! The invariant: each message of a guest continues the one before. So a guest writes one at a time, and after a call with
+//! an unknown outcome the last one is read from the store.
+
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex, PoisonError},
+};
+
+use distchat_crdt::{AuthorId, Key, Keypair, Message, Signer};
+use ring::digest::{SHA256, digest};
+
+use super::{Command, Room, Shared, content};
+use crate::model::{error::RoomError, guest::GuestId, post::Post};
+
+/// Of how many idle guests the last message is remembered.
+const REMEMBERED: usize = 1024;
+
+/// The key and sequence number of an author's last message, if there is one.
+pub(crate) type Tip = Option<(Key, u64)>;
+
+/// Each guest's tip, or `None` if it is not known. Its lock is held while the guest writes.
+type Turn = Arc<tokio::sync::Mutex<Option<Tip>>>;
+
+#[derive(Debug, Default)]
+pub(crate) struct GuestTips(Mutex<BTreeMap<AuthorId, Turn>>);
+
+impl GuestTips {
+    fn turn(&self, guest: AuthorId) -> Turn {
+        let mut tips = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if tips.len() >= REMEMBERED {
+            tips.retain(|_, turn| Arc::strong_count(turn) > 1);
+        }
+        tips.entry(guest).or_default().clone()
+    }
+}
+
+impl Shared {
+    /// Ed25519 signatures are deterministic, and this one never leaves the node.
+    pub(crate) fn guest_key(&self, GuestId(number): GuestId) -> Keypair {
+        let secret = self.signer.sign(&[b"distchat/1/guest\0".as_slice(), &number.to_be_bytes()].concat());
+        let mut seed = [0; 32];
+        seed.copy_from_slice(digest(&SHA256, &secret.0).as_ref());
+        Keypair::from_seed(seed)
+    }
+}
+
+impl Room {
+    pub(crate) async fn post_as(&self, shared: &Shared, guest: GuestId, post: &Post) -> Result<Key, RoomError> {
+        let (kind, body) = content::encode(post)?;
+        Ok(self.write_as(shared, guest, kind, body).await?.key())
+    }
+
+    pub(crate) async fn write_as(
+        &self,
+        shared: &Shared,
+        guest: GuestId,
+        kind: u32,
+        body: Vec<u8>,
+    ) -> Result<Message, RoomError> {
+        if self.slot.name.is_alias() {
+            return Err(self.slot.paused("guests can write only in public rooms".to_owned()));
+        }
+        self.check_length(&body)?;
+        let signer = Arc::new(shared.guest_key(guest));
+        let turn = self.slot.guests.turn(signer.author());
+        let mut known = turn.lock().await;
+        let prev = match known.take() {
+            Some(tip) => tip,
+            None => {
+                // This waits until all earlier messages are on disk.
+                self.fingerprint().await?;
+                shared.store.tip(self.slot.number, signer.author()).await?
+            }
+        };
+        let post = |reply| Command::PostAs { signer: signer.clone(), prev, kind, body: body.clone(), reply };
+        let message = self.call(post).await?;
+        *known = Some(Some((message.key(), message.seq())));
+        Ok(message)
+    }
+}

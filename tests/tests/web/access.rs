@@ -1,0 +1,149 @@
+//! What the routes give to whom.
+
+use std::{
+    io::{Read, Write},
+    net::TcpStream,
+};
+
+use distchat_tests::{Machine, skip};
+
+use super::*;
+use crate::private::run;
+
+/// Returns the address and the secret in a URL.
+fn parts(url: &str) -> (&str, &str) {
+    (url.split('/').nth(2).unwrap(), url.split_once('=').unwrap().1)
+}
+
+/// Returns the status and the whole response. A `Host` among the headers replaces the right one.
+fn request(address: &str, target: &str, headers: &[&str]) -> (u16, String) {
+    let host = format!("Host: {address}");
+    let host = (!headers.iter().any(|header| header.starts_with("Host"))).then_some(&*host);
+    let headers: Vec<&str> = headers.iter().copied().chain(host).collect();
+    let mut stream = TcpStream::connect(address).unwrap();
+    write!(stream, "{target} HTTP/1.0\r\n{}\r\n\r\n", headers.join("\r\n")).unwrap();
+    let mut response = Vec::new();
+    stream.read_to_end(&mut response).unwrap();
+    let response = String::from_utf8_lossy(&response).into_owned();
+    (response[9..12].parse().unwrap(), response)
+}
+
+fn cookie((_, response): (u16, String)) -> String {
+    format!("Cookie: {}", response.split("set-cookie: ").nth(1).unwrap().split(';').next().unwrap())
+}
+
+/// Shares a file, and returns the request for it.
+fn share(launch: &Launch, room: &str) -> String {
+    run(launch, &["share", room, file(launch, "f", b"the content").to_str().unwrap()]);
+    let mut socket = std::os::unix::net::UnixStream::connect(launch.profile_dir().join("socket")).unwrap();
+    writeln!(socket, r#"{{"id":1,"do":"files","room":"{room}","count":1}}"#).unwrap();
+    let answer = serde_json::Deserializer::from_reader(socket).into_iter::<Value>().nth(1).unwrap().unwrap();
+    let key: distchat_node::Key = serde_json::from_value(answer["answer"]["files"][0]["key"].clone()).unwrap();
+    format!("GET /file?room={room}&key={}", key.to_bytes().map(|byte| format!("{byte:02x}")).concat())
+}
+
+#[test]
+fn no_route_gives_data_without_the_token_or_to_another_site() {
+    let launch = Machine::loopback().chat("ann");
+    let server = Server::on_loopback(launch.clone());
+    let ((own, token), (guests, code)) = (parts(&server.url), parts(&server.guest_url));
+    let (file, login, join) =
+        (share(&launch, "general"), format!("POST /login?token={token}"), format!("POST /join?code={code}&name=Cem"));
+    let (owner, guest) = (cookie(request(own, &login, &[])), cookie(request(guests, &join, &[])));
+    let bearer = format!("Authorization: Bearer {token}");
+    assert!(request(own, &file, &[&owner]).1.ends_with("the content") && request(guests, &file, &[&guest]).0 == 200);
+    assert!(request(own, "GET /metrics", &[&bearer]).1.contains("\ndistchat_room_messages{room=\"general\"} 3\n"));
+
+    for target in [&file, "POST /file?room=general&name=x", "GET /session", "GET /socket"] {
+        for (address, right, wrong) in [(own, &owner, &guest), (guests, &guest, &owner)] {
+            for secret in ["Cookie: none=1", wrong, &format!("{right}0"), &format!("Authorization: Bearer {code}")] {
+                assert_eq!(request(address, target, &[secret]).0, 401, "{target} {secret}");
+            }
+            for foreign in [
+                "Host: example.org",
+                "Host: 10.1.2.3",
+                "Origin: http://example.org",
+                "Origin: http://127.0.0.1:1",
+                "Origin: null",
+            ] {
+                assert_eq!(request(address, target, &[right, foreign]).0, 403, "{target} {foreign}");
+            }
+        }
+    }
+    for (address, target, header, status) in [
+        (own, "GET /metrics", &*guest, 401),
+        (own, &login, "Origin: http://example.org", 403),
+        (own, &format!("POST /login?token={code}"), &guest, 401),
+        (guests, "GET /metrics", &bearer, 404),
+        (guests, &file, &bearer, 401),
+        (guests, &format!("POST /join?code={token}&name=x"), &owner, 401),
+    ] {
+        assert_eq!(request(address, target, &[header]).0, status, "{target}");
+    }
+}
+
+#[test]
+fn guests_have_limits_with_clear_refusals() {
+    let launch = Machine::loopback().chat("ann");
+    let server = Server::on_loopback(launch.clone());
+    let (address, code) = parts(&server.guest_url);
+    let join = |name: &str| request(address, &format!("POST /join?code={code}&name={name}"), &[]);
+    let assert_refused = |(status, response): (u16, String), expected, words| {
+        assert!(status == expected && response.contains(words), "{response}")
+    };
+    assert_refused(join(&"x".repeat(25)), 400, "1 to 24 characters");
+    let guest = cookie(join("Cem"));
+    let upload = |room: &str, size: u64| {
+        request(address, &format!("POST /file?room={room}&name=x"), &[&guest, &format!("Content-Length: {size}")])
+    };
+    assert_refused(upload("general", 25_000_001), 413, "larger than 25 MB");
+    assert_refused(upload("other", 0), 403, "guests cannot");
+    assert_refused(request(address, &share(&launch, "other"), &[&guest]), 403, "guests cannot");
+    assert!((0..20).all(|_| upload("general", 0).0 == 204), "a burst of photos is honest use");
+    assert_refused(
+        (0..500).map(|_| upload("general", 0)).find(|(status, _)| *status != 204).unwrap(),
+        429,
+        "one message a second",
+    );
+    assert!((1..200).all(|number| join(&format!("guest{number}")).0 == 204));
+    assert_refused(join("late"), 429, "200 guests");
+
+    let private = launch.options(["web", "--no-open", "--guests", "p/team", "--guest-listen", "127.0.0.1:0"]).refused();
+    assert!(private.code == Some(2) && private.stderr.concat().contains("only into a public room"), "{private:?}");
+}
+
+#[test]
+fn guest_reaches_no_other_room_or_operation() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let launch = machine.chat("ann");
+    let server = Server::on_loopback(launch.clone());
+    run(&launch, &["send", "other", "before"]);
+    let mut cem = Browser::open(&machine, &server.guest_url, PHONE);
+    join(&mut cem, "Cem");
+    let answers = cem.run(
+        "return page.evaluate(async () => {
+            const [socket, key, answers] = [new WebSocket(`ws://${location.host}/socket`), '0'.repeat(80), []];
+            window.heard = [];
+            socket.addEventListener('message', ({data}) => heard.push(data));
+            await new Promise((resolve) => socket.onopen = resolve);
+            const fields = {key, keys: [key], words: 'before', line: '/crash', author: '0'.repeat(64), draft: {kind: 'text', text: 'x'}};
+            const elsewhere = ['lines', 'refresh', 'about', 'post', 'fetch'].map((verb) => [verb, 'other']);
+            const owners = ['cancel', 'receipts', 'unread', 'search', 'command', 'inbox', 'network', 'guests', 'remove-guest', 'renew-code'];
+            for (const [verb, room] of [...elsewhere, ...owners.map((verb) => [verb, 'general'])]) {
+                socket.send(JSON.stringify({id: 1, do: verb, room, ...fields}));
+                answers.push(await new Promise((resolve) => socket.onmessage = ({data}) => JSON.parse(data).id && resolve(JSON.parse(data))));
+            }
+            return answers.map((answer) => answer.problem?.code);
+        })",
+    );
+    assert_eq!(answers, Value::from(vec!["forbidden"; 15]));
+    run(&launch, &["send", "other", "elsewhere"]);
+    run(&launch, &["send", "general", "for guests"]);
+    let heard = cem.run(
+        "await page.waitForFunction(() => heard.join().includes('for guests')); return page.evaluate('heard.join()')",
+    );
+    assert!(!heard.to_string().contains("other"), "{heard}");
+}

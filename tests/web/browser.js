@@ -1,0 +1,50 @@
+// Chromium for a test. Each line of stdin is the body of an async function, as a JSON string. Its result is one line of stdout.
+
+import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { createInterface } from "node:readline";
+
+import { chromium } from "playwright-core";
+
+const [executablePath, width, height] = process.argv.slice(2);
+const browser = await chromium.launch({
+  executablePath,
+  args: ["--disable-gpu", "--disable-quic", "--no-proxy-server"],
+});
+const context = await browser.newContext({
+  viewport: { width: Number(width), height: Number(height) },
+  locale: "en-GB",
+});
+context.setDefaultTimeout(60_000);
+const page = await context.newPage();
+
+/** Uncaught errors and dialogs of all pages. Either fails the step. */
+const problems = [];
+context.on("weberror", (error) => problems.push(String(error.error().stack)));
+context.on("dialog", (dialog) => (problems.push(`a script ran: ${dialog.message()}`), dialog.dismiss()));
+
+const helpers = {
+  page,
+  context,
+  line: (text) => page.locator(".line", { has: page.locator(".text, .file").getByText(text) }).last(),
+  click: (name) => page.getByRole("button", { name, exact: true }).last().click(),
+  say: async (text) => (await page.fill("#text", text), page.press("#text", "Enter")),
+  texts: () => page.locator(".line .text").allTextContents(),
+  violations: async () => {
+    await page.evaluate(readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8"));
+    const { violations } = await page.evaluate("axe.run()");
+    const serious = violations.filter(({ impact }) => ["serious", "critical"].includes(impact));
+    return serious.map(({ id, nodes }) => `${id}: ${nodes[0].html} ${nodes[0].failureSummary}`);
+  },
+};
+
+const AsyncFunction = (async () => {}).constructor;
+for await (const line of createInterface({ input: process.stdin })) {
+  const value = await new AsyncFunction(...Object.keys(helpers), JSON.parse(line))(...Object.values(helpers)).catch(
+    async (error) => {
+      problems.push(String(error), await page.innerText("body").then((text) => text.slice(-1500), String));
+    },
+  );
+  console.log(JSON.stringify({ value, problems: problems.splice(0) }));
+}
+await browser.close();
