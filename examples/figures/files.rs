@@ -123,7 +123,7 @@ fn latency(from: &Chat, to: &Chat, text: &str) -> Duration {
     start.elapsed()
 }
 
-fn percentile(times: &mut [Duration], percent: usize) -> Duration {
+pub(crate) fn percentile(times: &mut [Duration], percent: usize) -> Duration {
     times.sort();
     times.get(times.len() * percent / 100).copied().unwrap_or_default()
 }

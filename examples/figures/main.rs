@@ -18,6 +18,8 @@
 //! | `search` | queries of every kind over `--messages` lines, and the size of the index |
 //! | `private` | a private room and a conversation against a public room; trying `--messages` envelopes for others |
 //! | `echo` | the program on a terminal, from a key to its echo: joining `--messages`, idle, and at 5,000 a second |
+//! | `page` | the web page in Chromium, on `--messages`: first screen, typing in a busy room, scrolling |
+//! | `guests` | 100 guests of the web page send 50 messages a second |
 //! | `writer` | one of five programs on a LAN writes `--messages` lines: in line mode, and with `send --lines` |
 //! | `slow-link` | `--joiners` nodes fetch `--messages` over one link of `--kbit` and `--round-trip` ms; so does raw TCP |
 //! | `crowd` | `--hosts` programs start together on a LAN: first message, idle traffic and CPU, a newcomer |
@@ -45,6 +47,7 @@ mod slow_link;
 mod talk;
 #[cfg(unix)]
 mod typist;
+mod web;
 mod writer;
 
 use std::path::{Path, PathBuf};
@@ -52,7 +55,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail};
 use tokio::task::block_in_place;
 
-const ROWS: [&str; 14] = [
+const ROWS: [&str; 16] = [
     "latency",
     "broadcasts",
     "joiner",
@@ -62,6 +65,8 @@ const ROWS: [&str; 14] = [
     "search",
     "private",
     "echo",
+    "page",
+    "guests",
     "writer",
     "slow-link",
     "crowd",
@@ -139,6 +144,11 @@ async fn main() -> Result<()> {
                 "echo" => echo::run(&history::of(kept, options.messages).await?, &empty).await?,
                 "search" => search::run(&empty, options.messages).await?,
                 "private" => private::run(&empty, options.messages).await?,
+                "page" => {
+                    let (short, long) = (history::of(kept, 1000).await?, history::of(kept, options.messages).await?);
+                    block_in_place(|| web::page(&short, &long, &empty))?;
+                }
+                "guests" => block_in_place(|| web::guests(&empty))?,
                 "writer" => block_in_place(|| writer::run(&empty, options.messages))?,
                 "slow-link" => {
                     let history = history::of(kept, options.messages).await?;

@@ -17,11 +17,16 @@ pub(super) async fn view(web: &Web, name: &RoomName) -> Result<Value, Problem> {
     let (room, info) = (web.room(name), web.node.room_info(name).ok_or_else(|| RoomError::Left(name.clone()))?);
     // A room that has failed names nobody, and is still shown.
     let members = room.members(MEMBERS).await.unwrap_or_default();
+    // A peer's turn to compare may be minutes away, but a receipt comes at once.
+    let newest: Vec<_> = room.messages(1).await.unwrap_or_default().iter().map(|line| line.key).collect();
+    let receipts = room.receipts(&newest).await.unwrap_or_default();
+    let has_newest = |author| receipts.iter().flatten().any(|receipt| receipt.on.contains(&author));
     let peer = |peer: PeerInfo| {
         let nick = members.iter().find(|member| Some(member.author) == peer.author).map(|member| visible(&member.nick));
         let state = match web.hub.synced_at(peer.peer_id, name) {
             _ if !peer.rooms.contains(name) => "elsewhere",
             Some(fingerprint) if fingerprint == info.fingerprint => "equal",
+            _ if peer.author.is_some_and(has_newest) => "current",
             _ => "unconfirmed",
         };
         json!({"id": peer.peer_id.to_string(), "nick": nick, "address": peer.address, "state": state})

@@ -106,7 +106,7 @@ fn copies(launch: &Launch) -> Vec<PathBuf> {
 
 /// Waits for something that no event reports.
 #[track_caller]
-fn eventually(what: &str, mut is_so: impl FnMut() -> bool) {
+pub(crate) fn eventually(what: &str, mut is_so: impl FnMut() -> bool) {
     let start = std::time::Instant::now();
     while !is_so() {
         assert!(start.elapsed() < PATIENCE, "{what}");

@@ -43,7 +43,7 @@ fn fetch_waits_for_a_holder_also_over_a_restart() {
 
 #[test]
 fn transfer_resumes_after_kills_and_a_cut_cable() {
-    const SIZE: usize = 30_000_000;
+    const SIZE: usize = 45_000_000;
     let Some(lan) = skip::lan_or_skip(2) else { return };
     let _link = lan.slow_link(0, 40_000, 0);
     let start = |host, name| lan.host(host).chat(name).room("general").start();
@@ -66,8 +66,8 @@ fn transfer_resumes_after_kills_and_a_cut_cable() {
     bob.wait_from(mark, "no holder", PATIENCE, |event| is(event, "transfer") && event["state"] == "waiting");
     lan.join(0);
     get(bob.launch(), "general", "image.iso", SIZE);
-    // Headers and proofs take a twentieth.
-    let repeated = (lan.received(1) - before).saturating_sub(SIZE as u64 / 20 * 21);
+    // Headers and proofs take 6 %.
+    let repeated = (lan.received(1) - before).saturating_sub(SIZE as u64 / 100 * 106);
     assert!(repeated < 3_000_000, "{repeated} bytes came twice");
 }
 

@@ -147,3 +147,20 @@ fn guest_reaches_no_other_room_or_operation() {
     );
     assert!(!heard.to_string().contains("other"), "{heard}");
 }
+
+#[test]
+fn opened_browser_gets_a_token_that_works_once() {
+    let launch = Machine::loopback().chat("ann");
+    let opener =
+        file(&launch, "xdg-open", b"#!/bin/sh\nprintf %s \"$1\" > \"$0.tmp\" && /bin/mv \"$0.tmp\" \"$0.url\"\n");
+    // Another test's child may have the file open for writing, and then it could not be run. A copy is closed.
+    let (folder, copy) = (opener.with_file_name("bin"), opener.with_file_name("bin/xdg-open"));
+    assert!(std::process::Command::new("install").arg("-D").args([&opener, &copy]).status().unwrap().success());
+    let server = Chat::start(launch.env("PATH", folder.to_str().unwrap()).options(["web", "--port", "0"]));
+    let printed = server.wait_for("its URL", PATIENCE, |event| is(event, "web"));
+    crate::files::eventually("the browser is opened", || copy.with_extension("url").exists());
+    let url = fs::read_to_string(copy.with_extension("url")).unwrap();
+    let (address, ticket) = parts(&url);
+    assert_ne!(printed["url"], url);
+    assert_eq!([(); 2].map(|()| request(address, &format!("POST /login?token={ticket}"), &[]).0), [204, 401]);
+}

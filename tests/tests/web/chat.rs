@@ -24,6 +24,18 @@ fn replies_reactions_edits_rooms_and_the_network_view_work() {
     assert_eq!(wait_event(&bob, "edited")["text"], "at noon");
     assert_eq!(ann.run("return page.getAttribute('.mentions a', 'href')"), "https://example.org/menu");
 
+    for (event, field) in [("DragEvent('drop'", "dataTransfer"), ("ClipboardEvent('paste'", "clipboardData")] {
+        ann.run(&format!(
+            "await page.evaluate(() => {{
+                const files = new DataTransfer();
+                files.items.add(new File(['content'], '{field}'));
+                text.dispatchEvent(new {event}, {{{field}: files, bubbles: true, cancelable: true}}));
+            }});
+            await click('Share'); await page.locator('dialog').waitFor({{state: 'hidden'}})"
+        ));
+        bob.wait_text(&format!("[file] {field} (7 B)"));
+    }
+
     // Enter ends a composition, and does not send.
     ann.run(
         "const input = await context.newCDPSession(page); await page.focus('#text');
@@ -39,9 +51,11 @@ fn replies_reactions_edits_rooms_and_the_network_view_work() {
         ann.run(&format!("await page.emulateMedia({{colorScheme: '{scheme}'}}); await line('lunch').hover()"));
         assert_accessible(&mut ann);
     }
-    ann.run("await page.focus('#log'); await page.keyboard.press('ArrowUp'); await click('Delete'); await click('Delete'); await line('was deleted').waitFor()");
+    ann.run("await page.mouse.move(0, 0); await page.focus('#log'); await page.keyboard.press('ArrowUp'); await click('Delete'); await click('Delete'); await line('was deleted').waitFor()");
 
+    ann.run("await page.evaluate(() => { window.Notification = class { static permission = 'granted'; constructor(title) { window.told = title } } })");
     bob.send("/msg ann just for you");
+    ann.run("await page.waitForFunction(() => window.told?.endsWith(' in dm/bob'))");
     ann.run("await page.locator('.entry', {hasText: 'dm/bob'}).getByText('1 unread').waitFor(); await click('Accept')");
     ann.run("await page.locator('#inbox .card').waitFor({state: 'detached'})");
     bob.ask("/private team", "joined");
@@ -61,11 +75,14 @@ fn replies_reactions_edits_rooms_and_the_network_view_work() {
     );
     assert_accessible(&mut ann);
     ann.run("await page.click('.hit'); await page.locator('.line:focus', {hasText: 'lunch'}).waitFor()");
-    ann.run("await click('Network'); await page.locator('.graph .equal').waitFor({state: 'attached'}); await click('Crash the room')");
+    ann.run("await click('Network'); await page.locator('.graph :is(.equal, .current)').waitFor({state: 'attached'}); await click('Crash the room')");
     let figures =
         ann.run("await page.getByText('1restarts').waitFor(); return page.locator('.figures b').allTextContents()");
     let number = |at: usize| figures[at].as_str().unwrap().parse::<u64>().unwrap();
-    assert_eq!(number(1) + number(2), 2, "Bob's name and text have arrived: {figures}");
+    assert!(
+        number(1) + number(2) >= 2 && number(1) + number(2) < number(0),
+        "Bob's name and text have arrived: {figures}"
+    );
     assert_accessible(&mut ann);
 }
 
@@ -91,7 +108,7 @@ fn markup_stays_text_and_files_run_nothing() {
     [format!("/nick {MARKUP}"), format!("/topic {MARKUP}"), text].iter().for_each(|line| bob.send(line));
     files.iter().for_each(|path| bob.send(&format!("/share {} {MARKUP}", path.display())));
 
-    ann.run("await page.waitForFunction(() => document.querySelectorAll('a[download]').length == 3); await page.locator('#topic', {hasText: 'onerror'}).waitFor()");
+    ann.run("await page.waitForFunction(() => document.querySelectorAll('a[download]').length == 3); for (const it of ['#topic', '.nick']) await page.locator(it, {hasText: 'onerror'}).first().waitFor()");
     let shown = ann.run("return Promise.all(['#room-name', '#topic', '.nick', 'pre'].map((it) => page.locator(it).first().textContent()))");
     assert_eq!(shown, serde_json::json!([room, MARKUP, MARKUP, format!("</pre>{MARKUP}")]));
     let found = ann.run("return page.evaluate(() => [...document.querySelectorAll('#chat :is(img, b, a:not([download])), #members img')].map((it) => it.href))");

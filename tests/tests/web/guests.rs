@@ -1,9 +1,12 @@
 //! Guests, from the QR code to their removal.
 
-use distchat_tests::{Machine, is_message, skip};
+use distchat_tests::{Machine, skip};
 
 use super::*;
-use crate::tui::{SIZE, enter, sit};
+use crate::{
+    common::ask_until,
+    tui::{SIZE, enter, sit},
+};
 
 #[test]
 fn page_terminal_and_guest_talk_and_exchange_an_image() {
@@ -23,7 +26,9 @@ fn page_terminal_and_guest_talk_and_exchange_an_image() {
     ann.run("await say('from the page')");
     bob.wait_text("from the page");
     enter(&bob, &format!("/share {} from the terminal", chart.display()));
-    cem.run("await line('from the page').waitFor(); await say('from the phone')");
+    cem.run(
+        "await line('from the page').waitFor(); await line('from the terminal').waitFor(); await say('from the phone')",
+    );
     bob.wait("the guest", |screen| screen.contains("from the phone") && screen.contains("Cem (guest)"));
     let path = js(photo.to_str().unwrap());
     cem.run(&format!("await page.setInputFiles('#picker', {path}); await click('Share')"));
@@ -62,7 +67,7 @@ fn host_removes_a_guest_and_renews_the_code() {
         (Browser::open(&machine, &server.url, DESKTOP), Browser::open(&machine, &server.guest_url, PHONE));
     join(&mut cem, "Cem");
     cem.run("await say('hello')");
-    assert_eq!(bob.wait_for("hello", PATIENCE, |event| is_message(event, "hello"))["nick"], "Cem (guest)");
+    ask_until(&bob, "/history", "history", |history| history.to_string().contains("Cem (guest)"));
     let to_guest = bob.ask(&format!("/msg {} psst", bob.wait_text("hello").author), "error");
     assert!(to_guest["message"].as_str().unwrap().contains("guest"), "{to_guest}");
 

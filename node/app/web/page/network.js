@@ -6,7 +6,12 @@ import { button, h, svg, update } from "./dom.js";
 
 /** @import { Network } from "./types.js" */
 
-const STATES = { equal: "in sync", unconfirmed: "not compared yet", elsewhere: "in other rooms" };
+const STATES = {
+  equal: "in sync",
+  current: "has the newest",
+  unconfirmed: "not confirmed",
+  elsewhere: "in other rooms",
+};
 /** With more peers, their names would overlap. */
 const MAX_LABELS = 16;
 

@@ -50,7 +50,12 @@ export interface Draft {
 }
 
 export interface Network {
-  peers: { id: string; nick: string | null; address: string; state: "equal" | "unconfirmed" | "elsewhere" }[];
+  peers: {
+    id: string;
+    nick: string | null;
+    address: string;
+    state: "equal" | "current" | "unconfirmed" | "elsewhere";
+  }[];
   statistics: { by_gossip: number; by_anti_entropy: number; restarts: number };
   messages: number;
   fingerprint: string;

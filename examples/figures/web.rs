@@ -1,0 +1,165 @@
+//! The web page in Chromium, and many guests at once.
+
+use std::{
+    collections::BTreeMap,
+    fs,
+    io::{Read, Write},
+    net::TcpStream,
+    path::Path,
+    process::Command,
+    thread::{self, sleep},
+    time::{Duration, Instant},
+};
+
+use anyhow::{Context, Result, ensure};
+use distchat_tests::{Browser, Chat, Machine, PATIENCE, binary, gauge, is, skip};
+use serde_json::{Value, json};
+use tungstenite::{WebSocket, client::IntoClientRequest};
+
+use crate::files::percentile;
+
+const GUESTS: u32 = 100;
+/// How many messages each guest sends, and how far apart: 50 a second in all.
+const POSTS: (u32, Duration) = (10, Duration::from_secs(2));
+
+/// Reloads the page nine times, and returns the median time from the navigation to the frame with the first lines.
+const FIRST_SCREEN: &str = "
+    await page.waitForSelector('.line');
+    await page.addInitScript(() => window.first = new Promise((resolve) => new MutationObserver(() => {
+        if (document.querySelector('.line')) requestAnimationFrame(() => setTimeout(() => resolve(performance.now())));
+    }).observe(document, {childList: true, subtree: true})));
+    const times = [];
+    while (times.length < 9) times.push(await page.reload().then(() => page.evaluate('first')));
+    return times.sort((a, b) => a - b)[4]";
+
+/// Types for ten seconds. Returns the times from a key to its frame, and the most elements.
+const TYPING: &str = "
+    await page.evaluate(() => {
+        Object.assign(window, {delays: [], most: 0});
+        text.oninput = (event) => requestAnimationFrame(() => setTimeout(() => delays.push(performance.now() - event.timeStamp)));
+        setInterval(() => most = Math.max(most, document.querySelectorAll('*').length), 200);
+    });
+    for (const until = Date.now() + 10_000; Date.now() < until;) await page.type('#text', 'word ', {delay: 60});
+    return page.evaluate(() => {
+        const at = (part) => Math.round(delays.sort((a, b) => a - b)[Math.floor(part * delays.length)]);
+        return `a key takes ${at(0.5)} ms, p99 ${at(0.99)} ms of ${delays.length}; at most ${most} elements`;
+    })";
+
+/// Scrolls up until 50,000 lines have been shown.
+const SCROLLING: &str = "
+    return page.evaluate(async () => {
+        let [lines, most, start] = [0, 0, performance.now()];
+        new MutationObserver((changes) => changes.forEach((it) => lines += it.addedNodes.length)).observe(log, {childList: true});
+        for (; lines < 50_000; await new Promise(requestAnimationFrame)) {
+            [log.scrollTop, most] = [0, Math.max(most, document.querySelectorAll('*').length)];
+        }
+        return `${((performance.now() - start) / 1000).toFixed(0)} s; at most ${most} elements`;
+    })";
+
+/// Opens the page on copies of a short and a long history, and uses it on the long one.
+pub(crate) fn page(short: &Path, long: &Path, empty: &Path) -> Result<()> {
+    ensure!(skip::browser_or_skip(), "there is no browser");
+    let assets = Command::new("sh")
+        .args(["-c", "cat * | gzip | wc -c"])
+        .current_dir(binary::workspace().join("node/app/web/page"))
+        .output()?;
+    println!("  assets, compressed: {} bytes", String::from_utf8_lossy(&assets.stdout).trim());
+    for (name, history) in [("short", short), ("long", long)] {
+        let (machine, profile) = (Machine::loopback(), empty.join(name).join("node0"));
+        fs::create_dir_all(&profile)?;
+        for file in ["key", "history.sqlite3"] {
+            fs::copy(history.join("node0").join(file), profile.join(file))?;
+        }
+        let launch = machine.chat("node0").data_dir(empty.join(name)).room("general");
+        let server = Chat::start(launch.clone().options(["web", "--no-open", "--port", "0"]));
+        let url = server.wait_for("its URL", PATIENCE, |event| is(event, "web"))["url"].clone();
+        // The search index is built first. Otherwise that would take one of the cores.
+        let terminal = launch.clone().start();
+        while !terminal.ask("/search x", "found")["indexing"].is_null() {
+            sleep(Duration::from_secs(1));
+        }
+        drop(terminal);
+        let mut browser = Browser::open(&machine, url.as_str().context("no URL")?, (1280, 800));
+        println!("  first screen of the {name} room: {:.0} ms", browser.run(FIRST_SCREEN).as_f64().unwrap_or(f64::NAN));
+        if history == long {
+            println!("  idle: {}", browser.run(TYPING));
+            println!("  scrolling through 50,000: {}", browser.run(SCROLLING));
+            browser.run("await page.reload(); await page.waitForSelector('.line')");
+            println!("  1,000 messages/s arrive: {}", flood(&launch.start(), || browser.run(TYPING)));
+        }
+    }
+    Ok(())
+}
+
+fn flood(writer: &Chat, meanwhile: impl FnOnce() -> Value + Send) -> Value {
+    let start = Instant::now();
+    thread::scope(|scope| {
+        let result = scope.spawn(meanwhile);
+        for number in (0..).take_while(|_| !result.is_finished()) {
+            sleep((start + Duration::from_millis(number)).saturating_duration_since(Instant::now()));
+            writer.say(&format!("message number {number} of a busy room"));
+        }
+        result.join().unwrap_or_default()
+    })
+}
+
+/// Times each message of each guest until every guest has it.
+pub(crate) fn guests(empty: &Path) -> Result<()> {
+    let options = ["web", "--no-open", "--port", "0", "--guests", "general", "--guest-listen", "127.0.0.1:0"];
+    let server = Chat::start(Machine::loopback().chat("host").data_dir(empty).options(options));
+    let event = server.wait_for("its URL", PATIENCE, |event| is(event, "web"));
+    let url = event["guest_url"].as_str().and_then(|url| url.strip_prefix("http://")?.split_once("/?"));
+    let ((address, code), idle) = (url.context("no URL")?, gauge::rss(server.pid()));
+    let sockets = (0..GUESTS).map(|number| join(address, code, number)).collect::<Result<Vec<_>>>()?;
+    let start = Instant::now() + Duration::from_secs(1);
+    let talking: Vec<_> = sockets
+        .into_iter()
+        .zip(0..)
+        .map(|(socket, number)| thread::spawn(move || talk(socket, number, start)))
+        .collect();
+    let mut delays = Vec::new();
+    for guest in talking {
+        delays.extend(guest.join().ok().context("a guest has panicked")??);
+    }
+    let (p50, p99, grown) =
+        (percentile(&mut delays, 50), percentile(&mut delays, 99), gauge::peak(server.pid()) - idle);
+    println!("  {} deliveries: {p50:.0?}, p99 {p99:.0?}; {} MB more memory", delays.len(), grown / 1_000_000);
+    Ok(())
+}
+
+fn join(address: &str, code: &str, number: u32) -> Result<WebSocket<TcpStream>> {
+    let (mut http, mut response) = (TcpStream::connect(address)?, String::new());
+    write!(http, "POST /join?{code}&name=guest{number} HTTP/1.0\r\nHost: {address}\r\n\r\n")?;
+    http.read_to_string(&mut response)?;
+    let cookie = response.split("set-cookie: ").nth(1).and_then(|rest| rest.split(';').next()).context("no cookie")?;
+    let mut request = format!("ws://{address}/socket").into_client_request()?;
+    request.headers_mut().insert("cookie", cookie.parse()?);
+    let stream = TcpStream::connect(address)?;
+    stream.set_nodelay(true)?;
+    Ok(tungstenite::client(request, stream)?.0)
+}
+
+/// Each text is the time at which it was due, in microseconds since `start`.
+fn talk(mut socket: WebSocket<TcpStream>, number: u32, start: Instant) -> Result<Vec<Duration>> {
+    let mut due = (0..POSTS.0).map(|round| POSTS.1 * round + POSTS.1 * number / GUESTS).peekable();
+    let mut delays = BTreeMap::new();
+    while delays.len() < (GUESTS * POSTS.0) as usize {
+        ensure!(start.elapsed() < PATIENCE, "only {} messages have arrived", delays.len());
+        if let Some(at) = due.next_if(|at| start + *at <= Instant::now()) {
+            let draft = json!({"kind": "text", "text": at.as_micros().to_string()});
+            socket.send(json!({"id": 1, "do": "post", "room": "general", "draft": draft}).to_string().into())?;
+        }
+        let wait = due.peek().map_or(PATIENCE, |at| (start + *at).saturating_duration_since(Instant::now()));
+        socket.get_ref().set_read_timeout(Some(wait.max(Duration::from_micros(100))))?;
+        let push: Value = match socket.read() {
+            Err(tungstenite::Error::Io(error)) if error.kind() == std::io::ErrorKind::WouldBlock => continue,
+            read => serde_json::from_slice(&read?.into_data())?,
+        };
+        for micros in
+            push["added"].as_array().into_iter().flatten().filter_map(|line| line["text"].as_str()?.parse().ok())
+        {
+            delays.insert(micros, start.elapsed().saturating_sub(Duration::from_micros(micros)));
+        }
+    }
+    Ok(delays.into_values().collect())
+}
