@@ -22,14 +22,17 @@ const GUESTS: u32 = 100;
 /// How many messages each guest sends, and how far apart: 50 a second in all.
 const POSTS: (u32, Duration) = (10, Duration::from_secs(2));
 
-/// Reloads the page nine times, and returns the median time from the navigation to the frame with the first lines.
+/// Reloads the page nine times, a second apart. Returns the median time from the navigation to the frame with the first lines.
 const FIRST_SCREEN: &str = "
     await page.waitForSelector('.line');
     await page.addInitScript(() => window.first = new Promise((resolve) => new MutationObserver(() => {
         if (document.querySelector('.line')) requestAnimationFrame(() => setTimeout(() => resolve(performance.now())));
     }).observe(document, {childList: true, subtree: true})));
     const times = [];
-    while (times.length < 9) times.push(await page.reload().then(() => page.evaluate('first')));
+    while (times.length < 9) {
+        await page.waitForTimeout(1000);
+        times.push(await page.reload().then(() => page.evaluate('first')));
+    }
     return times.sort((a, b) => a - b)[4]";
 
 /// Types for ten seconds. Returns the times from a key to its frame, and the most elements.
