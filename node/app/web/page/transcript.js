@@ -170,6 +170,8 @@ export class Transcript {
     const element = this.#rows.find((row) => row.line.key === target)?.element;
     element?.scrollIntoView({ block: "center" });
     element?.focus({ preventScroll: true });
+    // A target on the last screen causes no scrolling.
+    if (target) this.#scrolled();
   }
 
   #applyPushes() {
