@@ -92,6 +92,7 @@ fn source_that_changes_while_it_is_read_is_not_shared() {
         scope.spawn(|| {
             while !is_done.load(Ordering::Relaxed) {
                 log.write_all(b"line\n").unwrap();
+                // Paces the writer, so that the file stays small. Nothing is waited for.
                 std::thread::sleep(std::time::Duration::from_micros(100));
             }
         });
