@@ -5,20 +5,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use distchat_crdt::{AuthorId, Key, Message, Timestamp, kind};
+use distchat_crdt::{Key, MAX_BODY, Timestamp, kind};
 use rusqlite::{Connection, OptionalExtension, params};
 
 use super::{
     RoomNo, Store,
+    about::{Annotation, Scan},
     error::StoreError,
-    query::{is_line, whole},
+    query::is_line,
     repair::doubts::Doubts,
 };
 use crate::model::post::Revision;
 
-/// The messages of a kind about a range of keys. There is no limit, or others could bury an author's retraction.
-pub(super) const IN_RANGE: &str = "SELECT time, id, bytes FROM message INDEXED BY message_kind
-    WHERE room = ? AND kind > 5 AND kind = ? AND substr(bytes, body_at + 1, 40) BETWEEN ? AND ?";
 const AUTHOR_OF_LINE: &str =
     concat!("SELECT substr(bytes, 39, 32) FROM message WHERE room = ? AND time = ? AND id = ? AND ", is_line!());
 const LAST_TARGET: &str = "SELECT substr(bytes, body_at + 1, 40) FROM message INDEXED BY message_kind
@@ -59,41 +57,26 @@ pub(super) fn read(
     doubts: &Doubts,
 ) -> Result<BTreeMap<Key, Revision>, StoreError> {
     let mut found = BTreeMap::<Key, Revision>::new();
-    let Some((first, last)) = of.first().zip(of.last()) else { return Ok(found) };
-    let (mut in_range, mut author_of) = (conn.prepare_cached(IN_RANGE)?, conn.prepare_cached(AUTHOR_OF_LINE)?);
-    for kind in [kind::RETRACTION, kind::EDIT] {
-        let mut rows = in_range.query(params![room.0, kind, first.to_bytes(), last.to_bytes()])?;
-        while let Some(row) = rows.next()? {
-            let revision = whole(row, 2, room, doubts).and_then(|(_, message)| revision(&message, horizon));
-            let Some(revision) = revision.filter(|revision| of.contains(&revision.to)) else { continue };
-            let place = params![room.0, revision.to.time.0.cast_signed(), revision.to.id.0];
-            let author = author_of.query_row(place, |row| Ok(row.get(0).ok().map(AuthorId))).optional()?.flatten();
-            if author == Some(revision.author) && found.get(&revision.to).is_none_or(|known| replaces(&revision, known))
-            {
-                found.insert(revision.to, revision);
+    let Some((&first, &last)) = of.first().zip(of.last()) else { return Ok(found) };
+    let mut author_of = conn.prepare_cached(AUTHOR_OF_LINE)?;
+    for (kind, horizon) in [(kind::RETRACTION, Timestamp::MAX), (kind::EDIT, horizon)] {
+        // Without a limit on rows, or others could bury an author's retraction.
+        let scan = Scan { kind, keys: first..=last, horizon, max_bytes: MAX_BODY, max_rows: None };
+        scan.run(conn, room, doubts, |Annotation { key, author, to, text }| {
+            // Rows come newest first. So a retraction replaces the one found before, and an edit replaces nothing.
+            let text = match kind {
+                kind::RETRACTION => Some(""),
+                _ => std::str::from_utf8(text).ok().filter(|text| !text.is_empty() && !found.contains_key(&to)),
+            };
+            let Some(text) = text.filter(|_| of.contains(&to)) else { return Ok(()) };
+            let place = params![room.0, to.time.0.cast_signed(), to.id.0];
+            if author_of.query_row(place, |row| Ok(row.get(0).ok())).optional()?.flatten() == Some(author.0) {
+                found.insert(to, Revision { key, to, author, text: text.to_owned() });
             }
-        }
+            Ok(())
+        })?;
     }
     Ok(found)
-}
-
-fn replaces(new: &Revision, known: &Revision) -> bool {
-    match (new.text.is_empty(), known.text.is_empty()) {
-        (true, true) => new.key < known.key,
-        (false, false) => new.key > known.key,
-        (is_retraction, _) => is_retraction,
-    }
-}
-
-/// Reads an edit or a retraction. Returns `None` for a malformed one, and for an edit whose time has not come.
-fn revision(message: &Message, horizon: Timestamp) -> Option<Revision> {
-    let (to, text) = message.body().split_first_chunk()?;
-    let text = match message.kind() {
-        kind::RETRACTION => "",
-        kind::EDIT if message.time() <= horizon && !text.is_empty() => std::str::from_utf8(text).ok()?,
-        _ => return None,
-    };
-    Some(Revision { key: message.key(), to: Key::from_bytes(to), author: message.author(), text: text.to_owned() })
 }
 
 /// Returns the line that a message edits, if it is an edit.

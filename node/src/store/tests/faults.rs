@@ -398,8 +398,14 @@ fn the_indexes_are_used() {
         (indexes::LACKING, "USING COVERING INDEX message_topic (room=? AND time=? AND id=?)"),
         (query::LINES_BEFORE, "USING PRIMARY KEY (room=? AND (time,id)<(?,?))"),
         (query::LINES_AFTER, "USING PRIMARY KEY (room=? AND (time,id)>(?,?))"),
-        (&about::query(distchat_crdt::kind::REACTION), "USING INDEX message_reaction (room=? AND <expr>=? AND time<?)"),
-        (super::super::revisions::IN_RANGE, "USING INDEX message_kind (room=? AND kind=? AND <expr>>? AND <expr><?)"),
+        (
+            &about::query(distchat_crdt::kind::REACTION),
+            "USING INDEX message_reaction (room=? AND <expr>>? AND <expr><?)",
+        ),
+        (
+            &about::query(distchat_crdt::kind::EDIT),
+            "USING INDEX message_kind (room=? AND kind=? AND <expr>>? AND <expr><?)",
+        ),
         (indexes::LACKING, "USING COVERING INDEX message_kind (room=? AND kind=? AND <expr>=? AND time=? AND id=?)"),
         (query::TOPICS, "USING INDEX message_topic (room=? AND time<?)"),
         (keys::BELOW, "USING PRIMARY KEY (room=? AND (time,id)<(?,?))"),
