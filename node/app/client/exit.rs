@@ -15,7 +15,7 @@ impl From<Problem> for Failure {
             "no-such-file" => NOTHING,
             "wrong-bytes" | "wrong-size" | "source-changed" => DAMAGED,
             "listen" => ADDRESS,
-            "attach" => IN_USE,
+            "attach" | "web-in-use" => IN_USE,
             "unknown-address" | "no-such-room" => NOTHING,
             _ => UNEXPECTED,
         };

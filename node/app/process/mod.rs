@@ -7,5 +7,6 @@ pub(crate) mod exit;
 pub(crate) mod input;
 pub(crate) mod output;
 pub(crate) mod priority;
+pub(crate) mod private;
 pub(crate) mod signals;
 pub(crate) mod system;

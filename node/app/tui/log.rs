@@ -3,7 +3,7 @@
 //! Together they are never much longer than twice [`MOST`]. Several chats of one profile write to the same file. The
 //! first one that finds it too long renames it, and the others notice that with their next line.
 
-use std::fs::{File, Metadata, OpenOptions};
+use std::fs::{File, Metadata};
 use std::io::{BufWriter, Write};
 use std::path::{Path, PathBuf};
 
@@ -126,11 +126,7 @@ fn is_same(_: &Metadata, other: &Metadata) -> bool {
 }
 
 fn append(path: &Path) -> std::io::Result<File> {
-    let mut options = OpenOptions::new();
-    options.append(true).create(true);
-    #[cfg(unix)]
-    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-    options.open(path)
+    crate::process::private::file().append(true).open(path)
 }
 
 #[cfg(test)]
@@ -179,7 +175,7 @@ mod tests {
     fn what_a_full_disk_does_not_take_is_counted() {
         let directory = tempfile::tempdir().unwrap();
         let mut log = Bounded::open(directory.path()).unwrap();
-        let full = OpenOptions::new().write(true).open("/dev/full");
+        let full = File::options().write(true).open("/dev/full");
         // Not every system has this device.
         let Ok(full) = full else { return };
         let file = std::mem::replace(&mut log.file, full);

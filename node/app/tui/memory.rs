@@ -201,11 +201,7 @@ fn typed_since<'a>(now: &'a [String], before: &[String]) -> &'a [String] {
 }
 
 fn create_private(path: &PathBuf) -> std::io::Result<std::fs::File> {
-    let mut options = std::fs::OpenOptions::new();
-    options.write(true).create(true).truncate(true);
-    #[cfg(unix)]
-    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-    options.open(path)
+    crate::process::private::file().write(true).truncate(true).open(path)
 }
 
 #[cfg(test)]

@@ -81,16 +81,12 @@ impl Server {
     }
 
     pub(crate) fn url(&self) -> String {
-        self.url_with(&self.web.saved.read(|saved| saved.token.clone()))
+        owner_url(self.owner.address.port(), &self.web.saved.read(|saved| saved.token.clone()))
     }
 
     /// A URL that works once.
     pub(crate) fn ticket_url(&self) -> Option<String> {
-        lock(&self.web.ticket).as_ref().map(|ticket| self.url_with(ticket))
-    }
-
-    fn url_with(&self, token: &Secret) -> String {
-        format!("http://{}/?token={}", self.owner.address, token.as_str())
+        lock(&self.web.ticket).as_ref().map(|ticket| owner_url(self.owner.address.port(), ticket))
     }
 
     pub(crate) async fn guest_url(&self) -> Option<String> {
@@ -112,6 +108,10 @@ impl Server {
             () = Box::pin(hub::run(&web, events)) => Err(Problem::new("closed", "the node has stopped")),
         }
     }
+}
+
+fn owner_url(port: u16, token: &Secret) -> String {
+    format!("http://{}:{port}/?token={}", Ipv4Addr::LOCALHOST, token.as_str())
 }
 
 /// Returns the rows of a text's QR code; `true` is dark.

@@ -1,5 +1,6 @@
 //! What the page keeps in the profile, so that open pages and guests go on after a restart.
 
+use std::fs::{File, TryLockError};
 use std::io::{ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
@@ -7,11 +8,13 @@ use std::sync::Mutex;
 use distchat_node::{AuthorId, GuestId, RoomName};
 use serde::{Deserialize, Serialize};
 
-use super::lock;
+use super::{lock, owner_url};
 use crate::client::files::blocking;
 use crate::client::rpc::Problem;
+use crate::process::private;
 
 const FILE: &str = "web.json";
+const LOCK: &str = "web.lock";
 
 /// 128 random bits in hex.
 #[derive(Clone, Serialize, Deserialize)]
@@ -57,15 +60,17 @@ pub(super) struct Saved {
     path: Option<PathBuf>,
     content: Mutex<Content>,
     writing: tokio::sync::Mutex<()>,
+    /// A second server would overwrite this one's ports and guests.
+    _lock: Option<File>,
 }
 
 impl Saved {
     pub(super) async fn load(profile: Option<&Path>) -> Result<Self, Problem> {
         let path = profile.map(|profile| profile.join(FILE));
         let from = path.clone();
-        let read = blocking(move || from.map_or(Ok(None), |path| read(&path).map_err(unusable(&path)))).await?;
+        let (lock, read) = blocking(move || from.map(|path| open(&path)).transpose()).await?.unzip();
         let new = || Content { token: Secret::new(), code: Secret::new(), ports: [None; 2], guests: Vec::new() };
-        Ok(Self { path, content: read.unwrap_or_else(new).into(), writing: Default::default() })
+        Ok(Self { path, content: read.flatten().unwrap_or_else(new).into(), writing: Default::default(), _lock: lock })
     }
 
     pub(super) fn read<T>(&self, look: impl FnOnce(&Content) -> T) -> T {
@@ -81,6 +86,22 @@ impl Saved {
         blocking(move || path.map_or(Ok(()), |path| write(&path, &content).map_err(unusable(&path)))).await?;
         *lock(&self.content) = changed;
         Ok(result)
+    }
+}
+
+/// Takes the lock, and reads the file if there is one.
+fn open(path: &Path) -> Result<(File, Option<Content>), Problem> {
+    let lock_path = path.with_file_name(LOCK);
+    let lock = private::file().write(true).open(&lock_path).map_err(unusable(&lock_path))?;
+    let (locked, content) = (lock.try_lock(), read(path).map_err(unusable(path))?);
+    match locked {
+        Ok(()) => Ok((lock, content)),
+        Err(TryLockError::Error(error)) => Err(unusable(&lock_path)(error)),
+        Err(TryLockError::WouldBlock) => {
+            let at = content.and_then(|content| Some(format!(" at {}", owner_url(content.ports[0]?, &content.token))));
+            let why = format!("another `distchat web` serves this profile{}", at.unwrap_or_default());
+            Err(Problem::new("web-in-use", format!("{why} (end it to start with other options)")))
+        }
     }
 }
 

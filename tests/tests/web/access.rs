@@ -164,3 +164,18 @@ fn opened_browser_gets_a_token_that_works_once() {
     assert_ne!(printed["url"], url);
     assert_eq!([(); 2].map(|()| request(address, &format!("POST /login?token={ticket}"), &[]).0), [204, 401]);
 }
+
+#[test]
+fn second_server_of_a_profile_names_the_first_and_changes_nothing() {
+    let launch = Machine::loopback().chat("ann");
+    let server = Server::on_loopback(launch.clone());
+    let saved = || fs::read(launch.profile_dir().join("web.json")).unwrap();
+    let before = saved();
+    let second = launch.clone().plain().options(["web", "--no-open", "--port", "0"]).refused();
+    assert_eq!(second.code, Some(3));
+    assert!(second.stderr.concat().contains(&server.url), "{:?}", second.stderr);
+    assert_eq!(saved(), before);
+    let token = parts(&server.url).1.to_owned();
+    drop(server);
+    assert_eq!(parts(&Server::on_loopback(launch).url).1, token);
+}
