@@ -6,7 +6,10 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard},
+    sync::{
+        Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard,
+        atomic::{AtomicBool, Ordering},
+    },
 };
 
 use distchat_crdt::AuthorId;
@@ -19,13 +22,14 @@ pub(crate) struct Entered {
     members: Arc<RwLock<Members>>,
     /// Peers that have entered a request for a conversation. Anybody can do that, so it makes no member.
     strangers: Arc<Mutex<BTreeSet<(PeerId, u32)>>>,
+    changed: Arc<AtomicBool>,
 }
 
 type Members = BTreeMap<PeerId, (BTreeSet<u32>, AuthorId)>;
 
 impl Entered {
     pub(super) fn note(&self, peer: PeerId, room: u32, author: AuthorId) {
-        let mut members = self.write();
+        let mut members = self.change();
         let (rooms, as_whom) = members.entry(peer).or_insert_with(|| (BTreeSet::new(), author));
         rooms.insert(room);
         *as_whom = author;
@@ -49,13 +53,13 @@ impl Entered {
     /// Forgets a peer. Returns true if it had entered any room.
     pub(super) fn gone(&self, peer: &PeerId) -> bool {
         self.strangers().retain(|(stranger, _)| stranger != peer);
-        self.write().remove(peer).is_some()
+        self.change().remove(peer).is_some()
     }
 
     /// Forgets that a peer has entered a room.
     pub(super) fn take_out(&self, peer: &PeerId, room: u32) {
         self.strangers().remove(&(*peer, room));
-        let mut members = self.write();
+        let mut members = self.change();
         if let Some((rooms, _)) = members.get_mut(peer) {
             rooms.remove(&room);
             if rooms.is_empty() {
@@ -88,10 +92,21 @@ impl Entered {
     /// Forgets a room that has been left.
     pub(super) fn left(&self, room: u32) {
         self.strangers().retain(|(_, entered)| *entered != room);
-        self.write().retain(|_, (rooms, _)| {
+        self.change().retain(|_, (rooms, _)| {
             rooms.remove(&room);
             !rooms.is_empty()
         });
+    }
+
+    /// Whether the members may have changed since the last call, other than by [`Self::keep`].
+    pub(super) fn take_changed(&self) -> bool {
+        self.changed.swap(false, Ordering::Relaxed)
+    }
+
+    fn change(&self) -> RwLockWriteGuard<'_, Members> {
+        let members = self.write();
+        self.changed.store(true, Ordering::Relaxed);
+        members
     }
 
     // The map is consistent at any time, so it does not matter if a thread panicked while it held the lock.

@@ -64,6 +64,8 @@ const MAX_LINKS: usize = 32;
 const LOG_COUNTERS: u64 = 60;
 /// How soon delivery to a room whose inbox was full is tried again.
 const RETRY: Duration = Duration::from_millis(2);
+/// After how many ticks unchanged members are reviewed: discovery may have found or lost them. In a crowd that is costly.
+const REVIEW_MEMBERS: u64 = 10;
 /// After how many ticks member records are refreshed.
 const REFRESH_MEMBERS: u64 = 300;
 /// How often peers are sent changes of member records.
@@ -186,6 +188,9 @@ impl Task {
                 }
                 () = sleep_until(dial_at.unwrap_or_else(Instant::now).into()), if dial_at.is_some() => {}
                 _ = tick.tick() => {
+                    if self.rooms.entered.take_changed() || ticks.is_multiple_of(REVIEW_MEMBERS) {
+                        self.review_members();
+                    }
                     self.look_after(Instant::now());
                     self.listeners.retry(&mut self.swarm, Instant::now());
                     ticks += 1;
@@ -349,11 +354,8 @@ impl Task {
         }
     }
 
-    fn look_after(&mut self, now: Instant) {
-        for peer in self.peers.strangers(now) {
-            // This fails if the peer has disconnected by itself.
-            let _ = self.swarm.disconnect_peer_id(peer);
-        }
+    /// Tells gossip who the members are.
+    fn review_members(&mut self) {
         self.rooms.entered.keep(|peer| self.peers.contains(peer));
         let members = self.rooms.entered.members();
         for peer in &members {
@@ -365,6 +367,13 @@ impl Task {
         self.swarm.behaviour_mut().gossip.are_links(links);
         let here = self.rooms.entered.authors();
         self.swarm.behaviour_mut().gossip.are_here(here);
+    }
+
+    fn look_after(&mut self, now: Instant) {
+        for peer in self.peers.strangers(now) {
+            // This fails if the peer has disconnected by itself.
+            let _ = self.swarm.disconnect_peer_id(peer);
+        }
         for connection in self.swarm.behaviour().gossip.given_up() {
             self.out.counting.bad_streams.add();
             self.swarm.close_connection(connection);
