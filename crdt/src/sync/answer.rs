@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 
 use super::{
-    Blob, Branch, Difference, Fetch, Filter, List, MAX_PAGE, MAX_SUMMARIES, MAX_TAIL, Nodes, Page, Range, RoomGreeting,
+    Blob, Branch, Difference, Fetch, Filter, List, MAX_PAGE, MAX_SUMMARIES, Nodes, Page, Range, RoomGreeting,
     RoomHello, Summaries, Summary, Tail, Wanted,
     short::{Short, Shortener, bit, pack_bits, shorts},
+    window::MIN_PAGE,
 };
 use crate::{
     KEY_LEN, Key, MAX_MESSAGE, MIN_MESSAGE, Timestamp,
@@ -14,9 +15,9 @@ use crate::{
 
 /// How many messages one page can contain.
 const MAX_PAGE_KEYS: usize = 8 * 1024;
-/// The length of a tail that cannot hold all that the asker lacks: a screenful. The asker's link may be slow, and
+/// The length of a tail: a screenful. Nothing is known about the asker's link, a late greeting is asked for again, and
 /// every peer that it greets sends the same messages.
-const SHORT_TAIL: usize = 16 * 1024;
+pub(super) const TAIL: usize = MIN_PAGE;
 /// The largest range, in keys, to which a filter is applied. This bounds the cost of a request. Askers filter small
 /// ranges only.
 const MAX_FILTERED: u64 = 4096;
@@ -48,9 +49,8 @@ pub(super) fn greet(index: &Index, hello: &RoomHello) -> (RoomGreeting, Option<T
     let is_prefix = hello.count < count && index.root_of_first(hello.count) == hello.root;
     let plan = is_prefix.then(|| {
         let from = index.select(hello.count).unwrap_or(last);
-        let max_bytes = if count - hello.count > (MAX_TAIL / MIN_MESSAGE) as u64 { SHORT_TAIL } else { MAX_TAIL };
-        let keys = index.newest(&from, &last.next(), max_bytes / MIN_MESSAGE);
-        TailPlan { difference: difference.clone(), from, keys, max_bytes }
+        let keys = index.newest(&from, &last.next(), TAIL / MIN_MESSAGE);
+        TailPlan { difference: difference.clone(), from, keys }
     });
     (RoomGreeting::Differs(difference), plan)
 }
@@ -61,7 +61,6 @@ pub(super) struct TailPlan {
     difference: Difference,
     from: Key,
     pub(super) keys: Vec<Key>,
-    pub(super) max_bytes: usize,
 }
 
 impl TailPlan {

@@ -10,7 +10,7 @@ use super::{MAX_PAGE, Request, Response, RoomGreeting, answer::SUMMARY_LEN};
 use crate::MAX_MESSAGE;
 
 /// The shortest page. A request and its framing cost some 500 bytes.
-const MIN_PAGE: usize = 8 * 1024;
+pub(super) const MIN_PAGE: usize = 8 * 1024;
 /// The longest page on a long link. A stream delivers only 256 KiB in a round trip.
 const LONG_LINK_PAGE: usize = 240 * 1024;
 /// The round trip from which a link counts as long.

@@ -41,3 +41,11 @@ fn a_thousand_replicas_with_few_connections_converge() {
     assert!(run.connections <= 24, "{run:?}");
     assert!(run.bytes < 50 * run.transcript_bytes, "{run:?}");
 }
+
+#[test]
+fn short_history_passes_a_crowded_slow_link_once() {
+    for messages in [100, 300, 500] {
+        let run = catch_up(Link { bits_per_second: 64_000, round_trip: Duration::ZERO }, 10, messages).unwrap();
+        assert!(run.share >= 0.8, "{messages} messages: {run:?}");
+    }
+}

@@ -144,8 +144,7 @@ impl Replica {
         }
         match tail {
             Some(tail) if !tail.keys.is_empty() => {
-                let (keys, limit) = (tail.keys.clone(), tail.max_bytes);
-                self.start_reading(peer, ticket, keys, limit, Reading::Tail(ticket, tail));
+                self.start_reading(peer, ticket, tail.keys.clone(), answer::TAIL, Reading::Tail(ticket, tail));
             }
             _ => self.answer_hello(ticket, greeting),
         }
