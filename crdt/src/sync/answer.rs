@@ -15,9 +15,8 @@ use crate::{
 
 /// How many messages one page can contain.
 const MAX_PAGE_KEYS: usize = 8 * 1024;
-/// The length of a tail: a screenful. Nothing is known about the asker's link, a late greeting is asked for again, and
-/// every peer that it greets sends the same messages.
-pub(super) const TAIL: usize = MIN_PAGE;
+/// The length of a tail: a screenful. The asker's link may be slow, and every peer that it greets sends the same messages.
+const TAIL: usize = 16 * 1024;
 /// The largest range, in keys, to which a filter is applied. This bounds the cost of a request. Askers filter small
 /// ranges only.
 const MAX_FILTERED: u64 = 4096;
@@ -38,7 +37,9 @@ pub(super) fn last_key(upper: Timestamp) -> Key {
 }
 
 /// Answers a hello. If a tail belongs to the answer, also returns a plan with the keys to read for it, newest first.
-pub(super) fn greet(index: &Index, hello: &RoomHello) -> (RoomGreeting, Option<TailPlan>) {
+///
+/// While the answerer `is_serving`, its link is shared, and the tail is shorter: a late greeting is asked for again.
+pub(super) fn greet(index: &Index, hello: &RoomHello, is_serving: bool) -> (RoomGreeting, Option<TailPlan>) {
     let last = last_key(hello.upper);
     let (count, root) = index.root_to(&last);
     let later = index.len() - count;
@@ -49,8 +50,9 @@ pub(super) fn greet(index: &Index, hello: &RoomHello) -> (RoomGreeting, Option<T
     let is_prefix = hello.count < count && index.root_of_first(hello.count) == hello.root;
     let plan = is_prefix.then(|| {
         let from = index.select(hello.count).unwrap_or(last);
-        let keys = index.newest(&from, &last.next(), TAIL / MIN_MESSAGE);
-        TailPlan { difference: difference.clone(), from, keys }
+        let max_bytes = if is_serving { MIN_PAGE } else { TAIL };
+        let keys = index.newest(&from, &last.next(), max_bytes / MIN_MESSAGE);
+        TailPlan { difference: difference.clone(), from, keys, max_bytes }
     });
     (RoomGreeting::Differs(difference), plan)
 }
@@ -61,6 +63,7 @@ pub(super) struct TailPlan {
     difference: Difference,
     from: Key,
     pub(super) keys: Vec<Key>,
+    pub(super) max_bytes: usize,
 }
 
 impl TailPlan {

@@ -1,6 +1,10 @@
 //! A room that has reached its size limit accepts nothing more, says so, and goes on with a larger limit.
 
-use distchat_tests::{Machine, PATIENCE, is, is_room};
+use distchat_tests::{
+    Machine, PATIENCE,
+    converge::{converged, reported},
+    is, is_room,
+};
 
 use crate::common::texts;
 
@@ -41,5 +45,6 @@ fn at_its_limit_a_room_takes_nothing_in_and_others_do_not_notice() {
     bob.wait_text("as if nothing were");
     bob.say_and_wait("there is place again");
     ann.wait_text("there is place again");
-    assert_eq!(ann.fingerprint(), bob.fingerprint());
+    // The newest messages come first, so older ones may still be on their way.
+    converged(&[&ann, &bob], &reported([&ann]), PATIENCE);
 }

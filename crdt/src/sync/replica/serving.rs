@@ -133,7 +133,9 @@ impl Replica {
         let [room] = &*hello.rooms else {
             return self.malformed(peer, ticket, "a hello to several rooms at once");
         };
-        let (greeting, tail) = answer::greet(self.room.index(), room);
+        let is_serving =
+            !self.reading.is_empty() || self.peers.values().any(|state| state.fetching_until > self.now.mono);
+        let (greeting, tail) = answer::greet(self.room.index(), room, is_serving);
         let root = self.room.fingerprint();
         if let Some(state) = self.peers.get_mut(peer) {
             state.count = room.count;
@@ -144,7 +146,8 @@ impl Replica {
         }
         match tail {
             Some(tail) if !tail.keys.is_empty() => {
-                self.start_reading(peer, ticket, tail.keys.clone(), answer::TAIL, Reading::Tail(ticket, tail));
+                let (keys, limit) = (tail.keys.clone(), tail.max_bytes);
+                self.start_reading(peer, ticket, keys, limit, Reading::Tail(ticket, tail));
             }
             _ => self.answer_hello(ticket, greeting),
         }
