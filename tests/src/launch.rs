@@ -239,6 +239,7 @@ impl Launch {
             .env("APPDATA", machine.config_home())
             .env("XDG_RUNTIME_DIR", machine.run_dir())
             .env("DISTCHAT_RUN_DIR", machine.run_dir())
+            .env("DISTCHAT_DOWNLOAD_DIR", machine.home())
             .env_remove("RUST_LOG");
     }
 
