@@ -158,6 +158,8 @@ fn scrollback_is_bounded_and_late_messages_move_nothing() {
     assert!((ann.run(place).as_f64().unwrap() - before.as_f64().unwrap()).abs() <= 1.);
     assert!(ann.run("return texts()").to_string().contains(r#""line 499","late one","late two","line 500""#));
     assert!(ann.run(&scroll_to("/^line 0$/")).as_u64().unwrap() <= 300);
+    // The window scrolls before the newest lines are loaded.
+    ann.run("await page.evaluate(() => void addEventListener('click', () => (log.scrollTop = log.scrollHeight)))");
     ann.run("await click('Newest messages ↓'); await line('line 1199').waitFor()");
 }
 

@@ -261,8 +261,9 @@ export class Transcript {
   #scrolled() {
     const { scrollTop, scrollHeight, clientHeight } = this.#log;
     // Growing content also leaves the end behind, but only the reader scrolls up.
-    if (scrollHeight - scrollTop - clientHeight < 8) this.#isFollowing = this.#hasEnd;
-    else if (scrollTop < this.#lastTop) this.#isFollowing = false;
+    // Following without the end is a jump that has yet to load it, and no scrolling cancels that.
+    if (scrollHeight - scrollTop - clientHeight < 8) this.#isFollowing ||= this.#hasEnd;
+    else if (scrollTop < this.#lastTop && this.#hasEnd) this.#isFollowing = false;
     this.#lastTop = scrollTop;
     byId("to-newest").hidden = this.#isFollowing;
     this.#schedule(0);
