@@ -98,9 +98,11 @@ fn commands_edit_and_delete_only_own_messages() {
     let first = ann.say_and_wait("meet at tne");
     bob.wait_text("meet at tne");
     ann.say_and_wait("my password");
+    // Only a message that bob has seen is certain to come before his.
+    let second = bob.wait_text("my password");
     greet(&[&bob]);
     ann.send("/delete");
-    assert_eq!(wait_event(&bob, "deleted")["id"], bob.wait_text("my password").id);
+    assert_eq!(wait_event(&bob, "deleted")["id"], second.id);
     run(ann.launch(), &["edit", "general", "meet at ten"]);
     assert_eq!(wait_event(&bob, "edited")["id"], first.id);
 

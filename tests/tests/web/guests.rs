@@ -43,7 +43,9 @@ fn page_terminal_and_guest_talk_and_exchange_an_image() {
 
     // What is written while the node is down arrives once, and the guest stays the same author.
     server.process.kill9();
-    cem.run("await page.locator('#offline').waitFor(); await say('while down'); await say('while down'); await page.reload().catch(() => {})");
+    cem.run("await page.locator('#offline').waitFor(); await say('while down'); await say('while down')");
+    // A reload would fail, and the browser's error page can come late enough to cancel the next navigation.
+    cem.run("await page.goto('about:blank')");
     server.process.begin_again();
     server.process.wait_for("its URL", PATIENCE, |event| is(event, "web"));
     cem.run(&format!("await page.goto({}); await say('last')", js(&server.guest_url)));
