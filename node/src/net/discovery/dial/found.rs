@@ -8,7 +8,7 @@ use std::{
 };
 
 use libp2p::{Multiaddr, PeerId, multiaddr::Protocol};
-use rand::rngs::StdRng;
+use rand::{RngExt, rngs::StdRng};
 
 use super::{Dial, Failure, Source, Target, doubt::Doubts, jittered};
 use crate::net::address::ip;
@@ -27,6 +27,9 @@ const WELL_CONNECTED: usize = 8;
 /// Such a node also pauses after each new connection: for this many times as long as that took, and at most. So a crowd
 /// fills its mesh no faster than its machines and its network can, and chats meanwhile.
 const REST: (u32, Duration) = (20, Duration::from_secs(10));
+/// It also dials a new peer only after a random delay, of at most this for each further peer. Otherwise a whole crowd would
+/// dial a newcomer at once, and no handshake would finish before all do.
+const SPREAD: Duration = Duration::from_millis(25);
 /// A connection that ends sooner than this was refused. The pause after it doubles each time, up to [`REFUSED_PAUSE`].
 const BRIEF: Duration = Duration::from_secs(1);
 const REFUSED_PAUSE: Duration = Duration::from_secs(60);
@@ -116,6 +119,7 @@ impl Founds {
         peer: PeerId,
         address: Multiaddr,
         connected: &BTreeSet<PeerId>,
+        random: &mut StdRng,
     ) {
         if !self.peers.contains_key(&peer) && !self.make_room(source, &address, connected) {
             return;
@@ -123,7 +127,8 @@ impl Founds {
         if let Some(host) = ip(&address).filter(|_| source != Source::Machine) {
             self.doubts.announced(now, host);
         }
-        let next = now + self.politeness(&peer);
+        let spread = SPREAD.mul_f64(connected.len().saturating_sub(WELL_CONNECTED) as f64 * random.random::<f64>());
+        let next = now + self.politeness(&peer) + spread;
         let found = self.peers.entry(peer).or_insert_with(|| Found {
             addresses: VecDeque::new(),
             tried: 0,

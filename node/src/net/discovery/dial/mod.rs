@@ -173,7 +173,7 @@ impl Dialer {
             return;
         }
         self.due = None;
-        self.found.seen(now, source, peer, address, &self.connected);
+        self.found.seen(now, source, peer, address, &self.connected, &mut self.random);
     }
 
     /// Whether the peer was announced by the network or this machine.

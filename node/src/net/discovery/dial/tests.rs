@@ -420,3 +420,19 @@ fn well_connected_node_pauses_after_a_slow_handshake() {
     }
     assert_eq!(dialer.deadline(now), Some(now + 2 * SECOND));
 }
+
+#[test]
+fn crowd_spreads_its_dials_to_a_newcomer() {
+    let (dialer, now, newcomer, _) = setup();
+    let crowd: Vec<PeerId> = (0..200).map(|_| PeerId::random()).collect();
+    let delay = |seed| {
+        let mut dialer = Dialer::new(dialer.me, seed);
+        crowd.iter().for_each(|peer| dialer.connected(now, *peer, &addr(SOMEWHERE)));
+        dialer.seen(now, Source::Network, newcomer, &addr("/ip4/10.0.0.1/tcp/1"));
+        dialer.deadline(now).unwrap() - now
+    };
+    let delays: Vec<Duration> = (0..100).map(delay).collect();
+    let early = delays.iter().filter(|delay| **delay < SECOND / 2).count();
+    assert!((1..25).contains(&early), "{delays:?}");
+    assert!(delays.iter().all(|delay| *delay < 5 * SECOND), "{delays:?}");
+}
