@@ -27,7 +27,8 @@ pub(crate) fn cpu_of(process: u32) -> Duration {
     Duration::from_millis(ticks * 10)
 }
 
-/// Waits until a process has nothing left to do. A node builds its search index when it has nothing else to do.
+/// Waits until a process has nothing left to do. A node builds its search index when it has nothing else to do, and
+/// scrubs its history, which takes minutes for a million messages.
 pub(crate) async fn at_rest(process: u32) -> Result<()> {
     let start = Instant::now();
     loop {
@@ -36,7 +37,7 @@ pub(crate) async fn at_rest(process: u32) -> Result<()> {
         if cpu_of(process).saturating_sub(before) <= Duration::from_millis(40) {
             return Ok(());
         }
-        ensure!(start.elapsed() < Duration::from_secs(120), "process {process} is never at rest");
+        ensure!(start.elapsed() < Duration::from_secs(600), "process {process} is never at rest");
     }
 }
 
