@@ -75,9 +75,11 @@ fn free(place: &Path) -> Option<u64> {
     Some(about.f_bavail.saturating_mul(about.f_frsize))
 }
 
-#[cfg(not(unix))]
-fn free(_: &Path) -> Option<u64> {
-    None
+#[cfg(windows)]
+fn free(place: &Path) -> Option<u64> {
+    let mut bytes = 0;
+    winsafe::GetDiskFreeSpaceEx(Some(place.to_str()?), Some(&mut bytes), None, None).ok()?;
+    Some(bytes)
 }
 
 fn key(path: &Path) -> Key {
