@@ -3,13 +3,22 @@ use std::collections::BTreeMap;
 use super::*;
 
 /// The file that is read if no other is named.
-const USUAL: &str = "/c/distchat/config.toml";
+fn usual() -> String {
+    if cfg!(windows) {
+        r"C:\c\distchat\config.toml".to_owned()
+    } else if cfg!(target_os = "macos") {
+        let home = std::env::home_dir().unwrap();
+        home.join("Library/Application Support/distchat/config.toml").display().to_string()
+    } else {
+        "/c/distchat/config.toml".to_owned()
+    }
+}
 
 /// Loads options from a command line, from variables (`NAME=VALUE`, separated by spaces), and from the usual file if
 /// there is one.
 fn loaded(line: &str, variables: &str, file: Option<&str>) -> Result<Settings, String> {
     loaded_from(line, variables.split_whitespace(), |path| match file {
-        Some(text) if path == Path::new(USUAL) => Ok(text.as_bytes().to_vec()),
+        Some(text) if path == Path::new(&usual()) => Ok(text.as_bytes().to_vec()),
         _ => Err(io::ErrorKind::NotFound.into()),
     })
 }
@@ -20,8 +29,8 @@ fn loaded_from<'a>(
     read: impl Fn(&Path) -> io::Result<Vec<u8>>,
 ) -> Result<Settings, String> {
     let variables = variables.into_iter().filter_map(|variable| variable.split_once('='));
-    let usual = [("XDG_CONFIG_HOME", "/c"), ("APPDATA", "/c")];
-    let variables: BTreeMap<&str, &str> = usual.into_iter().chain(variables).collect();
+    let homes = [("XDG_CONFIG_HOME", "/c"), ("APPDATA", r"C:\c")];
+    let variables: BTreeMap<&str, &str> = homes.into_iter().chain(variables).collect();
     let line = std::iter::once("distchat").chain(line.split_whitespace()).map(OsString::from);
     load(line, &|name| variables.get(name).map(OsString::from), read).map_err(|refusal| match refusal {
         Refusal::Wrong(reason) => reason,
@@ -122,12 +131,13 @@ fn a_list_in_the_environment_may_have_spaces() {
 
 #[test]
 fn the_file_is_the_one_that_is_named() {
+    let usual = usual();
     let read = |path: &Path| match path.to_str() {
-        Some("a" | "b" | USUAL) => Ok(format!("nick = '{}'", path.display()).into_bytes()),
+        Some(path) if ["a", "b", &usual].contains(&path) => Ok(format!("nick = '{path}'").into_bytes()),
         _ => Err(io::ErrorKind::NotFound.into()),
     };
     for (line, variable, expect) in [
-        ("", "DISTCHAT_CONFIG=", USUAL),
+        ("", "DISTCHAT_CONFIG=", usual.as_str()),
         ("", "DISTCHAT_CONFIG=b", "b"),
         ("--config a", "DISTCHAT_CONFIG=b", "a"),
         ("config --config a", "DISTCHAT_CONFIG=none", "a"),
@@ -141,7 +151,7 @@ fn the_file_is_the_one_that_is_named() {
     }
     let denied = |_: &Path| Err(io::Error::from(io::ErrorKind::PermissionDenied));
     let reason = loaded_from("", [], denied).unwrap_err();
-    assert_eq!(reason, format!("the configuration file {USUAL} cannot be read: permission denied"));
+    assert_eq!(reason, format!("the configuration file {usual} cannot be read: permission denied"));
 }
 
 #[test]
@@ -184,10 +194,10 @@ fn what_is_wrong_in_a_file_is_said_word_by_word() {
         let reason = loaded("", "", Some(file)).unwrap_err();
         let start = file.get(..40).unwrap_or(file);
         assert!(reason.contains(expect), "{start:?}: {reason:?} lacks {expect:?}");
-        assert!(reason.starts_with(USUAL) && !reason.contains('\n'), "{start:?}: {reason:?}");
+        assert!(reason.starts_with(&usual()) && !reason.contains('\n'), "{start:?}: {reason:?}");
     }
     let reason = loaded_from("", [], |_| Ok(b"nick = 'a'\n\xff".to_vec())).unwrap_err();
-    assert_eq!(reason, format!("{USUAL}, line 2: this is not UTF-8"));
+    assert_eq!(reason, format!("{}, line 2: this is not UTF-8", usual()));
     // Lines that a flag replaces are checked, too, so a file is either valid or not.
     assert!(loaded("--linger 1", "", Some("linger = 'soon'")).is_err());
 }
@@ -238,7 +248,7 @@ fn what_is_shown_is_a_file_that_means_the_same() {
     let file = "log = 'debug'\nroom = ['a', 'ü']\njson = true\nnick = '\"\\\u{202e}\u{2028}.'";
     let first = loaded("config --name n --no-mdns", "DISTCHAT_LINGER=7 DISTCHAT_RUN_DIR=/r", Some(file)).unwrap();
     let text = first.show();
-    assert!(text.starts_with(&format!("# {USUAL}\n\n# Room to open; ")), "{text}");
+    assert!(text.starts_with(&format!("# {}\n\n# Room to open; ", usual())), "{text}");
     assert!(
         text.contains(
             "\n# The name shown beside your messages\nnick = \"\\\"\\\\\\U0000202e\\U00002028.\"  # file, line 4\n"
@@ -251,7 +261,7 @@ fn what_is_shown_is_a_file_that_means_the_same() {
         let expect = if matches!(a.source, Source::Unset | Source::Default) { 0 } else { 1 };
         assert_eq!(text.lines().filter(|line| line.starts_with(&format!("{} = ", a.key))).count(), expect, "{text}");
     }
-    assert!(loaded("config", "", None).unwrap().show().starts_with(&format!("# {USUAL} (does not exist)\n\n")));
+    assert!(loaded("config", "", None).unwrap().show().starts_with(&format!("# {} (does not exist)\n\n", usual())));
 }
 
 #[test]
@@ -260,7 +270,7 @@ fn programs_read_what_is_in_force_as_json() {
     let text = settings.show();
     assert_eq!(text.lines().count(), 1);
     let object: serde_json::Value = serde_json::from_str(&text).unwrap();
-    assert_eq!((&object["file"], &object["found"]), (&USUAL.into(), &true.into()));
+    assert_eq!((&object["file"], &object["found"]), (&usual().into(), &true.into()));
     let option = |key: &str| object["options"].as_array().unwrap().iter().find(|o| o["option"] == key).unwrap().clone();
     for (key, expect) in [
         ("room", r#"{"option":"room","value":["a"],"source":"flag"}"#),
