@@ -21,11 +21,14 @@ pub(crate) struct Access {
     pub(crate) is_replaced: bool,
     /// The name that this node's author has in other rooms.
     pub(crate) nick: Option<String>,
+    /// The name that the other author of a conversation has in other rooms. It stands in until they write one here.
+    pub(crate) partner_nick: Option<String>,
 }
 
 impl Access {
     pub(crate) fn new(name: RoomName, full_name: RoomName) -> Self {
-        Self { name, full_name, pair: None, standing: Standing::Accepted.into(), is_replaced: false, nick: None }
+        let standing = Standing::Accepted.into();
+        Self { name, full_name, pair: None, standing, is_replaced: false, nick: None, partner_nick: None }
     }
 
     pub(crate) fn between(self, own: AuthorId, partner: AuthorId, standing: Standing) -> Self {

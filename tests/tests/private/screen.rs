@@ -68,6 +68,22 @@ fn direct_message_rings_and_a_click_on_a_name_answers() {
 }
 
 #[test]
+fn partner_is_listed_by_name_before_answering() {
+    let machine = Machine::loopback();
+    let ann = sit(machine.chat("ann").room("general"), (120, 24));
+    let bob = machine.chat("bob").room("general").start();
+    enter(&ann, "morning");
+    bob.wait_text("morning");
+    bob.say("hello all");
+    ann.wait_text("hello all");
+    enter(&ann, "/msg bob just for you");
+    assert_eq!(room_of(&bob, "just for you"), "dm/ann");
+    enter(&ann, "/join dm/bob");
+    wait_room(&ann, "dm/bob");
+    ann.wait("bob among the members", |screen| screen.contains("just for you") && screen.contains("● bob·"));
+}
+
+#[test]
 fn edited_and_deleted_text_leaves_screen_and_quotes() {
     let machine = Machine::loopback();
     let ann = sit(machine.chat("ann").room("general"), SIZE);

@@ -106,10 +106,9 @@ impl Node {
         let mut access = Access::new(alias, full_name);
         access.is_replaced = replaced_ms.is_some();
         access.nick = self.people(Some(self.author())).await?.nick_of(self.author());
-        Ok(match partner {
-            Some(partner) => access.between(self.author(), partner.author, partner.standing),
-            None => access,
-        })
+        let Some(partner) = partner else { return Ok(access) };
+        access.partner_nick = self.people(Some(partner.author)).await?.in_rooms().nick_of(partner.author);
+        Ok(access.between(self.author(), partner.author, partner.standing))
     }
 
     /// Opens the rooms that are joined, and starts the tasks of conversations.

@@ -20,6 +20,9 @@ impl Task {
             present.iter().map(|member| (member.author, &*member.nick)).collect();
         announced.insert(own, self.own_nick().unwrap_or_default().as_bytes());
         announced.retain(|author, nick| here.contains(author) && !nick.is_empty());
+        if let (Some(partner), Some(nick)) = (self.slot.access.partner(), &self.slot.access.partner_nick) {
+            announced.entry(partner).or_insert(nick.as_bytes());
+        }
         let mut announced = self.view.announced(&announced);
         let silent =
             here.iter().filter(|author| !room.authors().contains_key(author)).map(|author| (*author, 0, false));
