@@ -1,11 +1,13 @@
 //! `distchat`: the chat on the command line, a client of the library like any other.
 //!
-//! Imports point down this list: [`cli`]; the front ends [`tui`] and [`lines`]; [`doctor`]; [`client`]; [`process`].
+//! Imports point down this list: [`cli`]; the front ends [`tui`], [`lines`] and [`web`]; [`doctor`]; [`client`];
+//! [`photo`] and [`process`].
 
 mod cli;
 mod client;
 mod doctor;
 mod lines;
+mod photo;
 mod process;
 mod tui;
 mod web;

@@ -1,0 +1,82 @@
+//! The GPS directory of Exif, which is a TIFF structure.
+
+use std::ops::Range;
+
+pub(super) const SIGNATURE: &[u8] = b"Exif\0";
+
+/// The tag that points to the GPS directory.
+const GPS: usize = 0x8825;
+/// Latitude and longitude, of the camera and of what it shows.
+const COORDINATES: [usize; 4] = [0x02, 0x04, 0x14, 0x16];
+/// Twice the number of GPS tags that exist.
+const MAX_TAGS: usize = 64;
+/// The length of a directory's entry: tag, type, count, and the value or its offset.
+const ENTRY: usize = 12;
+
+struct Tiff<'a> {
+    bytes: &'a mut [u8],
+    is_big_endian: bool,
+}
+
+/// Removes the GPS directories from what follows the signature. Returns `None` if none has a position.
+pub(super) fn clear(body: &mut [u8]) -> Option<()> {
+    // One byte of padding comes first.
+    let bytes = body.get_mut(1..)?;
+    let mut tiff = Tiff { is_big_endian: bytes.starts_with(b"MM"), bytes };
+    let image = tiff.number(4, 4)?;
+    let next = tiff.number(image, 2).and_then(|count| tiff.number(image + 2 + count * ENTRY, 4));
+    let of_thumbnail = next.filter(|&next| next != 0).and_then(|thumbnail| tiff.remove_gps(thumbnail));
+    tiff.remove_gps(image).or(of_thumbnail)
+}
+
+impl Tiff<'_> {
+    fn number(&self, at: usize, length: usize) -> Option<usize> {
+        let bytes = self.bytes.get(at..at.checked_add(length)?)?.iter();
+        let append = |number: usize, byte: &u8| number << 8 | usize::from(*byte);
+        Some(if self.is_big_endian { bytes.fold(0, append) } else { bytes.rev().fold(0, append) })
+    }
+
+    /// Returns the offsets of a directory's entries, as far as they are there.
+    fn entries(&self, directory: usize) -> Option<Vec<usize>> {
+        let entries = (0..self.number(directory, 2)?).map(|index| directory + 2 + index * ENTRY);
+        Some(entries.take_while(|entry| entry + ENTRY <= self.bytes.len()).collect())
+    }
+
+    fn value(&self, entry: usize) -> Option<Range<usize>> {
+        let unit = match self.number(entry + 2, 2)? {
+            3 | 8 => 2,
+            4 | 9 | 11 => 4,
+            5 | 10 | 12 => 8,
+            _ => 1,
+        };
+        let length = self.number(entry + 4, 4)?.saturating_mul(unit);
+        let start = if length <= 4 { entry + 8 } else { self.number(entry + 8, 4)? };
+        (start < self.bytes.len()).then(|| start..start.saturating_add(length).min(self.bytes.len()))
+    }
+
+    /// Cameras without a fix write the directory all the same, with numerators of zero.
+    fn is_coordinate(&self, entry: usize) -> bool {
+        let is_set = |value: Range<usize>| self.bytes[value].chunks(8).flat_map(|r| r.iter().take(4)).any(|&b| b != 0);
+        self.number(entry, 2).is_some_and(|tag| COORDINATES.contains(&tag)) && self.value(entry).is_some_and(is_set)
+    }
+
+    fn remove_gps(&mut self, directory: usize) -> Option<()> {
+        let entries = self.entries(directory)?;
+        let pointer = *entries.iter().find(|&&entry| self.number(entry, 2) == Some(GPS))?;
+        let mut tags = self.entries(self.number(pointer + 8, 4)?)?;
+        tags.truncate(MAX_TAGS);
+        tags.iter().find(|&&tag| self.is_coordinate(tag))?;
+        let values: Vec<_> = tags.iter().filter_map(|&tag| self.value(tag)).collect();
+        for range in values.into_iter().chain([tags.first()? - 2..tags.last()? + ENTRY]) {
+            self.bytes[range].fill(0);
+        }
+        // The later entries, and the offset of the next directory, move up.
+        let end = self.bytes.len().min(entries.last()? + ENTRY + 4);
+        self.bytes.copy_within(pointer + ENTRY..end, pointer);
+        self.bytes[end - ENTRY..end].fill(0);
+        let count = u16::try_from(entries.len() - 1).ok()?;
+        let count = if self.is_big_endian { count.to_be_bytes() } else { count.to_le_bytes() };
+        self.bytes[directory..directory + 2].copy_from_slice(&count);
+        Some(())
+    }
+}
