@@ -389,6 +389,9 @@ pub(crate) fn render(report: &Report) -> Vec<Line> {
                 .map(|Slash { usage, help, .. }| Line::Notice(format!("* {usage:16} {help}")))
                 .collect();
         }
+        Report::Question(question) => {
+            return question.text.lines().map(|text| Line::Notice(format!("* {}", escape::visible(text)))).collect();
+        }
         Report::Notice(text) => return vec![Line::Notice(format!("* {}", escape::visible(text)))],
         Report::Error { code, message } => Object::Error { code, message },
     };

@@ -10,6 +10,7 @@ pub(crate) mod nearby;
 pub(crate) mod outbox;
 pub(crate) mod printer;
 pub(crate) mod private;
+pub(crate) mod question;
 pub(crate) mod report;
 pub(crate) mod rpc;
 pub(crate) mod search;

@@ -14,6 +14,7 @@ use distchat_node::{
 use super::clock;
 use super::files::report::FileReport;
 use super::private::report::Private;
+use super::question::Question;
 use super::rpc::{Judged, Problem, Wrong};
 use crate::process::escape::visible_start;
 
@@ -70,6 +71,8 @@ pub(crate) enum Report {
     Switched(RoomInfo),
     /// How many messages of a room are known to exist but are not here.
     Missing { room: RoomName, missing: u64 },
+    /// Nothing was done yet. A front end that cannot ask shows the text as a notice.
+    Question(Box<Question>),
     /// The list of commands.
     Help,
     /// A text for people only.

@@ -226,6 +226,7 @@ impl TextView {
                 );
                 lines.push(Line::Data("  Anything else is a message; // at its start stands for a slash.".to_owned()));
             }
+            Report::Question(question) => lines.extend(question.text.lines().map(notice)),
             Report::Notice(text) => lines.push(notice(text)),
             Report::Error { message, .. } => lines.push(error(message)),
         }

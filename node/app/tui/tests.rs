@@ -1,6 +1,7 @@
 //! Scenes of the chat: events, keys and a history go in, a screen comes out.
 
 mod habits;
+mod questions;
 mod scene;
 mod scenes;
 mod window;

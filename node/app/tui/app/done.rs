@@ -225,6 +225,10 @@ impl App {
                 // This is visible.
                 continue;
             }
+            if let Report::Question(question) = report {
+                self.ask(from.clone(), (**question).clone());
+                continue;
+            }
             if let Report::History { room, messages, edited } = report
                 && !messages.is_empty()
             {

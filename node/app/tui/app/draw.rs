@@ -8,6 +8,7 @@ use ratatui::style::{Modifier, Style};
 use ratatui::text::{Line, Span};
 
 use super::App;
+use super::popup::Popup;
 use super::status;
 use crate::process::escape::visible;
 use crate::tui::transcript::Transcript;
@@ -44,6 +45,8 @@ pub(super) enum Target {
     Newest,
     /// A search result, by its index.
     Hit(usize),
+    /// A choice of the open question, by its row.
+    Answer(usize),
 }
 
 /// What can be clicked, and where.
@@ -56,6 +59,10 @@ pub(crate) struct MouseMap {
 }
 
 impl MouseMap {
+    pub(super) fn forget_targets(&mut self) {
+        self.targets.clear();
+    }
+
     pub(super) fn at(&self, column: u16, row: u16) -> Option<Target> {
         let here = Position::new(column, row);
         self.targets.iter().rev().find(|(area, _)| area.contains(here)).map(|(_, target)| target.clone())
@@ -148,12 +155,13 @@ pub(crate) fn draw(frame: &mut Frame<'_>, app: &mut App) {
     }
     let (row, column) = (shown.cursor.0 - first, shown.cursor.1 + columns(PROMPT));
     let cursor = (input.x + u16::try_from(column).unwrap_or(0), input.y + u16::try_from(row).unwrap_or(0));
-    match app.popup.take() {
-        Some(mut popup) => {
-            popup.draw(buffer, area, app, &mut targets);
-            app.popup = Some(popup);
-        }
-        None => frame.set_cursor_position(cursor),
+    if let Some(asked) = app.questions.front() {
+        Popup::Question(asked.clone()).draw(buffer, area, app, &mut targets);
+    } else if let Some(mut popup) = app.popup.take() {
+        popup.draw(buffer, area, app, &mut targets);
+        app.popup = Some(popup);
+    } else {
+        frame.set_cursor_position(cursor);
     }
     app.mouse_map = MouseMap { width: left.width.into(), height: left.height.into(), targets };
 }

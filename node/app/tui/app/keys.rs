@@ -44,7 +44,7 @@ impl App {
         if key.kind == KeyEventKind::Release {
             return;
         }
-        if self.popup.is_some() && self.popup_key(key) {
+        if self.question_key(key) || self.popup.is_some() && self.popup_key(key) {
             return;
         }
         let control = key.modifiers.contains(KeyModifiers::CONTROL);
@@ -287,6 +287,7 @@ impl App {
         let text = text.replace("\r\n", "\n").replace('\r', "\n");
         let text = text.strip_suffix('\n').unwrap_or(&text);
         self.completion = None;
+        self.questions.iter_mut().for_each(|asked| asked.at = 0);
         if text.lines().count() > PASTE {
             self.popup = Some(Popup::Paste { text: text.to_owned() });
         } else {
@@ -307,6 +308,14 @@ impl App {
             }
             MouseEventKind::Down(MouseButton::Left) => {
                 let target = self.mouse_map.at(event.column, event.row);
+                if !self.questions.is_empty() {
+                    if let Some(Target::Answer(at)) = target {
+                        // The next question has other rows, and must be seen first.
+                        self.mouse_map.forget_targets();
+                        self.answer(at);
+                    }
+                    return;
+                }
                 if let Some(popup) = &mut self.popup {
                     match target {
                         Some(Target::Hit(hit)) => {
@@ -332,7 +341,7 @@ impl App {
                     }
                     Some(Target::Link(key)) => self.show_links(Some(key)),
                     Some(Target::Member(author)) => self.talk_to(author),
-                    Some(Target::Hit(_)) | None => {}
+                    Some(Target::Hit(_) | Target::Answer(_)) | None => {}
                 }
             }
             _ => {}

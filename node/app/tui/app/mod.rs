@@ -7,14 +7,18 @@ mod events;
 mod files;
 mod keys;
 mod popup;
+mod question;
 mod rooms;
 mod status;
 mod typed;
+
+use std::collections::VecDeque;
 
 use distchat_node::{AuthorId, Contact, Key, Post, RoomInfo, RoomName};
 
 use self::draw::MouseMap;
 use self::popup::Popup;
+use self::question::Asked;
 use super::input::completion::Completion;
 use super::input::editor::Editor;
 use super::input::history::History;
@@ -78,6 +82,8 @@ pub(super) struct App {
     pub(super) history: History,
     pub(super) completion: Option<Completion>,
     pub(super) popup: Option<Popup>,
+    /// The first one is on the screen, in place of the popup.
+    questions: VecDeque<Asked>,
     pub(super) notices: Notices,
     /// Whether a user without a name is told how others see them. Ends when the user dismisses the notices.
     pub(super) greets: bool,
@@ -120,6 +126,7 @@ impl App {
             history: History::default(),
             completion: None,
             popup: None,
+            questions: VecDeque::new(),
             notices: Notices::default(),
             greets: true,
             login: None,

@@ -1,4 +1,4 @@
-//! Popups over the chat: help, lists, search results, and the question about a long paste.
+//! Popups over the chat: help, lists, search results, and questions.
 
 use distchat_node::{Found, Hit, Key, RoomName};
 use ratatui::buffer::Buffer;
@@ -10,6 +10,7 @@ use ratatui::widgets::{Clear, Widget};
 use super::App;
 use super::done::indexing;
 use super::draw::Target;
+use super::question::Asked;
 use crate::process::escape::{visible, visible_start};
 use crate::tui::transcript::names::named;
 use crate::tui::wrap::{columns, fit, span_columns, wrap};
@@ -23,14 +24,25 @@ const BESIDE: usize = 30;
 #[derive(Debug)]
 pub(crate) enum Popup {
     /// Lines to read, already escaped, and the number of the first row that is shown.
-    Text { title: String, lines: Vec<String>, top: usize },
+    Text {
+        title: String,
+        lines: Vec<String>,
+        top: usize,
+    },
     /// The question whether to paste a long text.
-    Paste { text: String },
+    Paste {
+        text: String,
+    },
     /// Search results, and the index of the selected one.
-    Found { words: String, found: Found, at: usize },
+    Found {
+        words: String,
+        found: Found,
+        at: usize,
+    },
+    Question(Asked),
 }
 
-/// A row of a popup, and the index of the search result that it shows.
+/// A row of a popup, and the index of the search result or the choice that it shows.
 type Row = (Line<'static>, Option<usize>);
 
 impl Popup {
@@ -46,7 +58,7 @@ impl Popup {
             Self::Found { found, at, .. } => {
                 *at = at.saturating_add_signed(step).min(found.hits.len().saturating_sub(1))
             }
-            Self::Paste { .. } => {}
+            Self::Paste { .. } | Self::Question(_) => {}
         }
     }
 
@@ -95,6 +107,17 @@ impl Popup {
                 let so_far = found.indexing.map(indexing).unwrap_or_default();
                 (format!("found: {}{so_far}", visible(words)), rows.collect())
             }
+            Self::Question(Asked { question, at, .. }) => {
+                let text = question.text.lines().chain([""]);
+                let mut rows: Vec<Row> = text.flat_map(|line| wrapped(&visible(line))).collect();
+                let labels = ["cancel"].into_iter().chain(question.answers.iter().map(|answer| &*answer.label));
+                for (row, label) in labels.enumerate() {
+                    let label = format!("{} {}", if row == *at { "›" } else { " " }, visible(label));
+                    rows.extend(wrapped(&label).map(|(line, _)| (line, Some(row))));
+                }
+                rows.extend(wrapped("\nDown and Up choose, Enter confirms, Esc cancels."));
+                (question.title.to_owned(), rows)
+            }
         }
     }
 
@@ -106,7 +129,7 @@ impl Popup {
                 *top
             }
             // Keep the selected result visible.
-            Self::Found { at, .. } => {
+            Self::Found { at, .. } | Self::Question(Asked { at, .. }) => {
                 let last = rows.iter().rposition(|(_, hit)| *hit == Some(*at));
                 last.map_or(0, |last| (last + 1).saturating_sub(most))
             }
@@ -125,8 +148,12 @@ impl Popup {
             Rect { x: area.x + (area.width - width) / 2, y: area.y + (area.height - height) / 2, width, height };
         let most = usize::from(height).saturating_sub(2);
         let first = self.first(&rows, most);
-        let more = first + most < rows.len();
-        let selected = if let Self::Found { at, .. } = self { Some(*at) } else { None };
+        let more = first + most < rows.len() && !matches!(self, Self::Question(_));
+        let (selected, target): (_, fn(usize) -> Target) = match self {
+            Self::Found { at, .. } => (Some(*at), Target::Hit),
+            Self::Question(asked) => (Some(asked.at), Target::Answer),
+            _ => (None, Target::Hit),
+        };
 
         Clear.render(window, buffer);
         let inside = usize::from(width).saturating_sub(2);
@@ -146,7 +173,7 @@ impl Popup {
                 if selected == Some(*hit) {
                     buffer.set_style(row, app.theme.selected);
                 }
-                targets.push((row, Target::Hit(*hit)));
+                targets.push((row, target(*hit)));
             }
         }
     }

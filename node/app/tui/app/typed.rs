@@ -126,7 +126,7 @@ impl App {
         }
     }
 
-    fn command(&mut self, command: Command) {
+    pub(super) fn command(&mut self, command: Command) {
         match command {
             Command::Post(post) => self.post(post),
             Command::Join(name) => {

@@ -1,0 +1,37 @@
+//! Questions to the user, before something is done that cannot be taken back.
+
+use super::slash::Command;
+
+/// A question. It can always be cancelled, which does nothing.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Question {
+    pub(crate) title: &'static str,
+    /// Not yet escaped. It may have several lines.
+    pub(crate) text: String,
+    pub(crate) answers: Vec<Answer>,
+    /// The line that was held back. The user gets it back by cancelling.
+    pub(crate) line: String,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Answer {
+    /// Not yet escaped.
+    pub(crate) label: String,
+    /// It runs in the room that the question was about.
+    pub(crate) command: Command,
+}
+
+impl Question {
+    pub(crate) fn new(title: &'static str, text: impl Into<String>) -> Self {
+        Self { title, text: text.into(), answers: Vec::new(), line: String::new() }
+    }
+
+    pub(crate) fn answer(mut self, label: impl Into<String>, command: Command) -> Self {
+        self.answers.push(Answer { label: label.into(), command });
+        self
+    }
+
+    pub(crate) fn holding(self, line: impl Into<String>) -> Self {
+        Self { line: line.into(), ..self }
+    }
+}
