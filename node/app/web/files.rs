@@ -14,6 +14,7 @@ use super::access::{Site, User};
 use super::guests::MAX_UPLOAD;
 use super::lines::HexKey;
 use crate::client::rpc::{Problem, Room, UPLOAD_PART};
+use crate::photo::PositionFilter;
 
 /// After how long without a byte an upload is given up.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -24,6 +25,9 @@ pub(super) struct Offered {
     name: String,
     #[serde(default)]
     caption: String,
+    /// Whether a JPEG loses its GPS position. That of a guest always does.
+    #[serde(default)]
+    remove_position: bool,
 }
 
 #[derive(Deserialize)]
@@ -35,7 +39,7 @@ pub(super) struct Wanted {
 pub(super) async fn upload(
     State(site): State<Site>,
     user: User,
-    Query(Offered { room, name, caption }): Query<Offered>,
+    Query(Offered { room, name, caption, remove_position }): Query<Offered>,
     headers: HeaderMap,
     body: Body,
 ) -> Result<StatusCode, Problem> {
@@ -52,7 +56,8 @@ pub(super) async fn upload(
     // A task of its own ends the upload even if the browser goes away.
     let sharing = tokio::spawn(async move {
         let upload = room.begin_upload(name, caption, size).await?;
-        let received = Box::pin(receive(&room, upload, body, size)).await;
+        let filter = (remove_position || user.guest().is_some()).then(PositionFilter::default);
+        let received = Box::pin(receive(&room, upload, body, size, filter)).await;
         if received.is_err() || user.guest().is_some_and(|guest| guest.removed.is_cancelled()) {
             room.drop_upload(upload).await?;
             return received.and(Err(FileError::Cancelled.into()));
@@ -62,13 +67,25 @@ pub(super) async fn upload(
     sharing.await.map_err(|error| Problem::new("crashed", error.to_string()))?.map(|()| StatusCode::NO_CONTENT)
 }
 
-async fn receive(room: &Room, upload: u32, body: Body, size: u64) -> Result<(), Problem> {
+async fn receive(
+    room: &Room,
+    upload: u32,
+    body: Body,
+    size: u64,
+    mut filter: Option<PositionFilter>,
+) -> Result<(), Problem> {
     let (mut body, mut part, mut left) = (body.into_data_stream(), Vec::new(), size);
     while left > 0 {
         let bytes = tokio::time::timeout(PATIENCE, body.next()).await.ok().flatten().and_then(Result::ok);
         let bytes = bytes.ok_or_else(|| Problem::new("interrupted", "the upload was interrupted"))?;
         left = left.saturating_sub(bytes.len() as u64);
-        part.extend_from_slice(&bytes);
+        match &mut filter {
+            Some(filter) => {
+                part.extend(filter.push(&bytes));
+                part.extend(if left == 0 { filter.finish() } else { Vec::new() });
+            }
+            None => part.extend_from_slice(&bytes),
+        }
         while part.len() >= UPLOAD_PART || (left == 0 && !part.is_empty()) {
             let rest = part.split_off(part.len().min(UPLOAD_PART));
             room.write_upload(upload, std::mem::replace(&mut part, rest)).await?;

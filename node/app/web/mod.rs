@@ -6,6 +6,7 @@
 
 mod access;
 mod calls;
+mod code;
 mod files;
 mod guests;
 mod hub;
@@ -60,6 +61,7 @@ pub(crate) struct Server {
     web: Arc<Web>,
     owner: Listener,
     guests: Option<Listener>,
+    has_older_code: bool,
 }
 
 impl Server {
@@ -68,16 +70,23 @@ impl Server {
         let [owner_port, guest_port] = saved.read(|saved| saved.ports);
         let loopback = |port| SocketAddr::from((Ipv4Addr::LOCALHOST, port));
         let owner = Listener::bind(options.port.map(loopback), loopback(owner_port.unwrap_or(OWNER_PORT))).await?;
-        let (mut guests, mut listener) = (None, None);
+        let (mut guests, mut listener, mut has_older_code) = (None, None, false);
         if let Some((room, address)) = options.guests {
             let usual = (Ipv4Addr::UNSPECIFIED, guest_port.unwrap_or(GUEST_PORT)).into();
             let address = listener.insert(Listener::bind(address, usual).await?).address;
+            has_older_code = saved.change(|saved| code::select(saved, &room)).await?;
             guests = Some(Guests::new(room, address, &saved));
         }
         let ports = [Some(owner.address.port()), listener.as_ref().map(|guests| guests.address.port()).or(guest_port)];
         saved.change(move |saved| saved.ports = ports).await?;
         let (ticket, hub, posting) = (Some(Secret::new()).into(), Hub::default(), Default::default());
-        Ok(Self { web: Arc::new(Web { node, saved, ticket, hub, guests, posting }), owner, guests: listener })
+        let web = Arc::new(Web { node, saved, ticket, hub, guests, posting });
+        Ok(Self { web, owner, guests: listener, has_older_code })
+    }
+
+    /// Whether the guests' code was made before codes belonged to rooms, for a room that is unknown.
+    pub(crate) fn has_older_code(&self) -> bool {
+        self.has_older_code
     }
 
     pub(crate) fn url(&self) -> String {
@@ -95,7 +104,7 @@ impl Server {
 
     /// Serves until the node has ended for good.
     pub(crate) async fn run(self, events: Events) -> Result<(), Problem> {
-        let Self { web, owner, guests } = self;
+        let Self { web, owner, guests, .. } = self;
         let guests = async {
             match guests {
                 Some(listener) => listener.serve(routes::router(web.clone(), access::Audience::Guests)).await,

@@ -1,5 +1,6 @@
 //! What the page keeps in the profile, so that open pages and guests go on after a restart.
 
+use std::collections::BTreeMap;
 use std::fs::{File, TryLockError};
 use std::io::{ErrorKind, Write};
 use std::path::{Path, PathBuf};
@@ -48,8 +49,12 @@ pub(super) struct SavedGuest {
 pub(super) struct Content {
     /// The owner's token.
     pub(super) token: Secret,
-    /// What guests need to join.
+    /// What guests need to join `code_room`.
     pub(super) code: Secret,
+    pub(super) code_room: Option<RoomName>,
+    /// The codes of the rooms that had guests before.
+    #[serde(default)]
+    pub(super) other_codes: BTreeMap<RoomName, Secret>,
     /// The owner's and the guests'.
     pub(super) ports: [Option<u16>; 2],
     pub(super) guests: Vec<SavedGuest>,
@@ -69,7 +74,14 @@ impl Saved {
         let path = profile.map(|profile| profile.join(FILE));
         let from = path.clone();
         let (lock, read) = blocking(move || from.map(|path| open(&path)).transpose()).await?.unzip();
-        let new = || Content { token: Secret::new(), code: Secret::new(), ports: [None; 2], guests: Vec::new() };
+        let new = || Content {
+            token: Secret::new(),
+            code: Secret::new(),
+            code_room: None,
+            other_codes: BTreeMap::new(),
+            ports: [None; 2],
+            guests: Vec::new(),
+        };
         Ok(Self { path, content: read.flatten().unwrap_or_else(new).into(), writing: Default::default(), _lock: lock })
     }
 

@@ -3,6 +3,7 @@
 mod commands;
 mod faults;
 mod liars;
+pub(crate) mod photos;
 mod screen;
 mod transfers;
 

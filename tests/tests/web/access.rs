@@ -1,36 +1,9 @@
 //! What the routes give to whom.
 
-use std::{
-    io::{Read, Write},
-    net::TcpStream,
-};
-
 use distchat_tests::{Machine, skip};
 
 use super::*;
 use crate::private::run;
-
-/// Returns the address and the secret in a URL.
-fn parts(url: &str) -> (&str, &str) {
-    (url.split('/').nth(2).unwrap(), url.split_once('=').unwrap().1)
-}
-
-/// Returns the status and the whole response. A `Host` among the headers replaces the right one.
-fn request(address: &str, target: &str, headers: &[&str]) -> (u16, String) {
-    let host = format!("Host: {address}");
-    let host = (!headers.iter().any(|header| header.starts_with("Host"))).then_some(&*host);
-    let headers: Vec<&str> = headers.iter().copied().chain(host).collect();
-    let mut stream = TcpStream::connect(address).unwrap();
-    write!(stream, "{target} HTTP/1.0\r\n{}\r\n\r\n", headers.join("\r\n")).unwrap();
-    let mut response = Vec::new();
-    stream.read_to_end(&mut response).unwrap();
-    let response = String::from_utf8_lossy(&response).into_owned();
-    (response[9..12].parse().unwrap(), response)
-}
-
-fn cookie((_, response): (u16, String)) -> String {
-    format!("Cookie: {}", response.split("set-cookie: ").nth(1).unwrap().split(';').next().unwrap())
-}
 
 /// Shares a file, and returns the request for it.
 fn share(launch: &Launch, room: &str) -> String {

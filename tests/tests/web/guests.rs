@@ -84,3 +84,20 @@ fn host_removes_a_guest_and_renews_the_code() {
     cem.run(&format!("await page.goto({})", ann.run("return page.innerText('dialog pre')")));
     join(&mut cem, "Cem");
 }
+
+#[test]
+fn code_and_guests_belong_to_one_room() {
+    let launch = Machine::loopback().chat("ann");
+    let mut first = Server::with_guests(launch.clone(), "workshop");
+    let (address, code) = parts(&first.guest_url);
+    let join = format!("POST /join?code={code}&name=Cem");
+    let guest = cookie(request(address, &join, &[]));
+    first.process.stop();
+    for (room, status) in [("staff", 401), ("workshop", 204)] {
+        let mut server = Server::with_guests(launch.clone(), room);
+        let (address, own_code) = parts(&server.guest_url);
+        assert_eq!([request(address, &join, &[]).0, request(address, "GET /session", &[&guest]).0], [status; 2]);
+        assert_eq!(request(address, &format!("POST /join?code={own_code}&name=Dee"), &[]).0, 204);
+        server.process.stop();
+    }
+}

@@ -3,8 +3,14 @@
 mod access;
 mod chat;
 mod guests;
+mod photos;
 
-use std::{fs, path::PathBuf};
+use std::{
+    fs,
+    io::{Read, Write},
+    net::TcpStream,
+    path::PathBuf,
+};
 
 use distchat_tests::{Browser, Chat, Launch, PATIENCE, is};
 use serde_json::Value;
@@ -16,10 +22,10 @@ const PHONE: (u32, u32) = (360, 700);
 const GIF: &[u8] = b"GIF89a\x01\0\x01\0\x80\0\0\xff\0\0\0\0\0,\0\0\0\0\x01\0\x01\0\0\x02\x02D\x01\0;";
 
 /// A running `distchat web` in the room `general`.
-struct Server {
-    process: Chat,
-    url: String,
-    guest_url: String,
+pub(crate) struct Server {
+    pub(crate) process: Chat,
+    pub(crate) url: String,
+    pub(crate) guest_url: String,
 }
 
 impl Server {
@@ -30,10 +36,41 @@ impl Server {
         Self { process, url, guest_url }
     }
 
-    /// With ports that no other test uses meanwhile.
     fn on_loopback(launch: Launch) -> Self {
-        Self::start(launch, &["--port", "0", "--guests", "general", "--guest-listen", "127.0.0.1:0"])
+        Self::with_guests(launch, "general")
     }
+
+    /// On loopback, with ports that no other test uses meanwhile.
+    pub(crate) fn with_guests(launch: Launch, room: &str) -> Self {
+        Self::start(launch, &["--port", "0", "--guests", room, "--guest-listen", "127.0.0.1:0"])
+    }
+}
+
+/// Returns the address and the secret in a URL.
+pub(crate) fn parts(url: &str) -> (&str, &str) {
+    (url.split('/').nth(2).unwrap(), url.split_once('=').unwrap().1)
+}
+
+/// Returns the status and the whole response. A `Host` among the headers replaces the right one.
+pub(crate) fn request(address: &str, target: &str, headers: &[&str]) -> (u16, String) {
+    request_with(address, target, headers, b"")
+}
+
+fn request_with(address: &str, target: &str, headers: &[&str], body: &[u8]) -> (u16, String) {
+    let host = format!("Host: {address}");
+    let host = (!headers.iter().any(|header| header.starts_with("Host"))).then_some(&*host);
+    let headers: Vec<&str> = headers.iter().copied().chain(host).collect();
+    let mut stream = TcpStream::connect(address).unwrap();
+    write!(stream, "{target} HTTP/1.0\r\n{}\r\n\r\n", headers.join("\r\n")).unwrap();
+    stream.write_all(body).unwrap();
+    let mut response = Vec::new();
+    stream.read_to_end(&mut response).unwrap();
+    let response = String::from_utf8_lossy(&response).into_owned();
+    (response[9..12].parse().unwrap(), response)
+}
+
+fn cookie((_, response): (u16, String)) -> String {
+    format!("Cookie: {}", response.split("set-cookie: ").nth(1).unwrap().split(';').next().unwrap())
 }
 
 /// Returns a text as a JavaScript literal.

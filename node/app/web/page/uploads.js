@@ -6,8 +6,8 @@ import { attempt, button, byId, byteSize, h } from "./dom.js";
 /** The program refuses more. Checked here, too, because a browser hides an answer that comes before the upload ends. */
 const MAX_OF_GUEST = 25_000_000;
 
-/** @type {(room: string, file: File, caption: string, progress: HTMLProgressElement, signal: AbortSignal) => Promise<void>} */
-function upload(room, file, caption, progress, signal) {
+/** @type {(file: File, query: Record<string, string>, progress: HTMLProgressElement, signal: AbortSignal) => Promise<void>} */
+function upload(file, query, progress, signal) {
   // Unlike `fetch`, this reports the progress of an upload.
   const request = new XMLHttpRequest();
   return new Promise((resolve, reject) => {
@@ -18,7 +18,7 @@ function upload(room, file, caption, progress, signal) {
     request.onload = () =>
       request.status < 300 ? resolve() : reject(new Error(`${file.name} was not shared: ${request.responseText}`));
     signal.addEventListener("abort", () => request.abort());
-    request.open("POST", `file?${new URLSearchParams({ room, name: file.name, caption })}`);
+    request.open("POST", `file?${new URLSearchParams({ ...query, name: file.name })}`);
     request.send(file);
   });
 }
@@ -31,15 +31,18 @@ function offer(room, files, isGuest) {
   const large = files.find((file) => isGuest && file.size > MAX_OF_GUEST);
   if (large) throw new Error(`${large.name} is too large: guests can share up to ${byteSize(MAX_OF_GUEST)}.`);
   const caption = h("input", { dir: "auto", autofocus: true });
+  // The program does so for a guest in any case.
+  const removesPosition = h("input", { type: "checkbox", checked: true, disabled: isGuest });
+  const hasPhoto = files.some((file) => file.type === "image/jpeg");
   const [progress, share] = [
     h("progress", { hidden: true, "aria-label": "Upload" }),
     h("button", { class: "primary" }, "Share"),
   ];
   const shareAll = async () => {
     [share.disabled, progress.hidden] = [true, false];
+    const query = { room, caption: caption.value, remove_position: String(removesPosition.checked) };
     try {
-      for (let file = files[0]; file; files.shift(), file = files[0])
-        await upload(room, file, caption.value, progress, closed);
+      for (let file = files[0]; file; files.shift(), file = files[0]) await upload(file, query, progress, closed);
       close();
     } finally {
       [share.disabled, progress.hidden] = [false, true];
@@ -50,6 +53,7 @@ function offer(room, files, isGuest) {
     { class: "stack", submit: (event) => (event.preventDefault(), void attempt(shareAll)) },
     h("ul", {}, ...files.map((file) => h("li", {}, h("bdi", {}, file.name), " ", h("small", {}, byteSize(file.size))))),
     h("label", {}, "Caption", caption),
+    hasPhoto && h("label", {}, removesPosition, " Remove the GPS position from JPEG photos"),
     progress,
     h(
       "div",

@@ -50,6 +50,10 @@ impl Web {
         outcome.failure.map_or(Ok(()), |failure| Err(Failure::unexpected(failure)))?;
         let guests = self.guests.clone().map(|room| (room, self.guest_listen));
         let server = Server::bind(context.client.clone(), Options { port: self.port, guests }).await?;
+        if server.has_older_code() {
+            let hint = "if it was shown for another room, renew it under Guests on the page";
+            context.notice(format!("the guests' code is from a version that did not note its room: {hint}")).await?;
+        }
         let guest_url = server.guest_url().await;
         context.mention(&Report::Web { url: server.url(), guest_url: guest_url.clone() }).await?;
         if let Some(url) = guest_url.filter(|_| !context.args.json && std::io::stdout().is_terminal()) {
