@@ -6,6 +6,7 @@ mod requests;
 mod rooms;
 mod screen;
 mod storage;
+mod traces;
 
 use std::sync::Arc;
 

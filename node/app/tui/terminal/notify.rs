@@ -45,6 +45,9 @@ impl Desktop {
     }
 }
 
+/// Stands for the text where that would be on a command line, which every user of the machine can read.
+const BODY: &str = "Open the chat to read it.";
+
 const APPLESCRIPT: [&str; 3] =
     ["on run argv", "display notification (item 2 of argv) with title (item 1 of argv)", "end run"];
 
@@ -60,12 +63,6 @@ const POWERSHELL: &str = concat!(
     ".Show([Windows.UI.Notifications.ToastNotification]::new($xml))",
 );
 
-/// Escapes a body for `notify-send`, which expands backslash escapes in it. Many desktops then read it as markup.
-/// <https://specifications.freedesktop.org/notification-spec/latest/markup.html>
-fn escape_body(text: &str) -> String {
-    text.replace('\\', r"\\").replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
-}
-
 /// Returns the command that shows a notification. Title and text come from the network, so they must never be read as
 /// options or as script.
 fn command(system: System, title: &str, text: &str) -> Command {
@@ -75,8 +72,8 @@ fn command(system: System, title: &str, text: &str) -> Command {
         System::Windows => "powershell.exe",
     });
     match system {
-        System::Linux => command.args(["--app-name=distchat", "--", title, &escape_body(text)]),
-        System::MacOs => command.args(APPLESCRIPT.into_iter().flat_map(|line| ["-e", line])).args(["--", title, text]),
+        System::Linux => command.args(["--app-name=distchat", "--", title, BODY]),
+        System::MacOs => command.args(APPLESCRIPT.into_iter().flat_map(|line| ["-e", line])).args(["--", title, BODY]),
         // PowerShell appends further arguments to its script.
         System::Windows => command
             .args(["-NoProfile", "-NonInteractive", "-Command", POWERSHELL])
@@ -105,13 +102,8 @@ mod tests {
     }
 
     #[test]
-    fn osascript_gets_foreign_text_as_operands() {
-        assert_eq!(operands(System::MacOs), [TITLE, TEXT]);
-    }
-
-    #[test]
-    fn notify_send_gets_neither_markup_nor_escapes() {
-        assert_eq!(operands(System::Linux), [TITLE, r"'; $(x) &lt;b&gt; C:\\new \\074"]);
+    fn command_line_has_the_title_as_an_operand_and_no_text() {
+        assert_eq!([System::Linux, System::MacOs].map(operands), [[TITLE, BODY]; 2]);
     }
 
     #[test]

@@ -61,7 +61,7 @@ pub(super) fn find(
 /// Whether the message can be read, and does not match.
 fn differs(history: &History, question: &Question, entry: Entry) -> Result<bool, Trouble> {
     let read = history.texts(entry.room, vec![entry.key], 0)?.unwrap_or_default();
-    Ok(read.first().is_some_and(|(_, document)| !document.as_ref().is_some_and(|document| question.matches(document))))
+    Ok(read.first().is_some_and(|text| !text.document.as_ref().is_some_and(|document| question.matches(document))))
 }
 
 /// Returns the filters by room and author in the syntax of FTS5, or `None` if no message can pass them.

@@ -15,7 +15,7 @@ use distchat_crdt::{
 use rusqlite::{Connection, params};
 use tokio::sync::{mpsc, oneshot};
 
-use super::{index::Tally, tokens};
+use super::{index::Tally, superseded, tokens};
 use crate::model::text::fold;
 use crate::store::{
     RoomNo, StoreError, StoredMessage,
@@ -47,8 +47,14 @@ pub(in crate::store) const HIT: &str = concat!(
         AND NOT EXISTS (SELECT 1 FROM withheld AS w WHERE w.room = m.room AND w.time = m.time AND w.id = m.id)"
 );
 
-/// The [documents](tokens::document) of messages. `None` for a message without text.
-pub(super) type Texts = Vec<(Key, Option<String>)>;
+/// What the index needs of a message.
+pub(super) struct Text {
+    pub(super) key: Key,
+    /// Its [document](tokens::document). `None` for a message without text.
+    pub(super) document: Option<String>,
+    /// The line that it edits or retracts.
+    revises: Option<Key>,
+}
 
 /// The source of the messages, and where to report damage.
 pub(in crate::store) struct History {
@@ -164,14 +170,35 @@ impl History {
 
     /// Returns the texts of these messages, or `None` if they cannot be read. Stops before exceeding `max_bytes`, but
     /// returns at least one message if any is held. The keys must descend, and so does the result.
-    pub(super) fn texts(&self, room: RoomNo, keys: Vec<Key>, max_bytes: usize) -> Result<Option<Texts>, StoreError> {
+    pub(super) fn texts(
+        &self,
+        room: RoomNo,
+        keys: Vec<Key>,
+        max_bytes: usize,
+    ) -> Result<Option<Vec<Text>>, StoreError> {
         let doubts = self.doubts.clone();
         self.read_room(room, move |conn| {
-            query::read_as(conn, room, &keys, max_bytes, |key, bytes| {
+            let texts = query::read_as(conn, room, &keys, max_bytes, |key, bytes| {
                 let message = doubts.check(room, key, bytes)?;
-                Some(said(message.kind(), message.body()).map(|text| tokens::document(room, &message.author(), &text)))
-            })
+                let (kind, body) = (message.kind(), message.body());
+                let document = said(kind, body).map(|text| tokens::document(room, &message.author(), &text));
+                let revises = body.first_chunk().filter(|_| matches!(kind, kind::EDIT | kind::RETRACTION));
+                Some(Text { key: *key, document, revises: revises.map(Key::from_bytes) })
+            })?;
+            Ok(texts.into_iter().map(|(_, text)| text).collect())
         })
+    }
+
+    /// Returns the [superseded] messages among these, and among those that they revise.
+    pub(super) fn superseded(&self, room: RoomNo, texts: &[Text]) -> Result<BTreeSet<Key>, StoreError> {
+        // Revisions are read by ranges of keys, and a revised line may be far from the others.
+        let revised = texts.iter().filter_map(|text| Some([text.revises?].into()));
+        let groups: BTreeSet<BTreeSet<Key>> = revised.chain([texts.iter().map(|text| text.key).collect()]).collect();
+        let (doubts, horizon) = (self.doubts.clone(), horizon());
+        let found = self.read_room(room, move |conn| {
+            groups.iter().map(|lines| superseded::read(conn, room, lines, horizon, &doubts)).collect()
+        })?;
+        Ok(found.into_iter().flat_map(Vec::into_iter).flatten().collect())
     }
 
     /// Returns the line with this key, if it is held and can be read.
@@ -179,6 +206,10 @@ impl History {
         let doubts = self.doubts.clone();
         Ok(self.read_room(room, move |conn| hit(conn, room, key, &doubts))?.flatten())
     }
+}
+
+fn horizon() -> Timestamp {
+    Timestamp::from_millis(now_ms().saturating_add(FUTURE_LIMIT_MS))
 }
 
 /// Returns the text of a message in which users can search.
@@ -197,8 +228,7 @@ fn said(kind: u32, body: &[u8]) -> Option<Cow<'_, str>> {
 /// `found` is a line or an edit. It counts only if it has the line's current text.
 fn hit(conn: &Connection, room: RoomNo, found: Key, doubts: &Doubts) -> Result<Option<StoredHit>, StoreError> {
     let key = revisions::edited_by(conn, room, found)?.unwrap_or(found);
-    let horizon = Timestamp::from_millis(now_ms().saturating_add(FUTURE_LIMIT_MS));
-    let revision = revisions::read(conn, room, &[key].into(), horizon, doubts)?.remove(&key);
+    let revision = revisions::read(conn, room, &[key].into(), horizon(), doubts)?.remove(&key);
     if revision.as_ref().map_or(key, |revision| revision.key) != found {
         return Ok(None);
     }

@@ -3,19 +3,21 @@
 //! One transaction takes in a message completely: its entry, its words, and its room's tally. So after any crash the
 //! tally matches the entries, and no message has been taken in twice or in part. Messages without text are taken in as
 //! well, without words. Otherwise nobody would know whether they had been looked at.
+//!
+//! Erased words are overwritten: FTS5 takes them out of its pages, SQLite zeroes free space, and the log is emptied.
 
 use std::{fs, io, path::Path, time::Duration};
 
 use distchat_crdt::{Key, MessageId, Timestamp};
 use rusqlite::{Connection, ErrorCode, OpenFlags, OptionalExtension, Transaction, TransactionBehavior, params};
 
-use super::places::Runs;
+use super::{history::Text, places::Runs, tokens};
 use crate::store::{RoomNo, schema};
 
 /// Marks the file as an index of this program ("DChs").
 const APPLICATION: i64 = 0x4443_6873;
 /// An index of any other version is built anew.
-pub(super) const VERSION: i64 = 2;
+pub(super) const VERSION: i64 = 3;
 
 /// An entry's time is null if it equals its place, so the index `moved` only has entries that were moved elsewhere. The
 /// texts are in the history, and results are not ranked, so FTS5 stores neither texts nor their lengths. It does store
@@ -37,6 +39,7 @@ CREATE UNIQUE INDEX moved ON entry (room, time, id) WHERE time IS NOT NULL;
 CREATE VIRTUAL TABLE line USING fts5(
     text, content = '', columnsize = 0, tokenize = 'ascii tokenchars ''@#$+<=>|~'''
 );
+INSERT INTO line (line, rank) VALUES ('secure-delete', 1);
 ";
 
 /// The newest entries with these words, from a place downwards. FTS5 returns rows in descending order by itself, so
@@ -48,7 +51,7 @@ pub(super) const FIND: &str = "SELECT entry.place, entry.room, coalesce(entry.ti
 const ALL: &str = "SELECT place, room, coalesce(time, place), id
     FROM entry WHERE place BETWEEN ?2 AND ?3 ORDER BY place DESC LIMIT ?4";
 const AT: &str = "SELECT room, time, id FROM entry WHERE place = ?";
-pub(super) const MOVED: &str = "SELECT 1 FROM entry INDEXED BY moved WHERE room = ? AND time = ? AND id = ?";
+pub(super) const MOVED: &str = "SELECT place FROM entry INDEXED BY moved WHERE room = ? AND time = ? AND id = ?";
 
 /// How many messages of a room, and a sum over their ids. Another set of as many messages has another sum.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -78,6 +81,8 @@ pub(super) struct Entry {
 pub(super) struct Index {
     conn: Connection,
     runs: Runs,
+    /// Whether the write-ahead log may have words that were erased.
+    is_log_stale: bool,
 }
 
 impl Index {
@@ -100,7 +105,8 @@ impl Index {
                 }
             },
         };
-        Ok(Self { conn, runs: Runs::default() })
+        // The last run may have been killed after it had erased words.
+        Ok(Self { conn, runs: Runs::default(), is_log_stale: true })
     }
 
     #[cfg(test)]
@@ -145,12 +151,7 @@ impl Index {
 
     /// Takes in messages, each with its document. They must be missing from the index, and ascend. Returns the room's new
     /// tally.
-    pub(super) fn take_in(
-        &mut self,
-        room: RoomNo,
-        name: &str,
-        messages: &[(Key, Option<String>)],
-    ) -> rusqlite::Result<Tally> {
+    pub(super) fn take_in(&mut self, room: RoomNo, name: &str, messages: &[Text]) -> rusqlite::Result<Tally> {
         let tx = Transaction::new_unchecked(&self.conn, TransactionBehavior::Immediate)?;
         let mut tally = Tally::default();
         let read = "SELECT count, sum FROM room WHERE no = ?";
@@ -163,14 +164,14 @@ impl Index {
         let mut lines = Vec::with_capacity(messages.len());
         let mut here = tx.prepare_cached("INSERT OR IGNORE INTO entry VALUES (?, ?, NULL, ?)")?;
         let mut elsewhere = tx.prepare_cached("INSERT INTO entry VALUES (?, ?, ?, ?)")?;
-        for (Key { time, id }, text) in messages {
+        for Text { key: Key { time, id }, document, .. } in messages {
             let mut place = time.0.cast_signed();
             if here.execute(params![place, room.0, id.0])? == 0 {
                 place = self.runs.take(&tx, place)?;
                 elsewhere.execute(params![place, room.0, time.0.cast_signed(), id.0])?;
             }
             tally.add(id);
-            lines.extend(text.as_ref().map(|text| (place, text)));
+            lines.extend(document.as_ref().map(|text| (place, text)));
         }
         drop((here, elsewhere));
 
@@ -185,6 +186,31 @@ impl Index {
         tx.prepare_cached("INSERT OR REPLACE INTO room VALUES (?, ?, ?, ?)")?.execute(room)?;
         tx.commit()?;
         Ok(tally)
+    }
+
+    /// Returns the place of a message, if the index has its words.
+    pub(super) fn place_of_words(&self, room: RoomNo, key: Key) -> rusqlite::Result<Option<i64>> {
+        let time = key.time.0.cast_signed();
+        let moved = self.conn.prepare_cached(MOVED)?.query_row(params![room.0, time, key.id.0], |row| row.get(0));
+        let place = moved.optional()?.unwrap_or(time);
+        let there = self.find(&format!("\"{}\"", tokens::of_room(room)), (place, place), 1)?;
+        Ok(there.iter().any(|entry| entry.key == key).then_some(place))
+    }
+
+    /// Removes the words at a place. FTS5 stores no texts, so it needs the document again. The entry stays.
+    pub(super) fn erase(&mut self, place: i64, document: &str) -> rusqlite::Result<()> {
+        self.is_log_stale = true;
+        let mut delete = self.conn.prepare_cached("INSERT INTO line (line, rowid, text) VALUES ('delete', ?, ?)")?;
+        delete.execute(params![place, document]).map(drop)
+    }
+
+    /// Empties the write-ahead log, if it may have words that were erased.
+    pub(super) fn clear_log(&mut self) -> rusqlite::Result<()> {
+        if self.is_log_stale {
+            // The first column says whether a reader has prevented it.
+            self.is_log_stale = self.conn.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |row| row.get(0))?;
+        }
+        Ok(())
     }
 
     /// Returns the newest entries between two places that match a query of FTS5. All match an empty one.
@@ -225,6 +251,7 @@ fn open_file(path: &Path) -> rusqlite::Result<Connection> {
     conn.execute_batch(
         "PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA journal_size_limit = 16777216;",
     )?;
+    conn.pragma_update(None, "secure_delete", true)?;
     prepare(&conn)?;
     Ok(conn)
 }

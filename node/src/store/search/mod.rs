@@ -11,6 +11,7 @@ mod index;
 mod indexer;
 mod pace;
 mod places;
+mod superseded;
 mod tokens;
 mod words;
 mod work;

@@ -286,7 +286,7 @@ impl Work {
         if walked.absent == 0 {
             return Err(Trouble::Misfit);
         }
-        tracing::warn!(room = room.name, absent = walked.absent, "the history lists messages that it does not contain");
+        tracing::warn!(room = number.0, absent = walked.absent, "the history lists messages that it does not contain");
         room.walk = None;
         // If they only could not be read, the room will be repaired, or has been.
         room.unreadable = unreadable || history.is_in_doubt(number);
@@ -306,9 +306,19 @@ impl Work {
         room.unreadable |= texts.is_none();
         let mut texts = texts.unwrap_or_default();
         // If nothing was read, none of these messages is in the history, or none can be read.
-        let Some((last, _)) = texts.last().cloned() else { return Ok((Vec::new(), 0)) };
+        let Some(last) = texts.last().map(|text| text.key) else { return Ok((Vec::new(), 0)) };
         texts.reverse();
+        let superseded = history.superseded(number, &texts)?;
+        texts.iter_mut().filter(|text| superseded.contains(&text.key)).for_each(|text| text.document = None);
+        // This comes first: after a crash in between, the revision is still missing, and it is done again.
+        for key in superseded {
+            if let Some(place) = self.index.place_of_words(number, key)? {
+                let old = history.texts(number, vec![key], 0)?.into_iter().flatten().find_map(|text| text.document);
+                old.map_or(Ok(()), |document| self.index.erase(place, &document))?;
+            }
+        }
         room.taken_in = self.index.take_in(number, &room.name, &texts)?;
+        self.index.clear_log()?;
         let read = keys.partition_point(|key| *key >= last);
         Ok((keys.get(read..).unwrap_or_default().to_vec(), texts.len()))
     }

@@ -1,0 +1,31 @@
+//! Finds the messages whose text an edit or a retraction has replaced. No search returns them, so the index drops their
+//! words: a password that was taken back must not stay in a second file.
+
+use std::collections::BTreeSet;
+
+use distchat_crdt::{Key, Timestamp, kind};
+use rusqlite::Connection;
+
+use crate::store::{RoomNo, StoreError, about::Scan, repair::doubts::Doubts, revisions};
+
+/// Returns those of the lines that are revised, and their edits that will never hold again.
+pub(super) fn read(
+    conn: &Connection,
+    room: RoomNo,
+    lines: &BTreeSet<Key>,
+    horizon: Timestamp,
+    doubts: &Doubts,
+) -> Result<BTreeSet<Key>, StoreError> {
+    let mut superseded = BTreeSet::new();
+    for (line, holds) in revisions::read(conn, room, lines, horizon, doubts)? {
+        superseded.insert(line);
+        // An edit that is dated in the future holds once its time has come, unless the line is retracted.
+        let horizon = if holds.text.is_empty() { Timestamp::MAX } else { horizon };
+        let edits = Scan { kind: kind::EDIT, keys: line..=line, horizon, max_bytes: 0, max_rows: None };
+        edits.run(conn, room, doubts, |edit| {
+            superseded.extend((edit.key != holds.key).then_some(edit.key));
+            Ok(())
+        })?;
+    }
+    Ok(superseded)
+}
