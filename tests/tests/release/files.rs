@@ -5,7 +5,7 @@ use std::{
     io::{BufRead, BufReader, Write},
     mem::discriminant,
     os::unix::{fs::PermissionsExt, net::UnixStream},
-    path::PathBuf,
+    path::{Path, PathBuf},
 };
 
 use distchat_tests::{Key, Launch, Machine, PATIENCE, binary::workspace, is_room};
@@ -21,28 +21,37 @@ fn read(name: &str) -> String {
     fs::read_to_string(fixture(name)).unwrap()
 }
 
-fn parse(line: &str) -> Value {
+pub(super) fn parse(line: &str) -> Value {
     serde_json::from_str(line).unwrap()
 }
 
-/// Returns a copy of the released profile.
 fn profile() -> Launch {
+    copy_of(&fixture("profile"))
+}
+
+/// Returns a copy of a released profile.
+pub(super) fn copy_of(profile: &Path) -> Launch {
     let launch = Machine::loopback().chat("ann").options(["--linger", "0"]);
     let directory = launch.profile_dir();
-    fs::create_dir(&directory).unwrap();
-    for private in directory.ancestors().take(2) {
-        fs::set_permissions(private, PermissionsExt::from_mode(0o700)).unwrap();
-    }
-    for file in fs::read_dir(fixture("profile")).unwrap().map(Result::unwrap) {
-        let copy = directory.join(file.file_name());
-        fs::copy(file.path(), &copy).unwrap();
-        fs::set_permissions(copy, PermissionsExt::from_mode(0o600)).unwrap();
-    }
+    fs::set_permissions(directory.parent().unwrap(), PermissionsExt::from_mode(0o700)).unwrap();
+    copy_privately(profile, &directory);
     launch
 }
 
+fn copy_privately(from: &Path, to: &Path) {
+    if from.is_dir() {
+        fs::create_dir(to).unwrap();
+        for entry in fs::read_dir(from).unwrap().map(Result::unwrap) {
+            copy_privately(&entry.path(), &to.join(entry.file_name()));
+        }
+    } else {
+        fs::copy(from, to).unwrap();
+    }
+    fs::set_permissions(to, PermissionsExt::from_mode(if from.is_dir() { 0o700 } else { 0o600 })).unwrap();
+}
+
 #[track_caller]
-fn output(launch: &Launch, command: &[&str]) -> Value {
+pub(super) fn output(launch: &Launch, command: &[&str]) -> Value {
     let finished = launch.clone().options(command).run(b"");
     assert_eq!(finished.code, Some(0), "{command:?}: {finished:?}");
     finished.stdout.iter().map(|line| parse(line)).collect()
@@ -63,7 +72,7 @@ fn covers(now: &Value, then: &Value, varying: &[&str], exact: bool) -> bool {
 }
 
 #[track_caller]
-fn assert_covers(now: &Value, then: &Value, varying: &[&str]) {
+pub(super) fn assert_covers(now: &Value, then: &Value, varying: &[&str]) {
     assert!(covers(now, then, varying, true), "\n now: {now}\nthen: {then}");
 }
 

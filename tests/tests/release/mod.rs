@@ -1,4 +1,4 @@
-//! Compatibility with release 0.4 and with other builds.
+//! Compatibility with the releases and with other builds.
 
 mod api;
 #[cfg(unix)]
@@ -6,6 +6,8 @@ mod other_build;
 
 #[cfg(unix)]
 mod files;
+#[cfg(unix)]
+mod preview;
 
 #[cfg(not(unix))]
-skipped!("skipped: needs the signals, terminals or sockets of Unix": files, other_build);
+skipped!("skipped: needs the signals, terminals or sockets of Unix": files, other_build, preview);

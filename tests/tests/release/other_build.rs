@@ -1,4 +1,4 @@
-//! This build beside another one, which `DISTCHAT_OTHER_BIN` names: the release, or the Windows build under Wine.
+//! This build beside another one, which `DISTCHAT_OTHER_BIN` names: a release, or the Windows build under Wine.
 
 use distchat_tests::{
     Lan, Launch, Machine, PATIENCE,
@@ -14,6 +14,11 @@ fn other(launch: Launch) -> Launch {
 fn lan() -> Option<Lan> {
     // Wine 8 fails to list the adapters of a host with this route.
     skip::lan_or_skip(2).inspect(|lan| lan.ip(1, "route del default"))
+}
+
+/// Release 0.4 has none.
+fn has_private_rooms(launch: &Launch) -> bool {
+    launch.clone().options(["help", "private"]).run(b"").code == Some(0)
 }
 
 #[track_caller]
@@ -82,9 +87,29 @@ fn carries_an_envelope_and_attaches_beside_a_conversation() {
     ann.send(&format!("/msg {} sealed", bob.author()));
     ann.wait_for("the envelope to be carried", PATIENCE, |event| event["event"] == "carried");
     let rooms = succeeds(other(lan.host(0).chat("ann")), &["rooms"]);
-    assert!(rooms.contains("general") && !rooms.contains("dm"), "{rooms}");
+    assert!(rooms.contains("general") && rooms.contains("dm") == has_private_rooms(carrier.launch()), "{rooms}");
     ann.stop();
     bob.restart();
     assert_eq!(bob.wait_text("sealed").author, ann.author());
     assert_eq!(carrier.history().len(), 1);
+}
+
+#[test]
+#[ignore = "`.ci/full` runs it with another build"]
+fn shares_a_private_room_a_conversation_and_a_file() {
+    let machine = Machine::loopback();
+    let [ann, bob] = [machine.chat("ann"), other(machine.chat("bob"))];
+    if !has_private_rooms(&bob) {
+        return;
+    }
+    let daemons = [&ann, &bob].map(|launch| launch.clone().options(["daemon"]).start());
+    succeeds(bob.clone(), &["private", "team"]);
+    succeeds(ann.clone(), &["accept", &succeeds(bob.clone().plain(), &["invite", "p/team"])]);
+    for (from, to, daemon) in [(&ann, &bob, &daemons[1]), (&bob, &ann, &daemons[0])] {
+        let name = format!("for-{}", daemon.author());
+        succeeds(from.clone(), &["send", &format!("dm/{}", daemon.author()), "--wait", "1", "directly"]);
+        let shared = from.clone().options(["share", "p/team", "--as", &name, "--wait", "1"]).run(b"content");
+        assert_eq!(shared.code, Some(0), "{shared:?}");
+        assert_eq!(succeeds(to.clone().plain(), &["get", "p/team", &name, "-o", "-"]), "content");
+    }
 }

@@ -1,0 +1,101 @@
+//! What the 0.5 preview wrote and answered, from `data/release-0.5-preview`, against this build. Its profile has one of
+//! everything, so it also tests the backup recipe.
+
+use std::{fs, path::PathBuf};
+
+use distchat_tests::{Key, Launch, Machine, binary::workspace};
+use serde_json::{Value, json};
+
+use super::files::{assert_covers, copy_of, output, parse};
+use crate::tui::{SIZE, sit, wait_room, wait_typed};
+
+fn fixture(name: &str) -> PathBuf {
+    workspace().join("tests/data/release-0.5-preview").join(name)
+}
+
+fn profile() -> Launch {
+    copy_of(&fixture("profile"))
+}
+
+#[track_caller]
+fn assert_whole(ann: &Launch) {
+    let commands = format!("\n{}", fs::read_to_string(fixture("commands.txt")).unwrap());
+    for mut lines in commands.split("\n> ").skip(1).map(str::lines) {
+        let command: Vec<&str> = lines.next().unwrap().split(' ').collect();
+        assert_covers(&output(ann, &command), &lines.map(parse).collect(), &[]);
+    }
+    for (room, name, content) in [("p/team", "plan.txt", "the plan\n"), ("general", "menu.txt", "the menu\n")] {
+        let path = ann.profile_dir().with_extension(name);
+        output(ann, &["get", room, name, "-o", path.to_str().unwrap()]);
+        assert_eq!(fs::read_to_string(path).unwrap(), content);
+    }
+    assert_covers(&output(ann, &["search", "tea"]), &json!([{"messages": [{"text": "bring tea"}]}]), &[]);
+    output(ann, &["verify"]);
+
+    let chat = sit(ann.clone(), SIZE);
+    wait_room(&chat, "p/team");
+    wait_typed(&chat, "a draft");
+    chat.key(Key::Up);
+    wait_typed(&chat, "typed before");
+}
+
+#[test]
+fn profile_opens_whole() {
+    assert_whole(&profile());
+}
+
+#[test]
+fn index_loses_what_was_deleted_before_the_upgrade() {
+    let ann = profile();
+    let index = || String::from_utf8_lossy(&fs::read(ann.profile_dir().join("search.sqlite3")).unwrap()).into_owned();
+    assert!(index().contains("swordfish"));
+    output(&ann, &["search", "plan"]);
+    assert!(!index().contains("swordfish"));
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn guests_and_their_code_stay_with_their_room() {
+    use crate::web::{Server, parts, request};
+
+    let saved: Value = serde_json::from_slice(&fs::read(fixture("profile/web.json")).unwrap()).unwrap();
+    let [token, code, cookie] = [&saved["token"], &saved["code"], &saved["guests"][0]["cookie"]].map(Value::as_str);
+    let ann = profile();
+    for (room, status) in [("staff", 401), ("general", 204)] {
+        let mut server = Server::with_guests(ann.clone(), room);
+        let guests = parts(&server.guest_url).0;
+        assert_eq!(Some(parts(&server.url).1), token);
+        assert_eq!(request(guests, "GET /session", &[&format!("Authorization: Bearer {}", cookie.unwrap())]).0, status);
+        assert_eq!(request(guests, &format!("POST /join?code={}&name=Dee", code.unwrap()), &[]).0, status);
+        server.process.stop();
+    }
+}
+
+#[test]
+fn backup_recipe_restores_the_whole_profile() {
+    let manual = fs::read_to_string(workspace().join("docs/storage.md")).unwrap();
+    let section = manual.split("## Backing up").nth(1).unwrap();
+    let mut scripts = section.split("```sh\n").skip(1).map(|block| block.split("```").next().unwrap());
+    let (ann, other) = (profile(), Machine::loopback());
+    let mut follow = |launch: &Launch| {
+        let mut shell = launch.shell("sh");
+        shell.args(["-ec", scripts.next().unwrap()]).env("dir", launch.profile_dir()).current_dir(other.directory());
+        assert!(shell.status().unwrap().success());
+    };
+    fs::write(ann.profile_dir().join("of-a-later-release"), "kept").unwrap();
+    let daemon = ann.clone().options(["daemon"]).start();
+    output(&ann, &["send", "kitchen", "still in the log"]);
+    follow(&ann);
+    drop(daemon);
+
+    let restored = other.chat("ann").options(["--linger", "0"]);
+    follow(&restored);
+    assert_whole(&restored);
+    assert_eq!(output(&restored, &["history", "kitchen"])[0]["text"], "still in the log");
+    for name in ["web.json", "of-a-later-release"] {
+        assert_eq!(
+            fs::read(restored.profile_dir().join(name)).unwrap(),
+            fs::read(ann.profile_dir().join(name)).unwrap()
+        );
+    }
+}
