@@ -14,6 +14,7 @@
 //! | `joiner` | a node with an empty history joins one with `--messages` (default 100,000) |
 //! | `joiner-three` | the same from three peers at once |
 //! | `joiner-death` | the same, and the first of the three shuts down when half of the messages have arrived |
+//! | `fetch` | the program, with an empty profile, fetches `--messages` from a daemon |
 //! | `opening` | a node starts on a room of `--messages`: first screen, fingerprint, memory |
 //! | `search` | queries of every kind over `--messages` lines, and the size of the index |
 //! | `private` | a private room and a conversation against a public room; trying `--messages` envelopes for others |
@@ -35,6 +36,7 @@ mod cores;
 mod crowd;
 #[cfg(unix)]
 mod echo;
+mod fetch;
 mod files;
 mod history;
 mod joiner;
@@ -55,12 +57,13 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail};
 use tokio::task::block_in_place;
 
-const ROWS: [&str; 16] = [
+const ROWS: [&str; 17] = [
     "latency",
     "broadcasts",
     "joiner",
     "joiner-three",
     "joiner-death",
+    "fetch",
     "opening",
     "search",
     "private",
@@ -137,6 +140,7 @@ async fn main() -> Result<()> {
                 "joiner" => joiner::run(&history::of(kept, options.messages).await?, &empty, 1, false).await?,
                 "joiner-three" => joiner::run(&history::of(kept, options.messages).await?, &empty, 3, false).await?,
                 "joiner-death" => joiner::run(&history::of(kept, options.messages).await?, &empty, 3, true).await?,
+                "fetch" => fetch::run(&history::of(kept, options.messages).await?, &empty).await?,
                 "opening" => opening::run(&history::of(kept, options.messages).await?).await?,
                 #[cfg(not(unix))]
                 "echo" => println!("  skipped: needs the pseudo-terminals of Unix"),

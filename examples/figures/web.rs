@@ -6,13 +6,12 @@ use std::{
     io::{Read, Write},
     net::TcpStream,
     path::Path,
-    process::Command,
     thread::{self, sleep},
     time::{Duration, Instant},
 };
 
 use anyhow::{Context, Result, ensure};
-use distchat_tests::{Browser, Chat, Machine, PATIENCE, binary, gauge, is, skip};
+use distchat_tests::{Browser, Chat, Machine, PATIENCE, gauge, is, skip};
 use serde_json::{Value, json};
 use tungstenite::{WebSocket, client::IntoClientRequest};
 
@@ -59,14 +58,12 @@ const SCROLLING: &str = "
         return `${((performance.now() - start) / 1000).toFixed(0)} s; at most ${most} elements`;
     })";
 
+const ON_THE_WIRE: &str = "await page.waitForSelector('.line');
+    return page.evaluate(() => performance.getEntries().reduce((sum, entry) => sum + (entry.transferSize ?? 0), 0))";
+
 /// Opens the page on copies of a short and a long history, and uses it on the long one.
 pub(crate) fn page(short: &Path, long: &Path, empty: &Path) -> Result<()> {
     ensure!(skip::browser_or_skip(), "there is no browser");
-    let assets = Command::new("sh")
-        .args(["-c", "cat * | gzip | wc -c"])
-        .current_dir(binary::workspace().join("node/app/web/page"))
-        .output()?;
-    println!("  assets, compressed: {} bytes", String::from_utf8_lossy(&assets.stdout).trim());
     for (name, history) in [("short", short), ("long", long)] {
         let (machine, profile) = (Machine::loopback(), empty.join(name).join("node0"));
         fs::create_dir_all(&profile)?;
@@ -83,6 +80,7 @@ pub(crate) fn page(short: &Path, long: &Path, empty: &Path) -> Result<()> {
         }
         drop(terminal);
         let mut browser = Browser::open(&machine, url.as_str().context("no URL")?, (1280, 800));
+        println!("  the page on the wire: {} bytes", browser.run(ON_THE_WIRE));
         println!("  first screen of the {name} room: {:.0} ms", browser.run(FIRST_SCREEN).as_f64().unwrap_or(f64::NAN));
         if history == long {
             println!("  idle: {}", browser.run(TYPING));
