@@ -163,7 +163,9 @@ impl Launch {
     }
 
     /// Starts the program and waits until it reports that it is ready.
-    pub fn start(self) -> Chat {
+    /// It gets the messages of requests, as a person does, unless `DISTCHAT_REQUESTS` is set.
+    pub fn start(mut self) -> Chat {
+        self.variables.insert(0, ("DISTCHAT_REQUESTS".to_owned(), "true".to_owned()));
         let chat = Chat::start(self);
         if chat.launch().json {
             chat.wait_ready();

@@ -12,6 +12,7 @@
 //! | `private` | private rooms, direct messages and edits |
 //! | `project` | layering, and documents that name code |
 //! | `release` | compatibility with release 0.4 and with other builds |
+//! | `slips` | mistakes of an honest user, which must not reach other people |
 //! | `tui` | the full-screen chat on a pseudo-terminal |
 //! | `web` | the web page in Chromium, and its routes |
 //!
@@ -45,6 +46,8 @@ mod private;
 mod project;
 mod random;
 mod release;
+#[cfg(target_os = "linux")]
+mod slips;
 #[cfg(unix)]
 mod tui;
 #[cfg(target_os = "linux")]
@@ -53,4 +56,4 @@ mod web;
 #[cfg(not(unix))]
 skipped!("skipped: needs the signals, terminals or sockets of Unix": tui);
 #[cfg(not(target_os = "linux"))]
-skipped!("skipped: needs /proc or LD_PRELOAD of Linux": files, hostile, private, web);
+skipped!("skipped: needs /proc or LD_PRELOAD of Linux": files, hostile, private, slips, web);

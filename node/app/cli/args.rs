@@ -17,6 +17,7 @@ use tracing_subscriber::EnvFilter;
 use super::commands::Verb;
 use super::help;
 use crate::client::address;
+use crate::client::private::secret;
 use crate::client::rpc::{Client, Problem};
 use crate::client::session;
 use crate::tui::terminal::notify::Notify;
@@ -95,6 +96,10 @@ pub(crate) struct Args {
     /// With --json, also print reactions, topics and changes of name
     #[arg(long)]
     pub(crate) all_events: bool,
+
+    /// Let a script read direct messages before their conversation is accepted; anybody can send those
+    #[arg(long)]
+    pub(crate) requests: bool,
 
     /// Keep running after the end of input, until SIGINT or SIGTERM
     #[arg(long)]
@@ -278,6 +283,7 @@ impl Args {
         let uses_rooms = self.rooms_are_typed || matches!(self.verb, None | Some(Verb::Daemon | Verb::Web(_)));
         let rooms = self.rooms.iter_mut().filter(|_| uses_rooms);
         for room in rooms.chain(self.verb.as_mut().and_then(Verb::target_mut)) {
+            secret::check_room(node, room).await?;
             *room = node.resolve(room, Vec::new()).await?;
         }
         Ok(())
@@ -299,6 +305,7 @@ impl Args {
             rooms_are_given: self.rooms_are_given,
             nick: nick.map(|nick| nick.trim().to_owned()),
             linger: self.linger,
+            requests: self.requests,
             download_dir: self.download_dir.clone(),
             attached: node.attached_to().map(|process| format!("using the node of process {process}{but}")),
         }

@@ -18,6 +18,7 @@ use tokio::sync::mpsc;
 use self::args::Args;
 use self::commands::{Context, Verb};
 use crate::client::printer::{Printer, View};
+use crate::client::private::secret;
 use crate::client::rpc::{Client, Events, Face, Told};
 use crate::lines::Session;
 use crate::process::diagnostics::Diagnostics;
@@ -106,7 +107,7 @@ fn answer(text: &str) -> ExitCode {
 
 /// Prints in one line why the program ends. `eprintln!` would panic if stderr were closed.
 fn complain(message: &str, code: u8) -> ExitCode {
-    let line = format!("distchat: {}\n", crate::process::escape::visible(message));
+    let line = format!("distchat: {}\n", crate::process::escape::visible(&secret::hide(message)));
     let _ = std::io::stderr().lock().write_all(line.as_bytes());
     ExitCode::from(code)
 }

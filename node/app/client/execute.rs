@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use distchat_node::{Message, Multiaddr, Post, RoomInfo, RoomName, Standing};
 
-use super::private::{self, Action, report::Private};
+use super::private::{self, Action, report::Private, secret};
+use super::question::{addressee, switch};
 use super::report::{COPIES_STAY, Report};
 use super::rpc::{Client, Problem, Room};
 use super::slash::Command;
@@ -19,6 +20,8 @@ pub(crate) struct Context {
     pub(crate) nick: Option<String>,
     /// Whether people read the result, or a program.
     pub(crate) for_people: bool,
+    /// Whether a person gives the commands, who is asked in case of doubt. A script is only told.
+    pub(crate) asks: bool,
 }
 
 /// The result of a command.
@@ -33,6 +36,8 @@ pub(crate) struct Outcome {
     pub(crate) closed: Option<RoomName>,
     /// The nick chosen.
     pub(crate) nick: Option<String>,
+    /// The conversation in which a direct message was sent.
+    pub(crate) written_to: Option<RoomName>,
     /// Why a direct message was not sent.
     pub(crate) unsent: Option<Problem>,
     /// What is to be done with a file. The outbox runs it beside what follows.
@@ -91,6 +96,9 @@ async fn try_to(context: &Context, command: Command, outcome: &mut Outcome) -> R
             }
             room.post(post).await?;
             reports.extend(is_revision.then(|| Report::Notice(COPIES_STAY.to_owned())));
+        }
+        Command::Private(Action::Message { to, text }) => {
+            message(context, &to, text, outcome).await.inspect_err(|problem| outcome.unsent = Some(problem.clone()))?;
         }
         Command::Private(action) => in_private(context, action, outcome).await?,
         Command::File(action) => outcome.transfer = Some(action),
@@ -156,18 +164,7 @@ impl Context {
 }
 
 async fn in_private(context: &Context, action: Action, outcome: &mut Outcome) -> Result<(), Problem> {
-    let enters = match &action {
-        Action::Accept(text) => text.as_ref().is_some_and(|text| text.contains('~')),
-        action => matches!(action, Action::Create(_)),
-    };
-    let is_message = matches!(action, Action::Message { .. });
-    let done = private::run(&context.node, context.current.as_ref(), action).await;
-    outcome.unsent = done.as_ref().err().filter(|_| is_message).cloned();
-    if enters && done.is_err() {
-        // The next lines are meant for the private room.
-        outcome.current = None;
-    }
-    for report in done? {
+    for report in private::run(&context.node, context.current.as_ref(), action).await? {
         if let Private::Joined(room) = &report {
             enter(&context.node, room, context.nick.as_deref()).await?;
             (outcome.entered, outcome.current) = (Some(room.clone()), Some(room.clone()));
@@ -177,19 +174,31 @@ async fn in_private(context: &Context, action: Action, outcome: &mut Outcome) ->
     Ok(())
 }
 
-/// Returns the room that a user means. If that fails, the next lines go nowhere: they are meant for a private room.
+async fn message(context: &Context, to: &RoomName, text: String, outcome: &mut Outcome) -> Result<(), Problem> {
+    if let Some(question) = addressee::check(&context.node, context.current.as_ref(), to, &text).await {
+        if context.asks {
+            outcome.reports.push(Report::Question(question.into()));
+            return Ok(());
+        }
+        outcome.reports.push(Report::Notice(format!("{} It is addressed to {to}.", question.text)));
+    }
+    let mut doubts = Vec::new();
+    outcome.written_to = Some(private::write(&context.node, to, text, &mut doubts).await?);
+    outcome.reports.extend(doubts.into_iter().map(Report::Private));
+    Ok(())
+}
+
+/// Returns the room that a user means.
 async fn resolve(context: &Context, typed: RoomName, outcome: &mut Outcome) -> Result<RoomName, Problem> {
     if !typed.is_alias() {
-        return Ok(typed);
+        return secret::check_room(&context.node, &typed).await.map(|()| typed);
     }
-    (outcome.current, outcome.closed) = (None, Some(typed.clone()));
     let mut doubts = Vec::new();
     let name = match typed.is_conversation() {
         true => private::addressee(&context.node, typed.as_str(), &mut doubts).await?.room,
         false => context.node.resolve(&typed, Vec::new()).await?,
     };
     outcome.reports.extend(doubts.into_iter().map(Report::Private));
-    outcome.closed.take_if(|typed| *typed == name);
     Ok(name)
 }
 
@@ -205,9 +214,16 @@ async fn join(context: &Context, name: RoomName, outcome: &mut Outcome) -> Resul
         return Err(problem);
     }
     outcome.reports.extend(open.map(Report::Switched));
+    outcome.reports.extend(namesake_notice(&context.node, &name));
     outcome.entered = Some(name.clone());
     outcome.current = Some(name);
     Ok(())
+}
+
+/// Says so if a public room is named like a private one.
+pub(crate) fn namesake_notice(node: &Client, room: &RoomName) -> Option<Report> {
+    let alias = switch::namesake(room, |alias| node.room(alias).is_some())?;
+    Some(Report::Notice(switch::namesake_warning(room, &alias)))
 }
 
 /// Opens a room, and uses this nick there.
@@ -351,7 +367,8 @@ mod tests {
             let _ = node.room(&failed).unwrap().crash().await;
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
-        let context = || Context { node: node.clone(), current: Some(first.clone()), nick: None, for_people: true };
+        let context =
+            || Context { node: node.clone(), current: Some(first.clone()), nick: None, for_people: true, asks: true };
         let outcome = execute(context(), Command::Nick("ann".to_owned())).await;
         assert_eq!(outcome.nick.as_deref(), Some("ann"));
         let problems = outcome.reports.iter().filter_map(|report| match report {

@@ -12,6 +12,7 @@ impl From<Problem> for Failure {
             }
             "unknown-person" | "no-invitation" | "nothing-to-change" => NOTHING,
             "file-too-large" | "unreadable" | "file-exists" | "ambiguous-file" | "not-accepted" => USAGE,
+            "in-profile" | "held-back" => USAGE,
             "no-such-file" => NOTHING,
             "wrong-bytes" | "wrong-size" | "source-changed" => DAMAGED,
             "listen" => ADDRESS,

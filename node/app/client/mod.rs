@@ -5,6 +5,7 @@ pub(crate) mod emoji;
 pub(crate) mod execute;
 mod exit;
 mod json;
+pub(crate) mod memory;
 pub(crate) mod moment;
 pub(crate) mod nearby;
 pub(crate) mod outbox;

@@ -1,7 +1,8 @@
 //! Sends what a user has written, in order, and many messages at a time.
 //!
 //! The invariant: posts reach their rooms in the order given. A command waits until all posts before it are on disk, and
-//! everything after it waits until it is done. The transfer of a file only begins in its turn.
+//! everything after it waits until it is done. So does an edit or a retraction, which reads its line first. The transfer
+//! of a file only begins in its turn.
 
 use std::collections::VecDeque;
 use std::path::PathBuf;
@@ -44,6 +45,8 @@ pub(crate) struct Outbox {
     opens_rooms: bool,
     /// Whether people read the results of commands.
     for_people: bool,
+    /// Whether a person types, who is asked in case of doubt.
+    asks: bool,
     /// The nick chosen since the start. Rooms that are opened later use it, too.
     nick: Option<String>,
     waiting: VecDeque<Turn>,
@@ -52,6 +55,7 @@ pub(crate) struct Outbox {
     /// How many commands wait or run.
     commands: usize,
     command_runs: bool,
+    revision_runs: bool,
     pub(crate) transfers: Transfers,
 }
 
@@ -62,11 +66,13 @@ impl Outbox {
             node,
             opens_rooms: false,
             for_people: true,
+            asks: false,
             nick: None,
             waiting,
             running,
             commands: 0,
             command_runs: false,
+            revision_runs: false,
             transfers: Transfers::default(),
         }
     }
@@ -80,6 +86,17 @@ impl Outbox {
     /// Sets whether people read the results of commands, or a program.
     pub(crate) fn for_people(self, for_people: bool) -> Self {
         Self { for_people, ..self }
+    }
+
+    /// Sets whether a person types, or a script. A doubtful command then ends with a question.
+    pub(crate) fn asking(self, asks: bool) -> Self {
+        Self { asks, ..self }
+    }
+
+    /// Has a doubtful `/share` end with a question, too. Without that, the user is only told.
+    pub(crate) fn confirming_shares(mut self) -> Self {
+        self.transfers.asks = true;
+        self
     }
 
     /// Sets the folder into which files are saved, if it is not the usual one.
@@ -152,19 +169,29 @@ impl Outbox {
     }
 
     fn start_due(&mut self) {
-        while !self.command_runs {
+        self.revision_runs &= !self.running.is_empty();
+        while !self.command_runs && !self.revision_runs {
             let is_due = |turn: &mut Turn| match turn {
-                Turn::Post { .. } => self.running.len() < WINDOW,
-                Turn::Command { .. } => self.running.is_empty(),
+                Turn::Post { post, .. } if !post.is_revision() => self.running.len() < WINDOW,
+                Turn::Post { .. } | Turn::Command { .. } => self.running.is_empty(),
             };
             match self.waiting.pop_front_if(is_due) {
                 Some(Turn::Post { number, room, post }) => self.start_post(number, room, post),
                 Some(Turn::Command { from, command }) => {
+                    // The user means the file, which has no line yet.
+                    if matches!(command, Command::Post(Post::Retraction { .. }))
+                        && from.as_ref().is_some_and(|room| self.transfers.cancel_share(room))
+                    {
+                        let reports = vec![Report::Notice("the share is cancelled; no message was deleted".to_owned())];
+                        let outcome = Outcome { reports, current: from.clone(), ..Outcome::default() };
+                        return self.start_command(from, std::future::ready(outcome));
+                    }
                     let context = Context {
                         node: self.node.clone(),
                         current: from.clone(),
                         nick: self.nick.clone(),
                         for_people: self.for_people,
+                        asks: self.asks,
                     };
                     self.start_command(from, execute::execute(context, command));
                 }
@@ -179,6 +206,7 @@ impl Outbox {
     }
 
     fn start_post(&mut self, number: u64, room: RoomName, post: Post) {
+        self.revision_runs = post.is_revision();
         let (node, opens_rooms) = (self.node.clone(), self.opens_rooms);
         let posting = async move {
             // Only the node knows for certain whether the room is open.

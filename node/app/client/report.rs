@@ -14,6 +14,7 @@ use distchat_node::{
 use super::clock;
 use super::files::report::FileReport;
 use super::private::report::Private;
+use super::private::secret;
 use super::question::Question;
 use super::rpc::{Judged, Problem, Wrong};
 use crate::process::escape::visible_start;
@@ -124,7 +125,7 @@ pub(crate) const COPIES_STAY: &str = "the old text stays on members' disks, and 
 
 impl From<Problem> for Report {
     fn from(problem: Problem) -> Self {
-        Self::Error { code: problem.code, message: problem.message }
+        Self::Error { code: problem.code, message: secret::hide(&problem.message) }
     }
 }
 

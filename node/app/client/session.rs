@@ -28,6 +28,8 @@ pub(crate) struct Options {
     pub(crate) linger: Duration,
     /// Where files are saved, if not in the usual folder.
     pub(crate) download_dir: Option<PathBuf>,
+    /// Whether a script gets what is written in conversations that are not accepted yet.
+    pub(crate) requests: bool,
     /// A notice that another process's node is used.
     pub(crate) attached: Option<String>,
 }
@@ -90,6 +92,7 @@ pub(crate) async fn handing_over<T>(node: &Client, time: Duration, waiting: impl
 /// Opens the first rooms of a chat, and reports the requests and invitations that wait.
 pub(crate) async fn begin(node: Client, rooms: impl IntoIterator<Item = RoomName>, nick: Option<String>) -> Outcome {
     let mut outcome = open(node.clone(), rooms, nick).await;
+    outcome.reports.extend(outcome.current.as_ref().and_then(|room| execute::namesake_notice(&node, room)));
     outcome.reports.extend(private::waiting(&node).await.into_iter().map(Report::Private));
     outcome
 }

@@ -2,7 +2,11 @@
 
 use distchat_node::{Key, Multiaddr, Post, RoomName, Trust};
 
-use super::{address, emoji, files, private::Action, rpc::Problem};
+use super::{
+    address, emoji, files,
+    private::{Action, secret},
+    rpc::Problem,
+};
 
 /// How many messages `/history` shows by default.
 pub(crate) const HISTORY: usize = 50;
@@ -213,6 +217,18 @@ pub(crate) enum Typed {
     Wrong(Problem),
 }
 
+impl Typed {
+    /// Returns what the line does, if anything.
+    pub(crate) fn command(self) -> Result<Option<Command>, Problem> {
+        match self {
+            Self::Nothing => Ok(None),
+            Self::Text(text) => Ok(Some(Command::Post(Post::text(text)))),
+            Self::Command(command) => Ok(Some(command)),
+            Self::Wrong(problem) => Err(problem),
+        }
+    }
+}
+
 /// A command of the user.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Command {
@@ -243,6 +259,19 @@ pub(crate) enum Command {
     /// Show the help of one command.
     Explain(String),
     Quit,
+}
+
+impl Command {
+    /// Whether this changes something in the current room.
+    pub(crate) fn acts_here(&self) -> bool {
+        matches!(
+            self,
+            Self::Post(_)
+                | Self::Leave(None)
+                | Self::File(files::Action::Share(_))
+                | Self::Private(Action::Invite(Some(_)) | Action::Remove { confirmed: true, .. })
+        )
+    }
 }
 
 /// Parses a line of the full-screen chat, where `// comment` is meant as written. A script that doubles the slash of
@@ -280,10 +309,8 @@ fn parse(text: &str) -> Result<Command, Problem> {
 
 /// Whether a line has an invitation in it, perhaps with a typo. Such a line is not remembered.
 pub(crate) fn has_secret(line: &str) -> bool {
-    let mut words = line.split_whitespace();
-    line.contains('~')
-        && (line.to_ascii_lowercase().starts_with("/accept")
-            || words.any(|word| room(word).is_ok_and(|name| name.is_secret())))
+    let is_accept = line.contains('~') && line.to_ascii_lowercase().starts_with("/accept");
+    is_accept || secret::find(line).is_some() || secret::has_digits(line)
 }
 
 /// Returns the line that a user types for a post.

@@ -8,13 +8,14 @@ use tokio::time::Instant;
 
 use super::{Session, Stop, maybe};
 use crate::client::outbox::Outbox;
-use crate::client::report::Report;
 use crate::client::rpc::Told;
 use crate::process::exit::Failure;
 use crate::process::output::Closed;
 
 /// How long the node may take to stop while nothing else happens.
 const NODE: Duration = Duration::from_secs(10);
+/// How long the node may take to list the conversations.
+const CONTACTS: Duration = Duration::from_millis(500);
 /// How long to wait for a slow reader after a signal has asked the program to end.
 const READER: Duration = Duration::from_secs(3);
 
@@ -37,6 +38,13 @@ impl Session {
         }
         // Do not wait for messages that are not yet acknowledged.
         self.outbox = Outbox::new(self.node.clone());
+        // The node cannot say any more which conversations are accepted once it has stopped.
+        if self.holds_requests
+            && readable
+            && let Ok(Ok(contacts)) = tokio::time::timeout(CONTACTS, self.node.contacts()).await
+        {
+            self.release(&contacts);
+        }
         let node = self.node.clone();
         let mut shutdown = Some(async move { node.shutdown().await }.boxed());
         let mut events = true;
@@ -53,7 +61,7 @@ impl Session {
                     // A person who leaves does not need to be told that the rooms are left.
                     Some(Told::Update(Update::Event(Event::Room { .. }))) if self.printer.is_text() => {}
                     Some(Told::Update(update)) if readable => {
-                        Report::of(update).iter().for_each(|report| self.printer.say(report));
+                        self.admit(update).into_iter().for_each(|update| self.say_update(update));
                     }
                     Some(_) => {}
                     None => events = false,

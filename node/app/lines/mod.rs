@@ -5,24 +5,28 @@
 
 mod finish;
 mod receipts;
+mod requests;
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::convert::Infallible;
+use std::io::IsTerminal;
 use std::time::Duration;
 
-use distchat_node::{Event, MAX_BODY, Post, RoomName, Update};
+use distchat_node::{Contact, Event, MAX_BODY, Post, RoomName, Update};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use tokio::time::{Interval, MissedTickBehavior};
 
+use self::requests::Requests;
 use crate::client::execute::{self, Outcome};
 use crate::client::outbox::{Finished, Outbox};
 use crate::client::printer::Printer;
+use crate::client::question::{Question, switch, typed};
 use crate::client::report::Report;
 use crate::client::rpc::{Client, Events, Problem, Told};
 use crate::client::session::{self, Options};
-use crate::client::slash::{self, Typed};
+use crate::client::slash::{self, Command};
 use crate::client::{clock, nearby};
 use crate::process::exit::Failure;
 use crate::process::input::{Input, Stdin};
@@ -41,6 +45,15 @@ pub(crate) struct Session {
     signals: Signals,
     /// The room that typed lines go to.
     current: Option<RoomName>,
+    /// Whether a person types, who is stopped in case of doubt. A script is only told.
+    is_typed: bool,
+    /// Whether the running command is meant to enter a private room.
+    entering: bool,
+    /// Whether that has failed, so that the lines behind it are not meant for the current room.
+    astray: bool,
+    /// Whether updates pass [`Self::requests`].
+    holds_requests: bool,
+    requests: Requests,
     options: Options,
     /// Whether to go on after the end of the input.
     stay: bool,
@@ -85,6 +98,7 @@ enum Step {
     Finished(Finished),
     Input(Option<Input>),
     Report(Option<Report>),
+    Contacts(Vec<Contact>),
     Tick,
     TimeToGo,
 }
@@ -124,10 +138,21 @@ impl Session {
     ) -> Self {
         let mut ticks = tokio::time::interval(Duration::from_secs(1));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let is_typed = std::io::stdin().is_terminal();
+        let mut requests = Requests::default();
+        options.rooms.iter().for_each(|room| requests.want(room));
         Self {
+            is_typed,
+            entering: false,
+            astray: false,
+            holds_requests: !(options.requests || is_typed && printer.is_text()),
+            requests,
             events: node.events().await,
             receipts: (!printer.is_text()).then(|| receipts::watch(node.clone()).boxed()),
-            outbox: Outbox::new(node.clone()).for_people(printer.is_text()).saving_to(options.download_dir.clone()),
+            outbox: Outbox::new(node.clone())
+                .for_people(printer.is_text())
+                .asking(is_typed)
+                .saving_to(options.download_dir.clone()),
             node,
             stdin,
             printer,
@@ -177,16 +202,43 @@ impl Session {
     }
 
     fn take_line(&mut self, line: String) {
-        match (slash::read(line), &self.current) {
-            (Typed::Nothing, _) => {}
-            (Typed::Wrong(complaint), _) => self.printer.say(&complaint.into()),
-            (Typed::Command(command), current) => self.outbox.command(current.clone(), command),
-            (Typed::Text(text), _) if text.len() > MAX_BODY => self.drop_message(self.too_long(self.lines, text.len())),
-            (Typed::Text(text), Some(room)) if self.node.room(room).is_some() => {
-                self.outbox.post(self.lines, room.clone(), Post::text(text));
-            }
-            (Typed::Text(_), _) => self.drop_message(execute::no_room()),
+        let (read, room) = (slash::read(line.clone()).command(), self.current.clone());
+        let command = read.as_ref().ok().and_then(Option::as_ref);
+        let is_attempt = switch::is_attempt(&line, room.as_ref(), false);
+        if self.is_typed
+            && let Some(question) = typed::check(&line, command, room.as_ref())
+        {
+            self.astray |= is_attempt;
+            return self.hold_back(&question);
         }
+        if let Some((command, room)) = command.zip(room.as_ref()) {
+            if self.astray && command.acts_here() {
+                let reason = format!("it is meant for a room that was not entered; `/join {room}` goes on here");
+                return self.drop_message(self.not_sent(self.lines, "room-not-open".into(), &reason));
+            }
+            typed::warning(&line, command, room).into_iter().for_each(|text| self.printer.say(&Report::Notice(text)));
+        }
+        match (read, room) {
+            (Ok(None), _) => {}
+            (Err(complaint), _) => {
+                self.astray |= is_attempt;
+                self.printer.say(&complaint.into());
+            }
+            (Ok(Some(Command::Post(Post::Text { text }))), room) => match room {
+                _ if text.len() > MAX_BODY => self.drop_message(self.too_long(self.lines, text.len())),
+                Some(room) if self.node.room(&room).is_some() => self.outbox.post(self.lines, room, Post::text(text)),
+                _ => self.drop_message(execute::no_room()),
+            },
+            (Ok(Some(command)), room) => {
+                self.entering = is_attempt;
+                self.outbox.command(room, command);
+            }
+        }
+    }
+
+    /// Stops a person. The next line cannot be the answer: it may have been typed already.
+    fn hold_back(&mut self, question: &Question) {
+        self.drop_message(self.not_sent(self.lines, "held-back".into(), &question.text.replace('\n', " ")));
     }
 
     /// Reports a message that was not sent, now and in the exit code.
@@ -216,13 +268,14 @@ impl Session {
     }
 
     async fn wait(&mut self) -> Step {
-        let ticking = self.printer.needs_tick() || !self.synced.is_empty();
+        let ticking = self.printer.needs_tick() || !self.synced.is_empty() || self.requests.is_holding();
         let pending = self.printer.stdout.is_pending();
         let takes_input = self.takes_input() && !pending;
         tokio::select! {
             () = self.signals.recv() => Step::Signal,
             sent = self.printer.stdout.send(), if pending => Step::Sent(sent),
-            event = self.events.next(), if !pending => Step::Event(event),
+            event = self.events.next(), if !pending && !self.requests.is_full() => Step::Event(event),
+            contacts = maybe(&mut self.requests.contacts) => Step::Contacts(contacts),
             Some(finished) = self.outbox.next() => Step::Finished(finished),
             input = self.stdin.next(), if takes_input => Step::Input(input),
             report = maybe(&mut self.missing) => Step::Report(report),
@@ -243,7 +296,9 @@ impl Session {
             Step::Finished(finished) => return self.see_to_finished(finished),
             Step::Input(input) => self.see_to_inputs(input),
             Step::Report(Some(report)) => self.printer.say(&report),
+            Step::Contacts(contacts) => self.release(&contacts),
             Step::Tick => {
+                self.requests.ask(&self.node);
                 self.printer.tick(clock::now_millis());
                 self.look_for_missing();
             }
@@ -264,18 +319,28 @@ impl Session {
     }
 
     fn say_event(&mut self, told: Told) {
-        let event = match told {
-            Told::Update(Update::Event(event)) => event,
-            Told::Update(update) => return Report::of(update).iter().for_each(|report| self.printer.say(report)),
-            Told::Gone => return self.printer.say(&Report::Gone),
-            Told::Back => return self.printer.say(&Report::Back),
-        };
-        if let Event::Synced { room, .. } = &event
+        match told {
+            Told::Update(update) => self.admit(update).into_iter().for_each(|update| self.say_update(update)),
+            Told::Gone => self.printer.say(&Report::Gone),
+            Told::Back => self.printer.say(&Report::Back),
+        }
+    }
+
+    fn admit(&mut self, update: Update) -> Option<Update> {
+        if self.holds_requests { self.requests.admit(&self.node, update) } else { Some(update) }
+    }
+
+    fn release(&mut self, contacts: &[Contact]) {
+        self.requests.release(contacts).into_iter().for_each(|update| self.say_update(update));
+    }
+
+    fn say_update(&mut self, update: Update) {
+        if let Update::Event(Event::Synced { room, .. }) = &update
             && self.printer.is_text()
         {
             self.synced.insert(room.clone());
         }
-        self.printer.say(&Report::Event(event));
+        Report::of(update).iter().for_each(|report| self.printer.say(report));
     }
 
     fn see_to_finished(&mut self, mut finished: Finished) -> Option<Stop> {
@@ -309,13 +374,24 @@ impl Session {
     }
 
     fn see_to_outcome(&mut self, outcome: Outcome) -> Option<Stop> {
+        outcome.entered.iter().chain(&outcome.written_to).for_each(|room| self.requests.want(room));
+        self.release(&[]);
+        self.requests.ask(&self.node);
         // Show the events that led to the outcome first.
         if let Some(Some(event)) = self.events.next().now_or_never() {
             self.see_to_events(event);
         }
+        let was_entering = std::mem::take(&mut self.entering);
         for report in &outcome.reports {
-            self.printer.say(report);
+            match report {
+                Report::Question(question) => self.hold_back(question),
+                report => self.printer.say(report),
+            }
+            // A bot may accept everybody who writes, whether or not a request waits.
+            let is_harmless = |code| code == "no-invitation" && !self.printer.is_text();
+            self.astray |= was_entering && matches!(report, Report::Error { code, .. } if !is_harmless(code));
         }
+        self.astray &= outcome.entered.is_none();
         self.dropped = self.dropped.or(outcome.unsent.map(|problem| Failure::from(problem).code));
         if self.current != outcome.current && self.printer.is_text() {
             self.hint = outcome.current.clone().map(|room| hint(self.node.clone(), room).boxed());

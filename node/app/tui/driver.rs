@@ -15,12 +15,12 @@ use super::app::draw;
 use super::app::{App, Effect};
 use super::effects;
 use super::log::LogFile;
-use super::memory::{Kept, Memory};
 use super::terminal::keyboard::Keyboard;
 use super::terminal::notify::{Desktop, Notify};
 use super::terminal::screen::Screen;
 use super::unopened::Unopened;
 use crate::client::execute::Outcome;
+use crate::client::memory::{Kept, Memory};
 use crate::client::outbox::{Finished, Outbox};
 use crate::client::rpc::{Client, Events, Told};
 use crate::client::session;
@@ -42,6 +42,8 @@ const LOOK: Duration = Duration::from_secs(1);
 const FRAME: Duration = Duration::from_millis(33);
 /// How often the chat's memory is written to disk.
 const REMEMBER: Duration = Duration::from_secs(20);
+/// How long keys wait while a private room is being entered. They are meant for it, but Ctrl-C must work if the node hangs.
+const TYPE_AHEAD: Duration = Duration::from_secs(2);
 /// How long the node may take to carry out what was typed, and then to stop.
 const STOPPING: Duration = Duration::from_secs(10);
 
@@ -72,6 +74,8 @@ pub(super) struct Chat {
     bare: Option<Vec<String>>,
     /// When the chat's memory is written to disk again.
     remember_due: Instant,
+    /// When the last key was handled that did not have to wait.
+    typed: Instant,
     nearby_due: Instant,
     events_due: Instant,
     frame_due: Option<Instant>,
@@ -106,7 +110,11 @@ impl Chat {
         let now = Instant::now();
         Self {
             events: node.events().await,
-            outbox: Outbox::new(node.clone()).opening_rooms().saving_to(options.session.download_dir.clone()),
+            outbox: Outbox::new(node.clone())
+                .opening_rooms()
+                .asking(true)
+                .confirming_shares()
+                .saving_to(options.session.download_dir.clone()),
             node,
             app,
             screen,
@@ -125,6 +133,7 @@ impl Chat {
             linger: options.session.linger,
             bare: None,
             remember_due: now + REMEMBER,
+            typed: now,
             nearby_due: now,
             events_due: now,
             frame_due: Some(now),
@@ -209,10 +218,11 @@ impl Chat {
                 None => std::future::pending().await,
             }
         };
+        let takes_keys = !self.app.entering || self.typed.elapsed() >= TYPE_AHEAD;
         tokio::select! {
             biased;
             () = self.signals.recv() => Step::Signal,
-            key = self.keys.next() => Step::Key(key),
+            key = self.keys.next(), if takes_keys => Step::Key(key),
             () = frame => Step::Frame,
             Some(finished) = self.outbox.next() => Step::Done(done(finished)),
             Some(done) = self.doing.next(), if !self.doing.is_empty() => Step::Done(done),
@@ -231,6 +241,9 @@ impl Chat {
             Step::Key(None) => return Ok(false),
             Step::Key(Some(event)) => {
                 urgent = true;
+                if !self.app.entering {
+                    self.typed = Instant::now();
+                }
                 self.input(event?)?;
             }
             Step::Event(Some(event)) => {
@@ -255,6 +268,7 @@ impl Chat {
             },
             Step::Log(None) => self.logs = None,
             Step::Tick => {
+                self.app.sharing &= !self.outbox.is_empty();
                 self.app.tick();
                 self.remember_now_and_then();
                 self.look_nearby();
@@ -309,10 +323,16 @@ impl Chat {
     }
 
     fn take(&mut self, done: Done) {
-        if let Done::Ran { .. } = &done {
+        if let Done::Ran { outcome, .. } = &done {
             // A room may have been opened or left, and another chat of the profile may be started soon.
             self.remember_due = Instant::now();
             self.doing.extend(self.opening.take());
+            if !self.outbox.has_command() {
+                self.app.last_command_done(outcome);
+            }
+        }
+        if let Done::Erased(_) = &done {
+            self.remember_due = Instant::now();
         }
         self.app.done(done);
     }
@@ -377,6 +397,13 @@ impl Chat {
                         self.doing.push(shown.map(|shown| shown.err().map(Done::Failed)).boxed());
                     }
                 },
+                Effect::Erased => {
+                    if let Some(directory) = node.directory().map(ToOwned::to_owned) {
+                        let kept = self.kept.clone();
+                        let erased = tokio::task::spawn_blocking(move || kept.erased(&directory));
+                        self.doing.push(erased.map(|lines| lines.ok().map(Done::Erased)).boxed());
+                    }
+                }
                 Effect::Redraw => self.screen.redraw(),
                 Effect::Bare(lines) => {
                     self.bare = Some(lines);

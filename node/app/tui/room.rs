@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use distchat_node::{Key, Member, Message, MessageId, RoomInfo, RoomName, RoomTopic, Timestamp};
 
-use super::memory::RoomMemory;
 use super::transcript::files::Files;
 use super::transcript::names::Names;
 use super::transcript::notes::{Note, Notes};
 use super::transcript::{Loaded, Transcript};
+use crate::client::memory::RoomMemory;
 
 /// How many messages dated in the future are kept. Further ones are only counted.
 const FUTURE: usize = 200;

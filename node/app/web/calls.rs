@@ -11,6 +11,8 @@ use super::saved::Secret;
 use super::{Web, network};
 use crate::client::clock::Clock;
 use crate::client::execute::{self, Context};
+use crate::client::private::secret;
+use crate::client::question::{Question, typed};
 use crate::client::report::{Line, Report};
 use crate::client::rpc::{Problem, Room};
 use crate::client::slash::{self, Command, Typed};
@@ -43,10 +45,12 @@ pub(super) enum Call {
         room: RoomName,
     },
     /// `again` is given if the page does not know whether its first attempt was stored: the newest key that it knew then.
+    /// If the result is a question, the page repeats the call with the label of the user's `answer`.
     Post {
         room: RoomName,
         draft: Draft,
         again: Option<HexKey>,
+        answer: Option<String>,
     },
     Fetch {
         room: RoomName,
@@ -72,6 +76,7 @@ pub(super) enum Call {
     Command {
         room: Option<RoomName>,
         line: String,
+        answer: Option<String>,
     },
     /// Requests and invitations.
     Inbox,
@@ -120,8 +125,18 @@ pub(super) async fn perform(web: &Web, user: &User, call: Call) -> Result<Value,
             Ok(lines::render(&room, &current).await?.into())
         }
         Call::About { room } => about(web, &user.room(web, &room)?).await,
-        Call::Post { room, draft, again } => {
-            Ok(json!(Box::pin(post(web, user, &user.room(web, &room)?, draft.post(), again)).await?.map(HexKey)))
+        Call::Post { room, draft, again, answer } => {
+            let (room, draft) = (user.room(web, &room)?, draft.post());
+            let (line, mut command) = (slash::line(&draft), Command::Post(draft));
+            if let Some(mut question) = typed::check(&line, Some(&command), Some(room.name())) {
+                question.answers.retain(|answer| user.guest().is_none() || answer.command == command);
+                let Some(chosen) = chosen(&question, answer.as_deref()) else { return Ok(asking(&question)) };
+                command = chosen;
+            }
+            match command {
+                Command::Post(draft) => Ok(json!(Box::pin(post(web, user, &room, draft, again)).await?.map(HexKey))),
+                command => Box::pin(run(web, Some(room.name().clone()), command, None)).await,
+            }
         }
         Call::Fetch { room, key } => {
             let room = user.room(web, &room)?;
@@ -159,7 +174,7 @@ async fn perform_for_owner(web: &Web, call: Call) -> Result<Value, Problem> {
                 found.hits.iter().map(|hit| json!({"room": hit.room, "line": lines::bare(&hit.message)})).collect();
             Ok(json!({"hits": hits, "indexing": found.indexing.is_some()}))
         }
-        Call::Command { room, line } => command(web, room, line).await,
+        Call::Command { room, line, answer } => command(web, room, line, answer.as_deref()).await,
         Call::Inbox => inbox(web).await,
         Call::Network { room } => network::view(web, &room).await,
         Call::Guests => Ok(guests()?.describe(&web.saved).await),
@@ -210,22 +225,50 @@ async fn post(web: &Web, user: &User, room: &Room, post: Post, again: Option<Hex
 }
 
 /// Runs a command as the other chats do, and returns its output as text.
-async fn command(web: &Web, current: Option<RoomName>, line: String) -> Result<Value, Problem> {
-    let command = match slash::read_typed(line) {
-        Typed::Wrong(problem) => return Err(problem),
+async fn command(web: &Web, current: Option<RoomName>, line: String, answer: Option<&str>) -> Result<Value, Problem> {
+    let read = match slash::read_typed(line.clone()) {
+        Typed::Wrong(problem) => Err(Problem { message: secret::hide(&problem.message), ..problem }),
         Typed::Command(command)
             if !matches!(command, Command::File(_) | Command::Quit | Command::Mute(_) | Command::Unmute(_)) =>
         {
-            command
+            Ok(command)
         }
         _ => return Err(Problem::new("usage", "the page has no such command")),
     };
-    let outcome =
-        execute::execute(Context { node: web.node.clone(), current, nick: None, for_people: true }, command).await;
+    let command = match typed::check(&line, read.as_ref().ok(), current.as_ref()) {
+        Some(question) => match chosen(&question, answer) {
+            Some(command) => command,
+            None => return Ok(asking(&question)),
+        },
+        None => read?,
+    };
+    run(web, current, command, answer).await
+}
+
+/// Returns what the answer with this label does.
+fn chosen(question: &Question, label: Option<&str>) -> Option<Command> {
+    question.answers.iter().find(|answer| Some(&*visible(&answer.label)) == label).map(|answer| answer.command.clone())
+}
+
+fn asking(question: &Question) -> Value {
+    let text: Vec<_> = question.text.lines().map(visible).collect();
+    let answers: Vec<_> = question.answers.iter().map(|answer| visible(&answer.label)).collect();
+    let question = json!({"title": question.title, "text": text, "answers": answers});
+    json!({"entered": null, "data": [], "notices": [], "question": question})
+}
+
+async fn run(web: &Web, current: Option<RoomName>, command: Command, answer: Option<&str>) -> Result<Value, Problem> {
+    let context =
+        Context { node: web.node.clone(), current: current.clone(), nick: None, for_people: true, asks: true };
+    let outcome = execute::execute(context, command).await;
     let (mut view, mut data, mut notices) = (TextView::new(Clock::local()), Vec::new(), Vec::new());
     for report in outcome.reports {
         match report {
             Report::Error { code, message } => return Err(Problem { code, message }),
+            Report::Question(question) => {
+                let Some(command) = chosen(&question, answer) else { return Ok(asking(&question)) };
+                return Box::pin(run(web, current, command, None)).await;
+            }
             Report::Switched(_) => {}
             report => view.render(&report).into_iter().for_each(|line| match line {
                 Line::Data(text) => data.push(text),

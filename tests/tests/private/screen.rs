@@ -24,6 +24,8 @@ fn screen_says_who_can_read_and_never_shows_the_secret() {
     assert!(!String::from_utf8_lossy(&ann.raw()).contains(&secret(&invitation)[..8]));
 
     ann.resize(80, 24);
+    // A resize that the chat sees late would hide the invitation.
+    ann.wait_text("1 general");
     enter(&ann, "/invite");
     ann.wait_text(&invitation);
     ann.type_text(" ");

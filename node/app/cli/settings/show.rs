@@ -7,6 +7,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{Kind, Setting, Settings, Source};
+use crate::client::private::secret;
 use crate::process::escape;
 
 impl Settings {
@@ -53,11 +54,12 @@ impl Setting {
             Source::Default => "default".to_owned(),
             Source::Unset => return format!("# {key} is not set"),
         };
+        let source = if self.has_secret() { format!("{source}; an invitation is left out") } else { source };
         let value = |value: &OsString| {
-            let text = value.to_string_lossy();
+            let text = self.shown(value);
             match self.kind {
-                Kind::Bool => text.into_owned(),
-                Kind::Number if super::file::is_number(&text) => text.into_owned(),
+                Kind::Bool => text,
+                Kind::Number if super::file::is_number(&text) => text,
                 _ => escape::toml(&text),
             }
         };
@@ -75,7 +77,7 @@ impl Setting {
 
     fn json(&self) -> ShownOption<'_> {
         let value = |value: &OsString| {
-            let text = value.to_string_lossy();
+            let text = self.shown(value);
             let plain = match self.kind {
                 Kind::Bool | Kind::Number => serde_json::from_str(&text).ok(),
                 Kind::Text | Kind::List => None,
@@ -99,7 +101,21 @@ impl Setting {
             variable,
             line,
             lossy: !self.is_unicode(),
+            hidden: self.has_secret(),
         }
+    }
+
+    /// Returns a value without its secret. An invitation becomes an alias, which is never the name of a public room.
+    fn shown(&self, value: &OsString) -> String {
+        let text = value.to_string_lossy();
+        match secret::find(&text).filter(|_| self.key == "room") {
+            Some(found) => found.room.map_or_else(|| "p/unknown".to_owned(), |room| room.to_string()),
+            None => secret::hide(&text),
+        }
+    }
+
+    fn has_secret(&self) -> bool {
+        self.values.iter().any(|value| secret::find(&value.to_string_lossy()).is_some())
     }
 
     fn is_unicode(&self) -> bool {
@@ -127,4 +143,7 @@ struct ShownOption<'a> {
     /// The value is a path that is not Unicode, and is shown as faithfully as possible.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     lossy: bool,
+    /// An invitation is left out of the value.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    hidden: bool,
 }

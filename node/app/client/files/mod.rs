@@ -2,6 +2,7 @@
 
 pub(crate) mod get;
 pub(crate) mod paths;
+mod plan;
 pub(crate) mod report;
 pub(crate) mod share;
 pub(crate) mod source;
@@ -11,6 +12,7 @@ use std::collections::BTreeMap;
 
 use distchat_node::{FileState, SharedFile};
 
+use self::plan::Plan;
 use self::report::FileReport;
 use super::rpc::{Problem, Room};
 
@@ -24,6 +26,8 @@ const MEMBERS: usize = 1_000;
 pub(crate) enum Action {
     /// Paths as typed or dropped, and perhaps a caption.
     Share(String),
+    /// A share that the user has confirmed.
+    Send(Plan),
     /// Fetch and save the file with this name or id, or else the newest.
     Get(Option<String>),
     /// Stop the fetch of this file, or else all transfers in the room.

@@ -3,25 +3,41 @@
 
 use std::path::{Path, PathBuf};
 
+use crate::client::rpc::Problem;
+
 /// How many names are offered for a completion.
 const COMPLETIONS: usize = 200;
 
 /// Splits the argument of `/share` into paths and a caption. Blocks.
 ///
 /// A path with spaces needs no quotes if it exists. Further paths count only if they are absolute, as dropped ones are.
-pub(crate) fn split(text: &str) -> (Vec<PathBuf>, String) {
+/// A folder is never guessed: it is the whole argument, or it stands in quotes.
+pub(crate) fn split(text: &str) -> Result<(Vec<PathBuf>, String), Problem> {
     let ends = text.match_indices(' ').map(|(at, _)| at).chain([text.len()]).rev();
     let mut plain = ends.map(|at| text.split_at(at)).map(|(path, rest)| (expand(path), rest));
     let (first, mut rest) = plain.find(|(path, _)| path.exists()).unwrap_or_else(|| word(text));
+    if first.is_dir() && !rest.trim().is_empty() && !is_quoted(text) {
+        let why = format!(
+            "there is no file {text}, so nothing was shared; to share the folder {} with a caption, put it in quotes",
+            first.display()
+        );
+        return Err(Problem::new("unreadable", why));
+    }
     let mut paths = vec![first];
     while let (path, after) = word(rest)
         && path.is_absolute()
         && path.exists()
+        && (!path.is_dir() || is_quoted(rest))
     {
         paths.push(path);
         rest = after;
     }
-    (paths, rest.trim().to_owned())
+    Ok((paths, rest.trim().to_owned()))
+}
+
+/// Whether the first word says where it ends.
+fn is_quoted(text: &str) -> bool {
+    ["'", "\"", "file://"].iter().any(|start| text.trim_start().starts_with(start))
 }
 
 /// Whether a text looks like the path of a dropped file.
@@ -83,6 +99,24 @@ fn expand(word: &str) -> PathBuf {
 #[cfg(unix)]
 mod tests {
     use super::*;
+
+    fn split(text: &str) -> (Vec<PathBuf>, String) {
+        super::split(text).unwrap()
+    }
+
+    #[test]
+    fn folder_is_never_guessed() {
+        let folder = tempfile::tempdir().unwrap();
+        let (at, file) = (folder.path().display(), folder.path().join("a"));
+        std::fs::write(&file, "").unwrap();
+        for text in [format!("{at} howto.pfd"), format!("{at}/ a"), format!("{at} {at}/a")] {
+            assert!(super::split(&text).is_err(), "{text}");
+        }
+        assert_eq!(split(&format!("{at}/a {at} is full")), (vec![file.clone()], format!("{at} is full")));
+        assert_eq!(split(&format!("{at}/a '{at}'")).0, [&file, folder.path()]);
+        assert_eq!(split(&format!("'{at}' all")), (vec![folder.path().to_owned()], "all".to_owned()));
+        assert_eq!(split(&at.to_string()).0, [folder.path()]);
+    }
 
     #[test]
     fn typed_and_dropped_paths_are_understood() {

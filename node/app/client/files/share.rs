@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::time::Duration;
 
-use distchat_node::{AuthorId, FileError, SharedFile};
+use distchat_node::{AuthorId, FileError, Post, SharedFile};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
@@ -48,7 +48,13 @@ pub(crate) async fn share(
         return Err(problem);
     }
     progress(Progress::Hashing);
-    room.share_upload(upload, None).await
+    let file = room.share_upload(upload, None).await?;
+    if stop.is_cancelled() {
+        // The node cannot be stopped while it hashes.
+        room.post(Post::Retraction { to: file.key }).await?;
+        return Err(FileError::Cancelled.into());
+    }
+    Ok(file)
 }
 
 /// Waits until so many others have held a file, or the time is up. Returns them.

@@ -1,10 +1,18 @@
 //! What is shared: a file, a folder as one archive, or stdin. Everything here blocks.
+//!
+//! Nothing of a profile is ever shared: it has a key, secrets, and the archive itself while that grows. A profile is known by
+//! its files, so this holds for all of them, wherever they are and whichever process uses them.
 
+use std::collections::VecDeque;
 use std::fs::{self, File, Metadata};
-use std::io::{self, Write};
+use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 
 use crate::client::rpc::Problem;
+use crate::photo::{self, PositionFilter};
+
+/// How many bytes of a photo are filtered at once.
+const PART: u64 = 256 << 10;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Source {
@@ -13,11 +21,22 @@ pub(crate) struct Source {
     pub(crate) size: Option<u64>,
     /// `None` for stdin.
     path: Option<PathBuf>,
+    without_position: bool,
+}
+
+/// What a source has in it.
+#[derive(Debug, Default)]
+pub(super) struct Contents {
+    /// The paths within a folder.
+    pub(super) files: Vec<String>,
+    pub(super) size: u64,
+    /// How many photos have a GPS position.
+    pub(super) with_position: usize,
 }
 
 impl Source {
     pub(crate) fn stdin(name: String) -> Self {
-        Self { name, size: None, path: None }
+        Self { name, size: None, path: None, without_position: false }
     }
 
     pub(crate) fn at(path: PathBuf) -> Result<Self, Problem> {
@@ -26,6 +45,8 @@ impl Source {
         if std::os::unix::fs::FileTypeExt::is_char_device(&metadata.file_type()) {
             return Err(Problem::new("unreadable", format!("{} is a device, which may never end", path.display())));
         }
+        // A pipe has no real path.
+        path.canonicalize().iter().flat_map(|real| real.ancestors()).try_for_each(check_no_profile)?;
         // `.` has no name of its own.
         let named =
             if path.file_name().is_some() { path.clone() } else { path.canonicalize().map_err(unreadable(&path))? };
@@ -39,11 +60,40 @@ impl Source {
                 Ok(())
             })?;
         }
-        Ok(Self { name, size, path: Some(path) })
+        Ok(Self { name, size, path: Some(path), without_position: false })
     }
 
     pub(crate) fn named(self, name: String) -> Self {
         Self { name, ..self }
+    }
+
+    /// Sets whether photos lose their GPS position.
+    pub(super) fn without_position(self, without_position: bool) -> Self {
+        Self { without_position, ..self }
+    }
+
+    pub(super) fn contents(&self) -> Result<Contents, Problem> {
+        let mut contents = Contents::default();
+        let Some(path) = &self.path else { return Ok(contents) };
+        let mut count = |entry: &Path, metadata: &Metadata| {
+            if metadata.is_file() {
+                contents.files.push(entry.strip_prefix(path).unwrap_or(entry).display().to_string());
+                contents.size += metadata.len();
+                contents.with_position += usize::from(photo::has_position(entry).map_err(unreadable(entry))?);
+            }
+            Ok(())
+        };
+        let metadata = fs::metadata(path).map_err(unreadable(path))?;
+        if metadata.is_dir() { walk(path, &mut count) } else { count(path, &metadata) }?;
+        Ok(contents)
+    }
+
+    fn open(&self, path: &Path) -> io::Result<Box<dyn Read>> {
+        let file = File::open(path)?;
+        if !self.without_position {
+            return Ok(Box::new(file));
+        }
+        Ok(Box::new(WithoutPosition { file: Some(file), filter: PositionFilter::default(), ready: VecDeque::new() }))
     }
 
     pub(super) fn write_to(&self, to: &mut impl Write) -> Result<(), Problem> {
@@ -52,7 +102,7 @@ impl Source {
         };
         let before = fs::metadata(path).map_err(unreadable(path))?;
         if !before.is_dir() {
-            File::open(path).and_then(|mut file| io::copy(&mut file, to)).map_err(unreadable(path))?;
+            self.open(path).and_then(|mut file| io::copy(&mut file, to)).map_err(unreadable(path))?;
             return check_unchanged(path, &before);
         }
         let top = Path::new(Path::new(&self.name).file_stem().unwrap_or("folder".as_ref()));
@@ -64,15 +114,61 @@ impl Source {
         archive.append_dir(top, path).map_err(unreadable(path))?;
         walk(path, &mut |entry, before| {
             let name = top.join(entry.strip_prefix(path).unwrap_or(entry));
-            let appended = archive.append_path_with_name(entry, name).map_err(unreadable(entry));
-            check_unchanged(entry, before).and(appended)
+            let appended = if self.without_position && before.is_file() {
+                let mut header = tar::Header::new_gnu();
+                header.set_metadata(before);
+                self.open(entry).and_then(|file| archive.append_data(&mut header, name, file))
+            } else {
+                archive.append_path_with_name(entry, name)
+            };
+            check_unchanged(entry, before).and(appended.map_err(unreadable(entry)))
         })?;
         archive.finish().map_err(unreadable(path))
     }
 }
 
+/// Reads a file without its GPS position. Its length stays.
+struct WithoutPosition {
+    /// `None` after its end.
+    file: Option<File>,
+    filter: PositionFilter,
+    ready: VecDeque<u8>,
+}
+
+impl Read for WithoutPosition {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        while self.ready.is_empty()
+            && let Some(file) = &mut self.file
+        {
+            let mut part = Vec::new();
+            if file.take(PART).read_to_end(&mut part)? > 0 {
+                self.ready = self.filter.push(&part).into();
+            } else {
+                (self.ready, self.file) = (self.filter.finish().into(), None);
+            }
+        }
+        self.ready.read(buffer)
+    }
+}
+
+fn check_no_profile(folder: &Path) -> Result<(), Problem> {
+    let has = |name| folder.join(name).is_file();
+    let is_key = |file: Metadata| file.is_file() && (64..=66).contains(&file.len());
+    let has_key = || fs::metadata(folder.join("key")).is_ok_and(is_key);
+    if !(has_key() && ["lock", "history.sqlite3", "private.cbor"].into_iter().any(has)) {
+        return Ok(());
+    }
+    let why = format!(
+        "{} is a profile, with its key and its private rooms, so nothing was shared: choose something outside of it, or a \
+         folder without it",
+        folder.display()
+    );
+    Err(Problem::new("in-profile", why))
+}
+
 /// Visits the files, folders and links below a folder, by name. Sockets, pipes and devices have no content to share.
 fn walk(folder: &Path, visit: &mut impl FnMut(&Path, &Metadata) -> Result<(), Problem>) -> Result<(), Problem> {
+    check_no_profile(folder)?;
     let paths = fs::read_dir(folder).and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect());
     let mut paths: Vec<PathBuf> = paths.map_err(unreadable(folder))?;
     paths.sort();

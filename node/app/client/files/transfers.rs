@@ -11,9 +11,9 @@ use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
 use super::get::{self, Target};
+use super::plan::Plan;
 use super::report::FileReport;
-use super::source::Source;
-use super::{Action, Progress, blocking, paths, share};
+use super::{Action, Progress, blocking, share};
 use crate::client::execute::no_room;
 use crate::client::report::Report;
 use crate::client::rpc::{Client, Problem, Room};
@@ -31,18 +31,22 @@ pub(crate) struct Transfers {
     news: (mpsc::Sender<Report>, mpsc::Receiver<Report>),
     /// Cancels the transfers of each room.
     stops: BTreeMap<RoomName, CancellationToken>,
+    /// Cancels each share, oldest first. A share that ends cancels its own.
+    shares: Vec<(RoomName, CancellationToken)>,
     /// Cancelled when the user leaves. Nobody waits for a holder then.
     leaving: CancellationToken,
     /// The files that were shared last, if others fetch them unasked.
     shared: VecDeque<(RoomName, SharedFile)>,
     /// `None` for the usual folder.
     pub(crate) download_dir: Option<PathBuf>,
+    /// Whether the user confirms a doubtful share.
+    pub(crate) asks: bool,
 }
 
 impl Default for Transfers {
     fn default() -> Self {
-        let (running, stops, leaving, shared, download_dir) = Default::default();
-        Self { running, news: mpsc::channel(MOST), stops, leaving, shared, download_dir }
+        let (running, stops, shares, leaving, shared, download_dir) = Default::default();
+        Self { running, news: mpsc::channel(MOST), stops, shares, leaving, shared, download_dir, asks: false }
     }
 }
 
@@ -53,6 +57,12 @@ impl Transfers {
 
     pub(crate) fn leave(&self) {
         self.leaving.cancel();
+    }
+
+    /// Cancels the newest share that is under way in a room. Returns whether there is one.
+    pub(crate) fn cancel_share(&mut self, room: &RoomName) -> bool {
+        let newest = self.shares.iter().rfind(|(to, stop)| to == room && !stop.is_cancelled());
+        newest.inspect(|(_, stop)| stop.cancel()).is_some()
     }
 
     /// Drops all transfers. The node goes on with the fetches, also after its next start.
@@ -100,7 +110,7 @@ impl Transfers {
             async move {
                 let mut reports = Vec::new();
                 let done = async { job?.run(action, &mut reports).await }.await;
-                // `/cancel` has its own answer.
+                // `/cancel` and `/delete` have their own answers.
                 reports
                     .extend(done.err().filter(|problem| problem.code != FileError::Cancelled.code()).map(Report::from));
                 reports
@@ -120,8 +130,14 @@ impl Transfers {
         if *action == Action::Cancel(None) {
             self.stops.remove(&room).inspect(|stop| stop.cancel());
         }
+        let stop = self.stops.entry(room.clone()).or_default().child_token();
+        self.shares.retain(|(_, stop)| !stop.is_cancelled());
+        if matches!(action, Action::Share(_) | Action::Send(_)) {
+            self.shares.push((room.clone(), stop.clone()));
+        }
         Ok(Job {
-            stop: self.stops.entry(room.clone()).or_default().clone(),
+            stop,
+            asks: self.asks,
             room: Room::new(node.clone(), room),
             news: self.news.0.clone(),
             leaving: self.leaving.clone(),
@@ -134,14 +150,17 @@ struct Job {
     room: Room,
     news: mpsc::Sender<Report>,
     stop: CancellationToken,
+    asks: bool,
     leaving: CancellationToken,
     download_dir: Option<PathBuf>,
 }
 
 impl Job {
     async fn run(self, action: Action, reports: &mut Vec<Report>) -> Result<(), Problem> {
+        let _ended = self.stop.drop_guard_ref();
         let report = match action {
             Action::Share(text) => return self.share(text, reports).await,
+            Action::Send(plan) => return self.send(plan, reports).await,
             Action::Get(which) => self.get(which).await?,
             Action::Cancel(which) => self.cancel(which).await?,
             Action::List => Report::File(super::list(&self.room, LISTED).await?.into()),
@@ -151,12 +170,31 @@ impl Job {
     }
 
     async fn share(&self, text: String, reports: &mut Vec<Report>) -> Result<(), Problem> {
-        let look = move || {
-            let (paths, caption) = paths::split(&text);
-            Ok((paths.into_iter().map(Source::at).collect::<Result<Vec<_>, _>>()?, caption))
-        };
-        let (sources, caption) = blocking(look).await?;
-        for source in sources {
+        let line = format!("/share {text}");
+        let (plan, doubts) = self.look(move || Plan::read(&text)).await?;
+        if self.asks && !doubts.lines.is_empty() {
+            reports.push(Report::Question(plan.question(doubts, &self.room).await?.holding(line).into()));
+            return Ok(());
+        }
+        for text in doubts.lines {
+            // The receiver lives as long as this job.
+            let _ = self.news.send(Report::Notice(text)).await;
+        }
+        self.send(plan, reports).await
+    }
+
+    /// Looks at the user's files, which takes long in a large folder.
+    async fn look<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> Result<T, Problem> + Send + 'static,
+    ) -> Result<T, Problem> {
+        let found = self.stop.run_until_cancelled(blocking(work)).await;
+        found.filter(|_| !self.stop.is_cancelled()).unwrap_or(Err(FileError::Cancelled.into()))
+    }
+
+    async fn send(&self, plan: Plan, reports: &mut Vec<Report>) -> Result<(), Problem> {
+        let caption = plan.caption.clone();
+        for source in self.look(move || plan.sources()).await? {
             if let Some(size) = source.size.filter(|size| *size >= LARGE) {
                 let text = format!("reading {} ({}); /cancel stops that", source.name, ByteSize(size));
                 // The receiver lives as long as this job.

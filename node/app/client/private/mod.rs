@@ -1,6 +1,7 @@
 //! What users do with private rooms and conversations, in a chat or with a command.
 
 pub(crate) mod report;
+pub(crate) mod secret;
 
 use distchat_node::{
     AuthorId, Contact, Invitation, Member, Post, PrivateError, RoomName, Standing, Trust, safety_code,
@@ -58,6 +59,8 @@ pub(crate) async fn run(node: &Client, current: Option<&RoomName>, action: Actio
             Private::InvitationSent { room, to }
         }
         Action::Accept(Some(invitation)) if invitation.contains('~') => {
+            let found = secret::find(&invitation).and_then(|found| found.room);
+            let invitation = found.map_or(invitation, |room| room.as_str().to_owned());
             Private::Joined(node.ask_room(PrivateRequest::Accept { invitation }).await?)
         }
         Action::Accept(which) => accept(node, current, which.as_deref()).await?,
@@ -69,8 +72,7 @@ pub(crate) async fn run(node: &Client, current: Option<&RoomName>, action: Actio
             return replace(node, room, members).await;
         }
         Action::Message { to, text } => {
-            let to = addressee(node, to.as_str(), &mut reports).await?;
-            node.open_room(&to.room).await?.post(Post::text(text)).await?;
+            write(node, &to, text, &mut reports).await?;
             return Ok(reports);
         }
         Action::Block(who) => Private::Contact(
@@ -91,6 +93,18 @@ pub(crate) async fn run(node: &Client, current: Option<&RoomName>, action: Actio
     };
     reports.push(report);
     Ok(reports)
+}
+
+/// Sends a direct message, and returns its conversation.
+pub(crate) async fn write(
+    node: &Client,
+    to: &RoomName,
+    text: String,
+    reports: &mut Vec<Private>,
+) -> Result<RoomName, Problem> {
+    let to = addressee(node, to.as_str(), reports).await?;
+    node.open_room(&to.room).await?.post(Post::text(text)).await?;
+    Ok(to.room)
 }
 
 /// Finds a person, and warns if the user may mean somebody else.

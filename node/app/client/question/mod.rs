@@ -1,5 +1,11 @@
 //! Questions to the user, before something is done that cannot be taken back.
 
+pub(crate) mod addressee;
+pub(crate) mod switch;
+pub(crate) mod typed;
+
+use distchat_node::RoomName;
+
 use super::slash::Command;
 
 /// A question. It can always be cancelled, which does nothing.
@@ -11,6 +17,8 @@ pub(crate) struct Question {
     pub(crate) answers: Vec<Answer>,
     /// The line that was held back. The user gets it back by cancelling.
     pub(crate) line: String,
+    /// The room that it is about, if it does not come as the result of a command.
+    pub(crate) room: Option<RoomName>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,7 +31,7 @@ pub(crate) struct Answer {
 
 impl Question {
     pub(crate) fn new(title: &'static str, text: impl Into<String>) -> Self {
-        Self { title, text: text.into(), answers: Vec::new(), line: String::new() }
+        Self { title, text: text.into(), answers: Vec::new(), line: String::new(), room: None }
     }
 
     pub(crate) fn answer(mut self, label: impl Into<String>, command: Command) -> Self {
@@ -33,5 +41,20 @@ impl Question {
 
     pub(crate) fn holding(self, line: impl Into<String>) -> Self {
         Self { line: line.into(), ..self }
+    }
+
+    pub(crate) fn about(self, room: &RoomName) -> Self {
+        Self { room: Some(room.clone()), ..self }
+    }
+}
+
+/// Names a room, and says who can read it.
+pub(crate) fn audience(room: &RoomName) -> String {
+    if room.is_conversation() {
+        format!("{room}, which the two of you can read")
+    } else if room.is_alias() {
+        format!("{room}, which all who are ever invited can read")
+    } else {
+        format!("{room}, which is open to the LAN")
     }
 }

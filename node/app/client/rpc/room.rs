@@ -1,6 +1,7 @@
 //! A room of the client's node, with the methods of [`distchat_node::Room`].
 
 use std::collections::BTreeSet;
+use std::path::Path;
 
 use distchat_node::{
     AuthorId, ExportPage, FingerprintInfo, GuestId, Imported, Key, Member, Message, Post, Reaction, Receipt, RoomName,
@@ -10,6 +11,7 @@ use distchat_node::{
 use super::client::Client;
 use super::problem::Problem;
 use super::wire::{Answer, PAGE, Request, Which};
+use crate::client::memory::erase::erase;
 
 /// A room that was open when this handle was created.
 #[derive(Clone, Debug)]
@@ -56,10 +58,26 @@ impl Room {
 
     /// Returns the post as a line of the transcript, if it is one.
     pub(crate) async fn post(&self, post: Post) -> Result<Option<Message>, Problem> {
+        if let Post::Edit { to, .. } | Post::Retraction { to } = &post
+            && let Err(problem) = Box::pin(self.erase_typed(*to)).await
+        {
+            tracing::warn!(%problem, "the old text may stay in the chat's input history");
+        }
         match self.client.ask(Request::Post { room: self.room(), post }).await.map_err(Problem::or_too_old)? {
             Answer::Done => Ok(None),
             answer => answered!(answer, Message).map(Some),
         }
+    }
+
+    /// Erases an own line from the chat's input history. Its text cannot be read any more once it is changed.
+    async fn erase_typed(&self, key: Key) -> Result<(), String> {
+        let Some(directory) = self.client.directory().map(Path::to_owned) else { return Ok(()) };
+        // A room that cannot be read refuses the post, too, with its own error.
+        let line = self.messages_before(key.next(), 1).await.unwrap_or_default().pop();
+        let Some(line) = line.filter(|line| line.key == key && line.own) else { return Ok(()) };
+        let files = self.files_among(vec![key]).await.unwrap_or_default();
+        let texts: Vec<String> = files.into_iter().map(|status| status.file.caption).chain([line.text]).collect();
+        tokio::task::spawn_blocking(move || erase(&directory, &texts)).await.map_err(|error| error.to_string())?
     }
 
     pub(crate) async fn post_as(&self, guest: GuestId, post: Post) -> Result<Key, Problem> {

@@ -73,6 +73,8 @@ pub(crate) enum Done {
     },
     /// News of a file that is being shared or saved.
     Transfer(Vec<Report>),
+    /// The typed lines that another program has erased.
+    Erased(Vec<String>),
     /// The rooms that are not on the screen were opened at the start.
     Opened(Outcome),
     /// There is a node again, and the rooms are open, except for these problems.
@@ -138,11 +140,7 @@ impl App {
                 }
             }
             Done::NotSaid { room, post, why } => self.not_said(&room, post, &why),
-            Done::Ran { from, outcome } => {
-                self.entering &=
-                    !outcome.reports.iter().any(|report| matches!(report, Report::Private(_) | Report::Error { .. }));
-                self.ran(from, outcome);
-            }
+            Done::Ran { from, outcome } => self.ran(from, outcome),
             Done::Files { room, files } => {
                 if let Some(room) = self.room_named(&room) {
                     files.into_iter().for_each(|status| room.files.set(status));
@@ -150,6 +148,7 @@ impl App {
             }
             Done::Paths { before, from, paths } => self.completed(&before, from, paths),
             Done::Transfer(reports) => self.ran(None, Outcome { reports, ..Outcome::default() }),
+            Done::Erased(lines) => self.erase(|line| lines.iter().any(|erased| erased == line)),
             Done::Opened(outcome) => self.ran(None, outcome),
             Done::Back(problems) => {
                 self.node_back();
@@ -164,6 +163,14 @@ impl App {
                 Ok(found) => self.popup = Some(Popup::Found { words, found, at: 0 }),
                 Err(problem) => self.notice(&problem, true),
             },
+        }
+    }
+
+    /// Takes the result of the last command that was under way. If a private room was being entered, it is that one's.
+    pub(crate) fn last_command_done(&mut self, outcome: &Outcome) {
+        if std::mem::take(&mut self.entering) {
+            self.astray &=
+                outcome.reports.iter().any(|report| matches!(report, Report::Error { .. } | Report::Question(_)));
         }
     }
 
@@ -218,7 +225,10 @@ impl App {
         true
     }
 
-    fn ran(&mut self, from: Option<RoomName>, outcome: Outcome) {
+    fn ran(&mut self, from: Option<RoomName>, mut outcome: Outcome) {
+        if let Some(conversation) = outcome.written_to.take() {
+            (outcome.entered, outcome.current) = (Some(conversation.clone()), Some(conversation));
+        }
         let mut data = Vec::new();
         for report in &outcome.reports {
             if matches!(report, Report::Switched(_)) {
@@ -226,7 +236,7 @@ impl App {
                 continue;
             }
             if let Report::Question(question) = report {
-                self.ask(from.clone(), (**question).clone());
+                self.ask(question.room.clone().or(from.clone()), (**question).clone());
                 continue;
             }
             if let Report::History { room, messages, edited } = report
@@ -262,15 +272,16 @@ impl App {
             1 => self.notice(&data.concat(), false),
             _ => self.popup = Some(Popup::text("", data)),
         }
-        if let Some((typed, meant)) = outcome.closed.as_ref().zip(outcome.entered.as_ref())
-            && self.current.as_ref() == Some(typed)
-        {
-            // The room was listed under the name that the user typed. The text in the input belongs to it.
-            let draft = self.editor.take();
-            self.switch(meant);
-            self.editor.insert(&draft);
-        }
         if let Some(closed) = &outcome.closed {
+            let has_failed = outcome.reports.iter().any(|report| matches!(report, Report::Error { .. }));
+            if has_failed
+                && self.current.as_ref() == Some(closed)
+                && let Some(back) = self.came_from.take()
+                && self.room_named(&back).is_some()
+            {
+                self.switch(&back);
+                self.astray = true;
+            }
             self.close(closed);
         }
         if let Some(entered) = &outcome.entered {

@@ -16,6 +16,9 @@ impl App {
         match Report::of(update) {
             Some(Report::Event(event)) => self.event(event),
             Some(Report::Revised { room, revision }) => {
+                if revision.author == self.own {
+                    self.own_revision(&room, &revision);
+                }
                 if let Some(room) = self.room_named(&room) {
                     room.transcript.revised(revision.to, &revision.text);
                     if let Some(held) = room.future.get_mut(&revision.to) {
@@ -167,6 +170,9 @@ impl App {
 
     /// Takes a message that has arrived, or whose time has come.
     pub(super) fn message(&mut self, name: &RoomName, message: Arc<Message>) {
+        if message.own {
+            self.written.add(message.key, &message.text);
+        }
         let looking = self.focused && self.current.as_ref() == Some(name);
         if name.is_conversation() && self.room_named(name).is_none() {
             self.open(name.clone());

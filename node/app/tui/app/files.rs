@@ -24,8 +24,10 @@ impl App {
             }
             *which = Some(selected.id.to_string());
         }
-        if let (Action::Share(_), Some(room)) = (&action, self.room_mut()) {
+        if let (Action::Share(_) | Action::Send(_), Some(room)) = (&action, self.room_mut()) {
             room.transcript.follow();
+            room.selected = None;
+            self.sharing = true;
         }
         self.effects.push(Effect::Command(Command::File(action)));
     }

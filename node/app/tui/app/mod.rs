@@ -3,6 +3,7 @@
 
 pub(super) mod done;
 pub(super) mod draw;
+mod erase;
 mod events;
 mod files;
 mod keys;
@@ -17,17 +18,18 @@ use std::collections::VecDeque;
 use distchat_node::{AuthorId, Contact, Key, Post, RoomInfo, RoomName};
 
 use self::draw::MouseMap;
+use self::erase::Written;
 use self::popup::Popup;
 use self::question::Asked;
 use super::input::completion::Completion;
 use super::input::editor::Editor;
 use super::input::history::History;
-use super::memory::Memory;
 use super::notices::Notices;
 use super::room::RoomView;
 use super::theme::Theme;
 use super::transcript::Load;
 use crate::client::clock::Clock;
+use crate::client::memory::Memory;
 use crate::client::slash::Command;
 use crate::client::text::TextView;
 
@@ -59,6 +61,8 @@ pub(super) enum Effect {
     Search(String),
     /// Notify a user who is not looking.
     Notify { title: String, text: String },
+    /// Find out which typed lines another program has erased, and write down what is left.
+    Erased,
     /// Redraw the whole screen.
     Redraw,
     /// Show these lines as they are, without anything beside them.
@@ -104,6 +108,13 @@ pub(super) struct App {
     pub(super) text: TextView,
     /// Whether a private room is being entered. What is typed meanwhile must not go to the room on the screen.
     pub(super) entering: bool,
+    /// Whether the user has tried to enter a private room, and is still in this one.
+    astray: bool,
+    /// The room from which `/join` has switched, before it was known whether the other one can be opened.
+    came_from: Option<RoomName>,
+    /// Whether a share may be under way, which has no line yet.
+    pub(super) sharing: bool,
+    written: Written,
     pub(super) contacts: Vec<Contact>,
     /// Whether the user was told what an edit leaves behind.
     pub(super) knows_of_copies: bool,
@@ -138,6 +149,10 @@ impl App {
             counting: false,
             memory: Memory::default(),
             entering: false,
+            astray: false,
+            came_from: None,
+            sharing: false,
+            written: Written::default(),
             contacts: Vec::new(),
             knows_of_copies: false,
             now,

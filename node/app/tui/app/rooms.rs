@@ -3,9 +3,9 @@
 use distchat_node::{Key, RoomInfo, RoomName};
 
 use super::App;
+use crate::client::memory::{Memory, RoomMemory};
 use crate::client::slash::has_secret;
 use crate::tui::input::history::History;
-use crate::tui::memory::{Memory, RoomMemory};
 use crate::tui::room::RoomView;
 
 impl App {
@@ -98,7 +98,7 @@ impl App {
                 }
             }
         }
-        self.completion = None;
+        (self.completion, self.astray) = (None, false);
         if self.room_named(name).is_none() {
             self.open(name.clone());
         }

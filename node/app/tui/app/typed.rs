@@ -4,9 +4,10 @@ use distchat_node::{AuthorId, Key, Post, RoomName};
 
 use super::{App, Effect, status};
 use crate::client::emoji;
-use crate::client::private::Action;
+use crate::client::private::{Action, secret};
+use crate::client::question::{switch, typed};
 use crate::client::report::COPIES_STAY;
-use crate::client::slash::{self, Command, Typed};
+use crate::client::slash::{self, Command};
 use crate::tui::room::RoomView;
 use crate::tui::transcript::Entry;
 
@@ -33,11 +34,20 @@ impl App {
         let text = self.editor.take();
         self.dismiss_notices();
         self.history.add(&text);
-        match slash::read_typed(emoji::expand(&text)) {
-            Typed::Nothing => {}
-            Typed::Text(text) => self.post(Post::text(text)),
-            Typed::Wrong(complaint) => self.notice(&complaint.message, true),
-            Typed::Command(command) => self.command(command),
+        let (read, room) = (slash::read_typed(emoji::expand(&text)).command(), self.current.clone());
+        let command = read.as_ref().ok().and_then(Option::as_ref);
+        let is_open = |name: &RoomName| self.rooms.iter().any(|room| room.name == *name);
+        let namesake = command.and_then(|command| switch::check_join(&text, command, is_open));
+        let is_attempt = namesake.is_some() || switch::is_attempt(&text, room.as_ref(), true);
+        let question = typed::check(&text, command, room.as_ref())
+            .or(namesake)
+            .or_else(|| switch::check(&text, command.filter(|_| self.astray)?, room.as_ref()?));
+        // Until it has succeeded.
+        self.astray |= is_attempt;
+        match (question, read) {
+            (Some(question), _) => self.ask(room, question),
+            (None, Ok(command)) => command.into_iter().for_each(|command| self.command(command)),
+            (None, Err(complaint)) => self.notice(&secret::hide(&complaint.message), true),
         }
     }
 
@@ -127,9 +137,24 @@ impl App {
     }
 
     pub(super) fn command(&mut self, command: Command) {
+        self.astray &= !command.acts_here();
         match command {
+            // The outbox knows whether a share is still to be cancelled.
+            Command::Post(Post::Retraction { .. })
+                if self.sharing && self.room().is_some_and(|room| room.selected.is_none()) =>
+            {
+                self.effects.push(Effect::Command(command));
+            }
             Command::Post(post) => self.post(post),
+            // Only the node knows whether there is such a room.
+            Command::Join(name)
+                if (name.is_alias() || name.as_str().contains('~')) && self.room_named(&name).is_none() =>
+            {
+                self.entering = true;
+                self.effects.push(Effect::Command(Command::Join(name)));
+            }
             Command::Join(name) => {
+                (self.came_from, self.astray) = (self.current.clone(), false);
                 // What is typed from now on is meant for that room.
                 self.effects.push(Effect::Command(Command::Join(name.clone())));
                 self.switch(&name);
@@ -141,12 +166,8 @@ impl App {
                 }
                 self.effects.push(Effect::Command(Command::Leave(named)));
             }
-            Command::Private(Action::Message { to, text }) => {
-                self.command(Command::Join(to));
-                self.post(Post::text(text));
-            }
             Command::Private(action) => {
-                self.entering = matches!(action, Action::Create(_) | Action::Accept(_));
+                self.entering |= matches!(action, Action::Create(_) | Action::Accept(_) | Action::Message { .. });
                 self.effects.push(Effect::Command(Command::Private(action)));
             }
             Command::File(action) => self.file_command(action),

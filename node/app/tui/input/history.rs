@@ -1,9 +1,7 @@
 //! The lines that were typed before.
 
+use crate::client::memory::MOST_TYPED as MOST;
 use crate::client::slash::has_secret;
-
-/// How many lines are remembered.
-pub(crate) const MOST: usize = 500;
 
 /// The lines that were typed before, and the one that the user has gone back to.
 #[derive(Debug, Default)]
@@ -34,6 +32,17 @@ impl History {
             self.lines.remove(0);
         }
         self.lines.push(line.to_owned());
+    }
+
+    /// Forgets such lines.
+    pub(crate) fn erase(&mut self, is_it: impl Fn(&str) -> bool) {
+        if let Some((at, draft)) = &mut self.at {
+            *at -= self.lines.iter().take(*at).filter(|line| is_it(line)).count();
+            if is_it(draft) {
+                draft.clear();
+            }
+        }
+        self.lines.retain(|line| !is_it(line));
     }
 
     /// Returns the line before the one that is shown. `typed` is the current text, which [`Self::newer`] gives back in

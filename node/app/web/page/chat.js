@@ -2,7 +2,7 @@
 
 import { Composer } from "./composer.js";
 import { call, tryLater } from "./connection.js";
-import { confirm, openDialog, pickEmoji } from "./dialogs.js";
+import { choose, confirm, openDialog, pickEmoji } from "./dialogs.js";
 import { Remembered, attempt, byId, h, messageOf, sleep, toast } from "./dom.js";
 import { toggleReaction } from "./line.js";
 import { mentions } from "./markup.js";
@@ -12,6 +12,7 @@ import { Transcript } from "./transcript.js";
 
 /** @import { Draft, NewLines, Push, Room, State } from "./types.js" */
 /** @import { Reader } from "./line.js" */
+/** @import { Output } from "./outbox.js" */
 
 /** @type {Record<string, string>} */
 const AUDIENCE = { "": "Open to the LAN", p: "Private", dm: "Only the two of you" };
@@ -45,6 +46,7 @@ export class Chat {
     this.#outbox = new Outbox(
       state.me,
       (room, { kind, text }) => kind !== "react" && this.#composer.giveBack(room, text ?? ""),
+      ({ entered, notices }) => (entered && this.open(entered), notices.forEach((text) => toast(text))),
     );
     this.#composer = new Composer(this.#remembered, {
       send: (draft) => this.#send(draft),
@@ -78,11 +80,16 @@ export class Chat {
   }
 
   /**
-   * Runs a slash command, and shows its output.
-   * @type {(line: string, room?: string) => Promise<void>}
+   * Runs a slash command, and shows its output. Returns false if the user was asked, and has cancelled.
+   * @type {(line: string, room?: string, answer?: string) => Promise<boolean>}
    */
-  async command(line, room = this.room) {
-    const { entered, data, notices } = await call("command", { room: room || null, line });
+  async command(line, room = this.room, answer) {
+    /** @type {Output} */
+    const { entered, data, notices, question } = await call("command", { room: room || null, line, answer });
+    if (question) {
+      const answer = await choose(question);
+      return answer !== null && this.command(line, room, answer);
+    }
     if (entered || /^\/(leave|part|close)$/.test(line)) this.open(entered ?? "");
     else if (line === "/accept" && room !== this.room) this.open(room);
     const isShort = entered || /^\/(accept|block|unblock)\b/.test(line) || data.length === 0;
@@ -90,10 +97,11 @@ export class Chat {
     else
       openDialog(line.split(" ")[0] ?? "", h("pre", {}, data.join("\n")), ...notices.map((text) => h("p", {}, text)));
     await showInbox(this.#command);
+    return true;
   }
 
   /** @type {(line: string, room?: string) => Promise<void>} */
-  #command = (line, room) => this.command(line, room);
+  #command = async (line, room) => void (await this.command(line, room));
 
   /** @param {Push} push */
   receive(push) {
@@ -150,14 +158,12 @@ export class Chat {
   async #typed(line) {
     const { room } = this;
     // The next lines are meant for the private room, so they must not go to this one meanwhile.
-    if (/^\/(private|accept|join|j|msg|dm|query)\s+\S+$/i.test(line)) this.open("");
-    try {
-      await this.command(line, room);
-    } catch (error) {
-      toast(messageOf(error), true);
-      if (!this.room) this.open(room);
-      this.#composer.giveBack(room, line);
-    }
+    const isSwitch = /^\/((private|accept|join|j)(\s|$)|(msg|dm|query)\s+\S+$)/i.test(line);
+    if (isSwitch) this.open("");
+    const isDone = await this.command(line, room).catch((error) => (toast(messageOf(error), true), false));
+    if (isSwitch && !this.room) this.open(room);
+    // What the user types on without looking becomes part of this line, and so is not posted.
+    if (!isDone) this.#composer.giveBack(room, line);
   }
 
   /** @param {NewLines} push */

@@ -5,10 +5,18 @@ import { byId, h } from "./dom.js";
 /** @import { Remembered } from "./dom.js" */
 /** @import { Draft, Line } from "./types.js" */
 
+/**
+ * Whether a text may have an invitation in it. That is a secret, and is not stored.
+ * @type {(text: string) => boolean}
+ */
+export const hasSecret = (text) => /~[a-z0-9]{16}/i.test(text.replace(/\s*\n[>\s]*/g, ""));
+
 export class Composer {
   #input = /** @type {HTMLTextAreaElement} */ (byId("text"));
   #remembered;
   #room = "";
+  /** @type {Map<string, string>} The drafts that are not stored. */
+  #secrets = new Map();
   /** @type {{kind: "text" | "edit", line: Line} | null} */
   #context = null;
 
@@ -38,7 +46,7 @@ export class Composer {
     this.#room = room;
     this.#context = null;
     this.#input.placeholder = room ? `Message ${room}` : "/join ROOM opens a room";
-    this.#set(this.#remembered.get(`draft ${room}`));
+    this.#set(this.#draft(room));
   }
 
   /** @type {(kind: "text" | "edit", line: Line) => void} */
@@ -57,14 +65,26 @@ export class Composer {
    * @type {(room: string, text: string) => void}
    */
   giveBack(room, text) {
-    this.#remembered.set(`draft ${room}`, [this.#remembered.get(`draft ${room}`), text].filter(Boolean).join("\n"));
+    this.#keep(room, [this.#draft(room), text].filter(Boolean).join("\n"));
     if (room === this.#room) this.open(room);
+  }
+
+  /** @type {(room: string) => string} */
+  #draft(room) {
+    return this.#secrets.get(room) ?? this.#remembered.get(`draft ${room}`);
+  }
+
+  /** @type {(room: string, text: string) => void} */
+  #keep(room, text) {
+    if (hasSecret(text)) this.#secrets.set(room, text);
+    else this.#secrets.delete(room);
+    this.#remembered.set(`draft ${room}`, this.#secrets.has(room) ? "" : text);
   }
 
   #endContext() {
     const wasEdit = this.#context?.kind === "edit";
     this.#context = null;
-    this.#set(wasEdit ? this.#remembered.get(`draft ${this.#room}`) : this.#input.value);
+    this.#set(wasEdit ? this.#draft(this.#room) : this.#input.value);
   }
 
   /** @param {string} text */
@@ -76,9 +96,7 @@ export class Composer {
 
   #changed() {
     const text = this.#input.value;
-    // An invitation is a secret, and is not stored.
-    if (this.#context?.kind !== "edit")
-      this.#remembered.set(`draft ${this.#room}`, /~[a-z2-7]{32}/i.test(text) ? "" : text);
+    if (this.#context?.kind !== "edit") this.#keep(this.#room, text);
     this.#input.style.height = "auto";
     if (text) this.#input.style.height = `${this.#input.scrollHeight}px`;
   }

@@ -79,6 +79,26 @@ export function confirm(title, explanation, label, action) {
   );
 }
 
+/** @typedef {{title: string, text: string[], answers: string[]}} Question */
+
+/**
+ * Asks the program's question, and returns the answer, or null if the user cancels. A user who types on must not answer, so
+ * no button has the focus.
+ * @type {(question: Question) => Promise<string | null>}
+ */
+export function choose({ title, text, answers }) {
+  return new Promise((resolve) => {
+    const explanation = h("div", { tabindex: "-1", autofocus: true }, ...text.map((line) => h("p", {}, line)));
+    const { close, closed } = openDialog(
+      title.replace(/^./, (first) => first.toUpperCase()),
+      explanation,
+      button("Cancel", () => close(), { class: "primary" }),
+      ...answers.map((answer) => button(answer, () => (resolve(answer), close()))),
+    );
+    closed.addEventListener("abort", () => resolve(null));
+  });
+}
+
 /** @param {(emoji: string) => void} picked */
 export function pickEmoji(picked) {
   const usual = EMOJI.map((emoji) => button(emoji, () => (dialog.close(), picked(emoji)), { class: "icon" }));

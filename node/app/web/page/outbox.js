@@ -1,13 +1,20 @@
 // Sends drafts in order, each exactly once, also over a lost connection, a restart of the node and a reload.
 
+import { hasSecret } from "./composer.js";
 import { Problem, call } from "./connection.js";
+import { choose } from "./dialogs.js";
 import { Remembered, byId, h, messageOf, sleep, toast } from "./dom.js";
 import { FIRST_KEY } from "./transcript.js";
 
-/** @import { Draft } from "./types.js" */
+/** @import { Question } from "./dialogs.js" */
+/** @import { Answers, Draft } from "./types.js" */
 /**
  * `again` is set before the first attempt: the room's newest key then. The program looks for the draft after that.
- * @typedef {{room: string, draft: Draft, again?: string}} Item
+ * @typedef {{room: string, draft: Draft, again?: string, answer?: string}} Item
+ */
+/**
+ * The result of a command, or a question about it.
+ * @typedef {Answers["command"] & {question?: Question}} Output
  */
 
 const MAX_ITEMS = 100;
@@ -17,6 +24,7 @@ const UNCERTAIN = ["disconnected", "closed", "attach", "node-gone"];
 export class Outbox {
   #remembered;
   #giveBack;
+  #show;
   /** @type {Item[]} */
   #items;
   /** @type {Map<string, string>} */
@@ -26,10 +34,12 @@ export class Outbox {
   /**
    * @param {string} me
    * @param {(room: string, draft: Draft) => void} giveBack Gets a draft that was refused.
+   * @param {(output: Output) => void} show Gets the result of a command that the user chose in place of a draft.
    */
-  constructor(me, giveBack) {
+  constructor(me, giveBack, show) {
     this.#remembered = new Remembered(me, "sessionStorage");
     this.#giveBack = giveBack;
+    this.#show = show;
     this.#items = JSON.parse(this.#remembered.get("outbox") || "[]");
     void this.#send();
   }
@@ -51,7 +61,7 @@ export class Outbox {
   }
 
   #changed() {
-    this.#remembered.set("outbox", JSON.stringify(this.#items));
+    this.#remembered.set("outbox", JSON.stringify(this.#items.filter(({ draft }) => !hasSecret(draft.text ?? ""))));
     const waiting = this.#items.filter(({ draft }) => draft.text).slice(-3);
     byId("pending").replaceChildren(...waiting.map(({ draft }) => h("p", {}, "Sending: ", h("bdi", {}, draft.text))));
   }
@@ -72,11 +82,18 @@ export class Outbox {
    * @type {(item: Item) => Promise<boolean>}
    */
   async #attempt(item) {
-    const { room, draft, again } = item;
+    const { room, draft, again, answer } = item;
     try {
       item.again ??= this.#newest.get(room) ?? (await call("lines", { room })).lines.at(-1)?.key ?? FIRST_KEY;
       this.#changed();
-      this.saw(room, await call("post", { room, draft, again }));
+      const result = /** @type {string | null | Output} */ (await call("post", { room, draft, again, answer }));
+      if (result === null || typeof result === "string") this.saw(room, result);
+      else if (!result.question) this.#show(result);
+      else {
+        const answer = await choose(result.question);
+        if (answer) return this.#attempt(Object.assign(item, { answer, again }));
+        this.#giveBack(room, draft);
+      }
     } catch (error) {
       const code = error instanceof Problem ? error.code : "";
       if (UNCERTAIN.includes(code)) return false;

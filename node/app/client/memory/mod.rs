@@ -1,9 +1,11 @@
-//! What the chat remembers from one run to the next: which rooms are open, how far each was read, what was being typed,
-//! and who is muted.
+//! What the full-screen chat remembers from one run to the next: which rooms are open, how far each was read, what was
+//! being typed, and who is muted.
 //!
 //! It is kept in the profile's directory, and is only a convenience: if the file cannot be read, the user is told, and
 //! a new one begins. Several chats of one profile share the file. Each writes what it has changed itself, and leaves
 //! the rest as it is.
+
+pub(crate) mod erase;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{ErrorKind, Write};
@@ -14,8 +16,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use distchat_node::{AuthorId, Key, RoomName};
 use serde::{Deserialize, Serialize};
 
-use super::input::history;
-
+/// How many typed lines are remembered.
+pub(crate) const MOST_TYPED: usize = 500;
 const FILE: &str = "chat.cbor";
 /// The lock file. A chat holds its lock while it changes the memory.
 const LOCK: &str = "chat.lock";
@@ -25,35 +27,42 @@ const MOST: u64 = 16 << 20;
 /// What the chat remembers.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-pub(super) struct Memory {
+pub(crate) struct Memory {
     /// The lines that were typed, oldest first.
-    pub(super) typed: Vec<String>,
+    pub(crate) typed: Vec<String>,
     /// The rooms, by name.
-    pub(super) rooms: BTreeMap<String, RoomMemory>,
+    pub(crate) rooms: BTreeMap<String, RoomMemory>,
     /// The room that was on the screen.
-    pub(super) current: Option<String>,
+    pub(crate) current: Option<String>,
 }
 
 /// What this chat has last written to the file, and whether the last attempt failed. What is missing is written the
 /// next time.
 #[derive(Clone, Debug)]
-pub(super) struct Kept(Arc<Mutex<Memory>>, Arc<AtomicBool>);
+pub(crate) struct Kept(Arc<Mutex<Memory>>, Arc<AtomicBool>);
 
 impl Kept {
-    pub(super) fn new(memory: Memory) -> Self {
+    pub(crate) fn new(memory: Memory) -> Self {
         Self(Arc::new(Mutex::new(memory)), Arc::default())
     }
 
     /// Whether the last attempt to write failed.
-    pub(super) fn is_behind(&self) -> bool {
+    pub(crate) fn is_behind(&self) -> bool {
         self.1.load(Ordering::Relaxed)
+    }
+
+    /// Returns the lines that another program has erased from the file. Blocks.
+    pub(crate) fn erased(&self, directory: &Path) -> Vec<String> {
+        let kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let Ok(file) = Memory::read(directory) else { return Vec::new() };
+        kept.typed.iter().filter(|line| !file.typed.contains(line)).cloned().collect()
     }
 
     /// Writes what has changed since the last time. Blocks.
     ///
     /// # Errors
     /// If this fails, but only if it did not fail the last time, too: the user is told once.
-    pub(super) fn write(&self, memory: &Memory, directory: &Path) -> Result<(), String> {
+    pub(crate) fn write(&self, memory: &Memory, directory: &Path) -> Result<(), String> {
         // A poisoned value can be used: it changes only after everything that may fail.
         let mut kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let written = memory.write(&kept, directory);
@@ -68,23 +77,23 @@ impl Kept {
 /// What the chat remembers of a room.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-pub(super) struct RoomMemory {
+pub(crate) struct RoomMemory {
     /// The place up to which everything was read.
-    pub(super) read: Option<Key>,
+    pub(crate) read: Option<Key>,
     /// The text that was being typed.
-    pub(super) draft: String,
+    pub(crate) draft: String,
     /// The selected message, which the text may answer.
-    pub(super) selected: Option<Key>,
-    pub(super) muted: BTreeSet<AuthorId>,
+    pub(crate) selected: Option<Key>,
+    pub(crate) muted: BTreeSet<AuthorId>,
     /// The room's place in the list, unless it was left. A room that is not opened for a while keeps its place.
-    pub(super) place: Option<usize>,
+    pub(crate) place: Option<usize>,
     /// How many messages a conversation had when it was closed. It is listed again once it has more.
-    pub(super) hidden_at: u64,
+    pub(crate) hidden_at: u64,
 }
 
 impl Memory {
     /// Returns the rooms that were not left, in the order of the list.
-    pub(super) fn open_rooms(&self) -> Vec<RoomName> {
+    pub(crate) fn open_rooms(&self) -> Vec<RoomName> {
         let open = self.rooms.iter().filter_map(|(name, room)| Some((room.place?, RoomName::parse_local(name).ok()?)));
         let mut open: Vec<_> = open.collect();
         open.sort_unstable();
@@ -95,7 +104,7 @@ impl Memory {
     ///
     /// # Errors
     /// If the file exists but cannot be read. The text says why.
-    pub(super) fn read(directory: &Path) -> Result<Self, String> {
+    pub(crate) fn read(directory: &Path) -> Result<Self, String> {
         let path = directory.join(FILE);
         let read = || {
             let file = std::fs::File::open(&path)?;
@@ -128,7 +137,7 @@ impl Memory {
 
     /// Writes what has changed since `before`. Whatever happens, either the old or the new file is there afterwards.
     /// Blocks, also while another chat writes.
-    pub(super) fn write(&self, before: &Self, directory: &Path) -> Result<(), String> {
+    pub(crate) fn write(&self, before: &Self, directory: &Path) -> Result<(), String> {
         let path = directory.join(FILE);
         let temporary = directory.join(format!("{FILE}.tmp"));
         let write = || {
@@ -155,8 +164,11 @@ impl Memory {
 
     /// Returns `kept`, with the changes made here since `before`.
     fn changed_since(&self, before: &Self, mut kept: Self) -> Self {
-        kept.typed.extend_from_slice(typed_since(&self.typed, &before.typed));
-        let too_many = kept.typed.len().saturating_sub(history::MOST);
+        let (staying, erased): (Vec<_>, Vec<_>) =
+            before.typed.iter().cloned().partition(|line| self.typed.contains(line));
+        kept.typed.retain(|line| !erased.contains(line));
+        kept.typed.extend_from_slice(typed_since(&self.typed, &staying));
+        let too_many = kept.typed.len().saturating_sub(MOST_TYPED);
         kept.typed.drain(..too_many);
         if self.current != before.current {
             kept.current.clone_from(&self.current);

@@ -1,0 +1,40 @@
+//! Removes the text of a message that was deleted or edited from the input history and the drafts.
+
+use std::path::Path;
+
+use super::Memory;
+use crate::client::emoji;
+
+/// Whether typing this line writes this text: by itself, or behind a command.
+pub(crate) fn has_written(line: &str, text: &str) -> bool {
+    let text = text.trim();
+    let is_command = |start: &str| start.starts_with('/') && start.ends_with(|c: char| c == '/' || c.is_whitespace());
+    let fits = |line: &str| line.trim().strip_suffix(text).is_some_and(|start| start.is_empty() || is_command(start));
+    !text.is_empty() && (fits(line) || line.contains(':') && fits(&emoji::expand(line)))
+}
+
+/// Removes texts from the memory in `directory`. Blocks.
+pub(crate) fn erase(directory: &Path, texts: &[String]) -> Result<(), String> {
+    // If the memory cannot be read, the next chat begins a new one.
+    let before = Memory::read(directory).unwrap_or_default();
+    let mut after = before.clone();
+    let is_it = |line: &str| texts.iter().any(|text| has_written(line, text));
+    after.typed.retain(|line| !is_it(line));
+    after.rooms.values_mut().filter(|room| is_it(&room.draft)).for_each(|room| room.draft.clear());
+    if after == before { Ok(()) } else { after.write(&before, directory) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn line_is_recognized_behind_commands() {
+        for line in ["/x 👍", "//x 👍", "/x :+1: ", "/reply /x 👍", "/msg bob /x 👍", "/share a.png /x 👍"] {
+            assert!(has_written(line, "/x 👍"), "{line}");
+        }
+        for line in ["not ok", "ok then", "/me took", ""] {
+            assert!(!has_written(line, "ok") && !has_written(line, ""), "{line}");
+        }
+    }
+}

@@ -1,0 +1,87 @@
+//! Attempts to enter a private room or a conversation that go wrong.
+//!
+//! If one fails, the user stays in their room, but may type on without looking, and a script always does. Those lines are meant for
+//! other readers, so they are held back.
+
+use distchat_node::RoomName;
+
+use super::{Question, audience};
+use crate::client::private::secret;
+use crate::client::slash::{Command, Slash};
+
+/// Whether a line, perhaps with a typo, is meant to enter a private room or a conversation other than the current one.
+/// `follows` says whether `/msg WHO TEXT` goes there, too.
+pub(crate) fn is_attempt(line: &str, current: Option<&RoomName>, follows: bool) -> bool {
+    let Some(rest) = line.strip_prefix('/') else { return false };
+    let mut words = rest.split_whitespace().map(str::to_lowercase);
+    let (name, target) = (format!("/{}", words.next().unwrap_or_default()), words.next().unwrap_or_default());
+    let meant = || ["/join", "/private", "/accept", "/msg"].into_iter().find(|meant| is_typo(&name, meant));
+    let is_elsewhere =
+        |target: &str| current.is_none_or(|room| room.as_str() != target && !is_typo(target, room.as_str()));
+    match Slash::named(&name).map(Slash::name).or_else(meant) {
+        Some("/private" | "/accept") => true,
+        Some("/msg") => (follows || words.next().is_none()) && is_elsewhere(&format!("dm/{target}")),
+        Some("/join") if target.starts_with("p/") || target.starts_with("dm/") => is_elsewhere(&target),
+        Some("/join") => secret::find(line).is_some(),
+        _ => false,
+    }
+}
+
+/// Returns the question about a line behind a failed attempt.
+pub(crate) fn check(line: &str, command: &Command, room: &RoomName) -> Option<Question> {
+    let text = format!("The other room was not entered, so you are still in {room}.");
+    let question = Question::new("another room", text).holding(line);
+    command.acts_here().then(|| question.answer(format!("go ahead in {}", audience(room)), command.clone()))
+}
+
+/// Returns the private room or the conversation that a public room is named like, if it is open.
+pub(crate) fn namesake(room: &RoomName, is_open: impl Fn(&RoomName) -> bool) -> Option<RoomName> {
+    let alias = |kind| RoomName::parse_local(&format!("{kind}/{}", room.as_str())).ok();
+    ["p", "dm"].into_iter().filter_map(alias).find(is_open)
+}
+
+pub(crate) fn namesake_warning(room: &RoomName, alias: &RoomName) -> String {
+    format!("{room} is a public room, which is open to the LAN; it is not {alias}")
+}
+
+/// Returns the question about a `/join` of a new public room that lacks only the `p/` or `dm/` of an open one.
+pub(crate) fn check_join(line: &str, command: &Command, is_open: impl Fn(&RoomName) -> bool) -> Option<Question> {
+    let Command::Join(room) = command else { return None };
+    let alias = namesake(room, &is_open).filter(|_| !is_open(room))?;
+    let question = Question::new("public room", namesake_warning(room, &alias)).holding(line);
+    Some(
+        question.answer(format!("go to {alias}"), Command::Join(alias)).answer("open the public room", command.clone()),
+    )
+}
+
+/// Whether two letters are swapped, or one is missing or extra. Names that differ otherwise are often those of siblings,
+/// such as `team1` and `team2`.
+fn is_typo(typed: &str, meant: &str) -> bool {
+    let (typed, meant): (Vec<char>, Vec<char>) = (typed.chars().collect(), meant.chars().collect());
+    let same = typed.iter().zip(&meant).take_while(|(one, other)| one == other).count();
+    match (typed.split_at(same).1, meant.split_at(same).1) {
+        ([a, b, rest @ ..], [c, d, other @ ..]) if (a, b, rest) == (d, c, other) => a.is_alphabetic(),
+        ([extra, rest @ ..], other) | (other, [extra, rest @ ..]) if rest == other => extra.is_alphabetic(),
+        _ => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn attempts_are_recognized_with_typos() {
+        let team = RoomName::parse_local("p/team").unwrap();
+        for line in ["/join p/board", "/j p/team2", "/jion p/x", "/join p/my team", "/privat x", "/accept", "/mgs bob"]
+        {
+            assert!(is_attempt(line, Some(&team), false), "{line}");
+        }
+        for line in
+            ["/join p/taem", "/join p/tem", "/join p/teamm", "/join a b", "/msg bob hi", "/nick p/x", "join p/x"]
+        {
+            assert!(!is_attempt(line, Some(&team), false), "{line}");
+        }
+        assert!(is_attempt("/msg bob hi", Some(&team), true));
+    }
+}

@@ -1,0 +1,66 @@
+//! Lines that a user hardly means to post: an invitation, and a private command that is not read as a command.
+
+use distchat_node::{Post, RoomName};
+
+use super::{Question, audience};
+use crate::client::private::{Action, secret};
+use crate::client::slash::{self, Command, Typed};
+
+/// Returns the question about a line, if it needs one. `command` is what the line would do, unless it is invalid.
+pub(crate) fn check(line: &str, command: Option<&Command>, room: Option<&RoomName>) -> Option<Question> {
+    let question = invitation(line, command).or_else(|| stray_command(command?))?;
+    Some(match (command.filter(|command| is_published(command)), room) {
+        (Some(command), Some(room)) => {
+            question.answer(format!("send it anyway, to {}", audience(room)), command.clone()).holding(line)
+        }
+        _ => question.holding(line),
+    })
+}
+
+/// Returns the warning for a script, whose line takes effect.
+pub(crate) fn warning(line: &str, command: &Command, room: &RoomName) -> Option<String> {
+    secret::find(line).filter(|_| is_published(command))?;
+    Some(format!("this line has an invitation in it, and goes to {}; `/accept` joins by one", audience(room)))
+}
+
+fn is_published(command: &Command) -> bool {
+    matches!(command, Command::Post(_) | Command::File(_) | Command::Nick(_))
+}
+
+fn invitation(line: &str, command: Option<&Command>) -> Option<Question> {
+    // With these, the user has said where it is to go.
+    if let Some(Command::Private(Action::Accept(_) | Action::Message { .. }) | Command::Search(_) | Command::Leave(_)) =
+        command
+    {
+        return None;
+    }
+    let has_digits = || command.is_some_and(is_published) && secret::has_digits(line);
+    let room = secret::find(line).map(|found| found.room).or_else(|| has_digits().then_some(None))?;
+    let Some(room) = room else {
+        // The command has its own error.
+        command.filter(|command| is_published(command))?;
+        let text = "This looks like a part of an invitation, or one with a typo. Whoever repairs it can read its room.";
+        return Some(Question::new("invitation", format!("{text}\nTo join, copy it again, and give it to /accept.")));
+    };
+    let text = format!(
+        "This is the invitation to {room}. Whoever has it can read all of that room, for good.\n\
+         /accept joins by it, and /invite WHO gives it to one person."
+    );
+    let accept = Command::Private(Action::Accept(Some(room.as_str().to_owned())));
+    Some(Question::new("invitation", text).answer(format!("accept it, and join {room}"), accept))
+}
+
+/// `/msg` is a text behind a space, and in a reply.
+fn stray_command(command: &Command) -> Option<Question> {
+    let text = match command {
+        Command::Post(Post::Text { text }) if text.starts_with(char::is_whitespace) => text,
+        Command::Post(Post::Reply { text, .. }) => text,
+        _ => return None,
+    };
+    let Typed::Command(meant @ Command::Private(Action::Message { .. })) = slash::read(text.trim_start().to_owned())
+    else {
+        return None;
+    };
+    let text = "/msg is a command only at the very start of a line. This would be posted in the room.";
+    Some(Question::new("direct message", text).answer("send it as a direct message", meant))
+}
