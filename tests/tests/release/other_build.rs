@@ -18,7 +18,7 @@ fn lan() -> Option<Lan> {
 
 /// Release 0.4 has none.
 fn has_private_rooms(launch: &Launch) -> bool {
-    launch.clone().options(["help", "private"]).run(b"").code == Some(0)
+    launch.clone().plain().options(["help", "private"]).run(b"").code == Some(0)
 }
 
 #[track_caller]
@@ -108,7 +108,7 @@ fn shares_a_private_room_a_conversation_and_a_file() {
     for (from, to, daemon) in [(&ann, &bob, &daemons[1]), (&bob, &ann, &daemons[0])] {
         let name = format!("for-{}", daemon.author());
         succeeds(from.clone(), &["send", &format!("dm/{}", daemon.author()), "--wait", "1", "directly"]);
-        let shared = from.clone().options(["share", "p/team", "--as", &name, "--wait", "1"]).run(b"content");
+        let shared = from.clone().options(["share", "p/team", "--as", &name, "--wait", "1"]).run(b"content\n");
         assert_eq!(shared.code, Some(0), "{shared:?}");
         assert_eq!(succeeds(to.clone().plain(), &["get", "p/team", &name, "-o", "-"]), "content");
     }
