@@ -2,7 +2,7 @@
 
 use distchat_crdt::{
     AuthorId, Key, RoomName,
-    private::{MAX_INVITED, MAX_LABEL},
+    private::{MAX_INVITED, MAX_LABEL, SECRET_LEN},
 };
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
@@ -94,13 +94,16 @@ pub enum PrivateError {
     #[error("there is no such invitation")]
     NoInvitation,
     /// The room is public, or a conversation.
-    #[error("{0} is not a private room: those begin with `p/`")]
+    #[error("{} is not a private room: those begin with `p/`", quoted(.0))]
     NotPrivate(RoomName),
     /// No room has this alias.
-    #[error("this profile has no room {0}: create it with `private`, or `accept` an invitation")]
+    #[error("this profile has no room {}: create it with `private`, or `accept` an invitation", quoted(.0))]
     UnknownRoom(RoomName),
     /// Nobody has this name or key.
-    #[error("nobody is known as {0}: use a name from a room that you share, or the key that `distchat id` prints")]
+    #[error(
+        "nobody is known as {}: use a name from a room that you share, or the key that `distchat id` prints",
+        quoted(.0)
+    )]
     UnknownPerson(String),
     /// Several authors have this name, or keys that begin with these digits.
     #[error("there is more than one {who}: use a key instead, one of {}", keys(.authors))]
@@ -134,6 +137,15 @@ pub enum PrivateError {
     /// A room refused.
     #[error(transparent)]
     Room(#[from] RoomError),
+}
+
+/// Repeats what the user has typed, but not what may be the secret of an invitation.
+fn quoted(typed: &impl ToString) -> String {
+    let typed = typed.to_string();
+    match typed.split_once('~') {
+        Some((label, rest)) if rest.len() >= SECRET_LEN => format!("{label}~…"),
+        _ => typed,
+    }
 }
 
 fn keys(authors: &[AuthorId]) -> String {

@@ -37,4 +37,6 @@ fn share_command_names_a_position_and_removes_it_on_request() {
         assert_eq!(finished.stderr.concat().contains("GPS position"), warns, "{finished:?}");
         assert!(fetched(&ann, name) == *shared && fs::read(&path).unwrap() == *given, "{name}");
     }
+    command(&ann, &["share", "general", "--as", "piped", "--remove-position"]).run(&with);
+    assert!(fetched(&ann, "piped") == without);
 }

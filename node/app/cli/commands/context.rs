@@ -6,6 +6,7 @@ use distchat_node::RoomName;
 
 use crate::cli::args::Args;
 use crate::client::printer::Printer;
+use crate::client::private::secret;
 use crate::client::report::Report;
 use crate::client::rpc::{Client, Room};
 use crate::client::session;
@@ -44,7 +45,14 @@ impl Context {
     }
 
     async fn tell(&mut self, report: &Report) -> Result<(), Closed> {
-        self.printer.say(report);
+        // These may repeat what the user has typed.
+        match report {
+            Report::Notice(text) => self.printer.say(&Report::Notice(secret::hide(text))),
+            Report::Error { code, message } => {
+                self.printer.say(&Report::Error { code: code.clone(), message: secret::hide(message) });
+            }
+            _ => self.printer.say(report),
+        }
         while self.printer.stdout.is_pending() {
             self.printer.stdout.send().await?;
         }

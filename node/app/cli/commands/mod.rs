@@ -115,8 +115,19 @@ impl Verb {
         }
     }
 
+    /// Returns the rooms that the user has named for this command.
+    fn named_rooms(&self, context: &Context) -> Vec<RoomName> {
+        let (args, mut rooms) = (&context.args, Vec::new());
+        rooms.extend(self.clone().target_mut().cloned());
+        if args.rooms_are_typed || args.rooms_are_given && matches!(self, Self::Daemon | Self::Web(_)) {
+            rooms.extend(args.rooms.iter().cloned());
+        }
+        rooms
+    }
+
     /// Runs the command.
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+        private::warnings::of_rooms(context, self.named_rooms(context)).await?;
         match self {
             Self::Send(send) => send.run(context).await,
             Self::Tail(tail) => tail.run(context).await,

@@ -4,6 +4,7 @@ use clap::Args;
 use distchat_node::{Key, Post, RoomName};
 
 use super::Context;
+use super::private::warnings;
 use crate::client::execute;
 use crate::client::report::COPIES_STAY;
 use crate::process::exit::Failure;
@@ -40,7 +41,9 @@ pub(crate) struct Delete {
 
 impl Edit {
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
-        self.line.revise(context, |to| Post::Edit { to, text: self.text.join(" ") }).await
+        let text = self.text.join(" ");
+        warnings::of_text(context, &self.line.target, &text).await?;
+        self.line.revise(context, |to| Post::Edit { to, text }).await
     }
 }
 

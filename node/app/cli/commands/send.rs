@@ -6,6 +6,7 @@ use clap::Args;
 use distchat_node::{Key, MAX_BODY, Message, Post, RoomName};
 
 use super::Context;
+use super::private::warnings;
 use crate::cli::args;
 use crate::client::nearby::SEEN;
 use crate::client::outbox::{Finished, Outbox};
@@ -67,6 +68,7 @@ impl Send {
             self.send_lines(context, &mut skipped).await?
         } else {
             let text = if self.text.is_empty() { read_all(context).await? } else { self.text.join(" ") };
+            warnings::of_text(context, &self.target, &text).await?;
             let said = room.post(Post::text(text)).await?;
             self.report(context, said).await?
         };
@@ -149,7 +151,10 @@ impl Send {
                     Some(input) => {
                         number += u64::from(input != Input::Replaced);
                         match line(context, input).await {
-                            Ok(Some(line)) if !line.is_empty() => outbox.post(number, self.target.clone(), Post::text(line)),
+                            Ok(Some(line)) if !line.is_empty() => {
+                                warnings::of_text(context, &self.target, &line).await?;
+                                outbox.post(number, self.target.clone(), Post::text(line));
+                            }
                             Ok(_) => {}
                             Err(NoLine::TooLong(length)) => {
                                 *skipped += 1;

@@ -1,6 +1,7 @@
 //! `distchat share`, `files` and `get`.
 
 mod get;
+mod photo;
 mod share;
 
 use clap::Args;

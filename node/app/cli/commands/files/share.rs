@@ -8,7 +8,7 @@ use distchat_node::{AUTO_FETCH, RoomName, SharedFile};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use super::{Bars, mention};
+use super::{Bars, mention, photo};
 use crate::cli::args;
 use crate::cli::commands::{Context, private as private_commands};
 use crate::client::files::report::FileReport;
@@ -39,6 +39,10 @@ pub(crate) struct Share {
     #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
     caption: String,
 
+    /// Share JPEG files without their GPS position
+    #[arg(long)]
+    remove_position: bool,
+
     /// Wait until N other members of the room hold the content
     #[arg(long, value_name = "N", default_value_t = 0)]
     wait: usize,
@@ -51,15 +55,20 @@ pub(crate) struct Share {
 impl Share {
     pub(in crate::cli::commands) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
         let command = self.clone();
-        let sources = blocking(move || command.sources()).await?;
+        let sources = blocking(move || command.checked_sources()).await?;
         let (mut target, mut doubts) = (self.target.clone(), Vec::new());
         if target.is_conversation() {
             target = private::addressee(&context.client, target.as_str(), &mut doubts).await?.room;
         }
         private_commands::tell(context, doubts).await?;
+        private_commands::warnings::of_text(context, &target, &self.caption).await?;
         let nick = context.args.session(&context.client).nick;
         let (room, mut files) = (execute::enter(&context.client, &target, nick.as_deref()).await?, Vec::new());
-        for source in sources {
+        for checked in &sources {
+            let source = checked.source.clone();
+            if let Some(warning) = checked.warning.clone() {
+                context.notice(warning).await?;
+            }
             let mut bars = Bars::new(&source.name, source.size);
             let show = move |progress| match progress {
                 Progress::Reading(done) => bars.show("reading", Some(done)),
@@ -70,6 +79,13 @@ impl Share {
             files.push(file);
         }
         if self.wait > 0 { self.wait(context, &room, files).await } else { linger(context, &room, files).await }
+    }
+
+    /// Blocks.
+    fn checked_sources(self) -> Result<Vec<photo::Checked>, Problem> {
+        let path = |at| self.paths.get(at).map(PathBuf::as_path).filter(|path| path.as_os_str() != "-");
+        let sources = self.clone().sources()?.into_iter().enumerate();
+        sources.map(|(at, source)| photo::check(source, path(at), self.remove_position)).collect()
     }
 
     /// Looks at all paths first, so that a typo shares nothing. Blocks.

@@ -1,5 +1,7 @@
 //! The commands for private rooms and conversations.
 
+pub(super) mod warnings;
+
 use std::io::IsTerminal;
 
 use clap::Subcommand;

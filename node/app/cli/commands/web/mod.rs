@@ -8,6 +8,8 @@ use clap::Args;
 use distchat_node::RoomName;
 
 use super::Context;
+use super::private::warnings;
+use crate::client::private::secret;
 use crate::client::report::Report;
 use crate::client::session;
 use crate::process::exit::Failure;
@@ -40,6 +42,10 @@ pub(crate) struct Web {
 
 impl Web {
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+        if let Some(room) = &self.guests {
+            secret::check_room(&context.client, room).await?;
+            warnings::of_rooms(context, vec![room.clone()]).await?;
+        }
         let (events, chat) = (context.client.events().await, context.args.session(&context.client));
         let given = chat.rooms.into_iter().filter(|_| chat.rooms_are_given || self.guests.is_none());
         let rooms: Vec<RoomName> = self.guests.iter().cloned().chain(given).collect();

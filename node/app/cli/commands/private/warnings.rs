@@ -1,0 +1,52 @@
+//! Says when a command makes public what was probably meant to be private. Scripts rely on it, so it is done all the same.
+
+use distchat_node::RoomName;
+
+use super::Context;
+use crate::client::private::secret;
+use crate::process::exit::Failure;
+
+/// Warns of each public room whose name looks like an invitation, or like a private room or a conversation of the profile.
+pub(in crate::cli::commands) async fn of_rooms(context: &mut Context, mut rooms: Vec<RoomName>) -> Result<(), Failure> {
+    rooms.retain(|room| !room.is_alias() && !room.is_secret());
+    if rooms.is_empty() {
+        return Ok(());
+    }
+    let mut aliases: Vec<_> = context.client.stored_rooms().await?.into_iter().map(|room| room.name).collect();
+    aliases.retain(RoomName::is_alias);
+    for room in rooms {
+        let public = format!("{room} is a public room, which anybody on the network can read");
+        // A new room of this name is refused. This one was made before that was so, or lacks the `~`.
+        if has_invitation(room.as_str()) {
+            context.notice(format!("{public}; if it is an invitation, it has a typo: `accept` checks one")).await?;
+        } else if let Some(alias) = aliases.iter().find(|alias| is_slip_for(&room, alias)) {
+            let kind = if alias.is_conversation() { "conversation" } else { "private room" };
+            context.notice(format!("{public}; your {kind} is {alias}")).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Warns of a text with an invitation, unless it goes to one person.
+pub(in crate::cli::commands) async fn of_text(
+    context: &mut Context,
+    room: &RoomName,
+    text: &str,
+) -> Result<(), Failure> {
+    if room.is_conversation() || !has_invitation(text) {
+        return Ok(());
+    }
+    let hint = "`invite ROOM WHO` sends one to one person";
+    context.notice(format!("this text has an invitation, which everybody who reads {room} can use; {hint}")).await
+}
+
+fn has_invitation(text: &str) -> bool {
+    secret::find(text).is_some() || secret::has_digits(text)
+}
+
+/// Whether a name is an alias without one of its two parts, or without its slash.
+fn is_slip_for(room: &RoomName, alias: &RoomName) -> bool {
+    let letters = |name: &str| name.chars().filter(|c| !c.is_ascii_punctuation()).collect::<String>();
+    let (prefix, label) = alias.as_str().split_once('/').unwrap_or_default();
+    [prefix, label, alias.as_str()].map(letters).contains(&letters(room.as_str()))
+}

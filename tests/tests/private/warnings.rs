@@ -1,0 +1,111 @@
+//! What commands say when something private is about to become public, and what they never print.
+
+use distchat_tests::{Launch, Machine};
+
+use super::{greet, run, secret, team, texts};
+use crate::common::pair;
+
+/// Returns a profile with `p/team`, and the invitation to that.
+fn profile() -> (Launch, String) {
+    let ann = Machine::loopback().chat("ann").options(["--linger", "0"]);
+    run(&ann, &["private", "team"]);
+    let invitation = run(&ann, &["invite", "p/team"])[0]["invitation"].as_str().unwrap().to_owned();
+    (ann, invitation)
+}
+
+#[track_caller]
+fn stderr(launch: &Launch, command: &[&str], input: &str) -> String {
+    let finished = launch.clone().without_rooms().options(command).run(input.as_bytes());
+    assert_eq!(finished.code, Some(0), "{finished:?}");
+    finished.stderr.concat()
+}
+
+#[test]
+fn public_namesake_of_a_private_room_is_named_as_public() {
+    let (mut ann, bob) = pair(&Machine::loopback(), &["general"]);
+    greet(&[&ann, &bob]);
+    team(&[&ann]);
+    run(ann.launch(), &["send", "dm/bob", "hi"]);
+    let launch = ann.launch().clone().options(["--linger", "0"]);
+    for (command, alias) in [
+        (&["send", "team", "x"][..], "p/team"),
+        (&["edit", "team", "y"], "p/team"),
+        (&["share", "team", "--as", "empty"], "p/team"),
+        (&["tail", "team"], "p/team"),
+        (&["files", "team"], "p/team"),
+        (&["search", "y", "--room", "team"], "p/team"),
+        (&["send", "p", "team", "x"], "p/team"),
+        (&["send", "p:team", "x"], "p/team"),
+        (&["send", "@bob", "x"], "dm/bob"),
+    ] {
+        let said = launch.clone().without_rooms().options(command).run(b"").stderr.concat();
+        assert!(said.contains("is a public room") && said.contains(alias), "{command:?}: {said}");
+    }
+    ann.stop();
+    assert!(stderr(&launch, &["send", "team", "z"], "").contains("your private room is p/team"));
+    for room in ["general", "p/team"] {
+        assert!(!stderr(&launch, &["send", room, "x"], "").contains("public"));
+    }
+    assert_eq!(texts(&launch, "team")[0], "y", "scripts keep their effect");
+}
+
+#[test]
+fn text_with_an_invitation_is_sent_with_a_warning() {
+    let (ann, invitation) = profile();
+    let text = format!("join {}.", invitation.to_uppercase());
+    for (command, input) in [
+        (&["send", "general", &text][..], ""),
+        (&["send", "general"], &text),
+        (&["send", "general", "--lines"], &text),
+        (&["edit", "general", &text], ""),
+        (&["share", "general", "--as", "empty", "--caption", &text], ""),
+    ] {
+        assert!(stderr(&ann, command, input).contains("has an invitation"), "{command:?}");
+    }
+    assert_eq!(texts(&ann, "general")[..3], [&*text; 3]);
+    assert!(!stderr(&ann, &["send", "general", "back in ~5 minutes"], "").contains("invitation"));
+}
+
+#[test]
+fn mangled_invitation_opens_no_public_room() {
+    let (ann, invitation) = profile();
+    let web = ["web", "--no-open", "--port", "0", "--guest-listen", "127.0.0.1:0", "--guests"];
+    for room in [format!("{invitation}."), invitation[1..].to_owned(), invitation[..invitation.len() - 1].to_owned()] {
+        for command in [&["send", &room, "x"][..], &["tail", &room, "-f"], &[&web[..], &[&room]].concat()] {
+            let finished = ann.clone().options(command).run(b"");
+            let said = finished.stderr.concat();
+            assert!(finished.code == Some(2) && said.contains("invitation"), "{finished:?}");
+            assert!(!said.contains(&secret(&invitation)[..20]), "{said}");
+        }
+    }
+    assert!(stderr(&ann, &["send", secret(&invitation), "x"], "").contains("is a public room"));
+}
+
+#[test]
+fn refusals_and_logs_do_not_repeat_an_invitation() {
+    let (ann, invitation) = profile();
+    let ann = ann.options(["--log", "distchat=trace,distchat_node=trace"]);
+    let [alias, person, mangled] = ["p/{}", "dm/{}", "{}."].map(|form| form.replace("{}", &invitation));
+    for command in [
+        &["block", &invitation][..],
+        &["unblock", &invitation],
+        &["verify", &invitation],
+        &["invite", "p/team", &invitation],
+        &["invite", &mangled],
+        &["remove", "p/team", &invitation],
+        &["send", &alias, "x"],
+        &["send", &person, "x"],
+        &["history", &mangled],
+        &["get", "p/team", &invitation],
+        &["share", "p/team", &invitation],
+        &["import", &invitation],
+        &["rooms", &invitation],
+        &[&invitation],
+        &["web", "--no-open", "--guest-listen", "127.0.0.1:0", "--guests", &invitation],
+    ] {
+        for launch in [ann.clone(), ann.clone().plain()] {
+            let finished = launch.options(command).run(b"");
+            assert!(finished.code != Some(0) && !format!("{finished:?}").contains(secret(&invitation)), "{finished:?}");
+        }
+    }
+}
