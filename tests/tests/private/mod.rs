@@ -7,6 +7,7 @@ mod rooms;
 mod screen;
 mod storage;
 mod traces;
+mod typos;
 mod warnings;
 
 use std::sync::Arc;

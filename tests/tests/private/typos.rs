@@ -1,0 +1,169 @@
+//! A user gives random commands with typos, and types on without looking. An outsider guesses every public room's name.
+
+use std::fs;
+
+use distchat_tests::{Launch, Machine, Terminal};
+
+use super::{greet, run, secret, team, texts};
+use crate::{
+    common::pair,
+    random::Random,
+    tui::{SIZE, enter, stop, typed, wait_room},
+};
+
+const SESSIONS: usize = 45;
+
+struct User {
+    launch: Launch,
+    random: Random,
+    invitation: String,
+    /// The marked texts that are meant for some, and for all.
+    private: Vec<String>,
+    public: Vec<String>,
+    /// The output of the commands.
+    printed: String,
+}
+
+impl User {
+    fn pick<'a>(&mut self, choices: &[&'a str]) -> &'a str {
+        choices[self.random.below(choices.len())]
+    }
+
+    /// Half of the time, drops, doubles or swaps a character.
+    fn typo(&mut self, word: &str) -> String {
+        let mut typed: Vec<char> = word.chars().collect();
+        let at = self.random.below(typed.len() - 1);
+        match self.random.below(6) {
+            0 => drop(typed.remove(at)),
+            1 => typed.insert(at, typed[at]),
+            2 => typed.swap(at, at + 1),
+            _ => {}
+        }
+        typed.into_iter().collect()
+    }
+
+    fn invitation(&mut self) -> String {
+        let digits = secret(&self.invitation).to_owned();
+        format!("{}~{}{}", self.typo("team"), self.typo(&digits), self.pick(&["", "", "."]))
+    }
+
+    fn private_text(&mut self) -> String {
+        self.private.push(format!("private{}x", self.private.len()));
+        self.private[self.private.len() - 1].clone()
+    }
+
+    fn public_text(&mut self) -> String {
+        self.public.push(format!("public{}x", self.public.len()));
+        self.public[self.public.len() - 1].clone()
+    }
+
+    /// Returns a line that is meant to enter a private room or a conversation, and one that is meant for its readers.
+    fn private_lines(&mut self) -> [String; 2] {
+        let (command, argument) = match self.random.below(7) {
+            0 | 1 => ("join", format!("p/{}", self.typo("team"))),
+            2 => ("join", format!("dm/{}", self.typo("bob"))),
+            3 => ("msg", self.typo("bob")),
+            4 => ("private", self.pick(&["board", "my board"]).to_owned()),
+            _ => (self.pick(&["accept", "join"]), self.invitation()),
+        };
+        let post = self.pick(&["", "", "/me ", "/topic "]);
+        [format!("/{} {argument}", self.typo(command)), format!("{post}{}", self.private_text())]
+    }
+
+    fn line_mode(&mut self) {
+        let mut lines = Vec::new();
+        for _ in 0..8 {
+            lines.extend(match self.random.below(4) {
+                0 => ["/join general".to_owned(), self.public_text()],
+                1 => [format!("/{} {} {}", self.typo("msg"), self.typo("bob"), self.private_text()), "/who".to_owned()],
+                _ => self.private_lines(),
+            });
+        }
+        eprintln!("line mode: {lines:?}");
+        let launch = self.launch.clone().room("general");
+        let launch = if self.random.below(2) == 0 { launch.plain() } else { launch };
+        launch.run((lines.join("\n") + "\n").as_bytes());
+    }
+
+    /// Ends when the last line is posted or held back.
+    fn full_screen(&mut self) {
+        let lines = match self.random.below(3) {
+            0 => vec![format!("{}{} {}", self.pick(&["", "accept ", "/me "]), self.invitation(), self.private_text())],
+            _ => self.private_lines().into(),
+        };
+        eprintln!("full screen: {lines:?}");
+        let mut chat = Terminal::start(self.launch.clone().room("general"), SIZE);
+        wait_room(&chat, "general");
+        lines.iter().for_each(|line| enter(&chat, line));
+        let end = lines[lines.len() - 1].rsplit(' ').next().unwrap();
+        chat.wait(end, |screen| screen.contains("cancel") || screen.contains(end) && typed(screen).is_empty());
+        stop(&mut chat);
+        // The next chat would begin with the draft.
+        fs::remove_file(self.launch.profile_dir().join("chat.cbor")).unwrap();
+    }
+
+    fn command(&mut self) {
+        let room = match self.pick(&["p/team", "dm/bob", "team", "bob", "~"]) {
+            "~" => self.invitation(),
+            room if room.contains('/') => self.typo(room),
+            room => room.to_owned(),
+        };
+        let text = self.private_text();
+        let command = match self.random.below(5) {
+            0 => vec!["share".into(), room, "--as".into(), "notes".into(), "--caption".into(), text],
+            1 => vec![self.typo("block"), self.invitation()],
+            _ => vec!["send".into(), room, text],
+        };
+        eprintln!("command: {command:?}");
+        let finished = self.launch.clone().options(command).run(b"");
+        self.printed += &format!("{finished:?}");
+        // A script keeps its effect, and is told.
+        if finished.stderr.concat().contains("is a public room") {
+            self.private.last_mut().unwrap().push_str(" (warned)");
+        }
+    }
+}
+
+/// A typo leaves one end of the secret intact.
+#[track_caller]
+fn assert_has_no_secret(text: &str, invitation: &str) {
+    let secret = secret(invitation);
+    assert!(!text.contains(&secret[..12]) && !text.contains(&secret[20..]), "the secret is in {text}");
+}
+
+#[test]
+fn random_commands_with_typos_give_an_outsider_nothing_private() {
+    let machine = Machine::loopback();
+    let (ann, bob) = pair(&machine, &["general"]);
+    greet(&[&ann, &bob]);
+    let invitation = team(&[&ann, &bob]);
+    let launch = machine.chat("ann").options(["--linger", "0"]);
+    run(&launch, &["send", "dm/bob", "hello"]);
+    let (private, public, printed) = Default::default();
+    let mut user = User { launch, random: Random::new(), invitation, private, public, printed };
+    for _ in 0..SESSIONS {
+        [User::line_mode, User::full_screen, User::command][user.random.below(3)](&mut user);
+    }
+    run(&user.launch.clone(), &["send", "general", &user.public_text()]);
+
+    let (eve, mut read) = (machine.chat("eve").room("general").start(), String::new());
+    let rooms = run(&user.launch, &["rooms"]).remove(0);
+    let rooms = rooms["rooms"].as_array().unwrap().iter().filter_map(|room| room["room"].as_str());
+    for room in rooms.filter(|room| !room.contains('/')) {
+        for chat in [&ann, &eve] {
+            chat.send(&format!("/join {room}"));
+            chat.fingerprint();
+        }
+        run(eve.launch(), &["tail", room, "--sync"]);
+        // Unlike the history, an export has topics, too.
+        let bundle = machine.directory().join("bundle");
+        run(eve.launch(), &["export", room, "-o", bundle.to_str().unwrap()]);
+        read += &String::from_utf8_lossy(&fs::read(bundle).unwrap());
+    }
+    let leaked: Vec<_> = user.private.iter().filter(|text| read.contains(*text)).collect();
+    assert!(leaked.is_empty(), "the outsider has read {leaked:?}");
+    assert_has_no_secret(&read, &user.invitation);
+    assert_has_no_secret(&user.printed, &user.invitation);
+    let public = texts(eve.launch(), "general");
+    assert!(user.public.iter().all(|text| public.contains(text)), "{public:?} lacks some of {:?}", user.public);
+}
