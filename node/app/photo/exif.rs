@@ -67,7 +67,7 @@ impl Tiff<'_> {
         tags.truncate(MAX_TAGS);
         tags.iter().find(|&&tag| self.is_coordinate(tag))?;
         let values: Vec<_> = tags.iter().filter_map(|&tag| self.value(tag)).collect();
-        for range in values.into_iter().chain([tags.first()? - 2..tags.last()? + ENTRY]) {
+        for range in values.into_iter().chain(Some(tags.first()? - 2..tags.last()? + ENTRY)) {
             self.bytes[range].fill(0);
         }
         // The later entries, and the offset of the next directory, move up.

@@ -2,13 +2,13 @@
 
 use std::fs;
 
-use distchat_tests::{Launch, Machine, Terminal};
+use distchat_tests::{Key, Launch, Machine, Terminal};
 
 use super::{greet, run, secret, team, texts};
 use crate::{
     common::pair,
     random::Random,
-    tui::{SIZE, enter, stop, typed, wait_room},
+    tui::{SIZE, enter, stop, wait_room},
 };
 
 const SESSIONS: usize = 45;
@@ -85,21 +85,21 @@ impl User {
         launch.run((lines.join("\n") + "\n").as_bytes());
     }
 
-    /// Ends when the last line is posted or held back.
     fn full_screen(&mut self) {
         let lines = match self.random.below(3) {
-            0 => vec![format!("{}{} {}", self.pick(&["", "accept ", "/me "]), self.invitation(), self.private_text())],
+            0 => vec![format!("{}{}", self.pick(&["", "accept ", "/me "]), self.invitation())],
             _ => self.private_lines().into(),
         };
         eprintln!("full screen: {lines:?}");
         let mut chat = Terminal::start(self.launch.clone().room("general"), SIZE);
         wait_room(&chat, "general");
         lines.iter().for_each(|line| enter(&chat, line));
-        let end = lines[lines.len() - 1].rsplit(' ').next().unwrap();
-        chat.wait(end, |screen| screen.contains("cancel") || screen.contains(end) && typed(screen).is_empty());
+        // Keys are taken in order, so the help or a question comes after the lines.
+        chat.key(Key::F(1));
+        chat.wait("a popup", |screen| screen.contains("─ help ─") || screen.contains("cancel"));
         stop(&mut chat);
-        // The next chat would begin with the draft.
-        fs::remove_file(self.launch.profile_dir().join("chat.cbor")).unwrap();
+        // The next chat would begin with the draft, if this one has saved any.
+        fs::remove_file(self.launch.profile_dir().join("chat.cbor")).ok();
     }
 
     fn command(&mut self) {
