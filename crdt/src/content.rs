@@ -29,6 +29,8 @@ pub mod kind {
     pub const INVITATION: u32 = 9;
     /// The body is a [`crate::file::Manifest`].
     pub const FILE: u32 = 10;
+    /// The body is a [`crate::private::Moved`]. It counts only in a private room.
+    pub const MOVED: u32 = 11;
 }
 
 /// The parsed content of a message body. Texts are raw, so code that displays them must escape them.

@@ -5,12 +5,14 @@
 
 mod conversation;
 mod invitation;
+mod successor;
 
 use data_encoding::BASE32_NOPAD;
 
 use crate::{RoomName, id::sha256};
 pub use conversation::{Conversation, ENVELOPE_CONTENT, MAX_DIRECT_BODY, safety_code};
 pub use invitation::{Invitation, MAX_INVITED};
+pub use successor::{Moved, SUCCESSOR_RANDOM_LEN, moves_between, successor};
 
 /// The longest label, in characters.
 pub const MAX_LABEL: usize = 31;
@@ -28,11 +30,16 @@ pub fn name(label: &RoomName, secret: &[u8; SECRET_LEN]) -> Option<RoomName> {
 
 /// Returns the label of a private room, or `None` if the name is not private.
 pub fn label(name: &RoomName) -> Option<&str> {
+    parts(name).map(|(label, _)| label)
+}
+
+/// Returns the label and the secret of a private room.
+fn parts(name: &RoomName) -> Option<(&str, [u8; SECRET_LEN])> {
     let split = name.as_str().rsplit_once('~');
     let (label, digits) = split.filter(|(label, digits)| !label.is_empty() && digits.len() == 32)?;
     let bytes = BASE32_NOPAD.decode(digits.to_ascii_uppercase().as_bytes()).ok()?;
     let (secret, sum) = bytes.split_first_chunk()?;
-    (sum == checksum(label, secret)).then_some(label)
+    (sum == checksum(label, secret)).then_some((label, *secret))
 }
 
 /// Reads a private room's name as people pass it on: in any case, and with spaces or line breaks anywhere.

@@ -4,6 +4,7 @@ pub(crate) mod error;
 pub(crate) mod event;
 pub(crate) mod file;
 pub(crate) mod guest;
+pub(crate) mod home;
 pub(crate) mod limits;
 pub(crate) mod lookalike;
 pub(crate) mod post;

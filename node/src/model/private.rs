@@ -80,6 +80,26 @@ pub struct Invitation {
     pub invited: Vec<Person>,
 }
 
+/// A successor that another member has made of a private room. All of this is as that member says.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Move {
+    /// The room whose alias the successor would take over.
+    pub room: RoomName,
+    /// Who has moved on.
+    pub by: Person,
+    /// The members who are not invited. This node's author may be among them.
+    pub left_out: Vec<Person>,
+    /// Identifies the invitation for [`crate::Node::accept_invitation`], once it has come.
+    pub invitation: Option<Key>,
+    /// Whether `room` is itself a successor of the room that was moved, so that the members are split.
+    pub is_rival: bool,
+    /// Whether this rival was made before `room`. If everybody chooses the earlier one, all end up together.
+    pub is_earlier: bool,
+    /// Who was left out of `room`, but not of this rival.
+    pub kept: Vec<Person>,
+}
+
 /// Why something could not be done with a private room or a conversation.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[non_exhaustive]

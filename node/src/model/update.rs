@@ -12,8 +12,9 @@ use tokio::sync::broadcast;
 use super::{
     event::Event,
     file::{FileStatus, SharedFile},
+    home::HeldPeer,
     post::Revision,
-    private::{Contact, Invitation},
+    private::{Contact, Invitation, Move},
 };
 
 /// How many events a reader may fall behind before it misses some. [`Event::Lagged`] reports how many it missed.
@@ -68,6 +69,11 @@ pub enum Update {
         /// The file and its new state.
         status: Box<FileStatus>,
     },
+    /// A stranger is held back from a public room. This comes once for each room and network, and not after
+    /// [`crate::Node::keep_held`].
+    Held(Box<HeldPeer>),
+    /// Another member has moved a private room to a successor.
+    Moved(Box<Move>),
 }
 
 impl From<Event> for Update {

@@ -14,6 +14,7 @@
 //! # Modules
 //! * [`swarm`]: the task, its start and its supervision. [`mod@offline`] replaces it in a node without a network.
 //! * [`discovery`] finds peers, [`transport`] connects to them, [`limits`] bounds what they may cost.
+//! * The [`gate`] holds peers back from rooms until the node admits them.
 //! * The protocols: [`gossip`], [`sync`], [`files`], and [`probe`], which tests the network between two nodes.
 
 mod address;
@@ -22,6 +23,7 @@ mod discovery;
 mod entered;
 mod error;
 mod files;
+mod gate;
 mod gossip;
 mod limits;
 mod offline;
@@ -44,14 +46,15 @@ use libp2p::{Multiaddr, PeerId};
 use tokio::sync::{mpsc, oneshot, watch};
 
 pub use counters::Counters;
+pub(crate) use discovery::address_book::AddressBook;
 pub use discovery::address_book::Remembered;
-pub(crate) use discovery::address_book::{AddressBook, Saver};
 pub(crate) use discovery::members::Present;
 pub use discovery::port::DEFAULT_PORT;
 pub(crate) use discovery::rundir::look as neighbours;
 pub use error::ConnectError;
 pub(crate) use error::{Closed, NetError, RequestError};
 pub(crate) use files::{FileReply, FileRequest, REQUESTS_PER_PEER};
+pub(crate) use gate::{Arrival, Candidate, Gate, Route};
 pub(crate) use gossip::{GossipTicket, MAX_TOPICS};
 pub(crate) use limits::budget::Offence;
 pub(crate) use offline::offline;
@@ -81,6 +84,8 @@ pub(crate) struct NetConfig {
     pub(crate) run_dir: Option<PathBuf>,
     /// Where peers' requests for files go.
     pub(crate) files: Option<mpsc::Sender<FileRequest>>,
+    /// Without a gate, no room is guarded.
+    pub(crate) gate: Option<Gate>,
 }
 
 /// What the network task puts into a room's inbox.
@@ -88,6 +93,8 @@ pub(crate) struct NetConfig {
 pub(crate) enum NetInput {
     /// A peer that speaks the protocol has connected. The room itself must find out whether the peer is in the room.
     PeerUp { peer: PeerId },
+    /// The gate has admitted a peer. Until now, it seemed not to be in the room.
+    PeerAdmitted { peer: PeerId },
     /// The peer has disconnected.
     PeerDown { peer: PeerId },
     /// A gossip frame of this room's topic. The room must answer at once, with [`Network::verdict`] or
@@ -162,8 +169,13 @@ enum Command {
         topic: Topic,
         /// `None` for a room without gossip.
         key: Option<GossipKey>,
+        is_guarded: bool,
         inbox: Inbox,
         joined: oneshot::Sender<u32>,
+    },
+    Admit {
+        peer: PeerId,
+        topic: Topic,
     },
     Leave {
         handle: u32,
@@ -207,6 +219,7 @@ pub(crate) struct Network {
     counting: Arc<Counting>,
     entered: Entered,
     members: Members,
+    gate: Option<Gate>,
 }
 
 impl Network {
@@ -267,18 +280,39 @@ impl Network {
     /// # Errors
     /// If the network task has ended for good.
     pub(crate) async fn join(&self, room: &RoomId, inbox: Inbox) -> Result<u32, Closed> {
-        self.join_with(room.topic(), Some(GossipKey::of(room)), inbox).await
+        self.join_with(room.topic(), Some(GossipKey::of(room)), false, inbox).await
+    }
+
+    /// Like [`Network::join`], but if there is a gate, peers wait at it until they are [admitted](Network::admit).
+    pub(crate) async fn join_guarded(&self, room: &RoomId, inbox: Inbox) -> Result<u32, Closed> {
+        self.join_with(room.topic(), Some(GossipKey::of(room)), true, inbox).await
+    }
+
+    pub(crate) fn gate(&self) -> Option<&Gate> {
+        self.gate.as_ref()
+    }
+
+    /// Admits a peer that waits at the gate for a room, for as long as it stays connected and the room open.
+    pub(crate) async fn admit(&self, peer: PeerId, topic: Topic) {
+        // If the network task has ended, so has the connection.
+        let _ = self.commands.send(Command::Admit { peer, topic }).await;
     }
 
     /// Like [`Network::join`], but without gossip, whose subscriptions every peer sees.
     pub(crate) async fn join_directly(&self, topic: Topic, inbox: Inbox) -> Result<u32, Closed> {
-        self.join_with(topic, None, inbox).await
+        self.join_with(topic, None, false, inbox).await
     }
 
-    async fn join_with(&self, topic: Topic, key: Option<GossipKey>, inbox: Inbox) -> Result<u32, Closed> {
+    async fn join_with(
+        &self,
+        topic: Topic,
+        key: Option<GossipKey>,
+        is_guarded: bool,
+        inbox: Inbox,
+    ) -> Result<u32, Closed> {
         loop {
             let (joined, handle) = oneshot::channel();
-            let join = Command::Join { topic, key: key.clone(), inbox: inbox.clone(), joined };
+            let join = Command::Join { topic, key: key.clone(), is_guarded, inbox: inbox.clone(), joined };
             self.commands.send(join).await.map_err(|_| Closed)?;
             if let Ok(handle) = handle.await {
                 return Ok(handle);

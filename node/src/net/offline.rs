@@ -44,7 +44,18 @@ pub(crate) fn offline(book: AddressBook, shutdown: CancellationToken) -> (Networ
         }
     });
     (
-        Network { me, commands, judged, publisher, listeners, peers, counting, entered: Entered::default(), members },
+        Network {
+            me,
+            commands,
+            judged,
+            publisher,
+            listeners,
+            peers,
+            counting,
+            entered: Entered::default(),
+            members,
+            gate: None,
+        },
         task,
     )
 }
@@ -67,7 +78,7 @@ fn take(command: Command, last: &mut u32, book: &AddressBook, members: &Members)
             let _ = done.send(Vec::new());
         }
         // These concern peers, and there are none.
-        Command::Request(_) | Command::File { .. } | Command::Charge { .. } => {}
+        Command::Request(_) | Command::File { .. } | Command::Charge { .. } | Command::Admit { .. } => {}
         #[cfg(test)]
         Command::Crash => panic!("the network was asked to crash"),
     }

@@ -1,16 +1,9 @@
 //! The addresses that a node remembers from one run to the next.
 
-use std::sync::Arc;
-
 use libp2p::Multiaddr;
-use tokio_util::sync::CancellationToken;
 
 use super::Node;
-use crate::{
-    model::event::Event,
-    net::{ConnectError, Remembered, Saver},
-    room::Shared,
-};
+use crate::net::{ConnectError, Remembered};
 
 impl Node {
     /// Like [`Node::connect`]. Once the address has worked, later runs of this profile dial it, too, until it has not
@@ -19,6 +12,8 @@ impl Node {
     /// # Errors
     /// As for [`Node::connect`].
     pub async fn remember(&self, address: Multiaddr) -> Result<(), ConnectError> {
+        // The user means whoever is there now.
+        self.0.homes.book.forget_address(&address);
         self.0.shared.network.remember(address).await
     }
 
@@ -32,11 +27,7 @@ impl Node {
     /// # Errors
     /// If the node has shut down.
     pub async fn forget(&self, address: Multiaddr) -> Result<bool, ConnectError> {
+        self.0.homes.book.forget_address(&address);
         self.0.shared.network.forget(address).await
     }
-}
-
-/// Saves the address book until `stop`, and warns users if that fails.
-pub(super) async fn save(saver: Saver, shared: Arc<Shared>, stop: CancellationToken) {
-    saver.run(stop, |message| shared.events.emit(Event::Warning { code: "addresses-unsaved".into(), message })).await;
 }

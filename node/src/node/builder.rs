@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use libp2p::Multiaddr;
 
 use super::{Node, config::Config, error::StartError};
+use crate::model::home::HomeGuard;
 
 /// The settings of a node that is yet to be started. [`Config`] cannot grow, so later releases add settings here.
 #[derive(Clone, Debug, Default)]
@@ -13,6 +14,7 @@ pub struct Builder {
     pub(super) config: Config,
     pub(super) conversations: bool,
     pub(super) no_envelopes: bool,
+    pub(super) home_guard: HomeGuard,
     pub(super) files: crate::files::Settings,
 }
 
@@ -58,6 +60,15 @@ impl Builder {
     /// carry it. On by default.
     pub fn envelopes(mut self, envelopes: bool) -> Self {
         self.no_envelopes = !envelopes;
+        self
+    }
+
+    /// Whether public rooms hold back strangers outside of their home networks: see [`Node::held_peers`]. Off by default.
+    ///
+    /// Unless this is [`HomeGuard::Off`], a new profile has the guard on, and the choice of [`Node::set_home_guard`] holds.
+    /// The other two values differ only for a profile that is older than the guard.
+    pub fn home_guard(mut self, guard: HomeGuard) -> Self {
+        self.home_guard = guard;
         self
     }
 

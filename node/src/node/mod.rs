@@ -6,6 +6,7 @@ mod builder;
 pub(crate) mod config;
 mod disk;
 pub(crate) mod error;
+mod homes;
 pub mod inspect;
 mod private;
 mod profile;
@@ -24,7 +25,7 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use distchat_crdt::{AuthorId, Key, RoomName, Signer};
+use distchat_crdt::{AuthorId, Key, RoomId, RoomName, Signer};
 use futures::FutureExt;
 use libp2p::{Multiaddr, PeerId};
 use tokio::{
@@ -33,7 +34,9 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-use self::{config::Config, error::StartError, private::Private, profile::Profile, supervisor::Order};
+use self::{
+    config::Config, error::StartError, homes::HomeNetworks, private::Private, profile::Profile, supervisor::Order,
+};
 use crate::{
     files::{self, Files},
     model::{
@@ -64,6 +67,7 @@ struct Inner {
     locked: Mutex<Option<Profile>>,
     shared: Arc<Shared>,
     book: AddressBook,
+    homes: HomeNetworks,
     private: Private,
     files: Arc<files::Service>,
     /// The open rooms. The monitors of network and disk have them, too.
@@ -86,7 +90,7 @@ struct Tasks {
     supervisor: JoinHandle<()>,
     network: JoinHandle<()>,
     disk: JoinHandle<()>,
-    book: Option<JoinHandle<()>>,
+    savers: [Option<JoinHandle<()>>; 2],
 }
 
 impl std::fmt::Debug for Node {
@@ -187,11 +191,15 @@ impl Node {
     /// # Errors
     /// If the room's history cannot be read, the node has shut down, too many rooms are open, or an alias is unknown.
     pub async fn open_room(&self, name: &RoomName) -> Result<Room, RoomError> {
+        let mut name = self.0.private.directory.alias(name);
+        if name.is_secret() {
+            name = Box::pin(self.resolve(&name, &[])).await.map_err(|error| RoomError::Store(error.to_string()))?;
+        }
         let opening = self.0.in_turn(self.clone().open(name.clone())).await;
-        opening.unwrap_or_else(|_| Err(RoomError::Crashed(name.clone())))
+        opening.unwrap_or(Err(RoomError::Crashed(name)))
     }
 
-    /// Opens a room. Must be called in turn.
+    /// Opens a public room, or one with this alias. Must be called in turn.
     async fn open(self, name: RoomName) -> Result<Room, RoomError> {
         let inner = &*self.0;
         if inner.stop.is_cancelled() {
@@ -251,7 +259,8 @@ impl Node {
         self.0.rooms().iter().map(|slot| slot.info()).collect()
     }
 
-    /// Leaves a room. Its history stays on disk, and is there when the room is opened again.
+    /// Leaves a room. Its history stays on disk, and is there when the room is opened again. The node does not open it by
+    /// itself until it is [joined](Node::join).
     ///
     /// Rooms are opened and left one after the other. Once it is this room's turn, it is left even if the caller stops
     /// waiting.
@@ -259,9 +268,25 @@ impl Node {
     /// # Errors
     /// If the room is not open, or it cannot be saved that a private room was left.
     pub async fn leave_room(&self, name: &RoomName) -> Result<(), RoomError> {
+        self.close(name, true).await
+    }
+
+    /// Closes a room that was opened only for a moment. Unlike [`Node::leave_room`], this is not remembered.
+    ///
+    /// # Errors
+    /// If the room is not open.
+    pub async fn close_room(&self, name: &RoomName) -> Result<(), RoomError> {
+        self.close(name, false).await
+    }
+
+    async fn close(&self, name: &RoomName, is_left: bool) -> Result<(), RoomError> {
         let (inner, name) = (Arc::clone(&self.0), self.0.private.directory.alias(name));
         let leaving = self.0.in_turn(async move {
-            inner.private.directory.edit(&name, |entry| entry.joined = false).await?;
+            if is_left && name.is_alias() {
+                inner.private.directory.edit(&name, |entry| entry.joined = false).await?;
+            } else if is_left && inner.rooms().get(&name).is_some() {
+                inner.homes.book.set_left(RoomId::of(&name).topic(), true);
+            }
             let slot = inner.rooms().remove(&name).ok_or(RoomError::Left(name))?;
             inner.leave(&slot).await;
             Ok(())
@@ -356,6 +381,7 @@ impl Node {
                 let end = async {
                     node.0.files.stop().await;
                     node.stop_private().await;
+                    node.review_homes().await;
                     node.0.end(tasks).await;
                 };
                 if AssertUnwindSafe(end).catch_unwind().await.is_err() {
@@ -417,6 +443,8 @@ impl Inner {
             }
         }
         self.rooms().add(slot.clone());
+        // Peers may be waiting for it already.
+        self.shared.network.gate().inspect(|gate| gate.notify());
         if rests && slot.opened() {
             self.shared.events.emit(slot.event());
         }
@@ -470,8 +498,8 @@ impl Inner {
         }
         self.stop_network.cancel();
         join(tasks.network, "the network monitor").await;
-        if let Some(book) = tasks.book {
-            join(book, "the task that saves the address book").await;
+        for saver in tasks.savers.into_iter().flatten() {
+            join(saver, "a task that saves a file of the profile").await;
         }
         self.shared.store.close().await;
         self.private.directory.close().await;

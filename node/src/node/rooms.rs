@@ -69,7 +69,7 @@ impl Node {
             .collect())
     }
 
-    /// Leaves a room, deletes its history and its files from this profile, and frees the space. Returns whether the profile had it.
+    /// Leaves a room, deletes its history, its files and its home networks from this profile, and frees the space. Returns whether the profile had it.
     ///
     /// The history's file is rewritten, and other rooms wait for that. The search index is built anew. If the room is opened
     /// again, let it catch up before writing: otherwise others see an author who writes from two places.
@@ -85,10 +85,12 @@ impl Node {
             }
             drop(inner.rooms().recall(&name));
             let full_name = inner.private.directory.full_name(&name);
-            let files = inner.files.forget(RoomId::of(&full_name).topic()).await;
+            let topic = RoomId::of(&full_name).topic();
+            let files = inner.files.forget(topic).await;
             files.map_err(|error| RoomError::Store(error.to_string()))?;
             let had = inner.shared.store.forget(full_name).await?;
             inner.private.directory.forget(&name).await?;
+            inner.homes.book.forget_room(topic);
             Ok(had)
         });
         forgetting.await.unwrap_or(Err(RoomError::Closed))

@@ -15,10 +15,11 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    Builder, Inner, Node, Tasks, addresses,
+    Builder, Inner, Node, Tasks,
     config::{DEFAULT_PROFILE, default_run_dir},
     disk,
     error::{StartError, StartErrorKind},
+    homes::{HomeBook, HomeNetworks},
     open_slots,
     private::{Directory, Private},
     profile::Profile,
@@ -27,22 +28,25 @@ use super::{
 };
 use crate::{
     files::{self, Catalog},
-    model::{event::Event, update::EventHub},
-    net::{self, AddressBook, DEFAULT_PORT, NetConfig, NetEvent},
+    model::{event::Event, home::HomeGuard, update::EventHub},
+    net::{self, AddressBook, DEFAULT_PORT, Gate, NetConfig, NetEvent},
     room::{ChangedRooms, Shared, Wakes, check_nick},
     store::{self, Store},
+    util::saver::Saver,
 };
 
 /// How many network events, requests for files, and orders to the supervisor may wait.
 const QUEUE: usize = 256;
 
-pub(super) async fn start(Builder { config, conversations, no_envelopes, files }: Builder) -> Result<Node, StartError> {
+pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
+    let Builder { config, conversations, no_envelopes, home_guard, files } = builder;
     if let Some(nick) = &config.nick {
         check_nick(nick)?;
     }
     let (memory, name, data_dir) = (config.memory, config.profile.clone(), config.data_dir.clone());
     let opened = tokio::task::spawn_blocking(move || open(memory, &name, data_dir, files.quota)).await;
-    let (profile, store, book, aliases, catalog, told) = opened.map_err(|_| StartErrorKind::Thread)??;
+    let (profile, store, book, (homes, homes_saver), aliases, catalog, told) =
+        opened.map_err(|_| StartErrorKind::Thread)??;
     let (file_requests, file_request_receiver) = mpsc::channel(QUEUE);
     let events = EventHub::new();
 
@@ -57,6 +61,7 @@ pub(super) async fn start(Builder { config, conversations, no_envelopes, files }
         mdns: config.mdns,
         run_dir,
         files: Some(file_requests),
+        gate: (home_guard != HomeGuard::Off).then(Gate::default),
     };
     let saver = profile.dir().map(|directory| book.saver(directory));
     let (net_events, net_event_receiver) = mpsc::channel(QUEUE);
@@ -107,7 +112,10 @@ pub(super) async fn start(Builder { config, conversations, no_envelopes, files }
             stop_network.clone(),
         )),
         disk: tokio::spawn(watch_disk(shared.clone(), rooms.clone(), stop.clone())),
-        book: saver.map(|saver| tokio::spawn(addresses::save(saver, shared.clone(), stop_network.clone()))),
+        savers: [
+            saver.map(|saver| save(saver, "addresses-unsaved", "addresses", &shared, &stop_network)),
+            homes_saver.map(|saver| save(saver, "homes-unsaved", "home networks", &shared, &stop_network)),
+        ],
     };
     let node = Node(Arc::new(Inner {
         profile: profile.name().to_owned(),
@@ -119,6 +127,7 @@ pub(super) async fn start(Builder { config, conversations, no_envelopes, files }
         locked: Mutex::new(Some(profile)),
         shared,
         book,
+        homes: HomeNetworks::new(homes, home_guard),
         rooms,
         opening: Arc::default(),
         starts,
@@ -128,12 +137,14 @@ pub(super) async fn start(Builder { config, conversations, no_envelopes, files }
         tasks: Mutex::new(Some(tasks)),
         ended: CancellationToken::new(),
     }));
+    node.start_homes();
     node.resume_private().await;
     Ok(node)
 }
 
 /// What a profile holds, and warnings about it.
-type Opened = (Profile, Store, AddressBook, Directory, Catalog, Vec<String>);
+type Opened =
+    (Profile, Store, AddressBook, (HomeBook, Option<Saver<super::homes::Content>>), Directory, Catalog, Vec<String>);
 
 /// Opens the profile and its history. This blocks.
 fn open(memory: bool, name: &str, data_dir: Option<PathBuf>, file_quota: u64) -> Result<Opened, StartError> {
@@ -148,9 +159,26 @@ fn open(memory: bool, name: &str, data_dir: Option<PathBuf>, file_quota: u64) ->
         told.push(warning);
         AddressBook::default()
     });
+    let (homes, homes_saver, unreadable) = HomeBook::load(profile.dir(), profile.is_new());
+    told.extend(unreadable);
     let (catalog, unlisted) = Catalog::load(profile.dir(), file_quota);
     told.extend(unlisted);
-    Ok((profile, store, book, directory, catalog, told))
+    Ok((profile, store, book, (homes, homes_saver), directory, catalog, told))
+}
+
+/// Starts a task that saves a file until `stop`. If that fails, users get a warning with this code.
+fn save<T: serde::Serialize + Send + Sync + 'static>(
+    saver: Saver<T>,
+    code: &'static str,
+    content: &'static str,
+    shared: &Arc<Shared>,
+    stop: &CancellationToken,
+) -> JoinHandle<()> {
+    let shared = shared.clone();
+    tokio::spawn(saver.run(stop.clone(), move |why| {
+        let message = format!("{content} cannot be remembered in {why}");
+        shared.events.emit(Event::Warning { code: code.into(), message });
+    }))
 }
 
 /// Reports network events to users. If the network's task ends by itself, it reports this, too, and the rooms go on

@@ -316,7 +316,8 @@ impl Slot {
     pub(crate) async fn join(&self, network: &Network) {
         let joined = match self.access.partner() {
             Some(_) => network.join_directly(self.id.topic(), self.inbox()).await,
-            None => network.join(&self.id, self.inbox()).await,
+            None if self.name.is_alias() => network.join(&self.id, self.inbox()).await,
+            None => network.join_guarded(&self.id, self.inbox()).await,
         };
         if let Ok(handle) = joined {
             self.handle.store(handle, Ordering::Relaxed);

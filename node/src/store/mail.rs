@@ -6,7 +6,7 @@
 
 use std::ops::RangeInclusive;
 
-use distchat_crdt::{Key, Message, RoomName, sync::MAX_PAGE};
+use distchat_crdt::{Key, Message, RoomName, kind, sync::MAX_PAGE};
 use rusqlite::{Connection, ToSql, params};
 
 use super::{
@@ -19,8 +19,9 @@ use super::{
 /// Where a message is stored.
 pub(crate) type Place = (RoomNo, Key);
 
-/// How many of the invitations in a conversation count: the newest.
-const INVITATIONS: usize = 16;
+const CONVERSATIONS: &str = "name GLOB 'dm~*'";
+/// How many of the invitations in a conversation count, and of the moves in a room: the newest.
+const NEWEST: usize = 16;
 /// How many envelopes are read at once, if they are short.
 const ENVELOPES: usize = 4096;
 
@@ -63,7 +64,10 @@ fn for_each(conn: &Connection, change: &str, values: &[&dyn ToSql], places: &[Pl
 impl Store {
     /// Returns the conversations with messages in the outbox, with their full names.
     pub(crate) async fn outbox_rooms(&self) -> Result<Vec<(RoomNo, RoomName)>, StoreError> {
-        self.on_reader(|conn| rooms(conn, "EXISTS (SELECT 1 FROM outbox WHERE outbox.room = no)")).await
+        self.on_reader(|conn| {
+            rooms(conn, &format!("{CONVERSATIONS} AND EXISTS (SELECT 1 FROM outbox WHERE outbox.room = no)"))
+        })
+        .await
     }
 
     /// Returns the oldest messages of a conversation at these stages.
@@ -130,17 +134,27 @@ impl Store {
         self.on_writer(move |conn| for_each(conn, "DELETE FROM unopened", &[], &envelopes)).await
     }
 
-    /// Returns the invitations that others have sent, each with the full name of its conversation.
-    pub(crate) async fn invitations(&self) -> Result<Vec<(RoomName, Message)>, StoreError> {
+    /// Returns the own invitations, or those that others have sent, each with the full name of its conversation.
+    pub(crate) async fn invitations(&self, own: bool) -> Result<Vec<(RoomName, Message)>, StoreError> {
+        self.newest(CONVERSATIONS, format!("kind = {} AND own = {own}", kind::INVITATION)).await
+    }
+
+    /// Returns the messages that tell of a move, each with the full name of its private room.
+    pub(crate) async fn moves(&self) -> Result<Vec<(RoomName, Message)>, StoreError> {
+        self.newest("name GLOB '*~*'", format!("kind = {}", kind::MOVED)).await
+    }
+
+    /// Returns the newest messages that meet a condition, of each room that meets one. The kind must be above 5.
+    async fn newest(&self, room: &'static str, message: String) -> Result<Vec<(RoomName, Message)>, StoreError> {
         let doubts = self.doubts();
         self.on_reader(move |conn| {
-            let mut statement = conn.prepare_cached(
+            let mut statement = conn.prepare_cached(&format!(
                 "SELECT time, id, bytes FROM message INDEXED BY message_kind
-                WHERE room = ? AND kind > 5 AND kind = 9 AND own = 0 ORDER BY time DESC LIMIT ?",
-            )?;
+                WHERE room = ? AND kind > 5 AND {message} ORDER BY time DESC LIMIT ?"
+            ))?;
             let mut found = Vec::new();
-            for (room, name) in rooms(conn, "TRUE")? {
-                let mut rows = statement.query(params![room.0, INVITATIONS as i64])?;
+            for (room, name) in rooms(conn, room)? {
+                let mut rows = statement.query(params![room.0, NEWEST as i64])?;
                 while let Some(row) = rows.next()? {
                     found.extend(whole(row, 2, room, &doubts).map(|(_, message)| (name.clone(), message)));
                 }
@@ -151,10 +165,9 @@ impl Store {
     }
 }
 
-/// Returns the conversations that meet a condition.
+/// Returns the rooms that meet a condition.
 fn rooms(conn: &Connection, condition: &str) -> Result<Vec<(RoomNo, RoomName)>, StoreError> {
-    let mut statement =
-        conn.prepare_cached(&format!("SELECT no, name FROM room WHERE name GLOB 'dm~*' AND {condition}"))?;
+    let mut statement = conn.prepare_cached(&format!("SELECT no, name FROM room WHERE {condition}"))?;
     let rooms = statement.query_map([], |row| Ok(Some(RoomNo(row.get(0)?)).zip(name_in(row, 1))))?;
     Ok(rooms.filter_map(Result::transpose).collect::<Result<_, _>>()?)
 }

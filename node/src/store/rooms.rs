@@ -56,11 +56,26 @@ impl Store {
         .await
     }
 
+    /// Whether a room holds a message of this author.
+    pub(crate) async fn has_author(&self, room: RoomNo, author: AuthorId) -> Result<bool, StoreError> {
+        self.on_reader(move |conn| has_author(conn, room, author)).await
+    }
+
+    /// Returns some of the authors who have written in a room.
+    pub(crate) async fn authors_in(&self, room: RoomNo, at_most: usize) -> Result<Vec<AuthorId>, StoreError> {
+        self.on_reader(move |conn| {
+            let mut statement = conn.prepare_cached("SELECT author FROM author WHERE room = ? LIMIT ?")?;
+            let authors = statement.query_map(params![room.0, at_most as i64], |row| row.get(0).map(AuthorId))?;
+            Ok(authors.collect::<Result<_, _>>()?)
+        })
+        .await
+    }
+
     /// Returns the key and sequence number of an author's last message. It reads all messages after that.
     pub(crate) async fn tip(&self, room: RoomNo, author: AuthorId) -> Result<Option<(Key, u64)>, StoreError> {
         self.on_reader(move |conn| {
             let whose = params![room.0, author.0];
-            if !conn.prepare_cached("SELECT 1 FROM author WHERE room = ? AND author = ?")?.exists(whose)? {
+            if !has_author(conn, room, author)? {
                 return Ok(None);
             }
             let last = "SELECT time, id, seq FROM message WHERE room = ? AND substr(bytes, 39, 32) = ? ORDER BY time DESC LIMIT 1";
@@ -114,6 +129,10 @@ impl Store {
 /// Reads a room's name. Returns `None` for a damaged one, which `verify` reports.
 pub(super) fn name_in(row: &Row<'_>, column: usize) -> Option<RoomName> {
     RoomName::parse(row.get_ref(column).ok()?.as_str().ok()?).ok()
+}
+
+fn has_author(conn: &Connection, room: RoomNo, author: AuthorId) -> Result<bool, StoreError> {
+    Ok(conn.prepare_cached("SELECT 1 FROM author WHERE room = ? AND author = ?")?.exists(params![room.0, author.0])?)
 }
 
 fn delete(conn: &Connection, name: &RoomName) -> Result<Option<RoomNo>, StoreError> {

@@ -1,19 +1,15 @@
 //! The address book: the node's own port and the addresses that have worked, kept in the profile from one run to the next.
 
-use std::{
-    collections::BTreeMap,
-    fs, io,
-    path::{Path, PathBuf},
-    time::Duration,
-};
+use std::{collections::BTreeMap, path::Path, time::Duration};
 
 use libp2p::Multiaddr;
 use serde::{Deserialize, Serialize};
-use tokio::{sync::watch, task::spawn_blocking};
-use tokio_util::sync::CancellationToken;
+use tokio::sync::watch;
 
-use crate::util::durable;
-use crate::util::time::now_ms;
+use crate::util::{
+    saver::{self, Saver},
+    time::now_ms,
+};
 
 const FILE: &str = "addresses.cbor";
 /// How many addresses are remembered. Beyond that, the one that worked longest ago is forgotten.
@@ -53,19 +49,14 @@ impl AddressBook {
     /// Reads the book of a profile. This blocks. The error is a warning for the user.
     pub(crate) fn load(directory: &Path) -> Result<Self, String> {
         let path = directory.join(FILE);
-        let content = match fs::read(&path) {
-            Ok(bytes) => ciborium::from_reader(&*bytes).map_err(|error| error.to_string()),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Content::default()),
-            Err(error) => Err(error.to_string()),
-        };
         let unreadable = |why| format!("{} cannot be read ({why}): addresses have to be given again", path.display());
-        let book = Self(watch::Sender::new(content.map_err(unreadable)?));
+        let book = Self(watch::Sender::new(saver::load(&path).map_err(unreadable)?.unwrap_or_default()));
         book.expire(now_ms());
         Ok(book)
     }
 
     /// Returns what writes each change from now on to a profile.
-    pub(crate) fn saver(&self, directory: &Path) -> Saver {
+    pub(crate) fn saver(&self, directory: &Path) -> Saver<impl Serialize + use<>> {
         Saver { path: directory.join(FILE), changes: self.0.subscribe() }
     }
 
@@ -123,35 +114,6 @@ impl AddressBook {
 
 fn expiry(worked_ms: u64) -> u64 {
     worked_ms.saturating_add(LIFETIME.as_millis() as u64)
-}
-
-/// Writes the changes of a book to its file.
-#[derive(Debug)]
-pub(crate) struct Saver {
-    path: PathBuf,
-    changes: watch::Receiver<Content>,
-}
-
-impl Saver {
-    /// Runs until `stop`, and passes failures to `warn`.
-    pub(crate) async fn run(mut self, stop: CancellationToken, warn: impl Fn(String)) {
-        loop {
-            tokio::select! {
-                biased;
-                Ok(()) = self.changes.changed() => {}
-                () = stop.cancelled() => return,
-            }
-            if let Err(error) = self.write().await {
-                warn(format!("addresses cannot be remembered in {}: {error}", self.path.display()));
-            }
-        }
-    }
-
-    async fn write(&mut self) -> io::Result<()> {
-        let (path, mut bytes) = (self.path.clone(), Vec::new());
-        ciborium::into_writer(&*self.changes.borrow_and_update(), &mut bytes).map_err(io::Error::other)?;
-        spawn_blocking(move || durable::write(&path, &bytes)).await?
-    }
 }
 
 #[cfg(test)]

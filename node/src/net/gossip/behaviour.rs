@@ -30,10 +30,12 @@ use super::{
     author_limits::{AuthorLimits, OwnWords, author_of},
     chunks::{Chunks, size},
     control::Control,
+    gated::Gated,
     gossip_topic, gossipsub,
     read_limit::{COST, ReadLimit, Strangers, USELESS},
     room_topic, topics,
 };
+use crate::net::Gate;
 
 /// How many more times a frame is charged if its sender is also its author, and says more than any node publishes.
 const OVER_ITS_SHARE: u64 = 4;
@@ -76,6 +78,7 @@ pub(in crate::net) struct Gossip {
     /// The peers that may be the only link to others.
     links: BTreeSet<PeerId>,
     control: Control,
+    gated: Option<Gated>,
     /// How many control messages were dropped since they were last asked for.
     stripped: u64,
 }
@@ -83,7 +86,7 @@ pub(in crate::net) struct Gossip {
 impl Gossip {
     /// # Errors
     /// If gossipsub rejects its settings.
-    pub(in crate::net) fn new() -> Result<Self, String> {
+    pub(in crate::net) fn new(gate: Option<Gate>) -> Result<Self, String> {
         let own = topics::Own::default();
         let noted = topics::Noted::new(own.clone());
         Ok(Self {
@@ -98,6 +101,7 @@ impl Gossip {
             members: BTreeMap::new(),
             links: BTreeSet::new(),
             control: Control::new(Instant::now()),
+            gated: gate.map(Gated::new),
             stripped: 0,
         })
     }
@@ -108,6 +112,21 @@ impl Gossip {
         self.keys.insert(topic, key);
         if let Err(error) = self.inner.subscribe(&gossip_topic(&topic)) {
             debug!(%error, "cannot subscribe");
+        }
+    }
+
+    /// Gives gossipsub a peer's subscription that the gate has kept from it.
+    pub(in crate::net) fn replay_subscription(&mut self, peer: PeerId, topic: &Topic) {
+        let connection = self.paces.iter().find(|(_, (of, _))| *of == peer).map(|(connection, _)| *connection);
+        if let Some((id, event)) = connection.zip(self.gated.as_ref().and_then(|gated| gated.subscription(topic))) {
+            self.pass_on(peer, id, event);
+        }
+    }
+
+    fn pass_on(&mut self, peer: PeerId, id: ConnectionId, event: FromHandler) {
+        if let Some(event) = self.portions.take(peer, id, event) {
+            self.noted.read(peer);
+            self.inner.on_connection_handler_event(peer, id, event);
         }
     }
 
@@ -230,10 +249,12 @@ impl Gossip {
     }
 
     /// Returns the connected peers and their topics, as far as these may belong to rooms.
-    pub(in crate::net) fn subscribers(&self) -> impl Iterator<Item = (&PeerId, Topic)> {
-        self.inner
-            .all_peers()
-            .flat_map(|(peer, topics)| topics.into_iter().filter_map(room_topic).map(move |topic| (peer, topic)))
+    pub(in crate::net) fn subscribers(&self) -> Vec<(PeerId, Topic)> {
+        if let Some(gated) = &self.gated {
+            return gated.gate.subscribers();
+        }
+        let peers = self.inner.all_peers();
+        peers.flat_map(|(peer, topics)| topics.into_iter().filter_map(room_topic).map(|topic| (*peer, topic))).collect()
     }
 
     /// Notes that a peer has entered a room. From now on its gossip is read at a member's rate.
@@ -365,10 +386,10 @@ impl NetworkBehaviour for Gossip {
         if let Some((_, pace)) = self.paces.get(&id) {
             pace.spend(Instant::now(), bytes);
         }
-        if let Some(event) = self.portions.take(peer, id, event) {
-            self.noted.read(peer);
-            self.inner.on_connection_handler_event(peer, id, event);
+        if let Some(gated) = &mut self.gated {
+            self.own.add_foreign(gated.filter(peer, &mut event, &mut self.noted));
         }
+        self.pass_on(peer, id, event);
     }
 
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<ToSwarm<gossipsub::Event, THandlerInEvent<Self>>> {

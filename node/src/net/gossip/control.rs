@@ -52,7 +52,7 @@ impl Control {
 
 /// Whether this is one of the variants with these names. gossipsub does not export the type, so the variant is told by its
 /// name in the debug output, which comes first.
-fn is_one_of(message: &impl Debug, names: &[&str]) -> bool {
+pub(super) fn is_one_of(message: &impl Debug, names: &[&str]) -> bool {
     struct Name<'a>(&'a [&'a str], bool);
 
     impl Write for Name<'_> {

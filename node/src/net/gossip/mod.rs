@@ -20,6 +20,7 @@ mod author_rates;
 mod behaviour;
 mod chunks;
 mod control;
+mod gated;
 pub(super) mod publish_queue;
 mod read_limit;
 mod topics;

@@ -59,6 +59,10 @@ impl Own {
         self.0.foreign.swap(0, Ordering::Relaxed)
     }
 
+    pub(super) fn add_foreign(&self, messages: usize) {
+        self.0.foreign.fetch_add(messages as u64, Ordering::Relaxed);
+    }
+
     fn has(&self, hash: &TopicHash) -> bool {
         room_topic(hash)
             .is_some_and(|topic| self.0.topics.read().unwrap_or_else(PoisonError::into_inner).contains(&topic))
@@ -68,7 +72,7 @@ impl Own {
 impl DataTransform for Own {
     fn inbound_transform(&self, raw: RawMessage) -> io::Result<Message> {
         if !self.has(&raw.topic) {
-            self.0.foreign.fetch_add(1, Ordering::Relaxed);
+            self.add_foreign(1);
             return Err(io::Error::other("a topic that is no room's here"));
         }
         // gossipsub detects duplicates only after this.

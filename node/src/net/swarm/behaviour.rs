@@ -18,6 +18,7 @@ use crate::net::{
     discovery::members::{self, MembersCodec},
     entered::Entered,
     files::{FileCodec, REQUESTS_PER_PEER},
+    gate::Gate,
     gossip::Gossip,
     limits::{admission::Admission, connections::Limits},
     probe::{self, ECHO_PROTOCOL, EchoCodec, ProbeCodec},
@@ -58,7 +59,12 @@ pub(super) struct Behaviour {
 }
 
 impl Behaviour {
-    pub(super) fn new(keypair: &Keypair, entered: Entered, counting: Arc<Counting>) -> Result<Self, String> {
+    pub(super) fn new(
+        keypair: &Keypair,
+        entered: Entered,
+        gate: Option<Gate>,
+        counting: Arc<Counting>,
+    ) -> Result<Self, String> {
         let identify = identify::Config::new(PROTOCOL_VERSION.to_owned(), keypair.public())
             .with_agent_version(concat!("distchat/", env!("CARGO_PKG_VERSION")).to_owned())
             // The addresses that peers claim to have are never dialled. A machine may have so many that its message would be
@@ -74,7 +80,7 @@ impl Behaviour {
             refused: allow_block_list::Behaviour::default(),
             limits: Limits::new(Arc::clone(&counting)),
             admission: Admission::new(entered, counting, rand::random()),
-            gossip: Gossip::new()?,
+            gossip: Gossip::new(gate)?,
             sync: request_response::Behaviour::with_codec(
                 Codec::default(),
                 [(codec::protocol(), ProtocolSupport::Full)],
@@ -123,7 +129,7 @@ mod tests {
         fn begin() -> Self {
             let counting = Arc::<Counting>::default();
             let keypair = Keypair::generate_ed25519();
-            let behaviour = Behaviour::new(&keypair, Entered::default(), Arc::clone(&counting)).unwrap();
+            let behaviour = Behaviour::new(&keypair, Entered::default(), None, Arc::clone(&counting)).unwrap();
             let mut besieged = Self { behaviour, counting, came: 0 };
             for _ in 0..MAX_GUESTS {
                 assert!(besieged.comes(PeerId::random()));

@@ -47,6 +47,7 @@ impl Task {
     pub(super) fn want(&mut self, address: Multiaddr, reason: Reason) -> Result<(), ConnectError> {
         self.dialer.want(Instant::now(), &address, reason)?;
         self.supervised.wanted(address, reason);
+        self.note_given();
         Ok(())
     }
 

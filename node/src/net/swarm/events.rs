@@ -27,7 +27,7 @@ impl Task {
         match event {
             SwarmEvent::Behaviour(event) => self.on_behaviour_event(event),
             SwarmEvent::ConnectionEstablished { peer_id, connection_id, endpoint, .. } => {
-                self.opened(peer_id, connection_id, endpoint.get_remote_address().clone());
+                self.opened(peer_id, connection_id, endpoint.get_remote_address().clone(), endpoint.is_listener());
             }
             SwarmEvent::ConnectionClosed { peer_id, connection_id, cause, .. } => {
                 debug!(peer = %peer_id, ?cause, "connection closed");
@@ -116,7 +116,7 @@ impl Task {
         }
     }
 
-    fn opened(&mut self, peer: PeerId, connection: ConnectionId, address: Multiaddr) {
+    fn opened(&mut self, peer: PeerId, connection: ConnectionId, address: Multiaddr, is_inbound: bool) {
         let now = Instant::now();
         self.on_dial_success(connection, peer, &address);
         // On the dialling side the address ends in the peer id, which is known already.
@@ -129,6 +129,7 @@ impl Task {
             self.inbound.connected(now, peer, origin);
         }
         self.dialer.connected(now, peer, &address);
+        self.note_route(peer, address, is_inbound);
     }
 
     fn closed(&mut self, peer: PeerId, connection: ConnectionId) {
@@ -141,6 +142,7 @@ impl Task {
             }
             End::Last { ready, address } => {
                 self.inbound.disconnected(&peer);
+                self.supervised.gate().inspect(|gate| gate.retain(|other| *other != peer));
                 self.dialer.disconnected(now, peer);
                 self.supervised.members().disconnected(&peer);
                 for merged in self.outbound.disconnected(&peer) {
@@ -197,6 +199,7 @@ impl Task {
 
     fn peers_changed(&self) {
         self.out.peers.send_replace(self.peers.ready().collect());
+        self.review_gate();
     }
 
     fn listeners_changed(&mut self) {
@@ -204,6 +207,7 @@ impl Task {
         self.supervised.members().listening(now_ms(), self.listeners.addresses());
         let addresses = self.listeners.addresses().cloned();
         self.out.listeners.send_replace(addresses.filter_map(|address| address.with_p2p(me).ok()).collect());
+        self.review_gate();
         if self.started {
             self.out.event(NetEvent::ListenersChanged);
         }

@@ -54,6 +54,9 @@ impl Task {
             return false;
         };
         self.out.counting.records_dropped.add_all(applied.dropped);
+        if !applied.relayed.is_empty() {
+            self.review_gate();
+        }
         self.dial_members(&applied.relayed);
         true
     }

@@ -4,6 +4,7 @@ pub(super) mod behaviour;
 mod dialling;
 mod events;
 mod files;
+mod gate;
 mod listeners;
 mod members;
 mod other_versions;
@@ -222,9 +223,11 @@ impl Task {
                 Command::Forget { address, done } => {
                     let _ = done.send(self.forget(&address));
                 }
-                Command::Join { topic, key, inbox, joined } => {
+                Command::Admit { peer, topic } => self.admit(peer, topic),
+                Command::Join { topic, key, is_guarded, inbox, joined } => {
                     if let Some(key) = &key {
                         self.swarm.behaviour_mut().gossip.subscribe(topic, key.clone());
+                        self.open_gate(topic, is_guarded);
                     }
                     let handle = self.rooms.join(topic, inbox.clone(), self.peers.ready().map(|(peer, _)| peer));
                     self.supervised.joined(handle, topic, key, inbox);
@@ -248,7 +251,7 @@ impl Task {
     fn subscribers(&self) -> Vec<(Topic, Vec<PeerId>)> {
         let mut of: BTreeMap<Topic, Vec<PeerId>> = BTreeMap::new();
         for (peer, topic) in self.swarm.behaviour().gossip.subscribers() {
-            of.entry(topic).or_default().push(*peer);
+            of.entry(topic).or_default().push(peer);
         }
         of.into_iter().collect()
     }
@@ -258,6 +261,7 @@ impl Task {
         self.supervised.members().close(handle);
         if let Some(topic) = self.rooms.leave(handle) {
             self.swarm.behaviour_mut().gossip.unsubscribe(&topic);
+            self.supervised.gate().inspect(|gate| gate.close(&topic));
         }
     }
 

@@ -35,6 +35,20 @@ pub(super) struct Answer {
 impl Task {
     /// Sends the rooms' requests to peers.
     pub(super) fn send_requests(&mut self, requests: Vec<Outgoing>) {
+        let is_held = |request: &Outgoing| {
+            let topic = self.rooms.topic_of(request.handle);
+            self.supervised.gate().zip(topic).is_some_and(|(gate, topic)| gate.holds(&request.peer, &topic))
+        };
+        let (held, requests): (Vec<_>, Vec<_>) = requests.into_iter().partition(is_held);
+        for Outgoing { handle, peer, id, .. } in held {
+            // To the room, a held peer is one that does not have it open.
+            let response = if self.peers.contains(&peer) {
+                Ok(Response::Refused(Refusal::Unknown))
+            } else {
+                Err(RequestError::Gone)
+            };
+            self.rooms.deliver(handle, NetInput::Response { peer, id, response });
+        }
         for merged in merge(requests) {
             if !self.peers.contains(&merged.peer) {
                 self.give_up(merged.peer, merged.parts, RequestError::Gone);
@@ -84,7 +98,12 @@ impl Task {
         if self.rooms.entered.any(&peer) {
             self.swarm.behaviour_mut().gossip.entered(peer);
         }
-        let asked = self.rooms.ask(peer, request, space);
+        let asked = match (&request, self.supervised.gate()) {
+            (Request::Enter(enter), Some(gate)) if gate.holds_enter(&peer, enter) => {
+                self.rooms.ask_reception(peer, request, space)
+            }
+            _ => self.rooms.ask(peer, request, space),
+        };
         self.answers
             .push(Box::pin(async move { Answer { id, channel, response: asked.answer(PATIENCE).await, grant } }));
     }

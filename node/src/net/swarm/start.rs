@@ -65,7 +65,7 @@ pub(crate) async fn start(
     let (peers_in, peers) = watch::channel(Vec::new());
     let counting = Arc::new(Counting::default());
     let out = Outputs { events, listeners: listeners_in, peers: peers_in, counting: Arc::clone(&counting) };
-    let run_dir = config.run_dir.clone();
+    let (run_dir, gate) = (config.run_dir.clone(), config.gate.clone());
     let entered = Entered::default();
     let members = Members::new(me);
     for address in &mut config.listen {
@@ -115,6 +115,7 @@ pub(crate) async fn start(
         counting,
         entered,
         members,
+        gate,
     };
     Ok((network, handle))
 }
@@ -135,7 +136,8 @@ pub(super) async fn task(
         transport::build(keypair, ends.clone(), supervised.out().counting.clone()).map_err(NetError::Setup)?;
     let transport = Handshakes::new(transport, supervised.out().counting.clone()).boxed();
     let behaviour =
-        Behaviour::new(keypair, supervised.entered(), supervised.out().counting.clone()).map_err(NetError::Setup)?;
+        Behaviour::new(keypair, supervised.entered(), supervised.gate().cloned(), supervised.out().counting.clone())
+            .map_err(NetError::Setup)?;
     let settings = libp2p::swarm::Config::with_tokio_executor()
         .with_idle_connection_timeout(IDLE)
         // A request follows the name of its protocol at once, which saves a round trip.

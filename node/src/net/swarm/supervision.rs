@@ -15,7 +15,7 @@ use tracing::{debug, error};
 use super::{Inputs, Outputs, Task, listeners::Start, start};
 use crate::{
     net::{
-        FileRequest, NetConfig, NetError, NetEvent, NetInput,
+        FileRequest, Gate, NetConfig, NetError, NetEvent, NetInput,
         address::dialable_or_named,
         discovery::{
             address_book::AddressBook,
@@ -75,6 +75,10 @@ impl Supervised {
     /// The queue to the file service.
     pub(super) fn files(&self) -> Option<&mpsc::Sender<FileRequest>> {
         self.config.files.as_ref()
+    }
+
+    pub(super) fn gate(&self) -> Option<&Gate> {
+        self.config.gate.as_ref()
     }
 
     pub(super) fn out(&self) -> &Outputs {
@@ -179,6 +183,7 @@ impl Supervised {
             task.rooms.rejoin(handle, topic, inbox);
         }
         // The new task has no connections yet.
+        self.gate().inspect(|gate| gate.retain(|_| false));
         for (peer, address) in self.out.peers.send_replace(Vec::new()) {
             self.members().disconnected(&peer);
             task.rooms.deliver_all(|| NetInput::PeerDown { peer });

@@ -156,7 +156,11 @@ impl NetInput {
                 });
                 tails.map(|tail| tail.messages.len()).sum()
             }
-            Self::PeerUp { .. } | Self::PeerDown { .. } | Self::Request { .. } | Self::Response { .. } => 0,
+            Self::PeerUp { .. }
+            | Self::PeerAdmitted { .. }
+            | Self::PeerDown { .. }
+            | Self::Request { .. }
+            | Self::Response { .. } => 0,
         }
     }
 }

@@ -115,6 +115,20 @@ impl Rooms {
         self.topics.get(topic).copied()
     }
 
+    pub(crate) fn topic_of(&self, handle: u32) -> Option<Topic> {
+        self.rooms.get(&handle).map(|room| room.topic)
+    }
+
+    /// Has a room enter at a peer that the gate has admitted. A parked room does that when it wakes.
+    pub(crate) fn admitted(&mut self, topic: &Topic, peer: PeerId) {
+        let Some(handle) = self.of_topic(topic) else { return };
+        if self.rooms.get(&handle).is_some_and(|room| room.inbox.bell().is_awake()) {
+            self.deliver(handle, NetInput::PeerAdmitted { peer });
+        } else {
+            self.due.insert(handle);
+        }
+    }
+
     /// Gives a room an input that must not be lost. A peer that connects or disconnects does not wake a room.
     pub(crate) fn deliver(&mut self, handle: u32, input: NetInput) {
         let Some(room) = self.rooms.get_mut(&handle) else { return };
@@ -250,6 +264,12 @@ impl Rooms {
         }
     }
 
+    /// Answers an enter as if its room were not open.
+    pub(crate) fn ask_reception(&mut self, peer: PeerId, request: Request, room_for: usize) -> Asked {
+        let asked = self.of_topic(&RECEPTION).map(|reception| self.ask_one(reception, peer, request, room_for));
+        Asked::One(asked.unwrap_or(Slot::Refused(Refusal::Unknown)))
+    }
+
     fn ask_one(&mut self, handle: u32, peer: PeerId, request: Request, room_for: usize) -> Slot {
         // For a peer that has not entered it, the room does not exist.
         let may = matches!(request, Request::Enter(_)) || self.entered.has(&peer, handle);
@@ -292,7 +312,7 @@ impl Room {
 
 impl NetInput {
     fn is_about(&self, about: &PeerId) -> bool {
-        matches!(self, Self::PeerUp { peer } | Self::PeerDown { peer } if peer == about)
+        matches!(self, Self::PeerUp { peer } | Self::PeerAdmitted { peer } | Self::PeerDown { peer } if peer == about)
     }
 }
 

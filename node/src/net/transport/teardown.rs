@@ -43,6 +43,15 @@ impl Teardown {
         Lifeline { _token: token, cut }
     }
 
+    /// Returns this machine's end of the newest connection to a remote address.
+    pub(crate) fn local_end(&self, remote: SocketAddr) -> Option<IpAddr> {
+        let ends = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        // A multiaddr has no scope id.
+        ends.iter()
+            .rfind(|end| (end.remote.ip(), end.remote.port()) == (remote.ip(), remote.port()))
+            .map(|end| end.local)
+    }
+
     /// Cuts all connections from a local address that this machine no longer has.
     pub(crate) fn cut_from(&self, local: IpAddr) {
         self.cut(|end| end.local == local);

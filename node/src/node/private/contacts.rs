@@ -166,7 +166,7 @@ impl Node {
             };
             let trust = Trust::Unverified;
             let partner = Some(Partner { author, standing, trust, called: None });
-            let room = entries.add(&wanted, Entry { full_name, joined: false, replaced_ms: None, partner });
+            let room = entries.add(&wanted, Entry { joined: false, partner, ..Entry::joined(full_name) });
             Ok(Contact { author, room, standing, trust, namesakes: namesakes.into_iter().collect() })
         };
         private.directory.change(add).await?

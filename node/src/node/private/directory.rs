@@ -23,10 +23,12 @@ use crate::{
         private::{Contact, Standing, Trust},
     },
     node::profile::ProfileError,
-    util::{durable, private},
+    util::{durable, private, time::now_ms},
 };
 
 const FILE: &str = "private.cbor";
+/// For how long a replaced room stays open, so that it carries the invitations of members who are away.
+const GRACE_MS: u64 = 30 * 24 * 60 * 60 * 1000;
 
 /// A private room or a conversation.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -37,6 +39,23 @@ pub(in crate::node) struct Entry {
     /// When it got a successor, in milliseconds since 1970.
     pub(super) replaced_ms: Option<u64>,
     pub(super) partner: Option<Partner>,
+    /// The full name of the room that has taken over its alias.
+    #[serde(default)]
+    pub(super) successor: Option<RoomName>,
+    /// The marks of the successors that the user does not want to be told of.
+    #[serde(default)]
+    pub(super) dismissed: Vec<[u8; 32]>,
+}
+
+impl Entry {
+    pub(super) fn joined(full_name: RoomName) -> Self {
+        Self { full_name, joined: true, replaced_ms: None, partner: None, successor: None, dismissed: Vec::new() }
+    }
+
+    /// Whether the node may open the room by itself.
+    pub(super) fn is_joined(&self) -> bool {
+        self.joined && self.replaced_ms.is_none_or(|replaced| now_ms().saturating_sub(replaced) <= GRACE_MS)
+    }
 }
 
 /// The other author of a conversation.

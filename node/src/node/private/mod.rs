@@ -1,23 +1,25 @@
 //! Private rooms and conversations.
 //!
-//! The [`directory`] has their aliases. [`rooms`] and [`contacts`] are what users do with them. Two tasks run
+//! The [`directory`] has their aliases. [`rooms`] and [`contacts`] are what users do with them. [`successors`] replace
+//! rooms, and [`moves`] tell the other members of that. Two tasks run
 //! conversations: the [`reception`] learns who the peers are, and the [`courier`] sends and opens envelopes.
 
 mod contacts;
 mod courier;
 mod directory;
+mod moves;
 mod people;
 mod reception;
 mod rooms;
+mod successors;
 
 use std::{
-    collections::BTreeSet,
     sync::{Arc, OnceLock},
     time::Duration,
 };
 
 use distchat_crdt::{
-    AuthorId, Key, RoomName,
+    AuthorId, RoomId, RoomName,
     private::{self, CONVERSATION},
 };
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
@@ -32,11 +34,9 @@ use crate::{
         private::{PrivateError, Standing},
     },
     room::{Access, Room},
-    util::{restart, time::now_ms},
+    util::restart,
 };
 
-/// For how long a replaced room stays open, so that it carries the invitations of members who are away.
-const GRACE_MS: u64 = 30 * 24 * 60 * 60 * 1000;
 /// How long a shutdown waits for the last envelopes.
 const LAST_ENVELOPES: Duration = Duration::from_secs(2);
 
@@ -48,16 +48,16 @@ pub(super) struct Private {
     envelopes: bool,
     /// Held while the outbox is worked on, so that no message is sealed twice.
     outbox: tokio::sync::Mutex<()>,
-    /// The invitations that had come before the start. Users ask for these; later ones are reported.
-    invited_before: OnceLock<BTreeSet<Key>>,
+    /// The invitations and moves that had come before the start. Users ask for these; later ones are reported.
+    reported_before: OnceLock<courier::Reported>,
     tasks: TaskTracker,
     stop: CancellationToken,
 }
 
 impl Private {
     pub(super) fn new(directory: Directory, key: Arc<AuthorKey>, conversations: bool, envelopes: bool) -> Self {
-        let (outbox, invited_before, tasks, stop) = Default::default();
-        Self { directory, key, conversations, envelopes, outbox, invited_before, tasks, stop }
+        let (outbox, reported_before, tasks, stop) = Default::default();
+        Self { directory, key, conversations, envelopes, outbox, reported_before, tasks, stop }
     }
 }
 
@@ -74,7 +74,7 @@ impl Node {
         let name = directory.alias(name);
         match private::label(&name) {
             Some(CONVERSATION) => self.restore_conversation(&name, authors).await,
-            Some(_) => Ok(self.add_private(name).await?),
+            Some(_) => Ok(Box::pin(self.add_private(name)).await?),
             None if !name.is_alias() || directory.read().rooms.contains_key(&name) => Ok(name),
             None if name.is_conversation() => Ok(self.contact(name.as_str()).await?.room),
             None => Err(PrivateError::UnknownRoom(name)),
@@ -87,20 +87,20 @@ impl Node {
     /// # Errors
     /// As for [`Node::resolve`] and [`Node::open_room`].
     pub async fn join(&self, name: &RoomName) -> Result<Room, PrivateError> {
+        if !name.is_alias() && !name.is_secret() {
+            self.0.homes.book.set_left(RoomId::of(name).topic(), false);
+            return Ok(self.open_room(name).await?);
+        }
         let name = self.resolve(name, &[]).await?;
         self.0.private.directory.edit(&name, |entry| entry.joined = true).await?;
         Ok(self.open_room(&name).await?)
     }
 
     /// Finds out what a room that is being opened is, and who may enter it.
-    pub(super) async fn access(&self, name: RoomName) -> Result<Access, RoomError> {
-        if !name.is_alias() && !name.is_secret() {
-            return Ok(Access::new(name.clone(), name));
+    pub(super) async fn access(&self, alias: RoomName) -> Result<Access, RoomError> {
+        if !alias.is_alias() {
+            return Ok(Access::new(alias.clone(), alias));
         }
-        let alias = match name.is_alias() {
-            true => name,
-            false => self.resolve(&name, &[]).await.map_err(|error| RoomError::Store(error.to_string()))?,
-        };
         let entry = self.0.private.directory.read().rooms.get(&alias).cloned();
         let Entry { full_name, replaced_ms, partner, .. } = entry.ok_or_else(|| RoomError::Left(alias.clone()))?;
         let mut access = Access::new(alias, full_name);
@@ -122,22 +122,24 @@ impl Node {
             }
         }
         let pending = self.pending().await.unwrap_or_default();
-        private.invited_before.get_or_init(|| pending.iter().map(|pending| pending.key).collect());
+        let moves = self.marked_moves(&pending).await.unwrap_or_default();
+        private.reported_before.get_or_init(|| courier::Reported::of(&pending, &moves));
         for (alias, entry) in &private.directory.read().rooms {
             let is_wanted =
                 entry.partner.as_ref().is_none_or(|with| private.conversations && with.standing != Standing::Blocked);
-            let is_over = entry.replaced_ms.is_some_and(|replaced| now_ms().saturating_sub(replaced) > GRACE_MS);
-            if entry.joined
+            if entry.is_joined()
                 && is_wanted
-                && !is_over
                 && let Err(error) = self.open_room(alias).await
             {
                 self.warn(error.code(), format!("{alias} cannot be opened: {error}"));
             }
         }
+        // A peer's gate learns this node's author from the reception, too.
+        if private.conversations || self.0.shared.network.gate().is_some() {
+            self.supervise("reception of direct messages", reception::run);
+        }
         if private.conversations {
-            self.supervise("reception", reception::run);
-            self.supervise("courier", courier::run);
+            self.supervise("courier of direct messages", courier::run);
         }
     }
 
@@ -157,18 +159,17 @@ impl Node {
     }
 
     /// Runs a task until the shutdown, and restarts it like a room if it crashes.
-    fn supervise<F: Future<Output = ()> + Send + 'static>(&self, name: &'static str, task: fn(Node) -> F) {
+    pub(super) fn supervise<F: Future<Output = ()> + Send + 'static>(&self, name: &'static str, task: fn(Node) -> F) {
         let (node, stop) = (self.clone(), self.0.private.stop.clone());
         self.0.private.tasks.spawn(stop.run_until_cancelled_owned(async move {
             if !restart::keep(|| task(node.clone())).await {
-                let message =
-                    format!("the {name} of direct messages keeps crashing: restart the node; nothing is lost");
+                let message = format!("the {name} keeps crashing: restart the node; nothing is lost");
                 node.warn("conversations-stopped", message);
             }
         }));
     }
 
-    fn warn(&self, code: &'static str, message: String) {
+    pub(super) fn warn(&self, code: &'static str, message: String) {
         self.0.shared.events.emit(Event::Warning { code: code.into(), message });
     }
 }

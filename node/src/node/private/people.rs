@@ -43,6 +43,10 @@ impl Node {
         }
         Ok(People(all))
     }
+
+    pub(in crate::node) async fn person(&self, author: AuthorId) -> Result<Person, RoomError> {
+        Ok(self.people(Some(author)).await?.person(author))
+    }
 }
 
 impl People {
@@ -66,6 +70,10 @@ impl People {
 
     pub(super) fn rooms_of(&self, author: AuthorId) -> impl Iterator<Item = &RoomName> {
         self.0.iter().filter(move |sighting| sighting.author == author).map(|sighting| &sighting.room)
+    }
+
+    pub(super) fn in_room(&self, room: &RoomName) -> BTreeSet<AuthorId> {
+        self.0.iter().filter(|sighting| sighting.room == *room).map(|sighting| sighting.author).collect()
     }
 
     pub(super) fn nick_of(&self, author: AuthorId) -> Option<String> {

@@ -74,7 +74,10 @@ impl Reception {
             NetInput::Response { peer, id, response: Err(_) | Ok(Response::Refused(Refusal::Busy)) } if id < TRIES => {
                 self.again.insert(peer, id + 1);
             }
-            NetInput::Response { .. } | NetInput::Request { .. } | NetInput::Gossip { .. } => {}
+            NetInput::Response { .. }
+            | NetInput::Request { .. }
+            | NetInput::Gossip { .. }
+            | NetInput::PeerAdmitted { .. } => {}
         }
     }
 
@@ -126,7 +129,8 @@ impl Reception {
             let connected: BTreeSet<PeerId> = shared.network.peers().into_iter().map(|(peer, _)| peer).collect();
             shared.pins.retain(|peer| connected.contains(peer));
         }
-        let conversation = self.node.0.private.key.conversation(enter.author);
+        let private = &self.node.0.private;
+        let conversation = private.key.conversation(enter.author).filter(|_| private.conversations);
         let pin = (enter.author, conversation.map(|with| RoomId::of(with.name()).topic()));
         shared.pins.pin(peer, pin);
         Some(pin)

@@ -1,49 +1,32 @@
-//! Private rooms: creating them, invitations, and moving on without a member.
+//! Private rooms: creating them, and invitations.
 
 use distchat_crdt::{
     AuthorId, Key, RoomName, kind,
     private::{self, CONVERSATION, MAX_INVITED},
 };
 
-use super::directory::{Entries, Entry};
+use super::successors::Relation;
 use crate::{
     model::{
         error::RoomError,
         post::Post,
         private::{Contact, Invitation, PrivateError, Standing},
-        update::Update,
     },
     node::Node,
     room::Room,
-    util::time::now_ms,
 };
 
 /// An invitation that is not accepted yet.
 pub(super) struct Pending {
     pub(super) key: Key,
-    from: Contact,
-    content: private::Invitation,
+    pub(super) from: Contact,
+    pub(super) content: private::Invitation,
+    pub(super) relation: Option<Relation>,
 }
 
 fn new_name(label: &str) -> Result<RoomName, PrivateError> {
     let label = RoomName::parse(label).ok().filter(|label| label.as_str() != CONVERSATION);
     label.and_then(|label| private::name(&label, &rand::random())).ok_or(PrivateError::Label)
-}
-
-fn entry(full_name: RoomName) -> Entry {
-    Entry { full_name, joined: true, replaced_ms: None, partner: None }
-}
-
-impl Entries {
-    /// Returns the alias of the private room with this mark, unless it has a successor already.
-    fn marked(&self, mark: &[u8; 32]) -> Option<RoomName> {
-        let is_it = |entry: &Entry| {
-            entry.partner.is_none()
-                && entry.replaced_ms.is_none()
-                && private::Invitation::mark(&entry.full_name) == *mark
-        };
-        self.rooms.iter().find(|(_, entry)| is_it(entry)).map(|(alias, _)| alias.clone())
-    }
 }
 
 impl Node {
@@ -52,15 +35,17 @@ impl Node {
     /// # Errors
     /// If the label is too long or `dm`, or the room cannot be opened.
     pub async fn create_private(&self, label: &RoomName) -> Result<Room, PrivateError> {
-        self.enter_private(new_name(label.as_str().strip_prefix("p/").unwrap_or(label.as_str()))?).await
+        self.enter_private(&new_name(label.as_str().strip_prefix("p/").unwrap_or(label.as_str()))?, &[0; 32]).await
     }
 
-    /// Joins a private room by its [full name](Room::full_name). Case, spaces and line breaks do not matter.
+    /// Joins a private room by its [full name](Room::full_name). Case, spaces and line breaks do not matter. A successor takes
+    /// over the alias of the room that it replaces.
     ///
     /// # Errors
     /// If the text has a typo, or the room cannot be opened.
     pub async fn accept(&self, invitation: &str) -> Result<Room, PrivateError> {
-        self.enter_private(private::read_name(invitation).ok_or(PrivateError::Invitation)?).await
+        let name = private::read_name(invitation).ok_or(PrivateError::Invitation)?;
+        self.enter_private(&name, &self.replaced_by(&name).await?).await
     }
 
     /// Sends an author the invitation to a private room, in their conversation.
@@ -68,36 +53,16 @@ impl Node {
     /// # Errors
     /// If the room is not private, the author is blocked, or the invitation cannot be stored.
     pub async fn invite(&self, room: &RoomName, author: AuthorId) -> Result<(), PrivateError> {
-        let invitation = private::Invitation { room: self.private_name(room)?, replaces: [0; 32], invited: Vec::new() };
+        let (name, entries) = (self.private_name(room)?, self.0.private.directory.read());
+        let mut invitation = private::Invitation { room: name.clone(), replaces: [0; 32], invited: Vec::new() };
+        // Older releases recognise a successor only by this, and tell their users who is invited.
+        if let Some((_, old)) = entries.predecessors(&name).next() {
+            let members = self.people(None).await?.in_room(room);
+            let others = members.into_iter().filter(|member| ![author, self.author()].contains(member));
+            invitation.replaces = private::Invitation::mark(&old.full_name);
+            invitation.invited = [author].into_iter().chain(others).take(MAX_INVITED).collect();
+        }
         self.send_invitation(&self.invitee(author).await?, &invitation).await
-    }
-
-    /// Moves on from a private room with these members only: creates a successor, and invites them to it.
-    ///
-    /// The successor takes over the alias. The old room stays readable as `p/LABEL-old`, and refuses new lines.
-    ///
-    /// # Errors
-    /// If the room is not private, a member is blocked, or there are too many: then nothing has changed. If something cannot
-    /// be stored, members may lack their invitation, and [`Node::invite`] sends one.
-    pub async fn replace_private(&self, room: &RoomName, members: &[AuthorId]) -> Result<Room, PrivateError> {
-        let old = self.private_name(room)?;
-        if members.len() > MAX_INVITED {
-            return Err(PrivateError::TooManyMembers);
-        }
-        let mut invitees = Vec::new();
-        for author in members.iter().filter(|author| **author != self.author()) {
-            invitees.push(self.invitee(*author).await?);
-        }
-        let invitation = private::Invitation {
-            room: new_name(private::label(&old).unwrap_or_default())?,
-            replaces: private::Invitation::mark(&old),
-            invited: invitees.iter().map(|contact| contact.author).collect(),
-        };
-        let successor = self.follow(&invitation).await?;
-        for invitee in &invitees {
-            self.send_invitation(invitee, &invitation).await?;
-        }
-        Ok(successor)
     }
 
     /// The invitations that have come and were not accepted, oldest first.
@@ -116,22 +81,29 @@ impl Node {
         let pending = self.pending().await?.into_iter().find(|pending| pending.key == key);
         let Pending { from, content, .. } = pending.ok_or(PrivateError::NoInvitation)?;
         self.allow(from.author).await?;
-        self.follow(&content).await
+        self.enter_private(&content.room, &content.replaces).await
     }
 
+    /// Leaves out invitations to rooms that their members have moved on from.
     pub(super) async fn pending(&self) -> Result<Vec<Pending>, RoomError> {
-        let (stored, directory) = (self.0.shared.store.invitations().await?, &self.0.private.directory);
-        let pending = stored.into_iter().filter_map(|(conversation, message)| {
-            let from = directory.contact_in(&directory.alias(&conversation))?;
-            let content = private::Invitation::read(message.body())?;
-            let counts = from.author == message.author() && from.standing != Standing::Blocked;
-            (counts && directory.read().alias_of(&content.room).is_none()).then(|| Pending {
-                key: message.key(),
-                from,
-                content,
-            })
-        });
-        let mut pending: Vec<Pending> = pending.collect();
+        let (directory, mut pending) = (&self.0.private.directory, Vec::new());
+        for (conversation, message) in self.0.shared.store.invitations(false).await? {
+            let (from, entries) = (directory.contact_in(&directory.alias(&conversation)), directory.read());
+            let Some((from, content)) = from.zip(private::Invitation::read(message.body())) else { continue };
+            if from.author != message.author()
+                || from.standing == Standing::Blocked
+                || entries.alias_of(&content.room).is_some()
+            {
+                continue;
+            }
+            let (key, relation) = (message.key(), entries.relation(&content.room, &content.replaces));
+            let is_outdated = match &relation {
+                Some(Relation::Predecessor(_)) => true,
+                Some(Relation::Rival(room)) => self.has_come_over(from.author, key, &directory.full_name(room)).await?,
+                Some(Relation::Successor(_)) | None => false,
+            };
+            pending.extend((!is_outdated).then_some(Pending { key, from, content, relation }));
+        }
         pending.sort_by_key(|pending| pending.key);
         Ok(pending)
     }
@@ -140,13 +112,13 @@ impl Node {
         if pending.is_empty() {
             return Ok(Vec::new());
         }
-        let (people, entries) = (self.people(None).await?, self.0.private.directory.read());
-        let invitation = |Pending { key, from, content }| Invitation {
+        let people = self.people(None).await?;
+        let invitation = |Pending { key, from, content, relation }| Invitation {
             key,
             via: from.room,
             from: people.person(from.author),
             label: private::label(&content.room).unwrap_or_default().to_owned(),
-            replaces: entries.marked(&content.replaces),
+            replaces: relation.as_ref().and_then(Relation::replaced).cloned(),
             invited: content.invited.iter().map(|author| people.person(*author)).collect(),
         };
         Ok(pending.into_iter().map(invitation).collect())
@@ -154,54 +126,29 @@ impl Node {
 
     /// Gives a private room an alias, unless it has one.
     pub(super) async fn add_private(&self, name: RoomName) -> Result<RoomName, RoomError> {
-        let add = |entries: &mut Entries| match entries.alias_of(&name) {
-            Some(alias) => alias.clone(),
-            None => entries.add(&name.to_string(), entry(name.clone())),
-        };
-        self.0.private.directory.change(add).await
+        self.adopt(&name, &self.replaced_by(&name).await?).await
+    }
+
+    /// Returns the mark of the room that a sent invitation to this one says it replaces, or zeros.
+    async fn replaced_by(&self, name: &RoomName) -> Result<[u8; 32], RoomError> {
+        let sent = self.pending().await?.into_iter().find(|it| it.content.room == *name && it.relation.is_some());
+        Ok(sent.map(|sent| sent.content.replaces).unwrap_or_default())
     }
 
     /// Joins a private room. A newcomer writes their name, so that they are invited to a successor even if they only read.
-    async fn enter_private(&self, name: RoomName) -> Result<Room, PrivateError> {
-        let is_new = self.0.private.directory.read().alias_of(&name).is_none();
-        let room = self.join(&name).await?;
-        if is_new { self.announce_in(room).await } else { Ok(room) }
-    }
-
-    async fn announce_in(&self, room: Room) -> Result<Room, PrivateError> {
-        room.catch_up().await?;
-        let nick = room.info().nick.filter(|nick| crate::room::check_nick(nick).is_ok());
-        room.post(&Post::Nick { nick: nick.unwrap_or_else(|| self.author().short()) }).await?;
+    pub(super) async fn enter_private(&self, name: &RoomName, replaces: &[u8; 32]) -> Result<Room, PrivateError> {
+        let is_new = self.0.private.directory.read().alias_of(name).is_none();
+        let room = self.join(&self.adopt(name, replaces).await?).await?;
+        if is_new && room.check_writable().is_ok() {
+            room.catch_up().await?;
+            let nick = room.info().nick.filter(|nick| crate::room::check_nick(nick).is_ok());
+            room.post(&Post::Nick { nick: nick.unwrap_or_else(|| self.author().short()) }).await?;
+        }
         Ok(room)
     }
 
-    /// Joins the room of an invitation. If it replaces one of this profile, it takes over that alias, so that nothing is
-    /// written to the old room out of habit.
-    async fn follow(&self, invitation: &private::Invitation) -> Result<Room, PrivateError> {
-        let Some(alias) = self.0.private.directory.read().marked(&invitation.replaces) else {
-            return self.enter_private(invitation.room.clone()).await;
-        };
-        let (node, successor) = (self.clone(), entry(invitation.room.clone()));
-        let replacing = self.0.in_turn(async move {
-            let swap = |entries: &mut Entries| {
-                let old = entries.rooms.insert(alias.clone(), successor)?;
-                Some(entries.add(&format!("{alias}-old"), Entry { replaced_ms: Some(now_ms()), joined: true, ..old }))
-            };
-            let old = node.0.private.directory.change(swap).await?.ok_or_else(|| RoomError::Left(alias.clone()))?;
-            let open = node.0.rooms().remove(&alias);
-            if let Some(slot) = open {
-                node.0.leave_unreported(&slot).await;
-            }
-            drop(node.0.rooms().recall(&alias));
-            node.0.shared.events.emit(Update::Replaced { room: alias.clone(), old: old.clone() });
-            node.clone().open(old).await?;
-            node.open(alias).await
-        });
-        self.announce_in(replacing.await.unwrap_or(Err(RoomError::Closed))?).await
-    }
-
     /// Returns the full name of the private room with this alias.
-    fn private_name(&self, alias: &RoomName) -> Result<RoomName, PrivateError> {
+    pub(super) fn private_name(&self, alias: &RoomName) -> Result<RoomName, PrivateError> {
         if !alias.is_alias() || alias.is_conversation() {
             return Err(PrivateError::NotPrivate(alias.clone()));
         }
@@ -209,12 +156,16 @@ impl Node {
         Ok(entries.rooms.get(alias).ok_or_else(|| PrivateError::UnknownRoom(alias.clone()))?.full_name.clone())
     }
 
-    async fn invitee(&self, author: AuthorId) -> Result<Contact, PrivateError> {
+    pub(super) async fn invitee(&self, author: AuthorId) -> Result<Contact, PrivateError> {
         let contact = self.add_contact(author, Standing::Accepted).await?;
         if contact.standing == Standing::Blocked { Err(PrivateError::Blocked(contact.room)) } else { Ok(contact) }
     }
 
-    async fn send_invitation(&self, to: &Contact, invitation: &private::Invitation) -> Result<(), PrivateError> {
+    pub(super) async fn send_invitation(
+        &self,
+        to: &Contact,
+        invitation: &private::Invitation,
+    ) -> Result<(), PrivateError> {
         self.join(&to.room).await?.write_body(kind::INVITATION, invitation.body()).await?;
         Ok(())
     }

@@ -72,7 +72,8 @@ impl Task {
         for author in &commit.forked {
             self.shared.events.emit(Event::Forked { room: room.clone(), author: *author });
         }
-        if self.slot.access.partner().is_some() || ascending.iter().any(|message| message.kind() == kind::ENVELOPE) {
+        let is_mail = |message: &&Message| matches!(message.kind(), kind::ENVELOPE | kind::MOVED);
+        if self.slot.access.partner().is_some() || ascending.iter().any(is_mail) {
             self.shared.mail.notify_one();
         }
         self.shared.changed_files.note(&self.slot.id, &ascending);

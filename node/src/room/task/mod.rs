@@ -287,6 +287,11 @@ impl Task {
         self.look_at_pause().await?;
         let input = match input {
             NetInput::PeerUp { peer } => return self.peer_up(&peer).await,
+            NetInput::PeerAdmitted { peer } => {
+                // The replica enters only at a peer that is new to it.
+                self.handle(Input::PeerDown(peer_of(&peer))).await?;
+                return self.peer_up(&peer).await;
+            }
             NetInput::PeerDown { peer } => self.gone(&peer),
             NetInput::Gossip { ticket, .. } if self.paused => {
                 self.shared.network.drop_unread(ticket);

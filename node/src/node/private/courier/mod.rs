@@ -1,4 +1,4 @@
-//! The task that sends and opens envelopes, and reports invitations.
+//! The task that sends and opens envelopes, and reports invitations and moves.
 //!
 //! Its work is listed in the store, so it goes on where it was after a crash. It sleeps until a room has something for it.
 
@@ -11,8 +11,12 @@ use distchat_crdt::Key;
 
 use self::outgoing::Unreachable;
 pub(super) use self::outgoing::Urgency;
+use super::{moves::Mark, rooms::Pending};
 use crate::{
-    model::{private::PrivateError, update::Update},
+    model::{
+        private::{Move, PrivateError},
+        update::Update,
+    },
     node::Node,
 };
 
@@ -20,15 +24,29 @@ use crate::{
 const PAUSE: Duration = Duration::from_millis(200);
 const LONGEST_PAUSE: Duration = Duration::from_secs(5);
 
+/// The invitations and moves that users know of.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Reported {
+    invitations: BTreeSet<Key>,
+    moves: BTreeSet<Mark>,
+}
+
+impl Reported {
+    pub(super) fn of(pending: &[Pending], moves: &[(Mark, Move)]) -> Self {
+        let invitations = pending.iter().map(|pending| pending.key).collect();
+        Self { invitations, moves: moves.iter().map(|(mark, _)| *mark).collect() }
+    }
+}
+
 pub(super) async fn run(node: Node) {
     let mut unreachable = Unreachable::default();
-    let mut reported = node.0.private.invited_before.get().cloned().unwrap_or_default();
+    let mut reported = node.0.private.reported_before.get().cloned().unwrap_or_default();
     let (mut pause, mut failure) = (PAUSE, None);
     loop {
         let results = [
             node.open_envelopes().await,
             node.send_envelopes(Urgency::Overdue(&mut unreachable)).await,
-            report_invitations(&node, &mut reported).await,
+            report(&node, &mut reported).await,
         ];
         let work_waits = results.iter().any(|result| *result != Ok(false));
         let error = results.into_iter().find_map(Result::err);
@@ -44,13 +62,19 @@ pub(super) async fn run(node: Node) {
     }
 }
 
-async fn report_invitations(node: &Node, reported: &mut BTreeSet<Key>) -> Result<bool, PrivateError> {
+/// Reports the invitations and moves that are new.
+async fn report(node: &Node, reported: &mut Reported) -> Result<bool, PrivateError> {
     let pending = node.pending().await?;
-    let keys = pending.iter().map(|pending| pending.key).collect();
-    let new = pending.into_iter().filter(|pending| !reported.contains(&pending.key)).collect();
-    for invitation in node.describe(new).await? {
+    let moves = node.marked_moves(&pending).await?;
+    let present = Reported::of(&pending, &moves);
+    let new = pending.into_iter().filter(|pending| !reported.invitations.contains(&pending.key)).collect();
+    let invitations = node.describe(new).await?;
+    for (_, moved) in moves.into_iter().filter(|(mark, _)| !reported.moves.contains(mark)) {
+        node.0.shared.events.emit(Update::Moved(moved.into()));
+    }
+    for invitation in invitations {
         node.0.shared.events.emit(Update::Invited(invitation.into()));
     }
-    *reported = keys;
+    *reported = present;
     Ok(false)
 }

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use distchat_crdt::{
-    AuthorId, Key, RoomName, kind,
+    AuthorId, Key, RoomId, RoomName, kind,
     private::ENVELOPE_CONTENT,
     sync::{MAX_LOOKED_UP, MAX_PAGE},
 };
@@ -12,6 +12,7 @@ use tokio::time::Instant;
 use crate::{
     model::{
         error::RoomError,
+        event::RoomState,
         private::{Contact, PrivateError, Standing},
         update::Update,
     },
@@ -45,7 +46,7 @@ struct Outbox<'a> {
 }
 
 impl Node {
-    /// Seals all undelivered direct messages now, and opens a stored common room for them if none is open. For a program
+    /// Seals all undelivered direct messages now, and opens a stored common room for them if none is open, unless it was left. For a program
     /// that is about to exit, and can still wait a moment for others to fetch the envelopes.
     ///
     /// # Errors
@@ -176,14 +177,24 @@ impl Outbox<'_> {
         }
     }
 
-    /// Returns the common room with the most peers.
+    /// Returns the common room with the most peers, of those that take messages.
     async fn carrier(&self, may_open: bool) -> Result<Option<Room>, RoomError> {
         let people = self.node.people(Some(self.contact.author)).await?.in_rooms();
         let common = || people.rooms_of(self.contact.author);
-        let open = common().filter_map(|name| self.node.room(name)).max_by_key(|room| room.info().peers);
-        match (open, common().last().filter(|_| may_open)) {
-            (None, Some(stored)) => self.node.open_room(stored).await.map(Some),
+        let takes_messages = |room: &Room| !matches!(room.info().state, RoomState::Paused | RoomState::Failed);
+        let open = common().filter_map(|name| self.node.room(name)).filter(takes_messages);
+        let stored = common().filter(|name| may_open && self.node.room(name).is_none() && self.may_open(name));
+        match (open.max_by_key(|room| room.info().peers), stored.last()) {
+            (None, Some(stored)) => Ok(Some(self.node.open_room(stored).await?).filter(takes_messages)),
             (open, _) => Ok(open),
+        }
+    }
+
+    /// Whether a stored room may be opened for an envelope: not if the user has left it, or it is closed.
+    fn may_open(&self, name: &RoomName) -> bool {
+        match self.node.0.private.directory.read().rooms.get(name) {
+            Some(entry) => entry.is_joined(),
+            None => !name.is_alias() && !self.node.0.homes.book.is_left(&RoomId::of(name).topic()),
         }
     }
 

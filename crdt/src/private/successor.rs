@@ -1,0 +1,77 @@
+//! Successors: private rooms that continue another one.
+//!
+//! A successor's secret begins with two bytes of its predecessor's, and a third that counts the moves. So a member
+//! recognises it by its printed invitation alone, without a network. The other 112 bits are random.
+
+use super::{MAX_INVITED, SECRET_LEN, name, parts};
+use crate::{AuthorId, RoomName};
+
+/// How many bytes of a successor's secret are random.
+pub const SUCCESSOR_RANDOM_LEN: usize = SECRET_LEN - 3;
+/// Across how many moves two rooms are recognised. Unrelated rooms with one label then pass for related once in a million.
+const MAX_MOVES: u8 = 8;
+
+/// Returns the name of a successor, or `None` if the room is not private.
+pub fn successor(room: &RoomName, random: &[u8; SUCCESSOR_RANDOM_LEN]) -> Option<RoomName> {
+    let (label, mut secret) = parts(room)?;
+    let [_, _, moves, rest @ ..] = &mut secret;
+    (*moves, *rest) = (moves.wrapping_add(1), *random);
+    name(&RoomName::parse(label).ok()?, &secret)
+}
+
+/// Returns how many moves lead from one room to another: less than 0 if `to` is the older one, 0 for rival successors,
+/// and `None` if the names show no relation.
+pub fn moves_between(from: &RoomName, to: &RoomName) -> Option<i8> {
+    let ((from_label, [a, b, from_moves, ..]), (to_label, [c, d, to_moves, ..])) = (parts(from)?, parts(to)?);
+    let moves = to_moves.wrapping_sub(from_moves).cast_signed();
+    ((from_label, a, b) == (to_label, c, d) && moves.unsigned_abs() <= MAX_MOVES).then_some(moves)
+}
+
+/// The body of a message that says that its author has moved on to a successor. It has no secret.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Moved {
+    /// The successor's [mark](super::Invitation::mark).
+    pub successor: [u8; 32],
+    /// The members who are not invited.
+    pub left_out: Vec<AuthorId>,
+}
+
+impl Moved {
+    /// Encodes the body, with at most [`MAX_INVITED`] of those who are left out.
+    pub fn body(&self) -> Vec<u8> {
+        let left_out = self.left_out.iter().take(MAX_INVITED).flat_map(|author| author.0);
+        self.successor.into_iter().chain(left_out).collect()
+    }
+
+    /// Decodes a body. Returns `None` if it is malformed.
+    pub fn read(body: &[u8]) -> Option<Self> {
+        let ([successor, left_out @ ..], []) = body.as_chunks() else { return None };
+        Some(Self { successor: *successor, left_out: left_out.iter().copied().map(AuthorId).collect() })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn successors_are_recognised_in_both_directions() {
+        let room = |label: &str, byte| name(&label.parse().unwrap(), &[byte; SECRET_LEN]).unwrap();
+        let next = |room: &RoomName, byte| successor(room, &[byte; SUCCESSOR_RANDOM_LEN]).unwrap();
+        let first = room("team", 255);
+        let (second, rival) = (next(&first, 1), next(&first, 2));
+        let third = next(&second, 3);
+        assert_eq!([&second, &third].map(|to| moves_between(&first, to)), [Some(1), Some(2)]);
+        assert_eq!([&first, &rival].map(|to| moves_between(&second, to)), [Some(-1), Some(0)]);
+        assert_eq!([room("team", 7), room("other", 255)].map(|to| moves_between(&first, &to)), [None, None]);
+        assert_eq!(successor(&"general".parse().unwrap(), &[0; SUCCESSOR_RANDOM_LEN]), None);
+    }
+
+    #[test]
+    fn moved_body_has_whole_keys() {
+        let moved = Moved { successor: [1; 32], left_out: vec![AuthorId([2; 32])] };
+        assert_eq!(moved.body(), [[1; 32], [2; 32]].concat());
+        assert_eq!(Moved::read(&moved.body()), Some(moved));
+        assert_eq!([Moved::read(&[]), Moved::read(&[1; 33])], [None, None]);
+    }
+}

@@ -1,0 +1,111 @@
+//! The data of home networks, which keep a public room from merging with one of the same name elsewhere.
+
+use std::{collections::BTreeSet, fmt};
+
+use distchat_crdt::RoomName;
+use libp2p::Multiaddr;
+use serde::{Deserialize, Serialize};
+use thiserror::Error;
+
+use super::{error::RoomError, private::Person};
+
+/// Whether public rooms hold back strangers outside of their home networks.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum HomeGuard {
+    /// Everybody enters.
+    #[default]
+    Off,
+    /// The profile is older than the guard, and its user has not chosen. Everybody enters, with a warning if they would
+    /// be held.
+    Undecided,
+    /// Strangers are held.
+    On,
+}
+
+/// What tells one network from another.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct NetworkId {
+    /// The hardware address of the gateway, if there is one.
+    pub gateway: Option<String>,
+    /// The subnets, such as `192.168.1.0/24`. Link-local ones are listed only if there is no other.
+    pub subnets: BTreeSet<String>,
+}
+
+impl NetworkId {
+    /// Whether both are the same network: they have the same gateway or none, and a subnet in common.
+    pub fn matches(&self, other: &Self) -> bool {
+        self == other || (self.gateway == other.gateway && !self.subnets.is_disjoint(&other.subnets))
+    }
+}
+
+impl fmt::Display for NetworkId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.subnets.iter().map(String::as_str).collect::<Vec<_>>().join(", "))?;
+        self.gateway.as_ref().map_or(Ok(()), |gateway| write!(f, " (router {gateway})"))
+    }
+}
+
+/// A connected peer that is in a public room of the same name, and is held back from it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct HeldPeer {
+    /// The room.
+    pub room: RoomName,
+    /// The peer's author.
+    pub person: Person,
+    /// Where the peer is connected.
+    pub address: Multiaddr,
+    /// The network whose becoming a home would admit the peer. `None` if this node has dialled it beyond a router.
+    pub network: Option<NetworkId>,
+    /// Whether it is time to ask the user: they were never asked about this room on this network.
+    pub is_new: bool,
+}
+
+/// The home networks of a public room.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Homes {
+    /// The room.
+    pub room: RoomName,
+    /// Its homes, oldest first.
+    pub homes: Vec<NetworkId>,
+    /// The networks that [`crate::Node::add_home`] would add now. They may be homes already.
+    pub here: Vec<NetworkId>,
+}
+
+/// Why the home networks of a room were not changed.
+#[derive(Clone, Debug, PartialEq, Eq, Error)]
+#[non_exhaustive]
+pub enum HomeError {
+    /// The room is private, or a conversation.
+    #[error("{0} has no home networks: only those who were invited can enter it, anywhere")]
+    NotPublic(RoomName),
+    /// The node was started without [`crate::Builder::home_guard`].
+    #[error("this node holds nobody back: it was started with --any-network or --no-mdns")]
+    Off,
+    /// No interface is up, or its gateway is not known yet.
+    #[error("this computer is on no network, or is still joining one: try again once it is connected")]
+    NoNetwork,
+    /// The room has no such home.
+    #[error("this is no home network of {0}")]
+    NoSuchHome(RoomName),
+    /// The node could not do it.
+    #[error(transparent)]
+    Room(#[from] RoomError),
+}
+
+impl HomeError {
+    /// A short name for programs.
+    pub fn code(&self) -> &'static str {
+        match self {
+            Self::NotPublic(_) => "not-public",
+            Self::Off => "any-network",
+            Self::NoNetwork => "no-network",
+            Self::NoSuchHome(_) => "no-such-home",
+            Self::Room(error) => error.code(),
+        }
+    }
+}

@@ -1,0 +1,242 @@
+//! Holds peers back from rooms until they are admitted.
+//!
+//! The invariant: nothing of a guarded room passes to or from a peer that was not admitted to it. Such a peer gets no
+//! enter, and its own is answered as if the room were not open. So it never enters, which sync, member records and files
+//! require. Gossip requires only the room's name, so gossipsub is not told that the peer has subscribed.
+//!
+//! The gate decides nothing. It lists who waits, and the node admits them by its home networks.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::IpAddr,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Instant,
+};
+
+use distchat_crdt::{
+    AuthorId, Topic, Zip215,
+    sync::{Enter, Peer, verify_peer},
+};
+use libp2p::{Multiaddr, PeerId};
+use tokio::sync::Notify;
+
+/// How a peer is connected.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Route {
+    pub(crate) address: Multiaddr,
+    pub(crate) remote: IpAddr,
+    /// This host's end of the connection. Not known for QUIC.
+    pub(crate) local: Option<IpAddr>,
+    /// Whether the peer has dialled, and this node has not.
+    pub(crate) is_inbound: bool,
+    pub(crate) since: Instant,
+}
+
+/// A connected peer, and the guarded rooms that it is in without being admitted.
+#[derive(Clone, Debug)]
+pub(crate) struct Candidate {
+    pub(crate) peer: PeerId,
+    pub(crate) route: Route,
+    /// Known from the peer's first enter, for whichever room.
+    pub(crate) author: Option<AuthorId>,
+    /// The address that the user gave, if the peer has answered at one.
+    pub(crate) given: Option<Multiaddr>,
+    pub(crate) waits_for: BTreeSet<Topic>,
+}
+
+/// A way in which the messages of others have reached a guarded room.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Arrival {
+    Peer { topic: Topic, author: AuthorId, route: Route },
+    Import(Topic),
+}
+
+/// The gate of all rooms, shared by the network task, the rooms and the node.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Gate {
+    state: Arc<Mutex<State>>,
+    changed: Arc<Notify>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    /// The open rooms with gossip, and whether each is guarded.
+    rooms: BTreeMap<Topic, bool>,
+    peers: BTreeMap<PeerId, Connected>,
+    /// At most one for each admission, and one import for each room.
+    arrivals: Vec<Arrival>,
+}
+
+#[derive(Debug)]
+struct Connected {
+    candidate: Candidate,
+    /// Whether the signature of an enter was checked. A peer gets one try.
+    is_checked: bool,
+    /// The rooms that the peer is in, open here or not. Gossip limits their number.
+    topics: BTreeSet<Topic>,
+    /// The rooms to which it was admitted, and whether it has entered each.
+    admitted: BTreeMap<Topic, bool>,
+}
+
+impl State {
+    fn holds(&self, peer: &PeerId, topic: &Topic) -> bool {
+        self.rooms.get(topic) == Some(&true)
+            && !self.peers.get(peer).is_some_and(|connected| connected.admitted.contains_key(topic))
+    }
+}
+
+impl Gate {
+    /// Waits until a decision may have to change.
+    pub(crate) async fn changed(&self) {
+        self.changed.notified().await;
+    }
+
+    /// Ends the wait of [`Gate::changed`].
+    pub(crate) fn notify(&self) {
+        self.changed.notify_one();
+    }
+
+    /// The peers that wait for a room, or have answered at an address that the user gave.
+    pub(crate) fn candidates(&self) -> Vec<Candidate> {
+        let state = self.state();
+        let candidates = state.peers.values().map(|connected| &connected.candidate);
+        candidates.filter(|it| !it.waits_for.is_empty() || it.given.is_some()).cloned().collect()
+    }
+
+    pub(crate) fn take_arrivals(&self) -> Vec<Arrival> {
+        std::mem::take(&mut self.state().arrivals)
+    }
+
+    /// Notes that a peer has entered a room as this author.
+    pub(crate) fn entered(&self, peer: &PeerId, topic: Topic, author: AuthorId) {
+        let mut state = self.state();
+        let Some(Connected { candidate, admitted, .. }) = state.peers.get_mut(peer) else { return };
+        if admitted.get_mut(&topic).is_some_and(|has_entered| !std::mem::replace(has_entered, true)) {
+            let route = candidate.route.clone();
+            state.arrivals.push(Arrival::Peer { topic, author, route });
+            self.notify();
+        }
+    }
+
+    /// Notes that a room has got new messages by an import.
+    pub(crate) fn imported(&self, topic: Topic) {
+        let (mut state, import) = (self.state(), Arrival::Import(topic));
+        if state.rooms.get(&topic) == Some(&true) && !state.arrivals.contains(&import) {
+            state.arrivals.push(import);
+            self.notify();
+        }
+    }
+
+    /// Whether a peer is held back from a room.
+    pub(super) fn holds(&self, peer: &PeerId, topic: &Topic) -> bool {
+        self.state().holds(peer, topic)
+    }
+
+    /// Notes that a room is open. Returns the peers that are in it and need no admission.
+    pub(super) fn open(&self, topic: Topic, is_guarded: bool) -> Vec<PeerId> {
+        let mut state = self.state();
+        state.rooms.insert(topic, is_guarded);
+        let mut free = Vec::new();
+        for connected in state.peers.values_mut().filter(|connected| connected.topics.contains(&topic)) {
+            if is_guarded && !connected.admitted.contains_key(&topic) {
+                connected.candidate.waits_for.insert(topic);
+                self.notify();
+            } else {
+                free.push(connected.candidate.peer);
+            }
+        }
+        free
+    }
+
+    pub(super) fn close(&self, topic: &Topic) {
+        let mut state = self.state();
+        state.rooms.remove(topic);
+        for connected in state.peers.values_mut() {
+            connected.admitted.remove(topic);
+            if connected.candidate.waits_for.remove(topic) {
+                self.notify();
+            }
+        }
+    }
+
+    /// Admits a peer to a room. Returns false if it does not wait for that.
+    pub(super) fn admit(&self, peer: &PeerId, topic: Topic) -> bool {
+        let mut state = self.state();
+        let Some(connected) = state.peers.get_mut(peer) else { return false };
+        let waited = connected.candidate.waits_for.remove(&topic);
+        if waited {
+            connected.admitted.insert(topic, false);
+        }
+        waited
+    }
+
+    /// Notes that a peer is in a room. Returns whether gossipsub may know that: the room is open, and does not hold it.
+    pub(super) fn subscribed(&self, peer: &PeerId, topic: Topic) -> bool {
+        let mut state = self.state();
+        let (is_open, is_held) = (state.rooms.contains_key(&topic), state.holds(peer, &topic));
+        if let Some(connected) = state.peers.get_mut(peer) {
+            connected.topics.insert(topic);
+            if is_held && connected.candidate.waits_for.insert(topic) {
+                self.notify();
+            }
+        }
+        is_open && !is_held
+    }
+
+    pub(super) fn unsubscribed(&self, peer: &PeerId, topic: &Topic) {
+        if let Some(connected) = self.state().peers.get_mut(peer) {
+            connected.topics.remove(topic);
+            if connected.candidate.waits_for.remove(topic) {
+                self.notify();
+            }
+        }
+    }
+
+    /// Each peer with each room that it is in.
+    pub(super) fn subscribers(&self) -> Vec<(PeerId, Topic)> {
+        let state = self.state();
+        state.peers.iter().flat_map(|(peer, it)| it.topics.iter().map(|topic| (*peer, *topic))).collect()
+    }
+
+    /// Learns a peer's author from an enter. Returns whether the peer is held back from that enter's room.
+    pub(super) fn holds_enter(&self, peer: &PeerId, enter: &Enter) -> bool {
+        if let Some(connected) = self.state().peers.get_mut(peer)
+            && !std::mem::replace(&mut connected.is_checked, true)
+            && verify_peer(&Zip215::new(rand::random()), &enter.author, &Peer::new(&peer.to_bytes()), &enter.signature)
+        {
+            connected.candidate.author = Some(enter.author);
+            self.notify();
+        }
+        self.holds(peer, &enter.topic) && !self.subscribed(peer, enter.topic)
+    }
+
+    /// Notes a new connection, which may not be the peer's first.
+    pub(super) fn connected(&self, peer: PeerId, route: Route) {
+        let mut state = self.state();
+        if let Some(Connected { candidate, .. }) = state.peers.get_mut(&peer) {
+            candidate.route = Route { is_inbound: route.is_inbound && candidate.route.is_inbound, ..route };
+            return self.notify();
+        }
+        let candidate = Candidate { peer, route, author: None, given: None, waits_for: BTreeSet::new() };
+        let (topics, admitted) = Default::default();
+        state.peers.insert(peer, Connected { candidate, is_checked: false, topics, admitted });
+    }
+
+    /// Notes that a peer has answered at an address that the user gave.
+    pub(super) fn answered(&self, peer: &PeerId, given: &Multiaddr) {
+        if let Some(connected) = self.state().peers.get_mut(peer) {
+            connected.candidate.given = Some(given.clone());
+            self.notify();
+        }
+    }
+
+    pub(super) fn retain(&self, is_connected: impl Fn(&PeerId) -> bool) {
+        self.state().peers.retain(|peer, _| is_connected(peer));
+        self.notify();
+    }
+
+    // No change of the state can panic half-way, so a poisoned lock can be used.
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,202 @@
+//! Home networks: `general` is the same room on every LAN, so a laptop that visits two would join their histories.
+//!
+//! The network's gate holds every peer back from every public room, and the [`review`] admits all but strangers outside
+//! of the room's homes. It goes by the [`book`] of the profile, and by a [`survey`] of the interfaces. This guards
+//! against an accident, not against an attacker.
+
+mod book;
+mod review;
+mod survey;
+
+use std::time::Duration;
+
+use distchat_crdt::{AuthorId, RoomId, RoomName, Topic};
+
+pub(super) use self::book::{Content, HomeBook};
+use self::{
+    book::Stage,
+    review::{Held, Review},
+    survey::Place,
+};
+use super::Node;
+use crate::model::{
+    error::RoomError,
+    home::{HeldPeer, HomeError, HomeGuard, Homes, NetworkId},
+};
+
+/// How often, and after which pause, the interfaces are surveyed for a user until all networks can be told.
+const SURVEYS: usize = 40;
+const PAUSE: Duration = Duration::from_millis(100);
+
+/// A node's part for home networks.
+pub(super) struct HomeNetworks {
+    pub(super) book: HomeBook,
+    review: tokio::sync::Mutex<Review>,
+}
+
+impl HomeNetworks {
+    /// `guard` is what the node was started with.
+    pub(super) fn new(book: HomeBook, guard: HomeGuard) -> Self {
+        if guard == HomeGuard::On && book.read(|book| book.holds.is_none()) {
+            book.set_holds(true);
+        }
+        Self { book, review: tokio::sync::Mutex::default() }
+    }
+}
+
+fn public_topic(room: &RoomName) -> Result<Topic, HomeError> {
+    if room.is_alias() || room.is_secret() {
+        return Err(HomeError::NotPublic(room.clone()));
+    }
+    Ok(RoomId::of(room).topic())
+}
+
+impl Node {
+    /// Whether public rooms hold back strangers outside of their home networks: see [`crate::Builder::home_guard`].
+    pub fn home_guard(&self) -> HomeGuard {
+        match self.0.shared.network.gate().map(|_| self.0.homes.book.read(|book| book.holds)) {
+            None | Some(Some(false)) => HomeGuard::Off,
+            Some(None) => HomeGuard::Undecided,
+            Some(Some(true)) => HomeGuard::On,
+        }
+    }
+
+    /// Turns the guard on or off for this profile, also in later runs. Peers that have entered stay.
+    ///
+    /// # Errors
+    /// If the node was started without the guard.
+    pub fn set_home_guard(&self, on: bool) -> Result<(), HomeError> {
+        let gate = self.0.shared.network.gate().ok_or(HomeError::Off)?;
+        self.0.homes.book.set_holds(on);
+        gate.notify();
+        Ok(())
+    }
+
+    /// The connected peers that are held back from open rooms.
+    ///
+    /// # Errors
+    /// If the history cannot be read or the node has shut down.
+    pub async fn held_peers(&self) -> Result<Vec<HeldPeer>, RoomError> {
+        let held: Vec<Held> = self.0.homes.review.lock().await.held.values().cloned().collect();
+        let mut peers = Vec::new();
+        for held in &held {
+            peers.extend(self.describe_held(held).await?);
+        }
+        Ok(peers)
+    }
+
+    /// Notes that the user was asked about the peers that are held back from a room. They stay held, but none on their
+    /// networks [is new](HeldPeer::is_new) again.
+    ///
+    /// # Errors
+    /// If the room is not public.
+    pub async fn keep_held(&self, room: &RoomName) -> Result<(), HomeError> {
+        let (topic, review) = (public_topic(room)?, self.0.homes.review.lock().await);
+        for (_, held) in review.held.iter().filter(|((of, _), _)| *of == topic) {
+            self.0.homes.book.edit_room(topic, |entry| entry.add_asked(held.network()));
+        }
+        Ok(())
+    }
+
+    /// Lets an author enter a public room on any network. Their room and this one then merge, for good.
+    ///
+    /// # Errors
+    /// If the room is not public, or the node was started without the guard.
+    pub async fn admit_author(&self, room: &RoomName, author: AuthorId) -> Result<(), HomeError> {
+        let (topic, gate) = (public_topic(room)?, self.0.shared.network.gate().ok_or(HomeError::Off)?);
+        let mut review = self.0.homes.review.lock().await;
+        self.0.homes.book.edit_room(topic, |entry| {
+            entry.add_author(author);
+            // The user has chosen the person, and not their network.
+            entry.stage = Stage::Settled;
+        });
+        review.held.retain(|(of, _), held| (*of, held.author) != (topic, author));
+        gate.notify();
+        Ok(())
+    }
+
+    /// Returns the home networks of a public room.
+    ///
+    /// # Errors
+    /// If the room is not public, or the node was started without the guard.
+    pub async fn homes(&self, room: &RoomName) -> Result<Homes, HomeError> {
+        let topic = public_topic(room)?;
+        self.0.shared.network.gate().ok_or(HomeError::Off)?;
+        let here = self.networks_for(topic).await;
+        Ok(Homes { room: room.clone(), homes: self.0.homes.book.room(&topic).homes, here })
+    }
+
+    /// Makes this network a home of a public room, so that everybody on it enters. Of several networks, it takes those
+    /// of the held peers, or else all.
+    ///
+    /// # Errors
+    /// As for [`Node::homes`], and if this host is on no network.
+    pub async fn add_home(&self, room: &RoomName) -> Result<Homes, HomeError> {
+        let (topic, Homes { here, .. }) = (public_topic(room)?, self.homes(room).await?);
+        if here.is_empty() {
+            return Err(HomeError::NoNetwork);
+        }
+        self.0.homes.book.edit_room(topic, |entry| here.iter().for_each(|network| entry.add_home(network)));
+        self.review_homes().await;
+        Ok(Homes { room: room.clone(), homes: self.0.homes.book.room(&topic).homes, here })
+    }
+
+    /// Makes a network no longer a home of a public room. Those who have entered there remain known.
+    ///
+    /// # Errors
+    /// If the room is not public, or has no such home.
+    pub fn remove_home(&self, room: &RoomName, home: &NetworkId) -> Result<(), HomeError> {
+        let topic = public_topic(room)?;
+        if !self.0.homes.book.room(&topic).is_home(home) {
+            return Err(HomeError::NoSuchHome(room.clone()));
+        }
+        self.0.homes.book.edit_room(topic, |entry| entry.homes.retain(|other| !other.matches(home)));
+        Ok(())
+    }
+
+    pub(super) fn start_homes(&self) {
+        if self.0.shared.network.gate().is_some() {
+            self.supervise("guard of home networks", review::run);
+        }
+    }
+
+    /// Handles at once what is at the gate. At the end of a short run, this is where a room gets its home.
+    pub(super) async fn review_homes(&self) {
+        if let Some(gate) = self.0.shared.network.gate() {
+            if let Err(error) = self.0.homes.review.lock().await.run(self, gate).await {
+                tracing::debug!(%error, "peers wait for the next review");
+            }
+            gate.notify();
+        }
+    }
+
+    async fn networks_for(&self, topic: Topic) -> Vec<NetworkId> {
+        for _ in 0..SURVEYS {
+            let mut review = self.0.homes.review.lock().await;
+            review.refresh().await;
+            if let Some(networks) = review.survey.networks() {
+                let has_held = |network: &NetworkId| {
+                    let is_on_it = |held: &Held| matches!(&held.place, Place::On(on) if on.matches(network));
+                    review.held.iter().any(|((of, _), held)| *of == topic && is_on_it(held))
+                };
+                let (with_held, others): (Vec<_>, Vec<_>) = networks.into_iter().partition(has_held);
+                return if with_held.is_empty() { others } else { with_held };
+            }
+            drop(review);
+            tokio::time::sleep(PAUSE).await;
+        }
+        Vec::new()
+    }
+
+    /// Returns `None` if the room was left meanwhile.
+    async fn describe_held(&self, held: &Held) -> Result<Option<HeldPeer>, RoomError> {
+        let Some(slot) = held.slot.upgrade() else { return Ok(None) };
+        Ok(Some(HeldPeer {
+            room: slot.name.clone(),
+            person: self.person(held.author).await?,
+            address: held.address.clone(),
+            network: held.place.network().filter(|_| matches!(held.place, Place::On(_))).cloned(),
+            is_new: held.is_past_grace() && !self.0.homes.book.room(&slot.id.topic()).was_asked(&held.network()),
+        }))
+    }
+}

@@ -1,0 +1,261 @@
+//! Finds out which networks this host is on, and over which of them a peer is connected.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV6, UdpSocket},
+    path::Path,
+    time::{Duration, Instant},
+};
+
+use netdev::{MacAddr, ipnet::IpNet};
+
+use crate::{model::home::NetworkId, net::Route};
+
+/// After this time, a gateway that does not answer counts as none.
+const GATEWAY_WAIT: Duration = Duration::from_secs(3);
+/// How long a route to a gateway may come after the address, and an address after the link-local one.
+const ROUTE_WAIT: Duration = Duration::from_secs(1);
+const ADDRESS_WAIT: Duration = Duration::from_secs(10);
+/// The port of the discard service.
+const DISCARD: u16 = 9;
+
+/// Where a peer is.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Place {
+    /// On this host, or in one of its containers or virtual machines.
+    ThisHost,
+    /// On this network, or it has dialled in over it.
+    On(NetworkId),
+    /// This node has dialled it through this network's router.
+    Beyond(NetworkId),
+    /// Its network cannot be told yet.
+    Unresolved,
+    /// Its interface is gone.
+    Unknown,
+}
+
+impl Place {
+    /// The network of the connection's interface.
+    pub(super) fn network(&self) -> Option<&NetworkId> {
+        match self {
+            Self::On(network) | Self::Beyond(network) => Some(network),
+            Self::ThisHost | Self::Unresolved | Self::Unknown => None,
+        }
+    }
+}
+
+/// An interface that is up, as the system reports it.
+#[derive(Clone, Debug)]
+pub(super) struct Interface {
+    name: String,
+    addresses: Vec<IpNet>,
+    gateway: Gateway,
+    /// A bridge that leads only to containers or virtual machines.
+    is_own_bridge: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum Gateway {
+    None,
+    /// Its hardware address is not known.
+    Unresolved,
+    At(String),
+}
+
+/// Lists the interfaces, and has the system resolve their gateways for the next call. This blocks.
+pub(super) fn interfaces() -> Vec<Interface> {
+    let up = netdev::get_interfaces().into_iter().filter(|it| it.is_up() && it.is_running() && !it.is_loopback());
+    up.map(Interface::of).filter(|interface| !interface.addresses.is_empty()).collect()
+}
+
+impl Interface {
+    fn of(system: netdev::Interface) -> Self {
+        // Tunnels have no hardware addresses.
+        let has_hardware = system.mac_addr.is_some_and(|own| own != MacAddr::zero()) && !system.is_point_to_point();
+        let gateway = match system.gateway.as_ref().filter(|_| has_hardware) {
+            None => Gateway::None,
+            Some(gateway) if gateway.mac_addr != MacAddr::zero() => Gateway::At(gateway.mac_addr.to_string()),
+            Some(gateway) => {
+                let v4 = gateway.ipv4.iter().map(|ip| SocketAddr::from((*ip, DISCARD)));
+                let v6 = gateway.ipv6.iter().map(|ip| SocketAddrV6::new(*ip, DISCARD, 0, system.index).into());
+                // An empty datagram makes the system ask. If it cannot be sent, the gateway counts as silent.
+                v4.chain(v6).filter_map(socket_to).for_each(|socket| drop(socket.send(&[])));
+                Gateway::Unresolved
+            }
+        };
+        let addresses = system.ipv4.iter().copied().map(IpNet::V4).chain(system.ipv6.iter().copied().map(IpNet::V6));
+        let is_own_bridge = gateway == Gateway::None && is_virtual_bridge(&system);
+        Self { addresses: addresses.collect(), name: system.name, gateway, is_own_bridge }
+    }
+
+    fn has(&self, ip: IpAddr) -> bool {
+        self.addresses.iter().any(|own| own.addr() == ip)
+    }
+
+    /// The subnets that are not link-local: those tell nothing, because every network has them.
+    fn subnets(&self) -> BTreeSet<String> {
+        let is_link_local = |own: &IpNet| match own {
+            IpNet::V4(own) => own.addr().is_link_local(),
+            IpNet::V6(own) => own.addr().is_unicast_link_local(),
+        };
+        // DHCPv6 gives single addresses, which differ from lease to lease.
+        let subnet = |own: &IpNet| match own {
+            IpNet::V6(_) if own.prefix_len() > 64 => IpNet::new(own.addr(), 64).unwrap_or(*own).trunc(),
+            _ => own.trunc(),
+        };
+        self.addresses.iter().filter(|own| !is_link_local(own)).map(|own| subnet(own).to_string()).collect()
+    }
+}
+
+/// Whether an interface is a bridge without a network card.
+fn is_virtual_bridge(interface: &netdev::Interface) -> bool {
+    if cfg!(target_os = "linux") {
+        let all = Path::new("/sys/class/net");
+        let ports = all.join(&interface.name).join("brif").read_dir();
+        return ports
+            .is_ok_and(|ports| ports.flatten().all(|port| !all.join(port.file_name()).join("device").exists()));
+    }
+    // The names under which macOS and Windows set up the networks of virtual machines.
+    interface.name.starts_with("bridge1")
+        || interface.friendly_name.as_ref().is_some_and(|name| name.starts_with("vEthernet"))
+}
+
+/// Returns a socket that is routed to an address. Nothing is sent.
+fn socket_to(to: SocketAddr) -> Option<UdpSocket> {
+    let any: IpAddr = if to.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
+    UdpSocket::bind((any, 0)).ok().filter(|socket| socket.connect(to).is_ok())
+}
+
+/// The interfaces at one moment, and since when each has been as it is.
+#[derive(Debug, Default)]
+pub(super) struct Survey {
+    pub(super) taken: Option<Instant>,
+    interfaces: BTreeMap<String, (Interface, Since)>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Since {
+    at: Instant,
+    /// Whether the interface was seen to change then. Otherwise it may have been so for long.
+    has_changed: bool,
+}
+
+impl Survey {
+    /// Takes in the interfaces as they were at `now`.
+    pub(super) fn update(&mut self, now: Instant, interfaces: Vec<Interface>) {
+        let (before, has_changed) = (std::mem::take(&mut self.interfaces), self.taken.replace(now).is_some());
+        for interface in interfaces {
+            let is_same = |old: &Interface| old.gateway == interface.gateway && old.subnets() == interface.subnets();
+            let since = before.get(&interface.name).filter(|(old, _)| is_same(old)).map(|(_, since)| *since);
+            let since = since.unwrap_or(Since { at: now, has_changed });
+            self.interfaces.insert(interface.name.clone(), (interface, since));
+        }
+    }
+
+    /// The networks that this host is on. `None` while one of them cannot be told.
+    pub(super) fn networks(&self) -> Option<BTreeSet<NetworkId>> {
+        let outer = || self.interfaces.values().filter(|(interface, _)| !interface.is_own_bridge);
+        // Unused and virtual interfaces have link-local addresses, too.
+        let has_subnets = outer().any(|(interface, _)| !interface.subnets().is_empty());
+        let used = outer().filter(|(interface, _)| !has_subnets || !interface.subnets().is_empty());
+        used.map(|(interface, since)| self.network(interface, *since)).collect()
+    }
+
+    pub(super) fn place(&self, route: &Route) -> Place {
+        let remote = route.remote.to_canonical();
+        if remote.is_loopback() || self.interfaces.values().any(|(interface, _)| interface.has(remote)) {
+            return Place::ThisHost;
+        }
+        let local = route.local.or_else(|| Some(socket_to((remote, DISCARD).into())?.local_addr().ok()?.ip()));
+        let is_local = |interface: &Interface| local.is_some_and(|local| interface.has(local.to_canonical()));
+        let is_on = |interface: &Interface| interface.addresses.iter().any(|own| own.contains(&remote));
+        let all = || self.interfaces.values();
+        // A container may dial any address of its host.
+        let is_contained = |interface: &Interface| interface.is_own_bridge && is_on(interface);
+        if all().any(|(interface, _)| is_contained(interface) && (is_local(interface) || remote.is_ipv4())) {
+            return Place::ThisHost;
+        }
+        let Some((interface, since)) = all().find(|(interface, _)| is_local(interface)) else { return Place::Unknown };
+        match self.network(interface, *since) {
+            None => Place::Unresolved,
+            Some(network) if route.is_inbound || is_on(interface) => Place::On(network),
+            Some(network) => Place::Beyond(network),
+        }
+    }
+
+    /// The network of an interface, unless it cannot be told yet.
+    fn network(&self, interface: &Interface, since: Since) -> Option<NetworkId> {
+        let mut subnets = interface.subnets();
+        // With a dock and Wi-Fi on one subnet, only one of the two may know the gateway.
+        let twins = self.interfaces.values().map(|(it, _)| it).filter(|it| !it.subnets().is_disjoint(&subnets));
+        let gateway = [interface].into_iter().chain(twins).find_map(|it| match &it.gateway {
+            Gateway::At(gateway) => Some(gateway.clone()),
+            Gateway::None | Gateway::Unresolved => None,
+        });
+        let wait = match interface.gateway {
+            _ if subnets.is_empty() && since.has_changed => ADDRESS_WAIT,
+            _ if gateway.is_some() => Duration::ZERO,
+            Gateway::Unresolved => GATEWAY_WAIT,
+            _ if since.has_changed => ROUTE_WAIT,
+            _ => Duration::ZERO,
+        };
+        if subnets.is_empty() {
+            subnets = interface.addresses.iter().map(|own| own.trunc().to_string()).collect();
+        }
+        (self.taken? >= since.at + wait).then_some(NetworkId { gateway, subnets })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use libp2p::Multiaddr;
+
+    use super::*;
+
+    fn interface(name: &str, addresses: &str, gateway: Gateway) -> Interface {
+        let addresses = addresses.split(' ').map(|address| address.parse().unwrap()).collect();
+        Interface { name: name.into(), addresses, gateway, is_own_bridge: false }
+    }
+
+    fn place(survey: &Survey, local: &str, remote: &str) -> Place {
+        let (local, remote) = (Some(local.parse().unwrap()), remote.parse().unwrap());
+        survey.place(&Route { address: Multiaddr::empty(), remote, local, is_inbound: false, since: Instant::now() })
+    }
+
+    fn network(gateway: Option<&str>, subnet: &str) -> NetworkId {
+        NetworkId { gateway: gateway.map(Into::into), subnets: [subnet.to_owned()].into() }
+    }
+
+    #[test]
+    fn silent_gateway_counts_as_none_after_a_wait() {
+        let (mut survey, start) = (Survey::default(), Instant::now());
+        let silent = || vec![interface("eth0", "10.0.0.5/24", Gateway::Unresolved)];
+        survey.update(start, silent());
+        assert_eq!((place(&survey, "10.0.0.5", "10.0.0.6"), survey.networks()), (Place::Unresolved, None));
+        survey.update(start + GATEWAY_WAIT, silent());
+        assert_eq!(place(&survey, "10.0.0.5", "10.0.0.6"), Place::On(network(None, "10.0.0.0/24")));
+        assert!(!network(None, "10.0.0.0/24").matches(&network(Some("a"), "10.0.0.0/24")));
+    }
+
+    #[test]
+    fn network_that_is_being_joined_is_not_taken_for_a_direct_cable() {
+        let (mut survey, start) = (Survey::default(), Instant::now());
+        let cable = || vec![interface("eth0", "fe80::1/64", Gateway::None)];
+        survey.update(start, Vec::new());
+        survey.update(start, cable());
+        assert_eq!(place(&survey, "fe80::1", "fe80::2"), Place::Unresolved);
+        survey.update(start + ADDRESS_WAIT, cable());
+        assert_eq!(place(&survey, "fe80::1", "fe80::2"), Place::On(network(None, "fe80::/64")));
+    }
+
+    #[test]
+    fn both_ip_versions_and_twin_interfaces_have_one_network() {
+        let (mut survey, office) = (Survey::default(), network(Some("a"), "10.0.0.0/24"));
+        let wifi = interface("wifi", "10.0.0.5/24 fe80::1/64", Gateway::At("a".into()));
+        survey.update(Instant::now(), vec![wifi, interface("dock", "10.0.0.7/24", Gateway::None)]);
+        assert_eq!(place(&survey, "fe80::1", "fe80::2"), Place::On(office.clone()));
+        assert_eq!(place(&survey, "10.0.0.7", "10.0.0.9"), Place::On(office.clone()));
+        assert_eq!(place(&survey, "10.0.0.5", "10.9.0.1"), Place::Beyond(office));
+        assert_eq!(place(&survey, "10.0.0.5", "10.0.0.7"), Place::ThisHost);
+    }
+}

@@ -1,0 +1,212 @@
+//! Moving on from a private room to a successor.
+//!
+//! The invariant: however a successor is joined, it takes over its predecessor's alias. So nothing is written to the old
+//! room out of habit.
+
+use std::collections::BTreeSet;
+
+use distchat_crdt::{
+    AuthorId, RoomName, kind,
+    private::{self, MAX_INVITED, Moved},
+};
+
+use super::directory::{Entries, Entry};
+use crate::{
+    model::{
+        error::RoomError,
+        private::{Person, PrivateError, Standing},
+        update::Update,
+    },
+    node::Node,
+    room::Room,
+    util::time::now_ms,
+};
+
+/// How many of those who are left out the text for older releases names.
+const NAMED: usize = 20;
+
+/// What a private room that is new to this profile is to the one with this alias.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Relation {
+    Successor(RoomName),
+    /// Another successor of the same predecessor.
+    Rival(RoomName),
+    Predecessor(RoomName),
+}
+
+impl Relation {
+    /// The alias that the new room takes over.
+    pub(super) fn replaced(&self) -> Option<&RoomName> {
+        match self {
+            Self::Successor(alias) | Self::Rival(alias) => Some(alias),
+            Self::Predecessor(_) => None,
+        }
+    }
+}
+
+impl Entries {
+    /// The private rooms without a successor.
+    pub(super) fn current(&self) -> impl Iterator<Item = (&RoomName, &Entry)> {
+        self.rooms.iter().filter(|(_, entry)| entry.partner.is_none() && entry.replaced_ms.is_none())
+    }
+
+    pub(super) fn predecessors<'a>(&'a self, of: &'a RoomName) -> impl Iterator<Item = (&'a RoomName, &'a Entry)> {
+        self.rooms.iter().filter(move |(_, entry)| entry.successor.as_ref() == Some(of))
+    }
+
+    pub(super) fn marked(&self, mark: &[u8; 32]) -> Option<(&RoomName, &Entry)> {
+        let is_it = |entry: &Entry| entry.partner.is_none() && private::Invitation::mark(&entry.full_name) == *mark;
+        self.rooms.iter().find(|(_, entry)| is_it(entry))
+    }
+
+    /// Relates a room by its name. Older releases choose unrelated names, and send the mark of what it `replaces`.
+    pub(super) fn relation(&self, name: &RoomName, replaces: &[u8; 32]) -> Option<Relation> {
+        let by_name = self.current().find_map(|(alias, entry)| {
+            Some(match private::moves_between(&entry.full_name, name)? {
+                ..0 => Relation::Predecessor(alias.clone()),
+                0 => Relation::Rival(alias.clone()),
+                1.. => Relation::Successor(alias.clone()),
+            })
+        });
+        by_name.or_else(|| {
+            let (alias, entry) = self.marked(replaces)?;
+            if entry.replaced_ms.is_none() {
+                return Some(Relation::Successor(alias.clone()));
+            }
+            let successor = self.current().find(|(_, it)| Some(&it.full_name) == entry.successor.as_ref());
+            successor.map(|(alias, _)| Relation::Rival(alias.clone()))
+        })
+    }
+
+    /// Gives a room an alias, unless it has one. Returns it, and the new alias of the room that had it until now.
+    fn adopt(&mut self, name: &RoomName, replaces: &[u8; 32]) -> (RoomName, Option<RoomName>) {
+        if let Some(alias) = self.alias_of(name) {
+            return (alias.clone(), None);
+        }
+        let (new, replaced_ms) = (Entry::joined(name.clone()), Some(now_ms()));
+        match self.relation(name, replaces) {
+            None => (self.add(&name.to_string(), new), None),
+            Some(Relation::Predecessor(alias)) => {
+                (self.add(&format!("{alias}-old"), Entry { replaced_ms, ..new }), None)
+            }
+            Some(Relation::Successor(alias) | Relation::Rival(alias)) => {
+                let old = self.rooms.insert(alias.clone(), new);
+                let old = old.map(|old| Entry { replaced_ms, successor: Some(name.clone()), ..old });
+                let old = old.map(|old| self.add(&format!("{alias}-old"), old));
+                (alias, old)
+            }
+        }
+    }
+}
+
+impl Node {
+    /// Moves on from a private room with these members only: creates a successor, and invites them to it.
+    ///
+    /// The successor takes over the alias. The old room stays readable as `p/LABEL-old`, and refuses new lines. Its members
+    /// are told who is left out: see [`Node::moves`].
+    ///
+    /// # Errors
+    /// If the room is not private or has a successor, a member is blocked, or there are too many: then nothing has changed.
+    /// If something cannot be stored, members may lack their invitation, and [`Node::invite`] sends one.
+    pub async fn replace_private(&self, room: &RoomName, members: &[AuthorId]) -> Result<Room, PrivateError> {
+        let old = self.private_name(room)?;
+        if members.len() > MAX_INVITED {
+            return Err(PrivateError::TooManyMembers);
+        }
+        let old_room = self.join(room).await?;
+        old_room.check_writable()?;
+        let mut invitees = Vec::new();
+        for author in members.iter().filter(|author| **author != self.author()) {
+            invitees.push(self.invitee(*author).await?);
+        }
+        let mut left_out: BTreeSet<AuthorId> = self.invited(room).await?.iter().map(|person| person.author).collect();
+        left_out.extend(self.people(None).await?.in_room(room));
+        left_out.retain(|author| *author != self.author() && !members.contains(author));
+        let invitation = private::Invitation {
+            room: private::successor(&old, &rand::random()).ok_or(PrivateError::Label)?,
+            replaces: private::Invitation::mark(&old),
+            invited: invitees.iter().map(|contact| contact.author).collect(),
+        };
+        let successor = self.enter_private(&invitation.room, &invitation.replaces).await?;
+        self.mark_moved(&old, &invitation.room, left_out.into_iter().collect()).await;
+        for invitee in &invitees {
+            self.send_invitation(invitee, &invitation).await?;
+        }
+        Ok(successor)
+    }
+
+    /// Returns who was invited to a private room by this node's author, or together with them, and is not blocked. They
+    /// may not have joined yet.
+    ///
+    /// # Errors
+    /// If the room is not private, or the history cannot be read.
+    pub async fn invited(&self, room: &RoomName) -> Result<Vec<Person>, PrivateError> {
+        let (name, directory, store) = (self.private_name(room)?, &self.0.private.directory, &self.0.shared.store);
+        let (sent, received) = (store.invitations(true).await, store.invitations(false).await);
+        let mut authors = BTreeSet::new();
+        for (conversation, message) in
+            sent.map_err(RoomError::from)?.into_iter().chain(received.map_err(RoomError::from)?)
+        {
+            if let Some(invitation) = private::Invitation::read(message.body()).filter(|it| it.room == name) {
+                authors.extend(directory.contact_in(&directory.alias(&conversation)).map(|contact| contact.author));
+                authors.extend(invitation.invited);
+            }
+        }
+        let (entries, people) = (directory.read(), self.people(None).await?);
+        let is_blocked = |author| entries.contact_of(author).is_some_and(|it| it.standing == Standing::Blocked);
+        authors.retain(|author| *author != self.author() && !is_blocked(*author));
+        Ok(authors.into_iter().map(|author| people.person(author)).collect())
+    }
+
+    /// Gives a private room an alias, unless it has one. `replaces` is the mark in its invitation, or zeros.
+    pub(super) async fn adopt(&self, name: &RoomName, replaces: &[u8; 32]) -> Result<RoomName, RoomError> {
+        let relation = self.0.private.directory.read().relation(name, replaces);
+        let (node, successor, replaces) = (self.clone(), name.clone(), *replaces);
+        let adopting = self.0.in_turn(async move {
+            let (alias, old) = node.0.private.directory.change(|entries| entries.adopt(&successor, &replaces)).await?;
+            let Some(old) = old else { return Ok((alias, None)) };
+            let open = node.0.rooms().remove(&alias);
+            if let Some(slot) = &open {
+                node.0.leave_unreported(slot).await;
+            }
+            drop(node.0.rooms().recall(&alias));
+            node.0.shared.events.emit(Update::Replaced { room: alias.clone(), old: old.clone() });
+            if open.is_some() {
+                node.clone().open(old.clone()).await?;
+                node.open(alias.clone()).await?;
+            }
+            Ok((alias, Some(old)))
+        });
+        let (alias, old) = adopting.await.unwrap_or(Err(RoomError::Closed))?;
+        if let (Some(old), Some(Relation::Rival(_))) = (old, relation) {
+            // Others may have chosen the room that this node now abandons.
+            self.mark_moved(&self.0.private.directory.full_name(&old), name, Vec::new()).await;
+        }
+        Ok(alias)
+    }
+
+    /// Tells the members of an open room that this node's author has moved on. The move holds even if that fails.
+    async fn mark_moved(&self, old: &RoomName, successor: &RoomName, left_out: Vec<AuthorId>) {
+        let Some(room) = self.room(old) else { return };
+        let marking = async {
+            let people = self.people(None).await?;
+            let name = |author: &AuthorId| match people.nick_of(*author) {
+                Some(nick) if nick != author.short() => format!("{nick} ({})", author.short()),
+                _ => author.short(),
+            };
+            let mut names: Vec<String> = left_out.iter().take(NAMED).map(name).collect();
+            names.extend((left_out.len() > NAMED).then(|| "others".to_owned()));
+            let text = match names.join(", ").as_str() {
+                "" => "I have moved on to a new room, and no longer write here.".to_owned(),
+                names => format!("I have moved on to a new room without {names}, who can still read this one."),
+            };
+            let moved = Moved { successor: private::Invitation::mark(successor), left_out };
+            room.write_body(kind::MOVED, moved.body()).await?;
+            // Older releases show only this.
+            room.write_body(kind::TEXT, text.into_bytes()).await
+        };
+        if let Err(error) = marking.await {
+            self.warn("move-unmarked", format!("only its invitation tells the others of the new room: {error}"));
+        }
+    }
+}
