@@ -89,6 +89,15 @@ pub(crate) struct Args {
     #[arg(long)]
     pub(crate) no_mdns: bool,
 
+    /// Share public rooms with everybody on every network; by default, strangers are held back outside of a room's home
+    /// networks
+    #[arg(long)]
+    pub(crate) any_network: bool,
+
+    /// Hold back strangers without asking first, also in a profile that is older than home networks
+    #[arg(long)]
+    pub(crate) home_networks: bool,
+
     /// Print one JSON object per line on stdout
     #[arg(long)]
     pub(crate) json: bool,
@@ -294,6 +303,7 @@ impl Args {
         let given = [
             ("--listen", !self.listen.is_empty()),
             ("--no-mdns", self.no_mdns),
+            ("--any-network", self.any_network),
             ("--no-envelopes", self.no_envelopes),
             ("--keep-files", self.keep_files),
         ];

@@ -12,7 +12,7 @@ use std::convert::Infallible;
 use std::io::{IsTerminal, Write};
 use std::process::ExitCode;
 
-use distchat_node::{AUTO_FETCH, Builder, Config, Event, Update};
+use distchat_node::{AUTO_FETCH, Builder, Config, Event, HomeGuard, Update};
 use tokio::sync::mpsc;
 
 use self::args::Args;
@@ -180,6 +180,11 @@ async fn start(
 async fn open(mut args: Args, face: Face) -> Result<(Client, Args), Failure> {
     let connect = args.connect.clone();
     let config = Builder::from(config(&args)).conversations(true).envelopes(!args.no_envelopes);
+    let config = config.home_guard(match args.home_networks {
+        _ if args.any_network || args.no_mdns => HomeGuard::Off,
+        true => HomeGuard::On,
+        false => HomeGuard::Undecided,
+    });
     let config =
         config.file_quota(args.file_quota).fetch_files_up_to(if args.keep_files { u64::MAX } else { AUTO_FETCH });
     let client = match face {
@@ -233,7 +238,8 @@ async fn serve(
     let mut context = Context::new(client, args.clone(), printer);
     let work = async {
         context.warn().await?;
-        verb.run(&mut context).await
+        let result = verb.run(&mut context).await;
+        result.and(verb.mention_alerts(&mut context).await)
     };
     let result = tokio::select! {
         never = show_warnings(warnings, &diagnostics) => match never {},

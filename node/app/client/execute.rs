@@ -1,15 +1,17 @@
 //! Carrying out commands.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use distchat_node::{Message, Multiaddr, Post, RoomInfo, RoomName, Standing};
 
 use super::private::{self, Action, report::Private, secret};
+use super::question::alert;
 use super::question::{addressee, switch};
 use super::report::{COPIES_STAY, Report};
 use super::rpc::{Client, Problem, Room};
 use super::slash::Command;
-use super::{counts, files, search};
+use super::{counts, files, homes, search};
 
 /// What a command starts from.
 pub(crate) struct Context {
@@ -101,6 +103,7 @@ async fn try_to(context: &Context, command: Command, outcome: &mut Outcome) -> R
             message(context, &to, text, outcome).await.inspect_err(|problem| outcome.unsent = Some(problem.clone()))?;
         }
         Command::Private(action) => in_private(context, action, outcome).await?,
+        Command::Home(action) => reports.push(home(context, action).await?),
         Command::File(action) => outcome.transfer = Some(action),
         Command::Topic => {
             let room = context.room(None)?;
@@ -164,6 +167,9 @@ impl Context {
 }
 
 async fn in_private(context: &Context, action: Action, outcome: &mut Outcome) -> Result<(), Problem> {
+    if let (Action::Remove { .. }, Some(room)) = (&action, &context.current) {
+        outcome.reports.extend(private::catch_up(&context.node, room, FIND_PEERS).await?.map(Report::Notice));
+    }
     for report in private::run(&context.node, context.current.as_ref(), action).await? {
         if let Private::Joined(room) = &report {
             enter(&context.node, room, context.nick.as_deref()).await?;
@@ -172,6 +178,16 @@ async fn in_private(context: &Context, action: Action, outcome: &mut Outcome) ->
         outcome.reports.push(Report::Private(report));
     }
     Ok(())
+}
+
+async fn home(context: &Context, mut action: homes::Action) -> Result<Report, Problem> {
+    if let (homes::Action::Add { confirmed: false }, Some(room), true) = (&action, &context.current, context.asks) {
+        match alert::before_adding_home(&context.node, room).await? {
+            Some(question) => return Ok(Report::Question(question.into())),
+            None => action = homes::Action::List,
+        }
+    }
+    homes::run(&context.node, context.current.as_ref(), action).await.map(Report::Home)
 }
 
 async fn message(context: &Context, to: &RoomName, text: String, outcome: &mut Outcome) -> Result<(), Problem> {
@@ -296,6 +312,8 @@ pub(crate) async fn peers(node: &Client) -> Report {
     Report::Peers { peers, nicks, listen: node.listeners() }
 }
 
+/// How long a removal waits for another member's node. The chat may have just started.
+const FIND_PEERS: Duration = Duration::from_secs(3);
 /// How many members are listed at most.
 const MEMBERS: usize = 1_000;
 /// In how many rooms the name of a peer is looked for. There may be thousands, and each has to be loaded for that.

@@ -283,6 +283,7 @@ pub(crate) fn render(report: &Report) -> Vec<Line> {
                 Object::Edited { room, id, author, time, text }
             }
         }
+        Report::Home(home) => return vec![line(&home.json())],
         Report::Private(private) => return vec![line(&private.json())],
         Report::File(file) => return vec![line(&file.json())],
         Report::Web { url, guest_url } => {

@@ -1,9 +1,11 @@
 //! What all front ends share: access to the node, slash commands, the outbox, and reports as text and JSON.
 
+pub(crate) mod catch_up;
 pub(crate) mod counts;
 pub(crate) mod emoji;
 pub(crate) mod execute;
 mod exit;
+pub(crate) mod homes;
 mod json;
 pub(crate) mod memory;
 pub(crate) mod moment;

@@ -13,6 +13,7 @@ use distchat_node::{
 
 use super::clock;
 use super::files::report::FileReport;
+use super::homes::report::HomeReport;
 use super::private::report::Private;
 use super::private::secret;
 use super::question::Question;
@@ -32,6 +33,8 @@ pub(crate) enum Report {
     Revised { room: RoomName, revision: Revision },
     /// Something about a private room or a conversation.
     Private(Private),
+    /// Something about home networks.
+    Home(HomeReport),
     /// Something about a file.
     File(Box<FileReport>),
     /// A message that a command has sent, and that is on this machine's disk.
@@ -108,6 +111,8 @@ impl Report {
             Update::Revised { room, revision } => Self::Revised { room, revision },
             Update::Request(contact) => Self::Private(Private::Request(contact)),
             Update::Invited(invitation) => Self::Private(Private::Invited(invitation)),
+            Update::Moved(moved) => Self::Private(Private::MovedOn(moved)),
+            Update::Held(peer) => Self::Home(HomeReport::Held(peer)),
             Update::Carried { room, keys } => Self::Private(Private::Carried { room, keys }),
             Update::Replaced { room, old } => Self::Private(Private::Replaced { room, old }),
             Update::Shared { room, file } => Self::File(FileReport::Arrived { room, file: *file }.into()),

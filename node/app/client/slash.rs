@@ -3,7 +3,7 @@
 use distchat_node::{Key, Multiaddr, Post, RoomName, Trust};
 
 use super::{
-    address, emoji, files,
+    address, emoji, files, homes,
     private::{Action, secret},
     rpc::Problem,
 };
@@ -96,6 +96,15 @@ pub(crate) const COMMANDS: &[Slash] = &[
         let mut who: Vec<String> = arg.given("a name or a key")?.split_whitespace().map(Into::into).collect();
         let confirmed = who.len() > 1 && who.pop_if(|last| last == "yes").is_some();
         Ok(Command::Private(Action::Remove { who, confirmed }))
+    }),
+    slash("/dismiss", "stay in this private room, though others have moved on", |arg| {
+        arg.none(Command::Private(Action::Dismiss))
+    }),
+    slash("/here [list|drop]", "make this network a home of the room; list or drop", |arg| {
+        homes::Action::parse(arg.text).map(Command::Home)
+    }),
+    slash("/admit WHO", "let a held stranger into this room, on any network", |arg| {
+        Ok(Command::Home(homes::Action::Admit(arg.given("a name or a key")?.into())))
     }),
     slash("/contacts", "list conversations, requests and invitations", |arg| {
         arg.none(Command::Private(Action::Contacts))
@@ -237,6 +246,7 @@ pub(crate) enum Command {
     /// Something to write into the current room. If it is about a message, the front end sets its target.
     Post(Post),
     Private(Action),
+    Home(homes::Action),
     File(files::Action),
     /// Show the topic.
     Topic,
@@ -268,6 +278,7 @@ impl Command {
             self,
             Self::Post(_)
                 | Self::Leave(None)
+                | Self::Home(homes::Action::Add { .. } | homes::Action::Admit(_))
                 | Self::File(files::Action::Share(_))
                 | Self::Private(Action::Invite(Some(_)) | Action::Remove { confirmed: true, .. })
         )

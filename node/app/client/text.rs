@@ -87,14 +87,9 @@ impl TextView {
                 }));
             }
             Report::Revised { .. } => {}
-            Report::Private(private) => {
-                let (data, text) = private.text(self.run);
-                lines.extend(data.into_iter().map(Line::Data).chain(text.map(|text| notice(&text))));
-            }
-            Report::File(file) => {
-                let (data, text) = file.text(&self.clock);
-                lines.extend(data.into_iter().map(Line::Data).chain(text.map(|text| notice(&text))));
-            }
+            Report::Private(private) => lines.extend(with_notice(private.text(self.run))),
+            Report::Home(home) => lines.extend(with_notice(home.text(self.run))),
+            Report::File(file) => lines.extend(with_notice(file.text(&self.clock))),
             Report::Catalogue { rooms } if rooms.is_empty() => lines.push(notice("there are no rooms")),
             Report::Catalogue { rooms } => lines.extend(rooms.iter().map(|row| Line::Data(self::row(row)))),
             Report::Imported { file, tally, rooms } => {
@@ -404,6 +399,10 @@ fn who_what(message: &Message, edited: bool) -> String {
 }
 
 /// Formats a notice. The text may quote anybody, so it is escaped.
+fn with_notice((data, text): (Vec<String>, Option<String>)) -> impl Iterator<Item = Line> {
+    data.into_iter().map(Line::Data).chain(text.map(|text| notice(&text)))
+}
+
 fn notice(text: &str) -> Line {
     Line::Notice(format!("* {}", visible(text)))
 }

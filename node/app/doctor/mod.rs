@@ -46,7 +46,8 @@ use tokio::task::spawn_blocking;
 pub(crate) use finding::{Finding, worst};
 pub(crate) use show::{json, text};
 
-use crate::client::rpc::running_peers;
+use crate::client::homes::report;
+use crate::client::rpc::running_node;
 use observed::{Files, Interface, Observed, Routes};
 
 /// What can be observed on this machine without sending anything.
@@ -86,7 +87,7 @@ pub(crate) async fn examine(config: Config, progress: &mut (dyn FnMut(&str) + Se
     }
     let running: Vec<Multiaddr> = machine.neighbours.iter().flatten().flat_map(|(_, list)| list.clone()).collect();
     let peers = meeting::look(&links, found, &given, meeting::Ports::of(&config, &running)).await;
-    let connected = running_peers(&config).await.unwrap_or_default();
+    let (connected, held) = running_node(&config).await.unwrap_or_default();
     let connected = connected.iter().filter_map(|peer| Some(Prober::destination(&peer.address)?.0));
     let mut findings = Vec::new();
     let files = machine.files.unwrap_or_else(|why| {
@@ -106,6 +107,10 @@ pub(crate) async fn examine(config: Config, progress: &mut (dyn FnMut(&str) + Se
         peers,
         files,
         neighbours: Some(machine.neighbours.map(|neighbours| neighbours.len())),
+    }));
+    findings.extend(held.iter().map(|peer| {
+        let cause = "rooms of one name on two networks would merge for good";
+        Finding::ok("held", report::held(peer)).cause(cause).fix(report::remedy(peer, "distchat ")).with(&peer.address)
     }));
     findings
 }

@@ -8,7 +8,7 @@ mod receipts;
 mod requests;
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::io::IsTerminal;
 use std::time::Duration;
@@ -22,7 +22,8 @@ use self::requests::Requests;
 use crate::client::execute::{self, Outcome};
 use crate::client::outbox::{Finished, Outbox};
 use crate::client::printer::Printer;
-use crate::client::question::{Question, switch, typed};
+use crate::client::private::report::Private;
+use crate::client::question::{Question, alert, switch, typed};
 use crate::client::report::Report;
 use crate::client::rpc::{Client, Events, Problem, Told};
 use crate::client::session::{self, Options};
@@ -51,6 +52,8 @@ pub(crate) struct Session {
     entering: bool,
     /// Whether that has failed, so that the lines behind it are not meant for the current room.
     astray: bool,
+    /// The rooms that others have moved on from, with what is said about a line for them.
+    moved: BTreeMap<RoomName, String>,
     /// Whether updates pass [`Self::requests`].
     holds_requests: bool,
     requests: Requests,
@@ -145,6 +148,7 @@ impl Session {
             is_typed,
             entering: false,
             astray: false,
+            moved: BTreeMap::new(),
             holds_requests: !(options.requests || is_typed && printer.is_text()),
             requests,
             events: node.events().await,
@@ -215,6 +219,13 @@ impl Session {
             if self.astray && command.acts_here() {
                 let reason = format!("it is meant for a room that was not entered; `/join {room}` goes on here");
                 return self.drop_message(self.not_sent(self.lines, "room-not-open".into(), &reason));
+            }
+            if let Some(warning) = self.moved.get(room).filter(|_| alert::is_for_readers(command)).cloned() {
+                if self.is_typed {
+                    return self.drop_message(self.not_sent(self.lines, "held-back".into(), &warning));
+                }
+                self.moved.remove(room);
+                self.printer.say(&Report::Notice(warning));
             }
             typed::warning(&line, command, room).into_iter().for_each(|text| self.printer.say(&Report::Notice(text)));
         }
@@ -340,7 +351,19 @@ impl Session {
         {
             self.synced.insert(room.clone());
         }
-        Report::of(update).iter().for_each(|report| self.printer.say(report));
+        Report::of(update).iter().for_each(|report| self.say(report));
+    }
+
+    /// Shows a report, and notes which rooms others have moved on from.
+    fn say(&mut self, report: &Report) {
+        match report {
+            Report::Private(private @ Private::MovedOn(moved)) => {
+                self.moved.extend(private.text("/").1.map(|warning| (moved.room.clone(), warning)));
+            }
+            Report::Private(Private::Replaced { room, .. } | Private::Dismissed(room)) => drop(self.moved.remove(room)),
+            _ => {}
+        }
+        self.printer.say(report);
     }
 
     fn see_to_finished(&mut self, mut finished: Finished) -> Option<Stop> {
@@ -385,7 +408,7 @@ impl Session {
         for report in &outcome.reports {
             match report {
                 Report::Question(question) => self.hold_back(question),
-                report => self.printer.say(report),
+                report => self.say(report),
             }
             // A bot may accept everybody who writes, whether or not a request waits.
             let is_harmless = |code| code == "no-invitation" && !self.printer.is_text();

@@ -6,7 +6,8 @@ use super::app::done::Done;
 use super::transcript::receipts::Disks;
 use super::transcript::{Load, Loaded};
 use crate::client::files::paths;
-use crate::client::rpc::{Client, Problem, Room};
+use crate::client::question::alert;
+use crate::client::rpc::{Client, HomeRequest, Problem, Room};
 use crate::client::{nearby, search};
 
 /// How many messages are fetched at once to be counted.
@@ -72,6 +73,14 @@ pub(super) async fn count(node: Client, name: RoomName, before: Key) -> Done {
 pub(super) async fn members(node: Client, name: RoomName) -> Option<Done> {
     let members = room(&node, &name).ok()?.members(MEMBERS).await.ok()?;
     Some(Done::Members { room: name, members })
+}
+
+pub(super) async fn alerts(node: Client) -> Done {
+    Done::Alerts(alert::all(&node).await)
+}
+
+pub(super) async fn keep_held(node: Client, room: RoomName) -> Option<Done> {
+    node.change_homes(HomeRequest::KeepHeld { room }).await.err().map(|problem| Done::Failed(problem.message))
 }
 
 pub(super) async fn contacts(node: Client) -> Option<Done> {

@@ -8,13 +8,13 @@ use super::access::{User, forbidden};
 use super::guests::MAX_UPLOAD;
 use super::lines::{self, HexKey};
 use super::saved::Secret;
-use super::{Web, network};
+use super::{Web, alerts, network};
 use crate::client::clock::Clock;
 use crate::client::execute::{self, Context};
-use crate::client::private::secret;
-use crate::client::question::{Question, typed};
+use crate::client::private::{report::moved_on, secret};
+use crate::client::question::{Answer, Question, typed};
 use crate::client::report::{Line, Report};
-use crate::client::rpc::{Problem, Room};
+use crate::client::rpc::{HomeRequest, Problem, Room};
 use crate::client::slash::{self, Command, Typed};
 use crate::client::text::TextView;
 use crate::client::{emoji, search};
@@ -80,6 +80,11 @@ pub(super) enum Call {
     },
     /// Requests and invitations.
     Inbox,
+    Alerts,
+    /// The user is asked about the peers that are held back from a room.
+    KeepHeld {
+        room: RoomName,
+    },
     Network {
         room: RoomName,
     },
@@ -128,14 +133,19 @@ pub(super) async fn perform(web: &Web, user: &User, call: Call) -> Result<Value,
         Call::Post { room, draft, again, answer } => {
             let (room, draft) = (user.room(web, &room)?, draft.post());
             let (line, mut command) = (slash::line(&draft), Command::Post(draft));
-            if let Some(mut question) = typed::check(&line, Some(&command), Some(room.name())) {
+            let mut gives_back = false;
+            if let Some(mut question) = check(web, &line, Some(&command), Some(room.name())).await {
                 question.answers.retain(|answer| user.guest().is_none() || answer.command == command);
                 let Some(chosen) = chosen(&question, answer.as_deref()) else { return Ok(asking(&question)) };
-                command = chosen;
+                (command, gives_back) = (chosen.command, chosen.keeps_line);
             }
             match command {
                 Command::Post(draft) => Ok(json!(Box::pin(post(web, user, &room, draft, again)).await?.map(HexKey))),
-                command => Box::pin(run(web, Some(room.name().clone()), command, None)).await,
+                command => {
+                    let mut output = Box::pin(run(web, Some(room.name().clone()), command, None)).await?;
+                    output.as_object_mut().map(|output| output.insert("gives_back".to_owned(), gives_back.into()));
+                    Ok(output)
+                }
             }
         }
         Call::Fetch { room, key } => {
@@ -176,6 +186,8 @@ async fn perform_for_owner(web: &Web, call: Call) -> Result<Value, Problem> {
         }
         Call::Command { room, line, answer } => command(web, room, line, answer.as_deref()).await,
         Call::Inbox => inbox(web).await,
+        Call::Alerts => Ok(alerts::list(&web.node).await),
+        Call::KeepHeld { room } => web.node.change_homes(HomeRequest::KeepHeld { room }).await.map(|()| Value::Null),
         Call::Network { room } => network::view(web, &room).await,
         Call::Guests => Ok(guests()?.describe(&web.saved).await),
         Call::RemoveGuest { author } => guests()?.remove(&web.saved, author).await.map(|()| Value::Null),
@@ -235,9 +247,9 @@ async fn command(web: &Web, current: Option<RoomName>, line: String, answer: Opt
         }
         _ => return Err(Problem::new("usage", "the page has no such command")),
     };
-    let command = match typed::check(&line, read.as_ref().ok(), current.as_ref()) {
+    let command = match check(web, &line, read.as_ref().ok(), current.as_ref()).await {
         Some(question) => match chosen(&question, answer) {
-            Some(command) => command,
+            Some(chosen) => chosen.command,
             None => return Ok(asking(&question)),
         },
         None => read?,
@@ -245,9 +257,17 @@ async fn command(web: &Web, current: Option<RoomName>, line: String, answer: Opt
     run(web, current, command, answer).await
 }
 
-/// Returns what the answer with this label does.
-fn chosen(question: &Question, label: Option<&str>) -> Option<Command> {
-    question.answers.iter().find(|answer| Some(&*visible(&answer.label)) == label).map(|answer| answer.command.clone())
+/// Returns the question about a line, if it needs one.
+async fn check(web: &Web, line: &str, command: Option<&Command>, room: Option<&RoomName>) -> Option<Question> {
+    match typed::check(line, command, room) {
+        None => alerts::check(&web.node, line, command?, room?).await,
+        question => question,
+    }
+}
+
+/// Returns the answer with this label.
+fn chosen(question: &Question, label: Option<&str>) -> Option<Answer> {
+    question.answers.iter().find(|answer| Some(&*visible(&answer.label)) == label).cloned()
 }
 
 fn asking(question: &Question) -> Value {
@@ -266,7 +286,7 @@ async fn run(web: &Web, current: Option<RoomName>, command: Command, answer: Opt
         match report {
             Report::Error { code, message } => return Err(Problem { code, message }),
             Report::Question(question) => {
-                let Some(command) = chosen(&question, answer) else { return Ok(asking(&question)) };
+                let Some(Answer { command, .. }) = chosen(&question, answer) else { return Ok(asking(&question)) };
                 return Box::pin(run(web, current, command, None)).await;
             }
             Report::Switched(_) => {}
@@ -282,8 +302,10 @@ async fn run(web: &Web, current: Option<RoomName>, command: Command, answer: Opt
 async fn inbox(web: &Web) -> Result<Value, Problem> {
     let contacts = web.node.contacts().await?.into_iter().filter(|contact| contact.standing == Standing::Request);
     let requests = contacts.map(|contact| json!({"room": contact.room, "author": contact.author, "label": null}));
+    let moves = web.node.moves().await.unwrap_or_default();
+    let moved = |key| moves.iter().find(|moved| moved.invitation == Some(key)).map(moved_on);
     let invitations = web.node.invitations().await?.into_iter();
     let invitations =
-        invitations.map(|it| json!({"room": it.via, "author": it.from.author, "label": visible(&it.label)}));
+        invitations.map(|it| json!({"room": it.via, "author": it.from.author, "label": visible(&it.label), "moved": moved(it.key).map(|text| visible(&text).into_owned())}));
     Ok(invitations.chain(requests).collect())
 }

@@ -108,7 +108,7 @@ fn note(web: &Web, rooms: &mut BTreeMap<RoomName, Changes>, told: Told) {
 
 fn note_other(hub: &Hub, update: Update) {
     match Report::of(update) {
-        Some(Report::Private(_)) => hub.push(None, json!({"push": "inbox"})),
+        Some(Report::Private(_) | Report::Home(_)) => hub.push(None, json!({"push": "inbox"})),
         Some(Report::Event(Event::Named { room, author, from, .. })) => {
             hub.push(Some(&room), json!({"push": "named", "room": room, "author": author, "from": HexKey(from)}));
         }

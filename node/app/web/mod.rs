@@ -5,6 +5,7 @@
 //! in `page/`.
 
 mod access;
+mod alerts;
 mod calls;
 mod code;
 mod files;

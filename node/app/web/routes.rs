@@ -21,6 +21,7 @@ const ASSETS: &[(&str, &str)] = assets![
     "index.html",
     "style.css",
     "icon.svg",
+    "alerts.js",
     "chat.js",
     "composer.js",
     "connection.js",

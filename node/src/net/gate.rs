@@ -29,6 +29,8 @@ pub(crate) struct Route {
     pub(crate) local: Option<IpAddr>,
     /// Whether the peer has dialled, and this node has not.
     pub(crate) is_inbound: bool,
+    /// Whether discovery has found the peer. It is then on the link, though perhaps in another subnet.
+    pub(crate) is_discovered: bool,
     pub(crate) since: Instant,
 }
 

@@ -48,6 +48,31 @@ impl Lan {
         }
     }
 
+    /// Unplugs a host, and plugs it into the switch of this site, without addresses. Sites are not connected.
+    pub fn plug(&self, host: usize, site: usize) {
+        self.cut(host);
+        self.ip(host, "link set eth0 down\naddr flush dev eth0\nlink set eth0 up");
+        self.connect(&cable(host), site);
+    }
+
+    /// Gives a host a second interface, `eth1`, on the switch of this site.
+    pub fn add_cable(&self, host: usize, site: usize) {
+        let cable = format!("{}b", cable(host));
+        ip(
+            None,
+            &format!("link add {cable} netns {} type veth peer name eth1 netns {}\n", self.bridge(), self.name(host)),
+        );
+        self.ip(host, "link set eth1 up");
+        self.connect(&cable, site);
+    }
+
+    fn connect(&self, cable: &str, site: usize) {
+        let create = format!("link add site{site} up type bridge mcast_snooping 0\n");
+        // This fails if the switch exists.
+        let _ = pipe(Command::new("ip").args(["-n", &self.bridge(), "-batch", "-"]), &create);
+        ip(Some(&self.bridge()), &format!("link set {cable} master site{site} up\n"));
+    }
+
     /// Makes the switch drop multicasts, as some access points do. It passes broadcasts, and so ARP.
     pub fn drop_multicast(&self) {
         let ports =

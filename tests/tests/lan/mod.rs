@@ -13,6 +13,8 @@ mod chat;
 #[cfg(unix)]
 mod clocks;
 mod discovery;
+#[cfg(target_os = "linux")]
+mod homes;
 mod itself;
 mod slow_link;
 mod wrong_clocks;
@@ -26,5 +28,7 @@ mod routed;
 #[cfg(unix)]
 mod faults;
 
+#[cfg(not(target_os = "linux"))]
+skipped!("skipped: needs the network namespaces of Linux": homes);
 #[cfg(not(unix))]
 skipped!("skipped: needs the signals, terminals or sockets of Unix": addresses, clocks, doctor, faults, identity, network_changes, routed);

@@ -6,7 +6,7 @@ use serde_json::Value;
 use crate::common::{ask_until, talk};
 
 /// Takes `host` off the switch, and puts it on a network of its own behind `router`.
-fn behind(lan: &Lan, host: usize, router: usize) {
+pub(super) fn behind(lan: &Lan, host: usize, router: usize) {
     lan.wire(host, router);
     lan.ip(host, &format!("link del eth0\nroute add default via 10.78.0.{}", router + 1));
     lan.forward(router);

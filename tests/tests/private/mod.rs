@@ -2,6 +2,7 @@
 
 mod direct;
 mod edits;
+mod removal;
 mod requests;
 mod rooms;
 mod screen;

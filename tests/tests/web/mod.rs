@@ -29,7 +29,7 @@ pub(crate) struct Server {
 }
 
 impl Server {
-    fn start(launch: Launch, options: &[&str]) -> Self {
+    pub(crate) fn start(launch: Launch, options: &[&str]) -> Self {
         let process = Chat::start(launch.room("general").options(["web", "--no-open"]).options(options));
         let event = process.wait_for("its URL", PATIENCE, |event| is(event, "web"));
         let [url, guest_url] = ["url", "guest_url"].map(|field| event[field].as_str().unwrap_or_default().to_owned());

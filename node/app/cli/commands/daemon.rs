@@ -31,6 +31,8 @@ pub(super) async fn run(context: &mut Context) -> Result<(), Failure> {
             update,
             Update::Request(_)
                 | Update::Invited(_)
+                | Update::Held(_)
+                | Update::Moved(_)
                 | Update::Event(
                     Event::Room { .. } | Event::ClockOff { .. } | Event::Forked { .. } | Event::Warning { .. }
                 )

@@ -12,6 +12,7 @@ mod export;
 mod files;
 mod forget;
 mod history;
+mod homes;
 mod id;
 mod import;
 mod peers;
@@ -29,6 +30,8 @@ use clap::Subcommand;
 use distchat_node::RoomName;
 
 pub(crate) use self::context::Context;
+use crate::client::homes::{held_in, report::HomeReport};
+use crate::client::private::report::Private;
 use crate::{client::rpc::Face, process::exit::Failure};
 
 /// What to do instead of chatting.
@@ -51,6 +54,7 @@ pub(crate) enum Verb {
     Verify(verify::Verify),
     Rooms(rooms::Rooms),
     Peers(peers::Peers),
+    Here(homes::Here),
     Addresses(addresses::Addresses),
     /// Print who you are, and where that is stored
     Id,
@@ -80,6 +84,7 @@ impl Verb {
             // These look up a person themselves, to warn of namesakes.
             Self::Send(send) if send.target.is_conversation() => None,
             Self::Share(share) if share.target.is_conversation() => None,
+            Self::Here(here) => here.target.as_mut(),
             Self::Send(send::Send { target, .. })
             | Self::Tail(tail::Tail { target, .. })
             | Self::History(history::History { target, .. })
@@ -90,9 +95,11 @@ impl Verb {
             | Self::Get(files::Get { target, .. })
             | Self::Edit(revise::Edit { line: revise::Line { target, .. }, .. })
             | Self::Delete(revise::Delete { line: revise::Line { target, .. } })
-            | Self::Private(private::Verb::Invite { target, .. } | private::Verb::Remove { target, .. }) => {
-                Some(target)
-            }
+            | Self::Private(
+                private::Verb::Invite { target, .. }
+                | private::Verb::Remove { target, .. }
+                | private::Verb::Dismiss { target },
+            ) => Some(target),
             _ => None,
         }
     }
@@ -125,6 +132,26 @@ impl Verb {
         rooms
     }
 
+    /// Says after a command who is held back from its room, or has moved on from it. Exit codes stay as they are.
+    pub(super) async fn mention_alerts(&self, context: &mut Context) -> Result<(), Failure> {
+        let Some(room) = self.clone().target_mut().cloned().filter(|_| !matches!(self, Self::Here(_))) else {
+            return Ok(());
+        };
+        // A node of an older release has neither.
+        let text = if room.is_alias() {
+            let moves = context.client.moves().await.unwrap_or_default().into_iter();
+            let moves = moves.filter(|moved| moved.room == room);
+            moves.filter_map(|moved| Private::MovedOn(moved.into()).text("distchat ").1).collect()
+        } else {
+            let held = held_in(&context.client, &room).await.unwrap_or_default().into_iter().next();
+            Vec::from_iter(held.and_then(|peer| HomeReport::Held(peer.into()).text("distchat ").1))
+        };
+        for text in text {
+            context.notice(text).await?;
+        }
+        Ok(())
+    }
+
     /// Runs the command.
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
         private::warnings::of_rooms(context, self.named_rooms(context)).await?;
@@ -145,6 +172,7 @@ impl Verb {
             Self::Private(verb) => verb.run(context).await,
             Self::Rooms(rooms) => rooms.run(context).await,
             Self::Peers(peers) => peers.run(context).await,
+            Self::Here(here) => here.run(context).await,
             Self::Addresses(addresses) => addresses.run(context).await,
             Self::Web(web) => Box::pin(web.run(context)).await,
             Self::Id => id::run(context).await,

@@ -3,8 +3,10 @@
 pub(crate) mod report;
 pub(crate) mod secret;
 
+use std::time::Duration;
+
 use distchat_node::{
-    AuthorId, Contact, Invitation, Member, Post, PrivateError, RoomName, Standing, Trust, safety_code,
+    AuthorId, Contact, Invitation, Member, Person, Post, PrivateError, RoomName, Standing, Trust, safety_code,
 };
 
 use self::report::Private;
@@ -27,6 +29,8 @@ pub(crate) enum Action {
         who: Vec<String>,
         confirmed: bool,
     },
+    /// Stay in the room, although others have moved on.
+    Dismiss,
     /// Write in the conversation with this alias.
     Message {
         to: RoomName,
@@ -74,6 +78,10 @@ pub(crate) async fn run(node: &Client, current: Option<&RoomName>, action: Actio
         Action::Message { to, text } => {
             write(node, &to, text, &mut reports).await?;
             return Ok(reports);
+        }
+        Action::Dismiss => {
+            node.dismiss_moves(room()?).await?;
+            Private::Dismissed(room()?.clone())
         }
         Action::Block(who) => Private::Contact(
             node.ask_contact(PrivateRequest::Block { author: node.contact(&who).await?.author }).await?,
@@ -139,6 +147,12 @@ async fn accept(node: &Client, current: Option<&RoomName>, which: Option<&str>) 
         invitations.retain(|invitation| invitation.via == *from);
         requests.retain(|contact| contact.room == *from);
     }
+    // In a room that was moved, the user means its successor.
+    let is_successor =
+        |invitation: &Invitation| invitation.replaces.is_some() && invitation.replaces.as_ref() == current;
+    if invitations.iter().any(is_successor) {
+        invitations.retain(is_successor);
+    }
     let is_clear = |first: &Invitation| invitations.iter().all(|other| other.via == first.via);
     // Successors are accepted in their order, so that each takes over from the one before.
     match (invitations.first(), &requests[..]) {
@@ -153,10 +167,30 @@ async fn accept(node: &Client, current: Option<&RoomName>, which: Option<&str>) 
     }
 }
 
-/// Returns the other members of a room, without those with these names or keys.
+/// Lets a private room catch up, so that its newest members are known. Returns a warning if it cannot.
+pub(crate) async fn catch_up(node: &Client, room: &RoomName, alone: Duration) -> Result<Option<String>, Problem> {
+    if !room.is_alias() || room.is_conversation() {
+        return Err(PrivateError::NotPrivate(room.clone()).into());
+    }
+    node.open_room(room).await?;
+    let failure = super::catch_up::wait(node, room, alone).await.err();
+    Ok(failure.map(|why| format!("{why}: whoever has joined lately may be missing here, and then needs an `invite`")))
+}
+
+/// Returns the other members of a room and those who are invited to it, without those with these names or keys.
 pub(crate) async fn remaining(node: &Client, room: &RoomName, removed: &[String]) -> Result<Vec<Member>, Problem> {
     let mut members = node.open_room(room).await?.members(MEMBERS).await?;
     members.retain(|member| !member.own);
+    let invited = match node.invited(room).await {
+        Err(problem) if problem.code == "node-too-old" => Vec::new(),
+        invited => invited?,
+    };
+    for Person { author, nick, .. } in invited {
+        if members.iter().all(|member| member.author != author) {
+            let (nick, [nick_shared, online, own, forked]) = (nick.unwrap_or_else(|| author.short()), [false; 4]);
+            members.push(Member { author, nick, nick_shared, online, own, forked, messages: 0, missing: 0 });
+        }
+    }
     let mut gone = Vec::new();
     for who in removed {
         let wanted = who.trim_start_matches('@').to_lowercase();
@@ -183,11 +217,12 @@ pub(crate) async fn replace(node: &Client, room: RoomName, members: Vec<Member>)
     Ok(vec![Private::Moved { room: node.ask_room(request).await?, members }])
 }
 
-/// Returns the requests and recent invitations that wait for the user. A node of release 0.4 has none.
+/// Returns the requests, moves and recent invitations that wait for the user. A node of release 0.4 has none.
 pub(crate) async fn waiting(node: &Client) -> Vec<Private> {
     let requests = node.contacts().await.unwrap_or_default().into_iter();
     let requests = requests.filter(|contact| contact.standing == Standing::Request).map(Private::Request);
     let is_recent = |invitation: &Invitation| invitation.key.time.millis() + REMINDED_MS > clock::now_millis();
     let invitations = node.invitations().await.unwrap_or_default().into_iter().filter(is_recent);
-    requests.chain(invitations.map(|invitation| Private::Invited(invitation.into()))).collect()
+    let moves = node.moves().await.unwrap_or_default().into_iter().map(|moved| Private::MovedOn(moved.into()));
+    requests.chain(moves).chain(invitations.map(|invitation| Private::Invited(invitation.into()))).collect()
 }

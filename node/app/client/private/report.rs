@@ -1,6 +1,6 @@
 //! What users are told about private rooms and conversations, as text and as JSON.
 
-use distchat_node::{AuthorId, Contact, Invitation, Key, Member, Person, RoomName, Standing, Trust};
+use distchat_node::{AuthorId, Contact, Invitation, Key, Member, Move, Person, RoomName, Standing, Trust};
 use serde_json::{Value, json};
 
 use crate::client::fold::name;
@@ -45,6 +45,9 @@ pub(crate) enum Private {
         room: RoomName,
         members: Vec<Member>,
     },
+    /// Another member has moved on to a successor.
+    MovedOn(Box<Move>),
+    Dismissed(RoomName),
     Replaced {
         room: RoomName,
         old: RoomName,
@@ -110,6 +113,8 @@ impl Private {
                 let names = list(members.iter().map(|member| named(member.author, Some(&member.nick))));
                 (vec![], format!("invited to the new {room}: {names}; they use the old room until they accept"))
             }
+            Self::MovedOn(moved) => (vec![], format!("{}; {}", moved_on(moved), after_move(moved, run))),
+            Self::Dismissed(room) => (vec![], format!("you stay in {room}, with everybody who has been in it")),
             Self::Replaced { room, old } => (vec![], format!("{room} is a new room now; the old one is {old}")),
             Self::Carried { room, .. } => {
                 (vec![], format!("{room} is out of reach: others carry your message, sealed"))
@@ -141,6 +146,15 @@ impl Private {
             }
             Self::Remaining { room, members: all } => ("remaining", json!({"room": room, "members": members(all)})),
             Self::Moved { room, members: all } => ("moved", json!({"room": room, "members": members(all)})),
+            Self::MovedOn(moved) => {
+                let Move { room, by, left_out, invitation, is_rival, is_earlier, kept, .. } = &**moved;
+                let object = json!({
+                    "room": room, "by": by, "left_out": left_out, "invited": invitation.is_some(),
+                    "rival": is_rival, "earlier": is_earlier, "kept": kept,
+                });
+                ("moved_on", object)
+            }
+            Self::Dismissed(room) => ("dismissed", json!({"room": room})),
             Self::Replaced { room, old } => ("replaced", json!({"room": room, "old": old})),
             Self::Carried { room, keys } => {
                 ("carried", json!({"room": room, "ids": keys.iter().map(|key| key.id).collect::<Vec<_>>()}))
@@ -165,6 +179,56 @@ fn who(contact: &Contact) -> String {
 fn named(author: AuthorId, nick: Option<&String>) -> String {
     let key = author.short();
     nick.filter(|nick| **nick != key).map_or(key.clone(), |nick| format!("{} ({key})", name(nick)))
+}
+
+pub(crate) fn person(person: &Person) -> String {
+    named(person.author, person.nick.as_ref())
+}
+
+/// Says in few words who has moved on without whom.
+pub(crate) fn moved_on_briefly(moved: &Move) -> String {
+    let brief =
+        |person: &Person| person.nick.as_ref().map_or_else(|| person.author.short(), |nick| name(nick).to_string());
+    let without = (!moved.left_out.is_empty()).then(|| format!(" without {}", list(moved.left_out.iter().map(brief))));
+    format!(
+        "{} has {}{}",
+        brief(&moved.by),
+        if moved.is_rival { "another room" } else { "moved on" },
+        without.unwrap_or_default()
+    )
+}
+
+/// Says who has moved on, and who reads what the user writes.
+pub(crate) fn moved_on(moved: &Move) -> String {
+    let (by, room) = (person(&moved.by), &moved.room);
+    let without = match &moved.left_out[..] {
+        [] => String::new(),
+        left_out if moved.is_rival => format!(" without {}", list(left_out.iter().map(person))),
+        left_out => format!(" without {}, who can still read this one", list(left_out.iter().map(person))),
+    };
+    if !moved.is_rival {
+        return format!("{by} has moved on from {room} to a new room{without}");
+    }
+    let first = if moved.is_earlier {
+        "Theirs is older, so all should go there"
+    } else {
+        "This one is older, so all should come here"
+    };
+    let kept = (!moved.kept.is_empty()).then(|| format!(". Theirs still has {}", list(moved.kept.iter().map(person))));
+    format!(
+        "the members of {room} are split: {by} has made another new room{without}. {first}, and then remove whoever is \
+         left{}",
+        kept.unwrap_or_default()
+    )
+}
+
+/// Says what can be done about a move.
+fn after_move(moved: &Move, run: &str) -> String {
+    let dismiss = if run == "/" { "/dismiss".to_owned() } else { format!("{run}dismiss {}", moved.room) };
+    match moved.invitation {
+        Some(_) => format!("`{run}accept {}` goes there, and `{dismiss}` stays", moved.by.author.short()),
+        None => format!("no invitation has come so far; `{dismiss}` stays"),
+    }
 }
 
 fn list(names: impl ExactSizeIterator<Item = String>) -> String {
@@ -198,10 +262,10 @@ fn namesakes(contact: &Contact) -> String {
 }
 
 fn invited(invitation: &Invitation) -> String {
-    let person = |person: &Person| named(person.author, person.nick.as_ref());
     let from = person(&invitation.from);
     let with = list(invitation.invited.iter().map(person));
     match &invitation.replaces {
+        Some(old) if invitation.invited.is_empty() => format!("{from} invites you to a new room in place of {old}"),
         Some(old) => format!("{from} moves {old} to a new room, and invites only {with}"),
         None => format!("{from} invites you to the private room {}", invitation.label),
     }

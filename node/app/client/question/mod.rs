@@ -1,6 +1,7 @@
 //! Questions to the user, before something is done that cannot be taken back.
 
 pub(crate) mod addressee;
+pub(crate) mod alert;
 pub(crate) mod switch;
 pub(crate) mod typed;
 
@@ -27,6 +28,8 @@ pub(crate) struct Answer {
     pub(crate) label: String,
     /// It runs in the room that the question was about.
     pub(crate) command: Command,
+    /// Whether the user gets back the line that was held back.
+    pub(crate) keeps_line: bool,
 }
 
 impl Question {
@@ -35,7 +38,13 @@ impl Question {
     }
 
     pub(crate) fn answer(mut self, label: impl Into<String>, command: Command) -> Self {
-        self.answers.push(Answer { label: label.into(), command });
+        self.answers.push(Answer { label: label.into(), command, keeps_line: false });
+        self
+    }
+
+    /// Adds an answer that is to be done before the line, which the user can then enter again.
+    pub(crate) fn answer_first(mut self, label: impl Into<String>, command: Command) -> Self {
+        self.answers.push(Answer { label: label.into(), command, keeps_line: true });
         self
     }
 

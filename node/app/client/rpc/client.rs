@@ -6,8 +6,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use distchat_node::{
-    AuthorId, Builder, Config, Counters, Found, LineCount, Multiaddr, Node, PeerInfo, Query, Remembered, RoomInfo,
-    RoomName, StartError, StoredRoom,
+    AuthorId, Builder, Config, Counters, Found, HeldPeer, LineCount, Multiaddr, Node, PeerInfo, Query, Remembered,
+    RoomInfo, RoomName, StartError, StoredRoom,
 };
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
@@ -17,6 +17,7 @@ use tokio::time::Instant;
 
 use super::dispatch::{Seat, perform};
 use super::events::Events;
+use super::homes::HomeRequest;
 use super::problem::Problem;
 use super::remote::{self, Attached, Left, Order, Remote};
 use super::room::{Room, answered};
@@ -122,11 +123,21 @@ async fn attach_or_start(config: &Builder) -> Result<Got, OpenError> {
     }
 }
 
-/// Returns the peers of the profile's node, if it is running and answers.
-pub(crate) async fn running_peers(config: &Config) -> Option<Vec<PeerInfo>> {
+/// Returns the peers of the profile's node, and those that it holds back, if it is running and answers.
+pub(crate) async fn running_node(config: &Config) -> Option<(Vec<PeerInfo>, Vec<HeldPeer>)> {
     let directory = config.private_directory().await.ok()??;
-    let (remote, _) = remote::attach(directory).await.ok()??;
-    Some(remote.hello.state.peers.clone())
+    let (remote, attached) = remote::attach(directory).await.ok()??;
+    let (reply, answer) = oneshot::channel();
+    let asking = async {
+        remote.order(Order { request: Request::Home(HomeRequest::HeldPeers), reply }).await;
+        tokio::time::timeout(PARTING, answer).await
+    };
+    // A node of an older release holds nobody back.
+    let held = tokio::select! {
+        Ok(Ok(Ok(Answer::HeldPeers(held)))) = asking => held,
+        _ = tokio::time::timeout(PARTING, Box::new(attached).run()) => Vec::new(),
+    };
+    Some((remote.hello.state.peers.clone(), held))
 }
 
 impl Client {

@@ -73,6 +73,7 @@ struct Connection<'a> {
     events: Option<Updates>,
     /// Whether the program can decode all updates, and not only events.
     wants_updates: bool,
+    wants_alerts: bool,
     known: State,
     told: Instant,
     /// The number of the last request that was taken up.
@@ -90,6 +91,7 @@ pub(super) async fn attend(stream: Stream, host: Arc<Host>) {
         out: VecDeque::new(),
         events: None,
         wants_updates: false,
+        wants_alerts: false,
         known: State::default(),
         told: Instant::now(),
         last: None,
@@ -182,6 +184,7 @@ impl Connection<'_> {
         if events.iter().any(|event| matches!(event, Update::Event(Event::Room { .. }))) {
             self.look();
         }
+        events.retain(|update| self.wants_alerts || !matches!(update, Update::Held(_) | Update::Moved(_)));
         for update in events {
             if self.wants_updates {
                 self.say(&Told::Update { update });
@@ -230,10 +233,10 @@ impl Connection<'_> {
             }
         };
         self.last = Some(asked.id);
-        if let Request::Watch { updates } = asked.request
+        if let Request::Watch { updates, alerts } = asked.request
             && self.events.is_none()
         {
-            (self.events, self.wants_updates) = (Some(self.host.node.updates()), updates);
+            (self.events, self.wants_updates, self.wants_alerts) = (Some(self.host.node.updates()), updates, alerts);
         }
         if let Some(answered) = self.open.take_up(asked) {
             self.answer(answered);

@@ -54,9 +54,9 @@ pub(super) async fn perform(seat: &Seat, request: Request) -> Result<Answer, Pro
             // The node opens private rooms by itself, and a visitor must not close these.
             let is_kept = room.is_alias() && node.room(&room).is_some() && !seat.visits.knows(&room);
             seat.visits.open(&room, (visit && !is_kept).then_some(seat.visitor));
-            let opened = match room.is_alias() && !visit {
-                true => Box::pin(node.join(&room)).await.map_err(Problem::from),
-                false => node.open_room(&room).await.map_err(Problem::from),
+            let opened = match visit {
+                false => Box::pin(node.join(&room)).await.map_err(Problem::from),
+                true => node.open_room(&room).await.map_err(Problem::from),
             };
             if opened.is_err() && node.room(&room).is_none() {
                 seat.visits.forget(&room);
@@ -69,6 +69,7 @@ pub(super) async fn perform(seat: &Seat, request: Request) -> Result<Answer, Pro
         }
         Request::Post { room, post } => kept(&room)?.post(&post).await?.line.map_or(Answer::Done, Answer::Message),
         Request::Private(request) => Box::pin(super::private::perform(node, request)).await?,
+        Request::Home(request) => Box::pin(super::homes::perform(node, request)).await?,
         Request::File(request) => Box::pin(files::perform(node, &seat.uploads, request)).await?,
         Request::Guest { guest } => Answer::Author(node.guest_author(guest)),
         Request::PostAs { guest, room, post } => {

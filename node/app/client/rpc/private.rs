@@ -1,6 +1,6 @@
 //! Both ends of the requests about private rooms and conversations.
 
-use distchat_node::{AuthorId, Contact, Invitation, Key, Node, Room, RoomError, RoomName};
+use distchat_node::{AuthorId, Contact, Invitation, Key, Move, Node, Person, Room, RoomError, RoomName};
 
 use super::client::Client;
 use super::private_wire::PrivateRequest;
@@ -21,6 +21,9 @@ pub(super) async fn perform(node: &Node, request: PrivateRequest) -> Result<Answ
         PrivateRequest::Invitations => Answer::Invitations(node.invitations().await?),
         PrivateRequest::AcceptInvitation { key } => named(node.accept_invitation(key).await?),
         PrivateRequest::ReplacePrivate { room, members } => named(node.replace_private(&room, &members).await?),
+        PrivateRequest::Invited { room } => Answer::Persons(node.invited(&room).await?),
+        PrivateRequest::Moves => Answer::Moves(node.moves().await?),
+        PrivateRequest::DismissMoves { room } => node.dismiss_moves(&room).await.map(|()| Answer::Done)?,
         PrivateRequest::Contact { who } => Answer::Contact(node.contact(&who).await?),
         PrivateRequest::Contacts => Answer::Contacts(node.contacts()),
         PrivateRequest::Allow { author } => Answer::Contact(node.allow(author).await?),
@@ -77,6 +80,18 @@ impl Client {
 
     pub(crate) async fn invite(&self, room: &RoomName, author: AuthorId) -> Result<(), Problem> {
         self.ask_private(PrivateRequest::Invite { room: room.clone(), author }).await.map(drop)
+    }
+
+    pub(crate) async fn invited(&self, room: &RoomName) -> Result<Vec<Person>, Problem> {
+        answered!(self.ask_private(PrivateRequest::Invited { room: room.clone() }).await?, Persons)
+    }
+
+    pub(crate) async fn moves(&self) -> Result<Vec<Move>, Problem> {
+        answered!(self.ask_private(PrivateRequest::Moves).await?, Moves)
+    }
+
+    pub(crate) async fn dismiss_moves(&self, room: &RoomName) -> Result<(), Problem> {
+        self.ask_private(PrivateRequest::DismissMoves { room: room.clone() }).await.map(drop)
     }
 
     pub(crate) async fn carried(&self, room: &RoomName) -> Result<Vec<Key>, Problem> {

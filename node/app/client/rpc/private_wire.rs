@@ -34,6 +34,13 @@ pub(crate) enum PrivateRequest {
         room: RoomName,
         members: Vec<AuthorId>,
     },
+    Invited {
+        room: RoomName,
+    },
+    Moves,
+    DismissMoves {
+        room: RoomName,
+    },
     Contact {
         who: String,
     },

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::fmt;
 
-use distchat_node::{ConnectError, FileError, PrivateError, RoomError, SearchError, VerifyError};
+use distchat_node::{ConnectError, FileError, HomeError, PrivateError, RoomError, SearchError, VerifyError};
 use serde::{Deserialize, Serialize};
 
 /// Why a request failed.
@@ -46,4 +46,4 @@ macro_rules! problem_from {
         }
     )+};
 }
-problem_from!(FileError, PrivateError, RoomError, SearchError, ConnectError, VerifyError);
+problem_from!(FileError, HomeError, PrivateError, RoomError, SearchError, ConnectError, VerifyError);

@@ -66,7 +66,7 @@ impl Visits {
 
     /// Ends a program's visits, and leaves the rooms that nobody else needs.
     pub(super) async fn end(&self, visitor: Visitor, node: &Node) {
-        let leave = async |room: RoomName| node.leave_room(&room).await;
+        let leave = async |room: RoomName| node.close_room(&room).await;
         let leaving = {
             let mut rooms = self.rooms();
             let unneeded = rooms.extract_if(.., |_, needed| {

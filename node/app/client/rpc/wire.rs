@@ -17,15 +17,17 @@
 use std::path::PathBuf;
 
 use distchat_node::{
-    AuthorId, Contact, Counters, Event, FileStatus, FingerprintInfo, Found, GuestId, Imported, Invitation, Key,
-    LineCount, Member, Message, Multiaddr, PeerInfo, Post, Query, Reaction, Receipt, Remembered, Revision, RoomInfo,
-    RoomName, RoomTopic, SharedFile, Statistics, StoredRoom, Timestamp, Update,
+    AuthorId, Contact, Counters, Event, FileStatus, FingerprintInfo, Found, GuestId, HeldPeer, HomeGuard, Homes,
+    Imported, Invitation, Key, LineCount, Member, Message, Move, Multiaddr, PeerInfo, Person, Post, Query, Reaction,
+    Receipt, Remembered, Revision, RoomInfo, RoomName, RoomTopic, SharedFile, Statistics, StoredRoom, Timestamp,
+    Update,
 };
 use serde::{Deserialize, Serialize, Serializer};
 use serde_json::Value;
 
 use super::base64;
 use super::files::wire::FileRequest;
+use super::homes::HomeRequest;
 use super::private_wire::PrivateRequest;
 use super::problem::Problem;
 use super::verified::Step;
@@ -184,6 +186,7 @@ impl Serialize for Asked {
         match &self.request {
             Request::Post { room, post } => Numbered { id: self.id, request: InRoom { room, post } }.serialize(s),
             Request::Private(request) => Numbered { id: self.id, request }.serialize(s),
+            Request::Home(request) => Numbered { id: self.id, request }.serialize(s),
             Request::File(request) => Numbered { id: self.id, request }.serialize(s),
             request => Numbered { id: self.id, request }.serialize(s),
         }
@@ -199,7 +202,8 @@ impl TryFrom<Value> for Asked {
             return Ok(Self { id, request: Request::Post { room, post } });
         }
         let private = if_known(PrivateRequest::deserialize(&line))?.map(Request::Private);
-        if let Some(request) = private.or(if_known(FileRequest::deserialize(&line))?.map(Request::File)) {
+        let home = if_known(HomeRequest::deserialize(&line))?.map(Request::Home);
+        if let Some(request) = private.or(home).or(if_known(FileRequest::deserialize(&line))?.map(Request::File)) {
             let Numbered { id, request: Nothing {} } = Numbered::deserialize(&line)?;
             return Ok(Self { id, request });
         }
@@ -226,6 +230,9 @@ pub(super) enum Request {
         /// Whether to send all updates, instead of the events that release 0.4 can decode. That release ignores this.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         updates: bool,
+        /// Whether the updates include `held` and `moved`, which the 0.5 preview cannot decode.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        alerts: bool,
     },
     Open {
         room: RoomName,
@@ -245,6 +252,8 @@ pub(super) enum Request {
     },
     #[serde(skip)]
     Private(PrivateRequest),
+    #[serde(skip)]
+    Home(HomeRequest),
     #[serde(skip)]
     File(FileRequest),
     /// Is answered with the guest's author.
@@ -372,7 +381,7 @@ pub(super) enum Effect {
 }
 
 impl Request {
-    pub(super) const WATCH: Self = Self::Watch { updates: true };
+    pub(super) const WATCH: Self = Self::Watch { updates: true, alerts: true };
 
     pub(super) fn effect(&self) -> Effect {
         match self {
@@ -402,7 +411,7 @@ impl Request {
                 | PrivateRequest::AcceptInvitation { .. }
                 | PrivateRequest::ReplacePrivate { .. },
             ) => Effect::Once,
-            Self::Private(_) => Effect::Idempotent,
+            Self::Private(_) | Self::Home(_) => Effect::Idempotent,
             Self::File(
                 FileRequest::Files { .. }
                 | FileRequest::FilesAmong { .. }
@@ -478,6 +487,11 @@ pub(super) enum Answer {
     Files(Vec<FileStatus>),
     Bytes(base64::Bytes),
     Authors(Vec<AuthorId>),
+    Persons(Vec<Person>),
+    Moves(Vec<Move>),
+    HomeGuard(HomeGuard),
+    HeldPeers(Vec<HeldPeer>),
+    Homes(Homes),
 }
 
 /// A room that connected peers are in.

@@ -11,6 +11,7 @@ use super::{App, Effect};
 use crate::client::execute::Outcome;
 use crate::client::files::report::FileReport;
 use crate::client::private::report::Private;
+use crate::client::question::alert::Alert;
 use crate::client::report::{Line, Report};
 use crate::client::rpc::Problem;
 use crate::client::slash;
@@ -36,6 +37,7 @@ pub(crate) enum Done {
         members: Vec<Member>,
     },
     Contacts(Vec<Contact>),
+    Alerts(Vec<Alert>),
     /// The rooms that peers are in, while the user is alone in this one.
     Nearby {
         room: RoomName,
@@ -123,6 +125,7 @@ impl App {
                 }
             }
             Done::Contacts(contacts) => self.contacts = contacts,
+            Done::Alerts(alerts) => self.set_alerts(alerts),
             Done::Nearby { room, rooms } => {
                 if let Some(room) = self.room_named(&room) {
                     room.nearby = rooms;
@@ -140,7 +143,10 @@ impl App {
                 }
             }
             Done::NotSaid { room, post, why } => self.not_said(&room, post, &why),
-            Done::Ran { from, outcome } => self.ran(from, outcome),
+            Done::Ran { from, outcome } => {
+                self.load_alerts();
+                self.ran(from, outcome);
+            }
             Done::Files { room, files } => {
                 if let Some(room) = self.room_named(&room) {
                     files.into_iter().for_each(|status| room.files.set(status));
@@ -225,13 +231,18 @@ impl App {
         true
     }
 
+    /// Whether a report is about a move of the room on the screen, which has a row for that.
+    pub(super) fn is_marked(&self, report: &Report) -> bool {
+        matches!(report, Report::Private(Private::MovedOn(moved)) if self.current.as_ref() == Some(&moved.room) && !moved.is_rival)
+    }
+
     fn ran(&mut self, from: Option<RoomName>, mut outcome: Outcome) {
         if let Some(conversation) = outcome.written_to.take() {
             (outcome.entered, outcome.current) = (Some(conversation.clone()), Some(conversation));
         }
         let mut data = Vec::new();
         for report in &outcome.reports {
-            if matches!(report, Report::Switched(_)) {
+            if matches!(report, Report::Switched(_)) || self.is_marked(report) {
                 // This is visible.
                 continue;
             }

@@ -128,7 +128,8 @@ pub(crate) fn draw(frame: &mut Frame<'_>, app: &mut App) {
         }
     }
     draw_notices(buffer, &mut left, app, &notices);
-    for text in [status::nearby(app), status::future(app)].into_iter().flatten() {
+    let alerts = app.alerts.rows(app.current.as_ref());
+    for text in [status::nearby(app), status::future(app)].into_iter().flatten().chain(alerts) {
         let row = cut_bottom(&mut left, 1);
         buffer.set_string(row.x, row.y, fit(&text, row.width.into()), app.theme.warning);
     }

@@ -33,6 +33,8 @@ impl App {
                     room.files.set(status);
                 }
             }
+            Some(report) if self.is_marked(&report) => self.load_alerts(),
+            Some(Report::Home(_)) => self.load_alerts(),
             Some(Report::Private(private)) => self.private_news(&private),
             _ => {}
         }
@@ -54,6 +56,7 @@ impl App {
             }
             _ => {}
         }
+        self.load_alerts();
         self.notice(&text, false);
     }
 

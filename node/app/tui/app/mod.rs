@@ -1,6 +1,7 @@
 //! The chat as a state machine: what happens goes in, what is to be done comes out. It does no I/O and reads no clock,
 //! so a test can play any scene.
 
+mod alerts;
 pub(super) mod done;
 pub(super) mod draw;
 mod erase;
@@ -17,6 +18,7 @@ use std::collections::VecDeque;
 
 use distchat_node::{AuthorId, Contact, Key, Post, RoomInfo, RoomName};
 
+use self::alerts::Alerts;
 use self::draw::MouseMap;
 use self::erase::Written;
 use self::popup::Popup;
@@ -57,6 +59,10 @@ pub(super) enum Effect {
     Post { room: RoomName, post: Post },
     /// Carry out a command.
     Command(Command),
+    /// Find out what waits for a decision of the user.
+    Alerts,
+    /// Note that the user was asked about the peers that are held back from a room.
+    KeepHeld(RoomName),
     /// Search all rooms.
     Search(String),
     /// Notify a user who is not looking.
@@ -116,6 +122,7 @@ pub(super) struct App {
     pub(super) sharing: bool,
     written: Written,
     pub(super) contacts: Vec<Contact>,
+    alerts: Alerts,
     /// Whether the user was told what an edit leaves behind.
     pub(super) knows_of_copies: bool,
     now: u64,
@@ -154,6 +161,7 @@ impl App {
             sharing: false,
             written: Written::default(),
             contacts: Vec::new(),
+            alerts: Alerts::default(),
             knows_of_copies: false,
             now,
             effects: Vec::new(),
@@ -257,6 +265,7 @@ impl App {
     /// Requests what is updated once a second.
     pub(super) fn tick(&mut self) {
         self.look_up_files(true);
+        self.poll_alerts();
         let Some(room) = self.room_mut().filter(|room| room.is_open()) else { return };
         let (name, names_stale) = (room.name.clone(), std::mem::take(&mut room.names_stale));
         let keys = room.transcript.unconfirmed();

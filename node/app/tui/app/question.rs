@@ -66,6 +66,9 @@ impl App {
             Some(name) => self.switch(name),
             None => {}
         }
+        if answer.keeps_line {
+            self.give_back(room.as_ref(), &question.line);
+        }
         self.command(answer.command);
     }
 

@@ -41,7 +41,8 @@ impl App {
         let is_attempt = namesake.is_some() || switch::is_attempt(&text, room.as_ref(), true);
         let question = typed::check(&text, command, room.as_ref())
             .or(namesake)
-            .or_else(|| switch::check(&text, command.filter(|_| self.astray)?, room.as_ref()?));
+            .or_else(|| switch::check(&text, command.filter(|_| self.astray)?, room.as_ref()?))
+            .or_else(|| self.alerts.check(&text, command?, room.as_ref()?));
         // Until it has succeeded.
         self.astray |= is_attempt;
         match (question, read) {

@@ -1,5 +1,6 @@
 // The chat: connects the program's pushes, the current room, and the parts of the page.
 
+import { showAlerts } from "./alerts.js";
 import { Composer } from "./composer.js";
 import { call, tryLater } from "./connection.js";
 import { choose, confirm, openDialog, pickEmoji } from "./dialogs.js";
@@ -96,8 +97,13 @@ export class Chat {
     if (isShort) notices.forEach((text) => toast(text));
     else
       openDialog(line.split(" ")[0] ?? "", h("pre", {}, data.join("\n")), ...notices.map((text) => h("p", {}, text)));
-    await showInbox(this.#command);
+    await this.#showWaiting();
     return true;
+  }
+
+  async #showWaiting() {
+    await showInbox(this.#command);
+    await showAlerts(() => this.room, this.#command);
   }
 
   /** @type {(line: string, room?: string) => Promise<void>} */
@@ -110,7 +116,7 @@ export class Chat {
       this.#showState();
     } else if (push.push === "lines") this.#receiveLines(push);
     else if (push.push === "notice") toast(push.text, true);
-    else if (push.push === "inbox") void showInbox(this.#command).catch(tryLater);
+    else if (push.push === "inbox") void this.#showWaiting().catch(tryLater);
     else if (push.push === "named") void (push.room === this.room && this.#transcript?.renamed(push.author, push.from));
     else {
       for (const { name } of push.room ? [{ name: push.room }] : this.#state.rooms) this.#unread.changed(name);
@@ -197,6 +203,7 @@ export class Chat {
     if (reader.room !== this.room) return;
     byId("topic").textContent = byId("topic").title = topic ?? "";
     showMembers(reader, members, (line) => attempt(() => this.command(line)));
+    if (!reader.isGuest) await this.#showWaiting();
   }
 
   /** No push reports the progress of a fetch, or a receipt. */

@@ -14,7 +14,7 @@ import { FIRST_KEY } from "./transcript.js";
  */
 /**
  * The result of a command, or a question about it.
- * @typedef {Answers["command"] & {question?: Question}} Output
+ * @typedef {Answers["command"] & {question?: Question, gives_back?: boolean}} Output
  */
 
 const MAX_ITEMS = 100;
@@ -88,8 +88,10 @@ export class Outbox {
       this.#changed();
       const result = /** @type {string | null | Output} */ (await call("post", { room, draft, again, answer }));
       if (result === null || typeof result === "string") this.saw(room, result);
-      else if (!result.question) this.#show(result);
-      else {
+      else if (!result.question) {
+        this.#show(result);
+        if (result.gives_back) this.#giveBack(room, draft);
+      } else {
         const answer = await choose(result.question);
         if (answer) return this.#attempt(Object.assign(item, { answer, again }));
         this.#giveBack(room, draft);

@@ -101,14 +101,19 @@ export function showRooms(rooms, current, unread, open) {
 /** @param {Command} command */
 export async function showInbox(command) {
   const waiting = await call("inbox");
-  const card = (/** @type {typeof waiting[0]} */ { room, author, label }) => {
+  const card = (/** @type {typeof waiting[0]} */ { room, author, label, moved }) => {
     const what = label === null ? ["wants to talk to you."] : ["invites you to ", h("bdi", {}, label), "."];
     const buttons = [
       button("Accept", () => command("/accept", room), { class: "primary" }),
       button("Block", () => command(`/block ${author}`)),
     ];
     const who = [h("bdi", {}, room.slice(3)), " ", h("small", {}, author.slice(0, 8)), " "];
-    return h("div", { class: "card" }, h("p", {}, ...who, ...what), h("div", { class: "buttons" }, ...buttons));
+    return h(
+      "div",
+      { class: "card" },
+      moved ? h("p", {}, h("bdi", {}, `${moved}.`)) : h("p", {}, ...who, ...what),
+      h("div", { class: "buttons" }, ...buttons),
+    );
   };
   update(byId("inbox"), waiting, () => waiting.map(card));
 }

@@ -43,6 +43,16 @@ export interface Member {
   online: boolean;
 }
 
+export interface Alert {
+  /** Null if it is about the whole profile. */
+  room: string | null;
+  title: string;
+  summary: string;
+  text: string[];
+  answers: { label: string; line: string }[];
+  is_new: boolean;
+}
+
 export interface Draft {
   kind: "text" | "action" | "react" | "edit" | "delete";
   text?: string;
@@ -97,7 +107,9 @@ export interface Answers {
   unread: BareLine[];
   search: { hits: { room: string; line: BareLine }[]; indexing: boolean };
   command: { entered: string | null; data: string[]; notices: string[] };
-  inbox: { room: string; author: string; label: string | null }[];
+  inbox: { room: string; author: string; label: string | null; moved?: string | null }[];
+  alerts: Alert[];
+  "keep-held": null;
   network: Network;
   guests: { room: string; url: string; qr: boolean[][]; guests: { author: string; name: string; online: boolean }[] };
   "remove-guest": null;

@@ -1,5 +1,6 @@
 // Sharing files: by the picker, by dropping and by pasting.
 
+import { movesOf } from "./alerts.js";
 import { openDialog } from "./dialogs.js";
 import { attempt, button, byId, byteSize, h } from "./dom.js";
 
@@ -52,6 +53,7 @@ function offer(room, files, isGuest) {
     "form",
     { class: "stack", submit: (event) => (event.preventDefault(), void attempt(shareAll)) },
     h("ul", {}, ...files.map((file) => h("li", {}, h("bdi", {}, file.name), " ", h("small", {}, byteSize(file.size))))),
+    ...movesOf(room).map((text) => h("p", { class: "banner" }, text)),
     h("label", {}, "Caption", caption),
     hasPhoto && h("label", {}, removesPosition, " Remove the GPS position from JPEG photos"),
     progress,

@@ -29,7 +29,8 @@ impl Task {
     pub(super) fn note_route(&self, peer: PeerId, address: Multiaddr, is_inbound: bool) {
         if let Some((gate, remote)) = self.supervised.gate().zip(ip(&address)) {
             let local = tcp(&address).and_then(|remote| self.ends.local_end(remote));
-            gate.connected(peer, Route { address, remote, local, is_inbound, since: Instant::now() });
+            let is_discovered = self.dialer.has_found(&peer);
+            gate.connected(peer, Route { address, remote, local, is_inbound, is_discovered, since: Instant::now() });
             self.note_given();
         }
     }

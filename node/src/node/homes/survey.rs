@@ -178,7 +178,7 @@ impl Survey {
         let Some((interface, since)) = all().find(|(interface, _)| is_local(interface)) else { return Place::Unknown };
         match self.network(interface, *since) {
             None => Place::Unresolved,
-            Some(network) if route.is_inbound || is_on(interface) => Place::On(network),
+            Some(network) if route.is_inbound || route.is_discovered || is_on(interface) => Place::On(network),
             Some(network) => Place::Beyond(network),
         }
     }
@@ -219,7 +219,14 @@ mod tests {
 
     fn place(survey: &Survey, local: &str, remote: &str) -> Place {
         let (local, remote) = (Some(local.parse().unwrap()), remote.parse().unwrap());
-        survey.place(&Route { address: Multiaddr::empty(), remote, local, is_inbound: false, since: Instant::now() })
+        survey.place(&Route {
+            address: Multiaddr::empty(),
+            remote,
+            local,
+            is_inbound: false,
+            is_discovered: false,
+            since: Instant::now(),
+        })
     }
 
     fn network(gateway: Option<&str>, subnet: &str) -> NetworkId {

@@ -49,6 +49,12 @@ pub(crate) enum Verb {
         #[arg(short, long)]
         yes: bool,
     },
+    /// Stay in a private room although others have moved on, and do not be told again
+    Dismiss {
+        /// The private room, such as p/team
+        #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
+        target: RoomName,
+    },
     /// List conversations, requests and invitations
     Contacts,
     /// Refuse somebody's direct messages
@@ -83,6 +89,7 @@ impl Verb {
                 Ok(())
             }
             Self::Remove { target, who, yes } => remove(context, target, &who, yes).await,
+            Self::Dismiss { target } => act(context, Some(&target), Action::Dismiss).await,
             Self::Contacts => act(context, None, Action::Contacts).await,
             Self::Block { who } => act(context, None, Action::Block(who)).await,
             Self::Unblock { who } => act(context, None, Action::Unblock(who)).await,
@@ -103,8 +110,8 @@ pub(super) async fn tell(context: &mut Context, reports: Vec<Private>) -> Result
 }
 
 async fn remove(context: &mut Context, room: RoomName, who: &[String], yes: bool) -> Result<(), Failure> {
-    if !room.is_alias() || room.is_conversation() {
-        return Err(Failure::usage(distchat_node::PrivateError::NotPrivate(room).to_string()));
+    if let Some(warning) = private::catch_up(&context.client, &room, context.args.linger).await? {
+        context.notice(warning).await?;
     }
     let members = private::remaining(&context.client, &room, who).await?;
     if !yes {

@@ -1,0 +1,43 @@
+//! Waiting until a room has what its peers have.
+
+use std::time::Duration;
+
+use distchat_node::{RoomName, RoomState, SyncState};
+use tokio::time::{Instant, sleep};
+
+use super::rpc::Client;
+
+/// How often the room's state is checked.
+const LOOK: Duration = Duration::from_millis(50);
+/// For how long a room must be in sync. Peers are found at about the same time, and a later one may hold more.
+const SETTLE: Duration = Duration::from_millis(500);
+/// How long peers may be in the room without a transfer or an agreement.
+const STUCK: Duration = Duration::from_secs(60);
+
+/// Waits until an open room is in sync with its peers, and at most `alone` for the first of them. The error says what has
+/// failed, and why.
+pub(crate) async fn wait(node: &Client, name: &RoomName, alone: Duration) -> Result<(), String> {
+    // Another process's node reports its state only to programs that want its events.
+    let _events = node.events().await;
+    let (mut state, mut since) = (SyncState::Alone, Instant::now());
+    loop {
+        let info = node.room_info(name);
+        let now = info.as_ref().map_or(SyncState::Alone, |info| info.sync);
+        if std::mem::replace(&mut state, now) != now {
+            since = Instant::now();
+        }
+        let why = match state {
+            _ if info.is_some_and(|info| info.state == RoomState::Paused) => "it is full, or its disk is",
+            SyncState::InSync if since.elapsed() >= SETTLE => return Ok(()),
+            SyncState::Alone if since.elapsed() >= alone => "no other node is in it",
+            SyncState::Comparing | SyncState::CatchingUp { .. } if since.elapsed() >= STUCK => {
+                "its peers do not deliver"
+            }
+            _ => {
+                sleep(LOOK).await;
+                continue;
+            }
+        };
+        return Err(format!("{name} could not catch up, since {why}"));
+    }
+}

@@ -1,0 +1,94 @@
+//! What users are told about home networks, as text and as JSON.
+
+use distchat_node::{AuthorId, HeldPeer, HomeGuard, Homes, NetworkId, RoomName};
+use serde_json::{Value, json};
+
+use crate::client::private::report::person;
+use crate::process::escape::visible;
+
+#[derive(Clone, Debug)]
+pub(crate) enum HomeReport {
+    Held(Box<HeldPeer>),
+    List { homes: Homes, held: Vec<HeldPeer>, guard: HomeGuard },
+    Added(Homes),
+    Dropped { room: RoomName, home: NetworkId },
+    Admitted { room: RoomName, author: AuthorId },
+    Guard(bool),
+}
+
+impl HomeReport {
+    /// Returns the lines of data, escaped, and a notice, which is not. `run` is what stands before a command's name.
+    pub(crate) fn text(&self, run: &str) -> (Vec<String>, Option<String>) {
+        let notice = match self {
+            Self::Held(peer) => format!("{}; {}", held(peer), remedy(peer, run)),
+            Self::List { homes: Homes { room, homes, here, .. }, held, guard } => {
+                let mark = |home: &NetworkId| if here.iter().any(|here| here.matches(home)) { ", here" } else { "" };
+                let homes_rows = (1..).zip(homes).map(|(number, home)| format!("{number}  {home}{}", mark(home)));
+                let rows = homes_rows.chain(held.iter().map(|peer| format!("held back: {}", who(peer))));
+                let notice = match guard {
+                    HomeGuard::On if homes.is_empty() => Some(format!("{room} has no home network")),
+                    HomeGuard::On => None,
+                    _ => Some("the guard is off, so everybody enters on every network".to_owned()),
+                };
+                return (rows.map(|row| visible(&row).into_owned()).collect(), notice);
+            }
+            Self::Added(Homes { room, here, .. }) => {
+                format!("{room} is at home on {}: everybody there can read all of it, and write", networks(here))
+            }
+            Self::Dropped { room, home } => {
+                format!("{home} is no home of {room} any more; those who have entered there are still let in")
+            }
+            Self::Admitted { room, author } => format!("{} may enter {room} on any network", author.short()),
+            Self::Guard(true) => "public rooms hold back strangers outside of their home networks".to_owned(),
+            Self::Guard(false) => "public rooms merge with those of the same name on every network".to_owned(),
+        };
+        (Vec::new(), Some(notice))
+    }
+
+    pub(crate) fn json(&self) -> Value {
+        let held = |HeldPeer { room, person, address, network, .. }: &HeldPeer| {
+            let (author, nick) = (person.author, &person.nick);
+            json!({"event": "held", "room": room, "author": author, "nick": nick, "address": address, "network": network})
+        };
+        match self {
+            Self::Held(peer) => held(peer),
+            Self::List { homes: Homes { room, homes, here, .. }, held: peers, guard } => {
+                let peers: Value = peers.iter().map(held).collect();
+                json!({"event": "homes", "room": room, "homes": homes, "here": here, "held": peers, "guard": guard})
+            }
+            Self::Added(Homes { room, here, .. }) => json!({"event": "home_added", "room": room, "networks": here}),
+            Self::Dropped { room, home } => json!({"event": "home_dropped", "room": room, "network": home}),
+            Self::Admitted { room, author } => json!({"event": "admitted", "room": room, "author": author}),
+            Self::Guard(on) => json!({"event": "guard", "on": on}),
+        }
+    }
+}
+
+pub(crate) fn networks(networks: &[NetworkId]) -> String {
+    networks.iter().map(ToString::to_string).collect::<Vec<_>>().join(" and ")
+}
+
+/// Names a held peer, and its host.
+pub(crate) fn who(peer: &HeldPeer) -> String {
+    let address = peer.address.to_string();
+    format!("{} at {}", person(&peer.person), address.split('/').nth(2).unwrap_or(&address))
+}
+
+/// Says that a peer is held back, and why.
+pub(crate) fn held(peer: &HeldPeer) -> String {
+    format!("{} is held back from {}: a stranger, and not on a home network of the room", who(peer), peer.room)
+}
+
+/// Says how a held peer is let in.
+pub(crate) fn remedy(peer: &HeldPeer, run: &str) -> String {
+    let (room, key) = (&peer.room, peer.person.author.short());
+    let (admit, here) = match run {
+        "/" => (format!("in {room}, `/admit {key}`"), "/here".to_owned()),
+        _ => (format!("`{run}here {room} --admit {key}`"), format!("{run}here {room}")),
+    };
+    let everybody = peer.network.as_ref().map(|_| format!(", and `{here}` everybody on this network"));
+    format!(
+        "{admit} lets them in{}, which merges their room of that name with yours for good",
+        everybody.unwrap_or_default()
+    )
+}

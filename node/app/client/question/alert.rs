@@ -1,0 +1,162 @@
+//! Alerts: what stays on the screen until the user decides about it. These are held peers, moves of a private room, and
+//! the question whether an older profile wants home networks.
+
+use std::collections::BTreeMap;
+
+use distchat_node::{HeldPeer, HomeGuard, Move, Post, RoomName};
+
+use super::Question;
+use crate::client::files;
+use crate::client::homes::{self, report::networks, report::who};
+use crate::client::private::report::{moved_on, moved_on_briefly, person};
+use crate::client::rpc::{Client, HomeRequest, Problem};
+use crate::client::slash::{self, Command, Typed};
+
+/// How many held peers or moves a question names.
+const NAMED: usize = 3;
+/// The title of the questions that appear by themselves.
+pub(crate) const HOME: &str = "home network";
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Alert {
+    pub(crate) title: &'static str,
+    /// `None` if it is about the whole profile.
+    pub(crate) room: Option<RoomName>,
+    /// One line, and the whole matter in several. No text is escaped yet.
+    pub(crate) summary: String,
+    pub(crate) text: String,
+    /// The commands to name where only the summary is shown.
+    pub(crate) hint: &'static str,
+    /// Each label with the line that a user would type for it.
+    pub(crate) answers: Vec<(String, String)>,
+    /// Whether to ask without waiting for the user.
+    pub(crate) is_new: bool,
+}
+
+impl Alert {
+    pub(crate) fn question(&self) -> Question {
+        let question = Question { room: self.room.clone(), ..Question::new(self.title, &*self.text) };
+        self.answers.iter().fold(question, |question, (label, line)| match slash::read(line.clone()) {
+            Typed::Command(command) => question.answer_first(label, command),
+            _ => question,
+        })
+    }
+
+    /// Returns the question about a line, if this alert is about a room that others have moved on from.
+    pub(crate) fn check(&self, line: &str, command: &Command, room: &RoomName) -> Option<Question> {
+        (self.room.as_ref() == Some(room) && room.is_alias() && is_for_readers(command))
+            .then(|| self.question().answer("send it here all the same", command.clone()).holding(line))
+    }
+}
+
+/// Whether a command gives the room's readers something new.
+pub(crate) fn is_for_readers(command: &Command) -> bool {
+    match command {
+        Command::Post(post) => !matches!(post, Post::Retraction { .. } | Post::Reaction { .. }),
+        command => matches!(command, Command::File(files::Action::Share(_))),
+    }
+}
+
+/// Returns all alerts. A node of an older release has none.
+pub(crate) async fn all(node: &Client) -> Vec<Alert> {
+    let mut held = BTreeMap::<RoomName, Vec<HeldPeer>>::new();
+    for peer in node.held_peers().await.unwrap_or_default() {
+        held.entry(peer.room.clone()).or_default().push(peer);
+    }
+    let mut alerts = of_moves(node).await;
+    alerts.extend(held.iter().map(|(room, peers)| of_held(node, room, peers)));
+    alerts.extend((node.home_guard().await == Ok(HomeGuard::Undecided)).then(undecided));
+    alerts
+}
+
+pub(crate) async fn of_moves(node: &Client) -> Vec<Alert> {
+    let mut moves = BTreeMap::<RoomName, Vec<Move>>::new();
+    for moved in node.moves().await.unwrap_or_default() {
+        moves.entry(moved.room.clone()).or_default().push(moved);
+    }
+    moves.into_iter().map(|(room, moves)| moved(room, &moves)).collect()
+}
+
+/// Returns the question for a person who has typed `/here`.
+pub(crate) async fn before_adding_home(node: &Client, room: &RoomName) -> Result<Option<Question>, Problem> {
+    let homes = node.ask_homes(HomeRequest::Homes { room: room.clone() }).await?;
+    let held = homes::held_in(node, room).await?;
+    let is_home = homes.here.iter().all(|here| homes.homes.iter().any(|home| home.matches(here)));
+    let question = match held.is_empty() {
+        false => of_held(node, room, &held).question(),
+        true if is_home => return Ok(None),
+        true => {
+            let text = format!("This network is {}.\n{}", networks(&homes.here), merging(node, room));
+            let add = Command::Home(homes::Action::Add { confirmed: true });
+            Question::new(HOME, text).answer(home_label(room), add)
+        }
+    };
+    Ok(Some(Question { title: "here", ..question }))
+}
+
+fn home_label(room: &RoomName) -> String {
+    format!("make this network a home of {room} (/here yes)")
+}
+
+fn merging(node: &Client, room: &RoomName) -> String {
+    let messages = node.room_info(room).map_or(0, |info| info.messages);
+    format!(
+        "Whoever is let in gets all of your {room} ({messages} messages, and the files), and what they have written in \
+         theirs reaches all of its members. That cannot be undone."
+    )
+}
+
+fn of_held(node: &Client, room: &RoomName, peers: &[HeldPeer]) -> Alert {
+    let mut names: Vec<String> = peers.iter().take(NAMED).map(who).collect();
+    names.extend((peers.len() > NAMED).then(|| format!("{} more", peers.len() - NAMED)));
+    let text = format!(
+        "Others here are in a room called {room}, too: {}. They are held back, because they are new to your room, and not \
+         on one of its home networks.\n{}",
+        names.join(", "),
+        merging(node, room),
+    );
+    let admit = |peer: &HeldPeer| {
+        let key = peer.person.author.short();
+        (format!("let in {} only (/admit {key})", person(&peer.person)), format!("/admit {}", peer.person.author))
+    };
+    let mut answers: Vec<_> = peers.iter().take(NAMED).map(admit).collect();
+    answers.extend(peers.iter().any(|peer| peer.network.is_some()).then(|| (home_label(room), "/here yes".to_owned())));
+    answers.push(("make a new private room for the people here".to_owned(), "/private here".to_owned()));
+    let count = if peers.len() == 1 { "1 stranger is".to_owned() } else { format!("{} strangers are", peers.len()) };
+    let (summary, is_new) = (format!("{count} held back from {room}"), peers.iter().any(|peer| peer.is_new));
+    Alert { title: HOME, room: Some(room.clone()), summary, text, hint: "/here", answers, is_new }
+}
+
+fn moved(room: RoomName, moves: &[Move]) -> Alert {
+    let named = || moves.iter().take(NAMED);
+    let mut lines: Vec<String> = named().map(|moved| format!("{}.", moved_on(moved))).collect();
+    if moves.iter().filter(|moved| !moved.is_rival).count() > 1 {
+        lines
+            .push("These are separate rooms. The first is the oldest: if all choose it, you stay together.".to_owned());
+    }
+    let follow =
+        |moved: &Move| (format!("go to the room of {}", person(&moved.by)), format!("/accept {}", moved.by.author));
+    let mut answers: Vec<_> = named().filter(|moved| moved.invitation.is_some()).map(follow).collect();
+    let hint = if answers.is_empty() { "/dismiss" } else { "/accept or /dismiss" };
+    answers.push((format!("stay in this {room}, and do not ask again (/dismiss)"), "/dismiss".to_owned()));
+    let summary = named().map(moved_on_briefly).collect::<Vec<_>>().join("; ");
+    Alert { title: "moved", room: Some(room), summary, text: lines.join("\n"), hint, answers, is_new: false }
+}
+
+fn undecided() -> Alert {
+    let text = "A public room such as general is the same room on every network. If you open it in a cafe, a stranger \
+                there gets its whole history, and their lines reach your colleagues.\n\
+                Each room can keep to the network on which you use it with others. Elsewhere, only people who have been \
+                in it get in, unless you say so.";
+    let answers =
+        [("keep each room to its home network", "/here guard on"), ("merge on every network", "/here guard off")];
+    Alert {
+        title: HOME,
+        room: None,
+        summary: "public rooms still merge with those of strangers on every network".to_owned(),
+        text: text.to_owned(),
+        hint: "/here guard on or off",
+        answers: answers.map(|(label, line)| (format!("{label} ({line})"), line.to_owned())).into(),
+        is_new: true,
+    }
+}

@@ -1,0 +1,41 @@
+// What waits for a decision of the owner: held peers, and moves of a private room. Each is a banner above the transcript.
+
+import { call } from "./connection.js";
+import { choose } from "./dialogs.js";
+import { button, byId, h, update } from "./dom.js";
+
+/** @import { Alert } from "./types.js" */
+/** @import { Command } from "./sidebar.js" */
+
+/** @type {Alert[]} */
+let present = [];
+
+/** @type {(alert: Alert, command: Command) => Promise<void>} */
+async function decide({ room, title, text, answers }, command) {
+  const label = await choose({ title, text, answers: answers.map(({ label }) => label) });
+  const line = answers.find((answer) => answer.label === label)?.line;
+  if (line) await command(line, room ?? undefined);
+}
+
+/** @type {(currentRoom: () => string, command: Command) => Promise<void>} */
+export async function showAlerts(currentRoom, command) {
+  present = await call("alerts");
+  // The page opens no dialog by itself, so a new alert of another room is shown, too.
+  const shown = present.filter(({ room, is_new }) => is_new || room === currentRoom());
+  /** @type {(alert: Alert) => HTMLElement} */
+  const banner = (alert) => {
+    const ask = async () => {
+      if (alert.is_new && alert.room) await call("keep-held", { room: alert.room });
+      await decide(alert, command);
+    };
+    return h("p", { class: "banner" }, h("bdi", {}, alert.summary), " ", button("Decide", ask));
+  };
+  update(byId("alerts"), shown, () => shown.map(banner));
+}
+
+/**
+ * Returns what somebody should know who is about to share something in a private room.
+ * @type {(room: string) => string[]}
+ */
+export const movesOf = (room) =>
+  present.filter((alert) => alert.room === room && alert.title === "moved").flatMap(({ text }) => text);

@@ -1,0 +1,373 @@
+//! Home networks: a laptop that travels, and people who stay where they are.
+
+use distchat_tests::{Browser, Chat, Key, Lan, Launch, PATIENCE, is, skip};
+
+use crate::{
+    common::{ask_until, talk, texts},
+    private::{run, wait_event},
+    tui::{SIZE, enter, sit, wait_gone},
+    web::Server,
+};
+
+/// The routers of the two sites. Both networks have the same subnet and the same gateway address, as real ones often do.
+const OFFICE: usize = 0;
+const CAFE: usize = 1;
+/// The hosts that begin in the office.
+const LAPTOP: usize = 2;
+const COLLEAGUE: usize = 3;
+/// The host that begins in the cafe.
+const STRANGER: usize = 4;
+
+#[derive(Clone, Copy)]
+enum Ip {
+    V4,
+    V6,
+}
+
+struct Sites {
+    lan: Lan,
+    ip: Ip,
+}
+
+impl Sites {
+    fn new(ip: Ip) -> Option<Self> {
+        let sites = Self { lan: skip::lan_or_skip(5)?, ip };
+        for router in [OFFICE, CAFE] {
+            sites.lan.plug(router, router);
+            let address = match ip {
+                Ip::V4 => "192.168.1.1/24",
+                Ip::V6 => "fd00::1/64 nodad",
+            };
+            sites.lan.ip(router, &format!("addr add {address} dev eth0"));
+        }
+        [(LAPTOP, OFFICE), (COLLEAGUE, OFFICE), (STRANGER, CAFE)]
+            .into_iter()
+            .for_each(|(host, site)| sites.go(host, site));
+        Some(sites)
+    }
+
+    fn go(&self, host: usize, site: usize) {
+        self.lan.plug(host, site);
+        let commands = match self.ip {
+            Ip::V4 => format!("addr add 192.168.1.{host}/24 dev eth0\nroute add default via 192.168.1.1"),
+            Ip::V6 => format!("addr add fd00::{host}/64 dev eth0 nodad\nroute add default via fd00::1"),
+        };
+        self.lan.ip(host, &commands);
+    }
+
+    fn launch(&self, host: usize, name: &str) -> Launch {
+        self.lan.host(host).chat(name).room("general")
+    }
+
+    /// Starts the laptop and its colleague, and lets them talk, which makes the office their home.
+    fn office(&self) -> (Chat, Chat) {
+        let (ann, bob) = (self.launch(LAPTOP, "ann").start(), self.launch(COLLEAGUE, "bob").start());
+        talk(&ann, &bob, "office secret");
+        ask_until(&ann, "/here list", "homes", |list| list["homes"].as_array().unwrap().len() == 1);
+        (ann, bob)
+    }
+
+    /// Returns the stopped laptop, which has come from the office to the cafe, and the stranger there.
+    fn cafe(&self) -> (Chat, Chat) {
+        let (mut ann, _bob) = self.office();
+        ann.stop();
+        self.go(LAPTOP, CAFE);
+        (ann, self.stranger())
+    }
+
+    fn stranger(&self) -> Chat {
+        let eve = self.launch(STRANGER, "eve").start();
+        eve.say_and_wait("cafe chatter");
+        eve
+    }
+}
+
+fn wait_held(chat: &Chat, stranger: &Chat) {
+    let author = stranger.author();
+    chat.wait_for("a held stranger", PATIENCE, |event| is(event, "held") && event["author"] == author);
+}
+
+/// Checks that nothing passes between two connected chats. What each says in the room precedes its direct message.
+#[track_caller]
+fn assert_apart(one: &Chat, other: &Chat) {
+    for (from, to) in [(one, other), (other, one)] {
+        from.say_and_wait(&format!("live from {}", from.author()));
+        from.send("/topic a topic");
+        to.send(&format!("/unblock {}", from.author()));
+        let text = format!("direct from {}", from.author());
+        from.send(&format!("/msg {} {text}", to.author()));
+        to.wait_text(&text);
+    }
+    for (chat, stranger) in [(one, other), (other, one)] {
+        assert!(chat.history().iter().all(|message| message.author != stranger.author()), "{}", chat.report());
+        let members = chat.ask("/who", "members");
+        assert!(!members.to_string().contains(&stranger.author()), "{members}");
+    }
+    let theirs: Vec<_> = other.history().into_iter().map(|message| message.id).collect();
+    assert!(one.history().iter().all(|message| !theirs.contains(&message.id)));
+}
+
+fn assert_never_asked(chat: &Chat) {
+    assert!(!chat.events().iter().any(|event| is(event, "held")), "{}", chat.report());
+}
+
+#[test]
+fn travelling_laptop_merges_nothing_and_colleagues_still_talk() {
+    let Some(sites) = Sites::new(Ip::V4) else { return };
+    let (ann, bob) = sites.office();
+    let shared = ann.launch().clone().without_rooms().options(["share", "general", "--as", "plan.txt"]).run(b"plan");
+    assert_eq!(shared.code, Some(0), "{shared:?}");
+    let eve = sites.stranger();
+    sites.go(LAPTOP, CAFE);
+    wait_held(&ann, &eve);
+    assert_apart(&ann, &eve);
+    assert!(run(eve.launch(), &["files", "general"]).iter().all(|file| !file.to_string().contains("plan.txt")));
+
+    let sent = ann.launch().clone().without_rooms().options(["send", "general", "from a script"]).run(b"");
+    assert!(sent.code == Some(0) && sent.stderr.concat().contains("is held back from general"), "{sent:?}");
+
+    sites.go(COLLEAGUE, CAFE);
+    talk(&ann, &bob, "at the cafe");
+    wait_held(&bob, &eve);
+    assert_apart(&bob, &eve);
+    assert_eq!(ann.ask("/here list", "homes")["homes"].as_array().unwrap().len(), 1, "a colleague makes no home");
+
+    sites.go(LAPTOP, OFFICE);
+    let newcomer = sites.launch(OFFICE, "newcomer").start();
+    newcomer.wait_text("office secret?");
+    talk(&ann, &newcomer, "back in the office");
+    assert!(!texts(&newcomer.history()).contains(&"cafe chatter"));
+    assert_never_asked(&newcomer);
+    assert_eq!(ann.events().iter().filter(|event| is(event, "held")).count(), 1, "the question comes once");
+}
+
+#[test]
+fn ipv6_networks_are_told_apart() {
+    let Some(sites) = Sites::new(Ip::V6) else { return };
+    let (mut ann, eve) = sites.cafe();
+    ann.restart();
+    wait_held(&ann, &eve);
+    assert_apart(&ann, &eve);
+    sites.go(LAPTOP, OFFICE);
+    sites.launch(OFFICE, "newcomer").start().wait_text("office secret?");
+}
+
+#[test]
+fn room_that_is_joined_beside_a_connected_stranger_stays_closed() {
+    let Some(sites) = Sites::new(Ip::V4) else { return };
+    let (mut ann, eve) = sites.cafe();
+    ann.restart_as(|launch| launch.without_rooms().room("other"));
+    ask_until(&ann, "/peers", "peers", |peers| !peers["peers"].as_array().unwrap().is_empty());
+    // The stranger's subscription comes before this direct message.
+    ann.send(&format!("/unblock {}", eve.author()));
+    eve.send(&format!("/msg {} hello", ann.author()));
+    ann.wait_text("hello");
+    ann.send("/join general");
+    wait_held(&ann, &eve);
+    let received = |chat: &Chat| chat.ask("/counters", "counters")["gossip_received"].clone();
+    assert_apart(&ann, &eve);
+    assert_eq!((received(&ann), received(&eve)), (0.into(), 0.into()));
+}
+
+#[test]
+fn admitted_person_makes_no_home_and_forget_clears_all() {
+    let Some(sites) = Sites::new(Ip::V4) else { return };
+    let (mut ann, eve) = sites.cafe();
+    ann.restart();
+    wait_held(&ann, &eve);
+    assert_eq!(ann.ask("/admit nobody", "error")["code"], "unknown-person");
+    ann.ask(&format!("/admit {}", &eve.author()[..8]), "admitted");
+    eve.wait_text("office secret?");
+    let before = ann.ask("/counters", "counters")["gossip_received"].clone();
+    ask_until(&ann, "/counters", "counters", |counters| {
+        talk(&ann, &eve, &format!("gossip {:?}", ann.mark()));
+        counters["gossip_received"] != before
+    });
+    let list = ann.ask("/here list", "homes");
+    assert!(list["homes"].as_array().unwrap().len() == 1 && list["homes"] != list["here"], "{list}");
+
+    drop(eve);
+    ann.stop();
+    run(ann.launch(), &["forget", "general", "--yes"]);
+    ann.restart();
+    assert_eq!(ann.ask("/here list", "homes")["homes"], serde_json::json!([]));
+}
+
+#[test]
+fn replaced_router_needs_one_answer_of_one_member() {
+    let Some(sites) = Sites::new(Ip::V4) else { return };
+    let (ann, bob) = sites.office();
+    sites.lan.ip(OFFICE, "link set eth0 address 02:00:00:00:00:99");
+    [LAPTOP, COLLEAGUE].into_iter().for_each(|host| sites.go(host, OFFICE));
+    talk(&ann, &bob, "a new router");
+    sites.go(STRANGER, OFFICE);
+    let newcomer = sites.launch(STRANGER, "newcomer").start();
+    wait_held(&ann, &newcomer);
+    wait_held(&bob, &newcomer);
+
+    let doctor = ann.launch().clone().without_rooms().options(["doctor"]).run(b"");
+    let finding = doctor.stdout.iter().find(|line| line.contains(r#""code":"held""#));
+    assert!(finding.is_some_and(|finding| finding.contains(r#""severity":"ok""#)), "{doctor:?}");
+
+    assert_eq!(run(ann.launch(), &["here", "general"])[0]["event"], "home_added");
+    newcomer.wait_text("office secret?");
+    ask_until(&bob, "/here list", "homes", |list| list["held"].as_array().unwrap().is_empty());
+    let dropped = run(ann.launch(), &["here", "general", "--drop", "1"]);
+    let list = &run(ann.launch(), &["here", "general", "--list"])[0];
+    assert!(list["homes"] == list["here"] && dropped[0]["network"] != list["here"][0], "{list}");
+    drop(ann);
+    talk(&bob, &newcomer, "without the one who answered");
+}
+
+#[test]
+fn dock_and_wifi_are_one_network() {
+    let Some(sites) = Sites::new(Ip::V4) else { return };
+    let (ann, _bob) = sites.office();
+    // The dock has no default route of its own, and carries the subnet's traffic.
+    sites.lan.add_cable(LAPTOP, OFFICE);
+    sites.lan.ip(LAPTOP, "addr add 192.168.1.20/24 dev eth1\nroute prepend 192.168.1.0/24 dev eth1 src 192.168.1.20");
+    sites.go(STRANGER, OFFICE);
+    sites.lan.cut(COLLEAGUE);
+    talk(&ann, &sites.launch(STRANGER, "newcomer").start(), "docked");
+    assert_never_asked(&ann);
+}
+
+#[test]
+fn container_and_second_profile_enter_anywhere() {
+    let Some(sites) = Sites::new(Ip::V4) else { return };
+    let (mut ann, eve) = sites.cafe();
+    drop(eve);
+    sites.lan.wire(LAPTOP, COLLEAGUE);
+    let bridge = "link add docker0 up type bridge\naddr flush dev eth1\nlink set eth1 master docker0";
+    sites.lan.ip(LAPTOP, &format!("{bridge}\naddr add 10.78.0.3/24 dev docker0"));
+    sites.lan.ip(COLLEAGUE, "link del eth0\nroute add default via 10.78.0.3");
+    ann.restart();
+    for (host, name) in [(COLLEAGUE, "container"), (LAPTOP, "second")] {
+        sites.launch(host, name).start().wait_text("office secret?");
+    }
+    assert_never_asked(&ann);
+    assert_eq!(ann.ask("/here list", "homes")["homes"].as_array().unwrap().len(), 1);
+}
+
+#[test]
+fn given_address_admits_only_whoever_answered_first() {
+    let Some(sites) = Sites::new(Ip::V4) else { return };
+    let (mut ann, eve) = sites.cafe();
+    drop(eve);
+    let mut server = sites.launch(STRANGER, "server").options(["--no-mdns"]).start();
+    ann.restart_as(|launch| launch.options(["--connect", "192.168.1.4"]));
+    server.wait_text("office secret?");
+    assert_never_asked(&ann);
+
+    server.stop();
+    let eve = sites.launch(STRANGER, "eve").options(["--no-mdns"]).start();
+    wait_held(&ann, &eve);
+    assert_apart(&ann, &eve);
+    ann.send("/connect 192.168.1.4");
+    eve.wait_text("office secret?");
+}
+
+#[test]
+fn private_room_does_not_merge_the_public_rooms_of_two_subnets() {
+    let Some(lan) = skip::lan_or_skip(4) else { return };
+    super::routed::behind(&lan, 3, 2);
+    (0..2).for_each(|host| lan.ip(host, &format!("route add 10.78.0.0/24 via {}", lan.address(2))));
+    let (ann, far) = (lan.host(0).chat("ann").room("general").start(), lan.host(3).chat("far").room("general").start());
+    let bridge = lan.host(1).chat("bridge").room("other").options(["--connect", "10.78.0.4"]).start();
+    crate::private::team(&[&bridge, &ann, &far]);
+    let deadline = std::time::Instant::now() + PATIENCE;
+    while ![&ann, &far].iter().any(|chat| chat.events().iter().any(|event| is(event, "held"))) {
+        assert!(std::time::Instant::now() < deadline, "{}{}", ann.report(), far.report());
+        ann.pause(ann.mark(), std::time::Duration::from_millis(200));
+    }
+    [&ann, &far].iter().for_each(|chat| chat.send("/join general"));
+    assert_apart(&ann, &far);
+}
+
+#[test]
+fn import_makes_the_network_of_that_moment_a_home() {
+    let Some(sites) = Sites::new(Ip::V4) else { return };
+    let bob = sites.launch(COLLEAGUE, "bob");
+    run(&bob, &["send", "general", "office secret", "--linger", "0"]);
+    let bundle = sites.lan.host(COLLEAGUE).directory().join("general.bundle");
+    run(&bob, &["export", "general", "-o", bundle.to_str().unwrap()]);
+    run(&sites.launch(LAPTOP, "ann"), &["import", bundle.to_str().unwrap(), "--linger", "0"]);
+    sites.go(LAPTOP, CAFE);
+    let (ann, eve) = (sites.launch(LAPTOP, "ann").start(), sites.stranger());
+    wait_held(&ann, &eve);
+    sites.go(LAPTOP, OFFICE);
+    sites.launch(OFFICE, "newcomer").start().wait_text("office secret");
+}
+
+#[test]
+fn any_network_and_older_profiles_merge_until_their_user_chooses() {
+    let Some(sites) = Sites::new(Ip::V4) else { return };
+    let (mut ann, mut bob) = sites.office();
+    for chat in [&mut ann, &mut bob] {
+        chat.stop();
+        // The releases wrote no such file.
+        std::fs::remove_file(chat.launch().profile_dir().join("homes.cbor")).unwrap();
+        chat.restart();
+    }
+    talk(&ann, &bob, "upgraded");
+    ask_until(&ann, "/here list", "homes", |list| list["guard"] == "undecided" && list["homes"] == list["here"]);
+    bob.stop();
+    let mut eve = sites.stranger();
+    sites.go(LAPTOP, CAFE);
+    assert_eq!(wait_event(&ann, "error")["code"], "new-network");
+    eve.wait_text("office secret?");
+    eve.stop();
+    ann.stop();
+
+    // A service does not ask, and knows from the messages that the room has been shared.
+    std::fs::remove_file(bob.launch().profile_dir().join("homes.cbor")).unwrap();
+    sites.go(COLLEAGUE, CAFE);
+    bob.restart_as(|launch| launch.env("DISTCHAT_HOME_NETWORKS", "true"));
+    let mallory = sites.launch(STRANGER, "mallory").start();
+    wait_held(&bob, &mallory);
+    bob.stop();
+    bob.restart_as(|launch| launch.options(["--any-network"]));
+    mallory.wait_text("office secret?");
+}
+
+#[test]
+fn chat_asks_once_and_keeps_a_mark() {
+    let Some(sites) = Sites::new(Ip::V4) else { return };
+    let (ann, eve) = sites.cafe();
+    std::fs::remove_file(ann.launch().profile_dir().join("homes.cbor")).unwrap();
+    sites.lan.cut(STRANGER);
+    let mut screen = sit(ann.launch().clone(), SIZE);
+    screen.wait_text("keep each room to its home network");
+    [Key::Down, Key::Enter].into_iter().for_each(|key| screen.key(key));
+    wait_gone(&screen, "still merge");
+
+    sites.lan.join(STRANGER);
+    screen.wait_text("Others here are in a room called general");
+    screen.key(Key::Enter);
+    wait_gone(&screen, "Others here");
+    screen.wait_text("1 stranger is held back from general: /here");
+    crate::tui::stop(&mut screen);
+
+    let screen = sit(ann.launch().clone(), SIZE);
+    screen.wait_text("1 stranger is held back from general");
+    assert!(!texts(&eve.history()).contains(&"office secret?"));
+    enter(&screen, "/here");
+    screen.wait_text("make this network a home of general");
+    [Key::Down, Key::Down, Key::Enter].into_iter().for_each(|key| screen.key(key));
+    eve.wait_text("office secret?");
+    wait_gone(&screen, "held back");
+}
+
+#[test]
+fn page_offers_to_admit_a_held_stranger() {
+    let Some(sites) = Sites::new(Ip::V4).filter(|_| skip::browser_or_skip()) else { return };
+    let (ann, eve) = sites.cafe();
+    let server = Server::start(ann.launch().clone().without_rooms(), &["--port", "0"]);
+    let mut page = Browser::open(sites.lan.host(LAPTOP), &server.url, (1280, 800));
+    page.run("await page.getByText('1 stranger is held back from general').waitFor(); await click('Decide')");
+    page.run("await page.getByText('That cannot be undone').waitFor()");
+    assert_eq!(page.run("return violations()"), serde_json::json!([]));
+    page.run("await page.getByRole('button', {name: 'let in'}).click(); await line('cafe chatter').waitFor()");
+    eve.wait_text("office secret?");
+    page.run("await page.locator('#alerts .banner').waitFor({state: 'detached'})");
+}

@@ -1,0 +1,219 @@
+//! What the other members see of a removal, and how they follow it.
+
+use distchat_tests::{Browser, Chat, Key, Launch, Machine, PATIENCE, is, is_message, skip};
+use serde_json::{Value, json};
+
+use super::{greet, room_of, run, team, texts, wait_event};
+use crate::{
+    common::ask_until,
+    tui::{SIZE, enter, sit, wait_gone, wait_typed},
+    web::Server,
+};
+
+/// Starts chats that share only `p/team`.
+fn members<const N: usize>(machine: &Machine, names: [&str; N]) -> [Chat; N] {
+    let chats = names.map(|name| machine.chat(name).room(name).start());
+    team(&chats.each_ref());
+    greet(&chats.each_ref());
+    chats
+}
+
+fn invitation(launch: &Launch) -> String {
+    run(launch, &["invite", "p/team"])[0]["invitation"].as_str().unwrap().to_owned()
+}
+
+/// The same profile, where it finds nobody.
+fn offline(chat: &Chat) -> Launch {
+    let run_dir = chat.launch().profile_dir().with_extension("alone");
+    chat.launch().clone().without_rooms().options(["--linger", "0", "--run-dir"]).options([run_dir])
+}
+
+fn nicks(persons: &Value) -> Vec<&str> {
+    let mut nicks: Vec<&str> = persons.as_array().unwrap().iter().map(|it| it["nick"].as_str().unwrap()).collect();
+    nicks.sort_unstable();
+    nicks
+}
+
+/// Checks that the removed member has all of the old room, and that this text is not in it.
+#[track_caller]
+fn assert_unread(removed: &Chat, writer: &Chat, text: &str) {
+    let old = run(writer.launch(), &["history", "p/team-old", "--sync"]).len();
+    ask_until(removed, "/history", "history", |history| history["messages"].as_array().unwrap().len() >= old);
+    assert!(!removed.events().iter().any(|event| is_message(event, text)), "{}", removed.report());
+}
+
+#[test]
+fn printed_invitation_takes_over_the_alias_without_a_network() {
+    let machine = Machine::loopback();
+    let [ann, mut bob, mut dan, eve, _fay] = members(&machine, ["ann", "bob", "dan", "eve", "fay"]);
+    [&mut bob, &mut dan].into_iter().for_each(Chat::stop);
+    ann.ask("/remove eve yes", "moved");
+    let skipped = invitation(ann.launch());
+    ann.ask("/remove fay yes", "moved");
+    let newest = invitation(ann.launch());
+
+    let accept = |text: &str| offline(&bob).options(["accept"]).run(text.as_bytes()).stdout.concat();
+    assert!(accept(&newest).contains(r#""room":"p/team""#));
+    assert!(accept(&skipped).contains("p/team-old"), "an older room takes over nothing");
+    assert_eq!(offline(&dan).room(&newest).run(b"by the option\n").code, Some(0));
+    for (chat, text) in [(&mut bob, "from bob"), (&mut dan, "from dan")] {
+        run(&offline(chat), &["send", "p/team", text]);
+        chat.restart();
+        assert_eq!(room_of(&ann, text), "p/team");
+        assert_unread(&eve, chat, text);
+    }
+    assert_eq!(room_of(&ann, "by the option"), "p/team");
+}
+
+#[test]
+fn sent_invitation_takes_over_the_alias_and_the_invited_move_along() {
+    let machine = Machine::loopback();
+    let [ann, bob, eve] = members(&machine, ["ann", "bob", "eve"]);
+    let (dan, fay) = (machine.chat("dan").start(), super::author(&machine.chat("fay")));
+    ann.ask(&format!("/invite {}", dan.author()), "invitation_sent");
+    ann.ask(&format!("/invite {fay}"), "invitation_sent");
+    let moved = ann.ask(&format!("/remove eve bob {fay} yes"), "moved");
+    assert_eq!(
+        moved["members"].as_array().unwrap().iter().map(|it| &it["author"]).collect::<Vec<_>>(),
+        [&dan.author()]
+    );
+
+    assert_eq!(wait_event(&bob, "moved_on")["invited"], false);
+    ann.ask("/invite bob", "invitation_sent");
+    assert_eq!(wait_event(&bob, "invited")["replaces"], "p/team");
+    assert_eq!(bob.ask("/accept", "joined")["room"], "p/team");
+    bob.say("let in after all");
+    assert_eq!(room_of(&ann, "let in after all"), "p/team");
+    assert_unread(&eve, &bob, "let in after all");
+}
+
+#[test]
+fn script_is_told_of_a_move_until_it_is_dismissed() {
+    let machine = Machine::loopback();
+    let [ann, mut bob, eve] = members(&machine, ["ann", "bob", "eve"]);
+    ann.ask("/remove eve yes", "moved");
+    assert_eq!(nicks(&wait_event(&bob, "moved_on")["left_out"]), ["eve"]);
+    bob.say("a script goes on");
+    bob.wait_told("without eve", PATIENCE);
+    eve.wait_text("a script goes on");
+    assert!(texts(bob.launch(), "p/team").iter().any(|text| text.contains("new room without eve")), "for releases");
+
+    bob.stop();
+    let send = || offline(&bob).options(["send", "p/team", "hello"]).run(b"");
+    let told = send();
+    assert!(told.code == Some(0) && told.stderr.concat().contains("without eve"), "{told:?}");
+    run(&offline(&bob), &["dismiss", "p/team"]);
+    assert!(!send().stderr.concat().contains("eve"));
+}
+
+#[test]
+fn chat_marks_the_old_room_and_asks_before_writing() {
+    let machine = Machine::loopback();
+    let [ann, mut bob, eve] = members(&machine, ["ann", "bob", "eve"]);
+    ann.ask("/remove eve yes", "moved");
+    wait_event(&bob, "invited");
+    bob.stop();
+    let screen = sit(machine.chat("bob").room("p/team"), SIZE);
+    screen.wait_text("ann has moved on without eve: /accept or /dismiss");
+    enter(&screen, "about eve");
+    screen.wait_text("send it here all the same");
+    [Key::Down, Key::Enter].into_iter().for_each(|key| screen.key(key));
+    wait_gone(&screen, "/accept or /dismiss");
+    wait_typed(&screen, "about eve");
+    screen.key(Key::Enter);
+    assert_eq!(room_of(&ann, "about eve"), "p/team");
+    assert_unread(&eve, &bob, "about eve");
+}
+
+#[test]
+fn page_marks_the_old_room_and_asks_before_writing() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let [ann, bob, eve] = members(&machine, ["ann", "bob", "eve"]);
+    let server = Server::start(machine.chat("bob"), &["--port", "0"]);
+    let mut page = Browser::open(&machine, &server.url, (1280, 800));
+    ann.ask("/remove eve yes", "moved");
+    page.run("await page.locator('#rooms').getByRole('button', {name: 'p/team'}).click()");
+    page.run("await page.locator('#alerts').getByText('ann has moved on without eve').waitFor()");
+    page.run("await page.locator('#inbox').getByText('without eve').waitFor()");
+    page.run("await say('about eve'); await page.getByRole('button', {name: 'go to the room of ann'}).click()");
+    page.run("await page.waitForFunction(() => text.value === 'about eve'); await page.press('#text', 'Enter')");
+    assert_eq!(room_of(&ann, "about eve"), "p/team");
+    assert_unread(&eve, &bob, "about eve");
+}
+
+#[test]
+fn remove_catches_up_first_or_says_that_it_could_not() {
+    let machine = Machine::loopback();
+    let [mut ann, _eve] = members(&machine, ["ann", "eve"]);
+    let printed = invitation(ann.launch());
+    ann.stop();
+    let bob = machine.chat("bob").start();
+    bob.ask(&format!("/accept {printed}"), "joined");
+
+    let alone = offline(&ann).options(["remove", "p/team", "eve"]).run(b"n\n");
+    assert!(alone.stderr.concat().contains("p/team could not catch up"), "{alone:?}");
+    let moved = run(ann.launch(), &["remove", "p/team", "eve", "--yes", "--linger", "30"]);
+    assert_eq!(nicks(&moved[0]["members"]), ["bob"]);
+    assert_eq!(wait_event(&bob, "invited")["replaces"], "p/team");
+}
+
+#[test]
+fn rival_removals_are_told_and_end_in_one_room() {
+    let machine = Machine::loopback();
+    let [mut ann, mut bob, cem, mut dan, mut eve] = members(&machine, ["ann", "bob", "cem", "dan", "eve"]);
+    [&mut ann, &mut bob, &mut dan, &mut eve].into_iter().for_each(Chat::stop);
+    run(&offline(&ann), &["remove", "p/team", "eve", "--yes"]);
+    run(&offline(&bob), &["remove", "p/team", "dan", "--yes"]);
+    bob.restart();
+    wait_event(&cem, "invited");
+    cem.ask("/accept bob", "joined");
+    ann.restart();
+
+    let told = |chat: &Chat| {
+        wait_event(chat, "invited");
+        let told = wait_event(chat, "moved_on");
+        json!([told["rival"], told["earlier"], nicks(&told["left_out"]), nicks(&told["kept"])])
+    };
+    assert_eq!(told(&ann), json!([true, false, ["dan"], ["eve"]]));
+    assert_eq!(told(&bob), json!([true, true, ["eve"], ["dan"]]));
+    assert_eq!(bob.ask("/accept ann", "joined")["room"], "p/team");
+    cem.wait_for("ann's invitation", PATIENCE, |event| is(event, "invited") && event["from"]["nick"] == "ann");
+    assert_eq!(cem.ask("/accept ann", "joined")["room"], "p/team");
+    for (chat, text) in [(&bob, "bob is here"), (&cem, "cem is here")] {
+        chat.say(text);
+        assert_eq!(room_of(&ann, text), "p/team");
+    }
+    for chat in [&ann, &bob, &cem] {
+        let sent = chat.launch().clone().without_rooms().options(["send", "p/team", "together"]).run(b"");
+        assert!(!sent.stderr.concat().contains("dismiss"), "{sent:?}");
+    }
+    assert_eq!(ann.ask("/contacts", "contacts")["invitations"], json!([]));
+}
+
+#[test]
+fn envelope_opens_no_room_that_was_left() {
+    let machine = Machine::loopback();
+    let (mut ann, mut bob) = crate::common::pair(&machine, &["general"]);
+    greet(&[&ann, &bob]);
+    bob.stop();
+    ann.send("/leave general");
+    ann.wait_for("the room to be left", PATIENCE, |event| is(event, "room") && event["state"] == "left");
+    ann.stop();
+    let stored = || {
+        let rooms = run(&offline(&ann), &["rooms"]);
+        rooms[0]["rooms"].as_array().unwrap().iter().find(|room| room["room"] == "general").unwrap()["messages"].clone()
+    };
+    let send = || run(&machine.chat("ann").options(["--linger", "1"]), &["send", "dm/bob", "hello"]);
+    let before = stored();
+    // Reading a room does not join it.
+    texts(&offline(&ann), "general");
+    assert!(send().iter().any(|event| is(event, "undelivered")));
+    assert_eq!(stored(), before);
+
+    assert_eq!(offline(&ann).room("general").options(["--no-envelopes"]).run(b"").code, Some(0));
+    send();
+    assert_ne!(stored(), before, "a room that was only closed carries envelopes");
+}
