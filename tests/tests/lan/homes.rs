@@ -1,6 +1,6 @@
 //! Home networks: a laptop that travels, and people who stay where they are.
 
-use distchat_tests::{Browser, Chat, Key, Lan, Launch, PATIENCE, is, skip};
+use distchat_tests::{Browser, Chat, Key, Lan, Launch, PATIENCE, Terminal, is, skip};
 
 use crate::{
     common::{ask_until, talk, texts},
@@ -336,10 +336,10 @@ fn chat_asks_once_and_keeps_a_mark() {
     let (ann, eve) = sites.cafe();
     std::fs::remove_file(ann.launch().profile_dir().join("homes.cbor")).unwrap();
     sites.lan.cut(STRANGER);
-    let mut screen = sit(ann.launch().clone(), SIZE);
+    let mut screen = Terminal::start(ann.launch().clone(), SIZE);
     screen.wait_text("keep each room to its home network");
     [Key::Down, Key::Enter].into_iter().for_each(|key| screen.key(key));
-    wait_gone(&screen, "still merge");
+    wait_gone(&screen, "public rooms merge on");
 
     sites.lan.join(STRANGER);
     screen.wait_text("Others here are in a room called general");

@@ -153,7 +153,7 @@ fn undecided() -> Alert {
     Alert {
         title: HOME,
         room: None,
-        summary: "public rooms still merge with those of strangers on every network".to_owned(),
+        summary: "public rooms merge on every network".to_owned(),
         text: text.to_owned(),
         hint: "/here guard on or off",
         answers: answers.map(|(label, line)| (format!("{label} ({line})"), line.to_owned())).into(),

@@ -30,6 +30,8 @@ const GRACE: Duration = Duration::from_secs(2);
 const UNRESOLVED: (Duration, Duration) = (Duration::from_millis(10), Duration::from_millis(500));
 /// How often held peers are reviewed: a gateway can change without a sign.
 const HELD: Duration = Duration::from_secs(5);
+/// By then, the transport has ended a connection that leads nowhere.
+const LINGERS: Duration = Duration::from_secs(15);
 
 /// What the task keeps from one review to the next.
 #[derive(Debug, Default)]
@@ -39,9 +41,19 @@ pub(super) struct Review {
     listeners: Vec<libp2p::Multiaddr>,
     /// Arrivals whose network cannot be told yet.
     unplaced: Vec<Arrival>,
+    placed: BTreeMap<PeerId, Placed>,
     pub(super) held: BTreeMap<(Topic, PeerId), Held>,
     /// The rooms and networks of which users were told in this run.
     told: BTreeSet<(Topic, NetworkId)>,
+}
+
+/// Where a peer was found when its connection was made.
+#[derive(Debug)]
+struct Placed {
+    connected: Instant,
+    place: Place,
+    /// Since when the survey says otherwise.
+    doubted: Option<Instant>,
 }
 
 #[derive(Clone, Debug)]
@@ -119,10 +131,11 @@ impl Review {
         };
         let ready: BTreeSet<PeerId> = node.0.shared.network.peers().into_iter().map(|(peer, _)| peer).collect();
         let mut held = BTreeMap::new();
+        self.placed.retain(|peer, _| ready.contains(peer));
         for candidate in candidates.iter().filter(|candidate| ready.contains(&candidate.peer)) {
             let given = candidate.given.as_ref().zip(candidate.author);
             let is_given = given.is_some_and(|(address, author)| node.0.homes.book.is_first_at(address, author));
-            let place = self.survey.place(&candidate.route);
+            let place = self.place(candidate);
             for (topic, slot) in candidate.waits_for.iter().filter_map(|topic| Some((*topic, slots.get(topic)?))) {
                 let verdict = if is_given { Verdict::Admit } else { node.judge(slot, candidate, &place).await? };
                 match verdict {
@@ -152,6 +165,21 @@ impl Review {
             }
         }
         Ok(is_unresolved)
+    }
+
+    /// Returns where a peer is. After this host has moved, a connection from the old network lingers, and must not pass
+    /// for one on the new network.
+    fn place(&mut self, candidate: &Candidate) -> Place {
+        let (place, connected) = (self.survey.place(&candidate.route), candidate.route.since);
+        if let Some(before) = self.placed.get_mut(&candidate.peer).filter(|before| before.connected == connected)
+            && let Some(old) = before.place.network()
+            && !place.network().is_some_and(|new| new.matches(old))
+            && before.doubted.get_or_insert_with(Instant::now).elapsed() < LINGERS
+        {
+            return before.place.clone();
+        }
+        self.placed.insert(candidate.peer, Placed { connected, place: place.clone(), doubted: None });
+        place
     }
 
     fn warn_unguarded(&mut self, node: &Node, slot: &Slot, place: &Place) {
