@@ -238,8 +238,7 @@ async fn serve(
     let mut context = Context::new(client, args.clone(), printer);
     let work = async {
         context.warn().await?;
-        let result = verb.run(&mut context).await;
-        result.and(verb.mention_alerts(&mut context).await)
+        verb.run(&mut context).await
     };
     let result = tokio::select! {
         never = show_warnings(warnings, &diagnostics) => match never {},

@@ -30,8 +30,6 @@ use clap::Subcommand;
 use distchat_node::RoomName;
 
 pub(crate) use self::context::Context;
-use crate::client::homes::{held_in, report::HomeReport};
-use crate::client::private::report::Private;
 use crate::{client::rpc::Face, process::exit::Failure};
 
 /// What to do instead of chatting.
@@ -132,29 +130,17 @@ impl Verb {
         rooms
     }
 
-    /// Says after a command who is held back from its room, or has moved on from it. Exit codes stay as they are.
-    pub(super) async fn mention_alerts(&self, context: &mut Context) -> Result<(), Failure> {
-        let Some(room) = self.clone().target_mut().cloned().filter(|_| !matches!(self, Self::Here(_))) else {
-            return Ok(());
-        };
-        // A node of an older release has neither.
-        let text = if room.is_alias() {
-            let moves = context.client.moves().await.unwrap_or_default().into_iter();
-            let moves = moves.filter(|moved| moved.room == room);
-            moves.filter_map(|moved| Private::MovedOn(moved.into()).text("distchat ").1).collect()
-        } else {
-            let held = held_in(&context.client, &room).await.unwrap_or_default().into_iter().next();
-            Vec::from_iter(held.and_then(|peer| HomeReport::Held(peer.into()).text("distchat ").1))
-        };
-        for text in text {
-            context.notice(text).await?;
-        }
-        Ok(())
-    }
-
-    /// Runs the command.
+    /// Runs the command, between the warnings about its room.
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
         private::warnings::of_rooms(context, self.named_rooms(context)).await?;
+        let result = self.perform(context).await;
+        match self.clone().target_mut().filter(|_| !matches!(self, Self::Here(_))) {
+            Some(room) => result.and(private::warnings::of_alerts(context, room).await),
+            None => result,
+        }
+    }
+
+    async fn perform(&self, context: &mut Context) -> Result<(), Failure> {
         match self {
             Self::Send(send) => send.run(context).await,
             Self::Tail(tail) => tail.run(context).await,

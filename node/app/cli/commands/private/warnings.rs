@@ -1,9 +1,10 @@
-//! Says when a command makes public what was probably meant to be private. Scripts rely on it, so it is done all the same.
+//! Says when a command reaches other people than it was probably meant to. Scripts rely on it, so it is done all the same.
 
 use distchat_node::RoomName;
 
 use super::Context;
-use crate::client::private::secret;
+use crate::client::homes::{held_in, report::HomeReport};
+use crate::client::private::{report::Private, secret};
 use crate::process::exit::Failure;
 
 /// Warns of each public room whose name looks like an invitation, or like a private room or a conversation of the profile.
@@ -38,6 +39,21 @@ pub(in crate::cli::commands) async fn of_text(
     }
     let hint = "`invite ROOM WHO` sends one to one person";
     context.notice(format!("this text has an invitation, which everybody who reads {room} can use; {hint}")).await
+}
+
+/// Says who is held back from a room, or has moved on from it. A node of an older release knows of neither.
+pub(in crate::cli::commands) async fn of_alerts(context: &mut Context, room: &RoomName) -> Result<(), Failure> {
+    let texts: Vec<_> = if room.is_alias() {
+        let moves = context.client.moves().await.unwrap_or_default().into_iter().filter(|moved| moved.room == *room);
+        moves.map(|moved| Private::MovedOn(moved.into()).text("distchat ")).collect()
+    } else {
+        let held = held_in(&context.client, room).await.unwrap_or_default().into_iter().take(1);
+        held.map(|peer| HomeReport::Held(peer.into()).text("distchat ")).collect()
+    };
+    for text in texts.into_iter().filter_map(|(_, notice)| notice) {
+        context.notice(text).await?;
+    }
+    Ok(())
 }
 
 fn has_invitation(text: &str) -> bool {
