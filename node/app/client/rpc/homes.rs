@@ -1,26 +1,12 @@
 //! Both ends of the requests about home networks.
 
-use distchat_node::{AuthorId, HeldPeer, HomeGuard, Homes, NetworkId, Node, RoomName};
-use serde::{Deserialize, Serialize};
+use distchat_node::{HeldPeer, HomeGuard, Homes, Node};
 
 use super::client::Client;
+use super::homes_wire::HomeRequest;
 use super::problem::Problem;
 use super::room::answered;
 use super::wire::{Answer, Request};
-
-/// Each variant corresponds to the method of [`Node`] with its name.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(tag = "do", rename_all = "kebab-case")]
-pub(crate) enum HomeRequest {
-    HomeGuard,
-    SetHomeGuard { on: bool },
-    HeldPeers,
-    KeepHeld { room: RoomName },
-    AdmitAuthor { room: RoomName, author: AuthorId },
-    Homes { room: RoomName },
-    AddHome { room: RoomName },
-    RemoveHome { room: RoomName, home: NetworkId },
-}
 
 pub(super) async fn perform(node: &Node, request: HomeRequest) -> Result<Answer, Problem> {
     Ok(match request {
