@@ -212,7 +212,7 @@ async fn an_answer_does_not_wait_for_all_events() {
         let line = serde_json::to_string(&Asked { id, request }).unwrap() + "\n";
         writer.write_all(line.as_bytes()).await.unwrap();
     };
-    ask(1, Request::Watch { updates: false }).await;
+    ask(1, Request::Watch { updates: false, alerts: false }).await;
     while !matches!(next().await, Ok(Told::Answer { id: 1, .. })) {}
 
     // Far more than the socket's buffer holds, and several batches.
