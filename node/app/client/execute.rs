@@ -238,8 +238,9 @@ async fn join(context: &Context, name: RoomName, outcome: &mut Outcome) -> Resul
 
 /// Says so if a public room is named like a private one.
 pub(crate) fn namesake_notice(node: &Client, room: &RoomName) -> Option<Report> {
-    let alias = switch::namesake(room, |alias| node.room(alias).is_some())?;
-    Some(Report::Notice(switch::namesake_warning(room, &alias)))
+    let open = node.rooms();
+    let alias = switch::namesake(room, open.iter().map(|info| &info.name))?;
+    Some(Report::Notice(switch::namesake_warning(room, alias)))
 }
 
 /// Opens a room, and uses this nick there.

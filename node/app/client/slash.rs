@@ -1,5 +1,7 @@
 //! Parses the lines that a user types.
 
+use std::borrow::Cow;
+
 use distchat_node::{Key, Multiaddr, Post, RoomName, Trust};
 
 use super::{
@@ -300,11 +302,20 @@ pub(crate) fn read(line: String) -> Typed {
     if rest.starts_with('/') {
         return Typed::Text(rest.to_owned());
     }
+    let rest = &*spaced(rest);
     let word = rest.split(char::is_whitespace).next().unwrap_or_default();
     if word.contains(|c: char| !c.is_ascii_alphabetic() && c != '?') || word.is_empty() && !rest.trim().is_empty() {
         return Typed::Text(line);
     }
     parse(rest).map_or_else(Typed::Wrong, Typed::Command)
+}
+
+/// Puts back the space that `joinp/team` lacks. Without it, the line would pass for a path.
+pub(crate) fn spaced(command: &str) -> Cow<'_, str> {
+    match command.strip_prefix("join").filter(|room| room.starts_with("p/") || room.starts_with("dm/")) {
+        Some(room) => format!("join {room}").into(),
+        None => command.into(),
+    }
 }
 
 fn parse(text: &str) -> Result<Command, Problem> {

@@ -12,7 +12,7 @@ use super::{Web, alerts, network};
 use crate::client::clock::Clock;
 use crate::client::execute::{self, Context};
 use crate::client::private::{report::moved_on, secret};
-use crate::client::question::{Answer, Question, typed};
+use crate::client::question::{Answer, Question, switch, typed};
 use crate::client::report::{Line, Report};
 use crate::client::rpc::{HomeRequest, Problem, Room};
 use crate::client::slash::{self, Command, Typed};
@@ -259,7 +259,9 @@ async fn command(web: &Web, current: Option<RoomName>, line: String, answer: Opt
 
 /// Returns the question about a line, if it needs one.
 async fn check(web: &Web, line: &str, command: Option<&Command>, room: Option<&RoomName>) -> Option<Question> {
-    match typed::check(line, command, room) {
+    let open = || web.node.rooms().into_iter().map(|info| info.name).collect::<Vec<_>>();
+    let namesake = command.filter(|command| matches!(command, Command::Join(_)));
+    match typed::check(line, command, room).or_else(|| switch::check_join(line, namesake?, &open())) {
         None => alerts::check(&web.node, line, command?, room?).await,
         question => question,
     }

@@ -32,8 +32,9 @@ const NAMES: [&str; 18] = [
     "file:x?mode=memory",
 ];
 /// The files that a profile's directory may contain.
-const FILES: [&str; 10] = [
+const FILES: [&str; 11] = [
     "key",
+    "homes.cbor",
     "lock",
     "socket",
     "history.sqlite3",

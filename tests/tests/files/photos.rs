@@ -39,4 +39,11 @@ fn share_command_names_a_position_and_removes_it_on_request() {
     }
     command(&ann, &["share", "general", "--as", "piped", "--remove-position"]).run(&with);
     assert!(fetched(&ann, "piped") == without);
+
+    fs::write(&path, &with).unwrap();
+    let folder = text(path.parent().unwrap());
+    let warned = command(&ann, &["share", "general", folder, "--as", "kept.tar"]).run(b"");
+    assert!(warned.stderr.concat().contains("GPS position"), "{warned:?}");
+    command(&ann, &["share", "general", folder, "--as", "removed.tar", "--remove-position"]).run(b"");
+    assert!(fetched(&ann, "removed.tar").windows(100).any(|part| part == &without[..100]));
 }

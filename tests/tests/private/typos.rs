@@ -60,14 +60,18 @@ impl User {
     /// Returns a line that is meant to enter a private room or a conversation, and one that is meant for its readers.
     fn private_lines(&mut self) -> [String; 2] {
         let (command, argument) = match self.random.below(7) {
-            0 | 1 => ("join", format!("p/{}", self.typo("team"))),
+            // Without its slash, it names a public room, which a script opens with a warning.
+            0 => ("join", Some(self.typo("p/team")).filter(|room| room.contains('/')).unwrap_or("p team".to_owned())),
+            1 => ("join", format!("p/{}", self.typo("team"))),
             2 => ("join", format!("dm/{}", self.typo("bob"))),
             3 => ("msg", self.typo("bob")),
             4 => ("private", self.pick(&["board", "my board"]).to_owned()),
             _ => (self.pick(&["accept", "join"]), self.invitation()),
         };
         let post = self.pick(&["", "", "/me ", "/topic "]);
-        [format!("/{} {argument}", self.typo(command)), format!("{post}{}", self.private_text())]
+        let is_spaced = command != "join" || !argument.starts_with("p/") || self.random.below(4) > 0;
+        let command = if is_spaced { format!("{} ", self.typo(command)) } else { command.to_owned() };
+        [format!("/{command}{argument}"), format!("{post}{}", self.private_text())]
     }
 
     fn line_mode(&mut self) {

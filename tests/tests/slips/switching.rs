@@ -55,11 +55,12 @@ fn piped_lines_behind_a_failed_switch_reach_no_other_readers() {
     let finished =
         ann.clone().room("p/team").run(b"/join p/taem\nfor the team\n/join p/board\nfor the board\n/me too\n");
     assert_eq!((finished.code, texts(&ann, "p/team")), (Some(1), vec!["for the team".to_owned()]));
-    for command in ["/join p/taem", "/jion p/team", "/join p/my team", "/privat x", "/accept team", "/mgs bob"] {
+    let joins = ["/join p/taem", "/jion p/team", "/join p/my team", "/join /team", "/join p team", "/joinp/taem"];
+    for command in joins.into_iter().chain(["/privat x", "/accept team", "/mgs bob"]) {
         let input = format!("{command}\nsecret\n/topic secret\n/join general\nfor all\n");
         assert_eq!(ann.clone().room("general").run(input.as_bytes()).code, Some(1), "{command}");
     }
-    assert_eq!(texts(&ann, "general"), ["for all"; 6]);
+    assert_eq!(texts(&ann, "general"), ["for all"; 9]);
 }
 
 #[test]
@@ -69,9 +70,13 @@ fn public_namesake_of_a_private_room_is_pointed_out() {
     private_room(&launch, "team");
     let ann = sit(launch.clone().room("general"), WIDE);
     ann.wait_text("p/team");
-    enter(&ann, "/join team");
-    answer(&ann, "go to p/team");
-    wait_room(&ann, "p/team");
+    for slip in ["/join team", "/join pteam", "join p/team"] {
+        enter(&ann, "/join general");
+        wait_room(&ann, "general");
+        enter(&ann, slip);
+        answer(&ann, "go to p/team");
+        wait_room(&ann, "p/team");
+    }
     for (room, input) in [("general", "/join team\n"), ("team", "")] {
         let finished = launch.clone().room(room).options(["--linger", "0"]).run(input.as_bytes());
         assert!(finished.code == Some(0) && finished.stderr.concat().contains("it is not p/team"), "{finished:?}");

@@ -26,12 +26,12 @@ pub(crate) struct Source {
 
 /// What a source has in it.
 #[derive(Debug, Default)]
-pub(super) struct Contents {
+pub(crate) struct Contents {
     /// The paths within a folder.
     pub(super) files: Vec<String>,
     pub(super) size: u64,
     /// How many photos have a GPS position.
-    pub(super) with_position: usize,
+    pub(crate) with_position: usize,
 }
 
 impl Source {
@@ -68,11 +68,11 @@ impl Source {
     }
 
     /// Sets whether photos lose their GPS position.
-    pub(super) fn without_position(self, without_position: bool) -> Self {
+    pub(crate) fn without_position(self, without_position: bool) -> Self {
         Self { without_position, ..self }
     }
 
-    pub(super) fn contents(&self) -> Result<Contents, Problem> {
+    pub(crate) fn contents(&self) -> Result<Contents, Problem> {
         let mut contents = Contents::default();
         let Some(path) = &self.path else { return Ok(contents) };
         let mut count = |entry: &Path, metadata: &Metadata| {
@@ -89,16 +89,21 @@ impl Source {
     }
 
     fn open(&self, path: &Path) -> io::Result<Box<dyn Read>> {
-        let file = File::open(path)?;
+        Ok(self.filtered(File::open(path)?))
+    }
+
+    fn filtered(&self, file: impl Read + 'static) -> Box<dyn Read> {
         if !self.without_position {
-            return Ok(Box::new(file));
+            return Box::new(file);
         }
-        Ok(Box::new(WithoutPosition { file: Some(file), filter: PositionFilter::default(), ready: VecDeque::new() }))
+        Box::new(WithoutPosition { file: Some(file), filter: PositionFilter::default(), ready: VecDeque::new() })
     }
 
     pub(super) fn write_to(&self, to: &mut impl Write) -> Result<(), Problem> {
         let Some(path) = &self.path else {
-            return io::copy(&mut io::stdin().lock(), to).map(drop).map_err(unreadable("stdin".as_ref()));
+            return io::copy(&mut self.filtered(io::stdin().lock()), to)
+                .map(drop)
+                .map_err(unreadable("stdin".as_ref()));
         };
         let before = fs::metadata(path).map_err(unreadable(path))?;
         if !before.is_dir() {
@@ -128,14 +133,14 @@ impl Source {
 }
 
 /// Reads a file without its GPS position. Its length stays.
-struct WithoutPosition {
+struct WithoutPosition<R> {
     /// `None` after its end.
-    file: Option<File>,
+    file: Option<R>,
     filter: PositionFilter,
     ready: VecDeque<u8>,
 }
 
-impl Read for WithoutPosition {
+impl<R: Read> Read for WithoutPosition<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         while self.ready.is_empty()
             && let Some(file) = &mut self.file

@@ -7,12 +7,12 @@ use distchat_node::RoomName;
 
 use super::{Question, audience};
 use crate::client::private::secret;
-use crate::client::slash::{Command, Slash};
+use crate::client::slash::{self, Command, Slash};
 
 /// Whether a line, perhaps with a typo, is meant to enter a private room or a conversation other than the current one.
 /// `follows` says whether `/msg WHO TEXT` goes there, too.
 pub(crate) fn is_attempt(line: &str, current: Option<&RoomName>, follows: bool) -> bool {
-    let Some(rest) = line.strip_prefix('/') else { return false };
+    let Some(rest) = line.strip_prefix('/').map(slash::spaced) else { return false };
     let mut words = rest.split_whitespace().map(str::to_lowercase);
     let (name, target) = (format!("/{}", words.next().unwrap_or_default()), words.next().unwrap_or_default());
     let meant = || ["/join", "/private", "/accept", "/msg"].into_iter().find(|meant| is_typo(&name, meant));
@@ -21,7 +21,9 @@ pub(crate) fn is_attempt(line: &str, current: Option<&RoomName>, follows: bool) 
     match Slash::named(&name).map(Slash::name).or_else(meant) {
         Some("/private" | "/accept") => true,
         Some("/msg") => (follows || words.next().is_none()) && is_elsewhere(&format!("dm/{target}")),
-        Some("/join") if target.starts_with("p/") || target.starts_with("dm/") => is_elsewhere(&target),
+        // No public room has a slash in its name, or a space.
+        Some("/join") if target.contains('/') => is_elsewhere(&target),
+        Some("/join") if ["p", "dm"].contains(&&*target) => words.next().is_some(),
         Some("/join") => secret::find(line).is_some(),
         _ => false,
     }
@@ -34,20 +36,25 @@ pub(crate) fn check(line: &str, command: &Command, room: &RoomName) -> Option<Qu
     command.acts_here().then(|| question.answer(format!("go ahead in {}", audience(room)), command.clone()))
 }
 
-/// Returns the private room or the conversation that a public room is named like, if it is open.
-pub(crate) fn namesake(room: &RoomName, is_open: impl Fn(&RoomName) -> bool) -> Option<RoomName> {
-    let alias = |kind| RoomName::parse_local(&format!("{kind}/{}", room.as_str())).ok();
-    ["p", "dm"].into_iter().filter_map(alias).find(is_open)
+/// Returns the private room or the conversation that a public room is named like: without one of the alias's two parts, or
+/// without its slash.
+pub(crate) fn namesake<'a>(room: &RoomName, among: impl IntoIterator<Item = &'a RoomName>) -> Option<&'a RoomName> {
+    let letters = |name: &str| name.chars().filter(|c| !c.is_ascii_punctuation()).collect::<String>();
+    let is_meant = |alias: &&RoomName| {
+        let (prefix, label) = alias.as_str().split_once('/').unwrap_or_default();
+        [prefix, label, alias.as_str()].map(letters).contains(&letters(room.as_str()))
+    };
+    among.into_iter().filter(|alias| alias.is_alias() && !room.is_alias()).find(is_meant)
 }
 
 pub(crate) fn namesake_warning(room: &RoomName, alias: &RoomName) -> String {
     format!("{room} is a public room, which is open to the LAN; it is not {alias}")
 }
 
-/// Returns the question about a `/join` of a new public room that lacks only the `p/` or `dm/` of an open one.
-pub(crate) fn check_join(line: &str, command: &Command, is_open: impl Fn(&RoomName) -> bool) -> Option<Question> {
+/// Returns the question about a `/join` of a new public room that is named like an open private one.
+pub(crate) fn check_join(line: &str, command: &Command, open: &[RoomName]) -> Option<Question> {
     let Command::Join(room) = command else { return None };
-    let alias = namesake(room, &is_open).filter(|_| !is_open(room))?;
+    let alias = namesake(room, open).filter(|_| !open.contains(room))?.clone();
     let question = Question::new("public room", namesake_warning(room, &alias)).holding(line);
     Some(
         question.answer(format!("go to {alias}"), Command::Join(alias)).answer("open the public room", command.clone()),
@@ -73,8 +80,17 @@ mod tests {
     #[test]
     fn attempts_are_recognized_with_typos() {
         let team = RoomName::parse_local("p/team").unwrap();
-        for line in ["/join p/board", "/j p/team2", "/jion p/x", "/join p/my team", "/privat x", "/accept", "/mgs bob"]
-        {
+        for line in [
+            "/join p/board",
+            "/j p/team2",
+            "/jion p/x",
+            "/join p/my team",
+            "/privat x",
+            "/join /board",
+            "/join p board",
+            "/accept",
+            "/mgs bob",
+        ] {
             assert!(is_attempt(line, Some(&team), false), "{line}");
         }
         for line in

@@ -19,6 +19,9 @@ pub(crate) fn check(line: &str, command: Option<&Command>, room: Option<&RoomNam
 
 /// Returns the warning for a script, whose line takes effect.
 pub(crate) fn warning(line: &str, command: &Command, room: &RoomName) -> Option<String> {
+    if stray_command(command).is_some() {
+        return Some(format!("this line goes to {}: it is no command", audience(room)));
+    }
     secret::find(line).filter(|_| is_published(command))?;
     Some(format!("this line has an invitation in it, and goes to {}; `/accept` joins by one", audience(room)))
 }
@@ -50,17 +53,20 @@ fn invitation(line: &str, command: Option<&Command>) -> Option<Question> {
     Some(Question::new("invitation", text).answer(format!("accept it, and join {room}"), accept))
 }
 
-/// `/msg` is a text behind a space, and in a reply.
+/// A command is a text behind a space, and in a reply. So is `join p/team`, without its slash.
 fn stray_command(command: &Command) -> Option<Question> {
     let text = match command {
-        Command::Post(Post::Text { text }) if text.starts_with(char::is_whitespace) => text,
-        Command::Post(Post::Reply { text, .. }) => text,
+        Command::Post(Post::Text { text }) if text.starts_with("join ") => format!("/{text}"),
+        Command::Post(Post::Text { text }) if text.starts_with(char::is_whitespace) => text.clone(),
+        Command::Post(Post::Reply { text, .. }) => text.clone(),
         _ => return None,
     };
-    let Typed::Command(meant @ Command::Private(Action::Message { .. })) = slash::read(text.trim_start().to_owned())
-    else {
-        return None;
+    let Typed::Command(meant) = slash::read(text.trim_start().to_owned()) else { return None };
+    let (title, label) = match &meant {
+        Command::Private(Action::Message { .. }) => ("direct message", "send it as a direct message".to_owned()),
+        Command::Join(room) if room.is_alias() => ("another room", format!("go to {room}")),
+        _ => return None,
     };
-    let text = "/msg is a command only at the very start of a line. This would be posted in the room.";
-    Some(Question::new("direct message", text).answer("send it as a direct message", meant))
+    let text = "A command has its slash at the very start of a line. This would be posted in the room.";
+    Some(Question::new(title, text).answer(label, meant))
 }

@@ -36,8 +36,8 @@ impl App {
         self.history.add(&text);
         let (read, room) = (slash::read_typed(emoji::expand(&text)).command(), self.current.clone());
         let command = read.as_ref().ok().and_then(Option::as_ref);
-        let is_open = |name: &RoomName| self.rooms.iter().any(|room| room.name == *name);
-        let namesake = command.and_then(|command| switch::check_join(&text, command, is_open));
+        let open: Vec<RoomName> = self.rooms.iter().map(|room| room.name.clone()).collect();
+        let namesake = command.and_then(|command| switch::check_join(&text, command, &open));
         let is_attempt = namesake.is_some() || switch::is_attempt(&text, room.as_ref(), true);
         let question = typed::check(&text, command, room.as_ref())
             .or(namesake)

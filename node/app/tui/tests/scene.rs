@@ -215,8 +215,8 @@ impl Scene {
             self.app.tick();
             self.app.want();
             let mut effects = std::mem::take(&mut self.app.effects);
-            // The chat repeats these as long as there are no receipts.
-            effects.retain(|effect| !matches!(effect, Effect::Receipts { .. }));
+            // The chat repeats these as long as there are no receipts, or there are peers.
+            effects.retain(|effect| !matches!(effect, Effect::Receipts { .. } | Effect::Alerts));
             // And it asks for the members as long as it has peers.
             let rests = effects.iter().all(|effect| matches!(effect, Effect::Members(_))) && polled;
             if effects.is_empty() || rests {

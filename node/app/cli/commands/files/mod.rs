@@ -1,7 +1,6 @@
 //! `distchat share`, `files` and `get`.
 
 mod get;
-mod photo;
 mod share;
 
 use clap::Args;

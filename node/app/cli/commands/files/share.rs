@@ -8,7 +8,7 @@ use distchat_node::{AUTO_FETCH, RoomName, SharedFile};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use super::{Bars, mention, photo};
+use super::{Bars, mention};
 use crate::cli::args;
 use crate::cli::commands::{Context, private as private_commands};
 use crate::client::files::report::FileReport;
@@ -39,7 +39,7 @@ pub(crate) struct Share {
     #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
     caption: String,
 
-    /// Share JPEG files without their GPS position
+    /// Share JPEG photos without their GPS position, also those in a folder
     #[arg(long)]
     remove_position: bool,
 
@@ -64,9 +64,8 @@ impl Share {
         private_commands::warnings::of_text(context, &target, &self.caption).await?;
         let nick = context.args.session(&context.client).nick;
         let (room, mut files) = (execute::enter(&context.client, &target, nick.as_deref()).await?, Vec::new());
-        for checked in &sources {
-            let source = checked.source.clone();
-            if let Some(warning) = checked.warning.clone() {
+        for (source, warning) in sources {
+            if let Some(warning) = warning {
                 context.notice(warning).await?;
             }
             let mut bars = Bars::new(&source.name, source.size);
@@ -81,11 +80,16 @@ impl Share {
         if self.wait > 0 { self.wait(context, &room, files).await } else { linger(context, &room, files).await }
     }
 
-    /// Blocks.
-    fn checked_sources(self) -> Result<Vec<photo::Checked>, Problem> {
-        let path = |at| self.paths.get(at).map(PathBuf::as_path).filter(|path| path.as_os_str() != "-");
-        let sources = self.clone().sources()?.into_iter().enumerate();
-        sources.map(|(at, source)| photo::check(source, path(at), self.remove_position)).collect()
+    /// Returns each source with the warning about its photos, if it needs one. Blocks.
+    fn checked_sources(self) -> Result<Vec<(Source, Option<String>)>, Problem> {
+        let removes = self.remove_position;
+        let check = |source: Source| {
+            let has_position = !removes && source.contents()?.with_position > 0;
+            let hint = "which tells where a photo was taken; --remove-position shares photos without it";
+            let warning = has_position.then(|| format!("{} has a GPS position, {hint}", source.name));
+            Ok((source.without_position(removes), warning))
+        };
+        self.sources()?.into_iter().map(check).collect()
     }
 
     /// Looks at all paths first, so that a typo shares nothing. Blocks.

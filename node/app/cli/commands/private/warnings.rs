@@ -5,6 +5,7 @@ use distchat_node::RoomName;
 use super::Context;
 use crate::client::homes::{held_in, report::HomeReport};
 use crate::client::private::{report::Private, secret};
+use crate::client::question::switch;
 use crate::process::exit::Failure;
 
 /// Warns of each public room whose name looks like an invitation, or like a private room or a conversation of the profile.
@@ -20,7 +21,7 @@ pub(in crate::cli::commands) async fn of_rooms(context: &mut Context, mut rooms:
         // A new room of this name is refused. This one was made before that was so, or lacks the `~`.
         if has_invitation(room.as_str()) {
             context.notice(format!("{public}; if it is an invitation, it has a typo: `accept` checks one")).await?;
-        } else if let Some(alias) = aliases.iter().find(|alias| is_slip_for(&room, alias)) {
+        } else if let Some(alias) = switch::namesake(&room, &aliases) {
             let kind = if alias.is_conversation() { "conversation" } else { "private room" };
             context.notice(format!("{public}; your {kind} is {alias}")).await?;
         }
@@ -58,11 +59,4 @@ pub(in crate::cli::commands) async fn of_alerts(context: &mut Context, room: &Ro
 
 fn has_invitation(text: &str) -> bool {
     secret::find(text).is_some() || secret::has_digits(text)
-}
-
-/// Whether a name is an alias without one of its two parts, or without its slash.
-fn is_slip_for(room: &RoomName, alias: &RoomName) -> bool {
-    let letters = |name: &str| name.chars().filter(|c| !c.is_ascii_punctuation()).collect::<String>();
-    let (prefix, label) = alias.as_str().split_once('/').unwrap_or_default();
-    [prefix, label, alias.as_str()].map(letters).contains(&letters(room.as_str()))
 }
