@@ -274,6 +274,14 @@ pub(crate) enum Command {
 }
 
 impl Command {
+    /// Whether this gives the current room's readers something new.
+    pub(crate) fn is_for_readers(&self) -> bool {
+        match self {
+            Self::Post(post) => !matches!(post, Post::Retraction { .. } | Post::Reaction { .. }),
+            command => matches!(command, Self::File(files::Action::Share(_))),
+        }
+    }
+
     /// Whether this changes something in the current room.
     pub(crate) fn acts_here(&self) -> bool {
         matches!(

@@ -23,7 +23,7 @@ use crate::client::execute::{self, Outcome};
 use crate::client::outbox::{Finished, Outbox};
 use crate::client::printer::Printer;
 use crate::client::private::report::Private;
-use crate::client::question::{Question, alert, switch, typed};
+use crate::client::question::{Question, switch, typed};
 use crate::client::report::Report;
 use crate::client::rpc::{Client, Events, Problem, Told};
 use crate::client::session::{self, Options};
@@ -220,7 +220,7 @@ impl Session {
                 let reason = format!("it is meant for a room that was not entered; `/join {room}` goes on here");
                 return self.drop_message(self.not_sent(self.lines, "room-not-open".into(), &reason));
             }
-            if let Some(warning) = self.moved.get(room).filter(|_| alert::is_for_readers(command)).cloned() {
+            if let Some(warning) = self.moved.get(room).filter(|_| command.is_for_readers()).cloned() {
                 if self.is_typed {
                     return self.drop_message(self.not_sent(self.lines, "held-back".into(), &warning));
                 }

@@ -96,6 +96,10 @@ fn one_more_interface() {
     let cid = lan.host(2).chat("cid").room("general").start();
     cid.say_and_wait("is there anybody out here?");
     lan.wire(0, 2);
+    // The room's home is the first network.
+    chats[0].wait_for("the stranger to be held", PATIENCE, |event| is(event, "held"));
+    chats[0].ask("/here", "home_added");
+    chats[0].wait_text("is there anybody out here?");
     together_again("interface", &chats[0], &cid);
     chats[1].wait_text("is there anybody out here?");
 }

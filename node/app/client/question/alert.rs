@@ -3,10 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use distchat_node::{HeldPeer, HomeGuard, Move, Post, RoomName};
+use distchat_node::{HeldPeer, HomeGuard, Move, RoomName};
 
 use super::Question;
-use crate::client::files;
 use crate::client::homes::{self, report::networks, report::who};
 use crate::client::private::report::{moved_on, moved_on_briefly, person};
 use crate::client::rpc::{Client, HomeRequest, Problem};
@@ -44,16 +43,8 @@ impl Alert {
 
     /// Returns the question about a line, if this alert is about a room that others have moved on from.
     pub(crate) fn check(&self, line: &str, command: &Command, room: &RoomName) -> Option<Question> {
-        (self.room.as_ref() == Some(room) && room.is_alias() && is_for_readers(command))
+        (self.room.as_ref() == Some(room) && room.is_alias() && command.is_for_readers())
             .then(|| self.question().answer("send it here all the same", command.clone()).holding(line))
-    }
-}
-
-/// Whether a command gives the room's readers something new.
-pub(crate) fn is_for_readers(command: &Command) -> bool {
-    match command {
-        Command::Post(post) => !matches!(post, Post::Retraction { .. } | Post::Reaction { .. }),
-        command => matches!(command, Command::File(files::Action::Share(_))),
     }
 }
 

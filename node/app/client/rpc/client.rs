@@ -17,7 +17,7 @@ use tokio::time::Instant;
 
 use super::dispatch::{Seat, perform};
 use super::events::Events;
-use super::homes_wire::HomeRequest;
+use super::homes::wire::HomeRequest;
 use super::problem::Problem;
 use super::remote::{self, Attached, Left, Order, Remote};
 use super::room::{Room, answered};

@@ -27,7 +27,7 @@ use serde_json::Value;
 
 use super::base64;
 use super::files::wire::FileRequest;
-use super::homes_wire::HomeRequest;
+use super::homes::wire::HomeRequest;
 use super::private_wire::PrivateRequest;
 use super::problem::Problem;
 use super::verified::Step;

@@ -8,8 +8,10 @@ mod files {
 
     pub(super) mod wire;
 }
-#[path = "../../../../node/app/client/rpc/homes_wire.rs"]
-mod homes_wire;
+#[path = "../../../../node/app/client/rpc/homes"]
+mod homes {
+    pub(super) mod wire;
+}
 #[path = "../../../../node/app/client/rpc/private_wire.rs"]
 mod private_wire;
 #[path = "../../../../node/app/client/rpc/problem.rs"]

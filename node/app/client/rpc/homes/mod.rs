@@ -1,9 +1,11 @@
 //! Both ends of the requests about home networks.
 
+pub(super) mod wire;
+
 use distchat_node::{HeldPeer, HomeGuard, Homes, Node};
 
+use self::wire::HomeRequest;
 use super::client::Client;
-use super::homes_wire::HomeRequest;
 use super::problem::Problem;
 use super::room::answered;
 use super::wire::{Answer, Request};
