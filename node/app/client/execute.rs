@@ -170,13 +170,16 @@ async fn in_private(context: &Context, action: Action, outcome: &mut Outcome) ->
     if let (Action::Remove { .. }, Some(room)) = (&action, &context.current) {
         outcome.reports.extend(private::catch_up(&context.node, room, FIND_PEERS).await?.map(Report::Notice));
     }
-    for report in private::run(&context.node, context.current.as_ref(), action).await? {
+    let reports = private::run(&context.node, context.current.as_ref(), action).await?;
+    let warning = private::alias_warning(&context.node, &reports).await;
+    for report in reports {
         if let Private::Joined(room) = &report {
             enter(&context.node, room, context.nick.as_deref()).await?;
             (outcome.entered, outcome.current) = (Some(room.clone()), Some(room.clone()));
         }
         outcome.reports.push(Report::Private(report));
     }
+    outcome.reports.extend(warning.map(Report::Notice));
     Ok(())
 }
 

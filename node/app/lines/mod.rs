@@ -208,7 +208,8 @@ impl Session {
     fn take_line(&mut self, line: String) {
         let (read, room) = (slash::read(line.clone()).command(), self.current.clone());
         let command = read.as_ref().ok().and_then(Option::as_ref);
-        let is_attempt = switch::is_attempt(&line, room.as_ref(), false);
+        let input = if self.is_typed { switch::Input::Lines } else { switch::Input::Script };
+        let is_attempt = switch::is_attempt(&line, room.as_ref(), input);
         if self.is_typed
             && let Some(question) = typed::check(&line, command, room.as_ref())
         {
@@ -410,9 +411,7 @@ impl Session {
                 Report::Question(question) => self.hold_back(question),
                 report => self.say(report),
             }
-            // A bot may accept everybody who writes, whether or not a request waits.
-            let is_harmless = |code| code == "no-invitation" && !self.printer.is_text();
-            self.astray |= was_entering && matches!(report, Report::Error { code, .. } if !is_harmless(code));
+            self.astray |= was_entering && matches!(report, Report::Error { .. });
         }
         self.astray &= outcome.entered.is_none();
         self.dropped = self.dropped.or(outcome.unsent.map(|problem| Failure::from(problem).code));

@@ -61,12 +61,21 @@ impl Store {
         self.on_reader(move |conn| has_author(conn, room, author)).await
     }
 
-    /// Returns some of the authors who have written in a room.
-    pub(crate) async fn authors_in(&self, room: RoomNo, at_most: usize) -> Result<Vec<AuthorId>, StoreError> {
+    /// Whether any author of a room meets a condition on their key and last name.
+    pub(crate) async fn any_author(
+        &self,
+        room: RoomNo,
+        is_wanted: impl Fn(AuthorId, &[u8]) -> bool + Send + Sync + 'static,
+    ) -> Result<bool, StoreError> {
         self.on_reader(move |conn| {
-            let mut statement = conn.prepare_cached("SELECT author FROM author WHERE room = ? LIMIT ?")?;
-            let authors = statement.query_map(params![room.0, at_most as i64], |row| row.get(0).map(AuthorId))?;
-            Ok(authors.collect::<Result<_, _>>()?)
+            let mut statement = conn.prepare_cached(&format!("{AUTHORS} WHERE no = ?"))?;
+            let mut rows = statement.query([room.0])?;
+            while let Some(row) = rows.next()? {
+                if is_wanted(AuthorId(row.get(1)?), row.get_ref(2)?.as_blob().unwrap_or_default()) {
+                    return Ok(true);
+                }
+            }
+            Ok(false)
         })
         .await
     }

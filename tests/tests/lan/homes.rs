@@ -331,6 +331,68 @@ fn any_network_and_older_profiles_merge_until_their_user_chooses() {
 }
 
 #[test]
+fn older_profile_that_starts_in_a_cafe_warns_and_gets_no_home_there() {
+    let Some(sites) = Sites::new(Ip::V4) else { return };
+    let (mut ann, mut eve) = sites.cafe();
+    std::fs::remove_file(ann.launch().profile_dir().join("homes.cbor")).unwrap();
+    // The room is opened only for an envelope.
+    let sent = ann.launch().clone().without_rooms().options(["send", "dm/bob", "hello", "--linger", "6"]).run(b"");
+    assert!(sent.code == Some(0) && sent.stdout.concat().contains("undelivered"), "{sent:?}");
+    assert_eq!(texts(&eve.history()), ["cafe chatter"]);
+
+    ann.restart();
+    assert_eq!(wait_event(&ann, "error")["code"], "new-network");
+    ann.ask("/here guard on", "guard");
+    eve.stop();
+    eve.restart();
+    talk(&ann, &eve, "known by now");
+    wait_held(&ann, &sites.launch(CAFE, "mallory").start());
+}
+
+#[test]
+fn room_that_was_shared_without_the_guard_holds_strangers() {
+    let Some(sites) = Sites::new(Ip::V4) else { return };
+    let bob = sites.launch(COLLEAGUE, "bob").start();
+    bob.say_and_wait("office secret");
+    let mut unguarded = sites.launch(LAPTOP, "ann").options(["--any-network"]).start();
+    unguarded.wait_text("office secret");
+    sites.go(LAPTOP, CAFE);
+    let mut second = sites.launch(LAPTOP, "second").start();
+    second.wait_text("office secret");
+    [&mut unguarded, &mut second].into_iter().for_each(Chat::stop);
+    let eve = sites.stranger();
+    for name in ["ann", "second"] {
+        wait_held(&sites.launch(LAPTOP, name).start(), &eve);
+    }
+}
+
+#[test]
+fn public_daemon_that_is_dialled_from_a_cafe_makes_no_home() {
+    let Some(lan) = skip::lan_or_skip(4) else { return };
+    super::routed::behind(&lan, 3, 2);
+    lan.ip(0, &format!("route add 10.78.0.0/24 via {}", lan.address(2)));
+    let server = lan.host(3).chat("server").room("general").start();
+    server.say_and_wait("team secret");
+    let mut ann = lan.host(0).chat("ann").room("general").options(["--connect", "10.78.0.4"]).start();
+    ann.wait_text("team secret");
+    ann.stop();
+    ann.restart();
+    talk(&ann, &server, "again");
+    wait_held(&ann, &lan.host(1).chat("eve").room("general").start());
+}
+
+#[test]
+fn person_who_is_admitted_in_advance_still_gives_a_room_its_home() {
+    let Some(sites) = Sites::new(Ip::V4) else { return };
+    let ann = sites.launch(LAPTOP, "ann").start();
+    let bob = run(&sites.launch(COLLEAGUE, "bob"), &["id"])[0]["author"].as_str().unwrap().to_owned();
+    ann.ask(&format!("/admit {bob}"), "admitted");
+    drop(ann);
+    let (ann, _) = sites.office();
+    assert_never_asked(&ann);
+}
+
+#[test]
 fn chat_asks_once_and_keeps_a_mark() {
     let Some(sites) = Sites::new(Ip::V4) else { return };
     let (ann, eve) = sites.cafe();

@@ -145,6 +145,35 @@ fn page_marks_the_old_room_and_asks_before_writing() {
 }
 
 #[test]
+fn line_behind_a_removal_is_not_for_the_removed() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let [ann, dan, eve] = members(&machine, ["ann", "dan", "eve"]);
+    let screen = sit(machine.chat("ann").room("p/team"), SIZE);
+    screen.send_bytes(b"/remove eva yes\rabout eve\r");
+    screen.wait_text("you are still in p/team");
+
+    let server = Server::start(machine.chat("ann"), &["--port", "0"]);
+    let mut page = Browser::open(&machine, &server.url, (1280, 800));
+    page.run("await page.locator('#rooms').getByRole('button', {name: 'p/team'}).click()");
+    page.run("await say('/remove dan yes'); await say('about dan')");
+    wait_event(&ann, "replaced");
+    assert_unread(&dan, &ann, "about dan");
+    assert_unread(&eve, &ann, "about eve");
+}
+
+#[test]
+fn unrelated_room_with_the_same_label_is_pointed_out() {
+    let machine = Machine::loopback();
+    let (ann, bob) = (machine.chat("ann").options(["--linger", "0"]), machine.chat("bob").options(["--linger", "0"]));
+    [&ann, &bob].iter().for_each(|launch| drop(run(launch, &["private", "team"])));
+    let accepted = bob.options(["accept"]).run(invitation(&ann).as_bytes());
+    assert!(accepted.stderr.concat().contains("p/team-2 is not p/team"), "{accepted:?}");
+}
+
+#[test]
 fn remove_catches_up_first_or_says_that_it_could_not() {
     let machine = Machine::loopback();
     let [mut ann, _eve] = members(&machine, ["ann", "eve"]);

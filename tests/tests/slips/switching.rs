@@ -56,11 +56,13 @@ fn piped_lines_behind_a_failed_switch_reach_no_other_readers() {
         ann.clone().room("p/team").run(b"/join p/taem\nfor the team\n/join p/board\nfor the board\n/me too\n");
     assert_eq!((finished.code, texts(&ann, "p/team")), (Some(1), vec!["for the team".to_owned()]));
     let joins = ["/join p/taem", "/jion p/team", "/join p/my team", "/join /team", "/join p team", "/joinp/taem"];
-    for command in joins.into_iter().chain(["/privat x", "/accept team", "/mgs bob"]) {
+    for command in joins.into_iter().chain(["/privat x", "/accept team~x", "/mgs bob"]) {
         let input = format!("{command}\nsecret\n/topic secret\n/join general\nfor all\n");
         assert_eq!(ann.clone().room("general").run(input.as_bytes()).code, Some(1), "{command}");
     }
-    assert_eq!(texts(&ann, "general"), ["for all"; 9]);
+    // A bot accepts whoever writes, and goes on.
+    assert_eq!(ann.clone().room("general").run(b"/accept bob\n/accept\nfor all\n").code, Some(0));
+    assert_eq!(texts(&ann, "general"), ["for all"; 10]);
 }
 
 #[test]

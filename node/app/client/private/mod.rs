@@ -167,6 +167,16 @@ async fn accept(node: &Client, current: Option<&RoomName>, which: Option<&str>) 
     }
 }
 
+/// Says so if a room that was joined has not got its label's alias, so that writing there goes elsewhere.
+pub(crate) async fn alias_warning(node: &Client, reports: &[Private]) -> Option<String> {
+    let room = reports.iter().find_map(|report| if let Private::Joined(room) = report { Some(room) } else { None })?;
+    // A full name shows itself as the alias of its label.
+    let usual = node.full_name(room).await.ok()?.to_string();
+    (usual != room.as_str() && node.room(&RoomName::parse_local(&usual).ok()?).is_some()).then(|| {
+        format!("{room} is not {usual}, which stays as it is, with its members; if it is no longer in use, leave it")
+    })
+}
+
 /// Lets a private room catch up, so that its newest members are known. Returns a warning if it cannot.
 pub(crate) async fn catch_up(node: &Client, room: &RoomName, alone: Duration) -> Result<Option<String>, Problem> {
     if !room.is_alias() || room.is_conversation() {

@@ -9,18 +9,30 @@ use super::{Question, audience};
 use crate::client::private::secret;
 use crate::client::slash::{self, Command, Slash};
 
+/// Where lines come from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Input {
+    Script,
+    /// A person in line mode.
+    Lines,
+    /// A person in the full-screen chat, where `/msg WHO TEXT` enters the conversation.
+    Screen,
+}
+
 /// Whether a line, perhaps with a typo, is meant to enter a private room or a conversation other than the current one.
-/// `follows` says whether `/msg WHO TEXT` goes there, too.
-pub(crate) fn is_attempt(line: &str, current: Option<&RoomName>, follows: bool) -> bool {
+pub(crate) fn is_attempt(line: &str, current: Option<&RoomName>, input: Input) -> bool {
     let Some(rest) = line.strip_prefix('/').map(slash::spaced) else { return false };
     let mut words = rest.split_whitespace().map(str::to_lowercase);
     let (name, target) = (format!("/{}", words.next().unwrap_or_default()), words.next().unwrap_or_default());
-    let meant = || ["/join", "/private", "/accept", "/msg"].into_iter().find(|meant| is_typo(&name, meant));
+    let meant = || ["/join", "/private", "/accept", "/msg", "/remove"].into_iter().find(|meant| is_typo(&name, meant));
     let is_elsewhere =
         |target: &str| current.is_none_or(|room| room.as_str() != target && !is_typo(target, room.as_str()));
     match Slash::named(&name).map(Slash::name).or_else(meant) {
-        Some("/private" | "/accept") => true,
-        Some("/msg") => (follows || words.next().is_none()) && is_elsewhere(&format!("dm/{target}")),
+        Some("/private") => true,
+        // A bot may accept everybody who writes, whether or not a request waits.
+        Some("/accept") => input != Input::Script || line.contains('~'),
+        Some("/remove") => input != Input::Script && words.last().is_some_and(|last| last == "yes"),
+        Some("/msg") => (input == Input::Screen || words.next().is_none()) && is_elsewhere(&format!("dm/{target}")),
         // No public room has a slash in its name, or a space.
         Some("/join") if target.contains('/') => is_elsewhere(&target),
         Some("/join") if ["p", "dm"].contains(&&*target) => words.next().is_some(),
@@ -91,13 +103,16 @@ mod tests {
             "/accept",
             "/mgs bob",
         ] {
-            assert!(is_attempt(line, Some(&team), false), "{line}");
+            assert!(is_attempt(line, Some(&team), Input::Lines), "{line}");
         }
         for line in
             ["/join p/taem", "/join p/tem", "/join p/teamm", "/join a b", "/msg bob hi", "/nick p/x", "join p/x"]
         {
-            assert!(!is_attempt(line, Some(&team), false), "{line}");
+            assert!(!is_attempt(line, Some(&team), Input::Lines), "{line}");
         }
-        assert!(is_attempt("/msg bob hi", Some(&team), true));
+        assert!(is_attempt("/msg bob hi", Some(&team), Input::Screen));
+        for line in ["/accept", "/accept bob", "/accepts", "/remove eve yes"] {
+            assert!(is_attempt(line, None, Input::Lines) && !is_attempt(line, None, Input::Script), "{line}");
+        }
     }
 }

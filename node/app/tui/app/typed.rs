@@ -38,7 +38,7 @@ impl App {
         let command = read.as_ref().ok().and_then(Option::as_ref);
         let open: Vec<RoomName> = self.rooms.iter().map(|room| room.name.clone()).collect();
         let namesake = command.and_then(|command| switch::check_join(&text, command, &open));
-        let is_attempt = namesake.is_some() || switch::is_attempt(&text, room.as_ref(), true);
+        let is_attempt = namesake.is_some() || switch::is_attempt(&text, room.as_ref(), switch::Input::Screen);
         let question = typed::check(&text, command, room.as_ref())
             .or(namesake)
             .or_else(|| switch::check(&text, command.filter(|_| self.astray)?, room.as_ref()?))
@@ -168,7 +168,11 @@ impl App {
                 self.effects.push(Effect::Command(Command::Leave(named)));
             }
             Command::Private(action) => {
-                self.entering |= matches!(action, Action::Create(_) | Action::Accept(_) | Action::Message { .. });
+                // The next lines are meant for the successor.
+                let moves = matches!(action, Action::Remove { confirmed: true, .. });
+                self.astray |= moves;
+                self.entering |=
+                    moves || matches!(action, Action::Create(_) | Action::Accept(_) | Action::Message { .. });
                 self.effects.push(Effect::Command(Command::Private(action)));
             }
             Command::File(action) => self.file_command(action),

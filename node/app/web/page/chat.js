@@ -164,7 +164,7 @@ export class Chat {
   async #typed(line) {
     const { room } = this;
     // The next lines are meant for the private room, so they must not go to this one meanwhile.
-    const isSwitch = /^\/((private|accept|join|j)(\s|$)|(msg|dm|query)\s+\S+$)/i.test(line);
+    const isSwitch = /^\/((private|accept|join|j)(\s|$)|(msg|dm|query)\s+\S+$|remove\s.*\syes$)/i.test(line);
     if (isSwitch) this.open("");
     const isDone = await this.command(line, room).catch((error) => (toast(messageOf(error), true), false));
     if (isSwitch && !this.room) this.open(room);

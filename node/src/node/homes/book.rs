@@ -25,8 +25,6 @@ const MAX_SUBNETS: usize = 16;
 pub(in crate::node) struct Content {
     /// Whether the user wants strangers to be held, if that is decided.
     pub(super) holds: Option<bool>,
-    /// Whether this file is as old as the profile. If not, others may have entered a room that has no entry here.
-    pub(super) is_complete: bool,
     pub(super) rooms: BTreeMap<Topic, RoomEntry>,
     /// Who has answered first at each address that the user gave.
     pub(super) answered: Vec<(Multiaddr, AuthorId)>,
@@ -39,6 +37,8 @@ pub(super) struct RoomEntry {
     pub(super) homes: Vec<NetworkId>,
     /// The authors who have entered, or whom the user has admitted.
     pub(super) authors: Vec<AuthorId>,
+    /// Strangers who were let in outside of the homes. Their network never becomes a home by itself.
+    pub(super) strangers: Vec<AuthorId>,
     /// The networks on which the user was asked about held peers.
     pub(super) asked: Vec<NetworkId>,
     /// Whether the user has left the room, and not joined it since.
@@ -52,7 +52,7 @@ pub(super) enum Stage {
     /// Nobody from another host has entered.
     #[default]
     Alone,
-    /// It is shared with others, but their network is not known. That of the next peer to enter becomes its home.
+    /// It is shared with others, but their network is not known. That of the next member to enter becomes its home.
     Shared,
     /// Only the user changes its homes.
     Settled,
@@ -75,6 +75,10 @@ impl RoomEntry {
 
     pub(super) fn add_author(&mut self, author: AuthorId) {
         remember(&mut self.authors, author, MAX_AUTHORS);
+    }
+
+    pub(super) fn add_stranger(&mut self, author: AuthorId) {
+        remember(&mut self.strangers, author, MAX_AUTHORS);
     }
 
     pub(super) fn was_asked(&self, network: &NetworkId) -> bool {
@@ -105,14 +109,14 @@ impl HomeBook {
         is_new: bool,
     ) -> (Self, Option<Saver<Content>>, Option<String>) {
         let path = directory.map(|directory| directory.join(FILE));
-        let fresh = |is_complete| Content { holds: Some(true), is_complete, ..Content::default() };
+        let fresh = Content { holds: Some(true), ..Content::default() };
         let (content, must_save, warning) = match path.as_deref().map(|path| (path, saver::load(path))) {
             Some((_, Ok(Some(content)))) => (content, false, None),
             Some((_, Ok(None))) if !is_new => (Content::default(), false, None),
-            Some((_, Ok(None))) | None => (fresh(true), true, None),
+            Some((_, Ok(None))) | None => (fresh, true, None),
             Some((path, Err(why))) => {
                 let lost = "each public room takes the network of the next known member as its home";
-                (fresh(false), true, Some(format!("{} cannot be read ({why}): {lost}", path.display())))
+                (fresh, true, Some(format!("{} cannot be read ({why}): {lost}", path.display())))
             }
         };
         let (sender, mut changes) = watch::channel(content);

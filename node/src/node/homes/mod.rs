@@ -1,11 +1,12 @@
 //! Home networks: `general` is the same room on every LAN, so a laptop that visits two would join their histories.
 //!
 //! The network's gate holds every peer back from every public room, and the [`review`] admits all but strangers outside
-//! of the room's homes. It goes by the [`book`] of the profile, and by a [`survey`] of the interfaces. This guards
+//! of the room's homes. Its [`rules`] go by the [`book`] of the profile, and by a [`survey`] of the interfaces. This guards
 //! against an accident, not against an attacker.
 
 mod book;
 mod review;
+mod rules;
 mod survey;
 
 use std::time::Duration;
@@ -23,6 +24,7 @@ use crate::model::{
     error::RoomError,
     home::{HeldPeer, HomeError, HomeGuard, Homes, NetworkId},
 };
+use crate::room::Room;
 
 /// How often, and after which pause, the interfaces are surveyed for a user until all networks can be told.
 const SURVEYS: usize = 40;
@@ -105,10 +107,14 @@ impl Node {
     pub async fn admit_author(&self, room: &RoomName, author: AuthorId) -> Result<(), HomeError> {
         let (topic, gate) = (public_topic(room)?, self.0.shared.network.gate().ok_or(HomeError::Off)?);
         let mut review = self.0.homes.review.lock().await;
+        let is_held = review.held.iter().any(|((of, _), held)| *of == topic && matches!(held.place, Place::On(_)));
         self.0.homes.book.edit_room(topic, |entry| {
             entry.add_author(author);
-            // The user has chosen the person, and not their network.
-            entry.stage = Stage::Settled;
+            // The user has chosen the person, and not this network. The room may still be looking for its first home.
+            if is_held {
+                entry.add_stranger(author);
+                entry.stage = entry.stage.max(Stage::Shared);
+            }
         });
         review.held.retain(|(of, _), held| (*of, held.author) != (topic, author));
         gate.notify();
@@ -152,6 +158,12 @@ impl Node {
         }
         self.0.homes.book.edit_room(topic, |entry| entry.homes.retain(|other| !other.matches(home)));
         Ok(())
+    }
+
+    /// Opens a stored room only for an envelope. It holds back strangers even if the user has not chosen yet.
+    pub(super) async fn open_carrier(&self, room: &RoomName) -> Result<Room, RoomError> {
+        self.0.homes.review.lock().await.rules.carriers.extend(public_topic(room).ok());
+        self.open_room(room).await
     }
 
     pub(super) fn start_homes(&self) {

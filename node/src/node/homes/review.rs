@@ -1,4 +1,4 @@
-//! The task that decides about the peers at the gate, and gives rooms their first home.
+//! The task that applies the rules to the peers at the gate, and keeps the list of those who are held.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -10,15 +10,11 @@ use distchat_crdt::{AuthorId, Topic};
 use libp2p::PeerId;
 
 use super::{
-    book::{RoomEntry, Stage},
+    rules::{Rules, Verdict},
     survey::{self, Place, Survey},
 };
 use crate::{
-    model::{
-        error::RoomError,
-        home::{HomeGuard, NetworkId},
-        update::Update,
-    },
+    model::{error::RoomError, home::NetworkId, update::Update},
     net::{Arrival, Candidate, Gate},
     node::{Node, open_slots},
     room::Slot,
@@ -41,6 +37,7 @@ pub(super) struct Review {
     listeners: Vec<libp2p::Multiaddr>,
     /// Arrivals whose network cannot be told yet.
     unplaced: Vec<Arrival>,
+    pub(super) rules: Rules,
     placed: BTreeMap<PeerId, Placed>,
     pub(super) held: BTreeMap<(Topic, PeerId), Held>,
     /// The rooms and networks of which users were told in this run.
@@ -74,13 +71,6 @@ impl Held {
     pub(super) fn is_past_grace(&self) -> bool {
         self.since.elapsed() >= GRACE
     }
-}
-
-enum Verdict {
-    Admit,
-    /// The peer's author or network is not known yet.
-    Wait,
-    Hold(AuthorId),
 }
 
 pub(super) async fn run(node: Node) {
@@ -122,7 +112,7 @@ impl Review {
         if is_stale {
             self.refresh().await;
         }
-        self.unplaced.retain(|arrival| !node.note_arrival(arrival, &self.survey));
+        self.unplaced.retain(|arrival| !self.rules.note_arrival(node, arrival, &self.survey));
 
         let mut is_unresolved = !self.unplaced.is_empty();
         let slots: BTreeMap<Topic, Arc<Slot>> = match candidates.is_empty() {
@@ -137,10 +127,11 @@ impl Review {
             let is_given = given.is_some_and(|(address, author)| node.0.homes.book.is_first_at(address, author));
             let place = self.place(candidate);
             for (topic, slot) in candidate.waits_for.iter().filter_map(|topic| Some((*topic, slots.get(topic)?))) {
-                let verdict = if is_given { Verdict::Admit } else { node.judge(slot, candidate, &place).await? };
+                let verdict =
+                    if is_given { Verdict::Admit } else { self.rules.judge(node, slot, candidate, &place).await? };
                 match verdict {
                     Verdict::Wait => is_unresolved |= place == Place::Unresolved,
-                    Verdict::Hold(author) if node.home_guard() == HomeGuard::On => {
+                    Verdict::Hold(author) if self.rules.is_enforced(node, &topic) => {
                         let since = self.held.get(&(topic, candidate.peer)).map_or_else(Instant::now, |it| it.since);
                         let (slot, address) = (Arc::downgrade(slot), candidate.route.address.clone());
                         held.insert(
@@ -148,7 +139,8 @@ impl Review {
                             Held { slot, author, address, place: place.clone(), since },
                         );
                     }
-                    Verdict::Hold(_) => {
+                    Verdict::Hold(author) => {
+                        node.0.homes.book.edit_room(topic, |entry| entry.add_stranger(author));
                         self.warn_unguarded(node, slot, &place);
                         node.0.shared.network.admit(candidate.peer, topic).await;
                     }
@@ -187,78 +179,11 @@ impl Review {
             && self.told.insert((slot.id.topic(), network.clone()))
         {
             let message = format!(
-                "a stranger on a new network, {network}, now shares the whole history of {}; `distchat here --guard on` \
+                "a stranger now shares the whole history of {}, on {network}, which is not its home; `distchat here --guard on` \
                  holds back strangers outside of a room's home networks",
                 slot.name
             );
             node.warn("new-network", message);
         }
-    }
-}
-
-impl Node {
-    /// Notes who has entered a room, and gives it its first home. Returns false if that has to wait.
-    fn note_arrival(&self, arrival: &Arrival, survey: &Survey) -> bool {
-        let (topic, author, networks) = match arrival {
-            Arrival::Import(topic) => (*topic, None, survey.networks()),
-            Arrival::Peer { topic, author, route } => match survey.place(route) {
-                Place::ThisHost => {
-                    self.0.homes.book.edit_room(*topic, |entry| entry.add_author(*author));
-                    return true;
-                }
-                Place::Unresolved => (*topic, Some(*author), None),
-                place => (*topic, Some(*author), Some(place.network().into_iter().cloned().collect())),
-            },
-        };
-        let mut is_done = true;
-        self.0.homes.book.edit_room(topic, |entry| {
-            author.into_iter().for_each(|author| entry.add_author(author));
-            let is_first = entry.stage != Stage::Settled;
-            entry.stage = entry.stage.max(Stage::Shared);
-            is_done = networks.is_some() || !is_first;
-            for network in networks.iter().flatten() {
-                if is_first || entry.is_home(network) {
-                    entry.add_home(network);
-                }
-            }
-        });
-        is_done
-    }
-
-    async fn judge(&self, slot: &Slot, candidate: &Candidate, place: &Place) -> Result<Verdict, RoomError> {
-        let (guard, entry) = (self.home_guard(), self.0.homes.book.room(&slot.id.topic()));
-        let is_home = matches!(place, Place::On(network) if entry.is_home(network));
-        if guard == HomeGuard::Off || *place == Place::ThisHost || is_home {
-            return Ok(Verdict::Admit);
-        }
-        let is_alone = self.is_alone_in(slot, &entry).await?;
-        if is_alone && (matches!(place, Place::On(_)) || guard == HomeGuard::Undecided) {
-            return Ok(Verdict::Admit);
-        }
-        let Some(author) = candidate.author else { return Ok(Verdict::Wait) };
-        // Colleagues behind a router open new rooms together, too.
-        let is_colleague = || self.0.homes.book.read(|book| book.rooms.values().any(|it| it.authors.contains(&author)));
-        let is_known = entry.authors.contains(&author)
-            || (is_alone && is_colleague())
-            || self.0.shared.network.present(slot.handle()).iter().any(|member| member.author == author)
-            || self.0.shared.store.has_author(slot.number, author).await?;
-        Ok(match place {
-            _ if is_known => Verdict::Admit,
-            Place::Unresolved => Verdict::Wait,
-            _ => Verdict::Hold(author),
-        })
-    }
-
-    /// Whether nobody from another host has entered a room so far.
-    async fn is_alone_in(&self, slot: &Slot, entry: &RoomEntry) -> Result<bool, RoomError> {
-        if entry.stage != Stage::Alone {
-            return Ok(false);
-        }
-        if self.home_guard() != HomeGuard::On || self.0.homes.book.read(|book| book.is_complete) {
-            return Ok(true);
-        }
-        // The room may be older than the guard. Then only its messages tell.
-        let authors = self.0.shared.store.authors_in(slot.number, entry.authors.len() + 2).await?;
-        Ok(authors.iter().all(|author| *author == self.author() || entry.authors.contains(author)))
     }
 }

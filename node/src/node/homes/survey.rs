@@ -170,9 +170,10 @@ impl Survey {
         let is_local = |interface: &Interface| local.is_some_and(|local| interface.has(local.to_canonical()));
         let is_on = |interface: &Interface| interface.addresses.iter().any(|own| own.contains(&remote));
         let all = || self.interfaces.values();
-        // A container may dial any address of its host.
+        // A container may dial any address of its host. But a network may use the same addresses as the bridge.
+        let is_outside = all().any(|(interface, _)| !interface.is_own_bridge && is_on(interface));
         let is_contained = |interface: &Interface| interface.is_own_bridge && is_on(interface);
-        if all().any(|(interface, _)| is_contained(interface) && (is_local(interface) || remote.is_ipv4())) {
+        if all().any(|(interface, _)| is_contained(interface) && (is_local(interface) || !is_outside)) {
             return Place::ThisHost;
         }
         let Some((interface, since)) = all().find(|(interface, _)| is_local(interface)) else { return Place::Unknown };
@@ -253,6 +254,18 @@ mod tests {
         assert_eq!(place(&survey, "fe80::1", "fe80::2"), Place::Unresolved);
         survey.update(start + ADDRESS_WAIT, cable());
         assert_eq!(place(&survey, "fe80::1", "fe80::2"), Place::On(network(None, "fe80::/64")));
+    }
+
+    #[test]
+    fn network_inside_a_bridges_subnet_is_not_this_host() {
+        let bridge = Interface { is_own_bridge: true, ..interface("docker0", "172.17.0.1/16", Gateway::None) };
+        let mut survey = Survey::default();
+        survey.update(Instant::now(), vec![bridge, interface("wifi", "172.17.5.2/24", Gateway::At("a".into()))]);
+        assert_eq!(place(&survey, "172.17.5.2", "172.17.5.9"), Place::On(network(Some("a"), "172.17.5.0/24")));
+        assert_eq!(
+            ["172.17.0.1", "172.17.5.2"].map(|own| place(&survey, own, "172.17.0.2")),
+            [const { Place::ThisHost }; 2]
+        );
     }
 
     #[test]

@@ -99,7 +99,12 @@ impl Verb {
 
 pub(super) async fn act(context: &mut Context, room: Option<&RoomName>, action: Action) -> Result<(), Failure> {
     let reports = private::run(&context.client, room, action).await?;
-    tell(context, reports).await
+    let warning = private::alias_warning(&context.client, &reports).await;
+    tell(context, reports).await?;
+    match warning {
+        Some(warning) => context.notice(warning).await,
+        None => Ok(()),
+    }
 }
 
 pub(super) async fn tell(context: &mut Context, reports: Vec<Private>) -> Result<(), Failure> {

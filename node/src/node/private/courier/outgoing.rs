@@ -185,7 +185,7 @@ impl Outbox<'_> {
         let open = common().filter_map(|name| self.node.room(name)).filter(takes_messages);
         let stored = common().filter(|name| may_open && self.node.room(name).is_none() && self.may_open(name));
         match (open.max_by_key(|room| room.info().peers), stored.last()) {
-            (None, Some(stored)) => Ok(Some(self.node.open_room(stored).await?).filter(takes_messages)),
+            (None, Some(stored)) => Ok(Some(self.node.open_carrier(stored).await?).filter(takes_messages)),
             (open, _) => Ok(open),
         }
     }

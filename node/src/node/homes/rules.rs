@@ -1,0 +1,132 @@
+//! Who enters a public room, and which network becomes its first home.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::{Duration, Instant},
+};
+
+use distchat_crdt::{AuthorId, Topic};
+
+use super::{
+    book::Stage,
+    survey::{Place, Survey},
+};
+use crate::{
+    model::{error::RoomError, guest::GUEST_MARK, home::HomeGuard},
+    net::{Arrival, Candidate},
+    node::Node,
+    room::Slot,
+};
+
+/// Peers that are found within this time came together with the first one.
+const TOGETHER: Duration = Duration::from_secs(10);
+
+pub(super) enum Verdict {
+    Admit,
+    /// The peer's author or network is not known yet.
+    Wait,
+    Hold(AuthorId),
+}
+
+/// What the rules depend on that holds only for this run.
+#[derive(Debug, Default)]
+pub(super) struct Rules {
+    /// When a peer beyond the router became the first to enter a room. Those on the LAN may merely have been slower.
+    first_beyond: BTreeMap<Topic, Instant>,
+    /// The rooms that were opened for an envelope. A release may have left one without noting that.
+    pub(super) carriers: BTreeSet<Topic>,
+}
+
+impl Rules {
+    /// Whether strangers are held back from a room, and not only warned of.
+    pub(super) fn is_enforced(&self, node: &Node, topic: &Topic) -> bool {
+        node.home_guard() == HomeGuard::On || self.carriers.contains(topic)
+    }
+
+    fn awaits_lan(&self, topic: &Topic) -> bool {
+        self.first_beyond.get(topic).is_some_and(|at| at.elapsed() < TOGETHER)
+    }
+
+    /// Notes who has entered a room, and gives it its first home. Returns false if that has to wait.
+    pub(super) fn note_arrival(&mut self, node: &Node, arrival: &Arrival, survey: &Survey) -> bool {
+        let book = &node.0.homes.book;
+        let (topic, networks) = match arrival {
+            Arrival::Import(topic) => (*topic, survey.networks()),
+            Arrival::Peer { topic, author, route } => {
+                book.edit_room(*topic, |entry| entry.add_author(*author));
+                match survey.place(route) {
+                    Place::ThisHost => return true,
+                    _ if book.room(topic).strangers.contains(author) => (*topic, Some(BTreeSet::new())),
+                    Place::Unknown => (*topic, Some(BTreeSet::new())),
+                    Place::Unresolved => (*topic, None),
+                    Place::On(network) => (*topic, Some([network].into())),
+                    // The user may have dialled their team from a cafe.
+                    Place::Beyond(_) => {
+                        if book.room(topic).stage == Stage::Alone {
+                            self.first_beyond.insert(*topic, Instant::now());
+                            book.edit_room(*topic, |entry| entry.stage = Stage::Settled);
+                        }
+                        return true;
+                    }
+                }
+            }
+        };
+        let is_first = book.room(&topic).stage != Stage::Settled || self.awaits_lan(&topic);
+        book.edit_room(topic, |entry| {
+            entry.stage = entry.stage.max(Stage::Shared);
+            for network in networks.iter().flatten() {
+                if is_first || entry.is_home(network) {
+                    entry.add_home(network);
+                    self.first_beyond.remove(&topic);
+                }
+            }
+        });
+        networks.is_some() || !is_first
+    }
+
+    pub(super) async fn judge(
+        &self,
+        node: &Node,
+        slot: &Slot,
+        candidate: &Candidate,
+        place: &Place,
+    ) -> Result<Verdict, RoomError> {
+        let (book, shared, topic) = (&node.0.homes.book, &node.0.shared, slot.id.topic());
+        let entry = book.room(&topic);
+        let is_home = matches!(place, Place::On(network) if entry.is_home(network));
+        if node.home_guard() == HomeGuard::Off || *place == Place::ThisHost || is_home {
+            return Ok(Verdict::Admit);
+        }
+        let is_alone = node.is_alone_in(slot).await?;
+        if matches!(place, Place::On(_)) && (is_alone || self.awaits_lan(&topic)) {
+            return Ok(Verdict::Admit);
+        }
+        let Some(author) = candidate.author else { return Ok(Verdict::Wait) };
+        // Colleagues behind a router open new rooms together, too.
+        let is_colleague = || book.read(|book| book.rooms.values().any(|other| other.authors.contains(&author)));
+        let is_known = entry.authors.contains(&author)
+            || (is_alone && is_colleague())
+            || shared.network.present(slot.handle()).iter().any(|member| member.author == author)
+            || shared.store.has_author(slot.number, author).await?;
+        Ok(match place {
+            _ if is_known => Verdict::Admit,
+            Place::Unresolved => Verdict::Wait,
+            _ => Verdict::Hold(author),
+        })
+    }
+}
+
+impl Node {
+    /// Whether a room was never shared with another host. That may have happened while the guard was off, or through
+    /// another profile on this host, so its messages count, too.
+    pub(super) async fn is_alone_in(&self, slot: &Slot) -> Result<bool, RoomError> {
+        let (entry, own) = (self.0.homes.book.room(&slot.id.topic()), self.author());
+        if entry.stage != Stage::Alone {
+            return Ok(false);
+        }
+        let is_from_elsewhere = move |author, nick: &[u8]| {
+            author != own && !entry.authors.contains(&author) && !nick.ends_with(GUEST_MARK.as_bytes())
+        };
+        Ok(!self.0.shared.store.any_author(slot.number, is_from_elsewhere).await?)
+    }
+}
