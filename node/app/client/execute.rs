@@ -170,6 +170,14 @@ async fn in_private(context: &Context, action: Action, outcome: &mut Outcome) ->
     if let (Action::Remove { .. }, Some(room)) = (&action, &context.current) {
         outcome.reports.extend(private::catch_up(&context.node, room, FIND_PEERS).await?.map(Report::Notice));
     }
+    if action == Action::Accept(None)
+        && context.asks
+        && !context.current.as_ref().is_some_and(RoomName::is_conversation)
+        && let Some(question) = alert::before_accepting(&context.node).await
+    {
+        outcome.reports.push(Report::Question(question.into()));
+        return Ok(());
+    }
     let reports = private::run(&context.node, context.current.as_ref(), action).await?;
     let warning = private::alias_warning(&context.node, &reports).await;
     for report in reports {

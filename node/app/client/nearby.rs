@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use distchat_node::{RoomId, RoomName};
 
-use super::rpc::Client;
+use super::{homes, rpc::Client};
 
 /// How often a user who is alone looks for other rooms.
 pub(crate) const INTERVAL: Duration = Duration::from_secs(2);
@@ -35,6 +35,21 @@ pub(crate) async fn rooms(node: &Client, own: &RoomName) -> Vec<(RoomName, usize
     rooms.sort_by_key(|(_, peers)| std::cmp::Reverse(*peers));
     rooms.truncate(SUGGESTED);
     rooms
+}
+
+/// Says so if the user is alone in a public room, although peers have been in one of its name for a while. These hold this
+/// node back.
+pub(crate) async fn kept_out(node: &Client, room: &RoomName) -> Option<String> {
+    let is_kept_out = async || {
+        node.room_info(room).filter(|info| info.peers == 0 && !room.is_alias() && !node.peers().is_empty())?;
+        let seen = node.seen_rooms(SEEN).await.ok()?.into_iter().find(|seen| seen.name.as_ref() == Some(room))?;
+        (seen.peers > homes::held_in(node, room).await.ok()?.len()).then_some(())
+    };
+    is_kept_out().await?;
+    tokio::time::sleep(INTERVAL).await;
+    is_kept_out().await?;
+    let key = node.author().short();
+    Some(format!("others here are in a room called {room}, and hold back strangers: one of them can `/admit {key}`"))
 }
 
 /// Says where the others are, unless there is no such room.

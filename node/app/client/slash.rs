@@ -274,10 +274,11 @@ pub(crate) enum Command {
 }
 
 impl Command {
-    /// Whether this gives the current room's readers something new.
+    /// Whether this gives the current room's readers something new, or new company.
     pub(crate) fn is_for_readers(&self) -> bool {
         match self {
             Self::Post(post) => !matches!(post, Post::Retraction { .. } | Post::Reaction { .. }),
+            Self::Private(action) => matches!(action, Action::Invite(_) | Action::Remove { confirmed: true, .. }),
             command => matches!(command, Self::File(files::Action::Share(_))),
         }
     }

@@ -123,6 +123,9 @@ async fn hint(node: Client, room: RoomName) -> Option<Report> {
     loop {
         tokio::time::sleep(nearby::INTERVAL).await;
         node.room_info(&room).filter(|info| info.peers == 0)?;
+        if let Some(text) = nearby::kept_out(&node, &room).await {
+            return Some(Report::Notice(text));
+        }
         if let Some(others) = nearby::describe(&nearby::rooms(&node, &room).await) {
             return Some(Report::Notice(format!("you are alone in {room}, and {others}: /join ROOM goes there")));
         }

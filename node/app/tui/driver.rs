@@ -388,7 +388,7 @@ impl Chat {
                     }
                     self.outbox.command(self.app.current.clone(), command);
                 }
-                Effect::Alerts => self.doing.push(effects::alerts(node).map(Some).boxed()),
+                Effect::Alerts => self.doing.push(effects::alerts(node, self.app.current.clone()).map(Some).boxed()),
                 Effect::KeepHeld(room) => self.doing.push(effects::keep_held(node, room).boxed()),
                 Effect::Search(words) => self.doing.push(effects::search(node, words).map(Some).boxed()),
                 Effect::Notify { title, text } => match self.notify {

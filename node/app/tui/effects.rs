@@ -75,8 +75,8 @@ pub(super) async fn members(node: Client, name: RoomName) -> Option<Done> {
     Some(Done::Members { room: name, members })
 }
 
-pub(super) async fn alerts(node: Client) -> Done {
-    Done::Alerts(alert::all(&node).await)
+pub(super) async fn alerts(node: Client, current: Option<RoomName>) -> Done {
+    Done::Alerts(alert::all(&node, current.as_ref()).await)
 }
 
 pub(super) async fn keep_held(node: Client, room: RoomName) -> Option<Done> {

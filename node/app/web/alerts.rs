@@ -8,7 +8,7 @@ use crate::client::rpc::Client;
 use crate::client::slash::Command;
 use crate::process::escape::visible;
 
-pub(super) async fn list(node: &Client) -> Value {
+pub(super) async fn list(node: &Client, current: Option<&RoomName>) -> Value {
     let encode = |alert: alert::Alert| {
         let text: Vec<_> = alert.text.lines().map(visible).collect();
         let answers = alert.answers.iter().map(|(label, line)| json!({"label": visible(label), "line": line}));
@@ -17,7 +17,7 @@ pub(super) async fn list(node: &Client) -> Value {
             "answers": answers.collect::<Value>(), "is_new": alert.is_new,
         })
     };
-    alert::all(node).await.into_iter().map(encode).collect()
+    alert::all(node, current).await.into_iter().map(encode).collect()
 }
 
 /// Returns the question about a line for a room that others have moved on from.

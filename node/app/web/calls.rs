@@ -80,7 +80,9 @@ pub(super) enum Call {
     },
     /// Requests and invitations.
     Inbox,
-    Alerts,
+    Alerts {
+        room: Option<RoomName>,
+    },
     /// The user is asked about the peers that are held back from a room.
     KeepHeld {
         room: RoomName,
@@ -186,7 +188,7 @@ async fn perform_for_owner(web: &Web, call: Call) -> Result<Value, Problem> {
         }
         Call::Command { room, line, answer } => command(web, room, line, answer.as_deref()).await,
         Call::Inbox => inbox(web).await,
-        Call::Alerts => Ok(alerts::list(&web.node).await),
+        Call::Alerts { room } => Ok(alerts::list(&web.node, room.as_ref()).await),
         Call::KeepHeld { room } => web.node.change_homes(HomeRequest::KeepHeld { room }).await.map(|()| Value::Null),
         Call::Network { room } => network::view(web, &room).await,
         Call::Guests => Ok(guests()?.describe(&web.saved).await),

@@ -13,6 +13,7 @@ use serde::Deserialize;
 use super::access::{Site, User};
 use super::guests::MAX_UPLOAD;
 use super::lines::HexKey;
+use crate::client::files::{blocking, source};
 use crate::client::rpc::{Problem, Room, UPLOAD_PART};
 use crate::photo::PositionFilter;
 
@@ -52,6 +53,9 @@ pub(super) async fn upload(
             return Err(FileError::TooLarge(MAX_UPLOAD).into());
         }
         guest.admit_post()?;
+    } else {
+        let (profile, name) = (site.web.node.directory().map(ToOwned::to_owned), name.clone());
+        blocking(move || source::check_upload(profile.as_deref(), &name, size)).await?;
     }
     // A task of its own ends the upload even if the browser goes away.
     let sharing = tokio::spawn(async move {

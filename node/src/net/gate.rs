@@ -20,6 +20,9 @@ use distchat_crdt::{
 use libp2p::{Multiaddr, PeerId};
 use tokio::sync::Notify;
 
+/// How many authors that members have vouched for are remembered, in all rooms. Beyond that, the list begins anew.
+const MAX_VOUCHED: usize = 32 * 1024;
+
 /// How a peer is connected.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Route {
@@ -49,7 +52,13 @@ pub(crate) struct Candidate {
 /// A way in which the messages of others have reached a guarded room.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Arrival {
-    Peer { topic: Topic, author: AuthorId, route: Route },
+    /// `is_away`: the peer has said that this network is no home of the room.
+    Peer {
+        topic: Topic,
+        author: AuthorId,
+        route: Route,
+        is_away: bool,
+    },
     Import(Topic),
 }
 
@@ -67,6 +76,8 @@ struct State {
     peers: BTreeMap<PeerId, Connected>,
     /// At most one for each admission, and one import for each room.
     arrivals: Vec<Arrival>,
+    /// The authors whose member record an entered peer has relayed.
+    vouched: BTreeSet<(Topic, AuthorId)>,
 }
 
 #[derive(Debug)]
@@ -78,6 +89,8 @@ struct Connected {
     topics: BTreeSet<Topic>,
     /// The rooms to which it was admitted, and whether it has entered each.
     admitted: BTreeMap<Topic, bool>,
+    /// The open rooms of which it has said that this network is not their home.
+    away: BTreeSet<Topic>,
 }
 
 impl State {
@@ -112,10 +125,10 @@ impl Gate {
     /// Notes that a peer has entered a room as this author.
     pub(crate) fn entered(&self, peer: &PeerId, topic: Topic, author: AuthorId) {
         let mut state = self.state();
-        let Some(Connected { candidate, admitted, .. }) = state.peers.get_mut(peer) else { return };
+        let Some(Connected { candidate, admitted, away, .. }) = state.peers.get_mut(peer) else { return };
         if admitted.get_mut(&topic).is_some_and(|has_entered| !std::mem::replace(has_entered, true)) {
-            let route = candidate.route.clone();
-            state.arrivals.push(Arrival::Peer { topic, author, route });
+            let (route, is_away) = (candidate.route.clone(), away.contains(&topic));
+            state.arrivals.push(Arrival::Peer { topic, author, route, is_away });
             self.notify();
         }
     }
@@ -126,6 +139,29 @@ impl Gate {
         if state.rooms.get(&topic) == Some(&true) && !state.arrivals.contains(&import) {
             state.arrivals.push(import);
             self.notify();
+        }
+    }
+
+    /// Whether a member has relayed this author's record since the room was opened.
+    pub(crate) fn is_vouched(&self, topic: Topic, author: AuthorId) -> bool {
+        self.state().vouched.contains(&(topic, author))
+    }
+
+    pub(super) fn vouch(&self, topic: Topic, author: AuthorId) {
+        let vouched = &mut self.state().vouched;
+        if vouched.len() >= MAX_VOUCHED {
+            vouched.clear();
+        }
+        if vouched.insert((topic, author)) {
+            self.notify();
+        }
+    }
+
+    /// Notes that for a peer, this network is no home of these rooms.
+    pub(super) fn note_away(&self, peer: &PeerId, topics: &[Topic]) {
+        let State { rooms, peers, .. } = &mut *self.state();
+        if let Some(connected) = peers.get_mut(peer) {
+            connected.away.extend(topics.iter().filter(|topic| rooms.contains_key(topic)));
         }
     }
 
@@ -153,8 +189,13 @@ impl Gate {
     pub(super) fn close(&self, topic: &Topic) {
         let mut state = self.state();
         state.rooms.remove(topic);
+        state
+            .vouched
+            .extract_if((*topic, AuthorId([0; 32]))..=(*topic, AuthorId([u8::MAX; 32])), |_| true)
+            .for_each(drop);
         for connected in state.peers.values_mut() {
             connected.admitted.remove(topic);
+            connected.away.remove(topic);
             if connected.candidate.waits_for.remove(topic) {
                 self.notify();
             }
@@ -220,8 +261,8 @@ impl Gate {
             return self.notify();
         }
         let candidate = Candidate { peer, route, author: None, given: None, waits_for: BTreeSet::new() };
-        let (topics, admitted) = Default::default();
-        state.peers.insert(peer, Connected { candidate, is_checked: false, topics, admitted });
+        let (topics, admitted, away) = Default::default();
+        state.peers.insert(peer, Connected { candidate, is_checked: false, topics, admitted, away });
     }
 
     /// Notes that a peer has answered at an address that the user gave.

@@ -176,6 +176,7 @@ enum Command {
     Admit {
         peer: PeerId,
         topic: Topic,
+        is_away: bool,
     },
     Leave {
         handle: u32,
@@ -292,10 +293,11 @@ impl Network {
         self.gate.as_ref()
     }
 
-    /// Admits a peer that waits at the gate for a room, for as long as it stays connected and the room open.
-    pub(crate) async fn admit(&self, peer: PeerId, topic: Topic) {
+    /// Admits a peer that waits at the gate for a room, for as long as it stays connected and the room open. If this node
+    /// `is_away` from the room's homes, the peer is told so first.
+    pub(crate) async fn admit(&self, peer: PeerId, topic: Topic, is_away: bool) {
         // If the network task has ended, so has the connection.
-        let _ = self.commands.send(Command::Admit { peer, topic }).await;
+        let _ = self.commands.send(Command::Admit { peer, topic, is_away }).await;
     }
 
     /// Like [`Network::join`], but without gossip, whose subscriptions every peer sees.

@@ -80,6 +80,18 @@ impl Store {
         .await
     }
 
+    /// Returns the key of an author's last nick.
+    pub(crate) async fn last_named(&self, room: RoomNo, author: AuthorId) -> Result<Option<Key>, StoreError> {
+        self.on_reader(move |conn| {
+            let mut statement = conn.prepare_cached(
+                "SELECT time, id FROM message INDEXED BY message_nick
+                WHERE room = ? AND kind = 1 AND substr(bytes, 39, 32) = ? ORDER BY time DESC LIMIT 1",
+            )?;
+            Ok(statement.query_row(params![room.0, author.0], read_key).optional()?)
+        })
+        .await
+    }
+
     /// Returns the key and sequence number of an author's last message. It reads all messages after that.
     pub(crate) async fn tip(&self, room: RoomNo, author: AuthorId) -> Result<Option<(Key, u64)>, StoreError> {
         self.on_reader(move |conn| {

@@ -194,6 +194,31 @@ fn admitted_person_makes_no_home_and_forget_clears_all() {
 }
 
 #[test]
+fn admitted_newcomer_does_not_take_the_cafe_for_a_home() {
+    let Some(sites) = Sites::new(Ip::V4) else { return };
+    let (mut ann, eve) = sites.cafe();
+    drop(eve);
+    ann.restart();
+    sites.go(COLLEAGUE, CAFE);
+    let lee = sites.launch(COLLEAGUE, "lee").plain().start();
+    lee.wait_told("hold back strangers", PATIENCE);
+    let author = wait_event(&ann, "held")["author"].as_str().unwrap().to_owned();
+    ann.ask(&format!("/admit {author}"), "admitted");
+    lee.wait_for("the history", PATIENCE, |line| line.to_string().contains("office secret?"));
+
+    let eve = sites.launch(STRANGER, "eve").start();
+    lee.wait_told("is held back from general", PATIENCE);
+    ask_until(&ann, "/here list", "homes", |list| list["held"].to_string().contains(&eve.author()));
+    assert_apart(&ann, &eve);
+
+    [LAPTOP, COLLEAGUE].into_iter().for_each(|host| sites.go(host, OFFICE));
+    ann.say_and_wait("at the office");
+    lee.wait_for("the office", PATIENCE, |line| line.to_string().contains("at the office"));
+    drop(ann);
+    sites.launch(OFFICE, "newcomer").start().wait_text("at the office");
+}
+
+#[test]
 fn replaced_router_needs_one_answer_of_one_member() {
     let Some(sites) = Sites::new(Ip::V4) else { return };
     let (ann, bob) = sites.office();
@@ -346,6 +371,7 @@ fn older_profile_that_starts_in_a_cafe_warns_and_gets_no_home_there() {
     eve.stop();
     eve.restart();
     talk(&ann, &eve, "known by now");
+    eve.stop();
     wait_held(&ann, &sites.launch(CAFE, "mallory").start());
 }
 

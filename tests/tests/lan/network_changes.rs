@@ -9,7 +9,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use distchat_tests::{Chat, Lan, PATIENCE, gauge, is, is_message, skip};
+use distchat_tests::{Chat, Lan, PATIENCE, converged, gauge, is, is_message, reported, skip};
 
 /// How soon after the change everything works as before.
 const SOON: Duration = Duration::from_secs(15);
@@ -99,7 +99,7 @@ fn one_more_interface() {
     // The room's home is the first network.
     chats[0].wait_for("the stranger to be held", PATIENCE, |event| is(event, "held"));
     chats[0].ask("/here", "home_added");
-    chats[0].wait_text("is there anybody out here?");
+    converged(&[&chats[0], &cid], &reported([&cid]), SOON);
     together_again("interface", &chats[0], &cid);
     chats[1].wait_text("is there anybody out here?");
 }

@@ -116,7 +116,7 @@ fn chat_marks_the_old_room_and_asks_before_writing() {
     let screen = sit(machine.chat("bob").room("p/team"), SIZE);
     screen.wait_text("ann has moved on without eve: /accept or /dismiss");
     enter(&screen, "about eve");
-    screen.wait_text("send it here all the same");
+    screen.wait_text("go ahead in this room all the same");
     [Key::Down, Key::Enter].into_iter().for_each(|key| screen.key(key));
     wait_gone(&screen, "/accept or /dismiss");
     wait_typed(&screen, "about eve");
@@ -220,6 +220,60 @@ fn rival_removals_are_told_and_end_in_one_room() {
         assert!(!sent.stderr.concat().contains("dismiss"), "{sent:?}");
     }
     assert_eq!(ann.ask("/contacts", "contacts")["invitations"], json!([]));
+}
+
+#[test]
+fn room_of_the_removed_is_not_entered_by_habit_and_can_be_left_again() {
+    let machine = Machine::loopback();
+    let [ann, bob, eve] = members(&machine, ["ann", "bob", "eve"]);
+    ann.ask("/remove eve yes", "moved");
+    wait_event(&bob, "invited");
+    bob.ask("/accept", "joined");
+    eve.ask("/remove ann yes", "moved");
+    bob.wait_for("eve's invitation", PATIENCE, |event| is(event, "invited") && event["from"]["nick"] == "eve");
+    let screen = sit(machine.chat("bob").room("p/team"), SIZE);
+    screen.wait_text("eve has another room without ann, with eve: /dismiss");
+    enter(&screen, "/accept");
+    screen.wait_text("who was removed from p/team");
+    drop(screen);
+
+    for is_printed in [true, false] {
+        bob.ask(&format!("/accept {}", invitation(eve.launch())), "joined");
+        let mark = bob.mark();
+        if is_printed {
+            assert_eq!(bob.ask(&format!("/accept {}", invitation(ann.launch())), "joined")["room"], "p/team");
+        } else {
+            ann.ask("/invite bob", "invitation_sent");
+            bob.wait_from(mark, "the invitation back", PATIENCE, |event| is(event, "invited"));
+            assert_eq!(bob.ask("/accept ann", "joined")["room"], "p/team");
+        }
+        bob.say(&format!("back {is_printed}"));
+        assert_eq!(room_of(&ann, &format!("back {is_printed}")), "p/team");
+    }
+    let sent = ann.launch().clone().without_rooms().options(["send", "p/team", "together"]).run(b"");
+    assert!(!sent.stderr.concat().contains("bob"), "{sent:?}");
+}
+
+#[test]
+fn page_shares_no_key_and_no_file_behind_an_unseen_move() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let [ann, bob, _eve] = members(&machine, ["ann", "bob", "eve"]);
+    let server = Server::start(machine.chat("bob"), &["--port", "0"]);
+    let mut page = Browser::open(&machine, &server.url, (1280, 800));
+    page.run("await page.locator('#rooms').getByRole('button', {name: 'p/team'}).click()");
+    for file in ["key", "private.cbor"] {
+        let path = json!(bob.launch().profile_dir().join(file));
+        page.run(&format!("await page.setInputFiles('#picker', {path}); await click('Share')"));
+        page.run("await page.getByText('is a file of a profile').last().waitFor(); await click('Cancel')");
+    }
+    page.run("await page.setInputFiles('#picker', {name: 'plan', mimeType: 'text/plain', buffer: Buffer.from('x')})");
+    ann.ask("/remove eve yes", "moved");
+    wait_event(&bob, "moved_on");
+    page.run("await click('Share'); await page.locator('dialog').getByText('without eve').waitFor()");
+    assert!(!texts(bob.launch(), "p/team").iter().any(|text| text.starts_with("[file]")));
 }
 
 #[test]

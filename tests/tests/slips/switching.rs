@@ -66,6 +66,23 @@ fn piped_lines_behind_a_failed_switch_reach_no_other_readers() {
 }
 
 #[test]
+fn garbled_private_command_is_not_posted_unasked() {
+    let launch = Machine::loopback().chat("ann");
+    let ann = sit(launch.clone().room("general"), WIDE);
+    for line in ["/dm/bob secret", "/p/team secret", "/msg, bob secret"] {
+        enter(&ann, line);
+        ann.wait_text("This is no command");
+        ann.key(distchat_tests::Key::Enter);
+        crate::tui::wait_typed(&ann, line);
+        ann.send_bytes(b"\x15");
+    }
+    enter(&ann, "/usr/bin is a path");
+    crate::tui::wait_typed(&ann, "");
+    ann.wait_text("/usr/bin is a path");
+    assert!(!texts(&launch, "general").concat().contains("secret"));
+}
+
+#[test]
 fn public_namesake_of_a_private_room_is_pointed_out() {
     let machine = Machine::loopback();
     let launch = machine.chat("ann");

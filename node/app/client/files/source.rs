@@ -13,6 +13,8 @@ use crate::photo::{self, PositionFilter};
 
 /// How many bytes of a photo are filtered at once.
 const PART: u64 = 256 << 10;
+/// A key is 64 digits, and perhaps the end of a line.
+const KEY_SIZES: std::ops::RangeInclusive<u64> = 64..=66;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Source {
@@ -156,9 +158,22 @@ impl<R: Read> Read for WithoutPosition<R> {
     }
 }
 
+/// Refuses an upload that has the name and size of a key, or of a file of this profile. A browser does not tell the path.
+pub(crate) fn check_upload(profile: Option<&Path>, name: &str, size: u64) -> Result<(), Problem> {
+    let mut files = profile.and_then(|profile| fs::read_dir(profile).ok()).into_iter().flatten().flatten();
+    let is_it = |file: fs::DirEntry| file.file_name() == name && file.metadata().is_ok_and(|file| file.len() == size);
+    if (name == "key" && KEY_SIZES.contains(&size)) || files.any(is_it) {
+        return Err(Problem::new(
+            "in-profile",
+            format!("{name} is a file of a profile, with its key and its private rooms"),
+        ));
+    }
+    Ok(())
+}
+
 fn check_no_profile(folder: &Path) -> Result<(), Problem> {
     let has = |name| folder.join(name).is_file();
-    let is_key = |file: Metadata| file.is_file() && (64..=66).contains(&file.len());
+    let is_key = |file: Metadata| file.is_file() && KEY_SIZES.contains(&file.len());
     let has_key = || fs::metadata(folder.join("key")).is_ok_and(is_key);
     if !(has_key() && ["lock", "history.sqlite3", "private.cbor"].into_iter().any(has)) {
         return Ok(());

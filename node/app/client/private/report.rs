@@ -190,11 +190,13 @@ pub(crate) fn moved_on_briefly(moved: &Move) -> String {
     let brief =
         |person: &Person| person.nick.as_ref().map_or_else(|| person.author.short(), |nick| name(nick).to_string());
     let without = (!moved.left_out.is_empty()).then(|| format!(" without {}", list(moved.left_out.iter().map(brief))));
+    let with = (!moved.kept.is_empty()).then(|| format!(", with {}", list(moved.kept.iter().map(brief))));
     format!(
-        "{} has {}{}",
+        "{} has {}{}{}",
         brief(&moved.by),
         if moved.is_rival { "another room" } else { "moved on" },
-        without.unwrap_or_default()
+        without.unwrap_or_default(),
+        with.unwrap_or_default()
     )
 }
 
@@ -208,6 +210,9 @@ pub(crate) fn moved_on(moved: &Move) -> String {
     };
     if !moved.is_rival {
         return format!("{by} has moved on from {room} to a new room{without}");
+    }
+    if moved.kept.contains(&moved.by) {
+        return format!("{by}, who was removed from {room}, has made another new room{without}, and reads all of that");
     }
     let first = if moved.is_earlier {
         "Theirs is older, so all should go there"
@@ -227,7 +232,7 @@ fn after_move(moved: &Move, run: &str) -> String {
     let dismiss = if run == "/" { "/dismiss".to_owned() } else { format!("{run}dismiss {}", moved.room) };
     match moved.invitation {
         Some(_) => format!("`{run}accept {}` goes there, and `{dismiss}` stays", moved.by.author.short()),
-        None => format!("no invitation has come so far; `{dismiss}` stays"),
+        None => format!("if you are invited, `{run}accept` goes there; `{dismiss}` stays"),
     }
 }
 

@@ -23,8 +23,14 @@ pub(crate) struct Found {
 
 /// Finds the first invitation.
 pub(crate) fn find(text: &str) -> Option<Found> {
-    text.match_indices('~').find_map(|(at, _)| {
+    text.match_indices(['~', '-', '_', '`', '^']).find_map(|(at, separator)| {
         let (before, after) = (text.get(..at)?, text.get(at + 1..)?);
+        // Behind a character that was typed in place of the `~`, only the checksum tells an invitation.
+        if separator != "~" {
+            after.get(..DIGITS).filter(|digits| digits.chars().all(is_digit))?;
+            return whole(before, after)
+                .map(|(room, length)| Found { room: Some(room), digits: at + 1..at + 1 + length });
+        }
         let (room, length) = match whole(before, after) {
             Some((room, length)) => (Some(room), length),
             None => (None, mangled(after)?),
@@ -124,6 +130,7 @@ mod tests {
         let (whole, (start, end)) = (room.as_str(), room.as_str().split_at(17));
         for text in [
             format!("{whole}."),
+            whole.replace('~', "-"),
             format!("join \"{whole}\", please"),
             format!("p/{}", whole.to_uppercase()),
             format!("> {start}\r\n> {end}"),

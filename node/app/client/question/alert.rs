@@ -7,6 +7,7 @@ use distchat_node::{HeldPeer, HomeGuard, Move, RoomName};
 
 use super::Question;
 use crate::client::homes::{self, report::networks, report::who};
+use crate::client::nearby;
 use crate::client::private::report::{moved_on, moved_on_briefly, person};
 use crate::client::rpc::{Client, HomeRequest, Problem};
 use crate::client::slash::{self, Command, Typed};
@@ -44,18 +45,23 @@ impl Alert {
     /// Returns the question about a line, if this alert is about a room that others have moved on from.
     pub(crate) fn check(&self, line: &str, command: &Command, room: &RoomName) -> Option<Question> {
         (self.room.as_ref() == Some(room) && room.is_alias() && command.is_for_readers())
-            .then(|| self.question().answer("send it here all the same", command.clone()).holding(line))
+            .then(|| self.question().answer("go ahead in this room all the same", command.clone()).holding(line))
     }
 }
 
-/// Returns all alerts. A node of an older release has none.
-pub(crate) async fn all(node: &Client) -> Vec<Alert> {
+/// Returns all alerts for a user who is in the room `current`. A node of an older release has few.
+pub(crate) async fn all(node: &Client, current: Option<&RoomName>) -> Vec<Alert> {
+    let kept_out = match current {
+        Some(room) => nearby::kept_out(node, room).await.map(|text| kept_out(room, text)),
+        None => None,
+    };
     let mut held = BTreeMap::<RoomName, Vec<HeldPeer>>::new();
     for peer in node.held_peers().await.unwrap_or_default() {
         held.entry(peer.room.clone()).or_default().push(peer);
     }
     let mut alerts = of_moves(node).await;
     alerts.extend(held.iter().map(|(room, peers)| of_held(node, room, peers)));
+    alerts.extend(kept_out);
     alerts.extend((node.home_guard().await == Ok(HomeGuard::Undecided)).then(undecided));
     alerts
 }
@@ -66,6 +72,14 @@ pub(crate) async fn of_moves(node: &Client) -> Vec<Alert> {
         moves.entry(moved.room.clone()).or_default().push(moved);
     }
     moves.into_iter().map(|(room, moves)| moved(room, &moves)).collect()
+}
+
+/// Returns the question for a person who has typed `/accept` without a name, if that would switch to a rival successor.
+pub(crate) async fn before_accepting(node: &Client) -> Option<Question> {
+    let mut moves = node.moves().await.ok()?;
+    let room = moves.iter().find(|moved| moved.is_rival && moved.invitation.is_some())?.room.clone();
+    moves.retain(|moved| moved.room == room);
+    Some(moved(room, &moves).question())
 }
 
 /// Returns the question for a person who has typed `/here`.
@@ -92,8 +106,8 @@ fn home_label(room: &RoomName) -> String {
 fn merging(node: &Client, room: &RoomName) -> String {
     let messages = node.room_info(room).map_or(0, |info| info.messages);
     format!(
-        "Whoever is let in gets all of your {room} ({messages} messages, and the files), and what they have written in \
-         theirs reaches all of its members. That cannot be undone."
+        "Whoever is let in gets all of your {room} ({messages} messages, and the files), and so does everybody who is in \
+         theirs. What was written there reaches all of your members. That cannot be undone."
     )
 }
 
@@ -128,10 +142,16 @@ fn moved(room: RoomName, moves: &[Move]) -> Alert {
     let follow =
         |moved: &Move| (format!("go to the room of {}", person(&moved.by)), format!("/accept {}", moved.by.author));
     let mut answers: Vec<_> = named().filter(|moved| moved.invitation.is_some()).map(follow).collect();
-    let hint = if answers.is_empty() { "/dismiss" } else { "/accept or /dismiss" };
+    let is_better = |moved: &Move| moved.invitation.is_some() && (!moved.is_rival || moved.is_earlier);
+    let hint = if moves.iter().any(is_better) { "/accept or /dismiss" } else { "/dismiss" };
     answers.push((format!("stay in this {room}, and do not ask again (/dismiss)"), "/dismiss".to_owned()));
     let summary = named().map(moved_on_briefly).collect::<Vec<_>>().join("; ");
     Alert { title: "moved", room: Some(room), summary, text: lines.join("\n"), hint, answers, is_new: false }
+}
+
+fn kept_out(room: &RoomName, text: String) -> Alert {
+    let (room, summary) = (Some(room.clone()), "others here have not let you into their room".to_owned());
+    Alert { title: "held back", room, summary, text, hint: "ask them", answers: Vec::new(), is_new: false }
 }
 
 fn undecided() -> Alert {

@@ -8,7 +8,8 @@ use crate::client::slash::{self, Command, Typed};
 
 /// Returns the question about a line, if it needs one. `command` is what the line would do, unless it is invalid.
 pub(crate) fn check(line: &str, command: Option<&Command>, room: Option<&RoomName>) -> Option<Question> {
-    let question = invitation(line, command).or_else(|| stray_command(command?))?;
+    let question =
+        invitation(line, command).or_else(|| stray_command(command?)).or_else(|| garbled_command(line, command?))?;
     Some(match (command.filter(|command| is_published(command)), room) {
         (Some(command), Some(room)) => {
             question.answer(format!("send it anyway, to {}", audience(room)), command.clone()).holding(line)
@@ -19,7 +20,7 @@ pub(crate) fn check(line: &str, command: Option<&Command>, room: Option<&RoomNam
 
 /// Returns the warning for a script, whose line takes effect.
 pub(crate) fn warning(line: &str, command: &Command, room: &RoomName) -> Option<String> {
-    if stray_command(command).is_some() {
+    if stray_command(command).or_else(|| garbled_command(line, command)).is_some() {
         return Some(format!("this line goes to {}: it is no command", audience(room)));
     }
     secret::find(line).filter(|_| is_published(command))?;
@@ -51,6 +52,15 @@ fn invitation(line: &str, command: Option<&Command>) -> Option<Question> {
     );
     let accept = Command::Private(Action::Accept(Some(room.as_str().to_owned())));
     Some(Question::new("invitation", text).answer(format!("accept it, and join {room}"), accept))
+}
+
+/// `/dm/bob hi` and `/msg, bob hi` pass for paths, and so are texts.
+fn garbled_command(line: &str, command: &Command) -> Option<Question> {
+    let (word, _) = line.strip_prefix('/')?.split_once(|c: char| !c.is_ascii_alphabetic())?;
+    let is_private = ["p", "dm", "msg", "query", "join"].iter().any(|name| name.eq_ignore_ascii_case(word));
+    let text = "This is no command, and would be posted in the room.\n\
+                /msg WHO TEXT writes to one person, and /join p/LABEL goes to a private room.";
+    (is_private && matches!(command, Command::Post(Post::Text { .. }))).then(|| Question::new("no command", text))
 }
 
 /// A command is a text behind a space, and in a reply. So is `join p/team`, without its slash.

@@ -50,7 +50,9 @@ impl App {
         if self.alerts.is_stale {
             self.load_alerts();
         }
-        let is_present = |question: &Question| alerts.iter().any(|alert| alert.room == question.room);
+        let is_present = |question: &Question| {
+            alerts.iter().any(|alert| (alert.title, &alert.room) == (question.title, &question.room))
+        };
         self.questions.retain(|asked| asked.question.title != alert::HOME || is_present(&asked.question));
         let was_asked = |alert: &Alert| before.iter().any(|old| old.is_new && old.room == alert.room);
         for alert in alerts.iter().filter(|alert| alert.is_new && !was_asked(alert)) {

@@ -7,9 +7,6 @@ import { button, byId, h, update } from "./dom.js";
 /** @import { Alert } from "./types.js" */
 /** @import { Command } from "./sidebar.js" */
 
-/** @type {Alert[]} */
-let present = [];
-
 /** @type {(alert: Alert, command: Command) => Promise<void>} */
 async function decide({ room, title, text, answers }, command) {
   const label = await choose({ title, text, answers: answers.map(({ label }) => label) });
@@ -19,7 +16,7 @@ async function decide({ room, title, text, answers }, command) {
 
 /** @type {(currentRoom: () => string, command: Command) => Promise<void>} */
 export async function showAlerts(currentRoom, command) {
-  present = await call("alerts");
+  const present = await call("alerts", { room: currentRoom() || null });
   // The page opens no dialog by itself, so a new alert of another room is shown, too.
   const shown = present.filter(({ room, is_new }) => is_new || room === currentRoom());
   /** @type {(alert: Alert) => HTMLElement} */
@@ -28,14 +25,22 @@ export async function showAlerts(currentRoom, command) {
       if (alert.is_new && alert.room) await call("keep-held", { room: alert.room });
       await decide(alert, command);
     };
-    return h("p", { class: "banner" }, h("bdi", {}, alert.summary), " ", button("Decide", ask));
+    return h(
+      "p",
+      { class: "banner" },
+      h("bdi", {}, alert.summary),
+      " ",
+      button(alert.answers.length ? "Decide" : "Why?", ask),
+    );
   };
   update(byId("alerts"), shown, () => shown.map(banner));
 }
 
 /**
  * Returns what somebody should know who is about to share something in a private room.
- * @type {(room: string) => string[]}
+ * @type {(room: string) => Promise<string>}
  */
-export const movesOf = (room) =>
-  present.filter((alert) => alert.room === room && alert.title === "moved").flatMap(({ text }) => text);
+export async function movesOf(room) {
+  const alerts = room.startsWith("p/") ? await call("alerts", { room }) : [];
+  return alerts.flatMap((alert) => (alert.room === room ? alert.text : [])).join(" ");
+}

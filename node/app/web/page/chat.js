@@ -103,7 +103,8 @@ export class Chat {
 
   async #showWaiting() {
     await showInbox(this.#command);
-    await showAlerts(() => this.room, this.#command);
+    // In a room that others hold this node back from, the answer takes seconds.
+    void showAlerts(() => this.room, this.#command).catch(tryLater);
   }
 
   /** @type {(line: string, room?: string) => Promise<void>} */

@@ -39,7 +39,16 @@ function offer(room, files, isGuest) {
     h("progress", { hidden: true, "aria-label": "Upload" }),
     h("button", { class: "primary" }, "Share"),
   ];
+  const moves = h("p", { class: "banner", role: "alert", hidden: true });
+  /** Returns whether there is something that the user has not seen. */
+  const showMoves = async () => {
+    const [before, text] = [moves.textContent, await movesOf(room)];
+    [moves.textContent, moves.hidden] = [text, !text];
+    return text !== "" && text !== before;
+  };
+  void attempt(showMoves);
   const shareAll = async () => {
+    if (await showMoves()) return;
     [share.disabled, progress.hidden] = [true, false];
     const query = { room, caption: caption.value, remove_position: String(removesPosition.checked) };
     try {
@@ -53,7 +62,7 @@ function offer(room, files, isGuest) {
     "form",
     { class: "stack", submit: (event) => (event.preventDefault(), void attempt(shareAll)) },
     h("ul", {}, ...files.map((file) => h("li", {}, h("bdi", {}, file.name), " ", h("small", {}, byteSize(file.size))))),
-    ...movesOf(room).map((text) => h("p", { class: "banner" }, text)),
+    moves,
     h("label", {}, "Caption", caption),
     hasPhoto && h("label", {}, removesPosition, " Remove the GPS position from JPEG photos"),
     progress,

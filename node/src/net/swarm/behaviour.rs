@@ -13,6 +13,7 @@ use libp2p::{
     swarm::NetworkBehaviour,
 };
 
+use super::away::{self, AwayCodec};
 use crate::net::{
     counters::Counting,
     discovery::members::{self, MembersCodec},
@@ -53,6 +54,7 @@ pub(super) struct Behaviour {
     pub(super) probe: request_response::Behaviour<ProbeCodec>,
     pub(super) echo: request_response::Behaviour<EchoCodec>,
     pub(super) members: request_response::Behaviour<MembersCodec>,
+    pub(super) away: request_response::Behaviour<AwayCodec>,
     pub(super) files: request_response::Behaviour<FileCodec>,
     identify: identify::Behaviour,
     ping: ping::Behaviour,
@@ -89,6 +91,7 @@ impl Behaviour {
             probe: short_requests(probe::protocol()),
             echo: short_requests(ECHO_PROTOCOL),
             members: short_requests(StreamProtocol::new(members::PROTOCOL)),
+            away: short_requests(away::PROTOCOL),
             files: request_response::Behaviour::new(
                 [(StreamProtocol::new(FILE_PROTOCOL), ProtocolSupport::Full)],
                 files,

@@ -90,6 +90,7 @@ impl Task {
             }
             BehaviourEvent::Gossip(_) => {}
             BehaviourEvent::Members(event) => self.on_members(event),
+            BehaviourEvent::Away(event) => self.on_away(event),
             BehaviourEvent::Files(event) => self.on_files(event),
             BehaviourEvent::Echo(event) => self.on_echo(event),
             BehaviourEvent::Sync(event) => self.on_sync(event),

@@ -49,13 +49,14 @@ impl Task {
 
     /// Returns whether the update was accepted.
     fn apply_update(&mut self, peer: PeerId, update: Update) -> bool {
-        let handle = self.rooms.of_topic(&update.topic).filter(|handle| self.rooms.entered.has(&peer, *handle));
+        let topic = update.topic;
+        let handle = self.rooms.of_topic(&topic).filter(|handle| self.rooms.entered.has(&peer, *handle));
         let Some(applied) = handle.and_then(|handle| self.supervised.members().apply(handle, peer, update)) else {
             return false;
         };
         self.out.counting.records_dropped.add_all(applied.dropped);
-        if !applied.relayed.is_empty() {
-            self.review_gate();
+        if let Some(gate) = self.supervised.gate() {
+            applied.relayed.iter().for_each(|record| gate.vouch(topic, record.author));
         }
         self.dial_members(&applied.relayed);
         true

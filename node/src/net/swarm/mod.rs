@@ -1,5 +1,6 @@
 //! The network task, which owns the swarm. It never waits for a room, a user or a disk.
 
+mod away;
 pub(super) mod behaviour;
 mod dialling;
 mod events;
@@ -32,8 +33,8 @@ use tokio_util::sync::CancellationToken;
 use tracing::debug;
 
 use self::{
-    behaviour::Behaviour, dialling::Dials, files::FileRequests, listeners::Listeners, other_versions::Foreign,
-    peers::Peers, probes::Probes, requests::Answer, supervision::Supervised,
+    away::Notices, behaviour::Behaviour, dialling::Dials, files::FileRequests, listeners::Listeners,
+    other_versions::Foreign, peers::Peers, probes::Probes, requests::Answer, supervision::Supervised,
 };
 use super::{
     Command, Judged, NetEvent,
@@ -89,6 +90,7 @@ struct Task {
     foreign: Foreign,
     probed: Probes,
     files: FileRequests,
+    notices: Notices,
     listeners: Listeners,
     ends: Teardown,
     /// The first listening addresses are known. From now on, changes are reported as events.
@@ -223,7 +225,8 @@ impl Task {
                 Command::Forget { address, done } => {
                     let _ = done.send(self.forget(&address));
                 }
-                Command::Admit { peer, topic } => self.admit(peer, topic),
+                Command::Admit { peer, topic, is_away: false } => self.admit(peer, topic),
+                Command::Admit { peer, topic, is_away: true } => self.admit_away(peer, topic),
                 Command::Join { topic, key, is_guarded, inbox, joined } => {
                     if let Some(key) = &key {
                         self.swarm.behaviour_mut().gossip.subscribe(topic, key.clone());

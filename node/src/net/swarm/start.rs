@@ -14,6 +14,7 @@ use tracing::{debug, info};
 
 use super::{
     Inputs, Outputs, Task,
+    away::Notices,
     behaviour::{Behaviour, IDLE},
     dialling::Dials,
     files::FileRequests,
@@ -157,6 +158,7 @@ pub(super) async fn task(
         foreign: Foreign::default(),
         probed: Probes::default(),
         files: FileRequests::default(),
+        notices: Notices::default(),
         listeners: Listeners::new(supervised.clone()),
         ends,
         started: false,

@@ -37,7 +37,9 @@ pub(super) struct RoomEntry {
     pub(super) homes: Vec<NetworkId>,
     /// The authors who have entered, or whom the user has admitted.
     pub(super) authors: Vec<AuthorId>,
-    /// Strangers who were let in outside of the homes. Their network never becomes a home by itself.
+    /// The networks on which a member was met away from the room's homes. They never become a home by themselves.
+    pub(super) away: Vec<NetworkId>,
+    /// Strangers who have entered because the user had not chosen yet. Their network never becomes a home by itself.
     pub(super) strangers: Vec<AuthorId>,
     /// The networks on which the user was asked about held peers.
     pub(super) asked: Vec<NetworkId>,
@@ -75,6 +77,17 @@ impl RoomEntry {
 
     pub(super) fn add_author(&mut self, author: AuthorId) {
         remember(&mut self.authors, author, MAX_AUTHORS);
+    }
+
+    /// Whether a network is known not to be a home. While the room has none, any other may become its first.
+    pub(super) fn is_away(&self, network: &NetworkId) -> bool {
+        !self.is_home(network) && (!self.homes.is_empty() || self.away.iter().any(|away| away.matches(network)))
+    }
+
+    pub(super) fn add_away(&mut self, network: NetworkId) {
+        if !self.is_away(&network) {
+            remember(&mut self.away, network, MAX_NETWORKS);
+        }
     }
 
     pub(super) fn add_stranger(&mut self, author: AuthorId) {

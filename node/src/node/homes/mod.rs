@@ -15,7 +15,6 @@ use distchat_crdt::{AuthorId, RoomId, RoomName, Topic};
 
 pub(super) use self::book::{Content, HomeBook};
 use self::{
-    book::Stage,
     review::{Held, Review},
     survey::Place,
 };
@@ -107,13 +106,13 @@ impl Node {
     pub async fn admit_author(&self, room: &RoomName, author: AuthorId) -> Result<(), HomeError> {
         let (topic, gate) = (public_topic(room)?, self.0.shared.network.gate().ok_or(HomeError::Off)?);
         let mut review = self.0.homes.review.lock().await;
-        let is_held = review.held.iter().any(|((of, _), held)| *of == topic && matches!(held.place, Place::On(_)));
         self.0.homes.book.edit_room(topic, |entry| {
             entry.add_author(author);
-            // The user has chosen the person, and not this network. The room may still be looking for its first home.
-            if is_held {
-                entry.add_stranger(author);
-                entry.stage = entry.stage.max(Stage::Shared);
+            // The user has chosen the person, and not this network.
+            for (_, held) in review.held.iter().filter(|((of, _), held)| (*of, held.author) == (topic, author)) {
+                if let Place::On(network) = &held.place {
+                    entry.add_away(network.clone());
+                }
             }
         });
         review.held.retain(|(of, _), held| (*of, held.author) != (topic, author));
@@ -172,14 +171,22 @@ impl Node {
         }
     }
 
-    /// Handles at once what is at the gate. At the end of a short run, this is where a room gets its home.
+    /// Handles at once what is at the gate. At the end of a short run, this is where a room gets its home, so it waits a
+    /// little until the network can be told.
     pub(super) async fn review_homes(&self) {
-        if let Some(gate) = self.0.shared.network.gate() {
-            if let Err(error) = self.0.homes.review.lock().await.run(self, gate).await {
+        let Some(gate) = self.0.shared.network.gate() else { return };
+        let mut review = self.0.homes.review.lock().await;
+        for _ in 0..SURVEYS {
+            if let Err(error) = review.run(self, gate).await {
                 tracing::debug!(%error, "peers wait for the next review");
             }
-            gate.notify();
+            if review.unplaced.is_empty() {
+                break;
+            }
+            tokio::time::sleep(PAUSE).await;
+            review.refresh().await;
         }
+        gate.notify();
     }
 
     async fn networks_for(&self, topic: Topic) -> Vec<NetworkId> {

@@ -14,7 +14,11 @@ use super::{
     survey::{self, Place, Survey},
 };
 use crate::{
-    model::{error::RoomError, home::NetworkId, update::Update},
+    model::{
+        error::RoomError,
+        home::{HomeGuard, NetworkId},
+        update::Update,
+    },
     net::{Arrival, Candidate, Gate},
     node::{Node, open_slots},
     room::Slot,
@@ -36,12 +40,14 @@ pub(super) struct Review {
     /// The addresses on which the node listened at the last survey.
     listeners: Vec<libp2p::Multiaddr>,
     /// Arrivals whose network cannot be told yet.
-    unplaced: Vec<Arrival>,
+    pub(super) unplaced: Vec<Arrival>,
     pub(super) rules: Rules,
     placed: BTreeMap<PeerId, Placed>,
     pub(super) held: BTreeMap<(Topic, PeerId), Held>,
-    /// The rooms and networks of which users were told in this run.
+    /// The rooms and networks for which held peers were reported in this run.
     told: BTreeSet<(Topic, NetworkId)>,
+    /// Those for which strangers were warned of, while the guard was undecided.
+    warned: BTreeSet<(Topic, NetworkId)>,
 }
 
 /// Where a peer was found when its connection was made.
@@ -142,9 +148,14 @@ impl Review {
                     Verdict::Hold(author) => {
                         node.0.homes.book.edit_room(topic, |entry| entry.add_stranger(author));
                         self.warn_unguarded(node, slot, &place);
-                        node.0.shared.network.admit(candidate.peer, topic).await;
+                        node.0.shared.network.admit(candidate.peer, topic, false).await;
                     }
-                    Verdict::Admit => node.0.shared.network.admit(candidate.peer, topic).await,
+                    Verdict::Admit => {
+                        let is_away =
+                            matches!(&place, Place::On(network) if node.0.homes.book.room(&topic).is_away(network));
+                        let is_away = is_away && node.home_guard() != HomeGuard::Off;
+                        node.0.shared.network.admit(candidate.peer, topic, is_away).await;
+                    }
                 }
             }
         }
@@ -176,7 +187,7 @@ impl Review {
 
     fn warn_unguarded(&mut self, node: &Node, slot: &Slot, place: &Place) {
         if let Some(network) = place.network()
-            && self.told.insert((slot.id.topic(), network.clone()))
+            && self.warned.insert((slot.id.topic(), network.clone()))
         {
             let message = format!(
                 "a stranger now shares the whole history of {}, on {network}, which is not its home; `distchat here --guard on` \

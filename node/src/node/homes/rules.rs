@@ -52,13 +52,17 @@ impl Rules {
         let book = &node.0.homes.book;
         let (topic, networks) = match arrival {
             Arrival::Import(topic) => (*topic, survey.networks()),
-            Arrival::Peer { topic, author, route } => {
+            Arrival::Peer { topic, author, route, is_away } => {
                 book.edit_room(*topic, |entry| entry.add_author(*author));
                 match survey.place(route) {
                     Place::ThisHost => return true,
                     _ if book.room(topic).strangers.contains(author) => (*topic, Some(BTreeSet::new())),
                     Place::Unknown => (*topic, Some(BTreeSet::new())),
                     Place::Unresolved => (*topic, None),
+                    Place::On(network) if *is_away => {
+                        book.edit_room(*topic, |entry| entry.add_away(network));
+                        (*topic, Some(BTreeSet::new()))
+                    }
                     Place::On(network) => (*topic, Some([network].into())),
                     // The user may have dialled their team from a cafe.
                     Place::Beyond(_) => {
@@ -75,7 +79,7 @@ impl Rules {
         book.edit_room(topic, |entry| {
             entry.stage = entry.stage.max(Stage::Shared);
             for network in networks.iter().flatten() {
-                if is_first || entry.is_home(network) {
+                if (is_first && !entry.is_away(network)) || entry.is_home(network) {
                     entry.add_home(network);
                     self.first_beyond.remove(&topic);
                 }
@@ -106,7 +110,7 @@ impl Rules {
         let is_colleague = || book.read(|book| book.rooms.values().any(|other| other.authors.contains(&author)));
         let is_known = entry.authors.contains(&author)
             || (is_alone && is_colleague())
-            || shared.network.present(slot.handle()).iter().any(|member| member.author == author)
+            || shared.network.gate().is_some_and(|gate| gate.is_vouched(topic, author))
             || shared.store.has_author(slot.number, author).await?;
         Ok(match place {
             _ if is_known => Verdict::Admit,

@@ -82,7 +82,14 @@ impl Node {
                 is_rival,
                 invitation: None,
             };
-            let mut claims: Vec<Claim> = posted_in(entry).map(|posted| claim(posted, false)).collect();
+            let mut claims = Vec::new();
+            for posted in posted_in(entry) {
+                // Whoever has switched to a rival may have come back.
+                let is_rival = earlier().any(|(.., moved)| moved.successor == posted.2.successor);
+                if !is_rival || !self.has_come_over(posted.1, posted.0, &entry.full_name).await? {
+                    claims.push(claim(posted, is_rival));
+                }
+            }
             for rival in earlier().filter(|(.., moved)| entries.marked(&moved.successor).is_none()) {
                 if !self.has_come_over(rival.1, rival.0, &entry.full_name).await? {
                     claims.push(claim(rival, true));
@@ -118,10 +125,11 @@ impl Node {
         Ok(moves)
     }
 
-    /// Whether the author of a rival move has written in this room since, and so has given theirs up.
+    /// Whether the author of a rival move has joined this room since, and so has given theirs up. Whoever joins writes
+    /// their name.
     pub(super) async fn has_come_over(&self, author: AuthorId, moved: Key, room: &RoomName) -> Result<bool, RoomError> {
         let store = &self.0.shared.store;
-        Ok(store.tip(store.room(room).await?, author).await?.is_some_and(|(last, _)| last > moved))
+        Ok(store.last_named(store.room(room).await?, author).await?.is_some_and(|named| named > moved))
     }
 }
 

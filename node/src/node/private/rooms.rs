@@ -90,9 +90,12 @@ impl Node {
         for (conversation, message) in self.0.shared.store.invitations(false).await? {
             let (from, entries) = (directory.contact_in(&directory.alias(&conversation)), directory.read());
             let Some((from, content)) = from.zip(private::Invitation::read(message.body())) else { continue };
+            // The user may be invited back.
+            let abandoned_ms = entries.abandoned(&content.room).and_then(|(_, entry)| entry.replaced_ms);
+            let is_back = abandoned_ms.is_some_and(|abandoned| message.key().time.millis() > abandoned);
             if from.author != message.author()
                 || from.standing == Standing::Blocked
-                || entries.alias_of(&content.room).is_some()
+                || (entries.alias_of(&content.room).is_some() && !is_back)
             {
                 continue;
             }
@@ -137,6 +140,7 @@ impl Node {
 
     /// Joins a private room. A newcomer writes their name, so that they are invited to a successor even if they only read.
     pub(super) async fn enter_private(&self, name: &RoomName, replaces: &[u8; 32]) -> Result<Room, PrivateError> {
+        self.reconsider(name).await?;
         let is_new = self.0.private.directory.read().alias_of(name).is_none();
         let room = self.join(&self.adopt(name, replaces).await?).await?;
         if is_new && room.check_writable().is_ok() {

@@ -51,7 +51,16 @@ impl Entries {
     }
 
     pub(super) fn predecessors<'a>(&'a self, of: &'a RoomName) -> impl Iterator<Item = (&'a RoomName, &'a Entry)> {
-        self.rooms.iter().filter(move |(_, entry)| entry.successor.as_ref() == Some(of))
+        self.rooms.iter().filter(move |(_, entry)| {
+            entry.successor.as_ref() == Some(of) || private::moves_between(&entry.full_name, of) == Some(1)
+        })
+    }
+
+    /// Returns the alias and the entry of a rival successor that the user has abandoned for another one.
+    pub(super) fn abandoned(&self, name: &RoomName) -> Option<(&RoomName, &Entry)> {
+        let (alias, entry) = self.rooms.get_key_value(self.alias_of(name)?)?;
+        let is_rival = matches!(self.relation(name, &[0; 32]), Some(Relation::Rival(_)));
+        (entry.replaced_ms.is_some() && is_rival).then_some((alias, entry))
     }
 
     pub(super) fn marked(&self, mark: &[u8; 32]) -> Option<(&RoomName, &Entry)> {
@@ -183,6 +192,16 @@ impl Node {
             self.mark_moved(&self.0.private.directory.full_name(&old), name, Vec::new()).await;
         }
         Ok(alias)
+    }
+
+    /// Takes away the alias of an abandoned rival, so that it can be adopted again.
+    pub(super) async fn reconsider(&self, name: &RoomName) -> Result<(), RoomError> {
+        let directory = &self.0.private.directory;
+        let Some(alias) = directory.read().abandoned(name).map(|(alias, _)| alias.clone()) else { return Ok(()) };
+        match self.close_room(&alias).await {
+            Ok(()) | Err(RoomError::Left(_)) => directory.change(|entries| drop(entries.rooms.remove(&alias))).await,
+            Err(error) => Err(error),
+        }
     }
 
     /// Tells the members of an open room that this node's author has moved on. The move holds even if that fails.

@@ -118,6 +118,7 @@ async fn remove(context: &mut Context, room: RoomName, who: &[String], yes: bool
     if let Some(warning) = private::catch_up(&context.client, &room, context.args.linger).await? {
         context.notice(warning).await?;
     }
+    warnings::of_alerts(context, &room).await?;
     let members = private::remaining(&context.client, &room, who).await?;
     if !yes {
         tell(context, vec![Private::Remaining { room: room.clone(), members: members.clone() }]).await?;

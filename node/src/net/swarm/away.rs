@@ -1,0 +1,69 @@
+//! Tells a peer, before it is admitted, that this network is no home of the room.
+//!
+//! A peer whose room is new would otherwise take the network for its home, and let in everybody on it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use distchat_crdt::{Topic, sync::List};
+use libp2p::{
+    PeerId, StreamProtocol,
+    request_response::{Event, Message},
+};
+
+use super::Task;
+use crate::net::sync::short_frames::ShortFrames;
+
+pub(super) const PROTOCOL: StreamProtocol = StreamProtocol::new("/distchat/away/1");
+/// How many rooms a request names at most.
+const MAX_TOPICS: usize = 256;
+
+pub(super) type Topics = List<Topic, MAX_TOPICS>;
+pub(super) type AwayCodec = ShortFrames<Topics, (), { 64 * MAX_TOPICS }>;
+
+/// The admissions that wait for a peer's answer. Each peer has one request at a time.
+#[derive(Debug, Default)]
+pub(super) struct Notices(BTreeMap<PeerId, Waiting>);
+
+#[derive(Debug, Default)]
+struct Waiting {
+    sent: BTreeSet<Topic>,
+    unsent: BTreeSet<Topic>,
+}
+
+impl Task {
+    pub(super) fn admit_away(&mut self, peer: PeerId, topic: Topic) {
+        let waiting = self.notices.0.entry(peer).or_default();
+        if !waiting.sent.contains(&topic) {
+            waiting.unsent.insert(topic);
+        }
+        self.send_notice(peer);
+    }
+
+    pub(super) fn on_away(&mut self, event: Event<Topics, ()>) {
+        match event {
+            Event::Message { peer, message: Message::Request { request, channel, .. }, .. } => {
+                self.supervised.gate().inspect(|gate| gate.note_away(&peer, &request));
+                // This fails if the peer has gone.
+                let _ = self.swarm.behaviour_mut().away.send_response(channel, ());
+            }
+            // Earlier releases do not speak this, and have no homes.
+            Event::Message { peer, message: Message::Response { .. }, .. } | Event::OutboundFailure { peer, .. } => {
+                let sent = self.notices.0.get_mut(&peer).map(|waiting| std::mem::take(&mut waiting.sent));
+                sent.into_iter().flatten().for_each(|topic| self.admit(peer, topic));
+                self.send_notice(peer);
+            }
+            Event::InboundFailure { .. } | Event::ResponseSent { .. } => {}
+        }
+    }
+
+    fn send_notice(&mut self, peer: PeerId) {
+        let Some(waiting) = self.notices.0.get_mut(&peer).filter(|waiting| waiting.sent.is_empty()) else { return };
+        waiting.sent = std::iter::from_fn(|| waiting.unsent.pop_first()).take(MAX_TOPICS).collect();
+        // libp2p would dial a peer that has gone.
+        if waiting.sent.is_empty() || !self.swarm.is_connected(&peer) {
+            self.notices.0.remove(&peer);
+        } else {
+            self.swarm.behaviour_mut().away.send_request(&peer, List::cut(waiting.sent.iter().copied().collect()));
+        }
+    }
+}
