@@ -74,7 +74,7 @@ pub(crate) async fn run(
     };
     let mut chat = Chat::new(node, app, terminal, signals, memory, options).await;
     chat.log(logs, log);
-    chat.run(options).await.map_err(failed)
+    Box::pin(chat.run(options)).await.map_err(failed)
 }
 
 /// Returns the rooms that the user of the profile in `directory` was in when the last chat ended.

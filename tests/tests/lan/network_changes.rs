@@ -9,7 +9,11 @@ use std::{
     time::{Duration, Instant},
 };
 
-use distchat_tests::{Chat, Lan, PATIENCE, converged, gauge, is, is_message, reported, skip};
+use distchat_tests::{
+    Chat, Lan, PATIENCE,
+    converge::{converged, reported},
+    gauge, is, is_message, skip,
+};
 
 /// How soon after the change everything works as before.
 const SOON: Duration = Duration::from_secs(15);

@@ -208,7 +208,7 @@ impl Task {
         }
         self.out.log_counters(&mut logged);
         self.publish_the_rest(inputs).await;
-        self.part().await;
+        Box::pin(self.part()).await;
     }
 
     fn on_commands(&mut self, commands: impl Iterator<Item = Command>) {
