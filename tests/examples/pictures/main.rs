@@ -1,8 +1,8 @@
 //! Draws the pictures of the README. They show a short scene, played on real terminals with real nodes.
 //!
-//! `cargo run --example pictures` writes them to `docs/`, or to the directory that is named. Everything happens on the
-//! loopback interface and in a temporary directory. Each chat has a clock of its own (Debian: faketime), so that a
-//! scene of half an hour takes a few seconds. Keys are new each time, and with them some colours and digits.
+//! `cargo run --example pictures` writes them to `docs/pictures/`, or to the directory that is named. Everything
+//! happens on the loopback interface and in a temporary directory. Each chat has a clock of its own (Debian: faketime),
+//! so that a scene of half an hour takes a few seconds. Keys are new each time, and with them some colours and digits.
 
 #![allow(clippy::print_stdout, reason = "it says what it writes")]
 

@@ -417,9 +417,9 @@ fn commands_work_between_the_hosts_of_a_lan() {
     assert_eq!(texts(&lines(service(2), &["tail", "general", "-n", "1"])), ["from a node of a moment"]);
 }
 
-/// Returns the code block of `docs/commands.md` that begins with this line.
+/// Returns the code block of `docs/guide/commands.md` that begins with this line.
 fn manual_block(first: &str) -> String {
-    let manual = fs::read_to_string(workspace().join("docs/commands.md")).unwrap();
+    let manual = fs::read_to_string(workspace().join("docs/guide/commands.md")).unwrap();
     let blocks = manual.split("\n```").map(|block| block.split_once('\n').map_or("", |(_, text)| text));
     blocks.into_iter().find(|block| block.starts_with(first)).unwrap_or_else(|| panic!("no {first:?}")).to_owned()
 }
@@ -553,7 +553,7 @@ fn every_command_is_in_the_manual() {
         .map(|line| line.split_whitespace().next().unwrap())
         .collect();
     assert!(commands.len() >= 10, "{help:?}");
-    let manual = fs::read_to_string(workspace().join("docs/commands.md")).unwrap();
+    let manual = fs::read_to_string(workspace().join("docs/guide/commands.md")).unwrap();
     for command in commands {
         let has_row = manual.lines().any(|line| line.replace('[', "").starts_with(&format!("| `{command}")));
         assert!(has_row, "the table of commands lacks {command}");
