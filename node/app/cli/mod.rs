@@ -19,7 +19,7 @@ use self::args::Args;
 use self::commands::{Context, Verb};
 use crate::client::printer::{Printer, View};
 use crate::client::private::secret;
-use crate::client::rpc::{Client, Events, Face, Told};
+use crate::client::rpc::{Client, Events, FrontEnd, Notification};
 use crate::lines::Session;
 use crate::process::diagnostics::Diagnostics;
 use crate::process::exit::{Failure, UNEXPECTED, USAGE};
@@ -136,9 +136,9 @@ async fn start(
             () = signals.recv() => Verb::Doctor(doctor.clone()).interrupted(),
         };
     }
-    let face = args.verb.as_ref().map_or(Face::Chat, Verb::face);
+    let front_end = args.verb.as_ref().map_or(FrontEnd::Chat, Verb::front_end);
     // This runs in a task of its own, since it may wait for the disk, and a signal must end the program at once.
-    let starting = tokio::spawn(open(args.clone(), face));
+    let starting = tokio::spawn(open(args.clone(), front_end));
     let client = tokio::select! {
         client = starting => client,
         () = signals.recv() => return args.verb.as_ref().map_or(Ok(()), Verb::interrupted),
@@ -177,7 +177,7 @@ async fn start(
 
 /// Uses the node that runs for this profile, or starts one. A daemon always starts its own.
 /// Returns the options with the node's names for their rooms.
-async fn open(mut args: Args, face: Face) -> Result<(Client, Args), Failure> {
+async fn open(mut args: Args, front_end: FrontEnd) -> Result<(Client, Args), Failure> {
     let connect = args.connect.clone();
     let config = Builder::from(config(&args)).conversations(true).envelopes(!args.no_envelopes);
     let config = config.home_guard(match args.home_networks {
@@ -187,9 +187,9 @@ async fn open(mut args: Args, face: Face) -> Result<(Client, Args), Failure> {
     });
     let config =
         config.file_quota(args.file_quota).fetch_files_up_to(if args.keep_files { u64::MAX } else { AUTO_FETCH });
-    let client = match face {
-        Face::Daemon => Client::start(config, face).await?,
-        Face::Chat | Face::Command => Client::open(config, face).await?,
+    let client = match front_end {
+        FrontEnd::Daemon => Client::start(config, front_end).await?,
+        FrontEnd::Chat | FrontEnd::Command => Client::open(config, front_end).await?,
     };
     if client.attached_to().is_some() && !connect.is_empty() {
         // The warning about an address may come before the front end reads events.
@@ -255,8 +255,8 @@ async fn serve(
 /// Writes the node's warnings to stderr while a command runs.
 async fn show_warnings(events: Option<Events>, diagnostics: &Diagnostics) -> Infallible {
     if let Some(mut events) = events {
-        while let Some(told) = events.next().await {
-            if let Told::Update(Update::Event(Event::Warning { message, .. })) = told {
+        while let Some(notification) = events.next().await {
+            if let Notification::Update(Update::Event(Event::Warning { message, .. })) = notification {
                 diagnostics.say(&format!("* {}", crate::process::escape::visible(&message)));
             }
         }

@@ -380,14 +380,14 @@ mod tests {
     use distchat_node::{Config, RoomState};
 
     use super::*;
-    use crate::client::rpc::Face;
+    use crate::client::rpc::FrontEnd;
     use crate::client::session;
     use crate::client::testing::room_name;
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn a_room_that_has_failed_keeps_no_nick_from_the_others() {
         let config = Config { memory: true, offline: true, ..Config::default() };
-        let node = Client::start(config, Face::Chat).await.unwrap();
+        let node = Client::start(config, FrontEnd::Chat).await.unwrap();
         let [first, failed, last] = ["a", "b", "c"].map(room_name);
         for room in [&first, &failed, &last] {
             node.open_room(room).await.unwrap();

@@ -79,7 +79,8 @@ enum Object<'a> {
         author: String,
         time: String,
     },
-    Said(MessageObject<'a>),
+    #[serde(rename = "said")]
+    Posted(MessageObject<'a>),
     OnDisks {
         room: &'a str,
         id: String,
@@ -289,7 +290,7 @@ pub(crate) fn render(report: &Report) -> Vec<Line> {
         Report::Web { url, guest_url } => {
             return vec![line(&serde_json::json!({"event": "web", "url": url, "guest_url": guest_url}))];
         }
-        Report::Said { room, message: one } => Object::Said(message(room, one)),
+        Report::Posted { room, message: one } => Object::Posted(message(room, one)),
         Report::OnDisks { room, message, receipt } => Object::OnDisks {
             room: room.as_str(),
             id: message.to_string(),

@@ -230,13 +230,13 @@ mod tests {
     use distchat_node::Config;
 
     use super::*;
-    use crate::client::rpc::Face;
+    use crate::client::rpc::FrontEnd;
     use crate::client::testing::room_name;
 
     #[tokio::test]
     async fn posts_and_commands_keep_their_order() {
         let config = Config { memory: true, offline: true, ..Config::default() };
-        let node = Client::start(config, Face::Chat).await.unwrap();
+        let node = Client::start(config, FrontEnd::Chat).await.unwrap();
         let (mut outbox, room) = (Outbox::new(node.clone()), room_name("general"));
         outbox.command(None, Command::Join(room.clone()));
         let mut lines = Vec::new();

@@ -38,7 +38,7 @@ pub(crate) enum Report {
     /// Something about a file.
     File(Box<FileReport>),
     /// A message that a command has sent, and that is on this machine's disk.
-    Said { room: RoomName, message: Message },
+    Posted { room: RoomName, message: Message },
     /// On whose disks that message is.
     OnDisks { room: RoomName, message: MessageId, receipt: Receipt },
     /// Where the web page is served.

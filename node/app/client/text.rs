@@ -125,7 +125,7 @@ impl TextView {
                 lines.push(Line::Data(format!("your page: {url}")));
                 lines.extend(guest_url.iter().map(|url| Line::Data(format!("for guests: {url}"))));
             }
-            Report::Said { .. } => {}
+            Report::Posted { .. } => {}
             Report::OnDisks { receipt, .. } => {
                 let (on, of) = (receipt.on.len(), receipt.of);
                 lines.push(notice(&format!("{on} of {of} other members have it on disk")));

@@ -8,7 +8,7 @@ use tokio::time::Instant;
 
 use super::{Session, Stop, maybe};
 use crate::client::outbox::Outbox;
-use crate::client::rpc::Told;
+use crate::client::rpc::Notification;
 use crate::process::exit::Failure;
 use crate::process::output::Closed;
 
@@ -59,8 +59,8 @@ impl Session {
                 },
                 event = self.events.next(), if events && !pending => match event {
                     // A person who leaves does not need to be told that the rooms are left.
-                    Some(Told::Update(Update::Event(Event::Room { .. }))) if self.printer.is_text() => {}
-                    Some(Told::Update(update)) if readable => {
+                    Some(Notification::Update(Update::Event(Event::Room { .. }))) if self.printer.is_text() => {}
+                    Some(Notification::Update(update)) if readable => {
                         self.admit(update).into_iter().for_each(|update| self.say_update(update));
                     }
                     Some(_) => {}

@@ -25,7 +25,7 @@ use crate::client::printer::Printer;
 use crate::client::private::report::Private;
 use crate::client::question::{Question, switch, typed};
 use crate::client::report::Report;
-use crate::client::rpc::{Client, Events, Problem, Told};
+use crate::client::rpc::{Client, Events, Notification, Problem};
 use crate::client::session::{self, Options};
 use crate::client::slash::{self, Command};
 use crate::client::{clock, nearby};
@@ -97,7 +97,7 @@ enum Stop {
 enum Step {
     Signal,
     Sent(Result<(), Closed>),
-    Event(Option<Told>),
+    Event(Option<Notification>),
     Finished(Finished),
     Input(Option<Input>),
     Report(Option<Report>),
@@ -315,14 +315,14 @@ impl Session {
             Step::Tick => {
                 self.requests.ask(&self.node);
                 self.printer.tick(clock::now_millis());
-                self.look_for_missing();
+                self.count_missing();
             }
             Step::TimeToGo => return Some(Stop::Done),
         }
         None
     }
 
-    fn see_to_events(&mut self, first: Told) {
+    fn see_to_events(&mut self, first: Notification) {
         self.say_event(first);
         for _ in 1..BATCH {
             match self.events.next().now_or_never() {
@@ -333,11 +333,11 @@ impl Session {
         }
     }
 
-    fn say_event(&mut self, told: Told) {
-        match told {
-            Told::Update(update) => self.admit(update).into_iter().for_each(|update| self.say_update(update)),
-            Told::Gone => self.printer.say(&Report::Gone),
-            Told::Back => self.printer.say(&Report::Back),
+    fn say_event(&mut self, notification: Notification) {
+        match notification {
+            Notification::Update(update) => self.admit(update).into_iter().for_each(|update| self.say_update(update)),
+            Notification::Gone => self.printer.say(&Report::Gone),
+            Notification::Back => self.printer.say(&Report::Back),
         }
     }
 
@@ -388,7 +388,7 @@ impl Session {
     }
 
     /// Counts what is still missing after a sync, for people only: one room at a time, and at most once a second.
-    fn look_for_missing(&mut self) {
+    fn count_missing(&mut self) {
         if self.missing.is_none()
             && let Some(name) = self.synced.pop_first()
             && let Some(room) = self.node.room(&name)

@@ -22,7 +22,7 @@ use super::unopened::Unopened;
 use crate::client::execute::Outcome;
 use crate::client::memory::{Kept, Memory};
 use crate::client::outbox::{Finished, Outbox};
-use crate::client::rpc::{Client, Events, Told};
+use crate::client::rpc::{Client, Events, Notification};
 use crate::client::session;
 use crate::client::slash::Command;
 use crate::client::{clock, nearby};
@@ -89,7 +89,7 @@ pub(super) struct Chat {
 enum Step {
     Signal,
     Key(Option<std::io::Result<crossterm::event::Event>>),
-    Event(Option<Told>),
+    Event(Option<Notification>),
     Done(Option<Done>),
     Log(Option<String>),
     Tick,
@@ -248,13 +248,13 @@ impl Chat {
             }
             Step::Event(Some(event)) => {
                 let begun = Instant::now();
-                self.told(event);
+                self.on_notification(event);
                 loop {
                     // This is exempt from tokio's cooperative budget, which is used up long before. The next call
                     // returns the end again.
                     let next = tokio::task::unconstrained(self.events.next());
                     let Some(Some(event)) = next.now_or_never() else { break };
-                    self.told(event);
+                    self.on_notification(event);
                     if begun.elapsed() >= BATCH {
                         break;
                     }
@@ -271,7 +271,7 @@ impl Chat {
                 self.app.sharing &= !self.outbox.is_empty();
                 self.app.tick();
                 self.remember_now_and_then();
-                self.look_nearby();
+                self.poll_nearby();
             }
             Step::Frame => {
                 self.draw()?;
@@ -287,11 +287,11 @@ impl Chat {
         self.perform()
     }
 
-    fn told(&mut self, told: Told) {
-        match told {
-            Told::Update(update) => self.app.update(update),
-            Told::Gone => self.app.node_gone(),
-            Told::Back => {
+    fn on_notification(&mut self, notification: Notification) {
+        match notification {
+            Notification::Update(update) => self.app.update(update),
+            Notification::Gone => self.app.node_gone(),
+            Notification::Back => {
                 let rooms = self.app.rooms.iter().filter(|room| room.wanted != Some(false));
                 let rooms = rooms.map(|room| room.name.clone()).collect();
                 self.doing.push(effects::open_again(self.node.clone(), rooms).map(Some).boxed());
@@ -305,21 +305,21 @@ impl Chat {
         if let Some(lines) = &self.bare {
             return self.screen.show_bare(lines);
         }
-        self.look();
+        self.refresh_status();
         self.screen.draw(|frame| draw::draw(frame, &mut self.app))
     }
 
     /// Updates the state of rooms and peers. If there are very many rooms, only the current one is updated for each
     /// frame.
-    fn look(&mut self) {
+    fn refresh_status(&mut self) {
         let now = clock::now_millis();
         if self.app.rooms.len() <= FEW_ROOMS || self.looked.elapsed() >= LOOK {
             self.looked = Instant::now();
             self.peers = self.node.peers().len();
-            return self.app.look(self.node.rooms(), self.peers, now);
+            return self.app.set_status(self.node.rooms(), self.peers, now);
         }
         let current = self.app.current.as_ref().and_then(|name| self.node.room_info(name));
-        self.app.look(current.into_iter().collect(), self.peers, now);
+        self.app.set_status(current.into_iter().collect(), self.peers, now);
     }
 
     fn take(&mut self, done: Done) {
@@ -374,10 +374,12 @@ impl Chat {
                 Effect::Receipts { room, keys } => self.doing.push(effects::receipts(node, room, keys).boxed()),
                 Effect::Files { room, lines } => self.doing.push(effects::files(node, room, lines).boxed()),
                 Effect::CompletePath { before, from } => self.doing.push(effects::complete_path(before, from).boxed()),
-                Effect::Look { room, horizon } => self.doing.push(effects::look(node, room, horizon).boxed()),
+                Effect::TopicAndFuture { room, horizon } => {
+                    self.doing.push(effects::topic_and_future(node, room, horizon).boxed())
+                }
                 Effect::Post { room, post } if self.outbox.is_full() => {
                     let why = "earlier messages are still being written to disk; try again soon".to_owned();
-                    self.app.done(Done::NotSaid { room, post, why });
+                    self.app.done(Done::NotPosted { room, post, why });
                 }
                 Effect::Post { room, post } => self.outbox.post(0, room, post),
                 Effect::Command(command) => {
@@ -469,7 +471,7 @@ impl Chat {
         }
     }
 
-    fn look_nearby(&mut self) {
+    fn poll_nearby(&mut self) {
         if self.nearby_due <= Instant::now()
             && let Some(room) =
                 self.app.room().filter(|room| room.is_alone() && (self.peers > 0 || !room.nearby.is_empty()))
@@ -507,7 +509,7 @@ impl Chat {
 fn done(finished: Finished) -> Option<Done> {
     match finished {
         Finished::Post { room, post, result, .. } => {
-            result.err().map(|why| Done::NotSaid { room, post, why: why.message })
+            result.err().map(|why| Done::NotPosted { room, post, why: why.message })
         }
         Finished::Transfer(reports) => Some(Done::Transfer(reports)),
         Finished::Command { from, outcome } => Some(Done::Ran { from, outcome }),

@@ -114,11 +114,11 @@ pub(super) async fn complete_path(before: String, from: usize) -> Option<Done> {
 }
 
 /// Fetches the topic of a room, and its messages dated in the future.
-pub(super) async fn look(node: Client, name: RoomName, horizon: Key) -> Option<Done> {
+pub(super) async fn topic_and_future(node: Client, name: RoomName, horizon: Key) -> Option<Done> {
     let room = room(&node, &name).ok()?;
     let future = room.messages_after(horizon, FUTURE).await.ok()?;
     let topic = room.topic().await.ok()?;
-    Some(Done::Looked { room: name, topic, future })
+    Some(Done::TopicAndFuture { room: name, topic, future })
 }
 
 /// Opens the chat's rooms on a new node. By itself, it has only those that this program opened on the previous one, and

@@ -38,14 +38,14 @@ mod tests {
     use distchat_node::Config;
 
     use super::*;
-    use crate::client::rpc::{Client, Face};
+    use crate::client::rpc::{Client, FrontEnd};
     use crate::client::session;
     use crate::client::testing::room_name;
 
     #[tokio::test]
     async fn a_room_that_is_left_before_its_turn_is_not_opened() {
         let config = Config { memory: true, offline: true, ..Config::default() };
-        let node = Client::start(config, Face::Chat).await.unwrap();
+        let node = Client::start(config, FrontEnd::Chat).await.unwrap();
         let [first, left, last] = ["a", "b", "c"].map(room_name);
         let unopened = Unopened::new(vec![first.clone(), left.clone(), last.clone()]);
         // The user leaves the second room while the first one is being opened.

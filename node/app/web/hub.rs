@@ -13,7 +13,7 @@ use tokio::sync::broadcast;
 use super::lines::{self, HexKey};
 use super::{Web, lock};
 use crate::client::report::{self, Report};
-use crate::client::rpc::{Events, Problem, Room, Told};
+use crate::client::rpc::{Events, Notification, Problem, Room};
 use crate::process::escape::visible;
 
 /// How many pushes a page may fall behind before it loads everything again.
@@ -76,7 +76,9 @@ pub(super) async fn run(web: &Web, mut events: Events) {
     while let Some(first) = events.next().await {
         let waiting = std::iter::from_fn(|| tokio::task::unconstrained(events.next()).now_or_never().flatten());
         let mut rooms = BTreeMap::new();
-        std::iter::once(first).chain(waiting.take(UPDATES)).for_each(|told| note(web, &mut rooms, told));
+        std::iter::once(first)
+            .chain(waiting.take(UPDATES))
+            .for_each(|notification| note(web, &mut rooms, notification));
         for (name, changes) in rooms.into_iter().filter(|_| web.hub.pushes.receiver_count() > 0) {
             let push = render(&web.room(&name), changes).await.unwrap_or_else(|problem| {
                 tracing::debug!(%problem, "pages load a room again");
@@ -88,20 +90,20 @@ pub(super) async fn run(web: &Web, mut events: Events) {
     }
 }
 
-fn note(web: &Web, rooms: &mut BTreeMap<RoomName, Changes>, told: Told) {
-    let (room, key) = match told {
-        Told::Update(Update::Event(Event::Message { room, message })) => {
+fn note(web: &Web, rooms: &mut BTreeMap<RoomName, Changes>, notification: Notification) {
+    let (room, key) = match notification {
+        Notification::Update(Update::Event(Event::Message { room, message })) => {
             return rooms.entry(room).or_default().new.extend(Some(message).filter(|message| !message.future));
         }
-        Told::Update(Update::Event(Event::Reacted { room, reaction })) => (room, reaction.to),
-        Told::Update(Update::Revised { room, revision }) => (room, revision.to),
-        Told::Update(Update::Transfer { room, status }) => (room, status.file.key),
-        Told::Update(Update::Replaced { room, .. }) => return rooms.entry(room).or_default().reloads = true,
-        Told::Back | Told::Update(Update::Event(Event::Lagged { .. })) => {
+        Notification::Update(Update::Event(Event::Reacted { room, reaction })) => (room, reaction.to),
+        Notification::Update(Update::Revised { room, revision }) => (room, revision.to),
+        Notification::Update(Update::Transfer { room, status }) => (room, status.file.key),
+        Notification::Update(Update::Replaced { room, .. }) => return rooms.entry(room).or_default().reloads = true,
+        Notification::Back | Notification::Update(Update::Event(Event::Lagged { .. })) => {
             return web.node.rooms().into_iter().for_each(|info| rooms.entry(info.name).or_default().reloads = true);
         }
-        Told::Gone => return web.hub.notice("the node has stopped; waiting for another"),
-        Told::Update(update) => return note_other(&web.hub, update),
+        Notification::Gone => return web.hub.notice("the node has stopped; waiting for another"),
+        Notification::Update(update) => return note_other(&web.hub, update),
     };
     rooms.entry(room).or_default().changed.insert(key);
 }

@@ -275,7 +275,7 @@ impl Network {
         self.members.roster().present(handle, crate::util::time::now_ms())
     }
 
-    /// Joins a room's topic. The inbox is told of every connected peer at once, unless the room is parked. Returns the
+    /// Joins a room's topic. The inbox is told of every connected peer at once, unless the room is asleep. Returns the
     /// handle with which peers address this room in their requests.
     ///
     /// # Errors

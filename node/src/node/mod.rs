@@ -215,12 +215,12 @@ impl Node {
         let access = Box::pin(self.access(name)).await?;
         let number = store.room(&access.full_name).await?;
         let is_long = store.is_long(number).await?;
-        let said = inner.rooms().recall(&access.name);
-        let slot = Slot::new(access, number, inner.stop.child_token(), &network.peer_id(), wakes.clone(), said);
-        let rests = inner.enter(&slot, wakes.are_many_awake() && !is_long).await?;
+        let own_posts = inner.rooms().recall(&access.name);
+        let slot = Slot::new(access, number, inner.stop.child_token(), &network.peer_id(), wakes.clone(), own_posts);
+        let sleeps = inner.enter(&slot, wakes.are_many_awake() && !is_long).await?;
         inner.files.watch(&slot);
         let room = Room::new(slot, inner.restarts.clone());
-        if !rests && !is_long {
+        if !sleeps && !is_long {
             // This is answered once the history is loaded. So the caller sees the room as it is, and so does the next
             // call that opens or leaves a room.
             room.fingerprint().await?;
@@ -427,15 +427,15 @@ impl Inner {
 
     /// Lets a room join the network, and adds it to the registry. Returns whether the room sleeps, which it does only
     /// if it may.
-    async fn enter(&self, slot: &Arc<Slot>, may_rest: bool) -> Result<bool, RoomError> {
+    async fn enter(&self, slot: &Arc<Slot>, may_sleep: bool) -> Result<bool, RoomError> {
         // If this fails, the room's task loads the history and handles the error.
-        let glance = if may_rest { room::glance(slot, &self.shared).await.ok() } else { None };
+        let glance = if may_sleep { room::glance(slot, &self.shared).await.ok() } else { None };
         slot.join(&self.shared.network).await;
-        let rests = match glance {
-            Some(parked) => slot.rest(parked).await,
+        let sleeps = match glance {
+            Some(asleep) => slot.start_asleep(asleep).await,
             None => false,
         };
-        if !rests {
+        if !sleeps {
             slot.start();
             if self.starts.send(Order::Start(slot.clone())).await.is_err() {
                 self.shared.network.leave(slot.handle()).await;
@@ -445,10 +445,10 @@ impl Inner {
         self.rooms().add(slot.clone());
         // Peers may be waiting for it already.
         self.shared.network.gate().inspect(|gate| gate.notify());
-        if rests && slot.opened() {
+        if sleeps && slot.opened() {
             self.shared.events.emit(slot.event());
         }
-        Ok(rests)
+        Ok(sleeps)
     }
 
     /// Leaves a room that was removed from the registry. Reports this even if a step on the way panics.
@@ -466,7 +466,7 @@ impl Inner {
         self.shared.network.leave(slot.handle()).await;
         // Callers whose commits are on their way to the disk must learn the result, not that the room was left.
         self.shared.store.settle().await.ok();
-        self.rooms().remember(slot.name.clone(), slot.take_said());
+        self.rooms().remember(slot.name.clone(), slot.take_own_posts());
         slot.set_state(RoomState::Left);
     }
 
@@ -529,9 +529,9 @@ fn open_slots(rooms: &Mutex<Registry>) -> Vec<Arc<Slot>> {
 }
 
 #[cfg(test)]
-mod parking_tests;
+mod own_posts_tests;
 #[cfg(test)]
-mod said_tests;
+mod sleep_tests;
 #[cfg(test)]
 mod start_tests;
 #[cfg(test)]

@@ -8,7 +8,7 @@ use std::{
 
 use distchat_crdt::RoomName;
 
-use crate::room::{Said, Slot};
+use crate::room::{OwnPosts, Slot};
 
 /// How many rooms a node may have open. The first gossip frame to each peer must hold the topics of all of them.
 pub(super) const MAX_ROOMS: usize = crate::net::MAX_TOPICS;
@@ -23,7 +23,7 @@ pub(super) struct Registry {
     by_name: BTreeMap<RoomName, u64>,
     next: u64,
     /// What was written since the node started in rooms that were left, in the order of leaving.
-    left: VecDeque<(RoomName, Said)>,
+    left: VecDeque<(RoomName, OwnPosts)>,
 }
 
 impl Registry {
@@ -46,20 +46,20 @@ impl Registry {
     }
 
     /// Remembers what was written in a room that was left.
-    pub(super) fn remember(&mut self, name: RoomName, said: Said) {
-        if said.is_empty() {
+    pub(super) fn remember(&mut self, name: RoomName, own_posts: OwnPosts) {
+        if own_posts.is_empty() {
             return;
         }
         if self.left.len() >= MAX_LEFT {
             self.left.pop_front();
         }
-        self.left.push_back((name, said));
+        self.left.push_back((name, own_posts));
     }
 
     /// Takes what is remembered of a room that is opened again.
-    pub(super) fn recall(&mut self, name: &RoomName) -> Said {
+    pub(super) fn recall(&mut self, name: &RoomName) -> OwnPosts {
         let at = self.left.iter().position(|(left, _)| left == name);
-        at.and_then(|at| self.left.remove(at)).map(|(_, said)| said).unwrap_or_default()
+        at.and_then(|at| self.left.remove(at)).map(|(_, own_posts)| own_posts).unwrap_or_default()
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = &Arc<Slot>> {

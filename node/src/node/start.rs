@@ -45,7 +45,7 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
     }
     let (memory, name, data_dir) = (config.memory, config.profile.clone(), config.data_dir.clone());
     let opened = tokio::task::spawn_blocking(move || open(memory, &name, data_dir, files.quota)).await;
-    let (profile, store, book, (homes, homes_saver), aliases, catalog, told) =
+    let (profile, store, book, (homes, homes_saver), aliases, catalog, warnings) =
         opened.map_err(|_| StartErrorKind::Thread)??;
     let (file_requests, file_request_receiver) = mpsc::channel(QUEUE);
     let events = EventHub::new();
@@ -89,7 +89,7 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
         verifier: Arc::new(Zip215::new(rand::random())),
         epoch: Instant::now(),
         wakes: Wakes::default().into(),
-        told_clock: Mutex::default(),
+        clock_warnings: Mutex::default(),
         proven: Mutex::new(BTreeMap::new()),
         nick: config.nick.map(|nick| nick.trim().to_owned()),
         default_nick,
@@ -121,7 +121,7 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
         profile: profile.name().to_owned(),
         directory: profile.dir().map(Path::to_owned),
         author: profile.key().author(),
-        warnings: [profile.warnings(), &told].concat(),
+        warnings: [profile.warnings(), &warnings].concat(),
         private: Private::new(aliases, profile.key().clone(), conversations, !no_envelopes),
         files: files::Service::start(shared.clone(), files, catalog, file_request_receiver),
         locked: Mutex::new(Some(profile)),
@@ -150,20 +150,20 @@ type Opened =
 fn open(memory: bool, name: &str, data_dir: Option<PathBuf>, file_quota: u64) -> Result<Opened, StartError> {
     let profile = if memory { Profile::in_memory(name)? } else { Profile::open(data_dir.as_deref(), name)? };
     let (directory, lost) = Directory::load(profile.dir())?;
-    let (store, mut told) = match profile.history() {
+    let (store, mut warnings) = match profile.history() {
         Some(path) => store::open(&path, profile.key().author())?,
         None => (Store::open(None)?, Vec::new()),
     };
-    told.extend(lost);
+    warnings.extend(lost);
     let book = profile.dir().map_or(Ok(AddressBook::default()), AddressBook::load).unwrap_or_else(|warning| {
-        told.push(warning);
+        warnings.push(warning);
         AddressBook::default()
     });
     let (homes, homes_saver, unreadable) = HomeBook::load(profile.dir(), profile.is_new());
-    told.extend(unreadable);
+    warnings.extend(unreadable);
     let (catalog, unlisted) = Catalog::load(profile.dir(), file_quota);
-    told.extend(unlisted);
-    Ok((profile, store, book, (homes, homes_saver), directory, catalog, told))
+    warnings.extend(unlisted);
+    Ok((profile, store, book, (homes, homes_saver), directory, catalog, warnings))
 }
 
 /// Starts a task that saves a file until `stop`. If that fails, users get a warning with this code.

@@ -74,7 +74,7 @@ impl Supervisor {
         }
     }
 
-    /// Starts a task for each parked room that was woken.
+    /// Starts a task for each sleeping room that was woken.
     fn wake(&mut self) {
         for slot in self.shared.wakes.take() {
             self.start(slot, Before::Nothing);
@@ -84,7 +84,7 @@ impl Supervisor {
     fn start(&mut self, slot: Arc<Slot>, before: Before) {
         let (child, shared) = (slot.clone(), self.shared.clone());
         // The future is boxed, so that its memory is freed when the room's task ends. The memory of the tokio task
-        // itself stays allocated as long as the mailbox of the parked room holds the task's waker.
+        // itself stays allocated as long as the mailbox of the sleeping room holds the task's waker.
         let task = self.tasks.spawn(Box::pin(async move {
             match before {
                 Before::Nothing => {}

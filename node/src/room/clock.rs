@@ -18,7 +18,7 @@ const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// The offsets that were reported since the clock was last set, or for a day.
 #[derive(Debug, Default)]
-pub(crate) struct ToldClock {
+pub(crate) struct ClockWarnings {
     /// In milliseconds.
     offsets: Vec<i64>,
     /// When this list was begun, in monotonic time.
@@ -28,7 +28,7 @@ pub(crate) struct ToldClock {
     ahead: i64,
 }
 
-impl ToldClock {
+impl ClockWarnings {
     /// Takes a room's judgement: how far the clock is off, if it is. Returns whether to tell the user.
     pub(super) fn is_news(&mut self, now: Now, off_ms: Option<i64>) -> bool {
         let ahead = millis(now.wall_ms.into()) - millis(now.mono.as_millis());
@@ -65,7 +65,7 @@ mod tests {
     struct Computer {
         ahead_ms: i64,
         rooms: [Clocks; 2],
-        told: ToldClock,
+        told: ClockWarnings,
         turns: u64,
     }
 

@@ -7,11 +7,11 @@ mod export;
 mod failure;
 mod guest;
 mod opening;
-mod parking;
+mod own_posts;
 mod pausing;
 mod quarantine;
-mod sent;
 mod shared;
+mod sleep;
 mod slot;
 mod task;
 mod view;
@@ -35,10 +35,10 @@ pub(crate) use content::file::{ChangedRooms, FileChange};
 pub use export::{ExportPage, MAX_CARRY_PAGE};
 pub(crate) use failure::RoomFailure;
 pub(crate) use opening::glance;
-pub(crate) use parking::Wakes;
+pub(crate) use own_posts::OwnPosts;
 pub(crate) use pausing::stand_in;
-pub(crate) use sent::Said;
 pub(crate) use shared::Shared;
+pub(crate) use sleep::Wakes;
 pub(crate) use slot::{Command, Slot};
 pub(crate) use task::run;
 pub(crate) use view::shown;
@@ -221,7 +221,7 @@ impl Room {
     /// If the room has failed or was left.
     pub async fn delivered(&self) -> Result<bool, RoomError> {
         // A sleeping room need not be woken if the answer is known.
-        if self.usable().is_ok() && self.slot.parking().sleeps_delivered() {
+        if self.usable().is_ok() && self.slot.sleep_state().sleeps_delivered() {
             return Ok(true);
         }
         self.call(|reply| Command::Delivered { reply }).await

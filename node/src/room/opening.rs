@@ -7,9 +7,9 @@ use distchat_crdt::{Key, Room, RoomName, clock::Clocks};
 use super::{
     content::revision,
     failure::RoomFailure,
-    parking::{Parked, Resumed},
     quarantine,
     shared::Shared,
+    sleep::{Asleep, Resumed},
     slot::{Command, Mailbox, Slot},
     task::Task,
     view::View,
@@ -23,7 +23,7 @@ use crate::{
 const ASIDE: usize = 256;
 
 /// Reads the summary of a room that is to sleep until something happens in it.
-pub(crate) async fn glance(slot: &Slot, shared: &Shared) -> Result<Parked, StoreError> {
+pub(crate) async fn glance(slot: &Slot, shared: &Shared) -> Result<Asleep, StoreError> {
     let own = shared.signer.author();
     let withheld = shared.store.withheld(slot.number).await?;
     let view = View::without(withheld, own, shared.store.nicks(slot.number).await?, Key::MIN);
@@ -36,7 +36,7 @@ pub(crate) async fn glance(slot: &Slot, shared: &Shared) -> Result<Parked, Store
         status.missing = room.missing();
         status.own_nick = shared.own_nick(slot, &view).map(str::to_owned);
     });
-    Ok(Parked::of(&room, !slot.is_introduced(), Resumed::default()))
+    Ok(Asleep::of(&room, !slot.is_introduced(), Resumed::default()))
 }
 
 /// Loads the room. Meanwhile, requests for messages are answered from the store. All other commands are returned, in
@@ -50,7 +50,7 @@ pub(super) async fn open(
     // was told that its message is on disk will read it here, with its author's name.
     shared.store.reload(slot.number).await?;
     if slot.take_suspicion() {
-        quarantine::look(&slot, &shared).await?;
+        quarantine::withhold_crashing(&slot, &shared).await?;
     }
     let own = shared.signer.author();
     let withheld = shared.store.withheld(slot.number).await?;
@@ -81,12 +81,12 @@ pub(super) async fn open(
 /// Warns users if damaged data was repaired while the room was loaded.
 fn tell(room: &RoomName, mended: Option<&Mended>, shared: &Shared) {
     if let Some(mended) = mended {
-        shared.events.emit(Event::Warning { code: "history-mended".into(), message: told(room, mended) });
+        shared.events.emit(Event::Warning { code: "history-mended".into(), message: mended_warning(room, mended) });
     }
 }
 
 /// Describes the damage to a room's history for users.
-fn told(room: &RoomName, mended: &Mended) -> String {
+fn mended_warning(room: &RoomName, mended: &Mended) -> String {
     match mended.aside {
         0 => format!("data derived from the messages of room `{room}` was damaged on disk, and has been rebuilt"),
         aside => {

@@ -34,7 +34,7 @@ impl Slot {
     /// Lets the room go on if it sleeps and was paused until the disk works again. Waking it for this would cost more
     /// than it is worth: thousands may have paused.
     pub(crate) fn disk_works(&self, events: &EventHub) {
-        if self.parking().disk_works() && self.set_paused(false) {
+        if self.sleep_state().disk_works() && self.set_paused(false) {
             events.emit(self.event());
         }
     }

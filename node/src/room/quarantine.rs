@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// Examines each message alone, withholds those that panic, and warns users about each.
-pub(super) async fn look(slot: &Slot, shared: &Shared) -> Result<(), StoreError> {
+pub(super) async fn withhold_crashing(slot: &Slot, shared: &Shared) -> Result<(), StoreError> {
     let own = shared.signer.author();
     let mut before = None;
     loop {
@@ -47,7 +47,7 @@ pub(super) async fn look(slot: &Slot, shared: &Shared) -> Result<(), StoreError>
 
 /// Returns the key of a message that panics when it is processed.
 fn crashes(room: &RoomName, own: AuthorId, message: &Message) -> Option<Key> {
-    let look = || {
+    let withhold_crashing = || {
         let mut view = View::new(own, Vec::new(), Key::MIN);
         let nothing = Frontier { key: Key::MIN, unfinished: false };
         let stored = StoredMessage {
@@ -63,5 +63,5 @@ fn crashes(room: &RoomName, own: AuthorId, message: &Message) -> Option<Key> {
             Arrival { room, horizon: Timestamp::MAX, at_ms: 0, frontier: nothing, revisions: &Default::default() };
         (content::arrived(&mut view, message, &arrival), view.stored(&stored, Timestamp::MAX))
     };
-    catch_unwind(AssertUnwindSafe(look)).is_err().then(|| message.key())
+    catch_unwind(AssertUnwindSafe(withhold_crashing)).is_err().then(|| message.key())
 }

@@ -9,7 +9,7 @@ use std::{
 use distchat_crdt::{AuthorId, Signer, Verifier, clock::Now};
 use tokio::{sync::Notify, time::Instant};
 
-use super::{ChangedRooms, clock::ToldClock, parking::Wakes, slot::Slot, view::View};
+use super::{ChangedRooms, clock::ClockWarnings, sleep::Wakes, slot::Slot, view::View};
 use crate::{
     model::update::EventHub,
     net::{Network, Pins},
@@ -28,7 +28,7 @@ pub(crate) struct Shared {
     pub(crate) wakes: Arc<Wakes>,
     /// The moment that monotonic time is counted from, where [`since_boot`] does not tell it.
     pub(crate) epoch: Instant,
-    pub(crate) told_clock: Mutex<ToldClock>,
+    pub(crate) clock_warnings: Mutex<ClockWarnings>,
     /// The authors of the connected peers, as far as proven in any room.
     pub(crate) proven: Mutex<BTreeMap<libp2p::PeerId, AuthorId>>,
     /// The display name of this node's author: the configured one, and the one derived from the profile's name.

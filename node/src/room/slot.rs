@@ -24,8 +24,8 @@ use super::{
     Access,
     export::ExportPage,
     guest::{GuestTips, Tip},
-    parking::{Parked, Parking, Wakes},
-    sent::Said,
+    own_posts::OwnPosts,
+    sleep::{Asleep, SleepState, Wakes},
 };
 use crate::{
     model::{
@@ -64,7 +64,7 @@ pub(crate) struct Slot {
     /// Held during an import, so that one page at a time is in memory.
     pub(super) importing: tokio::sync::Mutex<()>,
     inputs: InputSender,
-    parking: Arc<Parking>,
+    sleep_state: Arc<SleepState>,
     /// The receiving ends. The task holds the lock while it runs. If it crashes, the next task takes what is left in
     /// the mailbox.
     pub(crate) mailbox: tokio::sync::Mutex<Mailbox>,
@@ -104,7 +104,7 @@ struct Kept {
     unannounced: VecDeque<Arc<Unannounced>>,
     /// The newest message shown to users. `None` until the room is loaded for the first time.
     newest_shown: Option<Key>,
-    said: Said,
+    own_posts: OwnPosts,
 }
 
 /// A commit that was not reported to users yet. If the task crashes after the commit is on disk, the next task reports
@@ -169,17 +169,17 @@ impl Mailbox {
 }
 
 impl Slot {
-    /// Creates the slot of a room that is being opened. `me` is this node's peer id, and `said` what was written in the
-    /// room while it was open before.
+    /// Creates the slot of a room that is being opened. `me` is this node's peer id, and `own_posts` what was written
+    /// in the room while it was open before.
     pub(crate) fn new(
         access: Access,
         number: RoomNo,
         stop: CancellationToken,
         me: &PeerId,
         wakes: Arc<Wakes>,
-        said: Said,
+        own_posts: OwnPosts,
     ) -> Arc<Self> {
-        Arc::new_cyclic(|slot| Self::ringing(access, number, stop, me, wakes, said, slot.clone()))
+        Arc::new_cyclic(|slot| Self::ringing(access, number, stop, me, wakes, own_posts, slot.clone()))
     }
 
     fn ringing(
@@ -188,7 +188,7 @@ impl Slot {
         stop: CancellationToken,
         me: &PeerId,
         wakes: Arc<Wakes>,
-        said: Said,
+        own_posts: OwnPosts,
         slot: Weak<Self>,
     ) -> Self {
         let (commands, command_receiver) = boxed::channel(COMMANDS);
@@ -205,7 +205,7 @@ impl Slot {
         let id = RoomId::of(&access.full_name);
         Self {
             id,
-            parking: Arc::new(Parking::new(me, id, slot, wakes)),
+            sleep_state: Arc::new(SleepState::new(me, id, slot, wakes)),
             name: access.name.clone(),
             access,
             number,
@@ -226,7 +226,7 @@ impl Slot {
             opened: AtomicBool::new(false),
             suspect: AtomicBool::new(false),
             pardoned: AtomicBool::new(false),
-            kept: Mutex::new(Kept { unannounced: VecDeque::new(), newest_shown: None, said }),
+            kept: Mutex::new(Kept { unannounced: VecDeque::new(), newest_shown: None, own_posts }),
         }
     }
 
@@ -241,7 +241,7 @@ impl Slot {
         tokio::task::unconstrained(async {
             let _turn = self.turn.lock().await;
             self.commands.send(Box::new(command)).await.map_err(|_| RoomError::Closed)?;
-            self.parking.ring();
+            self.sleep_state.ring();
             Ok(())
         })
         .await
@@ -249,37 +249,37 @@ impl Slot {
 
     /// The mailbox's sending end for the network.
     pub(crate) fn inbox(&self) -> Inbox {
-        Inbox::new(self.inputs.clone(), self.parking.clone())
+        Inbox::new(self.inputs.clone(), self.sleep_state.clone())
     }
 
     /// The bell that wakes the room when something is in its mailbox.
-    pub(super) fn parking(&self) -> &Parking {
-        &self.parking
+    pub(super) fn sleep_state(&self) -> &SleepState {
+        &self.sleep_state
     }
 
     /// Marks the room as awake, because it is about to get its first task.
     pub(crate) fn start(&self) {
-        self.parking.awake();
+        self.sleep_state.awake();
     }
 
     /// Whether the room has a task, or is about to get one.
     pub(crate) fn is_awake(&self) -> bool {
-        self.parking.is_awake()
+        self.sleep_state.is_awake()
     }
 
     /// Marks the room as left. Nothing put into its mailbox from now on has any effect.
     pub(crate) fn close(&self) {
-        self.parking.close();
+        self.sleep_state.close();
     }
 
-    /// Parks a room that has no task yet. Returns `false` if something is in its mailbox.
-    pub(crate) async fn rest(&self, parked: Parked) -> bool {
-        self.parking.park(&*self.mailbox.lock().await, parked)
+    /// Puts a room to sleep that has no task yet. Returns `false` if something is in its mailbox.
+    pub(crate) async fn start_asleep(&self, asleep: Asleep) -> bool {
+        self.sleep_state.fall_asleep(&*self.mailbox.lock().await, asleep)
     }
 
-    /// Removes a disconnected peer from the status of a parked room. A room that is awake does this itself.
+    /// Removes a disconnected peer from the status of a sleeping room. A room that is awake does this itself.
     pub(crate) fn peer_gone(&self, peer: &PeerId) {
-        if !self.parking.is_awake() {
+        if !self.sleep_state.is_awake() {
             self.status.send_if_modified(|status| {
                 let before = status.peers.len();
                 status.peers.retain(|known| known.peer != *peer);
@@ -364,7 +364,7 @@ impl Slot {
     /// Whether this node's author has written here since the node started. Its display name is on disk then, because it
     /// comes before the first message, in the same commit or an earlier one.
     pub(crate) fn is_introduced(&self) -> bool {
-        !self.kept().said.is_empty()
+        !self.kept().own_posts.is_empty()
     }
 
     /// Notes that a message may cause the crashes.
@@ -397,23 +397,23 @@ impl Slot {
     }
 
     /// Remembers messages written here that are on disk, so that a later task can collect receipts for them.
-    pub(crate) fn said(&self, messages: &[Message]) {
-        self.kept().said.add(messages);
+    pub(crate) fn add_own_posts(&self, messages: &[Message]) {
+        self.kept().own_posts.add(messages);
     }
 
     /// Remembers that an author's node has everything written here up to this message.
     pub(super) fn confirmed(&self, author: AuthorId, through: Key) {
-        self.kept().said.confirmed.insert(author, through);
+        self.kept().own_posts.confirmed.insert(author, through);
     }
 
     /// What was written here since the node started.
-    pub(super) fn said_so_far(&self) -> Said {
-        self.kept().said.clone()
+    pub(super) fn own_posts(&self) -> OwnPosts {
+        self.kept().own_posts.clone()
     }
 
     /// Takes what was written here since the node started, because the room was left.
-    pub(crate) fn take_said(&self) -> Said {
-        std::mem::take(&mut self.kept().said)
+    pub(crate) fn take_own_posts(&self) -> OwnPosts {
+        std::mem::take(&mut self.kept().own_posts)
     }
 
     /// Remembers that a commit is on its way to the disk.

@@ -132,12 +132,12 @@ impl View {
 
     /// The author's name at a place in the transcript, and whether it may be mistaken for another author's.
     fn nick(&self, author: &AuthorId, at: &Key) -> (String, bool) {
-        self.told(author, self.names.get(author).and_then(|names| names.range(..=at).next_back()))
+        self.display_name(author, self.names.get(author).and_then(|names| names.range(..=at).next_back()))
     }
 
     /// The author's current name, and whether it may be mistaken for another author's.
     pub(super) fn nick_now(&self, author: &AuthorId) -> (String, bool) {
-        self.told(author, self.names.get(author).and_then(BTreeMap::last_key_value))
+        self.display_name(author, self.names.get(author).and_then(BTreeMap::last_key_value))
     }
 
     /// Returns the names of authors who have announced one but written none, and whether each may be mistaken for another
@@ -152,7 +152,7 @@ impl View {
     }
 
     /// An author without a name is shown by the first digits of their key.
-    fn told(&self, author: &AuthorId, name: Option<(&Key, &Name)>) -> (String, bool) {
+    fn display_name(&self, author: &AuthorId, name: Option<(&Key, &Name)>) -> (String, bool) {
         match name {
             Some((_, name)) => (name.nick.clone(), self.is_shared(author, name)),
             None => {

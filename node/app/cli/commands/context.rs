@@ -114,7 +114,7 @@ impl Context {
     }
 
     /// Gives a node that was started for this command time to find others.
-    pub(super) async fn look_around(&self) {
+    pub(super) async fn await_peers(&self) {
         const LOOK: Duration = Duration::from_millis(50);
         if self.client.attached_to().is_none() {
             let found = async {
@@ -153,7 +153,7 @@ mod tests {
     use super::*;
     use crate::cli::args;
     use crate::client::printer::View;
-    use crate::client::rpc::Face;
+    use crate::client::rpc::FrontEnd;
     use crate::client::testing::room_name;
     use crate::process::diagnostics::Diagnostics;
     use crate::process::exit::UNCONFIRMED;
@@ -178,7 +178,7 @@ mod tests {
         let args = args::of(&args::parse(&line).unwrap()).unwrap();
         let verb = args.verb.clone().unwrap();
         let config = Config { memory: true, offline: true, ..Config::default() };
-        let client = Client::start(config, Face::Command).await.unwrap();
+        let client = Client::start(config, FrontEnd::Command).await.unwrap();
         let mut printer = Printer::to(Output::to(Unread), View::Json { all_events: false }, Diagnostics::kept(1).0);
         printer.stdout.push("somebody reads this, and goes");
         printer.stdout.finish().await.unwrap_err();

@@ -2,7 +2,7 @@
 
 use super::Context;
 use crate::client::report::Report;
-use crate::client::rpc::Told;
+use crate::client::rpc::Notification;
 use crate::client::session;
 use crate::process::exit::Failure;
 use distchat_node::{Event, Update};
@@ -25,8 +25,8 @@ pub(super) async fn run(context: &mut Context) -> Result<(), Failure> {
     if let Some(failure) = outcome.failure {
         return Err(Failure::unexpected(failure));
     }
-    while let Some(told) = events.next().await {
-        let Told::Update(update) = told else { continue };
+    while let Some(notification) = events.next().await {
+        let Notification::Update(update) = notification else { continue };
         let is_news = matches!(
             update,
             Update::Request(_)

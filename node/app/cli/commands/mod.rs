@@ -30,7 +30,7 @@ use clap::Subcommand;
 use distchat_node::RoomName;
 
 pub(crate) use self::context::Context;
-use crate::{client::rpc::Face, process::exit::Failure};
+use crate::{client::rpc::FrontEnd, process::exit::Failure};
 
 /// What to do instead of chatting.
 #[derive(Clone, Debug, PartialEq, Eq, Subcommand)]
@@ -103,11 +103,11 @@ impl Verb {
     }
 
     /// Returns what kind of program runs the node if this command starts it.
-    pub(super) fn face(&self) -> Face {
+    pub(super) fn front_end(&self) -> FrontEnd {
         match self {
-            Self::Daemon => Face::Daemon,
-            Self::Web(_) => Face::Chat,
-            _ => Face::Command,
+            Self::Daemon => FrontEnd::Daemon,
+            Self::Web(_) => FrontEnd::Chat,
+            _ => FrontEnd::Command,
         }
     }
 

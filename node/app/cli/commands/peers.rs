@@ -26,7 +26,7 @@ pub(crate) struct Peers {}
 
 impl Peers {
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
-        context.look_around().await;
+        context.await_peers().await;
         // A node that was running before has the rooms open that its user wants.
         if context.client.attached_to().is_none() {
             meet(context).await?;

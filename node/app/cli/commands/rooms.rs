@@ -20,7 +20,7 @@ pub(crate) struct Rooms {}
 
 impl Rooms {
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
-        context.look_around().await;
+        context.await_peers().await;
         let open = context.client.rooms();
         let open: BTreeMap<&RoomName, &RoomInfo> = open.iter().map(|info| (&info.name, info)).collect();
         let mut rows: Vec<Row> = context

@@ -134,7 +134,7 @@ impl Send {
     async fn report(&self, context: &mut Context, said: Option<Message>) -> Result<Option<Key>, Failure> {
         let Some(message) = said else { return Ok(None) };
         let key = message.key;
-        context.mention(&Report::Said { room: self.target.clone(), message }).await?;
+        context.mention(&Report::Posted { room: self.target.clone(), message }).await?;
         Ok(Some(key))
     }
 

@@ -11,7 +11,7 @@ use super::catch_up::CatchUp;
 use super::history::{show, since_then};
 use crate::client::moment::Moment;
 use crate::client::report::Report;
-use crate::client::rpc::{Room, Told};
+use crate::client::rpc::{Notification, Room};
 use crate::process::exit::Failure;
 use crate::process::output;
 
@@ -127,7 +127,7 @@ impl Printed {
     }
 
     /// Notes a message that an event reports. Returns whether to print it.
-    fn told(&mut self, message: &Message) -> bool {
+    fn is_unprinted(&mut self, message: &Message) -> bool {
         !self.read.remove(&message.id) && self.go_on(message)
     }
 
@@ -161,36 +161,38 @@ async fn follow(
 ) -> Result<(), Failure> {
     // What a new node reports is held back until the messages missed before it have been read.
     let mut between: Option<Vec<Arc<Message>>> = None;
-    while let Some(told) = events.next().await {
-        match told {
-            Told::Update(Update::Event(Event::Message { room: name, message })) if name == *room.name() => {
+    while let Some(notification) = events.next().await {
+        match notification {
+            Notification::Update(Update::Event(Event::Message { room: name, message })) if name == *room.name() => {
                 if let Some(between) = between.as_mut().filter(|between| between.len() < BETWEEN) {
                     between.push(message);
-                } else if printed.told(&message) {
+                } else if printed.is_unprinted(&message) {
                     context.say(&Report::Message { room: name, message, edited: false }).await?;
                 }
             }
             // Read what was missed after the last printed message. Missed messages that were written before it are only
             // in the history.
-            Told::Back | Told::Update(Update::Event(Event::Lagged { .. })) => {
+            Notification::Back | Notification::Update(Update::Event(Event::Lagged { .. })) => {
                 printed.read.clear();
                 since_then(context, room, printed.last, None, |message| printed.read(message)).await?;
                 for message in between.take().into_iter().flatten() {
-                    if printed.told(&message) {
+                    if printed.is_unprinted(&message) {
                         context.say(&Report::Message { room: room.name().clone(), message, edited: false }).await?;
                     }
                 }
             }
-            Told::Update(Update::Event(event)) if context.args.all_events && is_change_in(&event, room.name()) => {
+            Notification::Update(Update::Event(event))
+                if context.args.all_events && is_change_in(&event, room.name()) =>
+            {
                 context.say(&Report::Event(event)).await?;
             }
-            Told::Update(Update::Revised { room: name, revision })
+            Notification::Update(Update::Revised { room: name, revision })
                 if name == *room.name() && (context.args.all_events || context.printer.is_text()) =>
             {
                 context.say(&Report::Revised { room: name, revision }).await?;
             }
-            Told::Gone => between = Some(Vec::new()),
-            Told::Update(_) => {}
+            Notification::Gone => between = Some(Vec::new()),
+            Notification::Update(_) => {}
         }
     }
     Ok(())
@@ -201,7 +203,7 @@ mod tests {
     use distchat_node::Config;
 
     use super::*;
-    use crate::client::rpc::{Client, Face};
+    use crate::client::rpc::{Client, FrontEnd};
     use crate::client::testing::message;
 
     fn future(n: u8) -> Message {
@@ -214,7 +216,7 @@ mod tests {
         let [first, second, third] = [1, 2, 3].map(|n| message(n, "ann", "hi"));
         assert!(printed.read(&first) && printed.read(&future(9)));
         // A message that was read is not printed again when its event arrives. Another one is.
-        assert!(!printed.told(&first) && printed.told(&future(8)));
+        assert!(!printed.is_unprinted(&first) && printed.is_unprinted(&future(8)));
         assert_eq!(printed.last, first.key);
 
         // Events were missed, so everything after `last` is read again. Only what is new is printed.
@@ -230,7 +232,7 @@ mod tests {
         assert_eq!(printed.last, message(10, "ann", "hi").key);
         assert!(printed.ahead.is_empty());
         // A late message is printed, but `last` does not go back to it.
-        assert!(printed.told(&message(4, "bob", "late")));
+        assert!(printed.is_unprinted(&message(4, "bob", "late")));
         assert_eq!(printed.last, message(10, "ann", "hi").key);
     }
 
@@ -240,7 +242,7 @@ mod tests {
         for n in 0..=AHEAD {
             let mut message = future(1);
             message.key.time = Timestamp::from_millis(n as u64);
-            assert!(printed.told(&message));
+            assert!(printed.is_unprinted(&message));
         }
         assert_eq!(printed.ahead.len(), AHEAD);
     }
@@ -248,7 +250,7 @@ mod tests {
     #[tokio::test]
     async fn the_place_to_go_on_from_is_found_behind_any_number_of_them() {
         let config = Config { memory: true, offline: true, ..Config::default() };
-        let client = Client::start(config, Face::Command).await.unwrap();
+        let client = Client::start(config, FrontEnd::Command).await.unwrap();
         let room = client.open_room(&RoomName::parse("general").unwrap()).await.unwrap();
         assert_eq!(newest_before_now(&room, &[]).await.unwrap(), BEFORE_ALL);
         let said = room.post(distchat_node::Post::text("now")).await.unwrap().unwrap();

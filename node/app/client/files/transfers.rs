@@ -171,7 +171,7 @@ impl Job {
 
     async fn share(&self, text: String, reports: &mut Vec<Report>) -> Result<(), Problem> {
         let line = format!("/share {text}");
-        let (plan, doubts) = self.look(move || Plan::read(&text)).await?;
+        let (plan, doubts) = self.read_disk(move || Plan::read(&text)).await?;
         if self.asks && !doubts.lines.is_empty() {
             reports.push(Report::Question(plan.question(doubts, &self.room).await?.holding(line).into()));
             return Ok(());
@@ -184,7 +184,7 @@ impl Job {
     }
 
     /// Looks at the user's files, which takes long in a large folder.
-    async fn look<T: Send + 'static>(
+    async fn read_disk<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> Result<T, Problem> + Send + 'static,
     ) -> Result<T, Problem> {
@@ -194,7 +194,7 @@ impl Job {
 
     async fn send(&self, plan: Plan, reports: &mut Vec<Report>) -> Result<(), Problem> {
         let caption = plan.caption.clone();
-        for source in self.look(move || plan.sources()).await? {
+        for source in self.read_disk(move || plan.sources()).await? {
             if let Some(size) = source.size.filter(|size| *size >= LARGE) {
                 let text = format!("reading {} ({}); /cancel stops that", source.name, ByteSize(size));
                 // The receiver lives as long as this job.

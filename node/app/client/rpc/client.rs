@@ -15,7 +15,7 @@ use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
-use super::dispatch::{Seat, perform};
+use super::dispatch::{ClientSession, perform};
 use super::events::Events;
 use super::homes::wire::HomeRequest;
 use super::problem::Problem;
@@ -23,7 +23,7 @@ use super::remote::{self, Attached, Left, Order, Remote};
 use super::room::{Room, answered};
 use super::server::Server;
 use super::verified::Step;
-use super::wire::{Answer, Face, Request, Seen, State};
+use super::wire::{Answer, FrontEnd, Request, Seen, State};
 
 /// How long to wait for a node that holds the profile but has no socket, because it is starting or stopping.
 const BETWEEN: Duration = Duration::from_secs(10);
@@ -58,11 +58,11 @@ struct Inner {
 /// Where the node is.
 #[derive(Clone, Debug)]
 pub(super) enum Behind {
-    Here(Arc<Seat>),
+    Here(Arc<ClientSession>),
     There(Remote),
     /// This process's node, while it opens the rooms that the previous node had open, and the previous node's last
     /// state.
-    Coming(Arc<Seat>, State),
+    Coming(Arc<ClientSession>, State),
     /// There is no node any more, and this is why.
     Nowhere(Cow<'static, str>),
 }
@@ -142,22 +142,22 @@ pub(crate) async fn running_node(config: &Config) -> Option<(Vec<PeerInfo>, Vec<
 
 impl Client {
     /// Uses the profile's node if it is running, otherwise starts it and lets other programs use it.
-    pub(crate) async fn open(config: impl Into<Builder>, face: Face) -> Result<Self, OpenError> {
+    pub(crate) async fn open(config: impl Into<Builder>, front_end: FrontEnd) -> Result<Self, OpenError> {
         let config = config.into();
         Ok(match attach_or_start(&config).await? {
-            Got::Here(node) => Self::host(node, face),
-            Got::There(remote, attached) => Self::guest(remote, attached, config, face),
+            Got::Here(node) => Self::host(node, front_end),
+            Got::There(remote, attached) => Self::attached(remote, attached, config, front_end),
         })
     }
 
     /// Starts the node in this process and lets other programs use it. Never uses another process's node.
-    pub(crate) async fn start(config: impl Into<Builder>, face: Face) -> Result<Self, OpenError> {
-        Ok(Self::host(config.into().start().await?, face))
+    pub(crate) async fn start(config: impl Into<Builder>, front_end: FrontEnd) -> Result<Self, OpenError> {
+        Ok(Self::host(config.into().start().await?, front_end))
     }
 
-    fn host(node: Node, face: Face) -> Self {
+    fn host(node: Node, front_end: FrontEnd) -> Self {
         let (mut warnings, visits) = (Vec::new(), Arc::default());
-        let server = Server::start(&node, &visits, face).unwrap_or_else(|error| {
+        let server = Server::start(&node, &visits, front_end).unwrap_or_else(|error| {
             warnings.push(format!("other programs cannot connect to this node: {error}"));
             None
         });
@@ -167,14 +167,14 @@ impl Client {
             directory: node.directory().map(Path::to_owned),
             warnings,
             host: None,
-            behind: watch::Sender::new(Behind::Here(Arc::new(Seat::new(node, visits)))),
+            behind: watch::Sender::new(Behind::Here(Arc::new(ClientSession::new(node, visits)))),
             server: Mutex::new(server),
             keeper: Mutex::new(None),
             kept_events: Mutex::new(None),
         }))
     }
 
-    fn guest(remote: Remote, attached: Box<Attached>, config: Builder, face: Face) -> Self {
+    fn attached(remote: Remote, attached: Box<Attached>, config: Builder, front_end: FrontEnd) -> Self {
         let hello = Arc::clone(&remote.hello);
         let client = Self(Arc::new(Inner {
             author: hello.author,
@@ -187,7 +187,7 @@ impl Client {
             keeper: Mutex::new(None),
             kept_events: Mutex::new(None),
         }));
-        let keeper = tokio::spawn(keep(Arc::clone(&client.0), attached, config, face));
+        let keeper = tokio::spawn(keep(Arc::clone(&client.0), attached, config, front_end));
         *lock(&client.0.keeper) = Some(keeper);
         client
     }
@@ -212,15 +212,15 @@ impl Client {
     /// Returns what the user should know about the profile. The caller must show it: a node in this process forgets its
     /// findings once it has returned them.
     pub(crate) fn warnings(&self) -> Vec<String> {
-        let mut warnings = self.look(|node| node.warnings().to_vec(), |_| Vec::new());
+        let mut warnings = self.read_state(|node| node.warnings().to_vec(), |_| Vec::new());
         warnings.extend_from_slice(&self.0.warnings);
         warnings
     }
 
     /// Looks up something that is known without a request.
-    fn look<T: Default>(&self, here: impl FnOnce(&Node) -> T, there: impl FnOnce(&State) -> T) -> T {
+    fn read_state<T: Default>(&self, here: impl FnOnce(&Node) -> T, there: impl FnOnce(&State) -> T) -> T {
         match &*self.0.behind.borrow() {
-            Behind::Here(seat) => here(&seat.node),
+            Behind::Here(session) => here(&session.node),
             Behind::There(remote) => there(&remote.state.borrow()),
             Behind::Coming(_, state) => there(state),
             Behind::Nowhere(_) => T::default(),
@@ -228,33 +228,33 @@ impl Client {
     }
 
     pub(crate) fn peer_id(&self) -> String {
-        self.look(|node| node.peer_id().to_string(), |state| state.peer_id.clone())
+        self.read_state(|node| node.peer_id().to_string(), |state| state.peer_id.clone())
     }
 
     pub(crate) fn listeners(&self) -> Vec<Multiaddr> {
-        self.look(Node::listeners, |state| state.listen.clone())
+        self.read_state(Node::listeners, |state| state.listen.clone())
     }
 
     pub(crate) fn rooms(&self) -> Vec<RoomInfo> {
-        self.look(Node::rooms, |state| state.rooms.clone())
+        self.read_state(Node::rooms, |state| state.rooms.clone())
     }
 
     /// Returns a summary of the open room `name`, without building the list of all rooms, which may be thousands.
     pub(crate) fn room_info(&self, name: &RoomName) -> Option<RoomInfo> {
-        self.look(
+        self.read_state(
             |node| node.room(name).map(|room| room.info()),
             |state| state.rooms.iter().find(|room| room.name == *name).cloned(),
         )
     }
 
     pub(crate) fn peers(&self) -> Vec<PeerInfo> {
-        self.look(Node::peers, |state| state.peers.clone())
+        self.read_state(Node::peers, |state| state.peers.clone())
     }
 
     /// Returns the open room `name`.
     pub(crate) fn room(&self, name: &RoomName) -> Option<Room> {
-        let opened =
-            self.look(|node| node.room(name).is_some(), |state| state.rooms.iter().any(|room| room.name == *name));
+        let opened = self
+            .read_state(|node| node.room(name).is_some(), |state| state.rooms.iter().any(|room| room.name == *name));
         opened.then(|| Room::new(self.clone(), name.clone()))
     }
 
@@ -335,7 +335,7 @@ impl Client {
         loop {
             let behind = self.0.behind.borrow().clone();
             match behind {
-                Behind::Here(seat) => return perform(&seat, request).await,
+                Behind::Here(session) => return perform(&session, request).await,
                 Behind::Coming(..) => self.moved().await,
                 Behind::There(remote) => {
                     let (reply, answer) = oneshot::channel();
@@ -398,7 +398,7 @@ impl Client {
         }
         let behind = self.0.behind.borrow().clone();
         match behind {
-            Behind::Here(seat) | Behind::Coming(seat, _) => seat.node.shutdown().await,
+            Behind::Here(session) | Behind::Coming(session, _) => session.node.shutdown().await,
             Behind::There(_) | Behind::Nowhere(_) => {
                 self.0.behind.send_replace(Behind::Nowhere("disconnected from the node".into()));
             }
@@ -417,7 +417,7 @@ fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
 
 /// Maintains the node behind the client. When another process's node ends, the next one takes its place, perhaps in
 /// this process.
-async fn keep(inner: Arc<Inner>, attached: Box<Attached>, config: Builder, face: Face) {
+async fn keep(inner: Arc<Inner>, attached: Box<Attached>, config: Builder, front_end: FrontEnd) {
     let client = Client(inner);
     let mut attached = Some(attached);
     let mut passing_on = FuturesUnordered::new();
@@ -432,19 +432,19 @@ async fn keep(inner: Arc<Inner>, attached: Box<Attached>, config: Builder, face:
         let behind = match got {
             Ok(Got::Here(node)) => {
                 let visits = Arc::default();
-                match Server::start(&node, &visits, face) {
+                match Server::start(&node, &visits, front_end) {
                     Ok(server) => *lock(&client.0.server) = server,
                     Err(error) => tracing::warn!(%error, "other programs cannot connect to this node"),
                 }
-                let seat = Arc::new(Seat::new(node, visits));
+                let session = Arc::new(ClientSession::new(node, visits));
                 // From here on, clients get this node's events, and `Client::shutdown` stops it.
-                client.0.behind.send_replace(Behind::Coming(Arc::clone(&seat), left.state.clone()));
+                client.0.behind.send_replace(Behind::Coming(Arc::clone(&session), left.state.clone()));
                 for open in &left.opened {
-                    if let Err(problem) = perform(&seat, open.clone()).await {
+                    if let Err(problem) = perform(&session, open.clone()).await {
                         tracing::warn!(%problem, "the new node could not open a room of the previous one");
                     }
                 }
-                Behind::Here(seat)
+                Behind::Here(session)
             }
             Ok(Got::There(remote, mut next)) => {
                 next.succeed(&left);

@@ -10,12 +10,12 @@ use tokio::time::{Instant, MissedTickBehavior};
 use tokio_util::codec::{Framed, LinesCodec, LinesCodecError};
 use tokio_util::sync::CancellationToken;
 
-use super::dispatch::Seat;
+use super::dispatch::ClientSession;
 use super::problem::Problem;
 use super::requests::{Answered, Requests};
 use super::socket::Stream;
 use super::visits::Visits;
-use super::wire::{Asked, Face, Hello, MAX_ANSWER, MAX_QUESTION, Request, State, Told, VERSION};
+use super::wire::{Asked, FromNode, FrontEnd, Hello, MAX_ANSWER, MAX_QUESTION, Request, State, VERSION};
 
 /// How many unanswered requests a program may have.
 const IN_FLIGHT: usize = 256;
@@ -39,7 +39,7 @@ const WRITE_BUFFER: usize = 64 * 1024;
 pub(super) struct Host {
     pub(super) node: Node,
     pub(super) visits: Arc<Visits>,
-    pub(super) face: Face,
+    pub(super) front_end: FrontEnd,
     pub(super) stop: CancellationToken,
 }
 
@@ -48,7 +48,7 @@ impl Host {
         Hello {
             distchat: VERSION,
             version: env!("CARGO_PKG_VERSION").to_owned(),
-            face: self.face,
+            front_end: self.front_end,
             pid: std::process::id(),
             author: self.node.author(),
             profile: self.node.profile().to_owned(),
@@ -75,7 +75,7 @@ struct Connection<'a> {
     wants_updates: bool,
     wants_alerts: bool,
     known: State,
-    told: Instant,
+    state_sent: Instant,
     /// The number of the last request that was taken up.
     last: Option<u64>,
 }
@@ -87,13 +87,13 @@ pub(super) async fn attend(stream: Stream, host: Arc<Host>) {
     let mut connection = Connection {
         host: &host,
         lines,
-        open: Requests::new(Seat::new(host.node.clone(), Arc::clone(&host.visits))),
+        open: Requests::new(ClientSession::new(host.node.clone(), Arc::clone(&host.visits))),
         out: VecDeque::new(),
         events: None,
         wants_updates: false,
         wants_alerts: false,
         known: State::default(),
-        told: Instant::now(),
+        state_sent: Instant::now(),
         last: None,
     };
     // A disconnect is no error: the program may leave at any time.
@@ -110,8 +110,8 @@ impl Connection<'_> {
     async fn run(&mut self) -> Result<(), LinesCodecError> {
         let hello = serde_json::to_string(&self.host.hello()).map_err(std::io::Error::from)?;
         self.lines.send(hello).await?;
-        let mut looks = tokio::time::interval(LOOK);
-        looks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut state_checks = tokio::time::interval(LOOK);
+        state_checks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             self.write().await?;
             // Events come last, because they may arrive faster than the program reads. They are not held up by the
@@ -124,7 +124,7 @@ impl Connection<'_> {
                     Some(line) => self.take_up_all(&line?)?,
                     None => return Ok(()),
                 },
-                _ = looks.tick(), if self.events.is_some() => self.look(),
+                _ = state_checks.tick(), if self.events.is_some() => self.send_state(),
                 event = next(&mut self.events) => self.take_events(event),
             }
         }
@@ -139,8 +139,8 @@ impl Connection<'_> {
         SinkExt::<String>::flush(&mut self.lines).await
     }
 
-    fn say(&mut self, told: &Told) {
-        self.out.extend(line(told, MAX_ANSWER));
+    fn send(&mut self, frame: &FromNode) {
+        self.out.extend(line(frame, MAX_ANSWER));
     }
 
     /// Sends this answer and the others that are ready, so that one write serves many.
@@ -160,10 +160,10 @@ impl Connection<'_> {
         if let Some(Some(event)) = self.events.as_mut().and_then(|events| events.next().now_or_never()) {
             self.take_events(Some(event));
         }
-        self.look();
-        self.say(&match result {
-            Ok(answer) => Told::Answer { id, answer },
-            Err(problem) => Told::Problem { id, problem },
+        self.send_state();
+        self.send(&match result {
+            Ok(answer) => FromNode::Answer { id, answer },
+            Err(problem) => FromNode::Problem { id, problem },
         });
     }
 
@@ -182,32 +182,32 @@ impl Connection<'_> {
         // The state goes before the events: when a program hears that a room was left, the state must no longer list
         // it. All these events have already happened, so one update covers them.
         if events.iter().any(|event| matches!(event, Update::Event(Event::Room { .. }))) {
-            self.look();
+            self.send_state();
         }
         events.retain(|update| self.wants_alerts || !matches!(update, Update::Held(_) | Update::Moved(_)));
         for update in events {
             if self.wants_updates {
-                self.say(&Told::Update { update });
+                self.send(&FromNode::Update { update });
             } else if let Some(event) =
                 update.into_event().filter(|event| !event.room().is_some_and(RoomName::is_alias))
             {
-                self.say(&Told::Event { event });
+                self.send(&FromNode::Event { event });
             }
         }
     }
 
     /// Sends the state if it has changed.
-    fn look(&mut self) {
+    fn send_state(&mut self) {
         if self.events.is_none() {
             return;
         }
         let state = state(&self.host.node);
         let pause = TIME_GOES_ON * u32::try_from(1 + state.rooms.len() / FEW_ROOMS).unwrap_or(u32::MAX);
-        let recent = self.told.elapsed() < pause;
+        let recent = self.state_sent.elapsed() < pause;
         if state != self.known && !(recent && state.timeless() == self.known.timeless()) {
-            self.told = Instant::now();
+            self.state_sent = Instant::now();
             self.known = state.clone();
-            self.say(&Told::State { state });
+            self.send(&FromNode::State { state });
         }
     }
 
@@ -229,7 +229,7 @@ impl Connection<'_> {
             Err(error) => {
                 let id = serde_json::from_str::<Numbered>(line).map_or(0, |numbered| numbered.id);
                 let message = format!("invalid request: {error}");
-                return self.say(&Told::Problem { id, problem: Problem::new("question", message) });
+                return self.send(&FromNode::Problem { id, problem: Problem::new("question", message) });
             }
         };
         self.last = Some(asked.id);
@@ -252,14 +252,14 @@ impl Connection<'_> {
             self.answer(answered);
             self.write().await?;
         }
-        self.say(&Told::Bye { bye: self.last });
+        self.send(&FromNode::Bye { bye: self.last });
         self.write().await
     }
 }
 
 /// Serializes a line of at most `max` bytes. Over a longer one, the other side would disconnect and ask again.
-fn line(told: &Told, max: usize) -> Option<String> {
-    let line = match serde_json::to_string(told) {
+fn line(frame: &FromNode, max: usize) -> Option<String> {
+    let line = match serde_json::to_string(frame) {
         Ok(line) => line,
         Err(error) => {
             tracing::error!(%error, "a line for a client cannot be encoded");
@@ -271,9 +271,9 @@ fn line(told: &Told, max: usize) -> Option<String> {
     }
     let length = line.len();
     tracing::warn!(length, "a line for a client is too long");
-    let Told::Answer { id, .. } = told else { return None };
+    let FromNode::Answer { id, .. } = frame else { return None };
     let message = format!("the answer has {length} bytes, and the limit is {max}: ask for less");
-    serde_json::to_string(&Told::Problem { id: *id, problem: Problem::new("answer-too-long", message) }).ok()
+    serde_json::to_string(&FromNode::Problem { id: *id, problem: Problem::new("answer-too-long", message) }).ok()
 }
 
 /// Just the number of a request.

@@ -13,7 +13,7 @@ use super::wire::{Answer, EXPORT_PAGE, MAX_FOUND, PAGE, Request, Seen, Which};
 
 /// One program's access to the node, with what it keeps from one request to the next.
 #[derive(Debug)]
-pub(super) struct Seat {
+pub(super) struct ClientSession {
     pub(super) node: Node,
     visits: Arc<Visits>,
     visitor: Visitor,
@@ -21,14 +21,14 @@ pub(super) struct Seat {
     uploads: Uploads,
 }
 
-impl Seat {
+impl ClientSession {
     /// `visits` is shared by all programs that use the node.
     pub(super) fn new(node: Node, visits: Arc<Visits>) -> Self {
         Self { node, visitor: visits.visitor(), visits, verification: Mutex::new(None), uploads: Uploads::default() }
     }
 
     /// Ends the program's visits, because it has gone.
-    pub(super) async fn vacate(&self) {
+    pub(super) async fn close(&self) {
         self.visits.end(self.visitor, &self.node).await;
     }
 }
@@ -39,12 +39,12 @@ pub(super) const CRASHES: &str = "crashes whoever looks";
 
 /// Carries out a request. Requests whose order matters take effect in the order in which these futures are first
 /// polled.
-pub(super) async fn perform(seat: &Seat, request: Request) -> Result<Answer, Problem> {
-    let node = &seat.node;
+pub(super) async fn perform(session: &ClientSession, request: Request) -> Result<Answer, Problem> {
+    let node = &session.node;
     let opened = |name: &RoomName| node.room(name).ok_or_else(|| Problem::from(RoomError::Left(name.clone())));
     // Whoever does more in a room than read needs it to stay open.
     let kept = |name: &RoomName| {
-        seat.visits.keep(name);
+        session.visits.keep(name);
         opened(name)
     };
     Ok(match request {
@@ -52,25 +52,25 @@ pub(super) async fn perform(seat: &Seat, request: Request) -> Result<Answer, Pro
         Request::Watch { .. } => Answer::Done,
         Request::Open { room, visit } => {
             // The node opens private rooms by itself, and a visitor must not close these.
-            let is_kept = room.is_alias() && node.room(&room).is_some() && !seat.visits.knows(&room);
-            seat.visits.open(&room, (visit && !is_kept).then_some(seat.visitor));
+            let is_kept = room.is_alias() && node.room(&room).is_some() && !session.visits.knows(&room);
+            session.visits.open(&room, (visit && !is_kept).then_some(session.visitor));
             let opened = match visit {
                 false => Box::pin(node.join(&room)).await.map_err(Problem::from),
                 true => node.open_room(&room).await.map_err(Problem::from),
             };
             if opened.is_err() && node.room(&room).is_none() {
-                seat.visits.forget(&room);
+                session.visits.forget(&room);
             }
             opened.map(|_| Answer::Done)?
         }
         Request::Leave { room } => {
-            seat.visits.forget(&room);
+            session.visits.forget(&room);
             node.leave_room(&room).await.map(|()| Answer::Done)?
         }
         Request::Post { room, post } => kept(&room)?.post(&post).await?.line.map_or(Answer::Done, Answer::Message),
         Request::Private(request) => Box::pin(super::private::perform(node, request)).await?,
         Request::Home(request) => Box::pin(super::homes::perform(node, request)).await?,
-        Request::File(request) => Box::pin(files::perform(node, &seat.uploads, request)).await?,
+        Request::File(request) => Box::pin(files::perform(node, &session.uploads, request)).await?,
         Request::Guest { guest } => Answer::Author(node.guest_author(guest)),
         Request::PostAs { guest, room, post } => {
             Answer::Key(Box::pin(node.post_as(guest, &kept(&room)?, &post)).await?)
@@ -97,7 +97,7 @@ pub(super) async fn perform(seat: &Seat, request: Request) -> Result<Answer, Pro
         Request::Find { query, limit } => Answer::Found(node.find(&query, limit.min(MAX_FOUND)).await?),
         Request::LineCounts { room } => Answer::LineCounts(node.line_counts(room.as_ref()).await?),
         Request::ForgetRoom { room } => {
-            seat.visits.forget(&room);
+            session.visits.forget(&room);
             let unknown = Problem::new("no-such-room", format!("this profile has no room {room}"));
             node.forget_room(&room).await?.then_some(Answer::Done).ok_or(unknown)?
         }
@@ -120,7 +120,7 @@ pub(super) async fn perform(seat: &Seat, request: Request) -> Result<Answer, Pro
         }
         Request::Import { room, messages } => Answer::Imported(kept(&room)?.import(messages).await?),
         Request::VerifyStep { private } => {
-            let mut verification = seat.verification.lock().await;
+            let mut verification = session.verification.lock().await;
             let mut running = match verification.take() {
                 Some(running) => running,
                 None => node.verify().await?,

@@ -7,7 +7,7 @@ use super::client::Behind;
 
 /// An update, or a notice about the node.
 #[derive(Clone, Debug)]
-pub(crate) enum Told {
+pub(crate) enum Notification {
     Update(Update),
     /// The node of another process has ended.
     Gone,
@@ -25,7 +25,7 @@ pub(crate) struct Events {
 #[derive(Debug)]
 enum Source {
     Here(Updates),
-    There(broadcast::Receiver<Told>),
+    There(broadcast::Receiver<Notification>),
     /// The last source has ended. The next one comes with the next node.
     Ended,
     /// There is no node, and there will be none.
@@ -39,14 +39,14 @@ impl Events {
     }
 
     /// Returns the next event, or `None` once there is no node any more. Cancel safe.
-    pub(crate) async fn next(&mut self) -> Option<Told> {
+    pub(crate) async fn next(&mut self) -> Option<Notification> {
         loop {
             match &mut self.source {
-                Source::Here(events) => return events.next().await.map(Told::Update),
+                Source::Here(events) => return events.next().await.map(Notification::Update),
                 Source::There(happens) => match happens.recv().await {
-                    Ok(told) => return Some(told),
+                    Ok(notification) => return Some(notification),
                     Err(broadcast::error::RecvError::Lagged(missed)) => {
-                        return Some(Told::Update(Event::Lagged { missed }.into()));
+                        return Some(Notification::Update(Event::Lagged { missed }.into()));
                     }
                     Err(broadcast::error::RecvError::Closed) => self.source = Source::Ended,
                 },
@@ -57,7 +57,7 @@ impl Events {
                     }
                     self.source = Source::of(&mut self.behind);
                     if !matches!(self.source, Source::Nowhere) {
-                        return Some(Told::Back);
+                        return Some(Notification::Back);
                     }
                 }
                 Source::Nowhere => return None,
@@ -69,7 +69,7 @@ impl Events {
 impl Source {
     fn of(behind: &mut watch::Receiver<Behind>) -> Self {
         match &*behind.borrow_and_update() {
-            Behind::Here(seat) | Behind::Coming(seat, _) => Self::Here(seat.node.updates()),
+            Behind::Here(session) | Behind::Coming(session, _) => Self::Here(session.node.updates()),
             Behind::There(remote) => Self::There(remote.happens.subscribe()),
             Behind::Nowhere(_) => Self::Nowhere,
         }

@@ -33,14 +33,14 @@ mod wire;
 
 pub(crate) use base64::listed_len;
 pub(crate) use client::{Client, OpenError, running_node};
-pub(crate) use events::{Events, Told};
+pub(crate) use events::{Events, Notification};
 pub(crate) use files::UPLOAD_PART;
 pub(crate) use homes::wire::HomeRequest;
 pub(crate) use private_wire::PrivateRequest;
 pub(crate) use problem::Problem;
 pub(crate) use room::Room;
 pub(crate) use verified::{Judged, Step, Wrong};
-pub(crate) use wire::{Face, IMPORT_PAGE, MAX_FOUND};
+pub(crate) use wire::{FrontEnd, IMPORT_PAGE, MAX_FOUND};
 
 #[cfg(test)]
 mod tests;

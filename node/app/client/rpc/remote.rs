@@ -11,11 +11,11 @@ use tokio::sync::{broadcast, mpsc, oneshot, watch};
 use tokio::time::Instant;
 use tokio_util::codec::{Framed, LinesCodec};
 
-use super::events::Told as Notice;
+use super::events::Notification;
 use super::problem::Problem;
 use super::socket::{self, Stream};
 use super::wire::{
-    Answer, AnyHello, Asked, Effect, Face, Hello, MAX_ANSWER, MAX_QUESTION, Request, State, Told, VERSION,
+    Answer, AnyHello, Asked, Effect, FromNode, FrontEnd, Hello, MAX_ANSWER, MAX_QUESTION, Request, State, VERSION,
 };
 
 /// How many requests may wait to be sent. Callers with further ones wait.
@@ -43,7 +43,7 @@ pub(super) struct Remote {
     pub(super) orders: mpsc::Sender<Order>,
     turn: std::sync::Arc<tokio::sync::Mutex<()>>,
     pub(super) state: watch::Receiver<State>,
-    pub(super) happens: broadcast::Sender<Notice>,
+    pub(super) happens: broadcast::Sender<Notification>,
 }
 
 impl Remote {
@@ -72,7 +72,7 @@ pub(super) async fn attach(directory: PathBuf) -> Result<Option<(Remote, Attache
     };
     let attached = Attached {
         directory,
-        face: remote.hello.face,
+        front_end: remote.hello.front_end,
         orders: order_receiver,
         state,
         happens,
@@ -130,10 +130,10 @@ async fn greet(directory: &std::path::Path) -> Result<Option<(Lines, Hello)>, Pr
 #[derive(Debug)]
 pub(super) struct Attached {
     pub(super) directory: PathBuf,
-    face: Face,
+    front_end: FrontEnd,
     orders: mpsc::Receiver<Order>,
     state: watch::Sender<State>,
-    happens: broadcast::Sender<Notice>,
+    happens: broadcast::Sender<Notification>,
     open: BTreeMap<u64, Open>,
     /// The requests that have opened this program's rooms, unless somebody has left these since. They are repeated on
     /// the next node.
@@ -143,7 +143,7 @@ pub(super) struct Attached {
     /// Requests to be written, in order, with their numbers.
     unwritten: VecDeque<(u64, String)>,
     lines: Option<Lines>,
-    /// Whether [`Notice::Gone`] was sent, and [`Notice::Back`] not yet.
+    /// Whether [`Notification::Gone`] was sent, and [`Notification::Back`] not yet.
     gone: bool,
     returning: Option<Returning>,
 }
@@ -204,7 +204,7 @@ impl Attached {
             };
             if !std::mem::replace(&mut self.gone, true) {
                 // Here and below, an error only means that nobody listens.
-                let _ = self.happens.send(Notice::Gone);
+                let _ = self.happens.send(Notification::Gone);
             }
             self.give_up_what_is_uncertain(bye);
             // Requests that were held back for the lost node go to the next one.
@@ -217,7 +217,7 @@ impl Attached {
 
     /// Waits for the node to come back, and begins to restore the previous node's rooms on it.
     async fn again(&mut self) -> Option<Lines> {
-        let grace = if self.face == Face::Daemon { GRACE } else { Duration::ZERO };
+        let grace = if self.front_end == FrontEnd::Daemon { GRACE } else { Duration::ZERO };
         let until = Instant::now() + grace;
         loop {
             tokio::time::sleep(PAUSE).await;
@@ -227,7 +227,7 @@ impl Attached {
                 }
                 continue;
             };
-            self.face = hello.face;
+            self.front_end = hello.front_end;
             self.bring_back(hello.state);
             return Some(lines);
         }
@@ -260,7 +260,7 @@ impl Attached {
         self.state.send_replace(state);
         held.into_iter().for_each(|open| self.ask(open));
         if std::mem::take(&mut self.gone) {
-            let _ = self.happens.send(Notice::Back);
+            let _ = self.happens.send(Notification::Back);
         }
     }
 
@@ -305,8 +305,8 @@ impl Attached {
                 line = stream.next() => {
                     let Some(Ok(line)) = line else { return Ended::Lost(bye) };
                     match serde_json::from_str(&line) {
-                        Ok(Told::Bye { bye: last }) => bye = Some(last),
-                        Ok(told) => self.hear(told),
+                        Ok(FromNode::Bye { bye: last }) => bye = Some(last),
+                        Ok(frame) => self.receive(frame),
                         Err(error) => tracing::warn!(%error, "a line from the node cannot be decoded"),
                     }
                 }
@@ -345,12 +345,12 @@ impl Attached {
         self.returning.as_ref().map_or_else(|| lists(&self.state.borrow()), |returning| lists(&returning.state))
     }
 
-    fn hear(&mut self, told: Told) {
-        let (id, result) = match told {
-            Told::Answer { id, answer } => (id, Ok(answer)),
-            Told::Problem { id, problem } => (id, Err(problem)),
-            Told::Event { event } => return self.hear(Told::Update { update: event.into() }),
-            Told::Update { update } => {
+    fn receive(&mut self, frame: FromNode) {
+        let (id, result) = match frame {
+            FromNode::Answer { id, answer } => (id, Ok(answer)),
+            FromNode::Problem { id, problem } => (id, Err(problem)),
+            FromNode::Event { event } => return self.receive(FromNode::Update { update: event.into() }),
+            FromNode::Update { update } => {
                 // Any program may have left the room. When a node ends, it closes its connections before its rooms. An
                 // event may be late: if the room is open again, the state says so already.
                 if let Update::Event(Event::Room { room, state: RoomState::Left, .. }) = &update
@@ -358,17 +358,17 @@ impl Attached {
                 {
                     self.left_room(room);
                 }
-                let _ = self.happens.send(Notice::Update(update));
+                let _ = self.happens.send(Notification::Update(update));
                 return;
             }
-            Told::State { state } => {
+            FromNode::State { state } => {
                 match &mut self.returning {
                     Some(returning) => returning.state = state,
                     None => drop(self.state.send_replace(state)),
                 }
                 return;
             }
-            Told::Bye { .. } => return,
+            FromNode::Bye { .. } => return,
         };
         if let Some(returning) = &mut self.returning
             && returning.asked.remove(&id)

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use futures::FutureExt;
 use tokio::task::{Id, JoinSet};
 
-use super::dispatch::{Seat, perform};
+use super::dispatch::{ClientSession, perform};
 use super::problem::Problem;
 use super::wire::{Answer, Asked, Effect};
 
@@ -27,7 +27,7 @@ type Doing = JoinSet<Result<Answer, Problem>>;
 /// The requests in progress. The caller limits their number.
 #[derive(Debug)]
 pub(super) struct Requests {
-    seat: Arc<Seat>,
+    session: Arc<ClientSession>,
     /// Requests that change something.
     changing: Doing,
     /// Requests that only read.
@@ -37,8 +37,8 @@ pub(super) struct Requests {
 }
 
 impl Requests {
-    pub(super) fn new(seat: Seat) -> Self {
-        Self { seat: Arc::new(seat), changing: JoinSet::new(), looking: JoinSet::new(), numbers: HashMap::new() }
+    pub(super) fn new(session: ClientSession) -> Self {
+        Self { session: Arc::new(session), changing: JoinSet::new(), looking: JoinSet::new(), numbers: HashMap::new() }
     }
 
     pub(super) fn len(&self) -> usize {
@@ -52,8 +52,8 @@ impl Requests {
     /// Starts a request, after those taken up before it. Returns the answer if it is available immediately.
     pub(super) fn take_up(&mut self, Asked { id, request }: Asked) -> Option<Answered> {
         let doing = if request.effect() == Effect::None { &mut self.looking } else { &mut self.changing };
-        let seat = Arc::clone(&self.seat);
-        let performing = async move { perform(&seat, request).await };
+        let session = Arc::clone(&self.session);
+        let performing = async move { perform(&session, request).await };
         // What the requests share stays usable when any task panics.
         let performing = AssertUnwindSafe(performing).catch_unwind();
         let mut performing = performing.map(|done| done.unwrap_or_else(|panic| Err(crashed(text_of(&*panic))))).boxed();
@@ -94,7 +94,7 @@ impl Requests {
                 crashed(&error.to_string());
             }
         }
-        self.seat.vacate().await;
+        self.session.close().await;
     }
 }
 

@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 use super::connection::{self, Host};
 use super::socket::{Socket, Stream};
 use super::visits::Visits;
-use super::wire::{Face, Full, VERSION};
+use super::wire::{FrontEnd, Full, VERSION};
 
 /// How many programs may be attached at once.
 const MAX_ATTACHED: usize = 64;
@@ -36,11 +36,11 @@ pub(super) struct Server {
 
 impl Server {
     /// Listens in the directory of the node's profile. Returns `None` for a profile in memory, which has no directory.
-    pub(super) fn start(node: &Node, visits: &Arc<Visits>, face: Face) -> std::io::Result<Option<Self>> {
+    pub(super) fn start(node: &Node, visits: &Arc<Visits>, front_end: FrontEnd) -> std::io::Result<Option<Self>> {
         let Some(directory) = node.directory() else { return Ok(None) };
         let socket = Socket::listen(directory)?;
         let stop = CancellationToken::new();
-        let host = Host { node: node.clone(), visits: Arc::clone(visits), face, stop: stop.clone() };
+        let host = Host { node: node.clone(), visits: Arc::clone(visits), front_end, stop: stop.clone() };
         Ok(Some(Self { task: tokio::spawn(accept(socket, host, WAIT)), stop }))
     }
 
@@ -126,7 +126,7 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await.unwrap();
         let stop = CancellationToken::new();
-        let host = Host { node: node.clone(), visits: Arc::default(), face: Face::Daemon, stop: stop.clone() };
+        let host = Host { node: node.clone(), visits: Arc::default(), front_end: FrontEnd::Daemon, stop: stop.clone() };
         let socket = Socket::listen(directory.path()).unwrap();
         let serving = tokio::spawn(accept(socket, host, Duration::from_millis(50)));
 

@@ -11,7 +11,7 @@ const LONG: Duration = Duration::from_secs(60);
 
 /// Returns the client that runs the node, and one that is attached to it.
 async fn both(disk: &tempfile::TempDir) -> (Client, Client) {
-    let host = Client::start(config(disk), Face::Chat).await.unwrap();
+    let host = Client::start(config(disk), FrontEnd::Chat).await.unwrap();
     (host, attach(disk).await)
 }
 
@@ -20,54 +20,54 @@ fn config(disk: &tempfile::TempDir) -> Config {
 }
 
 async fn attach(disk: &tempfile::TempDir) -> Client {
-    let guest = Client::open(config(disk), Face::Command).await.unwrap();
-    assert_eq!(guest.attached_to(), Some(std::process::id()));
-    guest
+    let client = Client::open(config(disk), FrontEnd::Command).await.unwrap();
+    assert_eq!(client.attached_to(), Some(std::process::id()));
+    client
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn too_long_a_question_is_refused_and_those_after_it_are_answered() {
     let disk = tempfile::tempdir().unwrap();
-    let (host, guest) = both(&disk).await;
-    let room = guest.open_room(&"general".parse().unwrap()).await.unwrap();
+    let (host, client) = both(&disk).await;
+    let room = client.open_room(&"general".parse().unwrap()).await.unwrap();
     let long = "x".repeat(2 << 20);
     let asking = async {
-        assert_eq!(guest.search(&long, 1).await.unwrap_err().code, "too-long");
+        assert_eq!(client.search(&long, 1).await.unwrap_err().code, "too-long");
         assert_eq!(room.post(distchat_node::Post::text(&long)).await.unwrap_err().code, "too-long");
         assert_eq!(room.post(distchat_node::Post::text("short")).await.unwrap().unwrap().text, "short");
-        assert_eq!(guest.search("short", usize::MAX).await.unwrap().hits.len(), 1);
+        assert_eq!(client.search("short", usize::MAX).await.unwrap().hits.len(), 1);
     };
     tokio::time::timeout(LONG, asking).await.expect("all is answered");
-    guest.shutdown().await;
+    client.shutdown().await;
     host.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_room_that_another_program_has_left_is_not_opened_on_the_next_node() {
     let disk = tempfile::tempdir().unwrap();
-    let (host, guest) = both(&disk).await;
+    let (host, client) = both(&disk).await;
     let [left, again, kept] = ["left", "again", "kept"].map(|name| name.parse().unwrap());
-    let mut events = guest.events().await;
+    let mut events = client.events().await;
     for room in [&left, &again, &kept] {
-        guest.open_room(room).await.unwrap();
+        client.open_room(room).await.unwrap();
     }
     let other = attach(&disk).await;
     for room in [&again, &left] {
         other.leave_room(room).await.unwrap();
     }
     other.shutdown().await;
-    let mut until = async |wanted: &dyn Fn(&Told) -> bool| {
+    let mut until = async |wanted: &dyn Fn(&Notification) -> bool| {
         let happened = async { while !wanted(&events.next().await.unwrap()) {} };
         tokio::time::timeout(LONG, happened).await.expect("it happens");
     };
-    until(&|told| matches!(told, Told::Update(Update::Event(Event::Room { room, state: RoomState::Left, .. })) if *room == left)).await;
-    guest.open_room(&again).await.unwrap();
+    until(&|notification| matches!(notification, Notification::Update(Update::Event(Event::Room { room, state: RoomState::Left, .. })) if *room == left)).await;
+    client.open_room(&again).await.unwrap();
 
     host.shutdown().await;
-    until(&|told| matches!(told, Told::Back)).await;
+    until(&|notification| matches!(notification, Notification::Back)).await;
     // This is answered once the next node has opened the rooms.
-    guest.counters().await.unwrap();
-    let rooms: Vec<_> = guest.rooms().into_iter().map(|room| room.name).collect();
+    client.counters().await.unwrap();
+    let rooms: Vec<_> = client.rooms().into_iter().map(|room| room.name).collect();
     assert_eq!(rooms, [kept, again]);
-    guest.shutdown().await;
+    client.shutdown().await;
 }

@@ -1,8 +1,8 @@
 //! What goes over the socket: lines of JSON.
 //!
 //! The side that accepts the connection sends a [`Hello`] first. Then the other side sends requests, one [`Asked`] a
-//! line. Each gets one answer, [`Told::Answer`] or [`Told::Problem`], which carries the request's number. Answers come
-//! in any order. After [`Request::Watch`], the node's events and state changes are sent in between.
+//! line. Each gets one answer, [`FromNode::Answer`] or [`FromNode::Problem`], which carries the request's number.
+//! Answers come in any order. After [`Request::Watch`], the node's events and state changes are sent in between.
 //!
 //! ```text
 //! < {"distchat":1,"version":"0.1.0","face":"daemon","pid":4711,"author":"c499…","profile":"default", …}
@@ -53,7 +53,7 @@ pub(crate) const MAX_FOUND: usize = 1_000;
 /// The kind of program that runs the node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum Face {
+pub(crate) enum FrontEnd {
     /// A chat, on a screen or in lines. It ends when its user leaves.
     Chat,
     /// A single command, which ends soon.
@@ -69,7 +69,8 @@ pub(super) struct Hello {
     pub(super) distchat: u32,
     /// The program's version.
     pub(super) version: String,
-    pub(super) face: Face,
+    #[serde(rename = "face")]
+    pub(super) front_end: FrontEnd,
     pub(super) pid: u32,
     pub(super) author: AuthorId,
     pub(super) profile: String,
@@ -506,7 +507,7 @@ pub(crate) struct Seen {
 /// A line from the node, after the first one.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(untagged)]
-pub(super) enum Told {
+pub(super) enum FromNode {
     Answer {
         id: u64,
         answer: Answer,

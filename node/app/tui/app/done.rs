@@ -48,12 +48,12 @@ pub(crate) enum Done {
         room: RoomName,
         receipts: Vec<(Key, Disks)>,
     },
-    Looked {
+    TopicAndFuture {
         room: RoomName,
         topic: Option<RoomTopic>,
         future: Vec<Message>,
     },
-    NotSaid {
+    NotPosted {
         room: RoomName,
         post: Post,
         why: String,
@@ -136,13 +136,13 @@ impl App {
                     receipts.into_iter().for_each(|(key, disks)| room.transcript.confirmed(key, disks));
                 }
             }
-            Done::Looked { room, topic, future } => {
+            Done::TopicAndFuture { room, topic, future } => {
                 if let Some(room) = self.room_named(&room) {
                     room.topic = [room.topic.take(), topic].into_iter().flatten().max_by_key(|topic| topic.key);
                     future.into_iter().for_each(|message| room.hold(Arc::new(message)));
                 }
             }
-            Done::NotSaid { room, post, why } => self.not_said(&room, post, &why),
+            Done::NotPosted { room, post, why } => self.not_posted(&room, post, &why),
             Done::Ran { from, outcome } => {
                 self.load_alerts();
                 self.ran(from, outcome);
@@ -182,7 +182,7 @@ impl App {
 
     /// Gives the user back a text that could not be sent, and selects what it answers, unless another text is being
     /// typed.
-    fn not_said(&mut self, name: &RoomName, mut post: Post, why: &str) {
+    fn not_posted(&mut self, name: &RoomName, mut post: Post, why: &str) {
         let (text, to) = (slash::line(&post), post.target_mut().copied());
         let is_current = self.current.as_ref() == Some(name);
         let Self { rooms, editor, .. } = self;

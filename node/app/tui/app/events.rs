@@ -108,12 +108,12 @@ impl App {
             }
             // The screen shows the current state, not a list of events. So loading it again recovers everything that
             // was missed.
-            Event::Lagged { .. } => self.look_anew(),
+            Event::Lagged { .. } => self.refresh_rooms(),
             Event::Warning { message, .. } => self.notice(&message, true),
         }
     }
 
-    fn look_anew(&mut self) {
+    fn refresh_rooms(&mut self) {
         for room in &mut self.rooms {
             room.transcript.refresh();
             room.names_stale = true;
@@ -128,7 +128,7 @@ impl App {
     /// There is a node again.
     pub(super) fn node_back(&mut self) {
         self.notice("the node is back", false);
-        self.look_anew();
+        self.refresh_rooms();
     }
 
     fn who(&mut self, room: &RoomName, author: AuthorId) -> String {

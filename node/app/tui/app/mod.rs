@@ -54,7 +54,7 @@ pub(super) enum Effect {
     /// Find the paths that begin with the text before the cursor, from this byte on.
     CompletePath { before: String, from: usize },
     /// Find out the topic of a room, and which of its messages are dated in the future.
-    Look { room: RoomName, horizon: Key },
+    TopicAndFuture { room: RoomName, horizon: Key },
     /// Write into a room.
     Post { room: RoomName, post: Post },
     /// Carry out a command.
@@ -183,7 +183,7 @@ impl App {
     }
 
     /// Takes over the current state of rooms and peers from the library. `now` is in milliseconds since 1970.
-    pub(super) fn look(&mut self, infos: Vec<RoomInfo>, peers: usize, now: u64) {
+    pub(super) fn set_status(&mut self, infos: Vec<RoomInfo>, peers: usize, now: u64) {
         self.now = now;
         self.peers = peers;
         // There may be thousands, and they are nearly always in the same order in both lists.
@@ -255,7 +255,7 @@ impl App {
             let horizon = room.horizon();
             if let Some((number, load)) = room.transcript.wanted() {
                 if first {
-                    self.effects.push(Effect::Look { room: room.name.clone(), horizon });
+                    self.effects.push(Effect::TopicAndFuture { room: room.name.clone(), horizon });
                 }
                 self.effects.push(Effect::Load { room: room.name.clone(), number, load, horizon });
             }

@@ -28,7 +28,7 @@ fn cancelling_returns_the_line() {
         let mut scene = asked();
         scene.press(key);
         scene.shows_not("Really?");
-        assert_eq!((scene.said(), &*scene.app.editor.text()), (vec![], "x"));
+        assert_eq!((scene.posted(), &*scene.app.editor.text()), (vec![], "x"));
     }
 }
 
@@ -39,7 +39,7 @@ fn typing_on_does_not_answer() {
     scene.types("yes 1 an");
     scene.press(KeyCode::Tab);
     scene.press(KeyCode::Enter);
-    assert_eq!((scene.said(), &*scene.app.editor.text()), (vec![], "yes 1 an"));
+    assert_eq!((scene.posted(), &*scene.app.editor.text()), (vec![], "yes 1 an"));
     assert_eq!(scene.app.history.lines(), ["x"]);
 }
 
@@ -47,7 +47,7 @@ fn typing_on_does_not_answer() {
 fn click_answers() {
     let mut scene = asked();
     scene.click(40, scene.rows().iter().position(|row| row.contains("send it")).unwrap());
-    assert_eq!(scene.said(), [Post::text("x")]);
+    assert_eq!(scene.posted(), [Post::text("x")]);
 }
 
 #[test]

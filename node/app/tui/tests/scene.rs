@@ -249,7 +249,9 @@ impl Scene {
                 self.app.done(Done::Counted { room, messages });
             }
             Effect::Members(room) => self.app.done(Done::Members { room, members: self.members.clone() }),
-            Effect::Look { room, .. } => self.app.done(Done::Looked { room, topic: None, future: Vec::new() }),
+            Effect::TopicAndFuture { room, .. } => {
+                self.app.done(Done::TopicAndFuture { room, topic: None, future: Vec::new() })
+            }
             effect => self.effects.push(effect),
         }
     }
@@ -298,7 +300,7 @@ impl Scene {
 
     pub(super) fn draw(&mut self) {
         let infos = self.history.keys().map(|name| self.info(name)).collect();
-        self.app.look(infos, 2, self.now);
+        self.app.set_status(infos, 2, self.now);
         let app = &mut self.app;
         let frame = self.terminal.draw(|frame| {
             draw::draw(frame, app);
@@ -384,7 +386,7 @@ impl Scene {
     }
 
     /// Returns the messages that the user has sent.
-    pub(super) fn said(&mut self) -> Vec<Post> {
+    pub(super) fn posted(&mut self) -> Vec<Post> {
         std::mem::take(&mut self.effects)
             .into_iter()
             .filter_map(|effect| if let Effect::Post { post, .. } = effect { Some(post) } else { None })

@@ -110,7 +110,7 @@ fn what_is_typed_is_said() {
     scene.types("//slash");
     scene.press(KeyCode::Enter);
     let say = |text: &str| Post::Text { text: text.to_owned() };
-    assert_eq!(scene.said(), [say("hello\nworld"), Post::Action { text: "waves".to_owned() }, say("/slash")]);
+    assert_eq!(scene.posted(), [say("hello\nworld"), Post::Action { text: "waves".to_owned() }, say("/slash")]);
     scene.types("/rooms");
     scene.press(KeyCode::Enter);
     assert_eq!(scene.effects, [Effect::Command(Command::Rooms)]);
@@ -127,8 +127,8 @@ fn what_could_not_be_said_is_given_back() {
     let mut scene = Scene::new(80, 24);
     scene.types("//hello");
     scene.press(KeyCode::Enter);
-    let what = scene.said().remove(0);
-    let done = crate::tui::app::done::Done::NotSaid {
+    let what = scene.posted().remove(0);
+    let done = crate::tui::app::done::Done::NotPosted {
         room: room_name("general"),
         post: what,
         why: "the disk is full".to_owned(),
@@ -148,12 +148,12 @@ fn an_answer_that_could_not_be_sent_is_still_about_the_same_message() {
         for meanwhile in ["nothing else", "the user is in another room", "the chat is closed and started again"] {
             scene.types(line);
             scene.press(KeyCode::Enter);
-            let said = scene.said();
+            let said = scene.posted();
             if meanwhile.contains("another room") {
                 scene.key(KeyCode::Char('2'), KeyModifiers::ALT);
             }
             let why = "the disk is full".to_owned();
-            scene.app.done(Done::NotSaid { room: room_name("general"), post: said[0].clone(), why });
+            scene.app.done(Done::NotPosted { room: room_name("general"), post: said[0].clone(), why });
             if meanwhile.contains("closed") {
                 scene.restart();
             }
@@ -161,7 +161,7 @@ fn an_answer_that_could_not_be_sent_is_still_about_the_same_message() {
             scene.arrives(message(second, 3, "another"));
             scene.key(KeyCode::Char('1'), KeyModifiers::ALT);
             scene.press(KeyCode::Enter);
-            assert_eq!(scene.said(), said, "{line}, and {meanwhile}");
+            assert_eq!(scene.posted(), said, "{line}, and {meanwhile}");
         }
     }
 }
@@ -179,7 +179,7 @@ fn replies_and_reactions_are_about_what_is_selected() {
     scene.press(KeyCode::Enter);
     let [one, two] = [message(1, 2, "").key, message(2, 3, "").key];
     assert_eq!(
-        scene.said(),
+        scene.posted(),
         [Post::Reaction { to: two, emoji: "👍".to_owned() }, Post::Reply { to: one, text: "yes".to_owned() }]
     );
 }
@@ -594,7 +594,7 @@ fn a_long_paste_asks_first() {
     scene.app.paste("a\nb\nc\nd\n");
     scene.press(KeyCode::Enter);
     scene.press(KeyCode::Enter);
-    assert_eq!(scene.said(), [Post::Text { text: "one\ntwoa\nb\nc\nd".to_owned() }]);
+    assert_eq!(scene.posted(), [Post::Text { text: "one\ntwoa\nb\nc\nd".to_owned() }]);
 }
 
 #[test]

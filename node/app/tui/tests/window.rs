@@ -113,7 +113,7 @@ fn a_reply_answers_what_is_on_the_screen() {
         scene.key(code, modifiers);
         scene.types("/reply agreed");
         scene.press(KeyCode::Enter);
-        assert_eq!(scene.said(), [], "nothing is selected");
+        assert_eq!(scene.posted(), [], "nothing is selected");
         scene.shows("› /reply agreed");
         let shown = on_screen(&scene);
         for _ in 0..4 {
@@ -121,22 +121,22 @@ fn a_reply_answers_what_is_on_the_screen() {
         }
         assert_eq!(on_screen(&scene), shown);
         scene.press(KeyCode::Enter);
-        assert_eq!(scene.said(), say(shown[shown.len() - 4]));
+        assert_eq!(scene.posted(), say(shown[shown.len() - 4]));
 
         // What is selected is shown again before it is answered.
         scene.key(UP.0, UP.1);
         scene.key(code, modifiers);
         scene.types("/reply agreed");
         scene.press(KeyCode::Enter);
-        assert_eq!(scene.said(), []);
+        assert_eq!(scene.posted(), []);
         assert_eq!(on_screen(&scene).last(), Some(&(count - 1)));
         scene.press(KeyCode::Enter);
-        assert_eq!(scene.said(), say(count - 1));
+        assert_eq!(scene.posted(), say(count - 1));
 
         // At the newest messages, the last one is meant.
         scene.types("/reply agreed");
         scene.press(KeyCode::Enter);
-        assert_eq!(scene.said(), say(count - 1));
+        assert_eq!(scene.posted(), say(count - 1));
     }
 }
 
@@ -167,7 +167,7 @@ fn whoever_reacts_to_an_old_message_stays_there() {
     scene.types("/react 👍");
     scene.press(KeyCode::Enter);
     let to = message(0, 2, "").key;
-    assert_eq!(scene.said(), [Post::Reaction { to, emoji: "👍".to_owned() }]);
+    assert_eq!(scene.posted(), [Post::Reaction { to, emoji: "👍".to_owned() }]);
     for by in [OWN, 3] {
         let reaction = Reaction { key: message(9_000, by, "").key, author: who(by), to, emoji: "👍".to_owned() };
         scene.app.event(Event::Reacted { room: room_name("general"), reaction });
@@ -242,7 +242,7 @@ fn the_line_of_a_day_stays_where_it_is_read() {
     }
     scene.resize(28, 6);
     let top = message(17_846, 2, "").key;
-    scene.app.room_mut().unwrap().transcript.look_at(Position::At { top, behind: -1 });
+    scene.app.room_mut().unwrap().transcript.move_to(Position::At { top, behind: -1 });
     scene.settle();
     let before = scene.transcript();
     assert!(before[0].contains("Wednesday"), "{}", scene.screen());

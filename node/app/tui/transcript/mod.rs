@@ -514,14 +514,14 @@ impl Transcript {
     }
 
     /// Moves the reader to that position.
-    pub(super) fn look_at(&mut self, position: Position) {
+    pub(super) fn move_to(&mut self, position: Position) {
         self.release();
         self.position = position;
     }
 
     /// Moves the reader to the newest messages.
     pub(super) fn follow(&mut self) {
-        self.look_at(Position::Following);
+        self.move_to(Position::Following);
         self.unseen = 0;
         if !self.is_to_end() {
             self.leave_window();
@@ -530,7 +530,7 @@ impl Transcript {
 
     /// Moves the reader to that message.
     pub(super) fn jump(&mut self, to: Key) {
-        self.look_at(Position::At { top: to, behind: -3 });
+        self.move_to(Position::At { top: to, behind: -3 });
         if !self.covers(to) {
             self.leave_window();
         }

@@ -112,9 +112,9 @@ pub(crate) fn scroll(transcript: &mut Transcript, layout: &impl Layout, step: is
     };
     match target {
         Some(Position::Following) => transcript.follow(),
-        Some(position) => transcript.look_at(position),
+        Some(position) => transcript.move_to(position),
         // This is the very first row. Hold it, so that messages that arrive before it do not move it.
-        None => transcript.look_at(Position::At { top: first, behind }),
+        None => transcript.move_to(Position::At { top: first, behind }),
     }
 }
 

@@ -1,7 +1,7 @@
 //! A room's inbox for inputs from the network, and the bell that wakes the room.
 //!
-//! A room without activity is *parked*: it has no task, but its inbox remains. Putting anything into the inbox wakes the
-//! room. Requests that would only get the same answer as before are answered without waking it.
+//! A room without activity is *asleep*: it has no task, but its inbox remains. Putting anything into the inbox wakes
+//! the room. Requests that would only get the same answer as before are answered without waking it.
 //!
 //! New inputs wait until everything in the inbox has been processed. So an inbox is small: a few inputs, with about as many
 //! bytes of messages as can be verified and stored in a hundredth of a second.
@@ -26,15 +26,15 @@ use crate::{net::NetInput, util::boxed};
 /// The number of bytes of messages at which an inbox is full.
 const FULL: usize = 16 * 1024;
 
-/// Stands between the network and a room that may be parked.
+/// Stands between the network and a room that may be asleep.
 pub(crate) trait Doorbell: Debug + Send + Sync {
     /// Whether the room has a task, or is about to get one. A new task looks up the connected peers by itself.
     fn is_awake(&self) -> bool;
 
-    /// Wakes the room if it is parked. Returns false if the room is still being opened.
+    /// Wakes the room if it is asleep. Returns false if the room is still being opened.
     fn ring(&self) -> bool;
 
-    /// Returns a parked room's answer to a request, if it can be given without waking the room.
+    /// Returns a sleeping room's answer to a request, if it can be given without waking the room.
     fn answer(&self, asker: &PeerId, request: &Request) -> Option<Response>;
 }
 
@@ -135,8 +135,8 @@ impl Place<'_> {
         let bytes = input.message_bytes();
         // The bytes are added before the input can be taken out.
         self.held.fetch_add(bytes, Ordering::Relaxed);
-        // The bell must ring after the input is in: a room that is just being parked then either sees the input or hears the
-        // bell.
+        // The bell must ring after the input is in: a room that is just falling asleep then either sees the input or
+        // hears the bell.
         self.permit.send(Box::new(Weighed { input, bytes }));
         self.bell.ring();
     }
@@ -174,7 +174,7 @@ pub(crate) mod tests {
 
     use super::*;
 
-    /// A room that is never parked.
+    /// A room that never sleeps.
     #[derive(Debug)]
     struct Awake;
 

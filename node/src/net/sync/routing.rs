@@ -4,8 +4,9 @@
 //! space, ahead of everything else. Behind them wait those that may be lost, in one queue for each peer, so that one peer's
 //! flood does not delay the others (see [`FairQueue`]).
 //!
-//! A parked room is not told of peers; it looks them up when it wakes. If a peer connects that seems to be in the room, the
-//! two may hold different messages. The room is then *due*, which means that it is woken as soon as its turn comes.
+//! A sleeping room is not told of peers; it looks them up when it wakes. If a peer connects that seems to be in the
+//! room, the two may hold different messages. The room is then *due*, which means that it is woken as soon as its turn
+//! comes.
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -119,7 +120,7 @@ impl Rooms {
         self.rooms.get(&handle).map(|room| room.topic)
     }
 
-    /// Has a room enter at a peer that the gate has admitted. A parked room does that when it wakes.
+    /// Has a room enter at a peer that the gate has admitted. A sleeping room does that when it wakes.
     pub(crate) fn admitted(&mut self, topic: &Topic, peer: PeerId) {
         let Some(handle) = self.of_topic(topic) else { return };
         if self.rooms.get(&handle).is_some_and(|room| room.inbox.bell().is_awake()) {
@@ -185,8 +186,9 @@ impl Rooms {
         std::mem::take(&mut self.displaced)
     }
 
-    /// Gives a room a gossip frame, which may be lost. If the room is parked and the sender has not entered it, the frame is
-    /// dropped and the room becomes due, ahead of others. If it were woken at once, strangers could wake all rooms.
+    /// Gives a room a gossip frame, which may be lost. If the room is asleep and the sender has not entered it, the
+    /// frame is dropped and the room becomes due, ahead of others. If it were woken at once, strangers could wake all
+    /// rooms.
     pub(crate) fn offer_gossip(&mut self, handle: u32, from: PeerId, input: NetInput) -> bool {
         let asleep = self.rooms.get(&handle).is_some_and(|room| !room.inbox.bell().is_awake());
         if asleep && !self.entered.has(&from, handle) {

@@ -1,14 +1,14 @@
-//! When a room was last used, and so when it may be parked.
+//! When a room was last used, and so when it may sleep.
 
 use std::time::Duration;
 
 use tokio::time::Instant;
 
 /// How long a room stays awake after messages were stored in it.
-const PARKED_AFTER: Duration = if cfg!(test) { Duration::from_millis(3) } else { Duration::from_secs(60) };
+const SLEEP_AFTER_USE: Duration = if cfg!(test) { Duration::from_millis(3) } else { Duration::from_secs(60) };
 /// How long a room stays awake after anything else, such as a caller that has only read it, or another peer that was
 /// found to hold the same messages.
-const PARKED_AFTER_LOOK: Duration = if cfg!(test) { Duration::from_millis(2) } else { Duration::from_secs(3) };
+const SLEEP_AFTER_READ: Duration = if cfg!(test) { Duration::from_millis(2) } else { Duration::from_secs(3) };
 
 pub(super) struct Activity {
     stored: Option<Instant>,
@@ -34,10 +34,10 @@ impl Activity {
         self.watched = Some(Instant::now());
     }
 
-    /// When to park the room. That is sooner if too many rooms are awake.
-    pub(super) fn parks_at(&self, crowded: bool, delivered: bool) -> Instant {
-        let looked = self.heard + if crowded { PARKED_AFTER_LOOK / 16 } else { PARKED_AFTER_LOOK };
+    /// When the room falls asleep. That is sooner if too many rooms are awake.
+    pub(super) fn sleeps_at(&self, crowded: bool, delivered: bool) -> Instant {
+        let looked = self.heard + if crowded { SLEEP_AFTER_READ / 16 } else { SLEEP_AFTER_READ };
         let used = self.stored.max(self.watched.filter(|_| !delivered));
-        used.map_or(looked, |used| looked.max(used + PARKED_AFTER))
+        used.map_or(looked, |used| looked.max(used + SLEEP_AFTER_USE))
     }
 }

@@ -23,7 +23,7 @@ use crate::{
 impl Task {
     pub(super) async fn command(&mut self, command: Command) -> Result<(), RoomFailure> {
         self.activity.heard();
-        self.look_at_pause().await?;
+        self.update_pause().await?;
         if command.adds()
             && let Some(why) = self.why_paused()
         {
@@ -35,11 +35,11 @@ impl Task {
                 self.introducing = true;
             }
             self.introduce();
-            self.to_say.push(((kind, body), Some(reply)));
+            self.to_post.push(((kind, body), Some(reply)));
             return Ok(());
         }
         // A caller that has written something before must see it in the answer.
-        self.say().await?;
+        self.post_waiting().await?;
         match command {
             Command::Post { .. } => {}
             Command::PostAs { signer, prev, kind, body, reply } => {
@@ -147,16 +147,16 @@ impl Task {
         }
         let wanted = self.own_nick().filter(|wanted| self.view.own_nick() != Some(*wanted)).map(str::to_owned);
         if let Some(nick) = wanted {
-            self.to_say.push(((kind::NICK, nick.into_bytes()), None));
+            self.to_post.push(((kind::NICK, nick.into_bytes()), None));
         }
     }
 
     /// Writes all waiting messages at once. They make one commit, and cost each peer one signature check.
-    pub(super) async fn say(&mut self) -> Result<(), RoomFailure> {
-        if self.to_say.is_empty() {
+    pub(super) async fn post_waiting(&mut self) -> Result<(), RoomFailure> {
+        if self.to_post.is_empty() {
             return Ok(());
         }
-        let (said, waiting) = std::mem::take(&mut self.to_say).into_iter().unzip();
+        let (said, waiting) = std::mem::take(&mut self.to_post).into_iter().unzip();
         let ticket = self.tickets.next();
         let outputs = self.replica.handle(self.shared.now(), Input::Say { ticket, said });
         self.perform(outputs, waiting).await?;

@@ -30,8 +30,8 @@ use self::{
 };
 use super::{
     RoomFailure, Shared, opening,
-    parking::{Parked, Resumed},
-    sent::Said,
+    own_posts::OwnPosts,
+    sleep::{Asleep, Resumed},
     slot::{Mailbox, Reply, RoomPeer, Slot},
     view::View,
 };
@@ -58,7 +58,7 @@ pub(super) struct Task {
     /// Authors whose fork is known. A commit that brings another one is reported to users with it.
     forked: BTreeSet<AuthorId>,
     /// The messages to be written next, and the callers that wait for them.
-    to_say: Vec<((u32, Vec<u8>), Waiting)>,
+    to_post: Vec<((u32, Vec<u8>), Waiting)>,
     /// Whether this task has taken care of the display name of this node's author: see [`Task::introduce`].
     introducing: bool,
     /// The name in this node's member record, once this task has set it.
@@ -78,14 +78,14 @@ pub(super) struct Task {
     of_guests: BTreeSet<Key>,
 }
 
-/// Runs the room until it is stopped, or parked because nothing happens in it.
+/// Runs the room until it is stopped, or falls asleep because nothing happens in it.
 ///
 /// Nothing is lost by a panic or an error: what was acknowledged is in the store, and what waits in the mailbox stays
 /// there.
 pub(crate) async fn run(slot: Arc<Slot>, shared: Arc<Shared>) -> Result<(), RoomFailure> {
     let mut mailbox = slot.mailbox.lock().await;
     let mailbox = &mut *mailbox;
-    if slot.parking().is_closed() {
+    if slot.sleep_state().is_closed() {
         return Ok(());
     }
     let opened = opening::open(slot.clone(), shared, mailbox).await;
@@ -101,18 +101,18 @@ pub(crate) async fn run(slot: Arc<Slot>, shared: Arc<Shared>) -> Result<(), Room
     if task.slot.opened() {
         task.shared.events.emit(task.slot.event());
     }
-    task.look_at_pause().await?;
+    task.update_pause().await?;
     for command in early {
         task.command(command).await?;
     }
-    task.say().await?;
+    task.post_waiting().await?;
     task.show_status();
     let store = task.shared.store.clone();
     let doubted = store.doubted(task.slot.number, task.shared.signer.author());
     tokio::pin!(doubted);
     loop {
         let deadline = task.replica.next_deadline().map(|at| task.shared.instant(at));
-        let rests_at = task.rests_at();
+        let sleeps_at = task.sleeps_at();
         tokio::select! {
             () = slot.stop.cancelled() => break,
             changed = written.changed() => {
@@ -126,12 +126,12 @@ pub(crate) async fn run(slot: Arc<Slot>, shared: Arc<Shared>) -> Result<(), Room
             Some(command) = mailbox.commands.recv() => task.command(command).await?,
             Some(input) = mailbox.inputs.recv(), if !task.replica.is_behind() => task.input(input).await?,
             () = sleep_until(deadline) => task.handle(Input::Tick).await?,
-            () = sleep_until(rests_at) => if task.park(mailbox) {
+            () = sleep_until(sleeps_at) => if task.fall_asleep(mailbox) {
                 return Ok(());
             },
             doubt = &mut doubted => return Err(doubt.into()),
         }
-        task.look_at_pause().await?;
+        task.update_pause().await?;
         task.drain(mailbox).await?;
         task.show_status();
     }
@@ -161,7 +161,7 @@ impl Task {
         let author = shared.signer.author();
         let room = Room::restore_indexed(slot.id, author, shared.verifier.clone(), index, snapshot);
         let forked = room.authors().iter().filter(|(_, log)| log.is_forked()).map(|(author, _)| *author).collect();
-        let Said { messages: said, confirmed } = slot.said_so_far();
+        let OwnPosts { messages: said, confirmed } = slot.own_posts();
         let config = ReplicaConfig {
             me: peer_of(&shared.network.peer_id()),
             handle: slot.handle(),
@@ -171,7 +171,7 @@ impl Task {
         };
         let mut replica = Replica::new(room, config, shared.now());
         replica.remember_receipts(confirmed);
-        let Resumed { mut clocks, synced, frontier: resumed } = slot.parking().resumed().unwrap_or_default();
+        let Resumed { mut clocks, synced, frontier: resumed } = slot.sleep_state().resumed().unwrap_or_default();
         let there: BTreeSet<Peer> = shared.network.peers().iter().map(|(peer, _)| peer_of(peer)).collect();
         clocks.keep(|peer| there.contains(peer));
         replica.remember_clocks(clocks);
@@ -190,7 +190,7 @@ impl Task {
             commits: Commits::default(),
             synced: synced.into_iter().filter(|(peer, _)| there.contains(peer)).collect(),
             forked,
-            to_say: Vec::new(),
+            to_post: Vec::new(),
             introducing: false,
             announced_nick: None,
             importing: None,
@@ -203,30 +203,30 @@ impl Task {
         }
     }
 
-    /// When to park the room, unless something happens before.
-    fn rests_at(&self) -> Option<Instant> {
+    /// When the room falls asleep, unless something happens before.
+    fn sleeps_at(&self) -> Option<Instant> {
         let nobody_waits = self.tickets.nobody_waits()
             && self.commits.nobody_waits()
             && self.reads.is_empty()
-            && self.to_say.is_empty();
-        let rests = nobody_waits && self.shared.wakes.are_many_awake() && self.replica.is_settled();
-        rests.then(|| self.activity.parks_at(self.shared.wakes.are_too_many_awake(), self.replica.delivered()))
+            && self.to_post.is_empty();
+        let sleeps = nobody_waits && self.shared.wakes.are_many_awake() && self.replica.is_settled();
+        sleeps.then(|| self.activity.sleeps_at(self.shared.wakes.are_too_many_awake(), self.replica.delivered()))
     }
 
-    /// Parks the room until something is put into its mailbox. Returns `false` if something is in it already.
-    fn park(&self, mailbox: &Mailbox) -> bool {
+    /// Puts the room to sleep until something is put into its mailbox. Returns `false` if something is in it already.
+    fn fall_asleep(&self, mailbox: &Mailbox) -> bool {
         let clocks = self.replica.clocks().clone();
         let resumed = Resumed { clocks, synced: self.synced.clone(), frontier: Some(self.frontier) };
-        let parked = Parked {
+        let asleep = Asleep {
             awaits_disk: self.awaits_disk(),
-            ..Parked::of(self.replica.room(), self.replica.delivered(), resumed)
+            ..Asleep::of(self.replica.room(), self.replica.delivered(), resumed)
         };
-        let parks = self.slot.parking().park(mailbox, parked);
-        if parks && self.disk.borrow().is_none() {
-            // The disk may have recovered after this task last looked, but before the room was parked.
+        let sleeps = self.slot.sleep_state().fall_asleep(mailbox, asleep);
+        if sleeps && self.disk.borrow().is_none() {
+            // The disk may have recovered after this task last looked, but before the room fell asleep.
             self.slot.disk_works(&self.shared.events);
         }
-        parks
+        sleeps
     }
 
     /// Handles everything else that is waiting, so that the store and the users get the results in one go.
@@ -242,7 +242,7 @@ impl Task {
                 break;
             }
         }
-        self.say().await
+        self.post_waiting().await
     }
 
     /// Handles the commands given before the end, and waits until all messages are on disk.
@@ -254,7 +254,7 @@ impl Task {
         while let Ok(command) = mailbox.commands.try_recv() {
             self.command(command).await?;
         }
-        self.say().await?;
+        self.post_waiting().await?;
         let last = self.commits.last();
         let settled = written.wait_for(|written| written.through >= last || written.failed.is_some()).await;
         let settled = settled.map(|written| written.clone()).unwrap_or_default();
@@ -284,7 +284,7 @@ impl Task {
 
     async fn input(&mut self, input: NetInput) -> Result<(), RoomFailure> {
         self.activity.heard();
-        self.look_at_pause().await?;
+        self.update_pause().await?;
         let input = match input {
             NetInput::PeerUp { peer } => return self.peer_up(&peer).await,
             NetInput::PeerAdmitted { peer } => {

@@ -10,7 +10,7 @@ use crate::{
 
 impl Task {
     /// Checks whether the room must pause or can go on. If that has changed, tells the replica and the users.
-    pub(super) async fn look_at_pause(&mut self) -> Result<(), RoomFailure> {
+    pub(super) async fn update_pause(&mut self) -> Result<(), RoomFailure> {
         let paused = self.is_full() || self.disk.borrow().is_some();
         if paused != self.paused {
             self.paused = paused;

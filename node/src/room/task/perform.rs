@@ -105,7 +105,7 @@ impl Task {
         let commit = Arc::new(commit);
         self.size += commit.messages.iter().map(|message| message.bytes().len() as u64).sum::<u64>();
         let waiting: Vec<Waiting> = waiting.drain(..commit.messages.len().min(waiting.len())).collect();
-        let said = commit.clone();
+        let posted = commit.clone();
         let slot = self.slot.clone();
         let frontier = self.frontier;
         let forked = commit.authors.iter().filter(|(_, log)| log.is_forked()).map(|(author, _)| *author);
@@ -118,13 +118,13 @@ impl Task {
             unannounced.durable.store(durable, Ordering::Release);
             written(&result);
             if durable && is_own {
-                slot.said(&said.messages);
+                slot.add_own_posts(&posted.messages);
             }
             if let Some((imported, reply)) = imported {
                 // The caller may have stopped waiting.
                 reply.send(result.clone().map(|()| imported).map_err(|error| slot.refused(error))).ok();
             }
-            for (waiting, message) in waiting.into_iter().zip(&said.messages) {
+            for (waiting, message) in waiting.into_iter().zip(&posted.messages) {
                 if let Some(waiting) = waiting {
                     waiting.send(result.clone().map(|()| message.clone()).map_err(|error| slot.refused(error))).ok();
                 }
@@ -214,7 +214,7 @@ impl Task {
     /// Tells users when this computer's clock turns out to be off.
     pub(super) fn tell_clock(&self, now: Now) {
         let off_ms = self.replica.clock(now).off_ms;
-        let news = self.shared.told_clock.lock().unwrap_or_else(PoisonError::into_inner).is_news(now, off_ms);
+        let news = self.shared.clock_warnings.lock().unwrap_or_else(PoisonError::into_inner).is_news(now, off_ms);
         if let Some(offset_ms) = off_ms.filter(|_| news) {
             self.shared.events.emit(Event::ClockOff { offset_ms });
         }

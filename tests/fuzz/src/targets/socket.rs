@@ -29,7 +29,7 @@ use serde::{Serialize, de::DeserializeOwned};
 pub(super) fn run(bytes: &[u8]) {
     let Ok(line) = std::str::from_utf8(bytes) else { return };
     understand::<wire::Asked>(line);
-    understand::<wire::Told>(line);
+    understand::<wire::FromNode>(line);
     understand::<wire::Hello>(line);
     let _ = serde_json::from_str::<wire::AnyHello>(line);
 }

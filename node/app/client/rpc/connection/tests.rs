@@ -23,7 +23,7 @@ fn name(name: &str) -> RoomName {
 
 fn host(node: &Node) -> Arc<Host> {
     let (node, visits) = (node.clone(), Arc::default());
-    Arc::new(Host { node, visits, face: Face::Daemon, stop: CancellationToken::new() })
+    Arc::new(Host { node, visits, front_end: FrontEnd::Daemon, stop: CancellationToken::new() })
 }
 
 /// Returns the attached program's end of the socket, and the task that serves it.
@@ -32,17 +32,17 @@ fn connect(node: &Node) -> (Stream, JoinHandle<()>) {
 }
 
 fn connect_to(host: &Arc<Host>) -> (Stream, JoinHandle<()>) {
-    let (guest, stream) = Stream::pair().unwrap();
-    (guest, tokio::spawn(attend(stream, Arc::clone(host))))
+    let (client, stream) = Stream::pair().unwrap();
+    (client, tokio::spawn(attend(stream, Arc::clone(host))))
 }
 
-async fn ask(guest: &mut Stream, questions: impl IntoIterator<Item = Request>) {
+async fn ask(client: &mut Stream, questions: impl IntoIterator<Item = Request>) {
     let mut lines = String::new();
     for (id, request) in (1..).zip(questions) {
         lines += &serde_json::to_string(&Asked { id, request }).unwrap();
         lines.push('\n');
     }
-    guest.write_all(lines.as_bytes()).await.unwrap();
+    client.write_all(lines.as_bytes()).await.unwrap();
 }
 
 /// Waits for an event for which `so` returns true.
@@ -58,12 +58,12 @@ async fn a_guest_that_does_not_read_is_in_nobodys_way() {
     let text = "x".repeat(distchat_node::MAX_BODY);
     futures::future::try_join_all((0..64).map(|_| full.broadcast(&text))).await.unwrap();
 
-    let (mut guest, attending) = connect(&node);
+    let (mut client, attending) = connect(&node);
     // The last answer is larger than the socket's buffer, so it blocks while the rooms are still being opened one by
     // one.
     let much = Request::Messages { room: name("full"), which: Which::Newest, count: 64 };
     let rooms = (0..200).map(|n| name(&format!("room-{n}")));
-    ask(&mut guest, rooms.map(|room| Request::Open { room, visit: false }).chain([much])).await;
+    ask(&mut client, rooms.map(|room| Request::Open { room, visit: false }).chain([much])).await;
     let opened = tokio::time::timeout(LONG, async {
         while node.room(&name("room-199")).is_none() {
             tokio::time::sleep(Duration::from_millis(1)).await;
@@ -71,7 +71,7 @@ async fn a_guest_that_does_not_read_is_in_nobodys_way() {
         node.open_room(&name("another")).await.unwrap();
     });
     opened.await.expect("others can open rooms");
-    drop(guest);
+    drop(client);
     attending.await.unwrap();
     node.shutdown().await;
 }
@@ -82,12 +82,12 @@ async fn what_was_asked_for_is_done_though_whoever_asked_has_left() {
     let left = name("left");
     node.open_room(&left).await.unwrap();
     let mut events = node.events();
-    let (mut guest, attending) = connect(&node);
+    let (mut client, attending) = connect(&node);
     let says =
         (0..200).map(|n| Request::Post { room: name("left"), post: distchat_node::Post::text(format!("line {n}")) });
-    ask(&mut guest, says.chain([Request::Leave { room: name("left") }])).await;
+    ask(&mut client, says.chain([Request::Leave { room: name("left") }])).await;
     // Close only the writing side: closing a socket with unread answers would discard the requests as well.
-    guest.shutdown().await.unwrap();
+    client.shutdown().await.unwrap();
     until(&mut events, |event| matches!(event, Event::Room { room, state: RoomState::Left, .. } if *room == left))
         .await;
     tokio::time::timeout(LONG, attending).await.expect("its place falls free").unwrap();
@@ -126,9 +126,9 @@ async fn who_waits_for_others_and_leaves_is_not_waited_for() {
     let node = node().await;
     let room = node.open_room(&name("quiet")).await.unwrap();
     let said = room.broadcast("is anybody there?").await.unwrap();
-    let (mut guest, attending) = connect(&node);
-    ask(&mut guest, [Request::OnDisks { room: name("quiet"), key: said.key, others: 1 }]).await;
-    drop(guest);
+    let (mut client, attending) = connect(&node);
+    ask(&mut client, [Request::OnDisks { room: name("quiet"), key: said.key, others: 1 }]).await;
+    drop(client);
     tokio::time::timeout(LONG, attending).await.expect("its place falls free").unwrap();
     node.shutdown().await;
 }
@@ -136,8 +136,8 @@ async fn who_waits_for_others_and_leaves_is_not_waited_for() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn questions_take_effect_in_the_order_in_which_they_are_asked() {
     let node = node().await;
-    let (guest, attending) = connect(&node);
-    let (reader, mut writer) = guest.into_split();
+    let (client, attending) = connect(&node);
+    let (reader, mut writer) = client.into_split();
     let mut lines = BufReader::new(reader).lines();
     // Skip the hello.
     lines.next_line().await.unwrap().unwrap();
@@ -153,7 +153,7 @@ async fn questions_take_effect_in_the_order_in_which_they_are_asked() {
         }
         for _ in &questions {
             let line = tokio::time::timeout(LONG, lines.next_line()).await.expect("an answer").unwrap().unwrap();
-            assert!(matches!(serde_json::from_str(&line).unwrap(), Told::Answer { .. }), "{line}");
+            assert!(matches!(serde_json::from_str(&line).unwrap(), FromNode::Answer { .. }), "{line}");
         }
         let said = node.room(&room).unwrap().messages(100).await.unwrap();
         assert!(said.iter().map(|message| message.text.clone()).eq((0..100).map(|n| format!("line {n}"))));
@@ -168,20 +168,20 @@ async fn a_question_that_the_node_crashes_over_is_answered_so_and_the_others_go_
     let node = node().await;
     let room = node.open_room(&name("quiet")).await.unwrap();
     let said = room.broadcast("is anybody there?").await.unwrap();
-    let (mut guest, attending) = connect(&node);
+    let (mut client, attending) = connect(&node);
     let waits = Request::OnDisks { room: name("quiet"), key: said.key, others: 1 };
     let crashes = Request::Search { words: CRASHES.to_owned(), limit: 1, private: true };
     let say = Request::Post { room: name("quiet"), post: distchat_node::Post::text("hello?".to_owned()) };
-    ask(&mut guest, [waits, crashes, say, Request::Counters, Request::Leave { room: name("quiet") }]).await;
-    let mut lines = BufReader::new(guest).lines();
+    ask(&mut client, [waits, crashes, say, Request::Counters, Request::Leave { room: name("quiet") }]).await;
+    let mut lines = BufReader::new(client).lines();
     // Skip the hello.
     lines.next_line().await.unwrap().unwrap();
     let mut told = std::collections::BTreeMap::new();
     while told.len() < 5 {
         let line = tokio::time::timeout(LONG, lines.next_line()).await.expect("an answer").unwrap().unwrap();
         match serde_json::from_str(&line).unwrap() {
-            Told::Answer { id, .. } => told.insert(id, Ok(())),
-            Told::Problem { id, problem } => told.insert(id, Err(problem)),
+            FromNode::Answer { id, .. } => told.insert(id, Ok(())),
+            FromNode::Problem { id, problem } => told.insert(id, Err(problem)),
             other => panic!("{other:?}"),
         };
     }
@@ -201,19 +201,19 @@ async fn an_answer_does_not_wait_for_all_events() {
     const EVENTS: usize = 1024;
     let node = node().await;
     let room = node.open_room(&name("busy")).await.unwrap();
-    let (guest, attending) = connect(&node);
-    let (reader, mut writer) = guest.into_split();
+    let (client, attending) = connect(&node);
+    let (reader, mut writer) = client.into_split();
     let mut lines = BufReader::new(reader).lines();
     let mut next = async || {
         let line = tokio::time::timeout(LONG, lines.next_line()).await.expect("a line").unwrap().unwrap();
-        serde_json::from_str::<Told>(&line)
+        serde_json::from_str::<FromNode>(&line)
     };
     let mut ask = async |id, request| {
         let line = serde_json::to_string(&Asked { id, request }).unwrap() + "\n";
         writer.write_all(line.as_bytes()).await.unwrap();
     };
     ask(1, Request::Watch { updates: false, alerts: false }).await;
-    while !matches!(next().await, Ok(Told::Answer { id: 1, .. })) {}
+    while !matches!(next().await, Ok(FromNode::Answer { id: 1, .. })) {}
 
     // Far more than the socket's buffer holds, and several batches.
     let mut events = node.events();
@@ -229,8 +229,8 @@ async fn an_answer_does_not_wait_for_all_events() {
     let mut told = 0;
     loop {
         match next().await.unwrap() {
-            Told::Answer { id: 2, .. } => break,
-            Told::Event { event: Event::Message { .. } } => told += 1,
+            FromNode::Answer { id: 2, .. } => break,
+            FromNode::Event { event: Event::Message { .. } } => told += 1,
             _ => {}
         }
     }
@@ -242,11 +242,11 @@ async fn an_answer_does_not_wait_for_all_events() {
 
 #[test]
 fn an_answer_that_is_too_long_is_a_problem_of_that_question() {
-    let answer = |count| Told::Answer { id: 7, answer: Answer::Receipts(vec![None; count]) };
+    let answer = |count| FromNode::Answer { id: 7, answer: Answer::Receipts(vec![None; count]) };
     let short = line(&answer(10), 200).unwrap();
-    assert!(matches!(serde_json::from_str(&short).unwrap(), Told::Answer { id: 7, .. }), "{short}");
+    assert!(matches!(serde_json::from_str(&short).unwrap(), FromNode::Answer { id: 7, .. }), "{short}");
     let long = line(&answer(1000), 200).unwrap();
-    let Told::Problem { id: 7, problem } = serde_json::from_str(&long).unwrap() else { panic!("{long}") };
+    let FromNode::Problem { id: 7, problem } = serde_json::from_str(&long).unwrap() else { panic!("{long}") };
     assert_eq!(problem.code, "answer-too-long");
-    assert!(line(&Told::State { state: State::default() }, 10).is_none());
+    assert!(line(&FromNode::State { state: State::default() }, 10).is_none());
 }

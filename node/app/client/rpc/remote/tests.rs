@@ -6,7 +6,7 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use super::*;
 use crate::client::rpc::socket::Socket;
 
-fn say(text: String) -> Request {
+fn post(text: String) -> Request {
     Request::Post { room: "general".parse().unwrap(), post: distchat_node::Post::text(text) }
 }
 
@@ -26,7 +26,7 @@ async fn attach_to_test() -> (Remote, Attached, BufReader<Stream>) {
         let hello = Hello {
             distchat: VERSION,
             version: String::new(),
-            face: Face::Command,
+            front_end: FrontEnd::Command,
             pid: 1,
             author: AuthorId([1; 32]),
             profile: String::new(),
@@ -49,16 +49,16 @@ async fn what_a_node_says_before_it_ends_is_heard_though_it_takes_no_more() {
     let (remote, attached, mut stream) = attach_to_test().await;
     let running = tokio::spawn(attached.run());
 
-    let answers: Vec<_> = (0..TAKEN_UP).map(|n| order(&remote, say(n.to_string()))).collect();
+    let answers: Vec<_> = (0..TAKEN_UP).map(|n| order(&remote, post(n.to_string()))).collect();
     let mut last_words = String::new();
     for id in 0..TAKEN_UP {
         stream.read_line(&mut String::new()).await.unwrap();
-        last_words += &(serde_json::to_string(&Told::Answer { id, answer: Answer::Done }).unwrap() + "\n");
+        last_words += &(serde_json::to_string(&FromNode::Answer { id, answer: Answer::Done }).unwrap() + "\n");
     }
-    last_words += &(serde_json::to_string(&Told::Bye { bye: Some(TAKEN_UP - 1) }).unwrap() + "\n");
+    last_words += &(serde_json::to_string(&FromNode::Bye { bye: Some(TAKEN_UP - 1) }).unwrap() + "\n");
 
     // These are too long to be written at once. So the client finds the connection closed before it has read all.
-    let later: Vec<_> = (0..9).map(|n| say(n.to_string().repeat(10_000))).collect();
+    let later: Vec<_> = (0..9).map(|n| post(n.to_string().repeat(10_000))).collect();
     let unanswered: Vec<_> = later.iter().map(|request| order(&remote, request.clone())).collect();
     assert_eq!(stream.get_ref().try_write(last_words.as_bytes()).unwrap(), last_words.len());
     drop(stream);
@@ -75,7 +75,7 @@ async fn what_a_node_says_before_it_ends_is_heard_though_it_takes_no_more() {
 async fn only_a_good_bye_is_one() {
     let (remote, attached, mut stream) = attach_to_test().await;
     let running = tokio::spawn(attached.run());
-    let answer = order(&remote, say("once".to_owned()));
+    let answer = order(&remote, post("once".to_owned()));
     stream.read_line(&mut String::new()).await.unwrap();
     for line in ["{}", r#"{"event":{"of":"another version"}}"#, "not json"] {
         stream.write_all(format!("{line}\n").as_bytes()).await.unwrap();
@@ -85,7 +85,7 @@ async fn only_a_good_bye_is_one() {
     assert_eq!(answer.await.unwrap().unwrap_err().code, "node-gone");
     assert!(running.await.unwrap().expect("there is no other node").open.is_empty());
 
-    let told = |line| serde_json::from_str::<Told>(line);
-    assert!(matches!(told(r#"{"bye":null}"#), Ok(Told::Bye { bye: None })), "it took up nothing");
-    assert!(matches!(told(r#"{"bye":4}"#), Ok(Told::Bye { bye: Some(4) })));
+    let parse = |line| serde_json::from_str::<FromNode>(line);
+    assert!(matches!(parse(r#"{"bye":null}"#), Ok(FromNode::Bye { bye: None })), "it took up nothing");
+    assert!(matches!(parse(r#"{"bye":4}"#), Ok(FromNode::Bye { bye: Some(4) })));
 }

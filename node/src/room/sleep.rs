@@ -1,15 +1,16 @@
-//! Parking idle rooms, and waking them.
+//! Putting idle rooms to sleep, and waking them.
 //!
-//! A room is *awake* while it has a task, and *parked* while it has none. A parked room has no index and no timer, and
-//! does not hear of peers, but it keeps its mailbox.
+//! A room is *awake* while it has a task, and *asleep* while it has none. A sleeping room has no index and no timer,
+//! and does not hear of peers, but it keeps its mailbox.
 //!
-//! The invariant: a room is parked only while its mailbox is empty, and every sender rings the bell after putting
-//! something in. Parking checks the mailbox while holding the lock that ringing takes. So either it sees the new entry,
-//! and the room stays awake, or the bell wakes the room. Nothing is left in a mailbox without a task to handle it.
+//! The invariant: a room falls asleep only while its mailbox is empty, and every sender rings the bell after putting
+//! something in. Falling asleep checks the mailbox while holding the lock that ringing takes. So either it sees the new
+//! entry, and the room stays awake, or the bell wakes the room. Nothing is left in a mailbox without a task to handle
+//! it.
 //!
-//! Peers do not miss a parked room either. It is parked only when every peer in it was found to hold the same messages.
-//! A peer that later holds something else says hello until both agree. A hello from a peer that still holds the same is
-//! answered from what was known when the room was parked, which cannot have changed.
+//! Peers do not miss a sleeping room either. It falls asleep only when every peer in it was found to hold the same
+//! messages. A peer that later holds something else says hello until both agree. A hello from a peer that still holds
+//! the same is answered from what was known when the room fell asleep, which cannot have changed.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -33,16 +34,16 @@ use super::{
 };
 use crate::{net::Doorbell, store::Frontier, util::time::now_ms};
 
-/// How many rooms may be awake before any is parked. With fewer, parking does not pay.
+/// How many rooms may be awake before any sleeps. With fewer, sleeping does not pay.
 const KEPT_AWAKE: usize = 64;
-/// How many rooms may be awake before those in which nothing was written are parked almost at once. A peer that
+/// How many rooms may be awake before those in which nothing was written fall asleep almost at once. A peer that
 /// connects and is in thousands of rooms wakes them all, one after the other. The process would not give back the
 /// memory that they took together.
 const CROWD: usize = 512;
 
-/// What is remembered of a parked room.
+/// What is remembered of a sleeping room.
 #[derive(Debug)]
-pub(crate) struct Parked {
+pub(crate) struct Asleep {
     pub(super) count: u64,
     pub(super) root: Fingerprint,
     /// The time of the newest message.
@@ -55,8 +56,8 @@ pub(crate) struct Parked {
     pub(super) resumed: Resumed,
 }
 
-impl Parked {
-    /// What to remember of a room that is parked in this state.
+impl Asleep {
+    /// What to remember of a room that falls asleep in this state.
     pub(super) fn of(room: &Room, delivered: bool, resumed: Resumed) -> Self {
         let index = room.index();
         let newest = index.last_to(&Key::last_of(Timestamp::MAX)).map_or(Timestamp(0), |key| key.time);
@@ -64,7 +65,7 @@ impl Parked {
     }
 }
 
-/// What a task passes on to the next one when its room is parked.
+/// What a task passes on to the next one when its room falls asleep.
 #[derive(Debug, Default)]
 pub(crate) struct Resumed {
     pub(super) clocks: Clocks,
@@ -75,7 +76,7 @@ pub(crate) struct Resumed {
 
 /// Wakes a room when something is put into its mailbox.
 #[derive(Debug)]
-pub(crate) struct Parking {
+pub(crate) struct SleepState {
     me: Peer,
     room: RoomId,
     slot: Weak<Slot>,
@@ -88,12 +89,12 @@ enum Phase {
     /// The room is being opened. This includes a look into the mailbox, so the bell need not wake it.
     Opening,
     Awake(Option<Resumed>),
-    Parked(Parked),
+    Asleep(Asleep),
     /// The room was left, and must not get a task any more.
     Closed,
 }
 
-impl Parking {
+impl SleepState {
     pub(super) fn new(me: &PeerId, room: RoomId, slot: Weak<Slot>, wakes: Arc<Wakes>) -> Self {
         Self { me: peer_of(me), room, slot, wakes, phase: Mutex::new(Phase::Opening) }
     }
@@ -109,12 +110,12 @@ impl Parking {
         *self.phase() = Phase::Awake(None);
     }
 
-    /// Parks the room. Returns `false` if something is in its mailbox.
-    pub(super) fn park(&self, mailbox: &Mailbox, parked: Parked) -> bool {
+    /// Puts the room to sleep. Returns `false` if something is in its mailbox.
+    pub(super) fn fall_asleep(&self, mailbox: &Mailbox, asleep: Asleep) -> bool {
         let mut phase = self.phase();
         let empty = mailbox.is_empty();
         if empty {
-            *phase = Phase::Parked(parked);
+            *phase = Phase::Asleep(asleep);
         }
         empty
     }
@@ -128,30 +129,30 @@ impl Parking {
         matches!(*self.phase(), Phase::Closed)
     }
 
-    /// Whether the room is parked, and some peer has confirmed that it has everything written here since the start.
+    /// Whether the room is asleep, and some peer has confirmed that it has everything written here since the start.
     pub(super) fn sleeps_delivered(&self) -> bool {
-        matches!(&*self.phase(), Phase::Parked(Parked { delivered: true, .. }))
+        matches!(&*self.phase(), Phase::Asleep(Asleep { delivered: true, .. }))
     }
 
-    /// Notes that the disk works again. Returns whether the room is parked and was paused until then. A room that is
+    /// Notes that the disk works again. Returns whether the room is asleep and was paused until then. A room that is
     /// awake watches the disk itself.
     pub(super) fn disk_works(&self) -> bool {
         match &mut *self.phase() {
-            Phase::Parked(parked) => std::mem::take(&mut parked.awaits_disk),
+            Phase::Asleep(asleep) => std::mem::take(&mut asleep.awaits_disk),
             Phase::Opening | Phase::Awake(_) | Phase::Closed => false,
         }
     }
 
-    /// Takes what the previous task passed on, if it parked the room.
+    /// Takes what the previous task passed on, if it put the room to sleep.
     pub(super) fn resumed(&self) -> Option<Resumed> {
         match &mut *self.phase() {
             Phase::Awake(resumed) => resumed.take(),
-            Phase::Opening | Phase::Parked(_) | Phase::Closed => None,
+            Phase::Opening | Phase::Asleep(_) | Phase::Closed => None,
         }
     }
 }
 
-impl Doorbell for Parking {
+impl Doorbell for SleepState {
     fn is_awake(&self) -> bool {
         matches!(*self.phase(), Phase::Awake(_))
     }
@@ -161,8 +162,8 @@ impl Doorbell for Parking {
         match &mut *phase {
             Phase::Opening => false,
             Phase::Awake(_) | Phase::Closed => true,
-            Phase::Parked(parked) => {
-                *phase = Phase::Awake(Some(std::mem::take(&mut parked.resumed)));
+            Phase::Asleep(asleep) => {
+                *phase = Phase::Awake(Some(std::mem::take(&mut asleep.resumed)));
                 // If the slot is gone, there is no room to wake.
                 if let Some(slot) = self.slot.upgrade() {
                     self.wakes.add(slot);
@@ -174,11 +175,11 @@ impl Doorbell for Parking {
 
     fn answer(&self, asker: &PeerId, request: &Request) -> Option<Response> {
         let phase = self.phase();
-        let Phase::Parked(parked) = &*phase else { return None };
+        let Phase::Asleep(asleep) = &*phase else { return None };
         match request {
             Request::Hello(hello) => {
                 let [room] = &*hello.rooms else { return None };
-                let same = (room.count, room.root) == (parked.count, parked.root) && room.upper >= parked.newest;
+                let same = (room.count, room.root) == (asleep.count, asleep.root) && room.upper >= asleep.newest;
                 let rooms = List::cut(vec![RoomGreeting::Equal(0)]);
                 same.then(|| Response::Hello(Greeting { clock: now_ms(), rooms }))
             }
@@ -244,17 +245,17 @@ impl Wakes {
         self.awake.store(awake, Ordering::Relaxed);
     }
 
-    /// Whether so many rooms are awake that idle ones are parked.
+    /// Whether so many rooms are awake that idle ones fall asleep.
     pub(crate) fn are_many_awake(&self) -> bool {
         self.awake.load(Ordering::Relaxed) >= self.kept_awake.load(Ordering::Relaxed)
     }
 
-    /// Whether so many rooms are awake that idle ones are parked almost at once.
+    /// Whether so many rooms are awake that idle ones fall asleep almost at once.
     pub(crate) fn are_too_many_awake(&self) -> bool {
         self.awake.load(Ordering::Relaxed) >= CROWD
     }
 
-    /// Parks rooms as soon as possible, however few are awake.
+    /// Puts rooms to sleep as soon as possible, however few are awake.
     #[cfg(test)]
     pub(crate) fn let_all_sleep(&self) {
         self.kept_awake.store(0, Ordering::Relaxed);
@@ -280,7 +281,7 @@ mod tests {
     use super::*;
     use crate::{
         net::{Inbox, NetInput},
-        room::Said,
+        room::OwnPosts,
         store::{RoomNo, Store},
     };
 
@@ -297,13 +298,13 @@ mod tests {
                 CancellationToken::new(),
                 &me,
                 wakes.clone(),
-                Said::default(),
+                OwnPosts::default(),
             ),
         )
     }
 
-    fn parked(count: u64, newest: u64) -> Parked {
-        Parked {
+    fn asleep(count: u64, newest: u64) -> Asleep {
+        Asleep {
             count,
             root: Fingerprint([7; 32]),
             newest: Timestamp(newest),
@@ -332,10 +333,11 @@ mod tests {
         const EACH: usize = 20_000;
         let wakes = Arc::new(Wakes::default());
         let (_, slot) = slot(&wakes).await;
-        assert!(slot.rest(parked(0, 0)).await);
+        assert!(slot.start_asleep(asleep(0, 0)).await);
         let given = AtomicBool::new(false);
         let taken = thread::scope(|scope| {
-            // Does what the supervisor and the room's tasks do in turn: empties the mailbox, and parks the room.
+            // Does what the supervisor and the room's tasks do in turn: empties the mailbox, and puts the room to
+            // sleep.
             let taking = scope.spawn(|| {
                 let (mut taken, mut last) = (0, false);
                 loop {
@@ -345,7 +347,7 @@ mod tests {
                             while mailbox.inputs.try_recv().is_ok() {
                                 taken += 1;
                             }
-                            if slot.parking().park(&mailbox, parked(0, 0)) {
+                            if slot.sleep_state().fall_asleep(&mailbox, asleep(0, 0)) {
                                 break;
                             }
                         }
@@ -368,29 +370,29 @@ mod tests {
     async fn only_what_cannot_have_changed_is_answered_asleep() {
         let wakes = Arc::new(Wakes::default());
         let (me, slot) = slot(&wakes).await;
-        let (parking, asker) = (slot.parking(), PeerId::random());
+        let (sleep_state, asker) = (slot.sleep_state(), PeerId::random());
         let hello = |upper, count, root| {
             let room = RoomHello { handle: 1, upper: Timestamp(upper), count, root: Fingerprint([root; 32]) };
-            parking.answer(&asker, &Request::Hello(Hello { clock: 5, rooms: List::cut(vec![room]) }))
+            sleep_state.answer(&asker, &Request::Hello(Hello { clock: 5, rooms: List::cut(vec![room]) }))
         };
         let enter = |proof| {
             let (topic, author) = (slot.id.topic(), distchat_crdt::AuthorId([1; 32]));
             let signature = distchat_crdt::Signature([2; 64]);
-            parking.answer(&asker, &Request::Enter(Enter { topic, handle: 3, proof, author, signature }))
+            sleep_state.answer(&asker, &Request::Enter(Enter { topic, handle: 3, proof, author, signature }))
         };
         let proven = proof(&slot.id, &peer_of(&asker), &peer_of(&me));
-        assert_eq!((hello(10, 4, 7), parking.ring()), (None, false), "it is only being opened");
-        assert!(slot.rest(parked(4, 10)).await);
+        assert_eq!((hello(10, 4, 7), sleep_state.ring()), (None, false), "it is only being opened");
+        assert!(slot.start_asleep(asleep(4, 10)).await);
         assert!(
             matches!(hello(10, 4, 7), Some(Response::Hello(greeting)) if *greeting.rooms == [RoomGreeting::Equal(0)])
         );
         assert_eq!([hello(9, 4, 7), hello(10, 3, 7), hello(10, 4, 8)], [None, None, None]);
         assert_eq!(enter(proven), None);
         assert_eq!(enter(proof(&slot.id, &peer_of(&me), &peer_of(&me))), Some(Response::Refused(Refusal::Denied)));
-        assert!(parking.ring() && parking.is_awake());
+        assert!(sleep_state.ring() && sleep_state.is_awake());
         assert_eq!(hello(10, 4, 7), None, "awake, it is asked itself");
         assert_eq!(wakes.take().len(), 1);
-        assert!(parking.ring());
+        assert!(sleep_state.ring());
         assert!(wakes.take().is_empty(), "it is woken once");
     }
 }

@@ -9,14 +9,14 @@ use distchat_crdt::{AuthorId, Key, Message, sync::MAX_RECEIPTS};
 /// This outlives the room's tasks. The node keeps it even when the room is left, for the next time that it is opened:
 /// otherwise a message that nobody else has would count as delivered then.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Said {
+pub(crate) struct OwnPosts {
     /// The messages that are on disk, in the order of writing. No more are remembered than receipts are kept for.
     pub(super) messages: Vec<Key>,
     /// The last of them that each author's node has confirmed. It has all earlier ones, too.
     pub(super) confirmed: BTreeMap<AuthorId, Key>,
 }
 
-impl Said {
+impl OwnPosts {
     /// Whether nothing was written.
     pub(crate) fn is_empty(&self) -> bool {
         self.messages.is_empty()
