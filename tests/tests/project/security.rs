@@ -1,10 +1,10 @@
-//! Every claim in SECURITY.md names tests, and all of these exist.
+//! Every security claim in `docs/internals/claims.md` names tests, and all of these exist.
 
 use std::{collections::BTreeSet, fs, path::PathBuf};
 
 use distchat_tests::binary::workspace;
 
-/// Returns the file and the name of a test. SECURITY.md names tests by a path, or by a module of these tests.
+/// Returns the file and the name of a test. The index names tests by a path, or by a module of these tests.
 fn source(test: &str) -> (PathBuf, &str) {
     match test.rsplit_once("::") {
         Some((path, name)) if path.contains('/') => (workspace().join(path), name),
@@ -18,7 +18,7 @@ fn source(test: &str) -> (PathBuf, &str) {
 
 #[test]
 fn every_claim_names_a_test_that_exists() {
-    let text = fs::read_to_string(workspace().join("SECURITY.md")).unwrap();
+    let text = fs::read_to_string(workspace().join("docs/internals/claims.md")).unwrap();
     let (_, table) = text.split_once("| Claim | Held by |").expect("it has a table of claims");
     let rows = table.lines().skip(2).take_while(|line| line.starts_with('|'));
     let mut claims = BTreeSet::new();

@@ -73,7 +73,7 @@ fn guests_and_their_code_stay_with_their_room() {
 
 #[test]
 fn backup_recipe_restores_the_whole_profile() {
-    let manual = fs::read_to_string(workspace().join("docs/internals/storage.md")).unwrap();
+    let manual = fs::read_to_string(workspace().join("docs/guide/profile.md")).unwrap();
     let section = manual.split("## Backing up").nth(1).unwrap();
     let mut scripts = section.split("```sh\n").skip(1).map(|block| block.split("```").next().unwrap());
     let (ann, other) = (profile(), Machine::loopback());
