@@ -3,4 +3,5 @@
 mod documented;
 mod folders;
 mod layering;
+mod links;
 mod security;
