@@ -35,7 +35,7 @@ fn has_anchor(document: &str, anchor: &str) -> bool {
 #[test]
 fn relative_links_and_anchors_resolve() {
     let (mut checked, mut broken) = (0, Vec::new());
-    for (path, text) in texts(&workspace()).iter().filter(|(path, _)| path.extension().is_some_and(|end| end == "md")) {
+    for (path, text) in texts(workspace()).iter().filter(|(path, _)| path.extension().is_some_and(|end| end == "md")) {
         let prose = prose(text);
         let links = prose.split("](").skip(1).filter_map(|rest| rest.split(')').next());
         for link in links.filter(|link| !link.contains("://")) {
@@ -54,7 +54,7 @@ fn relative_links_and_anchors_resolve() {
 
 #[test]
 fn pages_named_in_source_files_exist() {
-    for (path, text) in texts(&workspace()) {
+    for (path, text) in texts(workspace()) {
         let words = text.split(|c: char| !c.is_ascii_alphanumeric() && !"/._-".contains(c));
         let names = words.map(|word| word.trim_matches(['.', '/']));
         for page in names.filter(|name| name.starts_with("docs/") && name.ends_with(".md")) {
