@@ -177,7 +177,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_written_is_read(value: u64, bytes: Vec<u8>) {
+        fn cbor_round_trips(value: u64, bytes: Vec<u8>) {
             let mut writer = Writer::default();
             writer.uint(value);
             writer.bytes(&bytes);

@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn alone_the_own_clock_is_the_time() {
+    fn lone_node_uses_its_own_clock() {
         let clock = read(0, &[]);
         assert_eq!((clock.stamp_ms, clock.off_ms), (NOW, None));
         assert_eq!(clock.horizon, Timestamp::end_of_millis(NOW + FUTURE_LIMIT_MS));
@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn as_many_wrong_ones_as_right_ones_do_not_outvote_who_is_right() {
+    fn tie_of_wrong_and_right_clocks_keeps_the_right_one() {
         let year = YEAR as i64;
         for wrong in [[-year, -year], [year, year], [-year, year], [-year, 50 * year]] {
             let clock = read(5, &[0, wrong[0], wrong[1]]);

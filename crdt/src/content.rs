@@ -126,7 +126,7 @@ mod tests {
     const TO: Key = Key { time: Timestamp(7 << 16), id: MessageId([9; 32]) };
 
     #[test]
-    fn what_is_written_is_read() {
+    fn content_round_trips() {
         for content in [
             Content::Text("hello"),
             Content::Nick("ana"),
@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_read_is_nothing() {
+    fn malformed_content_decodes_to_none() {
         for (kind, body) in [
             (kind::TEXT, &b"\xff"[..]),
             (kind::ACTION, b"\xc0\x80"),

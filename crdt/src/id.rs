@@ -179,7 +179,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn hex_goes_there_and_back() {
+    fn hex_round_trips() {
         let id = MessageId(std::array::from_fn(|i| i as u8 * 7));
         assert_eq!(MessageId::from_hex(&id.to_string()), Some(id));
         assert_eq!(id.short(), id.to_string()[..8]);

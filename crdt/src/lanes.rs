@@ -196,7 +196,7 @@ mod tests {
 
     /// FIPS 180-4's examples, as NIST publishes them.
     #[test]
-    fn the_standards_examples() {
+    fn sha256_matches_the_standard_vectors() {
         let two_blocks = b"abcdbcdecdefdefgefghfghighijhijkijkljklmklmnlmnomnopnopq".as_slice();
         let inputs = [b"abc".as_slice(), two_blocks, b""].repeat(4);
         check(&inputs);
@@ -208,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn every_length_of_the_last_block() {
+    fn sha256_is_right_for_every_last_block_length() {
         let bytes: Vec<u8> = (0..=255).collect();
         let inputs: Vec<&[u8]> = (0..=200).map(|length| &bytes[..length]).collect();
         check(&inputs);
@@ -216,7 +216,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_number_of_any_length(inputs in prop::collection::vec(prop::collection::vec(any::<u8>(), 0..400), 0..40)) {
+        fn sha256_is_right_for_any_batch_of_any_lengths(inputs in prop::collection::vec(prop::collection::vec(any::<u8>(), 0..400), 0..40)) {
             check(&inputs.iter().map(Vec::as_slice).collect::<Vec<_>>());
         }
     }

@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_a_name_says_why() {
+    fn invalid_name_error_gives_the_cause() {
         check("", "error: a room name cannot be empty");
         check(" \t ", "error: a room name cannot be empty");
         check(&"x".repeat(65), "error: a room name has at most 64 characters, and this one has 65");

@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_change_copies_one_page_and_what_was_copied_before_stays_as_it_was() {
+    fn change_copies_one_page_and_keeps_snapshots_intact() {
         let many: Vec<Range> = (0..100_000).map(|n| (4 * n, 4 * n + 1)).collect();
         let mut ranges = Ranges::new(&many);
         let before = ranges.clone();

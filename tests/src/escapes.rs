@@ -260,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_in_the_output_is_named() {
+    fn escape_functions_in_the_output_are_named() {
         for (bytes, expect) in [
             (&b"plain \xc3\xa4 text"[..], &[][..]),
             (b"\x1b[0;31mred\x1b[m", &["CSI m"]),

@@ -80,7 +80,7 @@ mod tests {
 
     #[test]
     #[cfg_attr(not(target_os = "linux"), ignore = "skipped: needs Linux")]
-    fn what_was_given_back_is_in_the_peak_until_that_is_forgotten() {
+    fn peak_includes_freed_memory_until_reset() {
         const MUCH: u64 = 64 << 20;
         let me = std::process::id();
         forget_peak(me);

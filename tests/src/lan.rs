@@ -360,7 +360,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_killed_process_left_is_removed() {
+    fn leftovers_of_a_killed_process_are_removed() {
         let Some(_lan) = skip::lan_or_skip(1) else {
             return;
         };

@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn it_keeps_up_with_a_hundred_thousand_events() {
+    fn log_keeps_up_with_a_hundred_thousand_events() {
         let text = "x".repeat(200);
         let output: String = (0..100_000).fold(String::new(), |mut output, number| {
             let _ = writeln!(output, r#"{{"event":"message","seq":{number},"text":"{text}"}}"#);
@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_event_is_noticed_by_who_waits() {
+    fn invalid_json_line_fails_the_waiter() {
         let log = log_of("{\"event\":\"one\"}\nthread panicked\n", true);
         assert!(log.wait(Mark::START, PATIENCE, |event| event["event"] == "one").is_ok());
         assert!(matches!(log.wait(Mark::START, PATIENCE, |_| false), Err(Unmet::Broken(_))));

@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn a_small_screen_as_it_is_drawn() {
+    fn small_screen_renders_as_expected() {
         let screen = "\x1b[31mred\x1b[0m a<b\r\n\x1b[44;1m日b\x1b[0m \x1b[4;2mx y\x1b[0m\x1b[7m \x1b[0m\x1b[?25l";
         let expect = "\
 <text x=\"0\" y=\"14\" textLength=\"27\" lengthAdjust=\"spacingAndGlyphs\" fill=\"#f28b82\">red</text>

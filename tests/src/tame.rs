@@ -72,14 +72,14 @@ mod tests {
     }
 
     #[test]
-    fn a_screen_may_be_drawn() {
+    fn drawing_sequences_are_allowed() {
         let drawn = "\x1b[?1049h\x1b[?25l\x1b[?2004h\x1b[?1000h\x1b[?1002h\x1b[?1003h\x1b[?1015h\x1b[?1006h\x1b[>1u\
             \x1b[2J\x1b[1;1H\x1b[38;5;4;1m│ 日本語 👩‍💻\x1b[0m\x1b[K\r\n\x1b[?2026h\x1b[?2026l\x1b[<1u\x1b[?1049l";
         assert_tame(drawn.as_bytes(), &Allowed::default());
     }
 
     #[test]
-    fn nothing_else_may_be_said() {
+    fn other_sequences_are_refused() {
         for wild in [
             "\x1b]52;c;aGk=\x07",
             "\x1b]0;title\x1b\\",
@@ -109,14 +109,14 @@ mod tests {
     }
 
     #[test]
-    fn more_can_be_allowed() {
+    fn more_sequences_can_be_allowed() {
         let allowed = Allowed { commands: &["52"], bell: true, questions: true };
         assert_tame(b"\x1b]52;c;aGk=\x07\x07\x1b[6n\x1b[?u\x1b[c", &allowed);
         assert!(!is_tame(b"\x1b]0;title\x07", &allowed));
     }
 
     #[test]
-    fn the_excerpt_shows_where() {
+    fn excerpt_shows_the_offending_place() {
         let panic = catch_unwind(|| assert_tame(b"hello \x1b]52;c;aGk=\x07 there", &Allowed::default())).unwrap_err();
         let told = panic.downcast_ref::<String>().unwrap();
         assert!(told.contains("OSC 52, 1 times, first at byte 6: \"hello \\u{1b}]52;c;aGk=\\u{7} there\""), "{told}");

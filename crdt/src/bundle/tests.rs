@@ -59,7 +59,7 @@ fn frames(file: &[u8]) -> Vec<usize> {
 }
 
 #[test]
-fn what_is_written_is_read() {
+fn bundle_round_trips() {
     for count in [0, 1, 3, 40] {
         let written = messages("general", count, 9_000);
         let file = bundle("general", &written);
@@ -77,14 +77,14 @@ fn what_is_written_is_read() {
 }
 
 #[test]
-fn what_cannot_be_a_message_is_not_written() {
+fn writer_refuses_invalid_messages() {
     let mut writer = Writer::new(Vec::new(), room("general"));
     assert_eq!(writer.push(&vec![0; crate::MAX_MESSAGE + 1]).unwrap_err().kind(), std::io::ErrorKind::InvalidInput);
     assert_eq!(writer.messages(), 0);
 }
 
 #[test]
-fn a_part_is_worth_what_is_in_it() {
+fn partial_bundle_yields_its_whole_frames() {
     let written = messages("general", 20, 9_000);
     let file = bundle("general", &written);
     let begins = frames(&file);
@@ -132,7 +132,7 @@ fn a_flipped_bit_costs_one_message_at_most() {
 }
 
 #[test]
-fn nor_does_it_in_a_file_with_several_rooms() {
+fn flipped_bit_costs_one_message_at_most_with_several_rooms() {
     let rooms = ["general", "whales", "bees"];
     let written = rooms.map(|room| messages(room, 3, 500));
     let file = rooms.iter().zip(&written).flat_map(|(room, written)| bundle(room, written)).collect::<Vec<u8>>();
@@ -179,7 +179,7 @@ fn other_frames_are_passed_over() {
 }
 
 #[test]
-fn a_file_made_to_cost_much_does_not() {
+fn crafted_bundle_costs_linear_time() {
     // Every few bytes, another frame of the maximum length begins.
     let mut head = frame(kind::MESSAGES, &room("x"), &[0; MAX_BUNDLE_CONTENT]);
     head.truncate(HEAD + 1);

@@ -44,7 +44,7 @@ fn root_by_definition(keys: &[Key], leaf: usize) -> [u8; 32] {
 
 proptest! {
     #[test]
-    fn it_is_the_set_whatever_the_order(keys in keys(), seed: u64) {
+    fn index_is_independent_of_insertion_order(keys in keys(), seed: u64) {
         let set: BTreeSet<Key> = keys.iter().copied().collect();
         let mut index = Small::default();
         let mut held = BTreeSet::new();

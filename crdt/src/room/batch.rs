@@ -77,7 +77,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn it_finds_what_stands_before(times in prop::collection::btree_set(0..60_u64, 0..40), at in 0..40_usize, time in 0..60_u64) {
+        fn find_agrees_with_linear_search(times in prop::collection::btree_set(0..60_u64, 0..40), at in 0..40_usize, time in 0..60_u64) {
             let keys: Vec<Key> = times.iter().map(|time| Key { time: Timestamp(*time), id: MessageId([0; 32]) }).collect();
             let at = at.min(keys.len());
             let key = Key { time: Timestamp(time), id: MessageId([0; 32]) };

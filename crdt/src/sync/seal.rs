@@ -72,7 +72,7 @@ mod tests {
     }
 
     #[test]
-    fn whatever_is_sealed_is_opened_by_its_room_and_by_no_other() {
+    fn sealed_frame_opens_only_in_its_room() {
         for length in [0, 1, 15, 16, 17, 300, 4097, MAX_GOSSIP] {
             let frame: Vec<u8> = (0..length).map(|n| n as u8).collect();
             let sealed = key(1).seal(&frame).unwrap();
@@ -83,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn a_changed_bit_or_a_cut_is_noticed_wherever_it_is() {
+    fn flipped_bit_or_truncation_fails_to_open() {
         let sealed = key(1).seal(b"what was said").unwrap();
         for bit in 0..8 * sealed.len() {
             let mut changed = sealed.clone();
@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_too_long_is_not_opened() {
+    fn oversized_frame_is_not_opened() {
         let (nonce, frame) = (XNonce::from([3; NONCE_LEN]), vec![1; MAX_GOSSIP + 1]);
         let encrypted = key(1).cipher().encrypt(&nonce, frame.as_slice()).unwrap();
         assert_eq!(key(1).open(&[nonce.as_slice(), &encrypted].concat()), None);

@@ -72,7 +72,7 @@ fn is_heard(world: &mut World, limit: Duration) -> Duration {
 }
 
 #[test]
-fn who_was_here_before_the_many_is_heard_among_them() {
+fn established_peer_syncs_amid_sybils() {
     let mut world = two();
     world.connect(0, 1);
     world.run_for(SECOND);
@@ -84,7 +84,7 @@ fn who_was_here_before_the_many_is_heard_among_them() {
 }
 
 #[test]
-fn who_comes_when_the_many_are_here_is_heard_after_a_while() {
+fn new_peer_syncs_amid_sybils_eventually() {
     let mut world = two();
     besiege(&mut world, &[0, 1]);
     world.run_for(SECOND * 10);

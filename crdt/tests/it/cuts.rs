@@ -76,7 +76,7 @@ fn pieces_do_not_pile_up() {
 }
 
 #[test]
-fn nor_do_lists_of_wanted_messages() {
+fn want_lists_do_not_pile_up() {
     let mut world = two_and_a_liar();
     let messages = talk(&Keypair::from_seed([98; 32]), 500);
     world.give(2, &messages);

@@ -27,7 +27,7 @@ fn differs(mut response: Response, next: &mut u64) -> Response {
 }
 
 #[test]
-fn a_tree_that_differs_everywhere_is_left_after_some_kibibytes() {
+fn endless_tree_is_abandoned_after_some_kibibytes() {
     let mut world = World::new(2);
     let shared = talk(&Keypair::from_seed([50; 32]), 20_000);
     world.give(0, &shared);
@@ -47,7 +47,7 @@ fn a_tree_that_differs_everywhere_is_left_after_some_kibibytes() {
 }
 
 #[test]
-fn another_is_asked_at_once() {
+fn endless_tree_makes_replica_ask_another_peer_at_once() {
     let mut world = World::new(3);
     let shared = talk(&Keypair::from_seed([50; 32]), 20_000);
     world.give(0, &shared[..19_000]);
@@ -68,7 +68,7 @@ fn another_is_asked_at_once() {
 
 /// A peer that claims to lack everything, and to have taken what it was offered, does not get it again and again.
 #[test]
-fn who_takes_the_same_over_and_over_is_given_no_more() {
+fn peer_that_takes_the_same_repeatedly_gets_no_more_offers() {
     let mut world = World::new(2);
     world.give(0, &talk(&Keypair::from_seed([50; 32]), 100));
     world.gossip = false;

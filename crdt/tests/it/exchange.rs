@@ -31,7 +31,7 @@ fn history_of(signer: &dyn Signer, count: u64, offset_ms: u64, length: usize) ->
 }
 
 #[test]
-fn what_is_said_arrives_everywhere() {
+fn post_reaches_every_replica() {
     let mut world = World::new(4);
     world.connect_all();
     world.run_for(SECOND);
@@ -46,7 +46,7 @@ fn what_is_said_arrives_everywhere() {
 }
 
 #[test]
-fn without_gossip_it_arrives_all_the_same() {
+fn post_reaches_every_replica_without_gossip() {
     let mut world = World::new(4);
     world.gossip = false;
     world.connect_all();
@@ -94,7 +94,7 @@ fn joiner_and_three() -> World {
 }
 
 #[test]
-fn a_joiner_uses_all_who_hold_what_it_lacks() {
+fn joiner_fetches_from_all_holders() {
     let mut world = joiner_and_three();
     world.run_until_equal(SECOND * 5);
     let served: Vec<usize> = world.hosts.iter().map(|host| host.served).collect();
@@ -108,7 +108,7 @@ fn a_joiner_uses_all_who_hold_what_it_lacks() {
 }
 
 #[test]
-fn who_is_fetched_from_does_not_offer_the_same() {
+fn source_of_a_fetch_does_not_offer_the_same_messages() {
     for joiner in [0, 1] {
         let mut world = World::new(2);
         let messages = history_of(&world.hosts[1].keys.clone(), 5000, 0, 2000);
@@ -124,7 +124,7 @@ fn who_is_fetched_from_does_not_offer_the_same() {
 }
 
 #[test]
-fn who_is_catching_up_with_others_is_hardly_offered_the_same() {
+fn joiner_is_hardly_offered_what_it_fetches_elsewhere() {
     for joiner in [0, 6] {
         let mut world = World::new(7);
         let messages = history_of(&world.hosts[1].keys.clone(), 20_000, 0, 2000);
@@ -142,7 +142,7 @@ fn who_is_catching_up_with_others_is_hardly_offered_the_same() {
 }
 
 #[test]
-fn a_transfer_survives_the_death_of_those_it_comes_from() {
+fn transfer_survives_the_death_of_its_sources() {
     for dies in 1..4 {
         let mut world = joiner_and_three();
         while world.hosts[0].stored.len() < 1000 {
@@ -164,7 +164,7 @@ fn a_transfer_survives_the_death_of_those_it_comes_from() {
 }
 
 #[test]
-fn nobody_is_blamed_for_what_others_brought_meanwhile() {
+fn peer_is_not_blamed_for_messages_that_others_delivered_first() {
     // If the asker holds a newer message of its own, it gets no tail, and has to compare regions.
     for own in [0, 1] {
         let mut world = World::new(2);
@@ -187,7 +187,7 @@ fn nobody_is_blamed_for_what_others_brought_meanwhile() {
 }
 
 #[test]
-fn nor_is_who_sends_it_little_by_little() {
+fn slow_peer_is_not_blamed_for_messages_that_others_delivered_first() {
     let mut world = World::new(2);
     let messages = history_of(&world.hosts[1].keys.clone(), 400, 0, 16_000);
     for message in &messages {
@@ -245,7 +245,7 @@ fn differences_anywhere_are_found_and_mended_both_ways() {
 }
 
 #[test]
-fn only_what_is_lacking_is_offered() {
+fn only_missing_messages_are_offered() {
     for every in [5, 20, 60, 150, 400] {
         let mut world = World::new(2);
         let [a, b] = [0, 1].map(|n| history_of(&world.hosts[n].keys.clone(), 2500, 5 * n as u64, 2000));
@@ -314,7 +314,7 @@ fn replicas_become_equal_soon_after_sleep() {
 }
 
 #[test]
-fn what_others_refer_to_is_asked_for_at_once() {
+fn referenced_messages_are_fetched_at_once() {
     let mut world = World::new(2);
     world.connect(0, 1);
     world.run_for(SECOND * 5);
@@ -367,7 +367,7 @@ fn equal_replicas_spend_little() {
 }
 
 #[test]
-fn one_missing_in_the_middle_costs_little() {
+fn one_missing_message_in_the_middle_costs_little() {
     let mut world = World::new(2);
     let messages = history(&world.hosts[0].keys.clone(), 20_000, 0);
     let without: Vec<Message> =
@@ -382,7 +382,7 @@ fn one_missing_in_the_middle_costs_little() {
 }
 
 #[test]
-fn a_year_apart_they_still_talk_in_order() {
+fn clocks_a_year_apart_keep_causal_order() {
     let year = 365 * 24 * 3600 * 1000;
     let mut world = World::new(2);
     world.hosts[1].clock_ms = year;
@@ -402,7 +402,7 @@ fn a_year_apart_they_still_talk_in_order() {
 }
 
 #[test]
-fn what_a_wrong_clock_said_does_not_drag_the_room_along() {
+fn message_from_a_wrong_clock_does_not_advance_room_time() {
     let year = 365 * 24 * 3600 * 1000;
     let mut world = World::new(4);
     world.hosts[0].clock_ms = year;
@@ -447,7 +447,7 @@ fn one_key_on_two_machines_makes_two_branches_that_converge() {
 }
 
 #[test]
-fn what_a_session_was_reading_is_not_taken_for_the_next_ones() {
+fn stale_read_is_not_given_to_the_next_session() {
     let mut world = World::new(2);
     let [a, b] = [0, 1].map(|n| history(&world.hosts[n].keys.clone(), 2000, 3 + n as u64));
     world.give(0, &a);
@@ -467,7 +467,7 @@ fn what_a_session_was_reading_is_not_taken_for_the_next_ones() {
 }
 
 #[test]
-fn an_answer_to_what_a_crashed_task_asked_is_no_offence() {
+fn answer_to_a_crashed_task_is_no_offence() {
     let mut world = World::new(3);
     let histories = [0, 1, 2].map(|n| history(&world.hosts[n].keys.clone(), 800, 3 + n as u64));
     for (n, messages) in histories.iter().enumerate() {

@@ -31,7 +31,7 @@ fn new(new: u64) -> Imported {
 }
 
 #[test]
-fn each_kind_is_counted() {
+fn import_counts_each_outcome() {
     let mut world = World::new(1);
     let ana = Keypair::from_seed([51; 32]);
     let messages = talk(&ana, 9);
@@ -62,7 +62,7 @@ fn each_kind_is_counted() {
 }
 
 #[test]
-fn what_is_not_vouched_for_yet_is_taken_when_it_comes_behind_its_voucher() {
+fn import_accepts_unvouched_message_after_its_voucher() {
     let ana = Keypair::from_seed([51; 32]);
     let draft = |seq, prev| Draft {
         room: room_id(),
@@ -86,7 +86,7 @@ fn what_is_not_vouched_for_yet_is_taken_when_it_comes_behind_its_voucher() {
 }
 
 #[test]
-fn peers_get_it_and_nothing_is_passed_on_before_it_is_on_disk() {
+fn import_reaches_peers_only_once_on_disk() {
     let mut world = World::new(3);
     world.connect_all();
     world.run_for(SECOND);
@@ -106,7 +106,7 @@ fn peers_get_it_and_nothing_is_passed_on_before_it_is_on_disk() {
 }
 
 #[test]
-fn the_answer_names_the_commit_on_which_it_rests() {
+fn import_result_names_its_commit() {
     let mut world = World::new(1);
     let messages = talk(&Keypair::from_seed([51; 32]), 3);
     let mut import = |messages: &[Message]| {

@@ -22,7 +22,7 @@ fn left() -> World {
 }
 
 #[test]
-fn who_has_left_is_asked_nothing_and_does_not_count() {
+fn departed_peer_is_neither_asked_nor_counted() {
     let mut world = left();
     world.run_for(SECOND * 5);
     let (now, host) = (world.now(0), &world.hosts[0].replica);

@@ -51,7 +51,7 @@ pub fn unsigned(draft: &Draft, author: &Keypair) -> Message {
 }
 
 #[test]
-fn a_voucher_from_the_future_keeps_nobody_apart() {
+fn future_dated_voucher_does_not_block_convergence() {
     let mut world = World::new(2);
     let liar = Keypair::from_seed([99; 32]);
     let mut vouched: Vec<Message> = Vec::new();
@@ -97,7 +97,7 @@ pub fn two_and_a_liar() -> World {
 }
 
 #[test]
-fn who_asks_for_what_others_refer_to_has_not_begun_a_session() {
+fn fetch_of_references_does_not_count_as_a_session() {
     let mut world = two_and_a_liar();
     world.connect(0, 1);
     world.run_until_equal_of(&[0, 1], SECOND * 5);
@@ -121,7 +121,7 @@ fn who_asks_for_what_others_refer_to_has_not_begun_a_session() {
 }
 
 #[test]
-fn who_brings_little_at_a_time_is_relieved() {
+fn trickling_peer_is_replaced() {
     let mut world = two_and_a_liar();
     // One liar leads the transfer, and one helps.
     let other = world.add_host();
@@ -186,7 +186,7 @@ fn a_helper_is_not_blamed_for_what_a_liar_made_up() {
 }
 
 #[test]
-fn who_is_busy_in_time_pays_all_the_same() {
+fn peer_that_answers_busy_before_the_timeout_is_charged() {
     let mut world = two_and_a_liar();
     let known = Blob::cut(talk(&world.hosts[0].keys, 300).iter().flat_map(Message::bytes).copied().collect());
     let mut pages = 0;
@@ -244,7 +244,7 @@ fn known_messages_in_greetings_are_paid_for() {
 }
 
 #[test]
-fn who_is_busy_in_time_is_relieved() {
+fn peer_that_answers_busy_before_the_timeout_is_replaced() {
     let mut world = two_and_a_liar();
     world.late = SECOND * 14;
     world.twist = Some(Box::new(|_, response| match response {
@@ -265,7 +265,7 @@ fn who_is_busy_in_time_is_relieved() {
 }
 
 #[test]
-fn the_same_over_and_over_is_paid_for_as_an_answer_to_what_others_refer_to() {
+fn repeated_answers_to_reference_fetches_are_charged() {
     let mut world = two_and_a_liar();
     world.connect(0, 2);
     world.run_for(SECOND);
@@ -292,7 +292,7 @@ fn the_same_over_and_over_is_paid_for_as_an_answer_to_what_others_refer_to() {
 }
 
 #[test]
-fn a_tree_that_tells_a_region_over_and_over_is_a_lie() {
+fn repeated_region_in_a_tree_is_an_offence() {
     let mut world = two_and_a_liar();
     let messages = talk(&Keypair::from_seed([98; 32]), 500);
     world.give(2, &messages);
@@ -311,7 +311,7 @@ fn a_tree_that_tells_a_region_over_and_over_is_a_lie() {
 
 /// Who lists a few keys of a large region could otherwise have everything there hashed, again and again.
 #[test]
-fn a_few_listed_keys_are_not_looked_for_among_many() {
+fn few_listed_keys_do_not_hash_a_large_region() {
     let mut world = World::new(2);
     let all = talk(&Keypair::from_seed([93; 32]), 1000);
     let few: Vec<Message> = all.iter().skip(50).step_by(100).cloned().collect();
@@ -328,7 +328,7 @@ fn a_few_listed_keys_are_not_looked_for_among_many() {
 }
 
 #[test]
-fn one_who_asks_a_lot_leaves_others_their_turn() {
+fn greedy_asker_leaves_others_their_turn() {
     let mut world = two_and_a_liar();
     let key = world.hosts[0].replica.room().index().select(7).unwrap();
     world.connect(0, 2);

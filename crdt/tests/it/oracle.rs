@@ -83,7 +83,7 @@ proptest! {
     #![proptest_config(cases(32))]
 
     #[test]
-    fn what_goes_to_and_fro_is_the_difference(lacks in [lacks(), lacks()]) {
+    fn sync_transfers_exactly_the_difference(lacks in [lacks(), lacks()]) {
         let messages = conversation();
         let held = lacks.map(|lacks| -> Vec<Message> {
             messages.iter().enumerate().filter(|(at, _)| !lacks.contains(at)).map(|(_, message)| message.clone()).collect()

@@ -24,7 +24,7 @@ fn paused() -> World {
 }
 
 #[test]
-fn what_is_paused_serves_and_takes_nothing() {
+fn paused_replica_serves_and_accepts_nothing() {
     let mut world = paused();
     world.run_for(60 * SECOND);
     assert_eq!(world.lens(), [200, 500, 200], "what it has is anybody's, what others have is not for it");
@@ -35,7 +35,7 @@ fn what_is_paused_serves_and_takes_nothing() {
 }
 
 #[test]
-fn when_it_goes_on_it_has_all_at_once() {
+fn resumed_replica_catches_up_at_once() {
     let mut world = paused();
     world.run_for(300 * SECOND);
     world.input(0, Input::Pause(false));
@@ -48,7 +48,7 @@ fn when_it_goes_on_it_has_all_at_once() {
 }
 
 #[test]
-fn what_is_paused_does_not_claim_to_be_in_sync() {
+fn paused_replica_does_not_claim_to_be_in_sync() {
     let state = |world: &World| world.hosts[0].replica.sync_state();
     let mut world = World::new(2);
     world.connect(0, 1);
@@ -66,7 +66,7 @@ fn what_is_paused_does_not_claim_to_be_in_sync() {
 }
 
 #[test]
-fn what_it_was_in_the_middle_of_is_let_go() {
+fn pause_aborts_the_running_session() {
     let mut world = World::new(2);
     world.give(1, &talk(&Keypair::from_seed([52; 32]), 5000));
     world.connect(0, 1);
@@ -85,7 +85,7 @@ fn what_it_was_in_the_middle_of_is_let_go() {
 
 /// An offer is a whole page. A peer that cannot take it must not be sent another one every second.
 #[test]
-fn who_cannot_take_offers_is_left_alone_for_longer_and_longer() {
+fn offers_to_a_paused_peer_back_off() {
     let mut world = paused();
     world.run_for(10 * SECOND);
     let in_ten = world.hosts[1].refused;
@@ -95,7 +95,7 @@ fn who_cannot_take_offers_is_left_alone_for_longer_and_longer() {
 }
 
 #[test]
-fn who_takes_nothing_is_not_offered_the_same_for_ever() {
+fn peer_that_takes_nothing_is_not_offered_the_same_for_ever() {
     let mut world = World::new(2);
     let all = talk(&Keypair::from_seed([53; 32]), 1000);
     let length: usize = all.iter().map(|message| message.bytes().len()).sum();

@@ -34,7 +34,7 @@ fn said_among_five(write_time: impl Fn(usize) -> Duration) -> World {
 }
 
 #[test]
-fn nobody_is_asked_for_what_is_not_on_the_own_disk_yet() {
+fn receipt_is_not_requested_before_the_message_is_on_disk() {
     let mut world = said_among_five(|host| if host == 0 { SECOND * 4 } else { SECOND / 1000 });
     world.run_for(SECOND * 3);
     // The requests of one or two rounds.
@@ -86,7 +86,7 @@ fn receipts_are_counted_by_author() {
 }
 
 #[test]
-fn where_earlier_messages_are_is_found_out_by_key() {
+fn holders_of_earlier_messages_are_looked_up_by_key() {
     let mut world = World::new(3);
     world.connect_all();
     world.run_for(SECOND * 5);
@@ -124,7 +124,7 @@ fn where_earlier_messages_are_is_found_out_by_key() {
 }
 
 #[test]
-fn what_was_written_here_takes_no_place_of_others() {
+fn own_posts_do_not_use_up_receipt_lookups() {
     let mut world = World::new(2);
     for n in 0..MAX_LOOKED_UP {
         world.say(0, &format!("line {n}"));
@@ -140,7 +140,7 @@ fn what_was_written_here_takes_no_place_of_others() {
 }
 
 #[test]
-fn no_more_than_some_earlier_messages_are_asked_after_at_a_time() {
+fn receipt_lookups_are_bounded() {
     let mut world = World::new(2);
     for n in 0..MAX_LOOKED_UP + 10 {
         world.say(1, &format!("line {n}"));
@@ -182,7 +182,7 @@ impl Verifier for Credulous {
 
 /// Receipts are kept for a limited number of authors. Further ones are not asked again and again.
 #[test]
-fn however_many_authors_confirm_a_message_each_is_asked_once() {
+fn each_confirming_author_is_asked_once() {
     let (keys, me) = (Keypair::from_seed([1; 32]), Peer::new(b"me"));
     let room = Room::new(room_id(), keys.author(), Arc::new(Credulous));
     let config = ReplicaConfig { me: me.clone(), handle: 1, signer: Arc::new(keys), seed: [3; 32], said: Vec::new() };

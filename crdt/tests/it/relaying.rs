@@ -43,7 +43,7 @@ impl Relay {
 }
 
 #[test]
-fn what_is_mostly_old_is_taken_and_not_passed_on() {
+fn mostly_known_gossip_is_merged_and_not_forwarded() {
     let mut relay = Relay::new();
     let messages = talk(&Keypair::from_seed([2; 32]), 100);
     assert_eq!(relay.judge(&messages[..50]), Verdict::Accept);
@@ -56,7 +56,7 @@ fn what_is_mostly_old_is_taken_and_not_passed_on() {
 }
 
 #[test]
-fn what_is_of_several_authors_is_left() {
+fn gossip_frame_of_several_authors_is_not_merged() {
     let mut relay = Relay::new();
     let [one, other] = [2, 3].map(|seed| talk(&Keypair::from_seed([seed; 32]), 10));
     assert_eq!(relay.judge(&[one.clone(), other.clone()].concat()), Verdict::Ignore);

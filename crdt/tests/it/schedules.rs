@@ -131,7 +131,7 @@ fn every_schedule(held: [u8; 2], misfortune: Option<Misfortune>, deviations: usi
     }
 }
 
-fn whatever_they_hold(misfortune: Option<Misfortune>, deviations: usize) {
+fn check_all_holdings(misfortune: Option<Misfortune>, deviations: usize) {
     // Nothing, everything, overlapping and disjoint parts, and a set with a hole.
     for held in [[0, 0], [0, 7], [7, 0], [1, 2], [2, 1], [3, 5], [5, 3], [4, 7], [7, 3], [7, 7]] {
         let count = every_schedule(held, misfortune, deviations);
@@ -141,26 +141,26 @@ fn whatever_they_hold(misfortune: Option<Misfortune>, deviations: usize) {
 }
 
 #[test]
-fn in_every_order() {
-    whatever_they_hold(None, 3);
+fn converges_in_every_order() {
+    check_all_holdings(None, 3);
 }
 
 #[test]
-fn whatever_is_lost() {
-    whatever_they_hold(Some(Misfortune::Lost), 1);
+fn converges_despite_any_loss() {
+    check_all_holdings(Some(Misfortune::Lost), 1);
 }
 
 #[test]
-fn whenever_one_crashes() {
-    whatever_they_hold(Some(Misfortune::Crash), 1);
+fn converges_despite_any_crash() {
+    check_all_holdings(Some(Misfortune::Crash), 1);
 }
 
 #[test]
-fn however_long_it_takes() {
-    whatever_they_hold(Some(Misfortune::Wait), 1);
+fn converges_despite_any_delay() {
+    check_all_holdings(Some(Misfortune::Wait), 1);
 }
 
 #[test]
-fn whatever_is_said_meanwhile() {
-    whatever_they_hold(Some(Misfortune::Said), 1);
+fn converges_despite_concurrent_posts() {
+    check_all_holdings(Some(Misfortune::Said), 1);
 }

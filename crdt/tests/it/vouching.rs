@@ -55,14 +55,14 @@ fn meet(world: &mut World, chain: &[Message]) -> Duration {
 }
 
 #[test]
-fn a_long_chain_with_its_voucher_in_the_future_costs_its_bearer_no_minute() {
+fn chain_with_future_dated_voucher_syncs_quickly() {
     let mut world = World::new(2);
     let took = meet(&mut world, &chain(300, START_MS - 5000, START_MS + YEAR_MS));
     assert!(took < SECOND * 15, "took {took:?}");
 }
 
 #[test]
-fn nor_does_one_whose_voucher_is_amid_what_both_have() {
+fn chain_with_voucher_amid_shared_messages_syncs_quickly() {
     let mut world = World::new(2);
     // So many shared messages that they are not listed key by key. Therefore the chain, of which host 1 holds nothing,
     // is found before the message that vouches for it.
@@ -76,7 +76,7 @@ fn nor_does_one_whose_voucher_is_amid_what_both_have() {
 }
 
 #[test]
-fn who_holds_what_others_refer_to_is_not_charged_because_it_was_not_signed() {
+fn holder_of_referenced_unsigned_messages_is_not_charged() {
     let mut world = World::new(2);
     for message in &chain(300, START_MS - 5000, START_MS + YEAR_MS) {
         world.give(0, std::slice::from_ref(message));

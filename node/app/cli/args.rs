@@ -369,7 +369,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_said_in_one_line() {
+    fn usage_error_is_one_line() {
         refused(&["--room", ""], "empty");
         refused(&["--room", "a b"], "space");
         refused(&["--room", "a/b"], "slash");
@@ -422,7 +422,7 @@ mod tests {
     }
 
     #[test]
-    fn help_is_an_answer() {
+    fn help_is_not_an_error() {
         for flag in ["--help", "-h", "--version", "-V"] {
             assert!(matches!(parsed(&[flag]), Err(Refusal::Asked(_))), "{flag}");
         }

@@ -81,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn people_read_hours_and_days() {
+    fn times_show_as_hours_and_days() {
         let clock = Clock::utc();
         assert_eq!(clock.time(1_700_000_000_001), "22:13");
         assert_eq!(day(clock.date(1_700_000_000_001)), "Tuesday, 14 November 2023");

@@ -140,7 +140,7 @@ mod tests {
     use crate::client::testing::{NOON, author, message, room_name};
 
     #[test]
-    fn the_future_is_counted_and_comes() {
+    fn future_dated_messages_are_counted_and_released() {
         let room = room_name("general");
         let mut future = Future::default();
         for n in 1..=3 {
@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn one_from_the_future_is_one() {
+    fn one_future_dated_message_is_reported_in_the_singular() {
         let mut future = Future::default();
         future.hold(&room_name("r"), &message(1, "ann", "x"));
         assert_eq!(
@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn the_future_is_bounded() {
+    fn future_dated_messages_are_bounded() {
         let room = room_name("general");
         let mut future = Future::default();
         for n in 0..HELD as u64 + 10 {
@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_shown_is_remembered_for_a_while() {
+    fn shown_messages_are_remembered_for_a_while() {
         let mut shown = Shown::default();
         let id = |n: usize| {
             let mut id = [0; 32];

@@ -440,7 +440,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_with_a_command_is_said() {
+    fn invalid_command_is_explained() {
         for (line, code, expect) in [
             ("", "unknown-command", "/help"),
             ("jion x", "unknown-command", "no command /jion"),

@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_there_yet_is_looked_for_where_it_would_be() {
+    fn missing_directory_is_checked_at_its_parent() {
         let temp = tempfile::tempdir().unwrap();
         let files = look(&config(&temp.path().join("not/yet"))).unwrap().unwrap();
         assert!(!files.exists && files.unwritable.is_none() && files.free.is_some());
@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_in_the_way_is_seen() {
+    fn file_in_place_of_a_directory_is_detected() {
         let temp = tempfile::tempdir().unwrap();
         fs::write(temp.path().join("file"), "").unwrap();
         let files = look(&config(&temp.path().join("file"))).unwrap().unwrap();
@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_and_histories_are_looked_at() {
+    fn keys_and_histories_are_inspected() {
         let temp = tempfile::tempdir().unwrap();
         let dir = temp.path().join("ann");
         fs::create_dir(&dir).unwrap();
@@ -183,7 +183,7 @@ mod tests {
 
     #[cfg(unix)]
     #[test]
-    fn an_open_key_is_seen() {
+    fn readable_key_file_is_detected() {
         use std::os::unix::fs::PermissionsExt;
         let temp = tempfile::tempdir().unwrap();
         let path = temp.path().join("key");
@@ -197,5 +197,5 @@ mod tests {
     #[cfg(not(unix))]
     #[test]
     #[ignore = "skipped: needs Unix"]
-    fn an_open_key_is_seen() {}
+    fn readable_key_file_is_detected() {}
 }

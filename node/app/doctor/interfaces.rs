@@ -174,7 +174,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_tell_what_an_interface_is_for() {
+    fn interface_kind_follows_from_its_name() {
         for (name, expect) in [
             ("eth0", Kind::Lan),
             ("wlp3s0", Kind::Lan),
@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn a_neighbour_is_on_the_network_and_somebody_else() {
+    fn neighbour_is_another_address_of_the_subnet() {
         let neighbour = |address: &str, prefix| {
             let address = address.parse().unwrap();
             neighbour(&Link { name: "e".into(), index: None, address, prefix }).map(|ip| ip.to_string())

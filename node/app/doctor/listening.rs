@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_cannot_lead_elsewhere() {
+    fn mdns_answer_cannot_point_to_another_host() {
         let mut heard = Hearing::default();
         let peer = PeerId::random();
         let address = |ip: &str| format!("/ip4/{ip}/tcp/4001/p2p/{peer}").parse::<Multiaddr>().unwrap();

@@ -327,7 +327,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whoever_was_found_and_given_is_met_once() {
+    fn discovered_and_given_peer_is_probed_once() {
         let (ann, bob) = (PeerId::random(), PeerId::random());
         let address = |text: &str| text.parse::<Multiaddr>().unwrap();
         let with = |text: &str, peer| address(text).with_p2p(peer).unwrap();

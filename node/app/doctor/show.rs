@@ -86,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn people_see_all_of_it_and_nothing_else() {
+    fn text_report_is_complete_and_escaped() {
         let text = text(&[finding(), Finding::ok("peer", "bob is there")]);
         assert!(text.starts_with("ERROR    [eth0 in] incoming mDNS is blocked\n         why: word word"), "{text}");
         assert!(text.contains("\nok       bob is there\n"), "{text}");
@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn programs_see_one_object() {
+    fn json_report_is_one_object() {
         let value: serde_json::Value = serde_json::from_str(&json(&finding())).unwrap();
         for (field, expect) in [
             ("event", "finding"),

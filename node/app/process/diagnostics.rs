@@ -150,7 +150,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_log_goes_through_the_gate() {
+    fn log_lines_are_escaped() {
         let (diagnostics, mut lines) = Diagnostics::kept(8);
         diagnostics.make_writer().write_all(b"a \x1b[31m peer\r said\nand more\n").unwrap();
         assert_eq!(lines.try_recv().unwrap(), "a ␛[31m peer␍ said\n");
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn what_nobody_reads_is_dropped_and_counted() {
+    fn unread_diagnostics_are_dropped_and_counted() {
         let (diagnostics, mut lines) = Diagnostics::kept(1);
         for text in ["one", "two", "three"] {
             diagnostics.say(text);

@@ -236,7 +236,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nothing_gets_through_the_gate() {
+    fn no_control_sequence_survives_escaping() {
         for (input, expect) in [
             ("plain ASCII, äöü, 日本語, עברית", "plain ASCII, äöü, 日本語, עברית"),
             ("a\u{1b}[31mred", "a␛[31mred"),

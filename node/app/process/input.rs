@@ -242,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_that_are_no_text_are_replaced_and_that_is_said_once() {
+    fn invalid_utf8_is_replaced_with_one_warning() {
         check(b"a\xffb\n\xc3\nok\n", &[Input::Replaced, line("a\u{fffd}b"), line("\u{fffd}"), line("ok")]);
     }
 

@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_reader_who_left_is_told_from_a_failure() {
+    async fn closed_reader_is_distinguished_from_a_failure() {
         let mut left = Output::to(Store(Arc::default(), Some(ErrorKind::BrokenPipe)));
         left.push("x");
         assert!(matches!(left.finish().await, Err(Closed::ByReader)));

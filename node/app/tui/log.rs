@@ -134,7 +134,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_long_log_is_put_aside() {
+    async fn long_log_is_rotated() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join(NAME);
         for (line, length) in [("one", 4), ("two", 8)] {
@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn however_much_is_logged_by_how_many_two_files_hold_the_end_of_it() {
+    fn two_log_files_hold_the_newest_lines_of_all_writers() {
         let directory = tempfile::tempdir().unwrap();
         let mut logs = [(); 3].map(|()| Bounded::open(directory.path()).unwrap());
         for number in 0..3000 {
@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_full_disk_does_not_take_is_counted() {
+    fn lines_lost_to_a_full_disk_are_counted() {
         let directory = tempfile::tempdir().unwrap();
         let mut log = Bounded::open(directory.path()).unwrap();
         let full = File::options().write(true).open("/dev/full");

@@ -208,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_too_wide_is_cut() {
+    fn overwide_text_is_cut() {
         for (text, width, expect) in [("ana", 3, "ana"), ("anna", 3, "an…"), ("日本語", 4, "日…"), ("ana", 0, "")]
         {
             assert_eq!(fit(text, width), expect);

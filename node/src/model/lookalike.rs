@@ -69,7 +69,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn keys_look_like_what_they_are() {
+    fn key_prefix_has_the_look_of_its_digits() {
         for digits in ["01234567", "89abcdef", "00000000", "11111111", "deadbeef"] {
             assert_eq!(look_of_key(digits), look(digits), "{digits}");
             assert!(is_like_a_key(&look_of_key(digits)));
@@ -77,7 +77,7 @@ mod tests {
     }
 
     #[test]
-    fn the_eye_takes_these_for_each_other() {
+    fn confusable_names_have_one_look() {
         for (name, other) in [
             ("ana", "ANA"),
             ("ana", "\u{430}n\u{430}"),
@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn the_eye_does_not_take_these_for_each_other() {
+    fn distinct_names_have_different_looks() {
         for (name, other) in [
             ("ana", "anna"),
             ("ana", "hannah"),
@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn looking_again_changes_nothing() {
+    fn look_is_idempotent() {
         for name in ["", "ana·7f3a", "·", "❤ 7f3a", "m", "1O0l", "İ", "ǅ", "ﬃ"] {
             assert_eq!(look(&look(name)), look(name), "{name:?}");
         }

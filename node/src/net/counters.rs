@@ -109,7 +109,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_snapshot_shows_what_was_counted() {
+    fn snapshot_shows_the_counters() {
         let counting = Counting::default();
         counting.busy.add();
         counting.busy.add();

@@ -6,7 +6,7 @@ use super::*;
 use crate::Receipt;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_nobody_else_has_is_not_delivered_though_its_room_was_left() {
+async fn unconfirmed_post_stays_undelivered_after_leaving() {
     for sleeps in [false, true] {
         let config = Config { offline: true, nick: Some("ana".into()), ..config("alice") };
         let node = Node::start(config).await.unwrap();
@@ -32,7 +32,7 @@ async fn what_nobody_else_has_is_not_delivered_though_its_room_was_left() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_receipt_lasts_though_whoever_gave_it_is_gone() {
+async fn receipt_outlives_its_peer() {
     let [alice, bob] = [Node::start(config("alice")).await.unwrap(), Node::start(config("bob")).await.unwrap()];
     let name = "general".parse().unwrap();
     let mut room = alice.open_room(&name).await.unwrap();

@@ -359,7 +359,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_that_is_none_is_left_alone() {
+    fn invalid_key_file_is_left_alone() {
         let temp = tempfile::tempdir().unwrap();
         drop(open(temp.path(), "alice").unwrap());
         let path = temp.path().join("alice").join("key");
@@ -375,7 +375,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lost_key_is_told() {
+    fn lost_key_is_reported() {
         let temp = tempfile::tempdir().unwrap();
         let profile = open(temp.path(), "alice").unwrap();
         fs::write(profile.history().unwrap(), "").unwrap();
@@ -388,7 +388,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_made_durable_keeps_each_start_from_going_on_and_what_cannot_be_known_none() {
+    fn failed_directory_sync_stops_the_start_unless_unsupported() {
         let temp = tempfile::tempdir().unwrap();
         let dir = temp.path().canonicalize().unwrap().join("new").join("alice");
         fs::create_dir_all(&dir).unwrap();
@@ -417,7 +417,7 @@ mod tests {
 
     #[cfg(unix)]
     #[test]
-    fn others_are_kept_out() {
+    fn profile_is_closed_to_other_users() {
         use std::os::unix::fs::PermissionsExt;
         let temp = tempfile::tempdir().unwrap();
         let dir = temp.path().join("alice");
@@ -435,5 +435,5 @@ mod tests {
     #[cfg(not(unix))]
     #[test]
     #[ignore = "skipped: needs Unix"]
-    fn others_are_kept_out() {}
+    fn profile_is_closed_to_other_users() {}
 }

@@ -65,7 +65,7 @@ async fn a_room_that_sleeps_is_shown_as_it_was_and_wakes_when_it_is_used() {
 
 #[expect(clippy::print_stdout, reason = "a random test says how to repeat it")]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_is_said_while_rooms_fall_asleep_is_heard() {
+async fn posts_arrive_while_rooms_fall_asleep() {
     let seed: u64 = rand::random();
     println!("seed {seed}");
     let mut rng = StdRng::seed_from_u64(seed);
@@ -168,7 +168,7 @@ async fn a_room_that_sleeps_while_the_disk_fails_goes_on_once_it_works() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn there_are_only_so_many_rooms() {
+async fn number_of_rooms_is_bounded() {
     let node = start("alice").await;
     let room = node.open_room(&name("general")).await.unwrap();
     let slot = node.slot("general");

@@ -48,7 +48,7 @@ async fn damaged(what: &str) -> (tempfile::TempDir, Config) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_was_found_of_the_history_is_told_though_the_start_fails_after_that() {
+async fn history_warnings_survive_a_failed_start() {
     for (what, words) in DAMAGES {
         let (_dir, config) = damaged(what).await;
         let occupied = TcpListener::bind("127.0.0.1:0").unwrap();

@@ -40,7 +40,7 @@ pub(super) async fn until(so: impl Fn() -> bool) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_was_said_at_the_crash_that_was_one_too_many_is_told_as_it_is() {
+async fn post_at_the_final_crash_reports_its_true_result() {
     let (node, room) = start("alice").await;
     let mut events = node.events();
     for _ in 0..MAX_RESTARTS {
@@ -73,7 +73,7 @@ async fn what_was_said_at_the_crash_that_was_one_too_many_is_told_as_it_is() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_name_that_did_not_come_to_the_disk_is_said_again() {
+async fn nick_that_missed_the_disk_is_posted_again() {
     let (node, room) = start("alice").await;
     let (store, mut events) = (node.0.shared.store.clone(), node.events());
     store.sql("CREATE TEMP TRIGGER full BEFORE INSERT ON message BEGIN SELECT RAISE(ABORT, 'no space'); END").await;
@@ -88,7 +88,7 @@ async fn a_name_that_did_not_come_to_the_disk_is_said_again() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_is_said_at_once_is_said_in_order() {
+async fn concurrent_posts_keep_their_order() {
     let (node, room) = start("alice").await;
     // Many more than the room's mailbox holds, so that most callers have to wait for a place.
     for round in 0..5 {
@@ -104,7 +104,7 @@ async fn what_is_said_at_once_is_said_in_order() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_stops_waiting_for_the_end_does_not_stop_the_end() {
+async fn cancelled_shutdown_still_completes() {
     let disk = tempfile::tempdir().unwrap();
     let config = Config { memory: false, data_dir: Some(disk.path().to_owned()), ..config("alice") };
     let node = Node::start(config.clone()).await.unwrap();
@@ -120,7 +120,7 @@ async fn who_stops_waiting_for_the_end_does_not_stop_the_end() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_events_have_ended_for_whoever_asks_after_the_end() {
+async fn events_requested_after_shutdown_are_ended() {
     let (node, _) = start("alice").await;
     let mut events = node.events();
     node.shutdown().await;
@@ -130,7 +130,7 @@ async fn the_events_have_ended_for_whoever_asks_after_the_end() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_stops_waiting_for_a_room_to_be_left_has_left_it_all_the_same() {
+async fn cancelled_leave_still_leaves_the_room() {
     let (node, mut room) = start("alice").await;
     let name = room.name().clone();
     room.broadcast("hello").await.unwrap();
@@ -162,7 +162,7 @@ async fn who_stops_waiting_for_a_room_to_be_left_has_left_it_all_the_same() {
 /// A caller keeps its futures without polling them, as `select!` does with those of its other branches while one of them
 /// is handled.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_waits_for_a_room_and_does_not_look_holds_up_nobody() {
+async fn unpolled_room_future_blocks_nobody() {
     let (node, room) = start("alice").await;
     let name = "other".parse().unwrap();
     let (release, held) = sync_channel(0);
@@ -204,7 +204,7 @@ async fn rooms_are_opened_though_the_network_has_given_up() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_stops_waiting_for_their_turn_to_leave_a_room_is_still_in_it() {
+async fn leave_cancelled_before_its_turn_keeps_the_room() {
     let (node, room) = start("alice").await;
     let turn = node.0.opening.lock().await;
     assert!(node.leave_room(room.name()).now_or_never().is_none());
@@ -218,7 +218,7 @@ async fn who_stops_waiting_for_their_turn_to_leave_a_room_is_still_in_it() {
 
 /// Single-threaded, so that the network answers only while this test awaits.
 #[tokio::test]
-async fn who_stops_waiting_for_a_room_that_is_being_entered_leaves_none_that_nobody_knows() {
+async fn cancelled_open_leaves_no_orphan_room() {
     let node = Node::start(config("alice")).await.unwrap();
     let (store, name) = (node.0.shared.store.clone(), "general".parse().unwrap());
     let mut opening = Box::pin(node.open_room(&name));
@@ -432,7 +432,7 @@ async fn a_message_of_another_node_that_crashes_its_room_is_set_aside_and_nobody
 
 /// The message arrives in one commit with others, and another commit follows before the room crashes.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_comes_with_a_message_that_crashes_its_room_is_told_once() {
+async fn messages_committed_with_a_crashing_one_are_reported_once() {
     let offline = |name| Config { offline: true, ..config(name) };
     let [alice, bob] = [Node::start(offline("alice")).await.unwrap(), Node::start(offline("bob")).await.unwrap()];
     let name = "general".parse().unwrap();
@@ -483,7 +483,7 @@ async fn what_comes_with_a_message_that_crashes_its_room_is_told_once() {
 
 /// Messages disappear from a table for an unknown reason.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn damage_that_shows_while_it_runs_is_told_and_the_next_start_sees_to_it() {
+async fn damage_found_at_runtime_is_reported_and_repaired_at_next_start() {
     let disk = tempfile::tempdir().unwrap();
     let config = || Config { memory: false, data_dir: Some(disk.path().to_owned()), ..config("alice") };
     let node = Node::start(config()).await.unwrap();

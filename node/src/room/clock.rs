@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn rooms_that_disagree_about_the_time_say_so_once() {
+    fn clock_warning_appears_once_for_all_rooms() {
         let mut computer = Computer::default();
         computer.hear(0, b"fast", 10 * MINUTE);
         computer.hear(1, b"slow", -10 * MINUTE);
@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_that_is_wrong_again_is_told_again() {
+    fn clock_that_is_wrong_again_is_reported_again() {
         let mut computer = Computer::default();
         computer.hear(0, b"right", 0);
         for _ in 0..3 {

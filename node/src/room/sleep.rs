@@ -328,7 +328,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_is_put_in_while_a_room_falls_asleep_is_taken_out() {
+    async fn mailbox_entry_during_falling_asleep_is_handled() {
         const GIVERS: usize = 3;
         const EACH: usize = 20_000;
         let wakes = Arc::new(Wakes::default());
@@ -367,7 +367,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn only_what_cannot_have_changed_is_answered_asleep() {
+    async fn sleeping_room_answers_only_unchanged_state() {
         let wakes = Arc::new(Wakes::default());
         let (me, slot) = slot(&wakes).await;
         let (sleep_state, asker) = (slot.sleep_state(), PeerId::random());

@@ -273,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_holds_from_its_place_on() {
+    fn nick_applies_from_its_key_on() {
         let view = view(&[(A, 20, "bob"), (A, 10, "alice")]);
         assert_eq!(view.nick(&A, &key(5)).0, "aaaaaaaa");
         assert_eq!(view.nick(&A, &key(10)).0, "alice");
@@ -283,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn a_shared_name_is_told_and_so_is_one_no_longer_shared() {
+    fn shared_nick_is_marked_until_no_longer_shared() {
         let mut view = view(&[(A, 10, "sam"), (B, 11, "sam")]);
         assert!(view.show(raw(12, A, b"hi"), Timestamp::MAX).nick_shared);
         view.renamed(B, key(13), b"pat");
@@ -292,7 +292,7 @@ mod tests {
     }
 
     #[test]
-    fn somebody_who_is_renamed_all_the_time_takes_no_more_and_more_memory() {
+    fn repeated_renames_take_bounded_memory() {
         let mut view = view(&[(A, 10, "sam")]);
         for time in 0..1000 {
             view.renamed(B, key(100 + time), format!("name {time}").as_bytes());
@@ -306,7 +306,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_that_passes_for_another_is_told() {
+    fn lookalike_nick_is_marked() {
         for (name, shared) in [("sаm", true), ("SAM·aaaa", true), ("aaaaaaaa", true), ("samuel", false)] {
             let mut view = view(&[(A, 10, "sam")]);
             view.renamed(B, key(11), name.as_bytes());

@@ -229,7 +229,7 @@ mod tests {
         #![proptest_config(ProptestConfig { cases: 48, ..ProptestConfig::default() })]
 
         #[test]
-        fn pages_hold_what_was_put_in(
+        fn author_pages_round_trip(
             batches in prop::collection::vec((0..600_u64, 1..4_u64, prop::collection::vec(0..600_u64, 1..200)), 1..20)
         ) {
             let conn = schema::open_writer(None).unwrap();

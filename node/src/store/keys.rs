@@ -264,7 +264,7 @@ mod tests {
         #![proptest_config(ProptestConfig { cases: 32, ..ProptestConfig::default() })]
 
         #[test]
-        fn pages_hold_what_was_put_in(batches in batches()) {
+        fn key_pages_round_trip(batches in batches()) {
             let conn = schema::open_writer(None).unwrap();
             let mut held = BTreeSet::new();
             rebuild(&conn, RoomNo(1)).unwrap();

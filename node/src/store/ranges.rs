@@ -57,7 +57,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn ranges_go_there_and_back(ends in prop::collection::btree_set(prop_oneof![0..200_u64, any::<u64>()], 0..20)) {
+        fn ranges_round_trip(ends in prop::collection::btree_set(prop_oneof![0..200_u64, any::<u64>()], 0..20)) {
             let ends: Vec<u64> = ends.into_iter().collect();
             let mut ranges: Vec<(u64, u64)> = ends.chunks_exact(2).map(|pair| (pair[0], pair[1])).collect();
             // Ranges that touch are one range, and no log holds them as two.
@@ -72,7 +72,7 @@ mod tests {
     }
 
     #[test]
-    fn what_overflows_is_refused() {
+    fn overflow_is_refused() {
         assert_eq!(decode(&[0xff; 11]), None);
         assert_eq!(decode(&[0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01, 0x01]), None);
         assert_eq!(decode(&[0x05]), None);

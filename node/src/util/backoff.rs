@@ -45,12 +45,12 @@ mod tests {
     }
 
     #[test]
-    fn a_disk_that_fails_on_is_left_alone_for_longer() {
+    fn backoff_grows_while_the_disk_fails() {
         check(&[0, 1, 3, 7, 15, 30, 45], &[1, 2, 4, 8, 15, 15, 15]);
     }
 
     #[test]
-    fn a_disk_that_has_worked_for_a_minute_begins_anew() {
+    fn backoff_resets_after_a_minute_of_success() {
         check(&[0, 60, 62, 125, 200], &[1, 2, 4, 8, 1]);
     }
 }

@@ -30,23 +30,23 @@ use Catch::{Law, Simulator};
 const CATCHES: [(Bug, &[Catch]); 15] = [
     (Bug::OrderIgnoresId, &[Simulator, Law("laws::merging::any_order_repetition_and_batching_make_the_same_room")]),
     (Bug::AcknowledgesUnsynced, &[Simulator]),
-    (Bug::AnybodyVouches, &[Simulator, Law("laws::authenticity::who_can_vouch_and_who_cannot")]),
+    (Bug::AnybodyVouches, &[Simulator, Law("laws::authenticity::only_a_later_message_of_the_same_author_vouches")]),
     (Bug::BatchBelievesFirst, &[Simulator, Law("laws::zip215::zip_215_is_the_rule_in_batches")]),
     (Bug::LeafSplitsByInsertion, &[Simulator, Law("laws::merging::newest_first_makes_the_same_fingerprint")]),
-    (Bug::HoleNeverAsked, &[Law("exchange::what_others_refer_to_is_asked_for_at_once")]),
-    (Bug::HolesNotRestored, &[Simulator, Law("laws::merging::what_is_committed_restores_the_room")]),
-    (Bug::OwnChainNotRestored, &[Simulator, Law("laws::merging::what_is_committed_restores_the_room")]),
+    (Bug::HoleNeverAsked, &[Law("exchange::referenced_messages_are_fetched_at_once")]),
+    (Bug::HolesNotRestored, &[Simulator, Law("laws::merging::commits_restore_the_room")]),
+    (Bug::OwnChainNotRestored, &[Simulator, Law("laws::merging::commits_restore_the_room")]),
     (Bug::ServesUnsynced, &[Simulator]),
     (Bug::ReceiptForUnsynced, &[Simulator]),
-    (Bug::AgreedForEver, &[Law("exchange::without_gossip_it_arrives_all_the_same")]),
-    (Bug::FollowsFuture, &[Simulator, Law("exchange::what_a_wrong_clock_said_does_not_drag_the_room_along")]),
+    (Bug::AgreedForEver, &[Law("exchange::post_reaches_every_replica_without_gossip")]),
+    (Bug::FollowsFuture, &[Simulator, Law("exchange::message_from_a_wrong_clock_does_not_advance_room_time")]),
     (Bug::LiarNeverLeft, &[Simulator]),
     (Bug::OnlyToTheHorizon, &[Simulator]),
     (Bug::NeverOffers, &[Law("exchange::one_session_mends_both_ways")]),
 ];
 
 #[test]
-fn every_planted_bug_is_caught_by_what_is_said_to_catch_it() {
+fn every_planted_bug_is_caught_by_its_named_law() {
     // This is a single test, because a bug is planted in the whole process.
     assert!(Bug::ALL.iter().all(|bug| CATCHES.iter().any(|(caught, _)| caught == bug)), "a bug that nothing catches");
     for (bug, catches) in &CATCHES {

@@ -82,7 +82,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_not_in_the_history_is_lost() {
+    fn message_missing_from_the_history_counts_as_lost() {
         let profile = tempfile::tempdir().unwrap();
         let history = Connection::open(profile.path().join("history.sqlite3")).unwrap();
         history.execute_batch("CREATE TABLE room (no, name); CREATE TABLE message (room, id)").unwrap();

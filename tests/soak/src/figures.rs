@@ -320,7 +320,7 @@ mod tests {
     }
 
     #[test]
-    fn what_messages_cost_is_no_leak_and_what_comes_on_top_is_one() {
+    fn only_growth_beyond_message_cost_is_a_leak() {
         assert_eq!(failing(&outcome(0)), [""; 0]);
         assert_eq!(failing(&outcome(10_000)), ["memory"]);
         let args = Args::parse_from(["soak", "--hosts", "2"]);
@@ -358,7 +358,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_full_run_has_not_measured_does_not_hold() {
+    fn unmeasured_bar_fails_a_full_run() {
         let unknown = |outcome: &Outcome, minutes: &str| judged(outcome, minutes, Verdict::Unknown);
         assert_eq!(unknown(&outcome(0), "60"), (vec![], true));
         let mut unmeasured = outcome(0);

@@ -130,7 +130,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_message_counts_once_whoever_tells_of_it_and_is_acknowledged_by_its_author() {
+    fn message_counts_once_and_is_acknowledged_by_its_author() {
         let ledger = Ledger::new(2);
         for host in [1, 2, 1] {
             ledger.heard(host, 1, [7; 32], false, "hello");
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn a_probe_is_timed_at_those_who_see_it() {
+    fn probe_latency_is_measured_at_its_receivers() {
         let ledger = Ledger::new(1);
         let text = ledger.probe(0, vec![true, true, false]);
         ledger.heard(0, 0, [1; 32], true, &text);

@@ -242,7 +242,7 @@ mod tests {
     const HOUR: Conditions = Conditions { hosts: 25, storm: 3600., every: 8., clocks: true };
 
     #[test]
-    fn a_seed_is_a_plan() {
+    fn seed_determines_the_plan() {
         assert_eq!(Plan::draw(7, &HOUR), Plan::draw(7, &HOUR));
         assert_ne!(Plan::draw(7, &HOUR), Plan::draw(8, &HOUR));
     }
@@ -272,13 +272,13 @@ mod tests {
     }
 
     #[test]
-    fn without_wrong_clocks_the_rest_is_left() {
+    fn plan_without_clock_faults_keeps_the_others() {
         let plan = Plan::draw(1, &Conditions { clocks: false, ..HOUR });
         assert!(plan.faults.len() > 300 && plan.faults.iter().all(|fault| fault.kind != Kind::Clock));
     }
 
     #[test]
-    fn all_is_said_in_the_end_and_not_evenly() {
+    fn all_messages_are_posted_at_an_uneven_rate() {
         let plan = Plan::draw(1, &HOUR);
         let by: Vec<f64> = (0..=360).map(|ten| plan.said_by(f64::from(ten) * 10.)).collect();
         assert!(by[0] == 0. && by.is_sorted() && by[360] == 1. && plan.said_by(4000.) == 1.);

@@ -278,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_can_be_drawn_too() {
+    fn empty_plot_is_valid_svg() {
         for scale in [Scale::Even, Scale::Logarithmic] {
             let svg = plot(scale, Vec::new()).svg();
             assert!(svg.ends_with("</svg>\n") && !svg.contains("NaN") && !svg.contains("inf"), "{svg}");

@@ -54,7 +54,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_process_that_runs_takes_something_and_one_that_has_ended_nothing() {
+    fn usage_is_positive_for_a_running_process_and_none_for_an_ended_one() {
         let usage = usage(std::process::id()).unwrap();
         assert!(usage.rss > 1 << 20 && usage.descriptors > 2, "{usage:?}");
         let mut short = std::process::Command::new("true").spawn().unwrap();

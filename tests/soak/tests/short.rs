@@ -38,7 +38,7 @@ fn read(directory: &Path, name: &str) -> String {
 
 #[test]
 #[ignore = "`.ci/full soak` runs it"]
-fn three_hosts_soak_for_some_seconds_and_all_that_was_said_is_everywhere() {
+fn short_soak_of_three_hosts_converges() {
     if skip::lan_or_skip(1).is_none() || !skip::clocks_or_skip() {
         return;
     }
@@ -74,7 +74,7 @@ fn three_hosts_soak_for_some_seconds_and_all_that_was_said_is_everywhere() {
 
 #[test]
 #[ignore = "`.ci/full soak` runs it"]
-fn whoever_interrupts_it_gets_a_report_and_nothing_is_left() {
+fn interrupted_soak_reports_and_cleans_up() {
     if skip::lan_or_skip(1).is_none() || !skip::clocks_or_skip() {
         return;
     }

@@ -284,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_was_synced_is_there_for_certain() {
+    fn only_synced_data_is_certain_to_survive() {
         let written = [file("a", 1), write(1, 0, b"hello")];
         assert_eq!(cache(&written).after(Cut::First(0)), Image::new());
         let named = [&written[..], &[Step::Sync { file: 99 }]].concat();

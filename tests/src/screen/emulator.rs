@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn it_stands_whatever_is_written_to_it() {
+    fn emulator_survives_arbitrary_input() {
         // Wide, joined and combined characters, at and near the edges.
         let wild = ["日", "\x1b[2P", "e\u{301}", "👩\u{200d}💻", "\x1b[1;99H", "\x1b[A", "\x08", "\x1b[2L", "\n", "x"];
         for size in [(2, 1), (2, 2), (3, 2), (20, 5)] {

@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_altered_is_told() {
+    fn altered_terminal_modes_are_listed() {
         let on = "\x1b[?1049h\x1b[?25l\x1b[?2004h\x1b[?1003h\x1b[?1006h\x1b[?1004h\x1b[>1u\x1b[1m\x1b[?2026h";
         let off = "\x1b[?2026l\x1b[m\x1b[<1u\x1b[?1004l\x1b[?1006l\x1b[?1003l\x1b[?2004l\x1b[?25h\x1b[?1049l";
         let screen = Screen::of((20, 3), on.as_bytes());

@@ -56,7 +56,7 @@ fn alone(machine: &Machine) -> Launch {
 }
 
 #[test]
-fn what_one_command_says_the_next_one_reads() {
+fn history_prints_a_message_sent_by_an_earlier_command() {
     let machine = Machine::loopback();
     assert!(
         lines(alone(&machine), &["send", "general", "hello", "world"]).is_empty(),
@@ -81,7 +81,7 @@ fn what_one_command_says_the_next_one_reads() {
 }
 
 #[test]
-fn what_is_found_is_printed_and_nothing_is_an_exit_code() {
+fn search_prints_hits_and_exits_nonzero_without_any() {
     let machine = Machine::loopback();
     lines(alone(&machine), &["send", "general", "a whale in the kitchen"]);
     lines(alone(&machine), &["send", "rust", "no such animal"]);
@@ -94,7 +94,7 @@ fn what_is_found_is_printed_and_nothing_is_an_exit_code() {
 }
 
 #[test]
-fn what_follows_is_printed_as_it_arrives() {
+fn tail_prints_messages_as_they_arrive() {
     let machine = Machine::loopback();
     lines(alone(&machine), &["send", "general", "before"]);
     let mut tail = Chat::start(machine.chat("ann").options(["tail", "general", "-n", "1", "-f"]));
@@ -114,7 +114,7 @@ fn what_follows_is_printed_as_it_arrives() {
 }
 
 #[test]
-fn who_and_what_is_there_is_listed() {
+fn peers_and_rooms_are_listed() {
     let machine = Machine::loopback();
     let bob = machine.chat("bob").room("general").start();
     let ann = machine.chat("ann").room("general").start();
@@ -149,7 +149,7 @@ fn who_and_what_is_there_is_listed() {
 }
 
 #[test]
-fn whoever_is_there_is_listed_by_name_and_rooms_even_without_a_node() {
+fn peers_are_listed_with_name_and_rooms_without_a_running_node() {
     let machine = Machine::loopback();
     let bob = machine.chat("bob").room("general").start();
     bob.say("hello");
@@ -218,7 +218,7 @@ fn imported(launch: Launch, files: &[&Path]) -> (Option<i32>, Vec<Value>) {
 }
 
 #[test]
-fn a_room_is_carried_on_a_stick() {
+fn export_and_import_carry_a_room() {
     let machine = Machine::loopback();
     let file = stick(&machine, "general.room");
     let mark = |launch: Launch| {
@@ -246,7 +246,7 @@ fn a_room_is_carried_on_a_stick() {
 }
 
 #[test]
-fn what_was_imported_is_found_at_once() {
+fn imported_messages_are_searchable_at_once() {
     let machine = Machine::loopback();
     let file = stick(&machine, "general.room");
     // No node has run for long enough to index it.
@@ -257,7 +257,7 @@ fn what_was_imported_is_found_at_once() {
 }
 
 #[test]
-fn of_a_file_that_somebody_has_changed_only_what_is_valid_enters() {
+fn tampered_export_imports_only_valid_messages() {
     let machine = Machine::loopback();
     let file = stick(&machine, "general.room");
     let whole = fs::read(&file).unwrap();
@@ -287,7 +287,7 @@ fn of_a_file_that_somebody_has_changed_only_what_is_valid_enters() {
 }
 
 #[test]
-fn a_history_that_was_changed_is_found_out() {
+fn verify_detects_a_tampered_history() {
     let machine = Machine::loopback();
     stick(&machine, "general.room");
     let judged = events(alone(&machine), &["verify"]);
@@ -308,7 +308,7 @@ fn a_history_that_was_changed_is_found_out() {
 }
 
 #[test]
-fn how_a_command_ended_is_told_by_its_exit_code() {
+fn exit_code_reflects_the_outcome() {
     let machine = Machine::loopback();
     for (command, code, word) in [
         (&["send", "a/b", "x"][..], USAGE, "slash"),
@@ -379,14 +379,14 @@ fn address(chat: &Chat) -> String {
 }
 
 #[test]
-fn what_two_others_have_on_disk_outlives_its_sender() {
+fn message_confirmed_by_two_peers_outlives_its_sender() {
     kill_senders(30);
 }
 
-/// The long form of [`what_two_others_have_on_disk_outlives_its_sender`], which takes some minutes.
+/// The long form of [`message_confirmed_by_two_peers_outlives_its_sender`], which takes some minutes.
 #[test]
 #[ignore = "takes minutes"]
-fn what_two_others_have_on_disk_outlives_its_sender_a_thousand_times() {
+fn message_confirmed_by_two_peers_outlives_its_sender_a_thousand_times() {
     kill_senders(1000);
 }
 
@@ -467,7 +467,7 @@ impl Drop for Running {
 }
 
 #[test]
-fn how_far_long_work_is_shows_on_a_terminal_and_nowhere_else() {
+fn progress_shows_only_on_a_terminal() {
     let machine = Machine::loopback();
     let typed: String = (0..300).map(|n| format!("line {n}\n")).collect();
     let said = alone(&machine).options(["send", "general", "--lines"]).run(typed.as_bytes());

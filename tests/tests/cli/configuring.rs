@@ -9,7 +9,7 @@ use serde_json::Value;
 const USAGE: i32 = 2;
 
 #[test]
-fn the_stronger_layer_opens_its_rooms() {
+fn stronger_settings_layer_chooses_the_rooms() {
     let machine = Machine::loopback();
     write_usual(&machine, "room = [\"filed\", \"second\"]\nnick = \"Zoë\"\n");
     let chat = machine.chat("ann").start();
@@ -24,7 +24,7 @@ fn the_stronger_layer_opens_its_rooms() {
 }
 
 #[test]
-fn what_config_prints_is_a_file_that_puts_the_same_in_force() {
+fn config_output_round_trips_as_a_config_file() {
     let machine = Machine::loopback();
     write_usual(&machine, "# mine\nroom = \"general\"\nlinger = 0.5\nstay = true\nnick = '''\"\\'''\n");
     let asked = |launch: Launch| launch.env("DISTCHAT_NAME", "exported").bare();
@@ -47,7 +47,7 @@ fn what_config_prints_is_a_file_that_puts_the_same_in_force() {
 }
 
 #[test]
-fn a_mistake_in_the_file_is_told_in_one_line() {
+fn config_file_error_is_one_line() {
     let machine = Machine::loopback();
     let file = machine.config_file();
     for (text, line, words) in [

@@ -117,7 +117,7 @@ fn a_command_that_only_reads_changes_nothing_in_the_chat() {
 }
 
 #[test]
-fn whoever_only_reads_a_room_takes_it_from_nobody() {
+fn read_only_client_does_not_close_the_room_for_others() {
     let machine = Machine::loopback();
     let chat = machine.chat("ann").room("general").start();
     // Far more than the pipe to a slow reader holds.
@@ -188,7 +188,7 @@ fn a_running_node_changes_its_name_only_when_told_to() {
 }
 
 #[test]
-fn what_the_network_has_counted_is_told_wherever_the_node_is() {
+fn network_counters_are_shown_for_local_and_attached_nodes() {
     let machine = Machine::loopback();
     let bob = machine.chat("bob").room("general").start();
     let _daemon = daemon(machine.chat("ann"));
@@ -294,7 +294,7 @@ fn a_command_waits_for_others_though_one_node_after_another_ends() {
 }
 
 #[test]
-fn what_follows_is_printed_once_though_the_next_node_is_reached_late() {
+fn tail_prints_once_across_a_late_reconnect() {
     let machine = Machine::loopback();
     let bob = machine.chat("bob").room("general").start();
     let mut daemon = daemon(machine.chat("ann"));
@@ -350,7 +350,7 @@ fn a_chat_runs_the_node_itself_when_the_one_that_did_ends() {
 }
 
 #[test]
-fn whoever_leaves_at_once_has_said_what_they_typed() {
+fn lines_typed_before_a_quick_exit_are_posted() {
     let machine = Machine::loopback();
     let daemon = daemon(machine.chat("ann"));
     let mut ann = sit(&machine);
@@ -366,7 +366,7 @@ fn whoever_leaves_at_once_has_said_what_they_typed() {
 }
 
 #[test]
-fn what_is_typed_before_its_room_is_open_is_not_lost() {
+fn lines_typed_before_the_room_opens_are_kept() {
     let machine = Machine::loopback();
     let launch = machine.chat("ann").room("general");
     let listener = listen(&launch);
@@ -400,7 +400,7 @@ fn what_is_typed_before_its_room_is_open_is_not_lost() {
 }
 
 #[test]
-fn much_is_said_and_told_at_once() {
+fn burst_of_posts_and_events_passes_the_socket() {
     let machine = Machine::loopback();
     let daemon = daemon(machine.chat("ann"));
     // More data in each direction than sockets can buffer. So neither side may wait for the other to read first.
@@ -413,7 +413,7 @@ fn much_is_said_and_told_at_once() {
 }
 
 #[test]
-fn what_scripts_say_at_once_is_all_said_in_order() {
+fn concurrent_scripts_post_everything_in_order() {
     let machine = Machine::loopback();
     let daemon = daemon(machine.chat("ann"));
     let scripts: Vec<_> = (0..4)

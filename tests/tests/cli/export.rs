@@ -125,7 +125,7 @@ fn frames(file: &[u8]) -> Vec<usize> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_room_is_carried_whole_and_twice() {
+async fn export_imports_whole_and_idempotently() {
     let ((alice, at_alice), (bob, at_bob)) = (start("alice", None).await, start("bob", None).await);
     let messages = talk(3000, |n| n % 7 == 0);
     assert_eq!(import(&at_alice, &bundle_of(&messages)).await.0, new(3000));
@@ -190,7 +190,7 @@ async fn parts_come_in_any_order() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_file_that_breaks_off_is_worth_what_is_in_it() {
+async fn truncated_export_yields_its_whole_messages() {
     let mut random = Random::new();
     let messages = talk(1000, |n| n % 3 == 0);
     let file = bundle_of(&messages);
@@ -217,7 +217,7 @@ async fn a_file_that_breaks_off_is_worth_what_is_in_it() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_flipped_bit_lets_nothing_in_that_was_not_said() {
+async fn flipped_bit_imports_no_forged_message() {
     let mut random = Random::new();
     let messages = talk(20, |n| n == 11);
     let file = bundle_of(&messages);
@@ -238,7 +238,7 @@ async fn a_flipped_bit_lets_nothing_in_that_was_not_said() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_is_not_valid_stays_outside_however_it_is_wrapped() {
+async fn invalid_messages_are_refused_in_any_wrapping() {
     let (node, room) = start("alice", None).await;
     let keys = Keypair::from_seed([9; 32]);
     let time = now_ms() - 1000;
@@ -269,7 +269,7 @@ async fn what_is_not_valid_stays_outside_however_it_is_wrapped() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn peers_hear_of_what_was_imported_and_confirm_it() {
+async fn peers_receive_and_confirm_imported_messages() {
     let online = |name: &str| {
         let listen = vec!["/ip4/127.0.0.1/tcp/0".parse().unwrap()];
         Config { profile: name.into(), memory: true, mdns: false, same_machine: false, listen, ..Config::default() }
@@ -297,7 +297,7 @@ async fn peers_hear_of_what_was_imported_and_confirm_it() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_was_carried_is_late_where_a_peer_would_have_been() {
+async fn imported_messages_are_late_as_synced_ones_would_be() {
     let ((alice, at_alice), (bob, at_bob)) = (start("alice", None).await, start("bob", None).await);
     // Neither has received the other's messages, so only their clocks decide the order.
     for (room, text) in [(&at_alice, "a1"), (&at_bob, "b1"), (&at_alice, "a2")] {

@@ -36,7 +36,7 @@ fn a_line_that_is_too_long_is_refused_and_nothing_is_sent() {
 }
 
 #[test]
-fn bytes_that_are_not_utf_8_are_replaced_and_that_is_said_once() {
+fn invalid_utf8_is_replaced_with_one_warning() {
     let machine = Machine::loopback();
     let (ann, bob) = pair(&machine, &["general"]);
     ann.send_bytes(b"caf\xe9\n");
@@ -51,7 +51,7 @@ fn bytes_that_are_not_utf_8_are_replaced_and_that_is_said_once() {
 }
 
 #[test]
-fn two_slashes_are_one_that_is_meant() {
+fn double_slash_posts_a_literal_slash() {
     let machine = Machine::loopback();
     let (ann, bob) = pair(&machine, &["general"]);
     ann.send("//etc/fstab is a file");
@@ -61,7 +61,7 @@ fn two_slashes_are_one_that_is_meant() {
 }
 
 #[test]
-fn commands_that_make_no_sense_are_refused_and_it_goes_on() {
+fn invalid_commands_are_refused_and_the_chat_continues() {
     let ann = Machine::loopback().chat("ann").start();
     for command in
         ["/frobnicate", "/history many", "/connect nowhere", "/join", "/crash nosuchroom", "/restart nosuchroom", "/"]
@@ -105,7 +105,7 @@ fn windows_line_ends_are_not_part_of_a_message() {
 }
 
 #[test]
-fn what_could_drive_a_terminal_is_escaped_where_people_read() {
+fn control_characters_are_escaped_in_text_output() {
     let machine = Machine::loopback();
     let ann = machine.chat("ann").start();
     let bob = machine.chat("bob").plain().start();

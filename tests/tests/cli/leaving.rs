@@ -7,7 +7,7 @@ use distchat_tests::{Chat, Machine, PATIENCE, is, is_message};
 use crate::common::{pair, texts};
 
 #[test]
-fn alone_it_leaves_when_its_patience_is_over() {
+fn lone_node_exits_after_its_timeout() {
     let finished = Machine::loopback().chat("ann").options(["--linger", "1"]).run(b"nobody hears me\n");
     assert_eq!(finished.code, Some(0), "{finished:?}");
     assert!(
@@ -17,7 +17,7 @@ fn alone_it_leaves_when_its_patience_is_over() {
 }
 
 #[test]
-fn with_a_peer_it_leaves_once_the_peer_has_it_on_disk() {
+fn node_exits_once_a_peer_has_its_posts_on_disk() {
     let machine = Machine::loopback();
     let mut bob = machine.chat("bob").room("general").start();
     let lines: Vec<_> = (0..200).map(|number| format!("line {number}")).collect();
@@ -35,7 +35,7 @@ fn with_a_peer_it_leaves_once_the_peer_has_it_on_disk() {
 }
 
 #[test]
-fn with_nothing_to_say_it_does_not_linger() {
+fn node_without_posts_exits_at_once() {
     let machine = Machine::loopback();
     let _bob = machine.chat("bob").start();
     let finished = machine.chat("ann").options(["--linger", "3600"]).run(b"");
@@ -43,7 +43,7 @@ fn with_nothing_to_say_it_does_not_linger() {
 }
 
 #[test]
-fn told_to_stay_it_stays_until_it_is_told_to_go() {
+fn stay_option_runs_until_a_signal() {
     let machine = Machine::loopback();
     let mut ann = machine.chat("ann").options(["--stay"]).start();
     let bob = machine.chat("bob").start();
@@ -56,7 +56,7 @@ fn told_to_stay_it_stays_until_it_is_told_to_go() {
 }
 
 #[test]
-fn quit_is_an_end_like_any_other() {
+fn quit_exits_like_end_of_input() {
     let machine = Machine::loopback();
     let (mut ann, mut bob) = pair(&machine, &["general"]);
     ann.say("last words");
@@ -68,7 +68,7 @@ fn quit_is_an_end_like_any_other() {
 }
 
 #[test]
-fn what_was_reported_survives_sigkill_at_any_time() {
+fn reported_messages_survive_sigkill_at_any_time() {
     let mut ann = Machine::loopback().chat("ann").start();
     for round in 0..5 {
         let mark = ann.mark();
@@ -96,7 +96,7 @@ fn in_memory_nothing_is_written() {
 }
 
 #[test]
-fn the_history_is_there_again_and_continued() {
+fn history_is_restored_and_continued() {
     let machine = Machine::loopback();
     let mut ann = machine.chat("ann").start();
     let before = ann.say_and_wait("first evening");
@@ -127,7 +127,7 @@ fn newest(chat: &Chat, command: &str) -> Vec<String> {
 }
 
 #[test]
-fn a_peer_that_leaves_is_told() {
+fn departing_peer_is_reported() {
     let machine = Machine::loopback();
     let (mut ann, bob) = pair(&machine, &["general"]);
     let peer = ann.ready("peer_id");

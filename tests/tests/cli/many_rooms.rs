@@ -84,7 +84,7 @@ fn shown(chat: &Chat) -> BTreeMap<String, u64> {
 }
 
 #[test]
-fn in_more_rooms_than_anybody_looks_into_all_is_heard() {
+fn messages_arrive_in_sleeping_rooms() {
     let _alone = heavy();
     let seed: u64 = rand::random();
     eprintln!("seed {seed}");
@@ -130,7 +130,7 @@ fn in_more_rooms_than_anybody_looks_into_all_is_heard() {
 
 #[test]
 #[ignore = "takes some minutes and prints figures"]
-fn ten_thousand_rooms() {
+fn node_handles_ten_thousand_rooms() {
     const ROOMS: usize = 10_000;
     const WITH_TRAFFIC: usize = 1000;
     let _alone = heavy();

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use distchat_tests::{Machine, PATIENCE, is};
 
 #[test]
-fn who_has_a_message_on_disk_is_told_by_name() {
+fn receipts_name_their_authors() {
     let machine = Machine::loopback();
     let ann = machine.chat("ann").start();
     let mut others = [machine.chat("bob").start(), machine.chat("carol").start()];

@@ -20,7 +20,7 @@ const NETWORK: i32 = 6;
 const USER_VERSION: std::ops::Range<usize> = 60..64;
 
 #[test]
-fn options_that_make_no_sense() {
+fn invalid_options_are_refused() {
     let refused = |options: &[&str]| Machine::loopback().chat("ann").options(options).refused();
     let too_long = "x".repeat(65);
     for room in [too_long.as_str(), "", " ", "two words", "a/b", "bell\u{7}"] {
@@ -40,7 +40,7 @@ fn options_that_make_no_sense() {
 }
 
 #[test]
-fn an_address_that_is_none() {
+fn invalid_address_is_refused() {
     for option in ["--connect", "--listen"] {
         let finished = Machine::loopback().chat("ann").options([option, "nonsense!"]).refused();
         assert!(matches!(finished.code, Some(USAGE | NETWORK)), "{option}: {finished:?}");
@@ -49,7 +49,7 @@ fn an_address_that_is_none() {
 }
 
 #[test]
-fn a_port_that_is_taken() {
+fn taken_port_is_refused() {
     let taken = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = taken.local_addr().unwrap().port();
     let finished = Machine::loopback().chat("ann").listen(&format!("/ip4/127.0.0.1/tcp/{port}")).refused();
@@ -57,7 +57,7 @@ fn a_port_that_is_taken() {
 }
 
 #[test]
-fn a_profile_that_is_in_use() {
+fn profile_in_use_is_refused() {
     let machine = Machine::loopback();
     let ann = machine.chat("ann").start();
     // Any other command would use the running node.
@@ -70,7 +70,7 @@ fn a_profile_that_is_in_use() {
 /// Another user has prepared a directory that leads to the user's own node. Whoever uses it to be somebody else would
 /// speak there under their real name.
 #[test]
-fn a_directory_that_leads_to_the_node_of_another_profile() {
+fn directory_linked_to_another_profiles_node_is_refused() {
     let machine = Machine::loopback();
     let ann = machine.chat("ann").room("general").start();
     let real = ann.launch().profile_dir();
@@ -90,7 +90,7 @@ fn a_directory_that_leads_to_the_node_of_another_profile() {
 }
 
 #[test]
-fn a_lock_of_a_process_that_is_gone_is_none() {
+fn stale_lock_is_ignored() {
     let machine = Machine::loopback();
     let mut ann = machine.chat("ann").start();
     ann.kill9();
@@ -98,7 +98,7 @@ fn a_lock_of_a_process_that_is_gone_is_none() {
 }
 
 #[test]
-fn a_key_that_cannot_be_read() {
+fn unreadable_key_is_refused() {
     for key in [&b"not a key\n"[..], b"", b"00ff", &[0xff; 64]] {
         let launch = used_profile();
         let path = launch.profile_dir().join("key");
@@ -119,7 +119,7 @@ fn the_key_is_for_its_owner_only() {
 }
 
 #[test]
-fn a_store_of_a_newer_version() {
+fn store_of_a_newer_version_is_refused() {
     let (launch, path) = used_store();
     let mut bytes = fs::read(&path).unwrap();
     bytes[USER_VERSION].copy_from_slice(&9_999_u32.to_be_bytes());
@@ -130,7 +130,7 @@ fn a_store_of_a_newer_version() {
 }
 
 #[test]
-fn a_store_that_cannot_be_opened() {
+fn unopenable_store_is_refused() {
     let (launch, path) = used_store();
     fs::remove_file(&path).unwrap();
     fs::create_dir(&path).unwrap();

@@ -7,7 +7,7 @@ use distchat_tests::{Chat, Machine, Mark, PATIENCE, converge::converged, is, is_
 use crate::common::{pair, post, texts, wait_reported};
 
 #[test]
-fn without_a_room_it_is_the_lobby() {
+fn default_room_is_the_lobby() {
     let ann = Machine::loopback().chat("ann").start();
     ann.wait_for("the lobby", PATIENCE, |event| is_room(event, "lobby", "open"));
     assert_eq!(rooms(&ann), [("lobby".to_owned(), "open".to_owned())]);
@@ -22,7 +22,7 @@ fn spellings_of_a_room_are_one_room() {
 }
 
 #[test]
-fn what_is_said_in_a_room_stays_there() {
+fn posts_stay_in_their_room() {
     let machine = Machine::loopback();
     let ann = machine.chat("ann").room("general").room("secret").start();
     let bob = machine.chat("bob").room("general").start();
@@ -66,7 +66,7 @@ fn a_room_can_be_left_and_entered_again() {
 }
 
 #[test]
-fn a_room_opened_on_the_way_works_like_any_other() {
+fn room_opened_at_runtime_works_like_any_other() {
     let machine = Machine::loopback();
     let (ann, bob) = pair(&machine, &["general"]);
     for chat in [&ann, &bob] {

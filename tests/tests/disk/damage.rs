@@ -112,7 +112,7 @@ impl Pair {
 }
 
 #[test]
-fn a_flipped_bit_is_noticed_and_what_was_there_comes_back() {
+fn flipped_bit_is_detected_and_history_recovers() {
     let mut pair = Pair::new();
     // Some places in the first page, without which nothing else can be read, and then some on a page of each kind.
     let mut places: Vec<usize> =
@@ -134,7 +134,7 @@ fn a_flipped_bit_is_noticed_and_what_was_there_comes_back() {
 
 /// When a process is killed, its last messages are only in the write-ahead log.
 #[test]
-fn a_flipped_bit_of_the_log_is_noticed_and_what_was_there_comes_back() {
+fn flipped_bit_in_the_log_is_detected_and_history_recovers() {
     const FRAME: usize = 24 + PAGE;
     let mut pair = Pair::new();
     pair.ann.restart();
@@ -175,7 +175,7 @@ fn a_flipped_bit_of_the_log_is_noticed_and_what_was_there_comes_back() {
 /// Damages the whole file, in steps of `DISTCHAT_DAMAGE_STEP` bytes.
 #[test]
 #[ignore = "it takes five minutes"]
-fn every_byte_in_turn() {
+fn damage_at_every_byte_is_survived() {
     /// A node that finds its history damaged waits two seconds and looks again, so several are tested at once.
     const PAIRS: usize = 12;
     let step = std::env::var("DISTCHAT_DAMAGE_STEP").ok().and_then(|step| step.parse().ok()).unwrap_or(61);
@@ -234,7 +234,7 @@ fn the_history_of_another_profile_is_taken_over_and_kept() {
 }
 
 #[test]
-fn what_nobody_else_has_is_saved_from_a_damaged_file() {
+fn unreplicated_messages_are_salvaged_from_a_damaged_file() {
     let mut ann = Machine::loopback().chat("ann").room("general").start();
     for n in 0..30 {
         ann.say(&format!("nobody heard {n}"));
@@ -260,7 +260,7 @@ fn what_nobody_else_has_is_saved_from_a_damaged_file() {
 }
 
 #[test]
-fn a_message_that_was_set_aside_is_told_until_it_is_back() {
+fn quarantined_message_is_reported_until_restored() {
     let mut ann = Machine::loopback().chat("ann").room("general").start();
     ann.say_and_wait("one");
     ann.say_and_wait("two");

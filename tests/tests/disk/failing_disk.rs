@@ -63,7 +63,7 @@ fn errors(chat: &Chat, code: &str) -> usize {
 }
 
 #[test]
-fn a_full_disk_is_told_served_from_and_gone_on_with() {
+fn full_disk_is_reported_serves_reads_and_resumes() {
     let Some(disk) = skip::small_disk_or_skip(SMALL) else { return };
     let machine = Machine::loopback();
     let on_disk = |launch: Launch, disk: &SmallDisk| launch.data_dir(disk.path());
@@ -106,7 +106,7 @@ fn a_full_disk_is_told_served_from_and_gone_on_with() {
 }
 
 #[test]
-fn what_does_not_start_for_lack_of_space_says_so() {
+fn start_without_space_names_the_cause() {
     let Some(disk) = skip::small_disk_or_skip(SMALL) else { return };
     let machine = Machine::loopback();
     let chat = |name| machine.chat(name).data_dir(disk.path()).room("general");
@@ -135,7 +135,7 @@ fn what_does_not_start_for_lack_of_space_says_so() {
 
 /// The new history needs space beside the damaged one.
 #[test]
-fn what_cannot_be_salvaged_for_lack_of_space_does_not_fill_the_disk() {
+fn salvage_without_space_does_not_fill_the_disk() {
     let Some(disk) = skip::small_disk_or_skip(SMALL) else { return };
     let machine = Machine::loopback();
     let chat = || machine.chat("ann").data_dir(disk.path()).room("general");
@@ -234,7 +234,7 @@ fn one_read_that_fails_while_the_history_is_looked_through_stops_nothing() {
 
 /// A part of a disk may be unreadable for good. Only what was stored there is lost.
 #[test]
-fn what_a_disk_does_not_give_is_all_that_is_lost() {
+fn only_unreadable_sectors_are_lost() {
     let machine = Machine::loopback();
     let Some(disk) = skip::faulty_disk_or_skip(&machine) else { return };
     let mut ann = talkative(&machine, &disk);
@@ -409,7 +409,7 @@ fn a_disk_that_fails_once_loses_nothing_wherever_it_does() {
 
 /// The disk fails for good while a damaged history is salvaged. The start that completes the salvage must report it.
 #[test]
-fn what_was_salvaged_is_told_wherever_that_was_broken_off() {
+fn salvage_is_reported_after_any_interruption() {
     let machine = Machine::loopback();
     let Some(disk) = skip::faulty_disk_or_skip(&machine) else { return };
     run(&machine, &disk, "one\ntwo\nthree\n");

@@ -97,7 +97,7 @@ fn no_room_ever_names_a_file() {
 }
 
 #[test]
-fn what_cannot_name_a_room_is_refused_wherever_it_is_given() {
+fn invalid_room_name_is_refused_everywhere() {
     let machine = Machine::loopback();
     let mut ann = machine.chat("ann").start();
     let long = "x".repeat(10_000);

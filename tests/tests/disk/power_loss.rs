@@ -261,7 +261,7 @@ fn seeded() -> Random {
 }
 
 #[test]
-fn whatever_was_shown_outlasts_a_power_cut() {
+fn shown_messages_survive_a_power_cut() {
     let machine = Machine::loopback();
     let Some(script) = perform(&machine, 3, 10) else { return };
     let all = states(&script, 3);
@@ -273,7 +273,7 @@ fn whatever_was_shown_outlasts_a_power_cut() {
 
 /// Nor is the user told of any damage.
 #[test]
-fn a_first_start_that_was_cut_off_before_there_was_anything_leaves_nothing_in_the_way() {
+fn power_cut_during_first_start_does_not_block_the_next() {
     let machine = Machine::loopback();
     let Some(disk) = skip::faulty_disk_or_skip(&machine) else { return };
     let mut ann = disk.under(machine.chat("ann").data_dir(machine.data_dir().join(NEW))).start();
@@ -381,7 +381,7 @@ fn cut_power_while_moving_aside(sample: Option<u64>) {
 
 #[test]
 #[ignore = "many minutes"]
-fn whatever_was_shown_outlasts_any_power_cut() {
+fn shown_messages_survive_any_power_cut() {
     let machine = Machine::loopback();
     let Some(script) = perform(&machine, 3, 10) else { return };
     eprintln!("all of {} states", states(&script, 20));
@@ -391,7 +391,7 @@ fn whatever_was_shown_outlasts_any_power_cut() {
 /// Enough messages that the write-ahead log is written back in between.
 #[test]
 #[ignore = "many minutes"]
-fn whatever_was_shown_outlasts_a_power_cut_while_the_log_is_written_back() {
+fn shown_messages_survive_a_power_cut_during_checkpoint() {
     let machine = Machine::loopback();
     let Some(script) = perform(&machine, 150, 8000) else { return };
     eprintln!("one in 200 of {} states", states(&script, 5));

@@ -79,7 +79,7 @@ fn of_eight_processes_that_start_at_once_one_has_the_profile() {
 }
 
 #[test]
-fn what_others_could_read_is_closed_and_that_is_told() {
+fn readable_profile_is_closed_with_a_warning() {
     let machine = Machine::loopback();
     let launch = used(&machine);
     let directory = launch.profile_dir();
@@ -98,7 +98,7 @@ fn what_others_could_read_is_closed_and_that_is_told() {
 }
 
 #[test]
-fn where_everybody_can_write_nothing_is_kept() {
+fn world_writable_directory_is_refused() {
     let machine = Machine::loopback();
     let launch = used(&machine);
     let above = machine.data_dir();
@@ -158,7 +158,7 @@ fn links_in_a_profile_are_refused_and_what_they_lead_to_is_left() {
 }
 
 #[test]
-fn what_another_user_has_put_there_is_refused() {
+fn files_of_another_user_are_refused() {
     if !skip::root_or_skip() {
         return;
     }
@@ -212,7 +212,7 @@ fn the_socket_serves_no_other_user() {
 skipped!("skipped: needs Linux": the_socket_serves_no_other_user);
 
 #[test]
-fn a_group_that_can_write_above_is_told_of_and_not_refused() {
+fn group_writable_parent_only_warns() {
     if !skip::root_or_skip() {
         return;
     }
@@ -239,7 +239,7 @@ fn a_pipe_in_the_place_of_a_key_keeps_nobody_waiting() {
 }
 
 #[test]
-fn whatever_the_umask_nothing_of_ours_is_anybody_elses() {
+fn files_are_private_under_any_umask() {
     let machine = Machine::loopback();
     // The harness has created the usual directories, open to everybody. So the program must create these itself.
     let run = machine.directory().join("run/distchat");

@@ -92,7 +92,7 @@ async fn a_healthy_history_is_found_healthy_and_left_as_it_is() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_is_wrong_in_a_history_is_named() {
+async fn verify_names_each_fault() {
     let mut random = Random::new();
     let messages = talk(500, |n| n == 100 || n == 105);
     // The edit, the faults that must be found, and how many of 502 messages are still fine.

@@ -56,7 +56,7 @@ fn a_node(machine: &Machine) -> (distchat_tests::Chat, SocketAddr) {
 /// So the test makes no more requests than the bound covers in any order of events. `net::tests::earned` tests many
 /// requests, on the side that holds back the answers.
 #[test]
-fn who_takes_nothing_gets_a_small_multiple_of_what_it_sends() {
+fn peer_that_takes_nothing_gets_a_small_multiple_of_its_requests() {
     const ASKED: usize = 3;
     let machine = Machine::loopback();
     let (_ann, node) = a_node(&machine);
@@ -74,7 +74,7 @@ fn who_takes_nothing_gets_a_small_multiple_of_what_it_sends() {
 }
 
 #[test]
-fn connecting_again_renews_nothing() {
+fn reconnecting_does_not_renew_the_allowance() {
     const CONNECTIONS: usize = 40;
     let machine = Machine::loopback();
     let (_ann, node) = a_node(&machine);
@@ -97,7 +97,7 @@ fn connecting_again_renews_nothing() {
 }
 
 #[test]
-fn who_takes_what_it_asks_for_has_all_of_it_in_a_few_answers() {
+fn peer_that_takes_its_answers_gets_everything_quickly() {
     let machine = Machine::loopback();
     let (_ann, node) = a_node(&machine);
     run(async {

@@ -39,7 +39,7 @@ fn forged(host: Ipv4Addr, ports: impl Iterator<Item = u16>) -> Vec<(PeerId, Mult
 }
 
 #[test]
-fn a_hundred_thousand_forged_records_keep_nobody_apart() {
+fn hundred_thousand_forged_records_do_not_block_discovery() {
     let Some(lan) = skip::lan_or_skip(4) else {
         return;
     };
@@ -82,7 +82,7 @@ fn a_hundred_thousand_forged_records_keep_nobody_apart() {
 }
 
 #[test]
-fn a_host_that_hundreds_are_promised_on_is_left_alone() {
+fn host_announced_for_hundreds_of_peers_is_not_flooded() {
     let Some(lan) = skip::lan_or_skip(3) else {
         return;
     };

@@ -88,7 +88,7 @@ fn messages_in_a_room_that_one_has_not_entered_are_read_slowly() {
 }
 
 #[test]
-fn messages_of_who_does_not_know_the_room_are_left_and_charged() {
+fn gossip_without_the_room_key_is_dropped_and_charged() {
     let Scene { _alone, _machine, ann, bob, node, memory } = Scene::begin();
     let topic = topic();
     let flood = async move {
@@ -309,7 +309,7 @@ async fn connect_many(node: SocketAddr, tried: &AtomicUsize, let_in: &AtomicUsiz
 /// Needs an optimised program, which `DISTCHAT_BIN` names, and a machine that does nothing else.
 #[test]
 #[ignore = "a measurement: how long others wait for each other's messages while strangers open as much as they can"]
-fn how_long_others_wait_while_strangers_open_much() {
+fn measure_latency_during_a_connection_flood() {
     let Scene { _alone, _machine, ann, bob, node, memory: _ } = Scene::begin();
     let (begun, done) = (AtomicUsize::new(0), AtomicUsize::new(0));
     let mut longest = Duration::ZERO;
@@ -329,7 +329,7 @@ fn how_long_others_wait_while_strangers_open_much() {
 
 /// A stranger with many addresses connects to both nodes that want to meet.
 #[test]
-fn connections_on_which_nothing_is_said_keep_nobody_apart() {
+fn silent_connections_do_not_block_peers() {
     const ADDRESSES: usize = 16;
     const AT_ONCE: usize = 16;
     const PORT: u16 = 4001;

@@ -269,7 +269,7 @@ fn offers_that_lack_only_their_end_are_held_once() {
 }
 
 #[test]
-fn what_is_behind_a_request_is_refused_and_costs_nothing() {
+fn bytes_after_a_request_are_refused_and_cost_nothing() {
     const CONNECTIONS: usize = 40;
     /// A few less than the node accepts.
     const STREAMS: usize = 60;

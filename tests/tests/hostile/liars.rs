@@ -158,7 +158,7 @@ pub(crate) fn a_tree_without_end() -> impl Fn(&Request) -> Option<Response> + Se
 }
 
 #[test]
-fn a_tree_that_never_ends_is_left_and_another_is_asked() {
+fn endless_tree_is_abandoned_for_another_peer() {
     let machine = Machine::loopback();
     let (mut ann, mut bob) = pair(&machine, &["general"]);
     for n in 0..600 {
@@ -260,7 +260,7 @@ fn a_bad_signature_ahead_of_its_voucher_costs_no_relay_anything_in_gossip() {
 }
 
 #[test]
-fn nor_in_sync_however_much_of_it_there_is() {
+fn bad_signatures_ahead_of_their_voucher_cost_no_relay_anything_in_sync() {
     let machine = Machine::loopback();
     let start = |name| machine.chat(name).room("general").options(["--log", "debug"]);
     let ann = start("ann").start();
@@ -405,7 +405,7 @@ fn forks_by_the_thousand_are_one_mark() {
 }
 
 #[test]
-fn what_is_forged_foreign_or_old_is_not_shown_and_what_contradicts_itself_is() {
+fn forged_foreign_or_replayed_messages_are_hidden_and_forks_are_shown() {
     let machine = Machine::loopback();
     let (ann, bob) = talkative_pair(&machine);
     bob.say_and_wait("what bob said");

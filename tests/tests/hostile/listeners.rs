@@ -20,7 +20,7 @@ const ROOM: &str = "the-back-room-of-the-tavern";
 const SAID: usize = 20;
 
 #[test]
-fn who_does_not_know_the_room_hears_and_understands_nothing() {
+fn eavesdropper_without_the_room_name_learns_nothing() {
     let machine = Machine::loopback();
     let (ann, bob) = pair(&machine, &[ROOM]);
     let node = tcp(&ann);

@@ -73,7 +73,7 @@ async fn flood(node: std::net::SocketAddr, sent: &AtomicUsize, over: &AtomicBool
 }
 
 #[test]
-fn a_member_who_floods_is_slowed_and_then_sent_away() {
+fn flooding_member_is_throttled_then_banned() {
     let Scene { _alone, _machine, ann, bob, node, memory } = Scene::begin();
     let (sent, over) = (AtomicUsize::new(0), AtomicBool::new(false));
     meanwhile(flood(node, &sent, &over), || {
@@ -95,7 +95,7 @@ fn a_member_who_floods_is_slowed_and_then_sent_away() {
 /// A paused room does not read gossip, so it cannot know whether that was worth sending. Refusing the sender would cut it
 /// off from the node's other rooms, too.
 #[test]
-fn who_says_much_to_a_paused_room_is_not_taken_for_a_flooder() {
+fn paused_room_does_not_ban_busy_peer() {
     // 5,000 frames a second, which is less than a node may publish, for longer than a flood is tolerated.
     const TICK: Duration = Duration::from_millis(10);
     const FRAMES_PER_TICK: usize = 50;
@@ -127,7 +127,7 @@ fn who_says_much_to_a_paused_room_is_not_taken_for_a_flooder() {
 /// Needs an optimised program, which `DISTCHAT_BIN` names, and a machine that does nothing else.
 #[test]
 #[ignore = "a measurement: how long others wait for each other's messages during a flood"]
-fn how_long_others_wait_during_a_flood() {
+fn measure_latency_during_a_gossip_flood() {
     let Scene { _alone, _machine, ann, bob, node, memory: _ } = Scene::begin();
     Waits::between(&bob, &ann, "quiet", 2000).p99("quiet");
     let (sent, over) = (AtomicUsize::new(0), AtomicBool::new(false));
@@ -143,7 +143,7 @@ fn how_long_others_wait_during_a_flood() {
 }
 
 #[test]
-fn what_others_have_said_is_not_passed_on_again() {
+fn replayed_gossip_is_not_forwarded() {
     const FRAMES: usize = 10_000;
     let _alone = heavy();
     let machine = Machine::loopback();

@@ -68,7 +68,7 @@ fn assert_unreadable(heard: &[Vec<u8>; 2], secrets: &[Vec<u8>]) {
 }
 
 #[test]
-fn nothing_of_what_is_said_can_be_read() {
+fn traffic_is_encrypted_over_tcp() {
     let (ann, bob, link) = apart();
     let secrets = talk(&ann, &bob);
     let heard = link.heard();
@@ -78,7 +78,7 @@ fn nothing_of_what_is_said_can_be_read() {
 }
 
 #[test]
-fn nothing_of_what_is_said_can_be_read_over_quic() {
+fn traffic_is_encrypted_over_quic() {
     let (ann, bob, packets) = apart_by_quic();
     let secrets = talk(&ann, &bob);
     let heard = packets.heard();
@@ -103,7 +103,7 @@ fn contains(bytes: &[u8], part: &[u8]) -> bool {
 }
 
 #[test]
-fn whoever_changes_a_byte_ends_the_connection_and_changes_nothing_else() {
+fn tampered_byte_only_ends_the_connection() {
     let (ann, bob, link) = apart();
     ann.say_and_wait("before");
     bob.wait_text("before");
@@ -124,7 +124,7 @@ fn whoever_changes_a_byte_ends_the_connection_and_changes_nothing_else() {
 }
 
 #[test]
-fn packets_that_somebody_changes_are_as_good_as_lost() {
+fn tampered_packets_count_as_lost() {
     let (ann, bob, packets) = apart_by_quic();
     ann.say_and_wait("before");
     bob.wait_text("before");

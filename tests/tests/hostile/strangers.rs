@@ -133,7 +133,7 @@ fn a_node_of_another_version_on_the_lan_is_met_once() {
 
 /// A node of another version may have sent much before this one has read which version it is.
 #[test]
-fn what_is_said_before_a_name_is_held_against_nobody() {
+fn traffic_before_identify_is_not_charged() {
     let machine = Machine::loopback();
     let ann = machine.chat("ann").room("general").start();
     let node = tcp(&ann);
@@ -162,7 +162,7 @@ fn what_is_said_before_a_name_is_held_against_nobody() {
 }
 
 #[test]
-fn what_strangers_call_things_never_reaches_a_terminal_raw() {
+fn names_from_strangers_never_reach_a_terminal_raw() {
     const NASTY: &str = "distchat/\u{1b}]0;owned\u{7}\u{1b}[2J\u{202e}gnp\u{9b}31m\u{0}";
     let machine = Machine::loopback();
     let ann = machine.chat("ann").room("general").options(["--log", "trace"]).start();
@@ -193,7 +193,7 @@ fn what_strangers_call_things_never_reaches_a_terminal_raw() {
 }
 
 #[test]
-fn who_enters_and_goes_at_once_is_not_there() {
+fn peer_that_enters_and_disconnects_is_not_listed() {
     let machine = Machine::loopback();
     let ann = machine.chat("ann").room("general").start();
     let node = tcp(&ann);

@@ -21,7 +21,7 @@ fn general() -> RoomId {
 }
 
 #[test]
-fn who_answers_pings_late_gets_no_larger_windows() {
+fn late_pings_earn_no_larger_windows() {
     /// More than a node reads of a member at once, in bytes.
     const IN_ALL: usize = 96 * 1024 * 1024;
     let Scene { _alone, _machine, ann, bob, node, memory } = Scene::begin();
@@ -69,7 +69,7 @@ async fn far_away(node: SocketAddr, in_all: usize, sent: &AtomicUsize, widest: &
 }
 
 #[test]
-fn what_is_behind_the_end_of_a_stream_ends_the_connection() {
+fn data_after_stream_end_closes_the_connection() {
     const CONNECTIONS: usize = 20;
     let Scene { _alone, _machine, ann, bob, node, memory } = Scene::begin();
     let ended = &AtomicUsize::new(0);

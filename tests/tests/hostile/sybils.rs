@@ -50,7 +50,7 @@ async fn besiege(node: SocketAddr, own: impl Fn(u8) -> Ipv4Addr, tried: &AtomicU
 }
 
 #[test]
-fn one_among_a_thousand_is_heard() {
+fn honest_peer_syncs_among_a_thousand_sybils() {
     let Scene { _alone, _machine, ann, mut bob, node, memory: _ } = Scene::begin();
     let (tried, entered) = (AtomicUsize::new(0), AtomicUsize::new(0));
     meanwhile(besiege(node, |n| Ipv4Addr::new(127, 0, 1, n + 1), &tried, &entered), || {
@@ -72,7 +72,7 @@ fn one_among_a_thousand_is_heard() {
 
 /// Bob must be found by multicast, and be let in, while the attackers are already there.
 #[test]
-fn one_who_comes_to_a_lan_of_a_thousand_liars_is_heard() {
+fn newcomer_syncs_on_a_lan_of_a_thousand_sybils() {
     let Some(lan) = skip::lan_or_skip(3) else { return };
     let _alone = heavy();
     let own = |n: u8| Ipv4Addr::new(10, 77, 0, 100 + n);

@@ -134,7 +134,7 @@ fn written(launch: &Launch, arguments: &str) -> (Vec<u8>, Vec<u8>) {
 }
 
 #[test]
-fn no_line_and_no_object_says_it_as_it_is() {
+fn hostile_text_is_escaped_in_lines_and_json() {
     let machine = Machine::loopback();
     let (mut ann, said) = visited(&machine);
     assert_eq!(ann.fingerprint().messages, said as u64, "all of it is kept: a body is for people");
@@ -172,7 +172,7 @@ fn no_line_and_no_object_says_it_as_it_is() {
 }
 
 #[test]
-fn nothing_that_arrives_acts_on_who_reads_lines_or_a_log() {
+fn received_hostile_text_is_inert_in_line_mode_and_logs() {
     let machine = Machine::loopback();
     let bob = machine.chat("bob").start();
     let said = say_all(&bob, "lobby");
@@ -197,7 +197,7 @@ fn nothing_that_arrives_acts_on_who_reads_lines_or_a_log() {
 }
 
 #[test]
-fn nothing_that_is_held_acts_on_a_terminal_or_its_log() {
+fn stored_hostile_text_is_inert_in_terminal_and_log() {
     let machine = Machine::loopback();
     let (mut ann, _) = visited(&machine);
     ann.stop();

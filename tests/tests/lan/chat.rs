@@ -117,7 +117,7 @@ fn a_lost_peer_is_dialled_again() {
 }
 
 #[test]
-fn saying_the_same_thing_twice_is_saying_it_twice() {
+fn identical_posts_are_two_messages() {
     let machine = Machine::loopback();
     let (ann, bob) = pair(&machine, &["general"]);
     for line in ["ok", "ok", "ok"] {
@@ -135,7 +135,7 @@ fn saying_the_same_thing_twice_is_saying_it_twice() {
 }
 
 #[test]
-fn a_nick_is_shown_beside_what_is_said_under_it() {
+fn message_shows_the_nick_it_was_posted_under() {
     let machine = Machine::loopback();
     let ann = machine.chat("ann").nick("Ann of Green Gables").start();
     let bob = machine.chat("bob").start();

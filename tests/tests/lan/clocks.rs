@@ -13,7 +13,7 @@ const YEAR_AHEAD: &str = "+365d";
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
 #[test]
-fn one_of_four_is_a_year_ahead() {
+fn one_clock_of_four_a_year_ahead_does_no_harm() {
     if !skip::clocks_or_skip() {
         return;
     }
@@ -40,7 +40,7 @@ fn one_of_four_is_a_year_ahead() {
 }
 
 #[test]
-fn two_that_are_a_year_apart_talk_in_order_and_are_told() {
+fn clocks_a_year_apart_keep_order_and_warn() {
     if !skip::clocks_or_skip() {
         return;
     }

@@ -114,7 +114,7 @@ fn a_healthy_lan_has_nothing_to_complain_of() {
 }
 
 #[test]
-fn own_firewall_drops_mdns_coming_in() {
+fn own_firewall_dropping_incoming_mdns_is_diagnosed() {
     let Some((lan, _bob)) = lan() else { return };
     lan.firewall(0, "in", DISCOVERY);
     let found = Diagnosis::of(told(&lan));
@@ -123,7 +123,7 @@ fn own_firewall_drops_mdns_coming_in() {
 }
 
 #[test]
-fn own_firewall_drops_mdns_going_out() {
+fn own_firewall_dropping_outgoing_mdns_is_diagnosed() {
     let Some((lan, _bob)) = lan() else { return };
     lan.firewall(0, "out", DISCOVERY);
     let found = Diagnosis::of(told(&lan));
@@ -132,7 +132,7 @@ fn own_firewall_drops_mdns_going_out() {
 }
 
 #[test]
-fn the_others_firewall_drops_mdns_coming_in() {
+fn peer_firewall_dropping_incoming_mdns_is_diagnosed() {
     let Some((lan, _bob)) = lan() else { return };
     lan.firewall(1, "in", DISCOVERY);
     let found = Diagnosis::of(told(&lan));
@@ -152,7 +152,7 @@ fn the_others_firewall_drops_mdns_coming_in() {
 }
 
 #[test]
-fn the_others_firewall_drops_mdns_going_out() {
+fn peer_firewall_dropping_outgoing_mdns_is_diagnosed() {
     let Some((lan, _bob)) = lan() else { return };
     lan.firewall(1, "out", DISCOVERY);
     let found = Diagnosis::of(told(&lan));
@@ -162,7 +162,7 @@ fn the_others_firewall_drops_mdns_going_out() {
 }
 
 #[test]
-fn something_between_keeps_clients_apart() {
+fn client_isolation_is_diagnosed() {
     let Some((lan, _bob)) = lan() else { return };
     // Like an access point that forwards packets for a single host, but no multicasts.
     lan.firewall(1, "in", &format!("ip saddr {} ip daddr {{ 224.0.0.251, 10.77.0.255 }}", lan.address(0)));
@@ -222,7 +222,7 @@ fn connections_that_keep_dropping_are_reported() {
 }
 
 #[test]
-fn own_port_is_closed_by_a_firewall() {
+fn own_firewalled_port_is_diagnosed() {
     let Some((lan, _bob)) = lan() else { return };
     lan.firewall(0, "in", "tcp dport 4001");
     let found = Diagnosis::of(doctor(&lan));
@@ -237,7 +237,7 @@ fn own_port_is_closed_by_a_firewall() {
 }
 
 #[test]
-fn the_others_ports_are_closed() {
+fn firewalled_peer_ports_are_diagnosed() {
     let Some((lan, _bob)) = lan() else { return };
     lan.firewall(1, "in", "tcp dport 4001");
     let found = Diagnosis::of(doctor(&lan));
@@ -251,7 +251,7 @@ fn the_others_ports_are_closed() {
 }
 
 #[test]
-fn nobody_listens_at_the_others_ports() {
+fn peer_ports_without_listener_are_diagnosed() {
     let Some((lan, _bob)) = lan() else { return };
     lan.refusing_firewall(1, "in", "tcp dport 4001");
     let found = Diagnosis::of(doctor(&lan));
@@ -296,7 +296,7 @@ fn a_second_interface_swallows_the_network() {
 }
 
 #[test]
-fn nobody_is_there() {
+fn empty_lan_is_reported() {
     let Some(lan) = skip::lan_or_skip(1) else { return };
     let found = Diagnosis::of(doctor(&lan));
     found.only(WARNINGS, &["nobody-found"]);
@@ -305,7 +305,7 @@ fn nobody_is_there() {
 }
 
 #[test]
-fn there_is_no_network() {
+fn missing_network_is_reported() {
     let Some(lan) = skip::loopback_or_skip() else { return };
     let found = Diagnosis::of(lan.host(0).chat("ann"));
     assert_eq!(found.code, APART);
@@ -313,7 +313,7 @@ fn there_is_no_network() {
 }
 
 #[test]
-fn a_clock_is_off() {
+fn wrong_clock_is_reported() {
     if !skip::clocks_or_skip() {
         return;
     }
@@ -326,7 +326,7 @@ fn a_clock_is_off() {
 }
 
 #[test]
-fn files_are_looked_at() {
+fn profile_files_are_checked() {
     let Some((lan, _bob)) = lan() else { return };
     let mut ann = doctor(&lan).start();
     ann.stop();
@@ -351,7 +351,7 @@ fn files_are_looked_at() {
 }
 
 #[test]
-fn a_directory_is_absent_or_in_the_way() {
+fn absent_or_blocked_directory_is_reported() {
     let Some((lan, _bob)) = lan() else { return };
     let host: &Machine = lan.host(0);
     let found = Diagnosis::of(doctor(&lan).data_dir(host.directory().join("nowhere/yet")));
@@ -366,7 +366,7 @@ fn a_directory_is_absent_or_in_the_way() {
 }
 
 #[test]
-fn a_disk_is_full() {
+fn full_disk_is_reported() {
     let Some((lan, _bob)) = lan() else { return };
     let disk = Disk::mounted(lan.host(0).directory().join("disk"), "1m");
     let found = Diagnosis::of(doctor(&lan).data_dir(&disk.0));
@@ -396,7 +396,7 @@ impl Drop for Disk {
 }
 
 #[test]
-fn a_peer_speaks_another_version() {
+fn peer_of_another_version_is_reported() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
     let (stop, stopped) = oneshot::channel();
     let (listening, ready) = std::sync::mpsc::sync_channel(1);
@@ -445,7 +445,7 @@ fn of_another_version(listening: &SyncSender<()>, stopped: oneshot::Receiver<()>
 }
 
 #[test]
-fn people_are_told_in_words() {
+fn text_report_explains_findings() {
     let Some((lan, _bob)) = lan() else { return };
     lan.firewall(0, "in", DISCOVERY);
     let finished = told(&lan).plain().options(["doctor"]).run(b"");
@@ -458,7 +458,7 @@ fn people_are_told_in_words() {
 
 /// SQLite deletes the log of an empty database, even for a process that only reads. The doctor must not cause that.
 #[test]
-fn what_is_left_of_a_history_that_is_gone_is_left_as_it_is() {
+fn remains_of_a_deleted_history_are_left_untouched() {
     let Some(lan) = skip::loopback_or_skip() else { return };
     let mut ann = lan.host(0).chat("ann").room("general").start();
     let [history, log] = ["history.sqlite3", "history.sqlite3-wal"].map(|name| ann.launch().profile_dir().join(name));

@@ -35,7 +35,7 @@ struct Storm {
 }
 
 #[test]
-fn five_hosts_write_through_cuts_crashes_and_a_split() {
+fn five_hosts_converge_through_cuts_crashes_and_a_split() {
     let Some(lan) = skip::lan_or_skip(7) else {
         return;
     };
@@ -59,7 +59,7 @@ fn five_hosts_write_through_cuts_crashes_and_a_split() {
 }
 
 #[test]
-fn three_hosts_write_through_the_same_in_short() {
+fn three_hosts_converge_through_cuts_crashes_and_a_split() {
     let Some(lan) = skip::lan_or_skip(3) else {
         return;
     };

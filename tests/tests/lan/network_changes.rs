@@ -124,7 +124,7 @@ fn sleep_for(time: Duration) {
 
 /// All scenarios run at once, each on a LAN of its own, because most of their time is waiting.
 #[test]
-fn those_who_were_together_are_so_again() {
+fn peers_reconnect_after_network_changes() {
     thread::scope(|scope| {
         scope.spawn(a_cable_out_and_in_again);
         scope.spawn(a_network_that_fails_where_no_interface_shows_it);
@@ -136,6 +136,6 @@ fn those_who_were_together_are_so_again() {
 
 #[test]
 #[ignore = "it takes ten minutes"]
-fn a_sleep_of_ten_minutes() {
+fn peers_reconnect_after_ten_minutes_of_suspend() {
     sleep_for(Duration::from_secs(600));
 }

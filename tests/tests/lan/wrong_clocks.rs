@@ -86,7 +86,7 @@ fn year(message: &Message) -> &str {
 }
 
 #[test]
-fn one_or_two_do_nothing_to_two_who_are_right() {
+fn one_or_two_wrong_clocks_do_not_affect_two_right_ones() {
     if !skip::clocks_or_skip() {
         return;
     }
@@ -120,7 +120,7 @@ fn history_of_before(company: &Company) -> Message {
 }
 
 #[test]
-fn three_outvote_two_for_as_long_as_they_stay_and_nothing_is_lost() {
+fn three_wrong_clocks_outvote_two_while_present_and_lose_nothing() {
     if !skip::clocks_or_skip() {
         return;
     }

@@ -29,7 +29,7 @@ async fn start_at(name: &str, disk: Option<&Path>) -> Node {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_was_acknowledged_is_read_with_the_name_it_was_said_under() {
+async fn acknowledged_message_is_read_with_its_nick() {
     let node = start("alice").await;
     for n in 0..100 {
         let room = node.open_room(&format!("room{n}").parse().unwrap()).await.unwrap();
@@ -87,7 +87,7 @@ async fn until(events: &mut Events, so: impl Fn(&Event) -> bool) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_came_late_stays_marked_and_what_was_caught_up_with_is_not() {
+async fn late_messages_stay_marked_and_caught_up_ones_are_not() {
     let disk = tempfile::tempdir().unwrap();
     let name = "general".parse().unwrap();
     let late = |messages: Vec<Message>| -> Vec<(String, bool)> {
@@ -120,7 +120,7 @@ async fn what_came_late_stays_marked_and_what_was_caught_up_with_is_not() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn it_is_known_on_whose_disks_a_message_is() {
+async fn receipts_show_which_disks_hold_a_message() {
     let [alice, bob, carol] = [start("alice").await, start("bob").await, start("carol").await];
     let name = "general".parse().unwrap();
     let (at_alice, at_bob) = (alice.open_room(&name).await.unwrap(), bob.open_room(&name).await.unwrap());
@@ -167,7 +167,7 @@ async fn it_is_known_on_whose_disks_a_message_is() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_is_said_after_taking_a_name_bears_it() {
+async fn post_after_a_nick_change_bears_the_new_nick() {
     let alice = start("alice").await;
     let room = alice.open_room(&"general".parse().unwrap()).await.unwrap();
     for n in 0..30 {

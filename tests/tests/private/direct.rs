@@ -23,7 +23,7 @@ fn shown(chat: &Chat, text: &str) -> usize {
 }
 
 #[test]
-fn arrives_once_without_a_common_room_at_any_length() {
+fn direct_message_arrives_once_without_a_common_room_at_any_length() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
     let (ann, bob) = (lan.host(0).chat("ann"), lan.host(1).chat("bob").room("elsewhere").start());
     let (to_bob, longest) = (format!("dm/{}", bob.author()), "x".repeat(MAX_DIRECT_BODY));
@@ -47,7 +47,7 @@ fn arrives_once_without_a_common_room_at_any_length() {
 }
 
 #[test]
-fn third_node_carries_it_when_the_two_never_meet() {
+fn third_node_carries_the_envelope_when_the_two_never_meet() {
     let Some(lan) = skip::lan_or_skip(3) else { return };
     let [mut ann, mut bob, cem] = three(&lan);
     bob.stop();
@@ -71,7 +71,7 @@ fn third_node_carries_it_when_the_two_never_meet() {
 }
 
 #[test]
-fn without_envelopes_it_waits_for_the_addressee() {
+fn direct_message_without_envelopes_waits_for_the_addressee() {
     let machine = Machine::loopback();
     let (mut ann, mut bob) = pair(&machine, &["general"]);
     greet(&[&ann, &bob]);
@@ -86,7 +86,7 @@ fn without_envelopes_it_waits_for_the_addressee() {
 }
 
 #[test]
-fn arrives_once_although_either_side_is_killed() {
+fn direct_message_arrives_once_although_either_side_is_killed() {
     let Some(lan) = skip::lan_or_skip(3) else { return };
     let [mut ann, mut bob, _cem] = three(&lan);
     let mut random = Random::new();

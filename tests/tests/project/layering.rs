@@ -59,7 +59,7 @@ fn the_crdt_does_no_input_or_output() {
 }
 
 #[test]
-fn whoever_embeds_the_library_pays_for_no_terminal() {
+fn library_alone_has_no_terminal_dependencies() {
     let cargo = std::env::var_os("CARGO").unwrap_or_else(|| env!("CARGO").into());
     let tree = |features: &[&str]| {
         let output = Command::new(&cargo)

@@ -16,7 +16,7 @@ fn pair() -> (Terminal, Chat) {
 }
 
 #[test]
-fn an_action_is_told_of_its_actor() {
+fn action_is_shown_with_its_author() {
     let (ann, bob) = pair();
     enter(&ann, "/me waves");
     bob.wait_for("it", PATIENCE, |event| is_message(event, "waves") && event["form"] == "action");
@@ -27,7 +27,7 @@ fn an_action_is_told_of_its_actor() {
 }
 
 #[test]
-fn a_reply_shows_what_it_answers() {
+fn reply_quotes_its_target() {
     let (ann, bob) = pair();
     let question = bob.say_and_wait("who is there?");
     bob.say("anybody?");
@@ -70,7 +70,7 @@ fn reactions_and_topics_are_seen_on_both_sides() {
 }
 
 #[test]
-fn who_is_muted_is_not_shown_until_they_are_unmuted() {
+fn muted_author_is_hidden_until_unmuted() {
     let (ann, bob) = pair();
     ann.resize(100, 24);
     bob.say("buy this");
@@ -88,7 +88,7 @@ fn who_is_muted_is_not_shown_until_they_are_unmuted() {
 }
 
 #[test]
-fn everybody_can_be_listed() {
+fn all_members_can_be_listed() {
     let (ann, bob) = pair();
     bob.say("hello");
     ann.wait_text("hello");
@@ -106,7 +106,7 @@ fn everybody_can_be_listed() {
 }
 
 #[test]
-fn what_is_found_can_be_gone_to_in_any_room() {
+fn search_hit_opens_in_any_room() {
     let machine = Machine::loopback();
     let launch = |rooms: &[&str]| rooms.iter().fold(machine.chat("ann"), |launch, room| launch.room(room));
     // The other lines push the first one far above the screen.

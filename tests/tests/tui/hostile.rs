@@ -128,7 +128,7 @@ fn names_topics_and_reactions_do_nothing_to_the_terminal() {
 }
 
 #[test]
-fn what_is_pasted_and_wrong_is_told_of_as_what_it_is() {
+fn hostile_paste_is_escaped_in_error_notices() {
     let (mut ann, _bob) = pair();
     for text in hostile() {
         // An escape would end a paste, so terminals remove it. A carriage return would end the line.

@@ -55,7 +55,7 @@ fn meet(bob: &mut Chat, here: &Machine) {
 }
 
 #[test]
-fn a_late_message_does_not_move_what_is_read_and_can_be_gone_to() {
+fn late_message_keeps_the_viewport_and_is_reachable() {
     let (here, mut bob) = apart();
     let mut ann = sit(here.chat("ann"), SIZE);
     scroll_to(&ann, "and then?");
@@ -80,7 +80,7 @@ fn a_late_message_does_not_move_what_is_read_and_can_be_gone_to() {
 }
 
 #[test]
-fn a_late_message_above_the_screen_is_told_of_and_a_click_goes_there() {
+fn late_message_above_the_screen_is_announced_and_clickable() {
     let (here, mut bob) = apart();
     let ann = sit(here.chat("ann"), SIZE);
     let before = unmarked(&ann.screen());

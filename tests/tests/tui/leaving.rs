@@ -16,7 +16,7 @@ fn left(ann: &mut Terminal) {
 }
 
 #[test]
-fn ctrl_c_leaves_at_once_and_ctrl_d_once_somebody_has_what_was_said() {
+fn ctrl_c_exits_at_once_and_ctrl_d_after_a_receipt() {
     let machine = Machine::loopback();
     let launch = || machine.chat("ann").options(["--linger", "3600"]);
     let mut ann = sit(launch(), SIZE);
@@ -46,7 +46,7 @@ fn ctrl_c_leaves_at_once_and_ctrl_d_once_somebody_has_what_was_said() {
 }
 
 #[test]
-fn whoever_leaves_while_rooms_are_being_opened_stops_the_node_in_order() {
+fn exit_while_rooms_open_shuts_the_node_down_cleanly() {
     let launch =
         (0..1000).fold(Machine::loopback().chat("ann"), |launch, number| launch.room(&format!("room{number}")));
     let log = launch.profile_dir().join("history.sqlite3-wal");

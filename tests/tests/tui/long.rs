@@ -18,7 +18,7 @@ fn full(numbers: &[usize]) -> bool {
 }
 
 #[test]
-fn one_can_go_to_its_start_and_read_on_from_there() {
+fn long_history_can_be_read_from_its_start() {
     let launch = Machine::loopback().chat("ann");
     write_down(launch.clone(), (1..=LINES).map(|number| format!("line {number}.")));
     let ann = sit(launch, SIZE);

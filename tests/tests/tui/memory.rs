@@ -39,7 +39,7 @@ fn typed_lines_and_a_draft_of_each_room_outlive_a_restart() {
 }
 
 #[test]
-fn what_was_said_meanwhile_is_below_a_line() {
+fn messages_since_last_run_are_below_the_unread_marker() {
     let machine = Machine::loopback();
     let bob = machine.chat("bob").start();
     let mut ann = sit(machine.chat("ann"), SIZE);
@@ -98,7 +98,7 @@ fn rooms_are_open_again_until_they_are_left() {
 }
 
 #[test]
-fn what_a_service_has_taken_in_is_all_counted() {
+fn messages_received_by_the_service_count_as_unread() {
     const LINES: usize = 600;
     let machine = Machine::loopback();
     let launch = || machine.chat("ann").room("general").room("rust");

@@ -18,7 +18,7 @@ fn meet(other: &str) -> (Terminal, Chat) {
 }
 
 #[test]
-fn two_of_one_name_are_told_apart_by_their_keys() {
+fn authors_with_the_same_nick_are_told_apart_by_key() {
     let (ann, bob) = meet("ana");
     let hers = bob.wait_text("I am ana").author;
     for (author, text) in [(bob.author(), "no, I am"), (hers, "I am ana")] {
@@ -44,7 +44,7 @@ fn a_name_that_looks_like_another_is_marked() {
 }
 
 #[test]
-fn whoever_has_no_name_is_told_how_to_get_one() {
+fn user_without_a_nick_is_told_how_to_set_one() {
     // Only the default profile has no name.
     let ann = sit(Machine::loopback().chat("default").options(["--memory"]), SIZE);
     let screen = ann.wait_text("/nick NAME changes that, F1 shows help");

@@ -60,7 +60,7 @@ fn greeted(machine: &Machine, ann: Launch) -> (Terminal, Chat) {
 }
 
 #[test]
-fn the_bell_calls_whoever_is_spoken_to_and_does_not_look() {
+fn bell_rings_for_a_mention_while_unfocused() {
     let machine = Machine::loopback();
     let launch = machine.chat("ann").options(["--memory", "--notify", "bell"]);
     let (mut ann, bob) = greeted(&machine, launch);
@@ -81,7 +81,7 @@ fn the_bell_calls_whoever_is_spoken_to_and_does_not_look() {
 }
 
 #[test]
-fn the_desktop_calls_whoever_is_spoken_to() {
+fn mention_triggers_a_desktop_notification() {
     let machine = Machine::loopback();
     // A stand-in for the desktop's own program, which would need a desktop.
     let (programs, calls) = (machine.directory().join("programs"), machine.directory().join("calls"));
@@ -107,7 +107,7 @@ fn the_desktop_calls_whoever_is_spoken_to() {
 }
 
 #[test]
-fn a_desktop_that_cannot_be_called_is_told_of() {
+fn failed_desktop_notification_is_reported() {
     let machine = Machine::loopback();
     let launch = machine.chat("ann").env("PATH", "/nowhere").options(["--memory", "--notify", "desktop"]);
     let (ann, bob) = greeted(&machine, launch);

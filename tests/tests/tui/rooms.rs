@@ -19,7 +19,7 @@ fn pair() -> (Terminal, Chat) {
 }
 
 #[test]
-fn what_is_new_elsewhere_is_counted_and_gone_to() {
+fn unread_lines_of_other_rooms_are_counted_and_reachable() {
     let (ann, bob) = pair();
     ann.key(Key::Alt('2'));
     wait_room(&ann, "rust");

@@ -7,7 +7,7 @@ use distchat_tests::{Link, Machine, Screen, skip};
 use super::{SIZE, bar, enter, sit, transcript, wait_company, write_down};
 
 #[test]
-fn the_bar_tells_who_is_there_and_whether_all_is_here() {
+fn status_bar_shows_peers_and_sync_state() {
     let machine = Machine::loopback();
     let ann = sit(machine.chat("ann").options(["--memory"]), SIZE);
     ann.wait("nobody", |screen| bar(screen).starts_with(" alone · "));
@@ -24,7 +24,7 @@ fn the_bar_tells_who_is_there_and_whether_all_is_here() {
 }
 
 #[test]
-fn the_bar_tells_how_far_a_long_history_is_here() {
+fn status_bar_shows_sync_progress() {
     const LINES: usize = 6_000;
     let launch = Machine::loopback().chat("bob");
     write_down(launch.clone(), (1..=LINES).map(|number| format!("line {number}.")));
@@ -50,7 +50,7 @@ fn the_bar_tells_how_far_a_long_history_is_here() {
 }
 
 #[test]
-fn one_sees_on_how_many_disks_is_what_one_said() {
+fn own_lines_show_their_receipts() {
     let machine = Machine::loopback();
     let ann = sit(machine.chat("ann").options(["--memory"]), SIZE);
     enter(&ann, "is anybody there?");
@@ -66,7 +66,7 @@ fn one_sees_on_how_many_disks_is_what_one_said() {
 }
 
 #[test]
-fn who_has_what_one_said_is_found_out_again_after_a_restart() {
+fn receipts_are_recovered_after_a_restart() {
     let machine = Machine::loopback();
     let said = machine.chat("ann").options(["send", "lobby", "the day before"]).run(b"");
     assert_eq!(said.code, Some(0), "{said:?}");
@@ -79,7 +79,7 @@ fn who_has_what_one_said_is_found_out_again_after_a_restart() {
 }
 
 #[test]
-fn a_wrong_clock_is_told_of() {
+fn wrong_clock_is_reported() {
     if !skip::clocks_or_skip() {
         return;
     }
@@ -92,7 +92,7 @@ fn a_wrong_clock_is_told_of() {
 }
 
 #[test]
-fn a_room_that_crashes_is_back_with_all_that_was_said() {
+fn crashed_room_returns_with_all_messages() {
     let machine = Machine::loopback();
     let ann = sit(machine.chat("ann").options(["--memory"]), SIZE);
     let bob = machine.chat("bob").options(["--memory"]).start();
@@ -119,7 +119,7 @@ fn a_room_that_crashes_is_back_with_all_that_was_said() {
 }
 
 #[test]
-fn what_is_to_be_told_at_the_start_is_on_the_screen() {
+fn startup_warnings_are_on_the_screen() {
     let machine = Machine::loopback();
     let host = machine.chat("ann").start();
     let ann = sit(machine.chat("ann"), SIZE);

@@ -32,7 +32,7 @@ fn is_gone(pid: u32) -> bool {
 }
 
 #[test]
-fn what_is_typed_is_on_the_screen_and_ctrl_d_leaves() {
+fn typed_text_appears_and_ctrl_d_exits() {
     let mut ann = start(&Machine::loopback(), SIZE);
     say(&ann, "a first line, with 日本語 in it");
     ann.wait_text("a first line, with 日本語 in it");
@@ -49,7 +49,7 @@ fn what_is_typed_is_on_the_screen_and_ctrl_d_leaves() {
 }
 
 #[test]
-fn what_is_said_is_seen_on_both_sides() {
+fn post_appears_on_both_terminals() {
     let machine = Machine::loopback();
     let ann = start(&machine, SIZE);
     let bob = machine.chat("bob").start();
@@ -130,7 +130,7 @@ fn terminals_meet_on_a_lan() {
 }
 
 #[test]
-fn nothing_that_is_said_does_anything_to_the_terminal() {
+fn hostile_messages_do_not_affect_the_terminal() {
     let machine = Machine::loopback();
     let mut ann = start(&machine, (120, 60));
     let bob = machine.chat("bob").start();

@@ -56,7 +56,7 @@ fn the_cursor_is_where_the_next_character_goes() {
 }
 
 #[test]
-fn what_is_typed_before_the_room_is_open_is_meant_for_it() {
+fn text_typed_before_the_room_opens_goes_to_it() {
     let ann = Terminal::start(Machine::loopback().chat("ann").room("general"), SIZE);
     // The program has not even drawn anything yet.
     ann.type_text("hello");
@@ -75,7 +75,7 @@ fn a_long_line_goes_on_in_the_next_row() {
 }
 
 #[test]
-fn what_is_typed_can_be_edited_and_had_back() {
+fn typed_text_can_be_edited_and_recalled() {
     let ann = alone();
     ann.type_text("hello big world");
     for (key, expect) in [

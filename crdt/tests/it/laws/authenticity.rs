@@ -32,7 +32,7 @@ proptest! {
     #![proptest_config(cases(400))]
 
     #[test]
-    fn every_merge_accepts_the_least_fixpoint_of_what_is_held_and_what_comes(
+    fn merge_accepts_the_least_fixpoint_of_held_and_new_messages(
         history in history(Signatures::SomeBad),
         delivery in delivery(),
     ) {
@@ -53,7 +53,7 @@ proptest! {
     }
 
     #[test]
-    fn coming_again_until_nothing_changes_ends_the_same_everywhere(
+    fn repeated_delivery_reaches_the_same_fixpoint(
         history in history(Signatures::SomeBad),
         deliveries in prop::collection::vec(delivery(), 1..4),
     ) {
@@ -75,7 +75,7 @@ proptest! {
     }
 
     #[test]
-    fn newest_first_nothing_has_to_come_twice(history in history(Signatures::SomeBad), batch in 1..8_usize) {
+    fn newest_first_delivery_needs_no_repetition(history in history(Signatures::SomeBad), batch in 1..8_usize) {
         let mut newest_first = history.here();
         newest_first.sort_by_key(|message| std::cmp::Reverse(message.key()));
         let mut room = room();
@@ -155,7 +155,7 @@ fn check_vouched(others: impl Fn(&Message) -> Vec<Message>, expect: bool) {
 }
 
 #[test]
-fn who_can_vouch_and_who_cannot() {
+fn only_a_later_message_of_the_same_author_vouches() {
     let good = |draft: Draft| draft.sign(&Cheap(1)).unwrap();
     // Nobody vouches.
     check_vouched(|_| vec![], false);
@@ -209,7 +209,7 @@ fn who_can_vouch_and_who_cannot() {
 }
 
 #[test]
-fn what_was_refused_is_accepted_when_it_comes_again() {
+fn refused_message_is_accepted_on_redelivery() {
     let named = badly(&following(nowhere(1), 7));
     let voucher = following(named.key(), 8).sign(&Cheap(1)).unwrap();
     let mut room = room();
@@ -263,7 +263,7 @@ fn a_chain_costs_one_signature_and_comes_in_any_batches() {
 }
 
 #[test]
-fn of_many_exactly_the_well_signed_are_accepted_and_none_is_checked_more_than_twice() {
+fn large_batch_accepts_valid_signatures_and_checks_each_at_most_twice() {
     for count in [1, 2, 255, 256, 257, 600] {
         let bad_ones: [&dyn Fn(u64) -> bool; 5] =
             [&|_| false, &|_| true, &|n| n == 0, &|n| n + 1 == count, &|n| n % 7 == 3];

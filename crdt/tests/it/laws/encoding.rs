@@ -305,7 +305,7 @@ proptest! {
     #![proptest_config(cases(2000))]
 
     #[test]
-    fn what_keeps_the_rules_decodes_and_nothing_else_does(fields in fields()) {
+    fn only_valid_messages_decode(fields in fields()) {
         let bytes = fields.encode();
         let decoded = check_bytes(&bytes);
         prop_assert_eq!(decoded.is_some(), fields.keeps_the_rules(), "{:?}", Message::decode(&bytes).err());

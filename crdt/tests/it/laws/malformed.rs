@@ -168,7 +168,7 @@ fn check_refused(message: &Message, place: Range<usize>, with: &[u8], what: &str
 }
 
 #[test]
-fn what_is_not_well_formed_is_refused_everywhere() {
+fn malformed_message_is_refused_everywhere() {
     for message in samples() {
         for item in items(message.bytes()) {
             for (what, examples) in NOT_WELL_FORMED {

@@ -82,7 +82,7 @@ proptest! {
     }
 
     #[test]
-    fn after_every_merge_the_room_is_that_of_what_it_holds(
+    fn room_equals_its_message_set_after_every_merge(
         history in history(Signatures::AllGood),
         delivery in delivery(),
     ) {
@@ -97,7 +97,7 @@ proptest! {
     }
 
     #[test]
-    fn what_is_committed_restores_the_room(
+    fn commits_restore_the_room(
         history in history(Signatures::SomeBad),
         delivery in delivery(),
         restarts: u64,

@@ -149,7 +149,7 @@ proptest! {
     }
 
     #[test]
-    fn no_change_of_a_frame_is_more_than_an_error(
+    fn mutated_frame_does_not_panic(
         request in request(),
         response in response(),
         changes in prop::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 1..5),
@@ -164,7 +164,7 @@ proptest! {
     }
 
     #[test]
-    fn no_bytes_are_more_than_an_error(
+    fn arbitrary_bytes_do_not_panic(
         front in prop::sample::select(vec!["", "enter", "hello", "nodes", "fetch", "offer", "have", "page"]),
         bytes in prop::collection::vec(any::<u8>(), 0..400),
     ) {
@@ -235,7 +235,7 @@ fn samples() -> (Vec<Request>, Vec<Response>) {
 
 /// If the decoder trusted an announced length, the largest of them would make the allocation abort the test.
 #[test]
-fn what_is_announced_and_not_there_is_an_error_at_once() {
+fn announced_length_without_content_fails_at_once() {
     let (requests, responses) = samples();
     for frame in requests.iter().map(encode).chain(responses.iter().map(encode)) {
         for at in 0..frame.len().saturating_sub(9) {
@@ -303,7 +303,7 @@ fn every_list_and_byte_string_has_its_limit() {
 }
 
 #[test]
-fn what_has_one_length_has_no_other() {
+fn fixed_size_fields_refuse_other_lengths() {
     let (requests, responses) = samples();
     let check = |enter: &dyn Fn(usize) -> bool, length: usize| {
         assert!(enter(length));
@@ -319,7 +319,7 @@ fn what_has_one_length_has_no_other() {
 
 /// The limits also apply to frames that this side creates.
 #[test]
-fn what_is_made_keeps_the_limits() {
+fn outgoing_frames_keep_the_limits() {
     assert!(Blob::<4>::new(vec![0; 4]).is_some());
     assert!(Blob::<4>::new(vec![0; 5]).is_none());
     assert_eq!(Blob::<4>::cut(vec![0; 5]).len(), 4);

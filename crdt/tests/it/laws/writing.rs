@@ -216,7 +216,7 @@ proptest! {
 
 /// Others date messages at the very limit of what is followed, while the writer writes several messages.
 #[test]
-fn nobody_makes_a_writer_branch_by_dating_messages_at_the_limit() {
+fn messages_dated_at_the_limit_cannot_make_a_writer_branch() {
     for ticks in [-2, -1, 0, 1] {
         let mut desk = Desk::new();
         desk.say(vec![(0, b"before".to_vec())]);

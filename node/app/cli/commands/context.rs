@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_is_said_is_waited_for_though_nobody_reads_about_it() {
+    async fn send_waits_for_receipts_with_closed_stdout() {
         let (mut context, verb) = unread("distchat --json send general --wait 1 --timeout 0.01 hello").await;
         let failure = verb.run(&mut context).await.unwrap_err();
         assert_eq!(failure.code, UNCONFIRMED, "{failure:?}");
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_history_is_judged_to_its_end_though_nobody_reads_about_it() {
+    async fn verify_finishes_with_closed_stdout() {
         let (mut context, verb) = unread("distchat --json verify").await;
         context
             .client

@@ -190,7 +190,7 @@ mod tests {
     use crate::client::testing::room_name;
 
     #[test]
-    fn a_page_of_next_to_nothing_is_no_longer_than_others() {
+    fn import_pages_of_tiny_messages_keep_the_size_limit() {
         for length in [1, 200, 16 << 10] {
             let count = (1 << 20) / length;
             let mut bundle = Writer::new(Vec::new(), room_name("crafted"));

@@ -78,7 +78,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_does_nothing_to_the_terminal() {
+    fn progress_bar_escapes_file_names() {
         let progress = Progress::new("a\u{1b}[2J\u{202e}b.bundle", 1);
         assert_eq!(progress.0.message(), "a␛[2J\\u{202e}b.bundle");
     }

@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_dated_in_the_future_hides_nothing_that_comes_after_it() {
+    fn future_dated_message_does_not_hide_later_ones() {
         let mut printed = Printed::default();
         let [first, second, third] = [1, 2, 3].map(|n| message(n, "ann", "hi"));
         assert!(printed.read(&first) && printed.read(&future(9)));
@@ -237,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flood_from_the_future_takes_no_memory_for_good() {
+    fn flood_of_future_dated_messages_takes_bounded_memory() {
         let mut printed = Printed::default();
         for n in 0..=AHEAD {
             let mut message = future(1);
@@ -248,7 +248,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_place_to_go_on_from_is_found_behind_any_number_of_them() {
+    async fn resume_point_skips_future_dated_messages() {
         let config = Config { memory: true, offline: true, ..Config::default() };
         let client = Client::start(config, FrontEnd::Command).await.unwrap();
         let room = client.open_room(&RoomName::parse("general").unwrap()).await.unwrap();

@@ -46,7 +46,7 @@ fn shown(settings: &Settings, key: &str) -> String {
 }
 
 #[test]
-fn the_strongest_layer_counts() {
+fn strongest_settings_layer_wins() {
     for (line, variables, file, expect) in [
         ("", "", "", "# linger = 3  # default"),
         ("", "", "\n\nlinger = 4", "linger = 4  # file, line 3"),
@@ -89,7 +89,7 @@ fn the_strongest_layer_counts() {
 }
 
 #[test]
-fn what_is_in_force_is_what_is_shown() {
+fn shown_settings_are_the_effective_ones() {
     let file = "room = ['General', 'rust', 'general']\nlinger = 0.5\nmemory = true\njson = true";
     let args = loaded("--json=false", "DISTCHAT_CONNECT=/ip4/10.0.0.1/tcp/1", Some(file)).unwrap().args;
     assert_eq!(args.rooms.iter().map(ToString::to_string).collect::<Vec<_>>(), ["general", "rust"]);
@@ -130,7 +130,7 @@ fn a_list_in_the_environment_may_have_spaces() {
 }
 
 #[test]
-fn the_file_is_the_one_that_is_named() {
+fn named_config_file_is_used() {
     let usual = usual();
     let read = |path: &Path| match path.to_str() {
         Some(path) if ["a", "b", &usual].contains(&path) => Ok(format!("nick = '{path}'").into_bytes()),
@@ -155,7 +155,7 @@ fn the_file_is_the_one_that_is_named() {
 }
 
 #[test]
-fn what_is_wrong_in_a_file_is_said_word_by_word() {
+fn config_file_errors_are_exact() {
     let long = format!("nick = '{}'", "x".repeat(1 << 20));
     for (file, expect) in [
         ("\nrom = 'a'", ", line 2: there is no option `rom`; did you mean `room`?"),
@@ -203,7 +203,7 @@ fn what_is_wrong_in_a_file_is_said_word_by_word() {
 }
 
 #[test]
-fn what_is_wrong_in_the_environment_names_the_variable() {
+fn environment_error_names_the_variable() {
     for (variable, expect) in [
         (
             "DISTCHAT_LINGER=soon",
@@ -244,7 +244,7 @@ fn a_directory_need_not_be_unicode() {
 fn a_directory_need_not_be_unicode() {}
 
 #[test]
-fn what_is_shown_is_a_file_that_means_the_same() {
+fn shown_settings_round_trip_as_a_config_file() {
     let file = "log = 'debug'\nroom = ['a', 'ü']\njson = true\nnick = '\"\\\u{202e}\u{2028}.'";
     let first = loaded("config --name n --no-mdns", "DISTCHAT_LINGER=7 DISTCHAT_RUN_DIR=/r", Some(file)).unwrap();
     let text = first.show();
@@ -265,7 +265,7 @@ fn what_is_shown_is_a_file_that_means_the_same() {
 }
 
 #[test]
-fn programs_read_what_is_in_force_as_json() {
+fn effective_settings_print_as_json() {
     let settings = loaded("--json config --room a", "DISTCHAT_NICK=7", Some("linger = 4\nmemory = true")).unwrap();
     let text = settings.show();
     assert_eq!(text.lines().count(), 1);
@@ -286,7 +286,7 @@ fn programs_read_what_is_in_force_as_json() {
 }
 
 #[test]
-fn every_option_is_of_a_kind_that_can_be_given_in_every_way() {
+fn every_option_works_in_every_layer() {
     let command = args::command();
     let named = command.get_arguments().filter(|arg| arg.get_id() != "verb");
     for arg in named {

@@ -131,7 +131,7 @@ fn answers_have_the_documented_fields() {
 }
 
 #[test]
-fn a_terminal_that_shows_it_is_safe() {
+fn json_is_safe_for_terminals() {
     let nasty = "\u{1b}[2J\r\n\u{9b}\u{202e}\u{200b}\u{2028}";
     let message = testing::message(1, nasty, nasty);
     let lines = render(&Report::Event(Event::Message { room: room_name("general"), message: message.into() }));
@@ -142,7 +142,7 @@ fn a_terminal_that_shows_it_is_safe() {
 }
 
 #[test]
-fn what_is_for_people_stays_off_stdout() {
+fn notices_stay_off_stdout() {
     for given in [Report::Help, Report::Notice("\u{7}waiting".to_owned())] {
         let lines = render(&given);
         assert!(!lines.is_empty() && lines.iter().all(|line| matches!(line, Line::Notice(_))), "{lines:?}");

@@ -222,7 +222,7 @@ mod tests {
     use crate::client::testing::{author, message};
 
     #[test]
-    fn what_is_remembered_is_found_again() {
+    fn memory_round_trips() {
         let directory = tempfile::tempdir().unwrap();
         assert_eq!(Memory::read(directory.path()), Ok(Memory::default()));
         let room = RoomMemory {
@@ -247,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn what_could_not_be_written_is_written_later() {
+    fn failed_write_is_retried_later() {
         let directory = tempfile::tempdir().unwrap();
         let typed =
             |lines: &[&str]| Memory { typed: lines.iter().map(ToString::to_string).collect(), ..Memory::default() };
@@ -264,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn two_chats_of_one_profile_keep_what_both_remember() {
+    fn two_chats_of_one_profile_merge_their_memory() {
         let directory = tempfile::tempdir().unwrap();
         let room = |read: u8, draft: &str, muted: &[u8]| RoomMemory {
             hidden_at: 0,
@@ -294,7 +294,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_typed_since_is_found_though_the_first_lines_are_forgotten() {
+    fn new_input_history_is_found_after_old_lines_are_dropped() {
         let lines = |lines: &str| lines.chars().map(String::from).collect::<Vec<_>>();
         for (before, now, since) in
             [("", "ab", "ab"), ("ab", "ab", ""), ("ab", "abc", "c"), ("abc", "bcd", "d"), ("abc", "xyz", "xyz")]

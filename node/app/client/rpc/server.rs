@@ -122,7 +122,7 @@ mod tests {
     use crate::client::rpc::remote;
 
     #[tokio::test]
-    async fn one_who_is_too_many_is_told_so_and_comes_in_when_another_has_left() {
+    async fn excess_client_is_refused_until_a_place_is_free() {
         let directory = tempfile::tempdir().unwrap();
         let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await.unwrap();
         let stop = CancellationToken::new();

@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn it_is_found_below_a_long_path_and_is_nobody_elses() {
+    async fn socket_works_below_a_long_path_and_is_private() {
         let top = tempfile::tempdir().unwrap();
         for length in [1, 200] {
             let directory = top.path().join("d".repeat(length));

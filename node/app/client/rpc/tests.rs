@@ -26,7 +26,7 @@ async fn attach(disk: &tempfile::TempDir) -> Client {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn too_long_a_question_is_refused_and_those_after_it_are_answered() {
+async fn oversized_request_is_refused_and_later_ones_are_answered() {
     let disk = tempfile::tempdir().unwrap();
     let (host, client) = both(&disk).await;
     let room = client.open_room(&"general".parse().unwrap()).await.unwrap();

@@ -43,7 +43,7 @@ fn a_message_is_a_line() {
 }
 
 #[test]
-fn everything_goes_through_the_gate() {
+fn all_output_is_escaped() {
     let nasty = "\u{1b}[31m\r\u{202e}";
     let safe = "␛[31m␍\\u{202e}";
     let mut view = view();
@@ -70,7 +70,7 @@ fn everything_goes_through_the_gate() {
 }
 
 #[test]
-fn the_future_is_folded_until_it_comes() {
+fn future_dated_messages_are_folded_until_due() {
     let mut view = view();
     let mut spam = message(5, "mallory", "spam");
     spam.future = true;
@@ -90,7 +90,7 @@ fn the_future_is_folded_until_it_comes() {
 }
 
 #[test]
-fn what_is_asked_for_is_shown_again_and_nothing_else_is() {
+fn only_requested_history_is_shown_again() {
     let mut view = view();
     let messages = vec![message(1, "ann", "one"), message(2, "ann", "two")];
     let history =
@@ -105,7 +105,7 @@ fn what_is_asked_for_is_shown_again_and_nothing_else_is() {
 }
 
 #[test]
-fn peers_come_and_go() {
+fn peer_arrivals_and_departures_are_shown() {
     let mut view = view();
     let event = |author, connected| {
         let address = "/ip4/127.0.0.1/tcp/1".parse().unwrap();
@@ -126,7 +126,7 @@ fn peers_come_and_go() {
 }
 
 #[test]
-fn what_is_missing_is_said_when_it_changes() {
+fn missing_count_is_shown_when_it_changes() {
     let mut view = view();
     let missing = |missing| Report::Missing { room: room_name("general"), missing };
     assert!(shown(&mut view, missing(0)).is_empty());
@@ -136,7 +136,7 @@ fn what_is_missing_is_said_when_it_changes() {
 }
 
 #[test]
-fn answers_are_data() {
+fn answers_go_to_stdout() {
     let mut view = view();
     let info = testing::fingerprint_info(9, 0xab, 2);
     let full = "ab".repeat(32);
@@ -158,7 +158,7 @@ fn answers_are_data() {
 }
 
 #[test]
-fn what_goes_wrong_is_said() {
+fn errors_are_shown() {
     let mut view = view();
     for (event, expect) in [
         (Event::Lagged { missed: 7 }, "7 events"),

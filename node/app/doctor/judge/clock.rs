@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn clocks_that_agree() {
+    fn agreeing_clocks_are_ok() {
         assert_eq!(with(&[]), []);
         assert_eq!(only(with(&[-29_000])).severity, Severity::Ok);
         let agreed = only(with(&[20, -4000, 300]));
@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn of_two_nobody_knows_which_is_wrong() {
+    fn two_differing_clocks_blame_neither() {
         let found = only(with(&[365 * 86_400_000]));
         assert_eq!((found.code, found.severity), ("clock", Severity::Warning));
         assert_eq!(found.title, format!("this machine's clock is 365 days behind that of {PEER}"));
@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn the_majority_is_right() {
+    fn majority_of_clocks_is_right() {
         let found = only(with(&[600_000, 600_100, 599_000]));
         assert!(found.title.contains("is wrong: it is 10 minutes behind"), "{}", found.title);
         let found = only(with(&[600_000, 10, 20]));

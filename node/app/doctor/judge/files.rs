@@ -138,13 +138,13 @@ mod tests {
     }
 
     #[test]
-    fn sound_files_need_no_words() {
+    fn sound_files_give_no_warning() {
         assert_eq!(with(|_| ()), []);
         assert_eq!(only(judge(&healthy())).code, "history");
     }
 
     #[test]
-    fn each_trouble_is_told() {
+    fn each_file_problem_is_reported() {
         check(|files| files.exists = false, "data-dir-absent", Severity::Ok);
         check(|files| files.unwritable = Some("Permission denied".into()), "data-dir", Severity::Apart);
         check(|files| files.free = Some(FULL - 1), "disk-full", Severity::Apart);
@@ -159,12 +159,12 @@ mod tests {
     }
 
     #[test]
-    fn the_mode_is_told_as_chmod_has_it() {
+    fn file_mode_is_shown_in_octal() {
         assert_eq!(only(with(|files| files.key = Key::Open(0o644))).cause, "its mode is 644");
     }
 
     #[test]
-    fn the_run_directory() {
+    fn run_directory_problems_are_reported() {
         let mut seen = healthy();
         seen.files = None;
         seen.neighbours = Some(Err("/run/x: it belongs to another user".into()));

@@ -123,12 +123,12 @@ mod tests {
     use crate::doctor::finding::Severity;
 
     #[test]
-    fn a_plain_lan_is_well() {
+    fn plain_lan_is_ok() {
         assert_eq!(judge(&healthy()), []);
     }
 
     #[test]
-    fn no_network() {
+    fn missing_network_is_reported() {
         let mut seen = healthy();
         seen.interfaces.retain(|interface| interface.kind == Kind::Loopback);
         let found = only(judge(&seen));
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn multicast_switched_off() {
+    fn disabled_multicast_is_reported() {
         let mut seen = healthy();
         seen.interfaces[1].multicast = Some(false);
         let found = only(judge(&seen));
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tunnel_takes_the_lan() {
+    fn tunnel_that_captures_the_lan_is_reported() {
         let mut seen = healthy();
         seen.interfaces.push(interface("tun0", Kind::Vpn, "10.8.0.2"));
         seen.routes.networks = vec![("eth0".into(), Some("tun0".into()))];
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn multicasts_go_elsewhere() {
+    fn multicast_route_elsewhere_is_reported() {
         let mut seen = healthy();
         seen.interfaces.push(interface("dummy0", Kind::Dummy, "10.99.0.1"));
         seen.routes.multicast = Some("dummy0".into());

@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn own_firewall_out() {
+    fn own_outgoing_firewall_is_diagnosed() {
         let mut seen = with(|exchange| {
             exchange.mute_here = Some("Operation not permitted".into());
             exchange.echo_here = false;
@@ -218,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn own_firewall_in() {
+    fn own_incoming_firewall_is_diagnosed() {
         let mut seen = with(|exchange| {
             exchange.echo_here = false;
             exchange.heard_here.clear();
@@ -234,7 +234,7 @@ mod tests {
     }
 
     #[test]
-    fn the_peers_firewall() {
+    fn peers_firewall_is_diagnosed() {
         let seen = with(|exchange| {
             exchange.there.heard.clear();
             exchange.there.echo = false;
@@ -255,7 +255,7 @@ mod tests {
     }
 
     #[test]
-    fn lost_between() {
+    fn multicast_lost_between_hosts_is_diagnosed() {
         check(&with(|exchange| exchange.there.heard.clear()), "multicast-lost", Direction::Out);
         check(&with(|exchange| exchange.heard_here.clear()), "multicast-lost", Direction::In);
         let both = with(|exchange| {
@@ -266,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn heard_on_another_interface() {
+    fn multicast_on_another_interface_is_diagnosed() {
         let seen = with(|exchange| exchange.heard_here = vec!["wlan1".into()]);
         let found = the(judge(&seen), "multicast-crossed");
         assert_eq!((found.interface.as_deref(), found.direction), (Some("wlan1"), Some(Direction::In)));
@@ -275,14 +275,14 @@ mod tests {
     }
 
     #[test]
-    fn the_port_is_taken() {
+    fn taken_mdns_port_is_diagnosed() {
         let mut seen = healthy();
         seen.ears[0].deaf = Some("Address already in use".into());
         check(&seen, "multicast-deaf", Direction::In);
     }
 
     #[test]
-    fn what_containers_do_does_not_matter() {
+    fn container_interfaces_are_ignored() {
         let mut seen = healthy();
         seen.interfaces[1].kind = Kind::Container;
         seen.ears[0] = Ear { mute: Some("no".into()), echo: false, others: false, ..seen.ears[0].clone() };
@@ -291,7 +291,7 @@ mod tests {
     }
 
     #[test]
-    fn mdns_switched_off() {
+    fn disabled_mdns_is_reported() {
         let mut seen = healthy();
         seen.mdns = false;
         assert_eq!(worst(&judge(&seen)), Severity::Warning);

@@ -21,7 +21,7 @@ fn a_healthy_peer_is_named() {
 }
 
 #[test]
-fn another_version() {
+fn peer_of_another_version_is_reported() {
     let mut seen = healthy();
     for (_, met) in &mut seen.peers[0].dials {
         let met = met.as_mut().unwrap();
@@ -38,7 +38,7 @@ fn another_version() {
 }
 
 #[test]
-fn other_programs_matter_to_who_asked_for_them_only() {
+fn other_program_is_reported_only_for_a_given_address() {
     let mut seen = healthy();
     for (_, met) in &mut seen.peers[0].dials {
         let met = met.as_mut().unwrap();
@@ -52,7 +52,7 @@ fn other_programs_matter_to_who_asked_for_them_only() {
 }
 
 #[test]
-fn unreachable_peers() {
+fn unreachable_peers_are_diagnosed() {
     let check = |unmet: [Unmet; 2], words: &str| {
         let found = only(judge(&dialled(unmet)));
         assert_eq!((found.code, found.severity), ("peer-unreachable", Severity::Apart));
@@ -71,7 +71,7 @@ fn unreachable_peers() {
 }
 
 #[test]
-fn one_of_its_ports_is_closed() {
+fn closed_port_of_a_peer_is_diagnosed() {
     let mut seen = healthy();
     seen.peers[0].dials[0].1 = Err(Unmet::Silence);
     let found = the(judge(&seen), "peer-port-closed");
@@ -80,7 +80,7 @@ fn one_of_its_ports_is_closed() {
 }
 
 #[test]
-fn a_port_of_ours_is_closed() {
+fn own_closed_port_is_diagnosed() {
     for (n, code, words) in [(0, "tcp-in-blocked", "TCP connections"), (1, "udp-in-blocked", "UDP packets")] {
         let mut seen = healthy();
         let back = &mut seen.peers[0].backs[n];
@@ -104,7 +104,7 @@ fn a_port_that_a_node_has_is_open_if_the_peer_says_so() {
 }
 
 #[test]
-fn who_does_not_help_is_told() {
+fn peer_that_refuses_probes_is_reported() {
     for (why, severity) in [
         (NoHelp::Unknown, Severity::Ok),
         (NoHelp::Refused(Refusal::Often), Severity::Warning),
@@ -125,7 +125,7 @@ fn who_does_not_help_is_told() {
 }
 
 #[test]
-fn who_should_have_been_found() {
+fn undiscovered_peer_is_reported_with_its_cause() {
     let mut seen = healthy();
     seen.peers[0].found_on = None;
     assert!(the(judge(&seen), "peer-not-found").cause.contains("in time"));
@@ -136,7 +136,7 @@ fn who_should_have_been_found() {
 }
 
 #[test]
-fn nobody_is_there_or_nobody_hears() {
+fn no_peers_found_is_reported() {
     let mut seen = healthy();
     seen.peers.clear();
     let found = only(judge(&seen));
@@ -149,7 +149,7 @@ fn nobody_is_there_or_nobody_hears() {
 }
 
 #[test]
-fn an_address_that_is_none() {
+fn invalid_address_is_reported() {
     let mut seen = healthy();
     seen.undialable = vec!["/dns4/example.org/tcp/1".into()];
     the(judge(&seen), "address-unusable");

@@ -178,7 +178,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_are_read_easily() {
+    fn numbers_are_formatted_for_reading() {
         for (count, long, short) in
             [(0, "0", "0"), (999, "999", "999"), (12_000, "12,000", "12k"), (1_234_567, "1,234,567", "1M")]
         {

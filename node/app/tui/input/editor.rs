@@ -256,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn a_text_that_was_cleared_or_replaced_can_be_had_back() {
+    fn cleared_or_replaced_text_can_be_restored() {
         let mut editor = editor("two\nlines");
         editor.clear();
         assert!(editor.is_empty());
@@ -265,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn the_cursor_is_where_it_looks() {
+    fn cursor_position_matches_the_display() {
         for (text, keys, width, rows, cursor) in [
             ("", "", 4, vec![""], (0, 0)),
             ("abc", "", 4, vec!["abc"], (0, 3)),
@@ -285,7 +285,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_before_the_cursor_is_replaced() {
+    fn completion_replaces_text_before_the_cursor() {
         let mut editor = editor("hi an!");
         press(&mut editor, "left");
         assert_eq!(editor.before_cursor(), "hi an");

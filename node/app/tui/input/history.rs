@@ -77,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_goes_back_and_forth_and_loses_nothing() {
+    fn history_navigation_loses_nothing() {
         let mut history = History::default();
         assert_eq!(history.older("x"), None);
         assert_eq!(history.newer(), None);

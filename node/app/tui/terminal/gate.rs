@@ -24,7 +24,7 @@ mod tests {
     use ratatui::layout::Rect;
 
     #[test]
-    fn nothing_gets_through() {
+    fn no_control_sequence_reaches_the_terminal() {
         let mut buffer = Buffer::empty(Rect::new(0, 0, 5, 1));
         for (cell, symbol) in buffer.content.iter_mut().zip(["a", "\u{1b}", "é", "b\u{202e}", "👩‍💻"]) {
             cell.set_symbol(symbol);

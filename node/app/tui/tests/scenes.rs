@@ -57,7 +57,7 @@ fn busy(width: u16, height: u16) -> Scene {
 }
 
 #[test]
-fn on_how_many_disks_it_is_stands_behind_what_one_said() {
+fn receipt_marks_follow_own_lines() {
     let mut scene = Scene::new(60, 16);
     let words = "word ".repeat(30);
     let texts = ["nobody", "some", "all", &words];
@@ -99,7 +99,7 @@ fn a_screen_of_any_size_can_be_drawn() {
 }
 
 #[test]
-fn what_is_typed_is_said() {
+fn typed_text_is_posted() {
     let mut scene = Scene::new(80, 24);
     scene.types("hello");
     scene.key(KeyCode::Enter, KeyModifiers::ALT);
@@ -123,7 +123,7 @@ fn what_is_typed_is_said() {
 }
 
 #[test]
-fn what_could_not_be_said_is_given_back() {
+fn failed_post_returns_to_the_editor() {
     let mut scene = Scene::new(80, 24);
     scene.types("//hello");
     scene.press(KeyCode::Enter);
@@ -140,7 +140,7 @@ fn what_could_not_be_said_is_given_back() {
 }
 
 #[test]
-fn an_answer_that_could_not_be_sent_is_still_about_the_same_message() {
+fn failed_reply_keeps_its_target() {
     let mut scene = Scene::new(80, 24).with_history([message(1, 2, "one")]);
     scene.open("rust");
     let mut second = 1;
@@ -167,7 +167,7 @@ fn an_answer_that_could_not_be_sent_is_still_about_the_same_message() {
 }
 
 #[test]
-fn replies_and_reactions_are_about_what_is_selected() {
+fn replies_and_reactions_target_the_selected_line() {
     let mut scene =
         Scene::new(80, 24).with_history([message(1, 2, "one"), message(2, 3, "two"), message(3, OWN, "mine")]);
     scene.types("/react 👍");
@@ -185,7 +185,7 @@ fn replies_and_reactions_are_about_what_is_selected() {
 }
 
 #[test]
-fn other_rooms_tell_what_is_new_and_keep_what_was_being_typed() {
+fn other_rooms_show_unread_counts_and_keep_drafts() {
     let mut scene = Scene::new(80, 24).with_history([message(1, 2, "hi")]);
     scene.open("rust");
     scene.arrives_in("rust", message(1, 2, "old"));
@@ -207,7 +207,7 @@ fn other_rooms_tell_what_is_new_and_keep_what_was_being_typed() {
 }
 
 #[test]
-fn all_that_is_new_is_counted_and_its_start_can_be_gone_to() {
+fn all_unread_lines_are_counted_and_the_first_is_reachable() {
     let mut scene = Scene::new(80, 24);
     scene.open("rust");
     scene.arrives_in("rust", message(1, 2, "seen"));
@@ -229,7 +229,7 @@ fn all_that_is_new_is_counted_and_its_start_can_be_gone_to() {
 }
 
 #[test]
-fn what_is_new_elsewhere_comes_before_what_is_new_here() {
+fn jump_to_unread_prefers_other_rooms() {
     let mut scene = Scene::new(80, 24);
     scene.open("rust");
     scene.key(KeyCode::Char('2'), KeyModifiers::ALT);
@@ -253,7 +253,7 @@ fn what_is_new_elsewhere_comes_before_what_is_new_here() {
 }
 
 #[test]
-fn whoever_is_spoken_to_late_is_told_all_the_same() {
+fn late_mention_notifies() {
     let mut scene = Scene::new(80, 24);
     scene.open("rust");
     scene.arrives_in("rust", message(10, 2, "the newest"));
@@ -275,7 +275,7 @@ fn whoever_is_spoken_to_late_is_told_all_the_same() {
 }
 
 #[test]
-fn a_late_message_above_a_room_that_is_gone_to_is_pointed_out() {
+fn late_message_is_pointed_out_after_switching_rooms() {
     let mut scene = Scene::new(80, 24);
     scene.open("rust");
     for second in 100..150 {
@@ -290,7 +290,7 @@ fn a_late_message_above_a_room_that_is_gone_to_is_pointed_out() {
 }
 
 #[test]
-fn what_is_new_elsewhere_is_still_new_after_a_restart() {
+fn unread_counts_survive_a_restart() {
     let mut scene = Scene::new(80, 24);
     scene.open("rust");
     scene.arrives_in("rust", message(1, 2, "old"));
@@ -308,7 +308,7 @@ fn what_is_new_elsewhere_is_still_new_after_a_restart() {
 }
 
 #[test]
-fn what_is_typed_is_there_whatever_happens_to_the_room() {
+fn draft_survives_any_change_of_its_room() {
     let mut scene = Scene::new(80, 24).with_history([message(1, 3, "from bob")]);
     scene.types("/mute bob");
     scene.press(KeyCode::Enter);
@@ -345,7 +345,7 @@ fn a_room_is_asked_for_its_history_once_it_is_open() {
 }
 
 #[test]
-fn what_comes_while_nobody_looks_is_below_a_line() {
+fn lines_arriving_unfocused_are_below_the_unread_marker() {
     let mut scene = Scene::new(80, 24).with_history([message(1, 2, "seen")]);
     scene.app.focus(false);
     scene.arrives(message(2, 2, "unseen"));
@@ -383,7 +383,7 @@ fn the_chat_goes_on_in_the_rooms_that_were_not_left() {
 }
 
 #[test]
-fn a_room_that_a_command_only_reads_is_remembered_as_before() {
+fn room_visited_by_a_command_is_not_remembered_as_joined() {
     let usual = [room_name("lobby")];
     let mut scene = Scene::new(80, 24);
     scene.joins("rust");
@@ -418,7 +418,7 @@ fn a_room_is_left_for_good_even_if_the_chat_is_closed_at_once() {
 }
 
 #[test]
-fn whoever_leaves_a_room_and_enters_it_at_once_is_in_it() {
+fn leaving_and_rejoining_at_once_keeps_the_room() {
     let mut scene = Scene::new(80, 24);
     scene.joins("general");
     scene.joins("rust");
@@ -456,7 +456,7 @@ fn a_command_that_fails_closes_no_room() {
 }
 
 #[test]
-fn the_line_above_new_messages_waits_until_it_was_seen() {
+fn unread_marker_stays_until_seen() {
     let mut scene = Scene::new(80, 24);
     for room in ["rust", "zoo"] {
         scene.open(room);
@@ -486,7 +486,7 @@ fn the_line_above_new_messages_waits_until_it_was_seen() {
 }
 
 #[test]
-fn what_is_loaded_and_also_arrives_counts_once() {
+fn line_both_loaded_and_received_counts_once() {
     let mut scene = Scene::new(80, 24);
     scene.open("rust");
     scene.arrives_in("rust", message(1, 2, "seen"));
@@ -505,7 +505,7 @@ fn what_is_loaded_and_also_arrives_counts_once() {
 }
 
 #[test]
-fn whoever_has_no_name_is_told_how_others_see_them() {
+fn user_without_a_nick_is_shown_their_key_name() {
     for width in [80, 40] {
         let mut scene = Scene::new(width, 24);
         let greeting = format!("you appear as {}; /nick NAME changes that, F1 shows help", who(OWN).short());
@@ -548,7 +548,7 @@ fn a_list_is_wrapped_and_can_be_read_to_its_end() {
 }
 
 #[test]
-fn what_is_found_can_be_read_and_clicked() {
+fn search_hits_can_be_read_and_clicked() {
     for (width, height) in [(40, 15), (80, 24)] {
         let mut scene = Scene::new(width, height).with_history((0..100).map(|second| message(second, 2, "hay")));
         let hits = (0..40).map(|second| Hit {
@@ -567,7 +567,7 @@ fn what_is_found_can_be_read_and_clicked() {
 }
 
 #[test]
-fn what_comes_before_the_history_is_loaded_is_below_a_line_too() {
+fn lines_arriving_before_the_history_are_below_the_unread_marker() {
     let mut scene = Scene::new(80, 24).with_history([message(1, 2, "seen")]);
     scene.begin_again();
     scene.open("general");
@@ -598,7 +598,7 @@ fn a_long_paste_asks_first() {
 }
 
 #[test]
-fn whoever_types_on_has_read_what_lay_over_the_chat() {
+fn typing_dismisses_the_overlay() {
     let mut scene = Scene::new(80, 24);
     scene.press(KeyCode::F(1));
     scene.shows("complete a name");
@@ -624,7 +624,7 @@ fn names_are_completed() {
 }
 
 #[test]
-fn the_muted_are_not_shown() {
+fn muted_authors_are_hidden() {
     let mut scene = Scene::new(80, 24).with_history([message(1, 2, "from ana"), message(2, 3, "from bob")]);
     scene.types("/mute ana");
     scene.press(KeyCode::Enter);
@@ -640,7 +640,7 @@ fn the_muted_are_not_shown() {
 }
 
 #[test]
-fn the_future_comes_in_its_time() {
+fn future_dated_message_appears_when_due() {
     let mut scene = Scene::new(80, 24).with_history([message(1, 2, "now")]);
     scene.arrives(Message { future: true, ..message(3600 + 600, 2, "later") });
     scene.shows("1 message dated in the future, from ana: shown in 10 minutes");
@@ -720,7 +720,7 @@ fn nothing_hostile_is_drawn() {
 }
 
 #[test]
-fn two_of_a_name_are_told_apart() {
+fn authors_with_the_same_nick_are_told_apart() {
     let scene = busy(120, 30);
     scene.shows(&format!("ana·{}", who(2).short()));
     scene.shows(&format!("≈аna·{}", who(5).short()));

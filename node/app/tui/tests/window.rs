@@ -31,7 +31,7 @@ fn on_screen(scene: &Scene) -> Vec<u64> {
 }
 
 #[test]
-fn one_can_read_back_to_the_first_message_and_forth_again() {
+fn scrolling_reaches_the_first_message_and_returns() {
     let mut scene = scene(5_000);
     let mut next_up = 5_000;
     let mut seen: Vec<u64> = Vec::new();
@@ -64,7 +64,7 @@ fn one_can_read_back_to_the_first_message_and_forth_again() {
 }
 
 #[test]
-fn a_late_message_does_not_move_what_is_read_and_can_be_gone_to() {
+fn late_message_keeps_the_viewport_and_is_reachable() {
     let mut scene = scene(300);
     for _ in 0..5 {
         scene.press(KeyCode::PageUp);
@@ -91,7 +91,7 @@ fn a_late_message_does_not_move_what_is_read_and_can_be_gone_to() {
 }
 
 #[test]
-fn a_late_message_is_shown_in_its_place_to_whoever_follows() {
+fn late_message_is_shown_in_place_while_following() {
     let mut scene = scene(300);
     scene.arrives(Message { delay: Some(Duration::from_secs(60)), ..message(2975, 2, "late") });
     let rows = scene.transcript();
@@ -101,7 +101,7 @@ fn a_late_message_is_shown_in_its_place_to_whoever_follows() {
 }
 
 #[test]
-fn a_reply_answers_what_is_on_the_screen() {
+fn reply_targets_a_visible_line() {
     const UP: (KeyCode, KeyModifiers) = (KeyCode::Up, KeyModifiers::CONTROL);
     // In the longer history, the newest messages are no longer in the window.
     for (count, code, modifiers) in [(80, KeyCode::PageUp, KeyModifiers::NONE), (5_000, KeyCode::Home, UP.1)] {
@@ -160,7 +160,7 @@ fn a_room_that_is_first_seen_at_an_old_message_has_nothing_unread() {
 }
 
 #[test]
-fn whoever_reacts_to_an_old_message_stays_there() {
+fn reacting_to_an_old_message_keeps_the_position() {
     let mut scene = scene(300);
     scene.key(KeyCode::Home, KeyModifiers::CONTROL);
     scene.key(KeyCode::Down, KeyModifiers::CONTROL);
@@ -179,7 +179,7 @@ fn whoever_reacts_to_an_old_message_stays_there() {
 }
 
 #[test]
-fn what_is_selected_is_on_the_screen() {
+fn selection_stays_on_screen() {
     let text = "line\n".repeat(12);
     let long = (0..30).map(|n| message(n, 2, &text));
     let mut scene = Scene::new(80, 24).with_history(long);
@@ -197,7 +197,7 @@ fn what_is_selected_is_on_the_screen() {
 }
 
 #[test]
-fn whoever_scrolls_back_to_the_end_follows_again() {
+fn scrolling_to_the_end_resumes_following() {
     let mut scene = scene(300);
     scene.app.scroll(-3);
     scene.settle();
@@ -221,7 +221,7 @@ fn keys_that_come_faster_than_frames_count_all() {
 }
 
 #[test]
-fn whoever_looks_at_the_start_is_not_moved_by_what_comes_before() {
+fn older_messages_do_not_move_a_view_at_the_start() {
     let mut scene = scene(0);
     scene.arrives(message(9_696, 2, "one"));
     scene.arrives(message(9_700, 2, "two"));
@@ -235,7 +235,7 @@ fn whoever_looks_at_the_start_is_not_moved_by_what_comes_before() {
 }
 
 #[test]
-fn the_line_of_a_day_stays_where_it_is_read() {
+fn day_separator_keeps_its_position() {
     let mut scene = scene(1);
     for second in 17_846..17_866 {
         scene.arrives(message(second, 2, "x"));
@@ -253,7 +253,7 @@ fn the_line_of_a_day_stays_where_it_is_read() {
 }
 
 #[test]
-fn a_flood_among_what_is_read_is_not_held_back_without_end() {
+fn flood_inside_the_viewport_is_not_deferred_for_ever() {
     let mut scene = scene(300);
     for _ in 0..5 {
         scene.press(KeyCode::PageUp);

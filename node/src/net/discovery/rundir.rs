@@ -339,7 +339,7 @@ mod tests {
     }
 
     #[test]
-    fn nodes_see_each_other_while_they_live() {
+    fn live_nodes_see_each_other() {
         let temp = tempfile::tempdir().unwrap();
         let dir = temp.path().join("a/run");
         let (mut a, mut b) = (files(&dir), files(&dir));
@@ -355,7 +355,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_killed_node_leaves_is_removed() {
+    fn files_of_a_killed_node_are_removed() {
         let temp = tempfile::tempdir().unwrap();
         let (mut a, mut b) = (files(temp.path()), files(temp.path()));
         a.keep(&addresses(1)).unwrap();
@@ -366,7 +366,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_tidied_away_comes_back() {
+    fn deleted_files_are_recreated() {
         let temp = tempfile::tempdir().unwrap();
         let dir = temp.path().join("run");
         let (mut a, mut b) = (files(&dir), files(&dir));

@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn the_author_of_a_frame_is_where_it_is_looked_for() {
+    fn author_is_read_at_its_offset_in_the_frame() {
         let keys = Keypair::from_seed([1; 32]);
         let (room, time) = (RoomId([7; 32]), Timestamp(5));
         let draft = Draft { room, seq: 0, time, prev: None, seen: Vec::new(), kind: 0, body: b"hello".to_vec() };
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn who_says_too_much_waits_and_others_do_not() {
+    fn author_over_its_rate_waits_and_others_do_not() {
         let now = Instant::now();
         let mut shares = AuthorLimits::new(now);
         let burst = heard(&mut shares, now, author(1));
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_is_much_louder_than_the_next_one() {
+    fn author_rate_is_bounded_by_the_next_loudest() {
         for (other, rate) in [(0, AUTHOR.per_second), (100, AMONG_OTHERS), (10_000, LOUDER * 100 * (10_000 + COST))] {
             let said = said_in_ten_seconds(other);
             assert!(said.abs_diff(10 * rate) < 3 * AUTHOR.burst, "{other}: {said} and not {}", 10 * rate);
@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn a_thousand_authors_do_not_keep_out_one_who_is_here() {
+    fn thousand_authors_do_not_starve_an_established_one() {
         let now = Instant::now();
         let mut shares = AuthorLimits::new(now);
         shares.are_here(BTreeSet::from([author(5000)]));
@@ -227,7 +227,7 @@ mod tests {
 
     /// The author talks in a room where nobody else does. This node accepts less, because it hears other authors elsewhere.
     #[test]
-    fn who_cannot_know_that_it_says_too_much_does_not_flood() {
+    fn sender_that_cannot_know_the_limit_is_no_flooder() {
         let start = Instant::now();
         let (mut theirs, mut ours, mut words) =
             (AuthorLimits::new(start), AuthorLimits::new(start), OwnWords::new(start));

@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn the_two_who_say_most_are_known() {
+    fn two_loudest_authors_are_tracked() {
         let now = Instant::now();
         let mut loudness = AuthorRates::new(now);
         for (speaker, bytes) in [(None, 5), (Some(author(1)), 3), (Some(author(2)), 4), (Some(author(1)), 3), (None, 1)]

@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn what_nodes_send_is_kept() {
+    fn valid_control_messages_are_kept() {
         let id = [7; 20];
         let mut control = super::Control::new(Instant::now());
         let mut strip = |messages: &mut Vec<Control>| control.strip(Instant::now(), messages);
@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn there_are_only_so_many_prunes() {
+    fn prunes_are_bounded() {
         let now = Instant::now();
         let mut control = super::Control::new(now);
         let mut kept = |now| {

@@ -69,7 +69,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn so_many_bytes_wait_and_no_more() {
+    fn queued_bytes_are_bounded() {
         const LONG: usize = 64 * 1024;
         let (publisher, mut publications) = queue();
         let frame = || vec![0; LONG];

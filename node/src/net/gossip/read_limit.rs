@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn who_does_not_stop_is_told_from_who_has_much_to_say_at_once() {
+    fn sustained_flood_is_distinguished_from_a_burst() {
         let now = Instant::now();
         let pace = ReadLimit::new(now, Strangers::new(now));
         pace.spend(now, STRANGER.burst);

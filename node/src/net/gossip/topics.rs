@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_subscribes_without_end_is_not_noted_without_end() {
+    fn foreign_subscriptions_are_bounded() {
         let mut filter = Noted::new(Own::default());
         let peer = PeerId::random();
         let asked = 3 * MAX_TOPICS;

@@ -42,7 +42,7 @@ impl House {
 }
 
 #[test]
-fn who_enters_nothing_makes_way() {
+fn connection_that_enters_no_room_is_evicted() {
     let (mut house, now) = (House::with(3), Instant::now());
     let member = house.knock(now, 1).0;
     house.members.insert(member);
@@ -54,7 +54,7 @@ fn who_enters_nothing_makes_way() {
 }
 
 #[test]
-fn over_quic_there_are_fewer_places_and_nobody_is_shut_out_of_them() {
+fn quic_has_fewer_places_and_shuts_nobody_out() {
     let (mut house, now) = (House::with(MAX_GUESTS), Instant::now());
     let member = house.knock(now, 1).0;
     let idle: Vec<_> = (0..MAX_OVER_QUIC).map(|_| house.knock_over(now, 2, true).0).collect();
@@ -73,7 +73,7 @@ fn over_quic_there_are_fewer_places_and_nobody_is_shut_out_of_them() {
 }
 
 #[test]
-fn one_with_many_keys_shuts_nobody_out() {
+fn host_with_many_keys_shuts_nobody_out() {
     let (mut house, now) = (House::with(20), Instant::now());
     // All places are taken by room members from two addresses.
     for n in 0..20 {
@@ -92,7 +92,7 @@ fn one_with_many_keys_shuts_nobody_out() {
 }
 
 #[test]
-fn those_who_have_stayed_longest_are_kept_whatever_comes() {
+fn oldest_connections_are_never_evicted() {
     let (mut house, now) = (House::with(KEPT + 4), Instant::now());
     let old: Vec<_> = (0..KEPT as u8).map(|n| house.knock(now, n).0).collect();
     house.members.extend(&old);
@@ -104,7 +104,7 @@ fn those_who_have_stayed_longest_are_kept_whatever_comes() {
 }
 
 #[test]
-fn an_address_has_so_many_places_and_knocks() {
+fn connections_and_attempts_are_limited_per_address() {
     let (mut house, now) = (House::with(1000), Instant::now());
     for _ in 0..MAX_OF_ONE {
         assert_eq!(house.knock(now, 1).1, Ok(None));
@@ -124,7 +124,7 @@ fn an_address_has_so_many_places_and_knocks() {
 }
 
 #[test]
-fn a_network_of_the_sixth_version_is_one_address() {
+fn ipv6_prefix_counts_as_one_address() {
     let of = |address: &str| Origin::of(&format!("/ip6/{address}/tcp/1").parse().unwrap()).unwrap();
     assert_eq!(of("fd00::1"), of("fd00::2:3"));
     assert_ne!(of("fd00::1"), of("fd00:0:0:1::1"));

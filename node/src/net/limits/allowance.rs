@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn who_takes_nothing_gets_what_it_began_with_and_a_multiple_of_what_it_sends() {
+    fn peer_that_takes_nothing_gets_the_initial_allowance_and_a_multiple_of_its_requests() {
         let now = Instant::now();
         let mut allowance = Allowance::new(now, START);
         let mut out = 0;
@@ -145,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn who_takes_what_it_asked_for_is_at_full_speed_after_a_few_answers() {
+    fn peer_that_takes_its_answers_reaches_full_speed() {
         let now = Instant::now();
         let mut allowance = Allowance::new(now, START);
         let limits: Vec<u64> = (0..8)
@@ -160,14 +160,14 @@ mod tests {
     }
 
     #[test]
-    fn six_may_be_asked_for_at_once_from_the_start() {
+    fn initial_allowance_covers_six_requests() {
         let now = Instant::now();
         let mut allowance = Allowance::new(now, START);
         assert!((0..6).all(|_| allowance.ask(now, REQUEST, MAX_ANSWER).is_some()));
     }
 
     #[test]
-    fn nobody_is_stuck_for_good() {
+    fn allowance_never_blocks_for_good() {
         let now = Instant::now();
         let mut allowance = Allowance::new(now, LEAST_START);
         while let Some(limit) = allowance.ask(now, 0, MAX_ANSWER) {
@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn connecting_again_renews_nothing() {
+    fn reconnecting_does_not_renew_the_allowance() {
         let now = Instant::now();
         let mut funds = Funds::default();
         let given: u64 = (0..100).map(|_| funds.start(now, origin(1))).sum();

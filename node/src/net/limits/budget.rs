@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_long_costs_its_length() {
+    fn long_request_costs_its_length() {
         let page = Page {
             done: 0,
             messages: Blob::cut(vec![0; 5000]),
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn eight_offences_are_borne_and_one_a_minute_is_forgiven() {
+    fn eight_offences_are_tolerated_and_one_a_minute_is_forgiven() {
         let start = Instant::now();
         let peer = PeerId::random();
         let mut offences = Offences::default();
@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn refusal_ends() {
+    fn ban_expires() {
         let start = Instant::now();
         let mut offences = Offences::default();
         let first = PeerId::random();

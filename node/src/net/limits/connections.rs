@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_opens_so_many_itself() {
+    fn outgoing_connections_are_bounded() {
         let mut house = House::empty();
         let dialled: Vec<_> = (0..2 * MAX_DIALLED)
             .filter_map(|_| {
@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn who_has_gone_is_forgotten() {
+    fn disconnected_peer_is_forgotten() {
         let mut house = House::empty();
         for n in 0..1000 {
             let peer = PeerId::random();

@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn of_the_address_with_the_most_the_first_goes() {
+    async fn oldest_handshake_of_the_busiest_address_is_evicted() {
         let hall = hall();
         let mut one = vec![silent(&hall, 1).await];
         let mut many = Vec::new();
@@ -208,7 +208,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_is_let_in_or_goes_leaves_a_place() {
+    async fn finished_handshake_frees_its_place() {
         let hall = hall();
         for n in 0..3 * MAX_WAITING {
             let goes = silent(&hall, 1).await;
@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_is_turned_away_first_takes_nobodys_place() {
+    async fn refused_connection_evicts_no_handshake() {
         let hall = hall();
         let mut waiters = Vec::new();
         for n in 0..MAX_WAITING {

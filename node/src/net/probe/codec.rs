@@ -56,7 +56,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_too_long_is_not_read() {
+    fn oversized_frame_is_not_read() {
         for bytes in [
             &[0, 0, 4, 1][..],
             &[0xff; 8],

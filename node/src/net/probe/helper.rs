@@ -135,14 +135,14 @@ mod tests {
     const HERE: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 
     #[tokio::test]
-    async fn it_tells_who_it_is() {
+    async fn helper_reports_its_identity() {
         let Answer::Who(who) = help(Request::Who, HERE, true).await else { panic!("no answer") };
         assert!(who.mdns);
         assert!(who.clock_ms.abs_diff(now_ms()) < 60_000);
     }
 
     #[tokio::test]
-    async fn it_comes_to_a_port_of_the_asker() {
+    async fn helper_dials_back_to_the_asker() {
         let listener = TcpListener::bind((HERE, 0)).await.unwrap();
         let port = listener.local_addr().unwrap().port();
         let dial = help(Request::Dial(Via::Tcp, port, 0), HERE, true);
@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn it_does_not_do_everything() {
+    async fn helper_refuses_invalid_requests() {
         for (request, asker, expect) in [
             (Request::Dial(Via::Tcp, 22, 0), HERE, Refusal::Never),
             (Request::Dial(Via::Udp, 53, 0), HERE, Refusal::Never),

@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn who_is_refused_displaces_nobody() {
+    fn refused_connection_displaces_nobody() {
         let (mut besieged, refused) = (Besieged::begin(), PeerId::random());
         besieged.behaviour.refused.block_peer(refused);
         for _ in 0..100 {
@@ -182,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn who_has_too_many_connections_displaces_nobody() {
+    fn peer_over_its_connection_limit_displaces_nobody() {
         let (mut besieged, one) = (Besieged::begin(), PeerId::random());
         let let_in = (0..100).filter(|_| besieged.comes(one)).count() as u64;
         assert_eq!((let_in, besieged.evicted()), (4, 4));

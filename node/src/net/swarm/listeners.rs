@@ -239,7 +239,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_port_that_stays_taken_is_told_of_once_and_used_when_it_is_free() {
+    async fn taken_port_is_reported_once_and_used_when_free() {
         let (socket, address) = taken();
         let (mut task, mut heard) = restarted(&address, &address).await;
         assert!(heard.try_recv().is_err(), "it may be a moment");
@@ -257,7 +257,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn where_any_port_will_do_another_one_is_taken() {
+    async fn optional_port_falls_back_to_another() {
         let (_socket, address) = taken();
         let (mut task, mut heard) = restarted(&"/ip4/127.0.0.1/udp/0/quic-v1".parse().unwrap(), &address).await;
         task.listeners.retry(&mut task.swarm, Instant::now() + PATIENCE);

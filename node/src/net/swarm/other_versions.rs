@@ -78,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn other_programs_are_nobodys_concern_and_many_names_no_flood() {
+    fn other_programs_are_ignored_and_version_warnings_are_bounded() {
         let (mut foreign, now) = (Foreign::default(), Instant::now());
         assert_eq!(foreign.told(now, "10.0.0.7", "kubo/0.30", &protocols(&["/ipfs/kad/1.0.0"])), None);
         let told = (0..1000).filter(|n| foreign.told(now, "x", &format!("distchat/{n}"), &[]).is_some()).count();

@@ -182,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn who_comes_from_elsewhere_has_left_where_it_was() {
+    fn connection_from_a_new_address_replaces_the_old_one() {
         let (mut peers, now, peer) = (Peers::default(), Instant::now(), PeerId::random());
         let elsewhere: Multiaddr = "/ip4/10.0.0.2/tcp/1".parse().unwrap();
         peers.opened(now, peer, connection(1), address());
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stranger_is_one_who_does_not_introduce_himself() {
+    fn peer_without_identify_is_a_stranger() {
         let (mut peers, now, peer) = (Peers::default(), Instant::now(), PeerId::random());
         peers.opened(now, peer, connection(1), address());
         assert_eq!(peers.strangers(now), []);

@@ -45,7 +45,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_arrives_in_pieces_is_read_as_one() {
+    fn fragments_are_read_as_one_frame() {
         let mut pieces = Buffer::default();
         for piece in [&b"a"[..], b"", b"bcde", b"f"] {
             pieces.push(piece.to_vec());

@@ -112,7 +112,7 @@ fn with_length(body: &[u8]) -> Vec<u8> {
 }
 
 #[test]
-fn every_request_comes_back() {
+fn every_request_round_trips() {
     for request in requests() {
         let mut written = Cursor::new(Vec::new());
         block_on(Codec::default().write_request(&protocol(), &mut written, Ok(request.clone()))).unwrap();
@@ -121,7 +121,7 @@ fn every_request_comes_back() {
 }
 
 #[test]
-fn every_answer_comes_back() {
+fn every_answer_round_trips() {
     for response in responses() {
         let mut written = Cursor::new(Vec::new());
         block_on(Codec::default().write_response(&protocol(), &mut written, response.clone())).unwrap();
@@ -175,7 +175,7 @@ fn only_an_offer_may_be_long() {
 }
 
 #[test]
-fn what_breaks_off_is_no_offence() {
+fn truncated_frame_is_no_offence() {
     for request in requests() {
         let bytes = encode(&request).unwrap();
         for cut in [0, 3, 4, 10, bytes.len() - 1] {
@@ -232,7 +232,7 @@ impl AsyncRead for Dripping {
 }
 
 #[test]
-fn requests_that_do_not_come_keep_no_others_out() {
+fn stalled_requests_do_not_block_others() {
     let offer = Request::Offer(Offer { handle: 2, messages: Blob::cut(vec![7; MAX_PAGE]) });
     let whole = encode(&offer).unwrap();
     block_on(async {
@@ -257,7 +257,7 @@ fn requests_that_do_not_come_keep_no_others_out() {
 }
 
 #[test]
-fn nothing_is_decoded_while_its_end_is_waited_for() {
+fn frame_is_not_decoded_before_its_stream_ends() {
     let garbage = with_length(b"\xff\xff");
     let codec = Codec { grace: Duration::from_millis(50), ..Codec::default() };
     let read = block_on(codec.clone().read_request(&protocol(), &mut Dripping(Cursor::new(garbage.clone()))));

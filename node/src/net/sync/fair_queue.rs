@@ -91,7 +91,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn everybody_has_a_turn() {
+    fn every_peer_gets_a_turn() {
         let mut fair = FairQueue::default();
         for n in 0..10 {
             assert_eq!(fair.push('a', n), None);
@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn who_has_much_loses_first() {
+    fn longest_queue_loses_first() {
         let mut fair = FairQueue::default();
         let taken = (0..1000).filter(|n| fair.push(0, *n).is_none()).count();
         assert_eq!(taken, MAX_OF_ONE, "nobody fills it alone");
@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn who_goes_takes_along_what_need_not_stay() {
+    fn retain_drops_entries_of_one_peer() {
         let mut fair = FairQueue::default();
         for n in 0..4 {
             fair.push('a', n);

@@ -213,14 +213,14 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn the_newest_messages_in_greetings_count() {
+    fn messages_in_greetings_count_towards_the_inbox_limit() {
         let (inbox, _inputs) = inbox(16);
         inbox.place().unwrap().put(greetings(FULL));
         assert!(inbox.place().is_err());
     }
 
     #[test]
-    fn no_more_stands_in_it_than_is_soon_taken_in() {
+    fn inbox_is_bounded_by_bytes_and_entries() {
         let (inbox, mut inputs) = inbox(16);
         inbox.place().unwrap().put(page(FULL - 1));
         inbox.place().unwrap().put(page(10 * FULL));

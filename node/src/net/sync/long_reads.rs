@@ -226,7 +226,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn requests_that_stand_still_make_way() {
+    async fn stalled_requests_are_evicted() {
         let all = Arc::<LongReads>::default();
         stall(&all).await;
         let reads = (0..10).map(|_| async {

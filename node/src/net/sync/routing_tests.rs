@@ -58,7 +58,7 @@ fn a_second_room_of_a_topic_takes_the_place_of_the_first() {
 }
 
 #[test]
-fn what_must_not_get_lost_waits_and_comes_first() {
+fn reliable_inputs_wait_and_come_first() {
     let mut rooms = Rooms::default();
     let (handle, mut inputs) = joined(&mut rooms, 1, 1);
     let [a, b, c] = [(); 3].map(|()| PeerId::random());
@@ -83,7 +83,7 @@ fn what_must_not_get_lost_waits_and_comes_first() {
 }
 
 #[test]
-fn a_crowd_of_one_stands_in_nobodys_way() {
+fn backlog_of_one_peer_does_not_block_others() {
     let mut rooms = Rooms::default();
     let (handle, mut inputs) = joined(&mut rooms, 1, 1);
     let [crowd, other] = [(); 2].map(|()| PeerId::random());
@@ -209,7 +209,7 @@ fn a_frame_has_no_more_rooms_than_allowed() {
 }
 
 #[test]
-fn who_has_not_entered_takes_no_place_in_an_inbox() {
+fn peer_that_has_not_entered_takes_no_inbox_place() {
     let mut rooms = Rooms::default();
     let (handle, mut inputs) = joined(&mut rooms, 1, 4);
     let (other, _inputs) = joined(&mut rooms, 2, 4);

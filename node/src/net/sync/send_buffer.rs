@@ -70,7 +70,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_does_not_read_leaves_room_for_others() {
+    fn peer_that_does_not_read_leaves_space_for_others() {
         let mut leaving = SendBuffer::default();
         let (deaf, other) = (PeerId::random(), PeerId::random());
         for n in 0..8 {
@@ -88,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn all_together_are_bounded() {
+    fn total_of_all_peers_is_bounded() {
         let mut leaving = SendBuffer::default();
         let taken = (0..100).filter(|n| leaving.add(*n, PeerId::random(), 1024 * 1024)).count() as u64;
         assert_eq!(taken * 1024 * 1024, MAX_LEAVING_TO_ALL);

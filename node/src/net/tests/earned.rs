@@ -20,7 +20,7 @@ const A_SECOND: u64 = 16 * 1024;
 /// No request is answered before the last one has arrived. To the node this looks like a peer that takes nothing, because a
 /// peer shows that it has taken an answer only by asking again.
 #[tokio::test]
-async fn who_has_taken_nothing_gets_what_it_began_with_and_a_multiple_of_what_it_sends() {
+async fn new_peer_gets_the_initial_allowance_and_a_multiple_of_its_requests() {
     const ASKED: u64 = 32;
     let began = Instant::now();
     let a = Node::start(quiet()).await;

@@ -60,7 +60,7 @@ async fn a_wanted_node_is_dialled_until_it_is_back() {
 }
 
 #[tokio::test]
-async fn a_wanted_node_that_is_not_there_is_told_of_once() {
+async fn absent_wanted_node_is_reported_once() {
     let gone = Node::start(quiet()).await;
     let address = gone.address();
     gone.shut_down().await;
@@ -77,7 +77,7 @@ async fn a_wanted_node_that_is_not_there_is_told_of_once() {
 }
 
 #[tokio::test]
-async fn quic_will_do() {
+async fn nodes_connect_over_quic_alone() {
     let a = Node::start(NetConfig { listen: vec!["/ip4/127.0.0.1/udp/0/quic-v1".parse().unwrap()], ..quiet() }).await;
     let b = Node::to(&[&a]).await;
     let mut room = b.join(1).await;
@@ -119,7 +119,7 @@ async fn without_addresses_all_interfaces_are_listened_on() {
 }
 
 #[tokio::test]
-async fn the_end_comes_quickly_and_is_noticed() {
+async fn shutdown_is_quick_and_peers_notice() {
     let a = Node::start(quiet()).await;
     let b = Node::to(&[&a]).await;
     let mut room = b.join(1).await;
@@ -162,7 +162,7 @@ async fn a_room_whose_inbox_is_gone_is_let_go() {
 }
 
 #[tokio::test]
-async fn a_crash_is_survived() {
+async fn swarm_survives_a_crash() {
     let mut a = Node::start(quiet()).await;
     let b = Node::to(&[&a]).await;
     let (mut ra, mut rb) = (a.join(1).await, b.join(1).await);

@@ -33,7 +33,7 @@ async fn network() -> (Node, Room, Vec<(Node, Room)>) {
 }
 
 #[tokio::test]
-async fn the_only_link_between_two_networks_carries_what_others_say() {
+async fn bridging_node_relays_gossip_between_two_networks() {
     let (ann, mut at_ann, anns) = network().await;
     let (bob, mut at_bob, _bobs) = network().await;
     ann.net.connect(bob.address()).await.unwrap();

@@ -39,7 +39,7 @@ async fn heard(from: &Node, to: &mut Inputs, n: usize) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn gossip_is_heard_in_all_topics_that_there_can_be() {
+async fn gossip_arrives_in_the_maximum_number_of_topics() {
     let [a, b] = [Node::start(quiet()).await, Node::start(quiet()).await];
     // Node A joins the last room only after the nodes have met, long after B has announced that it is in it.
     let mut at_a = join_all(&a, 0..MAX_TOPICS - 1).await;

@@ -139,7 +139,7 @@ async fn a_room_without_space_misses_no_peer_and_is_busy() {
 }
 
 #[tokio::test]
-async fn gossip_goes_as_far_as_the_verdicts_let_it() {
+async fn gossip_is_forwarded_according_to_verdicts() {
     let b = Node::start(quiet()).await;
     let (a, c) = (Node::to(&[&b]).await, Node::to(&[&b]).await);
     let (mut ra, mut rb, mut rc) = (a.join(1).await, b.join(1).await, c.join(1).await);
@@ -220,7 +220,7 @@ async fn the_longest_frames_arrive_one_behind_the_other() {
 
 /// A node that publishes and shuts down at once is still heard. Nobody else could forward its frames.
 #[tokio::test]
-async fn what_is_published_at_the_very_end_goes_out() {
+async fn gossip_published_at_shutdown_goes_out() {
     /// More frames than are published in one go.
     const MANY: u32 = 600;
     let a = Node::start(quiet()).await;
@@ -265,7 +265,7 @@ async fn heard_until_it_leaves(room: &mut Room, length: usize) -> Vec<Vec<u8>> {
 
 /// A peer whose machine is suspended does not keep the others from hearing the last frames.
 #[tokio::test]
-async fn one_who_does_not_answer_keeps_no_last_words_from_others() {
+async fn silent_peer_does_not_block_gossip_at_shutdown() {
     const MANY: u32 = 300;
     let b = Node::start(quiet()).await;
     let a = Node::to(&[&b]).await;

@@ -75,7 +75,7 @@ fn data(flags: u16, stream: u32, length: u32) -> Vec<u8> {
 }
 
 #[test]
-fn what_is_behind_an_end_is_refused_however_it_is_cut() {
+fn data_after_stream_end_is_refused_at_any_split() {
     for at_once in 1..50 {
         let mut wire = Wire::cut(at_once);
         let begun = [data(SYN, 1, 40), frame(2, SYN, 0, 7), data(SYN, 3, 5), data(0, 1, 99)];
@@ -92,7 +92,7 @@ fn what_is_behind_an_end_is_refused_however_it_is_cut() {
 }
 
 #[test]
-fn an_end_is_one_whoever_ends_first_and_whatever_tells_it() {
+fn fin_and_rst_from_either_side_end_a_stream() {
     for end in [
         data(FIN, 1, 0),
         data(FIN, 1, 9),
@@ -120,7 +120,7 @@ fn an_end_is_one_whoever_ends_first_and_whatever_tells_it() {
 }
 
 #[test]
-fn streams_of_this_side_are_no_others() {
+fn own_streams_are_checked_like_the_peers() {
     let mut wire = Wire::whole();
     wire.goes(&[data(SYN | FIN, 2, 50), frame(WINDOW_UPDATE, SYN, 4, 10)]);
     assert_eq!(wire.comes(&[data(2, 2, 9), data(FIN, 2, 9), data(0, 4, 9)]), Ok(()));
@@ -130,7 +130,7 @@ fn streams_of_this_side_are_no_others() {
 }
 
 #[test]
-fn what_was_sent_before_a_reset_was_heard_of_is_in_order() {
+fn data_in_flight_before_a_reset_is_accepted() {
     let mut wire = Wire::whole();
     wire.comes(&[data(SYN, 1, 9)]).unwrap();
     wire.goes(&[data(RST, 1, 0)]);
@@ -146,7 +146,7 @@ fn what_was_sent_before_a_reset_was_heard_of_is_in_order() {
 }
 
 #[test]
-fn streams_that_do_not_end_are_bounded_whoever_opened_them() {
+fn open_streams_are_bounded_on_both_sides() {
     let opened = |count: u32| -> Vec<_> { (0..count).map(|n| data(SYN, 2 * n + 1, 1)).collect() };
     let mut wire = Wire::whole();
     assert_eq!(wire.comes(&opened(OPEN as u32)), Ok(()));
@@ -163,7 +163,7 @@ fn streams_that_do_not_end_are_bounded_whoever_opened_them() {
 }
 
 #[test]
-fn a_stream_is_not_brought_in_crumbs() {
+fn tiny_frames_of_a_stream_are_bounded() {
     let crumbs = |count: u32| -> Vec<_> { (0..count).map(|_| data(0, 1, 1)).collect() };
     let mut wire = Wire::whole();
     wire.comes(&[data(SYN, 1, 0)]).unwrap();
@@ -185,7 +185,7 @@ fn no_frame_is_longer_than_a_window() {
 }
 
 #[test]
-fn what_yamux_objects_to_ends_the_connection() {
+fn yamux_protocol_error_ends_the_connection() {
     let mut wire = Wire::whole();
     wire.goes(&[frame(GO_AWAY, 0, 0, 0)]);
     assert_eq!(wire.comes(&[data(SYN, 1, 1)]), Ok(()), "this side goes in good order");

@@ -111,7 +111,7 @@ impl ByHand {
 
 /// Fails if another version of yamux interprets the settings differently.
 #[tokio::test]
-async fn a_window_does_not_grow_whatever_round_trip_the_other_side_pretends() {
+async fn window_does_not_grow_with_a_faked_round_trip() {
     const IN_ALL: usize = 8 * 1024 * 1024;
     let (by_hand, io) = ends().await;
     let (mut by_hand, mut muxed) = (ByHand(by_hand), Muxed::over(io, Mode::Server));
@@ -140,7 +140,7 @@ async fn a_window_does_not_grow_whatever_round_trip_the_other_side_pretends() {
 }
 
 #[tokio::test]
-async fn what_comes_behind_the_end_of_a_stream_that_is_held_ends_the_connection() {
+async fn data_after_the_end_of_a_held_stream_ends_the_connection() {
     let (by_hand, io) = ends().await;
     let (mut by_hand, mut muxed) = (ByHand(by_hand), Muxed::over(io, Mode::Server));
     by_hand.data(SYN | FIN, 1, 10).await;
@@ -157,7 +157,7 @@ async fn what_comes_behind_the_end_of_a_stream_that_is_held_ends_the_connection(
 
 /// Both sides keep to the rules, but read, write, close and drop streams at any time.
 #[tokio::test(flavor = "multi_thread")]
-async fn who_keeps_to_the_rules_notices_nothing() {
+async fn well_behaved_peer_is_unaffected() {
     const ROUNDS: usize = 60;
     const AT_ONCE: usize = 40;
     let (one, other) = ends().await;

@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn those_that_lead_nowhere_are_cut_and_no_others() {
+    async fn only_dead_connections_are_torn_down() {
         let ends = Teardown::default();
         let ip = |n| IpAddr::from([10, 0, 0, n]);
         let mut lifelines: Vec<_> =

@@ -98,7 +98,7 @@ impl Scene {
 }
 
 #[test]
-fn what_nobody_reads_holds_up_the_connection_until_it_is_read_or_given_up() {
+fn unread_data_blocks_the_connection_until_read_or_dropped() {
     let mut scene = Scene::of(streams(100));
     assert_eq!(scene.goes_on(), AT_ONCE);
     assert_eq!(scene.goes_on(), 0);
@@ -118,7 +118,7 @@ fn what_nobody_reads_holds_up_the_connection_until_it_is_read_or_given_up() {
 }
 
 #[test]
-fn what_is_read_in_part_makes_room_in_part() {
+fn partial_read_frees_part_of_the_budget() {
     let mut scene = Scene::of(streams(100));
     scene.goes_on();
     for _ in 0..3 {
@@ -130,14 +130,14 @@ fn what_is_read_in_part_makes_room_in_part() {
 }
 
 #[test]
-fn crumbs_count_for_what_they_take() {
+fn tiny_frames_count_with_their_overhead() {
     const CRUMBS: usize = 10_000;
     let stream = |n: u32| (0..CRUMBS).map(move |crumb| frame(DATA, if crumb == 0 { SYN } else { 0 }, 2 * n + 1, 1));
     assert_eq!(Scene::of((0..50).flat_map(stream)).goes_on(), MOST.div_ceil(CRUMBS * (1 + A_FRAME)));
 }
 
 #[test]
-fn frames_that_make_no_stream_take_nothing() {
+fn frames_without_a_stream_take_no_budget() {
     let none = [(DATA, SYN | RST, OF_EACH), (DATA, RST, OF_EACH), (WINDOW_UPDATE, SYN | RST, 1), (PING, SYN, 1)];
     let frames = (0..400).map(|n: u32| {
         let (kind, flags, length) = none[n as usize % none.len()];

@@ -25,7 +25,7 @@ async fn said(count: usize) -> Vec<Vec<u8>> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_import_that_a_crash_interrupts_is_told_as_it_is() {
+async fn import_interrupted_by_a_crash_reports_its_true_result() {
     let messages = said(5).await;
     let (node, room) = offline("alice").await;
     let store = node.0.shared.store.clone();
@@ -136,7 +136,7 @@ async fn rooms_on_disk_and_rooms_of_peers_are_known() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_is_in_memory_is_judged_too() {
+async fn in_memory_history_is_verified_too() {
     let (node, room) = offline("alice").await;
     for n in 0..50 {
         room.broadcast(&format!("line {n}")).await.unwrap();

@@ -82,7 +82,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sizes_are_told_in_round_numbers() {
+    fn sizes_are_shown_in_round_numbers() {
         for (bytes, told) in [
             (0, "0 bytes"),
             (1000, "1000 bytes"),

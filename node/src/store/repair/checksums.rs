@@ -164,7 +164,7 @@ mod tests {
         }
 
         #[test]
-        fn what_comes_and_goes_leaves_nothing(time: u64, id: [u8; 32], count: u64, ranges: Vec<u8>) {
+        fn adding_and_removing_cancels_out(time: u64, id: [u8; 32], count: u64, ranges: Vec<u8>) {
             let key = Key { time: Timestamp(time), id: MessageId(id) };
             let (author, mut sums) = (AuthorId(id), Checksums::default());
             let claim = Claim { key, author, vouched_seq: Some(count) };

@@ -290,7 +290,7 @@ mod tests {
 
     /// A word in every line is found as quickly as a rare one.
     #[test]
-    fn nothing_is_sorted() {
+    fn queries_need_no_sorting() {
         let index = Index::open(None).unwrap();
         for (query, expect) in [(FIND, "VIRTUAL TABLE INDEX"), (FIND, "USING INTEGER PRIMARY KEY"), (MOVED, "moved")] {
             let mut statement = index.conn.prepare(&format!("EXPLAIN QUERY PLAN {query}")).unwrap();

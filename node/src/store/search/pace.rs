@@ -42,7 +42,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rooms_come_first() {
+    fn indexer_yields_to_commits() {
         let pace = Pace::default();
         let ms = Duration::from_millis;
         let start = Instant::now();

@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn what_has_no_words_is_refused() {
+    fn query_without_words_is_refused() {
         for words in ["", " \t", "\"*\"", "\u{200d}", "\0"] {
             assert_eq!(Question::parse(words), Err(SearchError::Empty), "{words:?}");
         }

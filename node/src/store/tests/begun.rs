@@ -84,7 +84,7 @@ async fn a_file_whose_first_transaction_was_not_finished_is_begun_anew() {
 }
 
 #[tokio::test]
-async fn that_there_had_been_another_one_is_told() {
+async fn replaced_history_is_reported_as_missing_or_empty() {
     let (file, journal) = first_transaction();
     let temp = tempfile::tempdir().unwrap();
     let path = temp.path().join("history.sqlite3");
@@ -195,7 +195,7 @@ fn a_journal_that_cannot_be_read_is_damage() {}
 
 /// SQLite would delete the log, even if it opens the file read-only.
 #[test]
-fn a_look_from_outside_leaves_what_is_beside_an_empty_file() {
+fn inspection_leaves_files_beside_an_empty_history() {
     let (file, journal) = first_transaction();
     let patience = std::time::Duration::from_secs(60);
     for length in [Some(1), Some(0), Some(2), Some(100), None] {

@@ -96,7 +96,7 @@ pub(super) fn assert_same(loaded: Loaded, expect: &Room, what: &str) {
 }
 
 #[tokio::test]
-async fn whatever_is_altered_in_a_room_is_set_right() {
+async fn any_alteration_of_a_room_is_repaired() {
     let (whole, commits) = talk(30);
     let all = messages(&commits);
     let at = |n: usize| (all[n].key().time.0.cast_signed(), all[n].key().id.0);
@@ -231,7 +231,7 @@ async fn every_message_is_found_without_the_database() {
 }
 
 #[tokio::test]
-async fn what_is_only_in_the_log_is_found_too() {
+async fn messages_only_in_the_log_are_salvaged() {
     let (whole, commits) = talk(40);
     let (_temp, path) = history(&commits[..30]).await;
     let store = Store::open(Some(&path)).unwrap();
@@ -324,7 +324,7 @@ async fn a_log_that_was_changed_anywhere_is_noticed_and_loses_at_most_what_stood
 }
 
 #[tokio::test]
-async fn a_log_that_was_not_finished_is_none_that_was_changed() {
+async fn unfinished_log_is_not_taken_for_damaged() {
     let (_, commits) = talk(20);
     let (_temp, path, log) = killed(&commits).await;
     // Cut off anywhere, as by a kill.
@@ -354,7 +354,7 @@ async fn a_log_that_was_not_finished_is_none_that_was_changed() {
 }
 
 #[tokio::test]
-async fn what_looked_damaged_while_it_was_used_is_kept_if_it_is_not() {
+async fn history_suspected_at_runtime_is_kept_if_sound() {
     let (whole, commits) = talk(100);
     let (_temp, path) = history(&commits).await;
     let bytes = fs::read(&path).unwrap();
@@ -454,7 +454,7 @@ async fn a_crash_while_the_old_one_is_moved_loses_neither() {
 }
 
 #[tokio::test]
-async fn salvaging_that_was_interrupted_is_told_of_by_the_start_that_finishes_it() {
+async fn interrupted_salvage_is_reported_by_the_start_that_finishes_it() {
     let (whole, commits) = talk(20);
     let other = keypair(7).author();
     // For both reasons; interrupted before the new history is written, and while it is moved into place.
@@ -495,7 +495,7 @@ async fn salvaging_that_was_interrupted_is_told_of_by_the_start_that_finishes_it
 }
 
 #[tokio::test]
-async fn a_cut_or_foreign_file_gives_what_is_in_it() {
+async fn truncated_or_foreign_file_yields_its_messages() {
     let (whole, commits) = talk(60);
     let (_temp, path) = history(&commits).await;
     let bytes = fs::read(&path).unwrap();

@@ -13,7 +13,7 @@ fn large(from: u64) -> Vec<Message> {
 }
 
 #[tokio::test]
-async fn a_disk_that_refuses_is_known_until_it_takes_something() {
+async fn disk_failure_persists_until_a_write_succeeds() {
     for path in [None, Some(tempfile::tempdir().unwrap())] {
         let file = path.as_ref().map(|dir| dir.path().join("h"));
         let store = Store::open(file.as_deref()).unwrap();
@@ -40,7 +40,7 @@ async fn a_disk_that_refuses_is_known_until_it_takes_something() {
 
 /// It could be taken for something else at the next start.
 #[tokio::test]
-async fn what_a_refused_transaction_has_written_is_removed_before_anything_else_is_written() {
+async fn failed_transaction_is_cleaned_up_before_the_next_write() {
     let temp = tempfile::tempdir().unwrap();
     let path = temp.path().join("h");
     let store = Store::open(Some(&path)).unwrap();
@@ -62,7 +62,7 @@ async fn what_a_refused_transaction_has_written_is_removed_before_anything_else_
 }
 
 #[tokio::test]
-async fn a_job_that_crashes_is_its_own_error_and_nobody_elses() {
+async fn panicking_job_fails_alone() {
     let temp = tempfile::tempdir().unwrap();
     let store = Store::open(Some(&temp.path().join("h"))).unwrap();
     let room = store.room(&name("general")).await.unwrap();
@@ -90,7 +90,7 @@ async fn a_job_that_crashes_is_its_own_error_and_nobody_elses() {
 }
 
 #[tokio::test]
-async fn what_a_room_holds_is_counted() {
+async fn room_size_is_counted() {
     let store = Store::open(None).unwrap();
     let room = store.room(&name("general")).await.unwrap();
     assert_eq!(store.size(room).await, Ok(0));

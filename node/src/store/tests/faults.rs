@@ -96,7 +96,7 @@ fn writer_to_be_killed() {
 }
 
 #[tokio::test]
-async fn what_was_saved_outlasts_a_kill() {
+async fn saved_messages_survive_a_kill() {
     let temp = tempfile::tempdir().unwrap();
     let path = temp.path().join("h");
     let mut held = 0;
@@ -186,7 +186,7 @@ async fn a_bad_commit_fails_alone_and_with_what_builds_on_it() {
 }
 
 #[tokio::test]
-async fn a_full_disk_is_told_and_survived() {
+async fn full_disk_is_reported_and_survived() {
     let temp = tempfile::tempdir().unwrap();
     let path = temp.path().join("h");
     let store = Store::open(Some(&path)).unwrap();
@@ -269,7 +269,7 @@ async fn an_older_history_is_taken_over() {
 
 /// Users may edit their history as they like.
 #[tokio::test]
-async fn what_was_taken_out_by_hand_is_not_there() {
+async fn manually_deleted_messages_are_absent() {
     let store = Store::open(None).unwrap();
     let room = store.room(&name("general")).await.unwrap();
     save(&store, room, (0..300).map(|seq| message(0, seq, 10 + seq, 0, b"x")).collect()).await.unwrap();
@@ -305,7 +305,7 @@ fn check_damaged(error: &StoreError, path: &Path) {
 }
 
 #[tokio::test]
-async fn a_damaged_history_is_told() {
+async fn damaged_history_is_reported() {
     let temp = tempfile::tempdir().unwrap();
     let path = temp.path().join("h");
 
@@ -334,7 +334,7 @@ async fn a_damaged_history_is_told() {
 }
 
 #[test]
-fn a_directory_that_cannot_be_used_is_told() {
+fn unusable_directory_is_reported() {
     let temp = tempfile::tempdir().unwrap();
     for path in [temp.path().join("no").join("h"), temp.path().to_owned()] {
         let error = Store::open(Some(&path)).err().unwrap();
@@ -345,7 +345,7 @@ fn a_directory_that_cannot_be_used_is_told() {
 
 /// What users see who open their history with `sqlite3`.
 #[tokio::test]
-async fn people_can_read_it() {
+async fn history_is_readable_with_plain_sql() {
     let temp = tempfile::tempdir().unwrap();
     let path = temp.path().join("h");
     let store = Store::open(Some(&path)).unwrap();

@@ -52,7 +52,7 @@ async fn a_changed_byte_of_the_last_transaction_costs_one_message_at_most() {
 
 /// If the damage is where the transaction begins, SQLite drops the one before it as well.
 #[tokio::test]
-async fn nor_does_damage_between_two_pages_cost_more() {
+async fn damage_between_two_pages_costs_one_message_at_most() {
     let (whole, commits) = commits(2);
     let (_temp, path, log) = killed(&commits).await;
     let last = last_transaction(&log);

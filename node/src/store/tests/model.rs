@@ -225,7 +225,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 24, ..ProptestConfig::default() })]
 
     #[test]
-    fn the_store_is_as_the_model_says(ops in prop::collection::vec(op(), 0..25), memory in prop::bool::weighted(0.3)) {
+    fn store_matches_the_model(ops in prop::collection::vec(op(), 0..25), memory in prop::bool::weighted(0.3)) {
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).build().unwrap();
         let temp = tempfile::tempdir().unwrap();
         let path = temp.path().join("history.sqlite3");

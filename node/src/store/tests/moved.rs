@@ -38,7 +38,7 @@ fn kept(path: &Path) -> Vec<Vec<u8>> {
 
 /// As if a user noticed in the middle of the exchange that the history is gone, and put back a copy.
 #[tokio::test]
-async fn what_took_the_place_of_the_old_one_meanwhile_does_not_overwrite_it() {
+async fn file_restored_during_the_exchange_does_not_overwrite_the_old_history() {
     let (whole, commits) = talk(20);
     let (_temp, path) = history(&commits).await;
     let old = spoil(&path);
@@ -65,7 +65,7 @@ async fn what_took_the_place_of_the_old_one_meanwhile_does_not_overwrite_it() {
 }
 
 #[tokio::test]
-async fn whoever_looks_at_an_old_history_with_sqlite_does_not_change_it() {
+async fn opening_an_old_history_with_sqlite_does_not_change_it() {
     let (_, commits) = talk(20);
     let journal = journal_of_nothing();
     for what in ["a journal that is not its own", "a log beside nothing", "a log and a journal"] {

@@ -77,7 +77,7 @@ async fn a_message_whose_key_was_changed_is_found_under_its_own() {
 }
 
 #[tokio::test]
-async fn nor_is_it_lost_if_the_whole_file_is_replaced() {
+async fn message_with_a_changed_key_survives_replacing_the_file() {
     let (whole, commits) = talk(30);
     let all = messages(&commits);
     for byte in [ID, 0] {

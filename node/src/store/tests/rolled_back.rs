@@ -71,7 +71,7 @@ impl Left {
 }
 
 #[tokio::test]
-async fn what_was_rolled_back_is_no_damage() {
+async fn rolled_back_transaction_is_no_damage() {
     let left = Left::new().await;
     let full_disk = &left.rolled_back[..left.rolled_back.len() - FRAME];
     assert_eq!(state(&over(&left.log, full_disk)), State::Sound);
@@ -97,7 +97,7 @@ async fn what_was_rolled_back_is_no_damage() {
 
 /// The sync of a short transaction fails as well, and the test of the disk overwrites its first page.
 #[tokio::test]
-async fn nor_are_two_that_were_rolled_back() {
+async fn two_rolled_back_transactions_are_no_damage() {
     let left = Left::new().await;
     let short = go_on(&left.path, &left.log, &[&[message(5, 0, 3_000_000, 0, b"refused")]], "").await;
     let tested = go_on(&left.path, &left.log, &[], "CREATE TABLE tested (x)").await;
@@ -107,7 +107,7 @@ async fn nor_are_two_that_were_rolled_back() {
 }
 
 #[tokio::test]
-async fn what_was_rolled_back_does_not_hide_what_was_said_after_it() {
+async fn rollback_does_not_hide_later_messages() {
     let left = Left::new().await;
     let mut log = over(&left.log, &left.rolled_back);
     log[32 + 24 + 5000] ^= 1;

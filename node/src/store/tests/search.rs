@@ -91,7 +91,7 @@ async fn letters_and_digits_count_and_the_last_word_may_go_on() {
 }
 
 #[tokio::test]
-async fn what_people_say_is_found_and_nothing_else() {
+async fn only_text_of_messages_is_found() {
     let store = Store::open_waiting(None);
     let room = store.room(&name("r")).await.unwrap();
     let to =
@@ -166,7 +166,7 @@ async fn messages_of_one_time_are_all_found() {
 }
 
 #[tokio::test]
-async fn what_comes_late_or_twice_is_found_once() {
+async fn late_or_duplicate_message_is_found_once() {
     let store = Store::open_waiting(None);
     let room = store.room(&name("r")).await.unwrap();
     let messages: Vec<Message> = (0..40).map(|n| text(0, 10 + n, "late")).collect();
@@ -179,7 +179,7 @@ async fn what_comes_late_or_twice_is_found_once() {
 }
 
 #[tokio::test]
-async fn while_the_index_is_not_complete_it_says_so() {
+async fn incomplete_index_is_reported() {
     let store = Store::open_waiting(None);
     let room = store.room(&name("r")).await.unwrap();
     // So many at once count as a catch-up, which the indexer does not take in immediately.
@@ -233,7 +233,7 @@ proptest! {
 
     /// The result is the same as from reading all lines, and nothing that users type is query syntax.
     #[test]
-    fn it_is_as_reading_all_lines(
+    fn search_agrees_with_a_full_scan(
         said in prop::collection::vec(line(), 1..40),
         // Without opening quotes, which begin a phrase.
         asked in prop::collection::vec(line().prop_map(|line| format!(" {line}").replace(" \"", " '")), 1..20),

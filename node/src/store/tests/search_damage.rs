@@ -55,7 +55,7 @@ async fn a_damaged_room_is_left_out_until_it_is_repaired() {
 }
 
 #[tokio::test]
-async fn nor_does_a_damaged_name() {
+async fn damaged_name_does_not_break_search() {
     let temp = tempfile::tempdir().unwrap();
     let path = history(temp.path()).await;
     let damage = "UPDATE room SET name = CAST(x'e7656e' AS TEXT) WHERE no = 1";

@@ -131,7 +131,7 @@ async fn an_index_of_another_history_is_made_anew() {
 
 /// A copy of the files at any moment is what a kill would leave.
 #[tokio::test]
-async fn what_was_broken_off_is_gone_on_with() {
+async fn interrupted_indexing_resumes() {
     let temp = tempfile::tempdir().unwrap();
     history(temp.path()).await;
     fs::remove_file(temp.path().join(INDEX)).unwrap();
@@ -163,7 +163,7 @@ async fn what_was_broken_off_is_gone_on_with() {
 }
 
 #[tokio::test]
-async fn what_was_taken_out_by_hand_is_not_found() {
+async fn manually_deleted_messages_are_not_found() {
     let temp = tempfile::tempdir().unwrap();
     history(temp.path()).await;
     let store = Store::open_waiting(Some(&temp.path().join("h")));
@@ -213,7 +213,7 @@ async fn an_index_that_cannot_be_had_keeps_nobody_from_writing() {
 }
 
 #[tokio::test]
-async fn without_space_what_was_taken_in_is_found() {
+async fn indexed_messages_are_found_with_a_full_disk() {
     let temp = tempfile::tempdir().unwrap();
     history(temp.path()).await;
     let store = Store::open_waiting(Some(&temp.path().join("h")));
@@ -234,7 +234,7 @@ async fn without_space_what_was_taken_in_is_found() {
 }
 
 #[tokio::test]
-async fn it_catches_up_by_itself() {
+async fn indexer_catches_up_by_itself() {
     let temp = tempfile::tempdir().unwrap();
     history(temp.path()).await;
     fs::remove_file(temp.path().join(INDEX)).unwrap();
@@ -254,7 +254,7 @@ async fn it_catches_up_by_itself() {
 
 /// More messages than the indexer lets wait, so it has to walk the room.
 #[tokio::test]
-async fn what_the_queue_has_no_place_for_is_found() {
+async fn messages_that_overflow_the_queue_are_indexed_later() {
     let store = Store::open_waiting(None);
     let room = store.room(&name("r")).await.unwrap();
     for n in 0..2000 {
@@ -267,7 +267,7 @@ async fn what_the_queue_has_no_place_for_is_found() {
 
 #[cfg(unix)]
 #[tokio::test]
-async fn it_is_for_its_owner_only() {
+async fn index_file_is_private() {
     use std::os::unix::fs::PermissionsExt;
     let temp = tempfile::tempdir().unwrap();
     let store = Store::open_waiting(Some(&temp.path().join("h")));
@@ -281,4 +281,4 @@ async fn it_is_for_its_owner_only() {
 #[cfg(not(unix))]
 #[test]
 #[ignore = "skipped: needs Unix"]
-fn it_is_for_its_owner_only() {}
+fn index_file_is_private() {}

@@ -58,7 +58,7 @@ async fn an_authors_last_reaction_holds() {
 }
 
 #[tokio::test]
-async fn of_what_is_short_as_a_rule_no_more_is_read() {
+async fn reads_of_short_kinds_are_truncated() {
     let (store, room) = store().await;
     let target = said(0, 0, 10, Content::Text("hello"));
     let long = "👍".repeat(4000);
@@ -113,7 +113,7 @@ async fn the_last_topic_holds() {
 }
 
 #[tokio::test]
-async fn what_came_late_is_remembered() {
+async fn late_flag_is_stored() {
     let temp = tempfile::tempdir().unwrap();
     let path = temp.path().join("h");
     let store = Store::open(Some(&path)).unwrap();

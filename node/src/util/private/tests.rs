@@ -57,7 +57,7 @@ fn a_new_directory_is_closed_and_an_open_one_is_mended() {
 }
 
 #[test]
-fn where_others_can_write_nothing_is_kept() {
+fn directory_writable_by_others_is_refused() {
     let temp = tempfile::tempdir().unwrap();
     let open = temp.path().join("open");
     let dir = open.join("between/profile");
@@ -75,7 +75,7 @@ fn where_others_can_write_nothing_is_kept() {
 }
 
 #[test]
-fn a_link_of_ones_own_may_lead_there_and_one_in_an_open_place_may_not() {
+fn own_link_is_followed_unless_in_an_open_directory() {
     let temp = tempfile::tempdir().unwrap();
     let (real, links, open) = (temp.path().join("real"), temp.path().join("links"), temp.path().join("open"));
     directory(&real.join("profile")).unwrap();
@@ -94,7 +94,7 @@ fn a_link_of_ones_own_may_lead_there_and_one_in_an_open_place_may_not() {
 }
 
 #[test]
-fn what_leads_out_of_it_or_is_no_file_is_refused_and_left() {
+fn escaping_link_or_special_file_is_refused_and_left() {
     let temp = tempfile::tempdir().unwrap();
     let (dir, secret) = (temp.path().join("profile"), temp.path().join("secret"));
     directory(&dir).unwrap();
@@ -115,7 +115,7 @@ fn what_leads_out_of_it_or_is_no_file_is_refused_and_left() {
 }
 
 #[test]
-fn what_belongs_to_somebody_else_is_refused() {
+fn directory_of_another_user_is_refused() {
     if !root_or_skip() {
         return;
     }
@@ -137,7 +137,7 @@ fn what_belongs_to_somebody_else_is_refused() {
 }
 
 #[test]
-fn what_others_can_have_put_somewhere_is_not_looked_for_there() {
+fn path_that_others_could_plant_is_not_trusted() {
     let temp = tempfile::tempdir().unwrap();
     let (dir, elsewhere) = (temp.path().join("data/profile"), temp.path().join("elsewhere"));
     assert!(!is_closed(&dir), "there is none");

@@ -52,7 +52,7 @@ async fn until(events: &mut Events, mut so: impl FnMut(&Event) -> bool) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_guest_that_does_not_read_is_in_nobodys_way() {
+async fn client_that_does_not_read_blocks_nobody() {
     let node = node().await;
     let full = node.open_room(&name("full")).await.unwrap();
     let text = "x".repeat(distchat_node::MAX_BODY);
@@ -77,7 +77,7 @@ async fn a_guest_that_does_not_read_is_in_nobodys_way() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_was_asked_for_is_done_though_whoever_asked_has_left() {
+async fn request_completes_after_its_client_disconnects() {
     let node = node().await;
     let left = name("left");
     node.open_room(&left).await.unwrap();
@@ -98,7 +98,7 @@ async fn what_was_asked_for_is_done_though_whoever_asked_has_left() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_room_is_left_after_the_last_visit_unless_somebody_does_more_there() {
+async fn visited_room_closes_after_the_last_visit_unless_kept() {
     let node = node().await;
     let host = host(&node);
     let open = |room, visit| Request::Open { room: name(room), visit };
@@ -122,7 +122,7 @@ async fn a_room_is_left_after_the_last_visit_unless_somebody_does_more_there() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_waits_for_others_and_leaves_is_not_waited_for() {
+async fn disconnect_cancels_a_wait_for_receipts() {
     let node = node().await;
     let room = node.open_room(&name("quiet")).await.unwrap();
     let said = room.broadcast("is anybody there?").await.unwrap();
@@ -134,7 +134,7 @@ async fn who_waits_for_others_and_leaves_is_not_waited_for() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn questions_take_effect_in_the_order_in_which_they_are_asked() {
+async fn requests_take_effect_in_order() {
     let node = node().await;
     let (client, attending) = connect(&node);
     let (reader, mut writer) = client.into_split();
@@ -164,7 +164,7 @@ async fn questions_take_effect_in_the_order_in_which_they_are_asked() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_question_that_the_node_crashes_over_is_answered_so_and_the_others_go_on() {
+async fn panicking_request_fails_alone() {
     let node = node().await;
     let room = node.open_room(&name("quiet")).await.unwrap();
     let said = room.broadcast("is anybody there?").await.unwrap();
@@ -241,7 +241,7 @@ async fn an_answer_does_not_wait_for_all_events() {
 }
 
 #[test]
-fn an_answer_that_is_too_long_is_a_problem_of_that_question() {
+fn oversized_answer_fails_only_its_request() {
     let answer = |count| FromNode::Answer { id: 7, answer: Answer::Receipts(vec![None; count]) };
     let short = line(&answer(10), 200).unwrap();
     assert!(matches!(serde_json::from_str(&short).unwrap(), FromNode::Answer { id: 7, .. }), "{short}");

@@ -44,7 +44,7 @@ async fn attach_to_test() -> (Remote, Attached, BufReader<Stream>) {
 
 /// Single-threaded, so that the client sees nothing of the node's end before that is complete.
 #[tokio::test]
-async fn what_a_node_says_before_it_ends_is_heard_though_it_takes_no_more() {
+async fn last_answers_arrive_after_the_node_stops_reading() {
     const TAKEN_UP: u64 = 100;
     let (remote, attached, mut stream) = attach_to_test().await;
     let running = tokio::spawn(attached.run());
@@ -72,7 +72,7 @@ async fn what_a_node_says_before_it_ends_is_heard_though_it_takes_no_more() {
 }
 
 #[tokio::test]
-async fn only_a_good_bye_is_one() {
+async fn only_a_valid_bye_ends_the_connection_cleanly() {
     let (remote, attached, mut stream) = attach_to_test().await;
     let running = tokio::spawn(attached.run());
     let answer = order(&remote, post("once".to_owned()));

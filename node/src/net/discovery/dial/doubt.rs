@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn who_never_answers_is_dialled_a_few_times() {
+    fn silent_address_is_dialled_only_a_few_times() {
         let (minute, hour) = (Duration::from_secs(60), Duration::from_secs(3600));
         let figures = [dials(minute, |_| 1), dials(minute, |n| n as u16 + 1), dials(hour, |n| n as u16 + 1)];
         assert!(figures[0] <= 7 && figures[1] <= 10 && figures[2] <= 25, "{figures:?}");

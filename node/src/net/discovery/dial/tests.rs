@@ -47,7 +47,7 @@ fn the_lower_id_dials_at_once_and_the_higher_one_waits() {
 }
 
 #[test]
-fn nobody_dials_who_is_connected_already() {
+fn connected_peer_is_not_dialled() {
     let (mut dialer, now, _, lower) = setup();
     dialer.seen(now, Source::Network, lower, &addr("/ip4/10.0.0.2/tcp/1"));
     dialer.connected(now + SECOND, lower, &addr(SOMEWHERE));
@@ -59,7 +59,7 @@ fn nobody_dials_who_is_connected_already() {
 }
 
 #[test]
-fn addresses_are_tried_in_turn_and_what_worked_comes_first() {
+fn addresses_are_tried_in_turn_and_the_last_working_one_first() {
     let (mut dialer, now, peer, _) = setup();
     let (quic, tcp) = (addr("/ip4/10.0.0.1/udp/1/quic-v1"), addr("/ip4/10.0.0.1/tcp/1"));
     dialer.seen(now, Source::Network, peer, &quic);
@@ -75,7 +75,7 @@ fn addresses_are_tried_in_turn_and_what_worked_comes_first() {
 }
 
 #[test]
-fn who_was_reached_once_is_tried_every_few_seconds_and_others_ever_less() {
+fn once_reached_peer_is_redialled_often_and_others_back_off() {
     let (mut dialer, start, peer, _) = setup();
     let address = addr("/ip4/10.0.0.1/tcp/1");
     let pauses = |dialer: &mut Dialer, start: Instant| {
@@ -101,7 +101,7 @@ fn who_was_reached_once_is_tried_every_few_seconds_and_others_ever_less() {
 }
 
 #[test]
-fn who_runs_on_this_machine_is_never_in_doubt() {
+fn local_peer_is_never_penalised() {
     let (mut dialer, start, peer, _) = setup();
     dialer.seen(start, Source::Machine, peer, &addr("/ip4/127.0.0.1/tcp/1"));
     let mut now = start;
@@ -113,7 +113,7 @@ fn who_runs_on_this_machine_is_never_in_doubt() {
 }
 
 #[test]
-fn a_host_that_hundreds_are_promised_on_is_dialled_a_few_times() {
+fn host_announced_for_hundreds_of_peers_is_dialled_a_few_times() {
     let (mut dialer, start, ..) = setup();
     let mut dials = Vec::new();
     for second in 0..600 {
@@ -197,7 +197,7 @@ fn a_restart_on_the_same_host_is_found_at_once() {
 }
 
 #[test]
-fn peers_and_addresses_are_bounded_and_the_crowd_makes_way() {
+fn peers_and_addresses_are_bounded_and_the_largest_host_is_evicted() {
     let (mut dialer, now, higher, _) = setup();
     let mut known = Vec::new();
     for port in 1..=20 {
@@ -227,7 +227,7 @@ fn peers_and_addresses_are_bounded_and_the_crowd_makes_way() {
 }
 
 #[test]
-fn those_who_are_or_were_connected_do_not_make_way() {
+fn once_connected_peers_are_not_evicted() {
     let (mut dialer, now, higher, lower) = setup();
     for (peer, host) in [(higher, 1), (lower, 2)] {
         dialer.seen(now, Source::Network, peer, &addr(&format!("/ip4/10.0.0.{host}/tcp/1")));
@@ -243,7 +243,7 @@ fn those_who_are_or_were_connected_do_not_make_way() {
 }
 
 #[test]
-fn a_peer_that_cannot_be_reached_is_forgotten_unless_the_network_tells_of_it() {
+fn unreachable_peer_is_forgotten_unless_announced_again() {
     let (mut dialer, now, peer, _) = setup();
     let address = addr("/ip4/10.0.0.1/tcp/1");
     dialer.seen(now, Source::Network, peer, &address);
@@ -257,7 +257,7 @@ fn a_peer_that_cannot_be_reached_is_forgotten_unless_the_network_tells_of_it() {
 }
 
 #[test]
-fn the_refused_are_left_alone_for_a_while() {
+fn banned_peers_are_not_dialled_for_a_while() {
     let (mut dialer, now, peer, _) = setup();
     let address = addr("/ip4/10.0.0.1/tcp/1");
     dialer.refuse(now, peer, now + 60 * SECOND);
@@ -268,7 +268,7 @@ fn the_refused_are_left_alone_for_a_while() {
 }
 
 #[test]
-fn when_too_many_are_refused_the_one_with_the_least_time_left_is_forgotten() {
+fn full_ban_list_drops_the_shortest_remaining_ban() {
     let (mut dialer, now, ..) = setup();
     let mut peers: Vec<PeerId> = (0..=MAX_REFUSED).map(|_| PeerId::random()).collect();
     peers.sort();
@@ -343,7 +343,7 @@ fn a_wanted_peer_that_has_restarted_is_taken_as_it_is() {
 }
 
 #[test]
-fn what_cannot_be_wanted_says_why() {
+fn invalid_wanted_address_names_its_cause() {
     let (mut dialer, now, _, _) = setup();
     let me = dialer.me;
     let own = addr("/ip4/10.0.0.1/tcp/1").with_p2p(me).unwrap();
@@ -358,7 +358,7 @@ fn what_cannot_be_wanted_says_why() {
 }
 
 #[test]
-fn an_own_address_is_told_once_and_dialled_again_in_case_it_changes_hands() {
+fn own_address_is_reported_once_and_redialled() {
     let (mut dialer, now, _, _) = setup();
     let address = addr("/ip4/10.0.0.1/tcp/1");
     dialer.want(now, &address, Reason::Given).unwrap();

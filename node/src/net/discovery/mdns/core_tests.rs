@@ -59,7 +59,7 @@ fn talk(start: Instant, ms: std::ops::Range<u64>, nodes: &mut [(Ipv4Addr, Core)]
 }
 
 #[test]
-fn two_nodes_find_each_other_at_once_and_are_told_of_again() {
+fn two_nodes_discover_each_other_at_once_and_repeatedly() {
     let start = Instant::now();
     let mut nodes = [(ANN, node(start, ANN, 1)), (BOB, node(start, BOB, 2))];
     let found = talk(start, 0..300, &mut nodes);
@@ -75,7 +75,7 @@ fn two_nodes_find_each_other_at_once_and_are_told_of_again() {
 }
 
 #[test]
-fn who_comes_later_is_found_at_once() {
+fn late_node_is_discovered_at_once() {
     let start = Instant::now();
     let mut nodes = vec![(ANN, node(start, ANN, 1))];
     talk(start, 0..60_000, &mut nodes);
@@ -85,7 +85,7 @@ fn who_comes_later_is_found_at_once() {
 }
 
 #[test]
-fn a_new_address_is_told_and_one_of_no_link_is_not() {
+fn new_address_is_announced_unless_on_no_link() {
     let start = Instant::now();
     let mut nodes = [(ANN, node(start, ANN, 1)), (BOB, node(start, BOB, 2))];
     talk(start, 0..20_000, &mut nodes);
@@ -96,7 +96,7 @@ fn a_new_address_is_told_and_one_of_no_link_is_not() {
 }
 
 #[test]
-fn a_packet_leads_nowhere_but_to_its_sender() {
+fn packet_can_only_point_to_its_sender() {
     let now = Instant::now();
     let mut ann = node(now, ANN, 1);
     let victim = Ipv4Addr::new(10, 0, 0, 66);
@@ -138,7 +138,7 @@ fn a_crowd_of_forged_hosts_hides_nobody() {
 }
 
 #[test]
-fn who_is_left_alone_asks_anew() {
+fn isolated_node_queries_again() {
     let start = Instant::now();
     let mut nodes = [(ANN, node(start, ANN, 1)), (BOB, node(start, BOB, 2))];
     talk(start, 0..20_000, &mut nodes);

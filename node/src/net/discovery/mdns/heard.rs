@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_told_is_passed_on_once_in_a_while() {
+    fn repeated_announcement_is_passed_on_periodically() {
         let (start, (peer, address)) = (Instant::now(), told(1, 1));
         let mut heard = Heard::new(start);
         let mut tell = |now| {
@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn who_tells_a_lot_waits_for_who_tells_a_little() {
+    fn noisy_host_waits_behind_quiet_hosts() {
         let now = Instant::now();
         let mut heard = Heard::new(now);
         for n in 0..100 {
@@ -246,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn packets_have_a_pace() {
+    fn packets_are_rate_limited() {
         let start = Instant::now();
         let mut heard = Heard::new(start);
         let admitted = |heard: &mut Heard, now, from| (0..1000).filter(|_| heard.admits(now, ip(from))).count();

@@ -75,24 +75,24 @@ mod tests {
     }
 
     #[test]
-    fn all_is_well() {
+    fn healthy_socket_is_not_renewed() {
         assert!(times(Due::Renew, false, |_| false).is_empty());
         assert!(times(Due::Mend, false, |_| false).is_empty());
     }
 
     #[test]
-    fn a_lonely_node_begins_anew_every_minute() {
+    fn isolated_node_renews_its_socket_every_minute() {
         assert_eq!(times(Due::Renew, true, |_| false), [60, 120, 180, 240]);
     }
 
     #[test]
-    fn what_ails_is_mended_at_growing_intervals() {
+    fn failing_socket_is_renewed_with_backoff() {
         assert_eq!(times(Due::Mend, false, |_| true), [2, 6, 14, 30, 62, 126, 190, 254]);
         assert_eq!(times(Due::Mend, false, |n| n % 10 < 3), (0..30).map(|n| 10 * n + 2).collect::<Vec<_>>());
     }
 
     #[test]
-    fn who_has_slept_begins_anew() {
+    fn socket_is_renewed_after_suspend() {
         let (start, clock) = (Instant::now(), SystemTime::now());
         let second = Duration::from_secs(1);
         let mut renewal = Renewal::new(start, clock);

@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_told_is_understood() {
+    fn announcement_round_trips() {
         let me = PeerId::random();
         let addresses = [addr("/ip4/10.0.0.1/tcp/4001"), addr("/ip4/10.0.0.1/udp/4001/quic-v1")];
         let packet = answer("a-name", me, &addresses, false).unwrap();
@@ -261,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn other_packets_say_nothing() {
+    fn unrelated_packets_are_ignored() {
         let printer = b"\0\0\0\0\0\x01\0\0\0\0\0\0\x04_ipp\x04_tcp\x05local\0\0\x0c\0\x01";
         for packet in [&b""[..], &[0; 12], &[0xff; 100], printer] {
             assert_eq!(understand(packet), None);
@@ -275,7 +275,7 @@ mod tests {
     }
 
     #[test]
-    fn of_a_packet_that_tells_of_a_crowd_a_few_are_looked_at() {
+    fn only_a_few_peers_of_one_packet_are_read() {
         let mut message = Message::new(0, MessageType::Response, OpCode::Query);
         let service = Name::from_ascii(SERVICE).unwrap();
         for n in 0..24 {

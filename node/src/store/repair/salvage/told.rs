@@ -52,7 +52,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_to_be_told_is_there_once_until_it_was() {
+    fn warning_is_kept_once_until_cleared() {
         let temp = tempfile::tempdir().unwrap();
         let path = temp.path().join("history.sqlite3");
         assert_eq!(read(&path), [""; 0]);
@@ -70,7 +70,7 @@ mod tests {
     /// Reading `/proc/self/mem` at its beginning fails like a broken disk.
     #[cfg(target_os = "linux")]
     #[test]
-    fn that_it_cannot_be_read_is_told() {
+    fn unreadable_warnings_file_is_reported() {
         let temp = tempfile::tempdir().unwrap();
         let path = temp.path().join("history.sqlite3");
         std::os::unix::fs::symlink("/proc/self/mem", note(&path)).unwrap();
@@ -82,5 +82,5 @@ mod tests {
     #[cfg(not(target_os = "linux"))]
     #[test]
     #[ignore = "skipped: needs Linux"]
-    fn that_it_cannot_be_read_is_told() {}
+    fn unreadable_warnings_file_is_reported() {}
 }
