@@ -29,7 +29,7 @@ impl Mark {
 }
 
 #[derive(Default)]
-struct Said {
+struct Captured {
     events: Vec<Arc<Value>>,
     stderr: Vec<String>,
     /// The line on standard output that is not an event, although `--json` was given.
@@ -41,7 +41,7 @@ struct Said {
 /// The log of one chat, over all its runs.
 pub(crate) struct Log {
     name: String,
-    said: Mutex<Said>,
+    captured: Mutex<Captured>,
     changed: Condvar,
 }
 
@@ -54,35 +54,35 @@ pub(crate) enum Unmet {
 
 impl Log {
     pub(crate) fn new(name: &str) -> Arc<Self> {
-        Arc::new(Self { name: name.to_owned(), said: Mutex::default(), changed: Condvar::new() })
+        Arc::new(Self { name: name.to_owned(), captured: Mutex::default(), changed: Condvar::new() })
     }
 
-    fn said(&self) -> MutexGuard<'_, Said> {
+    fn captured(&self) -> MutexGuard<'_, Captured> {
         // A test that panicked while it held the lock has not damaged the log.
-        self.said.lock().unwrap_or_else(PoisonError::into_inner)
+        self.captured.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Reads a stream to its end. With `json`, each line must be an event. Otherwise, each line becomes an event that
     /// is a string.
     pub(crate) fn read_stdout(self: &Arc<Self>, stream: impl Read + Send + 'static, json: bool) -> JoinHandle<()> {
-        self.read(stream, move |said, line| {
+        self.read(stream, move |captured, line| {
             let event = if json {
                 serde_json::from_str(&line).ok().filter(Value::is_object)
             } else {
                 Some(line.clone().into())
             };
             match event {
-                Some(event) if said.events.len() < MOST_EVENTS => said.events.push(Arc::new(event)),
-                Some(_) => said.broken = Some("far too many events".to_owned()),
-                None => said.broken = Some(format!("standard output has a line that is not an event: {line:?}")),
+                Some(event) if captured.events.len() < MOST_EVENTS => captured.events.push(Arc::new(event)),
+                Some(_) => captured.broken = Some("far too many events".to_owned()),
+                None => captured.broken = Some(format!("standard output has a line that is not an event: {line:?}")),
             }
         })
     }
 
     pub(crate) fn read_stderr(self: &Arc<Self>, stream: impl Read + Send + 'static) -> JoinHandle<()> {
-        self.read(stream, |said, line| {
-            if said.stderr.len() < MOST_LINES {
-                said.stderr.push(line);
+        self.read(stream, |captured, line| {
+            if captured.stderr.len() < MOST_LINES {
+                captured.stderr.push(line);
             }
         })
     }
@@ -90,30 +90,30 @@ impl Log {
     fn read(
         self: &Arc<Self>,
         stream: impl Read + Send + 'static,
-        keep: impl Fn(&mut Said, String) + Send + 'static,
+        keep: impl Fn(&mut Captured, String) + Send + 'static,
     ) -> JoinHandle<()> {
-        self.said().reading += 1;
+        self.captured().reading += 1;
         let log = Arc::clone(self);
         thread::spawn(move || {
             let mut stream = BufReader::with_capacity(1 << 16, stream);
             let mut line = Vec::new();
             // The last line of a killed program may be incomplete. It is dropped, because it proves nothing.
             while matches!(stream.read_until(b'\n', &mut line), Ok(1..)) && line.pop() == Some(b'\n') {
-                keep(&mut log.said(), String::from_utf8_lossy(&line).into_owned());
+                keep(&mut log.captured(), String::from_utf8_lossy(&line).into_owned());
                 log.changed.notify_all();
                 line.clear();
             }
-            log.said().reading -= 1;
+            log.captured().reading -= 1;
             log.changed.notify_all();
         })
     }
 
     pub(crate) fn mark(&self) -> Mark {
-        Mark(self.said().events.len())
+        Mark(self.captured().events.len())
     }
 
     pub(crate) fn mark_stderr(&self) -> Mark {
-        Mark(self.said().stderr.len())
+        Mark(self.captured().stderr.len())
     }
 
     /// Waits for the first event after the mark that `wanted` accepts.
@@ -124,9 +124,9 @@ impl Log {
         mut wanted: impl FnMut(&Value) -> bool,
     ) -> Result<Arc<Value>, Unmet> {
         let mut next = from.0;
-        self.wait_until(within, |said| {
-            let found = said.events[next..].iter().find(|event| wanted(event)).cloned();
-            next = said.events.len();
+        self.wait_until(within, |captured| {
+            let found = captured.events[next..].iter().find(|event| wanted(event)).cloned();
+            next = captured.events.len();
             found
         })
     }
@@ -138,10 +138,12 @@ impl Log {
         within: Duration,
         mut wanted: impl FnMut(&str) -> bool,
     ) -> Result<String, Unmet> {
-        self.wait_until(within, |said| {
-            let errors =
-                said.events[from.0.0..].iter().filter(|event| event["event"] == "error").map(|event| event.to_string());
-            said.stderr[from.1.0..].iter().cloned().chain(errors).find(|line| wanted(line))
+        self.wait_until(within, |captured| {
+            let errors = captured.events[from.0.0..]
+                .iter()
+                .filter(|event| event["event"] == "error")
+                .map(|event| event.to_string());
+            captured.stderr[from.1.0..].iter().cloned().chain(errors).find(|line| wanted(line))
         })
     }
 
@@ -152,53 +154,53 @@ impl Log {
 
     /// Waits for any event after the mark, but no longer than `within`. For callers that ask again and again.
     pub(crate) fn pause(&self, from: Mark, within: Duration) {
-        let _ = self.wait_until(within, |said| (said.events.len() > from.0).then_some(()));
+        let _ = self.wait_until(within, |captured| (captured.events.len() > from.0).then_some(()));
     }
 
-    fn wait_until<T>(&self, within: Duration, mut found: impl FnMut(&Said) -> Option<T>) -> Result<T, Unmet> {
+    fn wait_until<T>(&self, within: Duration, mut found: impl FnMut(&Captured) -> Option<T>) -> Result<T, Unmet> {
         let deadline = Instant::now() + within;
-        let mut said = self.said();
+        let mut captured = self.captured();
         loop {
-            if let Some(found) = found(&said) {
+            if let Some(found) = found(&captured) {
                 return Ok(found);
             }
-            if let Some(broken) = &said.broken {
+            if let Some(broken) = &captured.broken {
                 return Err(Unmet::Broken(broken.clone()));
             }
-            if said.reading == 0 {
+            if captured.reading == 0 {
                 return Err(Unmet::Ended);
             }
             let left = deadline.saturating_duration_since(Instant::now());
             if left.is_zero() {
                 return Err(Unmet::TooLate);
             }
-            said = self.changed.wait_timeout(said, left).unwrap_or_else(PoisonError::into_inner).0;
+            captured = self.changed.wait_timeout(captured, left).unwrap_or_else(PoisonError::into_inner).0;
         }
     }
 
     pub(crate) fn events(&self, from: Mark) -> Vec<Arc<Value>> {
-        self.said().events[from.0..].to_vec()
+        self.captured().events[from.0..].to_vec()
     }
 
     pub(crate) fn stderr(&self, from: Mark) -> Vec<String> {
-        self.said().stderr[from.0..].to_vec()
+        self.captured().stderr[from.0..].to_vec()
     }
 
     /// Returns the log for the message of a failed test: how many events of each kind there are, and the last lines.
     pub(crate) fn report(&self) -> String {
-        let said = self.said();
+        let captured = self.captured();
         let mut kinds = BTreeMap::<&str, usize>::new();
-        for event in &said.events {
+        for event in &captured.events {
             *kinds.entry(event["event"].as_str().unwrap_or("(a line)")).or_default() += 1;
         }
-        let mut report = format!("\n--- {}: {} events {kinds:?}, the last:\n", self.name, said.events.len());
-        for event in &said.events[said.events.len().saturating_sub(SHOWN_EVENTS)..] {
+        let mut report = format!("\n--- {}: {} events {kinds:?}, the last:\n", self.name, captured.events.len());
+        for event in &captured.events[captured.events.len().saturating_sub(SHOWN_EVENTS)..] {
             let event = event.to_string();
             let shown: String = event.chars().take(SHOWN_WIDTH).collect();
             let _ = writeln!(report, "{shown}{}", if shown.len() < event.len() { " [...]" } else { "" });
         }
-        let _ = writeln!(report, "--- {}: {} lines on standard error, the last:", self.name, said.stderr.len());
-        for line in &said.stderr[said.stderr.len().saturating_sub(SHOWN_LINES)..] {
+        let _ = writeln!(report, "--- {}: {} lines on standard error, the last:", self.name, captured.stderr.len());
+        for line in &captured.stderr[captured.stderr.len().saturating_sub(SHOWN_LINES)..] {
             let _ = writeln!(report, "{line}");
         }
         report

@@ -30,7 +30,7 @@ macro_rules! draw {
 
 /// How a cell looks, with all colours and attributes resolved.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Look {
+struct CellStyle {
     ink: Rgb,
     ground: Rgb,
     bold: bool,
@@ -43,7 +43,7 @@ struct Place<'a> {
     column: u32,
     width: u32,
     text: &'a str,
-    look: Look,
+    look: CellStyle,
 }
 
 impl Place<'_> {
@@ -117,7 +117,7 @@ fn places<'a>(screen: &'a Screen, row: u16, palette: &Palette) -> Vec<Place<'a>>
         if screen.cursor_visible() && screen.cursor() == (column, row) {
             (ink, ground) = (palette.ground, palette.cursor);
         }
-        let look = Look { ink, ground, bold, italic: cell.italic(), underline: cell.underline() };
+        let look = CellStyle { ink, ground, bold, italic: cell.italic(), underline: cell.underline() };
         let width = if cell.is_wide() { 2 } else { 1 };
         places.push(Place { column: column.into(), width, text: cell.contents(), look });
     }

@@ -92,7 +92,7 @@ impl Receipts {
         self.confirmed = counted.collect();
     }
 
-    pub(super) fn said(&mut self, key: Key) {
+    pub(super) fn posted(&mut self, key: Key) {
         if self.said.len() < MAX_RECEIPTS {
             self.places.insert(key, self.said.len());
             self.said.push(key);

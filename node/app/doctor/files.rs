@@ -18,7 +18,7 @@ const PATIENCE: Duration = Duration::from_secs(20);
 ///
 /// # Errors
 /// If there is no place for the files; the text says what to do.
-pub(crate) fn look(config: &Config) -> Result<Option<Files>, String> {
+pub(crate) fn observe(config: &Config) -> Result<Option<Files>, String> {
     let Some(dir) = config.directory().map_err(|error| error.to_string())? else { return Ok(None) };
     let place = place(&dir);
     Ok(Some(Files {
@@ -134,18 +134,18 @@ mod tests {
     #[test]
     fn missing_directory_is_checked_at_its_parent() {
         let temp = tempfile::tempdir().unwrap();
-        let files = look(&config(&temp.path().join("not/yet"))).unwrap().unwrap();
+        let files = observe(&config(&temp.path().join("not/yet"))).unwrap().unwrap();
         assert!(!files.exists && files.unwritable.is_none() && files.free.is_some());
         assert_eq!((files.key, files.history, files.in_use), (Key::Absent, History::Absent, None));
         assert_eq!(fs::read_dir(temp.path()).unwrap().count(), 0, "nothing was made");
-        assert!(look(&Config { memory: true, ..config(temp.path()) }).unwrap().is_none());
+        assert!(observe(&Config { memory: true, ..config(temp.path()) }).unwrap().is_none());
     }
 
     #[test]
     fn file_in_place_of_a_directory_is_detected() {
         let temp = tempfile::tempdir().unwrap();
         fs::write(temp.path().join("file"), "").unwrap();
-        let files = look(&config(&temp.path().join("file"))).unwrap().unwrap();
+        let files = observe(&config(&temp.path().join("file"))).unwrap().unwrap();
         assert_eq!(files.unwritable.as_deref(), Some("it is not a directory"));
     }
 
@@ -165,7 +165,7 @@ mod tests {
             std::os::unix::fs::symlink("elsewhere", dir.join("key")).unwrap();
             assert!(matches!(key(&dir.join("key")), Key::Bad(why) if why == "it is not a file"));
         }
-        let files = look(&config(temp.path())).unwrap().unwrap();
+        let files = observe(&config(temp.path())).unwrap().unwrap();
         assert!(
             matches!(&files.history, History::Damaged(why) if why.contains("moves it aside")),
             "{:?}",
@@ -174,7 +174,7 @@ mod tests {
         assert_eq!(files.aside, Vec::<PathBuf>::new());
         let moved = dir.join("history-damaged-20260102T030405Z.sqlite3");
         fs::write(&moved, "").unwrap();
-        assert_eq!(look(&config(temp.path())).unwrap().unwrap().aside, [moved]);
+        assert_eq!(observe(&config(temp.path())).unwrap().unwrap().aside, [moved]);
         let lock = File::create(dir.join("lock")).unwrap();
         lock.lock().unwrap();
         fs::write(dir.join("lock"), "77\n").unwrap();

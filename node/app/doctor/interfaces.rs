@@ -45,7 +45,7 @@ const NAMES: [(Kind, &[&str]); 4] = [
 ];
 
 /// Returns all interfaces, with those without an address where the system lists them, and the routes. Blocks briefly.
-pub(crate) fn look() -> io::Result<(Vec<Interface>, Routes)> {
+pub(crate) fn observe() -> io::Result<(Vec<Interface>, Routes)> {
     let mut found: BTreeMap<String, Vec<Link>> = system::names().into_iter().map(|name| (name, Vec::new())).collect();
     let links = links()?;
     for link in &links {

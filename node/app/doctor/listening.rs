@@ -19,8 +19,8 @@ use libp2p::multiaddr::Protocol;
 use tokio::time::Instant;
 
 use super::{
-    ears::{Ears, one_each},
-    observed::Ear,
+    listeners::{Listeners, one_each},
+    observed::MulticastCheck,
 };
 
 /// The service name in queries and answers.
@@ -38,7 +38,7 @@ const MAX_ADDRESSES: usize = 8;
 /// What was heard.
 #[derive(Debug, Default)]
 pub(super) struct Listened {
-    pub(super) ears: Vec<Ear>,
+    pub(super) multicast_checks: Vec<MulticastCheck>,
     pub(super) found: BTreeMap<PeerId, Found>,
     /// Hosts that look for nodes, and the interface on which they were heard.
     pub(super) callers: BTreeSet<(IpAddr, String)>,
@@ -55,18 +55,18 @@ pub(super) struct Found {
 
 /// Sends and listens. Listens for longer if nobody answers and `alone` says that no addresses were given either.
 /// `own` are this machine's addresses.
-pub(super) async fn look(
+pub(super) async fn observe(
     links: &[Link],
     own: BTreeSet<IpAddr>,
     alone: bool,
     progress: &mut (dyn FnMut(&str) + Send),
 ) -> Listened {
     let each = one_each(links);
-    let mut ears = Ears::open(&each);
-    let mut heard = Hearing { own, ..Hearing::default() };
+    let mut listeners = Listeners::open(&each);
+    let mut collector = Collector { own, ..Collector::default() };
     let calls = each.iter().map(|link| {
         let nonce = rand::random::<u64>();
-        heard.nonces.insert(nonce, link.name.clone());
+        collector.nonces.insert(nonce, link.name.clone());
         async move {
             // The system may refuse either packet, for the same reason.
             let (called, asked) = futures::join!(async { call(link, &packet(nonce)).await }, call(link, QUESTION));
@@ -75,34 +75,34 @@ pub(super) async fn look(
     });
     let calling = futures::future::join_all(calls.collect::<Vec<_>>());
     let (mutes, (), browsed) =
-        futures::join!(calling, heard.listen(&mut ears, Instant::now() + FIRST.max(PERIOD)), browse(FIRST));
+        futures::join!(calling, collector.listen(&mut listeners, Instant::now() + FIRST.max(PERIOD)), browse(FIRST));
     for (peer, address) in browsed {
         if let Some((ip, _)) = Prober::destination(&address)
-            && heard.found.get(&peer).is_none_or(|found| found.interface.is_none())
-            && !heard.own.contains(&ip)
+            && collector.found.get(&peer).is_none_or(|found| found.interface.is_none())
+            && !collector.own.contains(&ip)
         {
-            heard.answered(ip, None, vec![(peer, address.with(Protocol::P2p(peer)))]);
+            collector.answered(ip, None, vec![(peer, address.with(Protocol::P2p(peer)))]);
         }
     }
-    if alone && heard.found.is_empty() && !each.is_empty() {
+    if alone && collector.found.is_empty() && !each.is_empty() {
         progress("no answer yet; listening for queries from other nodes for half a minute");
         let until = Instant::now() + LONG;
-        while heard.found.is_empty() && heard.callers.is_empty() && Instant::now() < until {
-            heard.listen(&mut ears, until.min(Instant::now() + Duration::from_secs(1))).await;
+        while collector.found.is_empty() && collector.callers.is_empty() && Instant::now() < until {
+            collector.listen(&mut listeners, until.min(Instant::now() + Duration::from_secs(1))).await;
         }
     }
-    let ears = mutes.into_iter().map(|(interface, mute)| Ear {
-        deaf: ears.deaf.get(&interface).cloned(),
+    let multicast_checks = mutes.into_iter().map(|(interface, mute)| MulticastCheck {
+        deaf: listeners.errors.get(&interface).cloned(),
         mute,
-        echo: heard.echoes.contains(&interface),
-        others: heard.others.contains(&interface),
+        echo: collector.echoes.contains(&interface),
+        others: collector.others.contains(&interface),
         interface,
     });
-    Listened { ears: ears.collect(), found: heard.found, callers: heard.callers }
+    Listened { multicast_checks: multicast_checks.collect(), found: collector.found, callers: collector.callers }
 }
 
 #[derive(Default)]
-struct Hearing {
+struct Collector {
     own: BTreeSet<IpAddr>,
     nonces: BTreeMap<u64, String>,
     echoes: BTreeSet<String>,
@@ -111,9 +111,9 @@ struct Hearing {
     callers: BTreeSet<(IpAddr, String)>,
 }
 
-impl Hearing {
-    async fn listen(&mut self, ears: &mut Ears, until: Instant) {
-        while let Some(packet) = ears.next(until).await {
+impl Collector {
+    async fn listen(&mut self, listeners: &mut Listeners, until: Instant) {
+        while let Some(packet) = listeners.next(until).await {
             if let Some(interface) = nonce_of(&packet.bytes).and_then(|nonce| self.nonces.get(&nonce)) {
                 if *interface == packet.interface {
                     self.echoes.insert(packet.interface);
@@ -124,11 +124,11 @@ impl Hearing {
                 continue;
             }
             self.others.insert(packet.interface.clone());
-            match understand(&packet.bytes) {
-                Some(Said::Asks) if self.callers.len() < MAX_FOUND => {
+            match parse(&packet.bytes) {
+                Some(MdnsPacket::Asks) if self.callers.len() < MAX_FOUND => {
                     self.callers.insert((packet.from, packet.interface));
                 }
-                Some(Said::Answers(answers)) => self.answered(packet.from, Some(&packet.interface), answers),
+                Some(MdnsPacket::Answers(answers)) => self.answered(packet.from, Some(&packet.interface), answers),
                 _ => {}
             }
         }
@@ -153,15 +153,15 @@ impl Hearing {
 
 /// What an mDNS packet says about nodes.
 #[derive(Debug, PartialEq, Eq)]
-enum Said {
+enum MdnsPacket {
     Asks,
     Answers(Vec<(PeerId, Multiaddr)>),
 }
 
-fn understand(bytes: &[u8]) -> Option<Said> {
+fn parse(bytes: &[u8]) -> Option<MdnsPacket> {
     let message = Message::from_vec(bytes).ok()?;
     if message.queries.iter().any(|query| query.name().to_utf8() == SERVICE) {
-        return Some(Said::Asks);
+        return Some(MdnsPacket::Asks);
     }
     if !message.answers.iter().any(|record| record.name.to_utf8() == SERVICE) {
         return None;
@@ -176,7 +176,7 @@ fn understand(bytes: &[u8]) -> Option<Said> {
         let Some(Protocol::P2p(peer)) = address.iter().last() else { return None };
         Some((peer, address))
     });
-    Some(Said::Answers(addresses.take(MAX_FOUND).collect()))
+    Some(MdnsPacket::Answers(addresses.take(MAX_FOUND).collect()))
 }
 
 #[cfg(test)]
@@ -185,24 +185,24 @@ mod tests {
 
     #[test]
     fn questions_and_answers_are_told_apart() {
-        assert_eq!(understand(QUESTION), Some(Said::Asks));
-        assert_eq!(understand(&packet(1)), None);
-        assert_eq!(understand(b""), None);
-        assert_eq!(understand(&[0xff; 100]), None);
+        assert_eq!(parse(QUESTION), Some(MdnsPacket::Asks));
+        assert_eq!(parse(&packet(1)), None);
+        assert_eq!(parse(b""), None);
+        assert_eq!(parse(&[0xff; 100]), None);
     }
 
     #[test]
     fn mdns_answer_cannot_point_to_another_host() {
-        let mut heard = Hearing::default();
+        let mut collector = Collector::default();
         let peer = PeerId::random();
         let address = |ip: &str| format!("/ip4/{ip}/tcp/4001/p2p/{peer}").parse::<Multiaddr>().unwrap();
         let answers = ["10.0.0.1", "10.0.0.2", "203.0.113.9"].map(|ip| (peer, address(ip))).to_vec();
-        heard.answered("10.0.0.1".parse().unwrap(), Some("eth0"), answers);
-        assert_eq!(heard.found[&peer].addresses, [address("10.0.0.1")]);
+        collector.answered("10.0.0.1".parse().unwrap(), Some("eth0"), answers);
+        assert_eq!(collector.found[&peer].addresses, [address("10.0.0.1")]);
         for _ in 0..2 * MAX_FOUND {
             let peer = PeerId::random();
-            heard.answered("10.0.0.1".parse().unwrap(), Some("eth0"), vec![(peer, address("10.0.0.1"))]);
+            collector.answered("10.0.0.1".parse().unwrap(), Some("eth0"), vec![(peer, address("10.0.0.1"))]);
         }
-        assert_eq!(heard.found.len(), MAX_FOUND);
+        assert_eq!(collector.found.len(), MAX_FOUND);
     }
 }

@@ -18,10 +18,10 @@ use tokio::{
 };
 
 use super::{
-    ears::{Ears, one_each},
     interfaces::leaves_by,
+    listeners::{Listeners, one_each},
     listening::Found,
-    observed::{Back, Exchange, NoHelp, Peer},
+    observed::{DialBack, Exchange, NoHelp, Peer},
 };
 
 /// How many nodes are asked, and how many at the same time.
@@ -62,7 +62,7 @@ impl Ports {
 }
 
 /// Connects to the nodes that were found and to the given addresses, and asks these nodes for help.
-pub(super) async fn look(
+pub(super) async fn observe(
     links: &[Link],
     found: BTreeMap<PeerId, Found>,
     given: &[Multiaddr],
@@ -243,11 +243,11 @@ async fn who(helper: &mut Prober) -> Result<(Who, i64), NoHelp> {
 
 async fn exchange(helper: &mut Prober, links: &[Link], link: &Link) -> Result<Exchange, NoHelp> {
     let (ours, theirs) = (rand::random::<u64>(), rand::random::<u64>());
-    let mut ears = Ears::open(&one_each(links));
+    let mut listeners = Listeners::open(&one_each(links));
     let (mut echo_here, mut heard_here) = (false, Vec::new());
     let listening = async {
         let until = tokio::time::Instant::now() + HEAD_START + PERIOD;
-        while let Some(heard) = ears.next(until).await {
+        while let Some(heard) = listeners.next(until).await {
             let nonce = nonce_of(&heard.bytes);
             echo_here |= nonce == Some(ours) && heard.interface == link.name;
             if nonce == Some(theirs) && !heard_here.contains(&heard.interface) {
@@ -273,7 +273,7 @@ async fn exchange(helper: &mut Prober, links: &[Link], link: &Link) -> Result<Ex
 }
 
 /// Asks the helper to connect to a port of this machine. Returns `None` if it does not.
-async fn back_tcp(helper: &mut Prober, own: Ipv4Addr, port: u16) -> Option<Back> {
+async fn back_tcp(helper: &mut Prober, own: Ipv4Addr, port: u16) -> Option<DialBack> {
     let via = Via::Tcp;
     // If the port is in use, a node has it. Then the helper's word that it was let in is enough.
     let listener = TcpListener::bind((own, port)).await.ok();
@@ -283,7 +283,7 @@ async fn back_tcp(helper: &mut Prober, own: Ipv4Addr, port: u16) -> Option<Back>
         Some(timeout(CAME, listener.accept()).await.is_ok_and(|came| came.is_ok()))
     };
     let (answer, came) = futures::join!(answer(helper, Request::Dial(via, port, 0)), came);
-    Some(Back { via, port, outcome: dialled(answer.ok()?)?, came })
+    Some(DialBack { via, port, outcome: dialled(answer.ok()?)?, came })
 }
 
 fn dialled(answer: Answer) -> Option<Outcome> {
@@ -294,7 +294,7 @@ fn dialled(answer: Answer) -> Option<Outcome> {
 }
 
 /// Asks the helper to send datagrams to a port of this machine. Returns `None` if it does not.
-async fn back_udp(helper: &mut Prober, own: Ipv4Addr, port: u16) -> Option<Back> {
+async fn back_udp(helper: &mut Prober, own: Ipv4Addr, port: u16) -> Option<DialBack> {
     let via = Via::Udp;
     // If a node has the port, another port shows the same, unless the firewall has a rule for the node's.
     let socket = match UdpSocket::bind((own, port)).await {
@@ -314,7 +314,7 @@ async fn back_udp(helper: &mut Prober, own: Ipv4Addr, port: u16) -> Option<Back>
     };
     let asking = answer(helper, Request::Dial(via, port, nonce));
     let (answer, came) = futures::join!(asking, timeout(CAME, came));
-    Some(Back { via, port, outcome: dialled(answer.ok()?)?, came: Some(came.is_ok()) })
+    Some(DialBack { via, port, outcome: dialled(answer.ok()?)?, came: Some(came.is_ok()) })
 }
 
 /// Whether `ip` is an address of this machine.

@@ -25,11 +25,11 @@
 //! announces nothing, and only reads the history and other files. It dials addresses that the user gave. Of the
 //! addresses found on the network, it dials only those of the host that sent them.
 
-mod ears;
 mod files;
 mod finding;
 mod interfaces;
 mod judge;
+mod listeners;
 mod listening;
 mod meeting;
 mod observed;
@@ -65,7 +65,7 @@ struct Machine {
 pub(crate) async fn examine(config: Config, progress: &mut (dyn FnMut(&str) + Send)) -> Vec<Finding> {
     progress("checking interfaces and files");
     let about = config.clone();
-    let machine = match spawn_blocking(move || look(&about)).await {
+    let machine = match spawn_blocking(move || observe(&about)).await {
         Ok(Ok(machine)) => machine,
         Ok(Err(error)) => return vec![unknown(&error.to_string())],
         Err(error) => return vec![unknown(&error.to_string())],
@@ -80,13 +80,13 @@ pub(crate) async fn examine(config: Config, progress: &mut (dyn FnMut(&str) + Se
             Err(error) => unresolved.push((address.to_string(), error.to_string())),
         }
     }
-    let heard = listening::look(&links, machine.addresses.clone(), config.connect.is_empty(), progress).await;
+    let heard = listening::observe(&links, machine.addresses.clone(), config.connect.is_empty(), progress).await;
     let found = heard.found;
     if !found.is_empty() || !given.is_empty() {
         progress("testing connections with other nodes");
     }
     let running: Vec<Multiaddr> = machine.neighbours.iter().flatten().flat_map(|(_, list)| list.clone()).collect();
-    let peers = meeting::look(&links, found, &given, meeting::Ports::of(&config, &running)).await;
+    let peers = meeting::observe(&links, found, &given, meeting::Ports::of(&config, &running)).await;
     let (connected, held) = running_node(&config).await.unwrap_or_default();
     let connected = connected.iter().filter_map(|peer| Some(Prober::destination(&peer.address)?.0));
     let mut findings = Vec::new();
@@ -102,7 +102,7 @@ pub(crate) async fn examine(config: Config, progress: &mut (dyn FnMut(&str) + Se
         connected: connected.filter(|ip| !machine.addresses.contains(ip)).collect(),
         interfaces: machine.interfaces,
         routes: machine.routes,
-        ears: heard.ears,
+        multicast_checks: heard.multicast_checks,
         callers: heard.callers.into_iter().collect(),
         peers,
         files,
@@ -116,14 +116,14 @@ pub(crate) async fn examine(config: Config, progress: &mut (dyn FnMut(&str) + Se
 }
 
 /// Makes the observations that take only a moment. May block.
-fn look(config: &Config) -> std::io::Result<Machine> {
-    let (interfaces, routes) = interfaces::look()?;
+fn observe(config: &Config) -> std::io::Result<Machine> {
+    let (interfaces, routes) = interfaces::observe()?;
     Ok(Machine {
         links: links()?,
         addresses: if_addrs::get_if_addrs()?.iter().map(if_addrs::Interface::ip).collect(),
         interfaces,
         routes,
-        files: files::look(config),
+        files: files::observe(config),
         neighbours: inspect::neighbours(config),
     })
 }

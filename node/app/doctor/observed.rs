@@ -21,7 +21,7 @@ pub(crate) struct Observed {
     pub(crate) connected: Vec<IpAddr>,
     pub(crate) interfaces: Vec<Interface>,
     pub(crate) routes: Routes,
-    pub(crate) ears: Vec<Ear>,
+    pub(crate) multicast_checks: Vec<MulticastCheck>,
     /// Hosts that look for libp2p nodes by mDNS, and the interface on which they were heard.
     pub(crate) callers: Vec<(IpAddr, String)>,
     pub(crate) peers: Vec<Peer>,
@@ -72,7 +72,7 @@ pub(crate) struct Routes {
 
 /// What could be observed of multicast on an interface without a peer's help.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Ear {
+pub(crate) struct MulticastCheck {
     pub(crate) interface: String,
     /// Why it could not be listened on.
     pub(crate) deaf: Option<String>,
@@ -102,7 +102,7 @@ pub(crate) struct Peer {
     /// How far its clock is ahead, in milliseconds.
     pub(crate) clock_ahead_ms: Option<i64>,
     pub(crate) exchange: Option<Exchange>,
-    pub(crate) backs: Vec<Back>,
+    pub(crate) backs: Vec<DialBack>,
     pub(crate) transfer: Option<Transfer>,
 }
 
@@ -132,7 +132,7 @@ pub(crate) struct Exchange {
 
 /// A test of whether a peer can reach a port of this machine.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Back {
+pub(crate) struct DialBack {
     pub(crate) via: Via,
     pub(crate) port: u16,
     /// What the peer reports.
@@ -175,8 +175,8 @@ impl Observed {
         self.interfaces.iter().find(|interface| interface.name == name)
     }
 
-    pub(crate) fn ear(&self, name: &str) -> Option<&Ear> {
-        self.ears.iter().find(|ear| ear.interface == name)
+    pub(crate) fn multicast(&self, name: &str) -> Option<&MulticastCheck> {
+        self.multicast_checks.iter().find(|multicast| multicast.interface == name)
     }
 
     /// Returns the LAN interfaces with an IPv4 address.

@@ -24,11 +24,11 @@ const PATIENCE: Duration = Duration::from_secs(1);
 pub(crate) struct Diagnostics(Arc<Inner>);
 
 struct Inner {
-    way: Way,
+    way: Sink,
     dropped: AtomicU64,
 }
 
-enum Way {
+enum Sink {
     /// To stderr, by a thread of its own.
     Stderr(Pipe),
     /// To the chat, which has the terminal.
@@ -46,9 +46,9 @@ impl Diagnostics {
     ) -> std::io::Result<(Self, Option<mpsc::Receiver<String>>)> {
         let (way, lines) = if terminal && std::io::stderr().is_terminal() {
             let (sender, lines) = mpsc::channel(QUEUE);
-            (Way::Chat(sender), Some(lines))
+            (Sink::Chat(sender), Some(lines))
         } else {
-            (Way::Stderr(Pipe::start("stderr", QUEUE, std::io::stderr())?), None)
+            (Sink::Stderr(Pipe::start("stderr", QUEUE, std::io::stderr())?), None)
         };
         let diagnostics = Self(Arc::new(Inner { way, dropped: AtomicU64::new(0) }));
         let log = tracing_subscriber::fmt().with_env_filter(EnvFilter::new(filter)).with_ansi(false);
@@ -62,7 +62,7 @@ impl Diagnostics {
     #[cfg(test)]
     pub(crate) fn kept(size: usize) -> (Self, mpsc::Receiver<String>) {
         let (sender, lines) = mpsc::channel(size);
-        (Self(Arc::new(Inner { way: Way::Chat(sender), dropped: AtomicU64::new(0) })), lines)
+        (Self(Arc::new(Inner { way: Sink::Chat(sender), dropped: AtomicU64::new(0) })), lines)
     }
 
     /// Writes a line, which must already be escaped.
@@ -75,8 +75,8 @@ impl Diagnostics {
         text.push_str(line);
         text.push('\n');
         let sent = match &self.0.way {
-            Way::Stderr(pipe) => pipe.try_send(text),
-            Way::Chat(sender) => sender.try_send(text).is_ok(),
+            Sink::Stderr(pipe) => pipe.try_send(text),
+            Sink::Chat(sender) => sender.try_send(text).is_ok(),
         };
         if !sent {
             self.0.dropped.fetch_add(dropped + 1, Ordering::Relaxed);
@@ -85,7 +85,7 @@ impl Diagnostics {
 
     /// Waits a moment until everything has been written.
     pub(crate) async fn finish(&self) {
-        if let Way::Stderr(pipe) = &self.0.way {
+        if let Sink::Stderr(pipe) = &self.0.way {
             // A reader that is too slow misses the rest.
             let _ = tokio::time::timeout(PATIENCE, pipe.drained()).await;
         }

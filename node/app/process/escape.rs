@@ -51,7 +51,7 @@ fn is_mark(c: char) -> bool {
 }
 
 /// Whether any character of the text has more marks than it may have.
-fn heaped(text: &str) -> bool {
+fn has_excess_marks(text: &str) -> bool {
     let mut marks = 0;
     !text.is_ascii()
         && text.chars().any(|c| {
@@ -111,7 +111,7 @@ fn region_tags(text: &str) -> Option<&str> {
 
 /// Returns the text without anything that controls a terminal or is invisible. What is spelling or part of an emoji stays.
 pub(crate) fn visible(text: &str) -> Cow<'_, str> {
-    if !text.chars().any(hidden) && !heaped(text) {
+    if !text.chars().any(hidden) && !has_excess_marks(text) {
         return Cow::Borrowed(text);
     }
     // A name or a message must not vanish altogether.
@@ -196,7 +196,7 @@ impl Hidden {
 /// Escapes JSON text: writes as `\uXXXX` what a terminal would obey, not show, or stack up. The value stays the same,
 /// because such characters occur only within strings, where a serializer escapes no more than the lowest 32.
 pub(crate) fn json(text: String) -> String {
-    if !text.chars().any(hidden) && !heaped(&text) {
+    if !text.chars().any(hidden) && !has_excess_marks(&text) {
         return text;
     }
     let mut escaped = String::with_capacity(text.len() + 16);

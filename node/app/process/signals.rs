@@ -32,7 +32,7 @@ mod unix {
 
         /// Waits for the next signal.
         pub(crate) async fn recv(&mut self) {
-            async fn perhaps(signal: &mut Option<Signal>) -> Option<()> {
+            async fn recv_if_set(signal: &mut Option<Signal>) -> Option<()> {
                 match signal {
                     Some(signal) => signal.recv().await,
                     None => std::future::pending().await,
@@ -41,8 +41,8 @@ mod unix {
             tokio::select! {
                 _ = self.interrupt.recv() => {}
                 _ = self.terminate.recv() => {}
-                _ = perhaps(&mut self.hangup) => {}
-                _ = perhaps(&mut self.quit) => {}
+                _ = recv_if_set(&mut self.hangup) => {}
+                _ = recv_if_set(&mut self.quit) => {}
             }
         }
     }

@@ -50,7 +50,7 @@ pub(crate) use discovery::address_book::AddressBook;
 pub use discovery::address_book::Remembered;
 pub(crate) use discovery::members::Present;
 pub use discovery::port::DEFAULT_PORT;
-pub(crate) use discovery::rundir::look as neighbours;
+pub(crate) use discovery::rundir::neighbours;
 pub use error::ConnectError;
 pub(crate) use error::{Closed, NetError, RequestError};
 pub(crate) use files::{FileReply, FileRequest, REQUESTS_PER_PEER};

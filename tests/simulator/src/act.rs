@@ -32,7 +32,7 @@ impl World {
             }
             Action::Mend(from, to) => {
                 self.network.mend(from, to);
-                self.after(self.network_pause(), Event::Look(from.min(to), from.max(to)));
+                self.after(self.network_pause(), Event::TryConnect(from.min(to), from.max(to)));
             }
             Action::MendAll => self.network.mend_all(),
             Action::Crash(host, downtime) => self.crash(host, Some(downtime)),
@@ -101,7 +101,7 @@ impl World {
             self.plan.edges.iter().copied().filter(|(a, b)| *a == host || *b == host).collect();
         for (a, b) in edges {
             let soon = self.random.time_up_to(Duration::from_secs(1));
-            self.after(soon, Event::Look(a, b));
+            self.after(soon, Event::TryConnect(a, b));
         }
     }
 
@@ -304,7 +304,7 @@ impl World {
     }
 
     /// Connects two hosts if that is possible.
-    pub(crate) fn look(&mut self, a: usize, b: usize) {
+    pub(crate) fn try_connect(&mut self, a: usize, b: usize) {
         let (here, there) = ((a, self.hosts[a].incarnation), (b, self.hosts[b].incarnation));
         if !self.runs(here) || !self.runs(there) || !self.network.joins(a, b) || self.is_dropped(a, b) {
             return;
@@ -351,7 +351,7 @@ impl World {
             process.connected.remove(&other.0);
             self.input(at.0, Input::PeerDown(peer_of(other.0, other.1)));
             self.connection_lost(other.0, at.0);
-            self.after(REDIAL, Event::Look(at.0.min(other.0), at.0.max(other.0)));
+            self.after(REDIAL, Event::TryConnect(at.0.min(other.0), at.0.max(other.0)));
         }
     }
 }

@@ -306,7 +306,7 @@ impl World {
                 let new = self.hosts[to.0].process.as_mut().is_some_and(|process| process.heard.insert(frame.hash));
                 // The transport recognises most repetitions, but not all.
                 if new || self.random.chance(0.1) {
-                    self.hear(to, peer, frame);
+                    self.on_gossip(to, peer, frame);
                 }
             }
             Packet::Request { ticket, request } => self.input(to.0, Input::Asked { peer, ticket, request }),
@@ -317,7 +317,7 @@ impl World {
     }
 
     /// Handles a gossip frame. If it is good, it is passed on.
-    fn hear(&mut self, me: (usize, u32), peer: Peer, frame: Arc<Frame>) {
+    fn on_gossip(&mut self, me: (usize, u32), peer: Peer, frame: Arc<Frame>) {
         let clock = self.hosts[me.0].clock(self.now);
         let Some(replica) = self.hosts[me.0].process.as_mut().and_then(|process| process.replica.as_mut()) else {
             return;

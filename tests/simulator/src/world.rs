@@ -98,7 +98,7 @@ pub(crate) enum Event {
     /// A crashed task is started again.
     TaskOn { at: (usize, u32), by_hand: bool },
     /// Two hosts try to connect.
-    Look(usize, usize),
+    TryConnect(usize, usize),
     /// A liar does something of its own accord.
     Mischief(usize),
 }
@@ -318,7 +318,7 @@ impl World {
             }
         }
         for (a, b) in self.plan.edges.clone() {
-            self.at(self.now, Event::Look(a, b));
+            self.at(self.now, Event::TryConnect(a, b));
         }
     }
 
@@ -397,7 +397,7 @@ impl World {
                 }
             }
             Event::TaskOn { at, by_hand } => self.task_on(at, by_hand),
-            Event::Look(a, b) => self.look(a, b),
+            Event::TryConnect(a, b) => self.try_connect(a, b),
             Event::Mischief(host) => self.mischief(host),
         }
     }

@@ -30,7 +30,7 @@ impl Lost {
     ///
     /// # Errors
     /// If the history cannot be read.
-    pub(crate) fn look(&mut self, host: usize, profile: &Path, rooms: &[String], all: &[(Id, u8)]) -> Result<()> {
+    pub(crate) fn check(&mut self, host: usize, profile: &Path, rooms: &[String], all: &[(Id, u8)]) -> Result<()> {
         let held = ids(&profile.join("history.sqlite3"), rooms)?;
         for (id, room) in all {
             if !held.get(usize::from(*room)).is_some_and(|held| held.contains(id)) {
@@ -92,12 +92,12 @@ mod tests {
         }
         let mut lost = Lost::default();
         let rooms = ["a".to_owned(), "b".to_owned()];
-        lost.look(7, profile.path(), &rooms, &[([1; 32], 0), ([2; 32], 1)]).unwrap();
+        lost.check(7, profile.path(), &rooms, &[([1; 32], 0), ([2; 32], 1)]).unwrap();
         assert_eq!(lost.missing, 0);
-        lost.look(7, profile.path(), &rooms, &[([1; 32], 1), ([3; 32], 0)]).unwrap();
+        lost.check(7, profile.path(), &rooms, &[([1; 32], 1), ([3; 32], 0)]).unwrap();
         assert_eq!((lost.missing, lost.named.len()), (2, 2));
         assert!(lost.bytes > 0 && lost.named[1].starts_with("host 7, room a: 0303"), "{lost:?}");
-        assert!(lost.look(7, Path::new("/nowhere"), &rooms, &[]).is_err());
+        assert!(lost.check(7, Path::new("/nowhere"), &rooms, &[]).is_err());
     }
 
     #[test]

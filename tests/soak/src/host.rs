@@ -21,8 +21,8 @@ use distchat_tests::{Launch, Machine, clock};
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::{
-    heard::{self, Line},
     ledger::Ledger,
+    output::{self, Line},
     proc::{self, Usage},
 };
 
@@ -39,7 +39,7 @@ const LOOK: Duration = Duration::from_millis(20);
 
 /// What a host's programs have reported.
 #[derive(Debug, Default)]
-pub(crate) struct Told {
+pub(crate) struct HostStatus {
     /// Where the current process listens, once it is ready.
     pub(crate) address: Option<SocketAddr>,
     /// When the current process was started.
@@ -62,7 +62,7 @@ pub(crate) struct Told {
     /// How many answers to `/counters` there were.
     pub(crate) counted: u64,
     /// How many lines were said to the current process, and how many of them were acknowledged or refused.
-    said: u64,
+    posted: u64,
     settled: u64,
     /// How often it has reported each error, by code.
     pub(crate) errors: BTreeMap<String, u64>,
@@ -71,10 +71,10 @@ pub(crate) struct Told {
     stderr: VecDeque<String>,
 }
 
-impl Told {
+impl HostStatus {
     /// Returns how many lines were said and neither acknowledged nor refused yet.
     fn outstanding(&self) -> u64 {
-        self.said.saturating_sub(self.settled)
+        self.posted.saturating_sub(self.settled)
     }
 
     /// Returns the sums of the network counters of all its processes.
@@ -115,7 +115,7 @@ pub(crate) struct Host {
     pub(crate) launch: Launch,
     rooms: Arc<[String]>,
     ledger: Arc<Ledger>,
-    told: Arc<Mutex<Told>>,
+    status: Arc<Mutex<HostStatus>>,
     run: Mutex<Option<Run>>,
 }
 
@@ -127,14 +127,14 @@ impl Host {
             launch,
             rooms: Arc::clone(rooms),
             ledger: Arc::clone(ledger),
-            told: Arc::new(Mutex::new(Told { held: vec![0; rooms.len()], ..Told::default() })),
+            status: Arc::new(Mutex::new(HostStatus { held: vec![0; rooms.len()], ..HostStatus::default() })),
             run: Mutex::new(None),
         }
     }
 
-    pub(crate) fn told(&self) -> MutexGuard<'_, Told> {
+    pub(crate) fn status(&self) -> MutexGuard<'_, HostStatus> {
         // The numbers are consistent even if a thread has panicked.
-        self.told.lock().unwrap_or_else(PoisonError::into_inner)
+        self.status.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn run(&self) -> MutexGuard<'_, Option<Run>> {
@@ -151,16 +151,16 @@ impl Host {
         };
         let mut child = launch.command().spawn().context("the program does not start")?;
         {
-            let mut told = self.told();
-            told.address = None;
-            told.open.clear();
-            told.fingerprints.clear();
-            (told.said, told.settled) = (0, 0);
-            (told.asked, told.answered) = (0, 0);
-            told.lag = None;
-            told.started = Some(Instant::now());
-            for (name, count) in std::mem::take(&mut told.counters) {
-                *told.counters_before.entry(name).or_default() += count;
+            let mut status = self.status();
+            status.address = None;
+            status.open.clear();
+            status.fingerprints.clear();
+            (status.posted, status.settled) = (0, 0);
+            (status.asked, status.answered) = (0, 0);
+            status.lag = None;
+            status.started = Some(Instant::now());
+            for (name, count) in std::mem::take(&mut status.counters) {
+                *status.counters_before.entry(name).or_default() += count;
             }
         }
         let (stdin, stdout, stderr) = (child.stdin.take(), child.stdout.take(), child.stderr.take());
@@ -168,16 +168,17 @@ impl Host {
         let mut threads = Vec::new();
         threads.extend(stdin.map(|stdin| thread::spawn(move || write(stdin, &lines))));
         threads.extend(stdout.map(|stdout| {
-            let (told, ledger, rooms, host) = (self.told.clone(), self.ledger.clone(), self.rooms.clone(), self.number);
+            let (status, ledger, rooms, host) =
+                (self.status.clone(), self.ledger.clone(), self.rooms.clone(), self.number);
             thread::spawn(move || {
-                read(stdout, |line| note(line, host, &rooms, &ledger, &told));
+                read(stdout, |line| note(line, host, &rooms, &ledger, &status));
             })
         }));
         threads.extend(stderr.map(|stderr| {
-            let told = self.told.clone();
+            let status = self.status.clone();
             let keep = move |line: &[u8]| {
                 let line = String::from_utf8_lossy(line);
-                told.lock().unwrap_or_else(PoisonError::into_inner).note_stderr(&line);
+                status.lock().unwrap_or_else(PoisonError::into_inner).note_stderr(&line);
             };
             thread::spawn(move || read(stderr, keep))
         }));
@@ -192,8 +193,8 @@ impl Host {
 
     /// Returns whether there is a process, and it has all its rooms open.
     pub(crate) fn is_up(&self) -> bool {
-        let told = self.told();
-        told.address.is_some() && told.open.len() == self.rooms.len()
+        let status = self.status();
+        status.address.is_some() && status.open.len() == self.rooms.len()
     }
 
     /// Returns how long the current process has been running without having all its rooms open.
@@ -201,7 +202,7 @@ impl Host {
         if self.is_up() || self.pid().is_none() {
             return None;
         }
-        self.told().started.map(|started| started.elapsed())
+        self.status().started.map(|started| started.elapsed())
     }
 
     /// Returns what the current process uses of the machine.
@@ -210,7 +211,7 @@ impl Host {
     }
 
     /// Says lines in a room. Returns false if the program cannot take them now.
-    pub(crate) fn say<'a>(&self, room: usize, lines: impl IntoIterator<Item = &'a str>) -> bool {
+    pub(crate) fn post<'a>(&self, room: usize, lines: impl IntoIterator<Item = &'a str>) -> bool {
         let (mut text, mut count) = (String::new(), 0);
         for line in lines {
             // A second slash keeps the line from being taken for a command.
@@ -221,20 +222,20 @@ impl Host {
         }
         let mut run = self.run();
         let Some(run) = run.as_mut() else { return false };
-        if self.told().outstanding() + count > MOST_OUTSTANDING {
+        if self.status().outstanding() + count > MOST_OUTSTANDING {
             return false;
         }
         if run.current != room {
             text.insert_str(0, &format!("/join {}\n", self.rooms[room]));
         }
         // Count them before anybody can answer.
-        self.told().said += count;
+        self.status().posted += count;
         let sent = run.input.try_send(text.into_bytes()).is_ok();
         if sent {
             run.current = room;
         } else {
-            let mut told = self.told();
-            told.said = told.said.saturating_sub(count);
+            let mut status = self.status();
+            status.posted = status.posted.saturating_sub(count);
         }
         sent
     }
@@ -247,21 +248,21 @@ impl Host {
     /// Asks how many messages the program holds and what its network has counted, unless it still owes an answer.
     pub(crate) fn ask(&self) {
         let owes = {
-            let told = self.told();
-            told.asked != told.answered
+            let status = self.status();
+            status.asked != status.answered
         };
         if !owes && self.is_up() {
             // Count this before the program can answer.
-            self.told().asked += 1;
+            self.status().asked += 1;
             if !self.command("/counters\n/rooms\n") {
-                self.told().asked -= 1;
+                self.status().asked -= 1;
             }
         }
     }
 
     /// Asks for the fingerprint of every room.
     pub(crate) fn ask_fingerprints(&self) {
-        self.told().fingerprints.clear();
+        self.status().fingerprints.clear();
         let rooms = self.rooms.iter().map(|room| format!("/join {room}\n/fingerprint\n")).collect::<String>();
         if let Some(run) = self.run().as_mut()
             && run.input.try_send(rooms.into_bytes()).is_ok()
@@ -272,7 +273,7 @@ impl Host {
 
     /// Returns how many lines were said and neither acknowledged nor refused yet.
     pub(crate) fn outstanding(&self) -> u64 {
-        self.told().outstanding()
+        self.status().outstanding()
     }
 
     /// Stops its process, or lets it go on.
@@ -320,8 +321,8 @@ impl Host {
         let run = place.take()?;
         drop(place);
         self.bury(run);
-        let told = self.told();
-        let last: Vec<_> = told.stderr.iter().map(String::as_str).collect();
+        let host = self.status();
+        let last: Vec<_> = host.stderr.iter().map(String::as_str).collect();
         Some(format!("{status}; {}", last.join(" | ")))
     }
 
@@ -335,9 +336,9 @@ impl Host {
         if run.faked {
             clock::sweep(pid);
         }
-        let mut told = self.told();
-        told.address = None;
-        told.open.clear();
+        let mut status = self.status();
+        status.address = None;
+        status.open.clear();
     }
 }
 
@@ -353,13 +354,13 @@ pub(crate) fn lacking(all: &[u64], held: &[u64]) -> u64 {
 }
 
 /// Records what a line says.
-fn note(line: &[u8], host: usize, rooms: &[String], ledger: &Ledger, told: &Mutex<Told>) {
+fn note(line: &[u8], host: usize, rooms: &[String], ledger: &Ledger, status: &Mutex<HostStatus>) {
     let room_of = |name: &str| rooms.iter().position(|room| room == name);
-    let locked = || told.lock().unwrap_or_else(PoisonError::into_inner);
-    match heard::read(line) {
+    let locked = || status.lock().unwrap_or_else(PoisonError::into_inner);
+    match output::read(line) {
         Line::Message { room, id, own, text } => {
             if let Some(room) = room_of(room) {
-                ledger.heard(host, room, id, own, &text);
+                ledger.record(host, room, id, own, &text);
             }
             if own {
                 locked().settled += 1;
@@ -367,28 +368,28 @@ fn note(line: &[u8], host: usize, rooms: &[String], ledger: &Ledger, told: &Mute
         }
         Line::Ready { address } => locked().address = address,
         Line::Room { room, state } => {
-            let mut told = locked();
+            let mut status = locked();
             match (room_of(room), state) {
-                (Some(room), "open") => _ = told.open.insert(room),
-                (Some(_), "restarted" | "failed") => told.crashes.push(format!("room {room}: {state}")),
+                (Some(room), "open") => _ = status.open.insert(room),
+                (Some(_), "restarted" | "failed") => status.crashes.push(format!("room {room}: {state}")),
                 _ => {}
             }
         }
         Line::Rooms(counts) => {
             let union = ledger.union();
-            let mut told = locked();
+            let mut status = locked();
             for (room, held) in counts {
                 if let Some(room) = room_of(&room) {
-                    told.held[room] = held;
+                    status.held[room] = held;
                 }
             }
-            told.lag = Some(lacking(&union, &told.held));
-            told.answered = told.asked;
+            status.lag = Some(lacking(&union, &status.held));
+            status.answered = status.asked;
         }
         Line::Counters(counters) => {
-            let mut told = locked();
-            told.counters = counters;
-            told.counted += 1;
+            let mut status = locked();
+            status.counters = counters;
+            status.counted += 1;
         }
         Line::Fingerprint { room, messages, fingerprint } => {
             if let Some(room) = room_of(&room) {
@@ -396,9 +397,9 @@ fn note(line: &[u8], host: usize, rooms: &[String], ledger: &Ledger, told: &Mute
             }
         }
         Line::Error { code, message } => {
-            let mut told = locked();
-            told.settled += u64::from(message.contains("was not sent"));
-            *told.errors.entry(code).or_default() += 1;
+            let mut status = locked();
+            status.settled += u64::from(message.contains("was not sent"));
+            *status.errors.entry(code).or_default() += 1;
         }
         Line::Other => {}
         Line::Broken => {

@@ -43,7 +43,7 @@ impl Act {
                 Self::Floods => floods(node).await,
                 Self::Besieges => besieges(node).await,
                 Self::Starves => starves(node).await,
-                Self::Babbles => babbles(node, room).await,
+                Self::Babbles => sends_garbage(node, room).await,
             };
             sleep(10 * PAUSE).await;
         }
@@ -96,7 +96,7 @@ async fn starves(node: SocketAddr) -> std::io::Result<()> {
     Ok(())
 }
 
-async fn babbles(node: SocketAddr, room: &str) -> std::io::Result<()> {
+async fn sends_garbage(node: SocketAddr, room: &str) -> std::io::Result<()> {
     let name = RoomName::parse(room).map_err(std::io::Error::other)?;
     let member = Member::of(node, RoomId::of(&name)).await?;
     let mut gossip = member.gossip().await?;

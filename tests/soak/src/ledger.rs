@@ -14,7 +14,7 @@ pub(crate) type Id = [u8; 32];
 
 /// A message that some host has reported.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Told {
+pub(crate) struct Entry {
     pub(crate) room: u8,
     /// Whether its author has reported that it is on disk.
     pub(crate) acknowledged: bool,
@@ -39,7 +39,7 @@ struct Probe {
 
 #[derive(Debug, Default)]
 struct Inner {
-    told: HashMap<Id, Told>,
+    entries: HashMap<Id, Entry>,
     /// How many messages there are in each room.
     union: Vec<u64>,
     acknowledged: u64,
@@ -71,19 +71,19 @@ impl Ledger {
     }
 
     /// Records that a host has shown a message. If it is the host's `own` one, it is on disk there.
-    pub(crate) fn heard(&self, host: usize, room: usize, id: Id, own: bool, text: &str) {
+    pub(crate) fn record(&self, host: usize, room: usize, id: Id, own: bool, text: &str) {
         let now = self.now();
         let mut inner = self.inner();
         let inner = &mut *inner;
-        let told = inner.told.entry(id).or_insert_with(|| {
+        let entry = inner.entries.entry(id).or_insert_with(|| {
             if let Some(count) = inner.union.get_mut(room) {
                 *count += 1;
             }
-            Told { room: room as u8, acknowledged: false }
+            Entry { room: room as u8, acknowledged: false }
         });
         if own {
-            inner.acknowledged += u64::from(!told.acknowledged);
-            told.acknowledged = true;
+            inner.acknowledged += u64::from(!entry.acknowledged);
+            entry.acknowledged = true;
             return;
         }
         if let Some(probe) = text.strip_prefix(PROBE).and_then(|number| inner.probes.get(number.parse::<usize>().ok()?))
@@ -121,7 +121,12 @@ impl Ledger {
 
     /// Returns the acknowledged messages, which must not be lost, with their rooms.
     pub(crate) fn acknowledged_ids(&self) -> Vec<(Id, u8)> {
-        self.inner().told.iter().filter(|(_, told)| told.acknowledged).map(|(id, told)| (*id, told.room)).collect()
+        self.inner()
+            .entries
+            .iter()
+            .filter(|(_, entry)| entry.acknowledged)
+            .map(|(id, entry)| (*id, entry.room))
+            .collect()
     }
 }
 
@@ -133,11 +138,11 @@ mod tests {
     fn message_counts_once_and_is_acknowledged_by_its_author() {
         let ledger = Ledger::new(2);
         for host in [1, 2, 1] {
-            ledger.heard(host, 1, [7; 32], false, "hello");
+            ledger.record(host, 1, [7; 32], false, "hello");
         }
         assert_eq!((ledger.union(), ledger.acknowledged()), (vec![0, 1], 0));
         for _ in 0..2 {
-            ledger.heard(0, 1, [7; 32], true, "hello");
+            ledger.record(0, 1, [7; 32], true, "hello");
         }
         assert_eq!((ledger.union(), ledger.acknowledged()), (vec![0, 1], 1));
         assert_eq!(ledger.acknowledged_ids(), [([7; 32], 1)]);
@@ -147,15 +152,15 @@ mod tests {
     fn probe_latency_is_measured_at_its_receivers() {
         let ledger = Ledger::new(1);
         let text = ledger.probe(0, vec![true, true, false]);
-        ledger.heard(0, 0, [1; 32], true, &text);
-        ledger.heard(1, 0, [1; 32], false, &text);
-        ledger.heard(2, 0, [1; 32], false, &text);
-        ledger.heard(2, 0, [2; 32], false, "soak probe 77");
+        ledger.record(0, 0, [1; 32], true, &text);
+        ledger.record(1, 0, [1; 32], false, &text);
+        ledger.record(2, 0, [1; 32], false, &text);
+        ledger.record(2, 0, [2; 32], false, "soak probe 77");
         let measured = ledger.latencies(0);
         assert_eq!(measured.iter().map(|one| one.undisturbed).collect::<Vec<_>>(), [true, false]);
         assert_eq!(ledger.latencies(2), []);
         let text = ledger.probe(2, vec![true, true, false]);
-        ledger.heard(1, 0, [3; 32], false, &text);
+        ledger.record(1, 0, [3; 32], false, &text);
         assert!(!ledger.latencies(2)[0].undisturbed, "its author was not well");
     }
 }

@@ -4,7 +4,7 @@
 //! known about it is what it writes, what the kernel reports about its process, and what is on its disk in the end.
 //!
 //! * `plan` draws the faults from the seed, `storm` plays them, and `intruder` is the hostile client among them;
-//! * `host` runs the program, `heard` reads what it writes, and `talk` decides what is said on it;
+//! * `host` runs the program, `output` reads what it writes, and `talk` decides what is said on it;
 //! * `ledger` knows everything that was said, acknowledged and seen, and `sample` measures everything from time to
 //!   time;
 //! * `run` is the course of a run, and `disks` the final check;
@@ -14,10 +14,10 @@
 mod args;
 mod disks;
 mod figures;
-mod heard;
 mod host;
 mod intruder;
 mod ledger;
+mod output;
 mod plan;
 mod plot;
 mod proc;

@@ -23,7 +23,7 @@ const AREA: &str = "#cfe3fa";
 const SHOWN: usize = 20;
 
 /// Writing to a string cannot fail.
-macro_rules! say {
+macro_rules! add_line {
     ($($argument:tt)*) => { _ = writeln!($($argument)*) };
 }
 
@@ -45,27 +45,27 @@ pub(crate) fn write(directory: &Path, args: &Args, outcome: &Outcome, figures: &
 fn page(args: &Args, outcome: &Outcome, figures: &Figures) -> String {
     let mut page = String::new();
     let verdict = if figures.hold() { "Everything holds." } else { "Not everything holds." };
-    say!(page, "# Soak: {} hosts, {} minutes, {} messages\n", args.hosts, args.minutes, outcome.acknowledged);
-    say!(page, "**{verdict}**\n");
-    say!(page, "| What | Asked for | Found | |\n| --- | --- | --- | --- |");
+    add_line!(page, "# Soak: {} hosts, {} minutes, {} messages\n", args.hosts, args.minutes, outcome.acknowledged);
+    add_line!(page, "**{verdict}**\n");
+    add_line!(page, "| What | Asked for | Found | |\n| --- | --- | --- | --- |");
     for bar in &figures.bars {
         let verdict = match bar.verdict {
             Verdict::Holds => "holds",
             Verdict::Fails => "**fails**",
             Verdict::Unknown => "not known",
         };
-        say!(page, "| {} | {} | {} | {verdict} |", bar.name, bar.wanted, bar.found);
+        add_line!(page, "| {} | {} | {} | {verdict} |", bar.name, bar.wanted, bar.found);
     }
     course(&mut page, args, outcome, figures);
     faults(&mut page, figures);
     growth(&mut page, args, figures);
     for (name, title) in [("memory", "Memory"), ("latency", "Latency"), ("lag", "Lag"), ("rate", "Messages")] {
-        say!(page, "\n![{title} over time]({name}.svg)");
+        add_line!(page, "\n![{title} over time]({name}.svg)");
     }
     counted(&mut page, "What the networks counted, all hosts and processes together", &outcome.counters);
     counted(&mut page, "What the programs warned of, by code", &outcome.errors);
     findings(&mut page, outcome);
-    say!(
+    add_line!(
         page,
         "\nRaw: `samples.csv` (each host), `totals.csv`, `latencies.csv` (each probe and host), `faults.jsonl`. Made by\n\
          `soak --hosts {} --rooms {} --minutes {} --messages {} --seed {} --fault-every {} --sample {}`.",
@@ -97,26 +97,31 @@ fn course(page: &mut String, args: &Args, outcome: &Outcome, figures: &Figures) 
             calm.delivered
         )
     });
-    say!(page, "\n| The run | |\n| --- | --- |");
-    say!(page, "| hosts, rooms | {}, {}: every host is in every room |", args.hosts, args.rooms);
-    say!(page, "| the storm | {minutes:.1} minutes, {:.0} messages/s acknowledged, seed {} |", figures.rate, args.seed);
-    say!(page, "| processes started | {} |", args.hosts + restarts(Kind::Kill) + 2 * restarts(Kind::Clock));
+    add_line!(page, "\n| The run | |\n| --- | --- |");
+    add_line!(page, "| hosts, rooms | {}, {}: every host is in every room |", args.hosts, args.rooms);
+    add_line!(
+        page,
+        "| the storm | {minutes:.1} minutes, {:.0} messages/s acknowledged, seed {} |",
+        figures.rate,
+        args.seed
+    );
+    add_line!(page, "| processes started | {} |", args.hosts + restarts(Kind::Kill) + 2 * restarts(Kind::Clock));
     let healed = outcome.healed.map_or("never".to_owned(), |seconds| format!("{} later", time(seconds)));
-    say!(page, "| when the storm was over, all held the same | {healed} |");
-    say!(page, "| said here, seen there; neither near a fault | {} |", seconds(&figures.undisturbed));
-    say!(page, "| the same, whatever happened | {} |", seconds(&figures.latency));
-    say!(page, "| behind the union of all, in messages; no fault near | {} |", messages(&figures.lag_well));
-    say!(page, "| the same, whatever happened | {} |", messages(&figures.lag));
-    say!(page, "| gossip messages a delivered one, quiet mesh | {calm} |");
-    say!(page, "| the same in the storm, with several messages a frame | {:.2} |", figures.storm_gossip);
+    add_line!(page, "| when the storm was over, all held the same | {healed} |");
+    add_line!(page, "| said here, seen there; neither near a fault | {} |", seconds(&figures.undisturbed));
+    add_line!(page, "| the same, whatever happened | {} |", seconds(&figures.latency));
+    add_line!(page, "| behind the union of all, in messages; no fault near | {} |", messages(&figures.lag_well));
+    add_line!(page, "| the same, whatever happened | {} |", messages(&figures.lag));
+    add_line!(page, "| gossip messages a delivered one, quiet mesh | {calm} |");
+    add_line!(page, "| the same in the storm, with several messages a frame | {:.2} |", figures.storm_gossip);
     let share = |spread: &Spread| format!("p50 {:.0} %, most {:.0} %", spread.p50 * 100., spread.max * 100.);
-    say!(page, "| processors of this machine busy | {} |", share(&figures.busy));
-    say!(page, "| and idle, waiting for disks | {} |", share(&figures.disk));
+    add_line!(page, "| processors of this machine busy | {} |", share(&figures.busy));
+    add_line!(page, "| and idle, waiting for disks | {} |", share(&figures.disk));
     if let Some(lost) = &outcome.lost {
-        say!(page, "| profiles on disk in the end | {:.0} MiB in all |", mib(lost.bytes as f64));
+        add_line!(page, "| profiles on disk in the end | {:.0} MiB in all |", mib(lost.bytes as f64));
     }
     for (room, (messages, fingerprint)) in &outcome.fingerprints {
-        say!(
+        add_line!(
             page,
             "| room {room} | {messages} messages, fingerprint `{}…` |",
             fingerprint.get(..16).unwrap_or_default()
@@ -125,22 +130,22 @@ fn course(page: &mut String, args: &Args, outcome: &Outcome, figures: &Figures) 
 }
 
 fn faults(page: &mut String, figures: &Figures) {
-    say!(page, "\n| Fault | Times | Mean length |\n| --- | --- | --- |");
+    add_line!(page, "\n| Fault | Times | Mean length |\n| --- | --- | --- |");
     for (kind, (count, sum)) in &figures.faults {
-        say!(page, "| {} | {count} | {} |", kind.name(), time(sum / *count as f64));
+        add_line!(page, "| {} | {count} | {} |", kind.name(), time(sum / *count as f64));
     }
     let all: usize = figures.faults.values().map(|(count, _)| count).sum();
-    say!(page, "| in all | {all} | |");
+    add_line!(page, "| in all | {all} | |");
 }
 
 fn growth(page: &mut String, args: &Args, figures: &Figures) {
-    say!(
+    add_line!(
         page,
         "\n| Over the quarters of the storm, medians | 1st | 2nd | 3rd | 4th |\n| --- | --- | --- | --- | --- |"
     );
     let mut row = |name: &str, values: &[Option<f64>; 4], show: &dyn Fn(f64) -> String| {
         let shown = values.map(|value| value.map_or("not measured".to_owned(), show));
-        say!(page, "| {name} | {} |", shown.join(" | "));
+        add_line!(page, "| {name} | {} |", shown.join(" | "));
     };
     let in_mib = |bytes| format!("{:.1} MiB", mib(bytes));
     let number = |number| format!("{number:.0}");
@@ -151,7 +156,7 @@ fn growth(page: &mut String, args: &Args, figures: &Figures) {
     row("memory, all hosts", all, &in_mib);
     row(&format!("descriptors, the {hosts} hosts"), &figures.descriptors.steady, &number);
     row("descriptors, all hosts", &figures.descriptors.all, &number);
-    say!(
+    add_line!(
         page,
         "\nFrom the second quarter on, the memory of those {hosts} hosts changed by {:+.1} MiB an hour besides {BYTES_A_MESSAGE} bytes \
          for each message held.",
@@ -162,9 +167,9 @@ fn growth(page: &mut String, args: &Args, figures: &Figures) {
 fn counted(page: &mut String, title: &str, counts: &BTreeMap<String, u64>) {
     let counts: Vec<_> = counts.iter().filter(|(_, count)| **count > 0).collect();
     if !counts.is_empty() {
-        say!(page, "\n| {title} | |\n| --- | --- |");
+        add_line!(page, "\n| {title} | |\n| --- | --- |");
         for (name, count) in counts {
-            say!(page, "| `{name}` | {count} |");
+            add_line!(page, "| `{name}` | {count} |");
         }
     }
 }
@@ -178,12 +183,12 @@ fn findings(page: &mut String, outcome: &Outcome) {
         ("What went wrong with the run itself", &outcome.troubles),
     ];
     for (title, list) in lists.into_iter().filter(|(_, list)| !list.is_empty()) {
-        say!(page, "\n## {title}\n");
+        add_line!(page, "\n## {title}\n");
         for finding in list.iter().take(SHOWN) {
-            say!(page, "- `{}`", finding.replace('`', "'"));
+            add_line!(page, "- `{}`", finding.replace('`', "'"));
         }
         if list.len() > SHOWN {
-            say!(page, "- and {} more", list.len() - SHOWN);
+            add_line!(page, "- and {} more", list.len() - SHOWN);
         }
     }
 }

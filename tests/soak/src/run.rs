@@ -53,7 +53,7 @@ const COUNTED: Duration = Duration::from_secs(3);
 /// How often to ask the hosts how much they hold while waiting for them to hold the same.
 const ASKED: Duration = Duration::from_millis(250);
 /// How often to print how the run is going.
-const TOLD: Duration = Duration::from_secs(15);
+const PROGRESS: Duration = Duration::from_secs(15);
 
 /// What messages cost on the quiet mesh.
 #[derive(Clone, Copy, Debug, Default)]
@@ -116,7 +116,7 @@ struct Due {
     sample: Instant,
     probe: Instant,
     lives: Instant,
-    told: Instant,
+    progress: Instant,
 }
 
 /// Runs everything.
@@ -132,7 +132,7 @@ pub(crate) fn run(args: &Args, directory: &Path, stop: &AtomicBool) -> Result<Ou
     let hosts = (0..args.hosts).map(|host| Host::new(host, lan.host(host), &rooms, &ledger)).collect();
     let storm = Arc::new(Storm::new(lan, hosts, Arc::clone(&rooms), Arc::clone(&ledger)));
     let now = Instant::now();
-    let due = Due { sample: now, probe: now, lives: now, told: now + TOLD };
+    let due = Due { sample: now, probe: now, lives: now, progress: now + PROGRESS };
     let talk = Talk::new(args.seed, rooms.len());
     let mut run = Run { args, stop, ledger, storm, recorder, talk, crashes: Vec::new(), due };
     let mut outcome = Outcome { rooms: rooms.to_vec(), ..Outcome::default() };
@@ -153,7 +153,7 @@ impl Run<'_> {
         outcome.calm = self.calm()?;
         self.settle()?;
         self.compare(outcome)?;
-        outcome.lost = Some(self.look_at_the_disks()?);
+        outcome.lost = Some(self.check_disks()?);
         Ok(())
     }
 
@@ -174,9 +174,9 @@ impl Run<'_> {
             self.see_that_all_live();
             self.due.lives = now + LIVES;
         }
-        if now >= self.due.told {
+        if now >= self.due.progress {
             self.tell();
-            self.due.told = now + TOLD;
+            self.due.progress = now + PROGRESS;
         }
         thread::sleep(TICK);
         Ok(())
@@ -203,7 +203,7 @@ impl Run<'_> {
     fn tell(&self) {
         let union = self.ledger.union();
         let up = self.storm.hosts.iter().filter(|host| host.is_up()).count();
-        let lag = self.storm.hosts.iter().map(|host| lacking(&union, &host.told().held)).max().unwrap_or_default();
+        let lag = self.storm.hosts.iter().map(|host| lacking(&union, &host.status().held)).max().unwrap_or_default();
         let busy = self.recorder.course.last().map_or(0., |total| total.busy);
         eprintln!(
             "soak: {:.0} s, {} of {} messages, {up} of {} hosts up, the furthest behind by {lag}, processors {:.0} % busy",
@@ -234,7 +234,7 @@ impl Run<'_> {
         }
         anyhow::ensure!(self.until(MEETING, |run| run.storm.hosts.iter().all(Host::is_up))?, "not all hosts start");
         for room in 0..self.args.rooms {
-            self.storm.hosts[room % self.args.hosts].say(room, ["hello"]);
+            self.storm.hosts[room % self.args.hosts].post(room, ["hello"]);
         }
         let rooms = self.args.rooms as u64;
         let said = self.until(ANSWER, |run| run.ledger.acknowledged() == rooms)?;
@@ -260,9 +260,9 @@ impl Run<'_> {
     /// author was killed before it could report its messages.
     fn is_level(&self) -> bool {
         let hosts = &self.storm.hosts;
-        let held = hosts[0].told().held.clone();
+        let held = hosts[0].status().held.clone();
         lacking(&self.ledger.union(), &held) == 0
-            && hosts.iter().all(|host| host.outstanding() == 0 && host.told().held == held)
+            && hosts.iter().all(|host| host.outstanding() == 0 && host.status().held == held)
     }
 
     /// Lets everybody talk while everything breaks that can break, until everything is said and mended.
@@ -275,7 +275,7 @@ impl Run<'_> {
         let conditions =
             Conditions { hosts: self.args.hosts, storm: seconds, every: self.args.fault_every, clocks: clocks.is_ok() };
         let plan = Arc::new(Plan::draw(self.args.seed, &conditions));
-        let raging = Raging::start(&self.storm, &plan);
+        let raging = FaultThread::start(&self.storm, &plan);
         let (began, already) = (self.ledger.now(), self.ledger.acknowledged());
         // The messages that are said later, on the quiet mesh, count as well. But there are only a few.
         let wanted = self.args.messages.saturating_sub(already);
@@ -286,7 +286,7 @@ impl Run<'_> {
                 break;
             }
             let due = (plan.said_by(time) * wanted as f64) as u64;
-            self.talk.say_until(&self.storm, due, said);
+            self.talk.post_until(&self.storm, due, said);
             self.probe();
             self.tick()?;
         }
@@ -318,7 +318,7 @@ impl Run<'_> {
         while Instant::now() < end {
             if Instant::now() >= next {
                 next += QUIET;
-                self.talk.say_one(&self.storm);
+                self.talk.post_one(&self.storm);
             }
             self.probe();
             self.tick()?;
@@ -336,12 +336,12 @@ impl Run<'_> {
     fn gossip_received(&mut self) -> Result<Option<u64>> {
         let counted = Instant::now() + COUNTED;
         self.until(2 * COUNTED, |_| Instant::now() > counted)?;
-        let before: Vec<u64> = self.storm.hosts.iter().map(|host| host.told().counted).collect();
+        let before: Vec<u64> = self.storm.hosts.iter().map(|host| host.status().counted).collect();
         let anew = |run: &Self| {
             run.storm.hosts.iter().zip(&before).all(|(host, before)| {
                 host.ask();
                 // The first answer may be to an earlier question.
-                host.told().counted > before + 1
+                host.status().counted > before + 1
             })
         };
         let answered = self.until(ANSWER, anew)?;
@@ -352,10 +352,10 @@ impl Run<'_> {
     fn compare(&mut self, outcome: &mut Outcome) -> Result<()> {
         self.storm.hosts.iter().for_each(Host::ask_fingerprints);
         let rooms = self.args.rooms;
-        self.until(ANSWER, |run| run.storm.hosts.iter().all(|host| host.told().fingerprints.len() == rooms))?;
+        self.until(ANSWER, |run| run.storm.hosts.iter().all(|host| host.status().fingerprints.len() == rooms))?;
         for (room, name) in outcome.rooms.iter().enumerate() {
             let told: Vec<_> =
-                self.storm.hosts.iter().map(|host| host.told().fingerprints.get(&room).cloned()).collect();
+                self.storm.hosts.iter().map(|host| host.status().fingerprints.get(&room).cloned()).collect();
             match &told[0] {
                 Some(first) if told.iter().all(|one| one.as_ref() == Some(first)) => {
                     outcome.fingerprints.insert(name.clone(), first.clone());
@@ -367,7 +367,7 @@ impl Run<'_> {
     }
 
     /// Ends all programs, and looks for the acknowledged messages in their histories.
-    fn look_at_the_disks(&mut self) -> Result<Lost> {
+    fn check_disks(&mut self) -> Result<Lost> {
         self.recorder.take(&self.storm, &self.ledger)?;
         thread::scope(|scope| {
             for host in &self.storm.hosts {
@@ -383,7 +383,7 @@ impl Run<'_> {
         for host in &self.storm.hosts {
             self.stopped()?;
             let rooms: Vec<_> = (0..self.args.rooms).map(room_name).collect();
-            lost.look(host.number, &host.launch.profile_dir(), &rooms, &acknowledged)?;
+            lost.check(host.number, &host.launch.profile_dir(), &rooms, &acknowledged)?;
         }
         Ok(lost)
     }
@@ -395,7 +395,7 @@ impl Run<'_> {
         write_faults(directory, &played)?;
         outcome.crashes = self.crashes;
         for host in &self.storm.hosts {
-            let told = host.told();
+            let told = host.status();
             outcome.crashes.extend(told.crashes.iter().map(|crash| format!("host {}: {crash}", host.number)));
             for (code, count) in &told.errors {
                 *outcome.errors.entry(code.clone()).or_default() += count;
@@ -416,16 +416,16 @@ fn room_name(room: usize) -> String {
 }
 
 /// The thread that plays the faults. Dropping this mends what is broken, and waits for that.
-struct Raging {
+struct FaultThread {
     over: Arc<AtomicBool>,
     thread: Option<JoinHandle<()>>,
 }
 
-impl Raging {
+impl FaultThread {
     fn start(storm: &Arc<Storm>, plan: &Arc<Plan>) -> Self {
         let over = Arc::new(AtomicBool::new(false));
         let (storm, plan, stop) = (Arc::clone(storm), Arc::clone(plan), Arc::clone(&over));
-        let thread = thread::spawn(move || storm.rage(&plan.faults, &stop));
+        let thread = thread::spawn(move || storm.play_faults(&plan.faults, &stop));
         Self { over, thread: Some(thread) }
     }
 
@@ -433,7 +433,7 @@ impl Raging {
     fn end(self) {}
 }
 
-impl Drop for Raging {
+impl Drop for FaultThread {
     fn drop(&mut self) {
         self.over.store(true, Ordering::Relaxed);
         if let Some(thread) = self.thread.take() {

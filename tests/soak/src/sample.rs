@@ -87,7 +87,7 @@ impl Recorder {
         let mut gossip = 0;
         for (host, well) in storm.hosts.iter().zip(well) {
             let sample = Sample { well, ..sample(host, at, &union) };
-            gossip += host.told().counters().get("gossip_received").copied().unwrap_or_default();
+            gossip += host.status().counters().get("gossip_received").copied().unwrap_or_default();
             let Usage { rss, descriptors, cpu } = sample.usage.unwrap_or_default();
             let Sample { host: number, pid, held, lag, .. } = sample;
             writeln!(self.samples, "{at:.1},{number},{pid},{rss},{descriptors},{cpu:.2},{held},{lag},{well}")?;
@@ -120,7 +120,7 @@ impl Recorder {
 
 fn sample(host: &Host, at: f64, union: &[u64]) -> Sample {
     let (pid, usage) = (host.pid().unwrap_or_default(), host.usage());
-    let mut told = host.told();
+    let mut told = host.status();
     // If a host has not answered, use its last answer, and add what has been said since.
     let lag = told.lag.take().unwrap_or_else(|| lacking(union, &told.held));
     Sample { at, host: host.number, pid, usage, held: told.held.iter().sum(), lag, well: false }
@@ -144,7 +144,7 @@ pub(crate) fn write_faults(directory: &Path, played: &[Played]) -> Result<()> {
 pub(crate) fn counters(hosts: &[Host]) -> BTreeMap<String, u64> {
     let mut sum = BTreeMap::new();
     for host in hosts {
-        for (name, count) in host.told().counters() {
+        for (name, count) in host.status().counters() {
             *sum.entry(name).or_default() += count;
         }
     }

@@ -80,7 +80,7 @@ impl Storm {
 
     /// Plays the faults at their times, from now on, until all are mended. If it is told to stop, it mends what is
     /// broken and returns.
-    pub(crate) fn rage(&self, faults: &[Planned], stop: &AtomicBool) {
+    pub(crate) fn play_faults(&self, faults: &[Planned], stop: &AtomicBool) {
         let began = self.ledger.now();
         let mut next = 0;
         loop {
@@ -147,7 +147,7 @@ impl Storm {
             Fault::Intruder { act } => {
                 // A host that is just starting cannot be reached yet. Then the client visits another one.
                 let from = (fault.host..self.hosts.len()).chain(0..fault.host);
-                let mut addresses = from.filter_map(|host| self.hosts[host].told().address);
+                let mut addresses = from.filter_map(|host| self.hosts[host].status().address);
                 let node = addresses.next().context("no host can be reached")?;
                 let (stop, stopped) = oneshot::channel();
                 let (lan, nobodys, act, room) = (self.lan.clone(), self.hosts.len(), *act, self.rooms[0].clone());

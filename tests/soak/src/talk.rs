@@ -23,7 +23,7 @@ impl Talk {
 
     /// Lets hosts say lines until `due` lines are acknowledged or on their way. Lines on their way to a process that
     /// was killed no longer count, so another host says more.
-    pub(crate) fn say_until(&mut self, storm: &Storm, due: u64, acknowledged: u64) {
+    pub(crate) fn post_until(&mut self, storm: &Storm, due: u64, acknowledged: u64) {
         let waiting: u64 = storm.hosts.iter().map(crate::host::Host::outstanding).sum();
         let mut missing = due.saturating_sub(acknowledged + waiting);
         while missing > 0 {
@@ -32,7 +32,7 @@ impl Talk {
             // Say all of it, even if that is more than is due. Then the next burst comes later.
             let burst = self.burst();
             let lines: Vec<_> = (0..burst).map(|_| self.line()).collect();
-            if !storm.hosts[host].say(room, lines) {
+            if !storm.hosts[host].post(room, lines) {
                 // The host does not keep up, so the rest waits.
                 return;
             }
@@ -41,10 +41,10 @@ impl Talk {
     }
 
     /// Lets some host say one line.
-    pub(crate) fn say_one(&mut self, storm: &Storm) {
+    pub(crate) fn post_one(&mut self, storm: &Storm) {
         if let Some(host) = self.speaker(storm) {
             let (room, line) = (self.chance.random_range(0..self.rooms), self.line());
-            storm.hosts[host].say(room, [line]);
+            storm.hosts[host].post(room, [line]);
         }
     }
 
@@ -53,7 +53,7 @@ impl Talk {
         if let Some(host) = self.speaker(storm) {
             let room = self.chance.random_range(0..self.rooms);
             let text = ledger.probe(host, storm.well());
-            storm.hosts[host].say(room, [&*text]);
+            storm.hosts[host].post(room, [&*text]);
         }
     }
 

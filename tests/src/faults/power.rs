@@ -64,7 +64,7 @@ impl Cache {
     /// Applies a step of the trace.
     pub fn step(&mut self, step: &Step) {
         match step {
-            Step::Said(_) => {}
+            Step::Printed(_) => {}
             Step::Open { file, path, created, emptied } => {
                 if *created {
                     let node = self.new_file();

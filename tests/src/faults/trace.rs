@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Step {
     /// The program wrote this to its standard output.
-    Said(Vec<u8>),
+    Printed(Vec<u8>),
     /// The program opened a file or a directory, which has this number from now on.
     Open {
         /// The number.
@@ -69,7 +69,7 @@ pub(super) fn read(mut bytes: &[u8], data: &Path) -> Vec<Step> {
             path.strip_prefix(data).expect("it is below the data directory").to_owned()
         };
         steps.push(match what {
-            0 => Step::Said(body.to_vec()),
+            0 => Step::Printed(body.to_vec()),
             1 => Step::Open { file, path: path(body), created: at & 1 != 0, emptied: at & 2 != 0 },
             2 => Step::Write { file, at, bytes: body.to_vec() },
             3 => Step::Truncate { file, length: at },

@@ -24,12 +24,12 @@ pub(crate) struct Modes {
 }
 
 pub(crate) struct Emulator {
-    parser: Parser<Rest>,
+    parser: Parser<ModeTracker>,
 }
 
 /// Handles what the parser does not: it keeps the modes, and answers questions.
 #[derive(Default)]
-struct Rest {
+struct ModeTracker {
     modes: Modes,
     answers: Vec<u8>,
 }
@@ -38,7 +38,7 @@ impl Emulator {
     /// Creates a terminal of `size` columns and rows.
     pub(crate) fn new(size: (u16, u16)) -> Self {
         let (columns, rows) = cells(size);
-        Self { parser: Parser::new_with_callbacks(rows, columns, 0, Rest::default()) }
+        Self { parser: Parser::new_with_callbacks(rows, columns, 0, ModeTracker::default()) }
     }
 
     /// Processes what the program has written. Returns the terminal's answers.
@@ -73,7 +73,7 @@ fn cells((columns, rows): (u16, u16)) -> (NonZeroU16, NonZeroU16) {
     (some(columns), some(rows))
 }
 
-impl Callbacks for Rest {
+impl Callbacks for ModeTracker {
     fn unhandled_csi(
         &mut self,
         screen: &mut vt100::Screen,

@@ -522,7 +522,7 @@ fn an_exported_file_outlasts_a_power_cut() {
     assert_eq!(exported.code, Some(0), "{exported:?}");
     let mut cache = Cache::default();
     for step in disk.trace() {
-        if matches!(&step, Step::Said(bytes) if String::from_utf8_lossy(bytes).contains("general.bundle")) {
+        if matches!(&step, Step::Printed(bytes) if String::from_utf8_lossy(bytes).contains("general.bundle")) {
             let left = cache.after(Cut::First(0)).remove(Path::new("general.bundle")).flatten();
             assert!(left == fs::read(&path).ok(), "it is gone, or not whole");
             return;

@@ -104,7 +104,7 @@ fn perform(machine: &Machine, messages: usize, length: usize) -> Option<Script> 
     let mut listener = Listener::default();
     let steps = disk.trace();
     for step in &steps {
-        if let Step::Said(bytes) = step {
+        if let Step::Printed(bytes) = step {
             listener.hear(bytes);
         }
     }
@@ -117,7 +117,7 @@ fn each_case(script: &Script, lots: u64, wanted: &mut dyn FnMut() -> bool, judge
     let (mut cache, mut listener) = (Cache::default(), Listener::default());
     let mut shown = Arc::new(Shown::new());
     for (number, step) in script.steps.iter().enumerate() {
-        if let Step::Said(bytes) = step {
+        if let Step::Printed(bytes) = step {
             listener.hear(bytes);
             shown = Arc::new(listener.shown.clone());
         }
@@ -331,7 +331,7 @@ fn cut_power_while_moving_aside(sample: Option<u64>) {
     let mut after = disk.trace().split_off(before.len());
     // Up to the moment when the user is told, or the note to tell them is removed.
     let is_told = |step: &Step| match step {
-        Step::Said(bytes) => String::from_utf8_lossy(bytes).contains("was damaged"),
+        Step::Printed(bytes) => String::from_utf8_lossy(bytes).contains("was damaged"),
         Step::Unlink(path) => path.ends_with("history.tell"),
         _ => false,
     };
@@ -351,7 +351,7 @@ fn cut_power_while_moving_aside(sample: Option<u64>) {
     ];
     let mut listener = Listener::default();
     for step in &before {
-        if let Step::Said(bytes) = step {
+        if let Step::Printed(bytes) = step {
             listener.hear(bytes);
         }
     }

@@ -253,7 +253,7 @@ impl Replica {
         }
         match met {
             Met::Equal => self.synced(peer),
-            Met::Again => self.say_hello(peer, Timestamp::MAX),
+            Met::Again => self.send_hello(peer, Timestamp::MAX),
             Met::Leave => {
                 self.end_session(peer);
                 self.meet_later(peer, SOON);

@@ -117,7 +117,7 @@ impl Replica {
         let upper = session.upper.max(horizon);
         if exchanged && !unwanted {
             state.nowhere = 0;
-            return self.say_hello(peer, upper);
+            return self.send_hello(peer, upper);
         }
         self.backs_off(peer, exchanged);
     }

@@ -82,7 +82,7 @@ pub struct Replica {
 #[derive(Clone, Debug)]
 pub(super) enum Origin {
     /// Written here, for this ticket. The error says why the rest of the input could not be written.
-    Said(Ticket, Option<DecodeError>),
+    Posted(Ticket, Option<DecodeError>),
     /// Relayed by a peer, or requested from it.
     Peer(Peer),
     /// Offered by a peer, which waits for the answer.
@@ -126,7 +126,7 @@ impl Replica {
             Input::Asked { peer, ticket, request } => self.asked(peer, ticket, request),
             Input::Answered { peer, id, response } => self.answered(&peer, id, response),
             Input::Frame { peer, ticket, bytes } => self.frame(peer, ticket, &bytes),
-            Input::Say { ticket, said } => self.say(ticket, said),
+            Input::Say { ticket, said } => self.post(ticket, said),
             Input::Import { ticket, messages } => self.import(ticket, &messages),
             Input::Read { id, bodies } => self.read(id, bodies),
             Input::Committed { through } => self.committed(through),
@@ -220,7 +220,7 @@ impl Replica {
         self.out.push(Output::Offence { peer: peer.clone(), why });
     }
 
-    fn say(&mut self, ticket: Ticket, said: Vec<(u32, Vec<u8>)>) {
+    fn post(&mut self, ticket: Ticket, said: Vec<(u32, Vec<u8>)>) {
         let clock = self.clocks.read(self.now);
         let (commit, result) = self.room.say(self.signer.as_ref(), &clock, said);
         if commit.messages.is_empty() {
@@ -228,9 +228,9 @@ impl Replica {
             return;
         }
         for message in &commit.messages {
-            self.receipts.said(message.key());
+            self.receipts.posted(message.key());
         }
-        self.commit(commit, Origin::Said(ticket, result.err()));
+        self.commit(commit, Origin::Posted(ticket, result.err()));
     }
 
     fn frame(&mut self, peer: Peer, ticket: Ticket, bytes: &[u8]) {
@@ -307,7 +307,7 @@ impl Replica {
         let mut own = Vec::new();
         while let Some((messages, origin)) = self.commits.pop(through) {
             let from = match origin {
-                Origin::Said(ticket, error) => {
+                Origin::Posted(ticket, error) => {
                     own.extend_from_slice(&messages);
                     self.receipts.stored(self.now.mono, messages.len());
                     self.out.push(Output::Said { ticket, messages: messages.clone(), error });

@@ -125,10 +125,10 @@ impl Replica {
         let mut session = Session::new(handle, nonce, upper, owed, self.now.mono);
         (session.meeting, session.careful) = (meeting, careful);
         state.session = Some(session);
-        self.say_hello(peer, upper);
+        self.send_hello(peer, upper);
     }
 
-    pub(super) fn say_hello(&mut self, peer: &Peer, upper: Timestamp) {
+    pub(super) fn send_hello(&mut self, peer: &Peer, upper: Timestamp) {
         let Some(session) = self.peers.get_mut(peer).and_then(|state| state.session.as_mut()) else { return };
         match session.hello(&self.room, upper) {
             None => self.end_session(peer),

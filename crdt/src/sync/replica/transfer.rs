@@ -182,19 +182,20 @@ impl Replica {
     }
 
     /// How many session requests are in flight to a peer.
-    fn flying(&self, peer: &Peer) -> usize {
+    fn in_flight_to(&self, peer: &Peer) -> usize {
         self.peers.get(peer).and_then(|state| state.session.as_ref()).map_or(0, |session| session.in_flight)
     }
 
     /// Whether one more request may be sent to the peer.
     fn may_ask(&self, peer: &Peer) -> bool {
         let (Some(transfer), Some(state)) = (&self.asking.transfer, self.peers.get(peer)) else { return false };
-        let bytes = |peer: &Peer| self.peers.get(peer).map_or(0, |state| state.window.expected()) * self.flying(peer);
+        let bytes =
+            |peer: &Peer| self.peers.get(peer).map_or(0, |state| state.window.expected()) * self.in_flight_to(peer);
         let peers = transfer.peers();
         let (window, here, all) = (&state.window, bytes(peer), peers.iter().map(bytes).sum::<usize>());
         let requests = if self.is_careful(peer) && peers.len() == 1 { 1 } else { window.requests() };
         let most = if self.is_talked() { MAX_PAGE.max(window.under_way()) } else { MAX_WINDOW };
-        self.flying(peer) < requests
+        self.in_flight_to(peer) < requests
             && here + window.expected() <= MAX_WINDOW / peers.len()
             && all + window.expected() <= most
             && self.commits.bytes() < self.most_uncommitted()
@@ -271,7 +272,7 @@ impl Replica {
         while self.may_ask(peer) && self.asking.transfer.as_ref().is_some_and(|transfer| !transfer.pieces.is_empty()) {
             self.ask_piece(peer);
         }
-        if self.flying(peer) == 0 && self.commits.bytes() < MAX_UNCOMMITTED {
+        if self.in_flight_to(peer) == 0 && self.commits.bytes() < MAX_UNCOMMITTED {
             // The helper has no open request and gets no further one: release it.
             self.end_session(peer);
         }

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use super::remedies::HERE;
 use crate::doctor::{
     finding::{Direction, Finding},
-    observed::{Ear, Exchange, Kind, Observed, Peer},
+    observed::{Exchange, Kind, MulticastCheck, Observed, Peer},
 };
 
 pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
@@ -21,11 +21,11 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
                 .fix("remove that option, or use --connect; `distchat config` shows where it is set"),
         );
     }
-    for ear in &seen.ears {
+    for multicast in &seen.multicast_checks {
         // Containers and tunnels that drop multicasts keep nobody apart.
-        let lan = seen.interface(&ear.interface).filter(|interface| interface.kind == Kind::Lan);
+        let lan = seen.interface(&multicast.interface).filter(|interface| interface.kind == Kind::Lan);
         if lan.is_some_and(|interface| interface.multicast != Some(false) && interface.carrier != Some(false)) {
-            findings.extend(own(ear, heard_on(seen, &ear.interface)));
+            findings.extend(own(multicast, heard_on(seen, &multicast.interface)));
         }
     }
     for peer in &seen.peers {
@@ -49,7 +49,7 @@ const THERE: &str = "on that machine";
 
 /// Whether any other host's multicasts came in through this interface.
 fn heard_on(seen: &Observed, interface: &str) -> bool {
-    seen.ear(interface).is_some_and(|ear| ear.others)
+    seen.multicast(interface).is_some_and(|multicast| multicast.others)
         || seen
             .peers
             .iter()
@@ -58,13 +58,13 @@ fn heard_on(seen: &Observed, interface: &str) -> bool {
 }
 
 /// Returns what can be said about an interface without a peer.
-fn own(ear: &Ear, heard: bool) -> Vec<Finding> {
+fn own(multicast: &MulticastCheck, heard: bool) -> Vec<Finding> {
     let mut findings = Vec::new();
-    let name = &ear.interface;
-    if let Some(why) = &ear.mute {
+    let name = &multicast.interface;
+    if let Some(why) = &multicast.mute {
         findings.push(cannot_send(name, why));
     }
-    if let Some(why) = &ear.deaf {
+    if let Some(why) = &multicast.deaf {
         findings.push(
             Finding::apart("multicast-deaf", format!("cannot listen for mDNS on {name}"))
                 .cause(format!("the system says \"{why}\"; another program may be using UDP port 5353 exclusively"))
@@ -75,7 +75,7 @@ fn own(ear: &Ear, heard: bool) -> Vec<Finding> {
                 .on(name)
                 .way(Direction::In),
         );
-    } else if !ear.echo && !heard && ear.mute.is_none() {
+    } else if !multicast.echo && !heard && multicast.mute.is_none() {
         findings.push(cannot_hear(name));
     }
     findings
@@ -182,7 +182,7 @@ mod tests {
 
     fn with(change: impl Fn(&mut Exchange)) -> Observed {
         let mut seen = healthy();
-        seen.ears[0].others = false;
+        seen.multicast_checks[0].others = false;
         change(seen.peers[0].exchange.as_mut().unwrap());
         seen
     }
@@ -208,8 +208,8 @@ mod tests {
             exchange.echo_here = false;
             exchange.there.heard.clear();
         });
-        seen.ears[0].mute = Some("Operation not permitted".into());
-        seen.ears[0].echo = false;
+        seen.multicast_checks[0].mute = Some("Operation not permitted".into());
+        seen.multicast_checks[0].echo = false;
         let found = check(&seen, "multicast-out-blocked", Direction::Out);
         assert!(found.cause.contains("not permitted"));
         assert_eq!(judge(&seen).len(), 1, "told once, by whoever shows it");
@@ -223,13 +223,13 @@ mod tests {
             exchange.echo_here = false;
             exchange.heard_here.clear();
         });
-        seen.ears[0].echo = false;
+        seen.multicast_checks[0].echo = false;
         check(&seen, "multicast-in-blocked", Direction::In);
         assert_eq!(judge(&seen).len(), 1);
         seen.peers.clear();
         check(&seen, "multicast-in-blocked", Direction::In);
         // A machine that hears others is not deaf, even without an echo.
-        seen.ears[0].others = true;
+        seen.multicast_checks[0].others = true;
         assert_eq!(judge(&seen), []);
     }
 
@@ -277,7 +277,7 @@ mod tests {
     #[test]
     fn taken_mdns_port_is_diagnosed() {
         let mut seen = healthy();
-        seen.ears[0].deaf = Some("Address already in use".into());
+        seen.multicast_checks[0].deaf = Some("Address already in use".into());
         check(&seen, "multicast-deaf", Direction::In);
     }
 
@@ -285,7 +285,8 @@ mod tests {
     fn container_interfaces_are_ignored() {
         let mut seen = healthy();
         seen.interfaces[1].kind = Kind::Container;
-        seen.ears[0] = Ear { mute: Some("no".into()), echo: false, others: false, ..seen.ears[0].clone() };
+        seen.multicast_checks[0] =
+            MulticastCheck { mute: Some("no".into()), echo: false, others: false, ..seen.multicast_checks[0].clone() };
         seen.peers.clear();
         assert_eq!(judge(&seen), []);
     }

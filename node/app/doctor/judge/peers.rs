@@ -5,7 +5,7 @@ use distchat_node::probe::{Met, Outcome, Refusal, Unmet, Via};
 use super::remedies::HERE;
 use crate::doctor::{
     finding::{Direction, Finding},
-    observed::{Back, NoHelp, Observed, Peer},
+    observed::{DialBack, NoHelp, Observed, Peer},
 };
 
 /// How the names of all versions of the protocol begin.
@@ -216,7 +216,7 @@ fn not_found(peer: &Peer, seen: &Observed) -> Option<Finding> {
 /// Reports whether others can reach this machine through TCP or UDP.
 fn way_in(seen: &Observed, via: Via) -> Option<Finding> {
     let backs = |peer: &Peer| peer.backs.iter().find(|back| back.via == via).cloned();
-    let tried: Vec<(&Peer, Back)> = seen.peers.iter().filter_map(|peer| Some((peer, backs(peer)?))).collect();
+    let tried: Vec<(&Peer, DialBack)> = seen.peers.iter().filter_map(|peer| Some((peer, backs(peer)?))).collect();
     let (name, code) = match via {
         Via::Tcp => ("TCP connections", "tcp-in-blocked"),
         Via::Udp => ("UDP packets (QUIC)", "udp-in-blocked"),
@@ -256,7 +256,7 @@ fn way_in(seen: &Observed, via: Via) -> Option<Finding> {
     Some(finding)
 }
 
-fn came(back: &Back) -> bool {
+fn came(back: &DialBack) -> bool {
     back.came.unwrap_or(back.outcome == Outcome::Done)
 }
 

@@ -51,13 +51,13 @@ pub(super) fn peer() -> Peer {
             there,
         }),
         backs: [Via::Tcp, Via::Udp]
-            .map(|via| Back { via, port: 40000, outcome: Outcome::Done, came: Some(true) })
+            .map(|via| DialBack { via, port: 40000, outcome: Outcome::Done, came: Some(true) })
             .to_vec(),
     }
 }
 
 pub(super) fn healthy() -> Observed {
-    let ear = Ear { interface: "eth0".into(), deaf: None, mute: None, echo: true, others: true };
+    let multicast = MulticastCheck { interface: "eth0".into(), deaf: None, mute: None, echo: true, others: true };
     Observed {
         mdns: true,
         undialable: Vec::new(),
@@ -69,7 +69,7 @@ pub(super) fn healthy() -> Observed {
             multicast: Some("eth0".into()),
             networks: vec![("eth0".into(), Some("eth0".into()))],
         },
-        ears: vec![ear],
+        multicast_checks: vec![multicast],
         callers: Vec::new(),
         peers: vec![peer()],
         files: Some(Files {

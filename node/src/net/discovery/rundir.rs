@@ -45,7 +45,7 @@ pub(crate) type Neighbours = BTreeMap<PeerId, Vec<Multiaddr>>;
 
 /// What the run directory's task reports.
 #[derive(Debug)]
-pub(crate) enum Told {
+pub(crate) enum RunDirEvent {
     /// The nodes that are alive.
     Neighbours(Neighbours),
     /// The directory cannot be used. The node does without it until it can.
@@ -57,11 +57,11 @@ pub(crate) async fn run(
     dir: PathBuf,
     me: PeerId,
     listening: watch::Receiver<Vec<Multiaddr>>,
-    told: mpsc::Sender<Told>,
+    events: mpsc::Sender<RunDirEvent>,
     shutdown: CancellationToken,
 ) {
     for _ in 0..RESTARTS {
-        let once = tokio::spawn(watch_dir(dir.clone(), me, listening.clone(), told.clone(), shutdown.clone()));
+        let once = tokio::spawn(watch_dir(dir.clone(), me, listening.clone(), events.clone(), shutdown.clone()));
         match once.await {
             Ok(()) => return,
             Err(error) => warn!(%error, "the run directory's task crashed"),
@@ -70,14 +70,14 @@ pub(crate) async fn run(
     }
     let why = "the run directory's task crashed too often: nodes on this machine may not find each other";
     // Here and below, this fails if the network task has ended, which does not need neighbours any more.
-    let _ = told.send(Told::Unusable(why.to_owned())).await;
+    let _ = events.send(RunDirEvent::Unusable(why.to_owned())).await;
 }
 
 async fn watch_dir(
     dir: PathBuf,
     me: PeerId,
     mut listening: watch::Receiver<Vec<Multiaddr>>,
-    told: mpsc::Sender<Told>,
+    events: mpsc::Sender<RunDirEvent>,
     shutdown: CancellationToken,
 ) {
     let mut files = Files { dir, me, lock: None, written: Vec::new() };
@@ -115,7 +115,7 @@ async fn watch_dir(
                     continue;
                 }
                 last = Some((now.clone(), Instant::now()));
-                Told::Neighbours(now)
+                RunDirEvent::Neighbours(now)
             }
             Err(Unusable(why)) => {
                 // This node's file may be damaged or gone, so it must be written again.
@@ -125,12 +125,12 @@ async fn watch_dir(
                     continue;
                 }
                 unusable = Some(why.clone());
-                Told::Unusable(why)
+                RunDirEvent::Unusable(why)
             }
         };
         tokio::select! {
             () = shutdown.cancelled() => break,
-            sent = told.send(news) => if sent.is_err() { break },
+            sent = events.send(news) => if sent.is_err() { break },
         }
     }
     // Files that could not be removed belong to a dead node, so the next node that looks removes them.
@@ -151,8 +151,8 @@ impl From<io::Error> for Unusable {
 ///
 /// # Errors
 /// Why the directory cannot be used, and what to do about it.
-pub(crate) fn look(dir: &Path) -> Result<Neighbours, String> {
-    let look = || {
+pub(crate) fn neighbours(dir: &Path) -> Result<Neighbours, String> {
+    let list = || {
         if matches!(fs::symlink_metadata(dir), Err(error) if error.kind() == io::ErrorKind::NotFound) {
             return Ok(Neighbours::new());
         }
@@ -161,7 +161,7 @@ pub(crate) fn look(dir: &Path) -> Result<Neighbours, String> {
         is_own_dir(dir, &fs::metadata("/proc/self")?)?;
         Ok(Files { dir: dir.to_owned(), me: PeerId::random(), lock: None, written: Vec::new() }.others()?)
     };
-    look().map_err(|Unusable(why)| why)
+    list().map_err(|Unusable(why)| why)
 }
 
 /// This node's files. All methods may block.

@@ -8,7 +8,7 @@
 //! An author's share depends on what the others say (see [`super::author_rates`]).
 //!
 //! A node respects the same limits when it publishes, as far as it knows whom other nodes hear. What its own author says
-//! beyond them waits. A peer that sends more than any node publishes does so on purpose ([`OwnWords`]).
+//! beyond them waits. A peer that sends more than any node publishes does so on purpose ([`PublishLimit`]).
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -118,9 +118,9 @@ impl AuthorLimits {
 /// Compares what a peer sends of its own author with the most that a node ever publishes, which is less than an author who
 /// talks alone may say.
 #[derive(Debug)]
-pub(super) struct OwnWords(TokenBucket);
+pub(super) struct PublishLimit(TokenBucket);
 
-impl OwnWords {
+impl PublishLimit {
     pub(super) fn new(now: Instant) -> Self {
         Self(TokenBucket::full(AUTHOR, now))
     }
@@ -230,7 +230,7 @@ mod tests {
     fn sender_that_cannot_know_the_limit_is_no_flooder() {
         let start = Instant::now();
         let (mut theirs, mut ours, mut words) =
-            (AuthorLimits::new(start), AuthorLimits::new(start), OwnWords::new(start));
+            (AuthorLimits::new(start), AuthorLimits::new(start), PublishLimit::new(start));
         let (mut said, mut heard) = (0, 0);
         for now in (0..6000).map(|n| start + SECOND * n / 100) {
             ours.spend(now, author(2), 200);

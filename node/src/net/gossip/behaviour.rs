@@ -27,7 +27,7 @@ use tracing::debug;
 
 use super::{
     GossipTicket, Gossipsub, MAX_TOPICS, acceptance,
-    author_limits::{AuthorLimits, OwnWords, author_of},
+    author_limits::{AuthorLimits, PublishLimit, author_of},
     chunks::{Chunks, size},
     control::Control,
     gated::Gated,
@@ -68,13 +68,13 @@ pub(in crate::net) struct Gossip {
     own: topics::Own,
     /// The encryption keys of this node's rooms.
     keys: BTreeMap<Topic, GossipKey>,
-    noted: topics::Noted,
+    noted: topics::SubscriptionFilter,
     portions: Chunks,
     strangers: Strangers,
     shares: AuthorLimits,
     paces: BTreeMap<ConnectionId, (PeerId, Arc<ReadLimit>)>,
     /// The peers that have entered a room, and how much each says as an author.
-    members: BTreeMap<PeerId, OwnWords>,
+    members: BTreeMap<PeerId, PublishLimit>,
     /// The peers that may be the only link to others.
     links: BTreeSet<PeerId>,
     control: Control,
@@ -88,7 +88,7 @@ impl Gossip {
     /// If gossipsub rejects its settings.
     pub(in crate::net) fn new(gate: Option<Gate>) -> Result<Self, String> {
         let own = topics::Own::default();
-        let noted = topics::Noted::new(own.clone());
+        let noted = topics::SubscriptionFilter::new(own.clone());
         Ok(Self {
             inner: gossipsub(own.clone(), noted.clone())?,
             own,
@@ -261,7 +261,7 @@ impl Gossip {
     pub(in crate::net) fn entered(&mut self, peer: PeerId) {
         if let Entry::Vacant(vacant) = self.members.entry(peer) {
             let now = Instant::now();
-            vacant.insert(OwnWords::new(now));
+            vacant.insert(PublishLimit::new(now));
             for (_, pace) in self.paces.values().filter(|(of, _)| *of == peer) {
                 pace.is_member(now);
             }

@@ -8,7 +8,7 @@ use std::fmt::Debug;
 use distchat_crdt::Topic;
 use libp2p::{PeerId, gossipsub::TopicSubscriptionFilter};
 
-use super::{behaviour::FromHandler, control::is_one_of, gossip_topic, room_topic, topics::Noted};
+use super::{behaviour::FromHandler, control::is_one_of, gossip_topic, room_topic, topics::SubscriptionFilter};
 use crate::net::gate::Gate;
 
 type Subscribe = Box<dyn Fn(&Topic) -> FromHandler + Send>;
@@ -25,7 +25,7 @@ impl Gated {
     }
 
     /// Takes out of a peer's frame what gossipsub must not see. Returns how many messages that were.
-    pub(super) fn filter(&mut self, peer: PeerId, event: &mut FromHandler, noted: &mut Noted) -> usize {
+    pub(super) fn filter(&mut self, peer: PeerId, event: &mut FromHandler, noted: &mut SubscriptionFilter) -> usize {
         let FromHandler::Message { rpc, .. } = event else { return 0 };
         if self.subscribe.is_none()
             && let Some(first) = rpc.subscriptions.iter().find(|it| is_one_of(&it.action, &["Subscribe"]))

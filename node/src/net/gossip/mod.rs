@@ -44,7 +44,7 @@ pub(super) const QUEUE: usize = 256;
 /// The length of a message id.
 const ID_LEN: usize = 20;
 
-type Gossipsub = Behaviour<topics::Own, topics::Noted>;
+type Gossipsub = Behaviour<topics::Own, topics::SubscriptionFilter>;
 
 /// What a room returns with its verdict on a frame.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -78,7 +78,7 @@ pub(super) fn room_topic(hash: &TopicHash) -> Option<Topic> {
     Topic::from_hex(hash.as_str())
 }
 
-fn gossipsub(own: topics::Own, noted: topics::Noted) -> Result<Gossipsub, String> {
+fn gossipsub(own: topics::Own, noted: topics::SubscriptionFilter) -> Result<Gossipsub, String> {
     let config = config().map_err(|e| e.to_string())?;
     Behaviour::new_with_subscription_filter_and_transform(MessageAuthenticity::Anonymous, config, noted, own)
         .map_err(str::to_owned)
@@ -151,7 +151,7 @@ mod tests {
     #[test]
     fn the_settings_are_accepted() {
         let own = topics::Own::default();
-        assert!(gossipsub(own.clone(), topics::Noted::new(own)).is_ok());
+        assert!(gossipsub(own.clone(), topics::SubscriptionFilter::new(own)).is_ok());
         // An encrypted payload with its topic and the rest of its frame.
         const FRAME: usize = MAX_GOSSIP + SEAL_LEN + 100;
         const { assert!(2 * FRAME < MAX_TRANSMIT && MAX_TRANSMIT <= 1024 * 1024) };

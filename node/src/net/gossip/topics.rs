@@ -93,7 +93,7 @@ const FOREIGN_POOL: usize = 128 * 1024;
 
 /// Decides which subscriptions of peers gossipsub notes.
 #[derive(Clone, Debug)]
-pub(crate) struct Noted {
+pub(crate) struct SubscriptionFilter {
     own: Own,
     foreign: Arc<Mutex<Foreign>>,
 }
@@ -108,7 +108,7 @@ struct Foreign {
     reading: Option<PeerId>,
 }
 
-impl Noted {
+impl SubscriptionFilter {
     pub(super) fn new(own: Own) -> Self {
         Self { own, foreign: Arc::default() }
     }
@@ -132,7 +132,7 @@ impl Noted {
     }
 }
 
-impl TopicSubscriptionFilter for Noted {
+impl TopicSubscriptionFilter for SubscriptionFilter {
     fn can_subscribe(&mut self, topic: &TopicHash) -> bool {
         if self.own.has(topic) {
             return true;
@@ -167,7 +167,7 @@ mod tests {
     }
 
     /// Returns for how many of these topics a peer's subscription is noted.
-    fn noted(noted: &mut Noted, peer: PeerId, topics: std::ops::Range<u64>) -> usize {
+    fn noted(noted: &mut SubscriptionFilter, peer: PeerId, topics: std::ops::Range<u64>) -> usize {
         noted.read(peer);
         topics.filter(|n| noted.can_subscribe(&gossip_topic(&topic(*n)).hash())).count()
     }
@@ -176,7 +176,7 @@ mod tests {
     fn own_topics_are_always_noted_and_foreign_ones_as_long_as_there_is_space() {
         let own = Own::default();
         (0..100).for_each(|n| own.add(topic(n)));
-        let mut filter = Noted::new(own);
+        let mut filter = SubscriptionFilter::new(own);
         assert!(!filter.can_subscribe(&TopicHash::from_raw("lobby")));
         let all = MAX_TOPICS as u64;
         let mut peers = Vec::new();
@@ -203,7 +203,7 @@ mod tests {
 
     #[test]
     fn foreign_subscriptions_are_bounded() {
-        let mut filter = Noted::new(Own::default());
+        let mut filter = SubscriptionFilter::new(Own::default());
         let peer = PeerId::random();
         let asked = 3 * MAX_TOPICS;
         assert_eq!((0..asked).map(|_| noted(&mut filter, peer, 7..8)).sum::<usize>(), 2 * MAX_TOPICS);

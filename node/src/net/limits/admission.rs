@@ -34,7 +34,7 @@ use crate::net::{counters::Counting, entered::Entered};
 use crate::util::token_bucket::{Rate, TokenBucket};
 
 /// How many connections opened by others there may be.
-pub(crate) const MAX_GUESTS: usize = 192;
+pub(crate) const MAX_INBOUND: usize = 192;
 /// How many of them may be over QUIC. Its implementation keeps up to 10 MB for each until the peer has confirmed their arrival
 /// (quinn-proto 0.11, `send_window`), which a peer may put off for ever. Nodes that can also connect over TCP prefer that.
 pub(super) const MAX_OVER_QUIC: usize = 32;
@@ -48,15 +48,15 @@ const KEPT: usize = 16;
 /// one, so without a limit a crowd would never settle.
 const ROTATION: Duration = Duration::from_secs(60);
 /// How many handshakes an address may begin at once, and how many a second after that.
-const KNOCKS: Rate = Rate { burst: 64, per_second: 8 };
+const ATTEMPTS: Rate = Rate { burst: 64, per_second: 8 };
 /// How many addresses are remembered for that.
-const MAX_KNOCKERS: usize = 1024;
+const MAX_ORIGINS: usize = 1024;
 
 /// Why a connection is refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 enum Denied {
     #[error("this address opens too many connections at once")]
-    Knocks,
+    AttemptLimiter,
     #[error("too many connections from this address")]
     OfOne,
     #[error("too many connections")]
@@ -65,26 +65,26 @@ enum Denied {
 
 /// Limits the connection attempts of each address with a token bucket.
 #[derive(Debug, Default)]
-struct Knocks(BTreeMap<Origin, TokenBucket>);
+struct AttemptLimiter(BTreeMap<Origin, TokenBucket>);
 
-impl Knocks {
+impl AttemptLimiter {
     /// Whether this address may begin another handshake.
     fn may(&mut self, now: Instant, origin: Origin) -> bool {
-        if self.0.len() >= MAX_KNOCKERS && !self.0.contains_key(&origin) {
+        if self.0.len() >= MAX_ORIGINS && !self.0.contains_key(&origin) {
             self.0.retain(|_, bucket| !bucket.is_full(now));
-            if self.0.len() >= MAX_KNOCKERS {
+            if self.0.len() >= MAX_ORIGINS {
                 // So many addresses at once can only be an attack. A forgotten address starts with a full bucket again.
                 let fullest = self.0.iter_mut().map(|(origin, bucket)| (bucket.left(now), *origin)).max();
                 fullest.map(|(_, origin)| self.0.remove(&origin));
             }
         }
-        self.0.entry(origin).or_insert_with(|| TokenBucket::full(KNOCKS, now)).take(now)
+        self.0.entry(origin).or_insert_with(|| TokenBucket::full(ATTEMPTS, now)).take(now)
     }
 }
 
 /// An incoming connection.
 #[derive(Clone, Copy, Debug)]
-struct Guest {
+struct InboundConnection {
     peer: PeerId,
     origin: Origin,
     is_quic: bool,
@@ -93,54 +93,54 @@ struct Guest {
 
 /// The incoming connections.
 #[derive(Debug)]
-struct Guests {
+struct InboundConnections {
     places: usize,
-    guests: BTreeMap<ConnectionId, Guest>,
+    connections: BTreeMap<ConnectionId, InboundConnection>,
     /// When such a member last made way: see [`ROTATION`].
     rotated: Option<Instant>,
     rng: SmallRng,
 }
 
-impl Guests {
+impl InboundConnections {
     /// Admits a connection. Returns the connection that must be closed in exchange, if any.
-    fn take_in(
+    fn admit(
         &mut self,
         id: ConnectionId,
-        guest: Guest,
+        inbound: InboundConnection,
         entered: impl Fn(&PeerId) -> bool,
     ) -> Result<Option<(PeerId, ConnectionId)>, Denied> {
         let mut of: BTreeMap<Origin, usize> = BTreeMap::new();
-        for guest in self.guests.values() {
-            *of.entry(guest.origin).or_default() += 1;
+        for inbound in self.connections.values() {
+            *of.entry(inbound.origin).or_default() += 1;
         }
         let count = |origin: &Origin| of.get(origin).copied().unwrap_or(0);
-        if count(&guest.origin) >= MAX_OF_ONE {
+        if count(&inbound.origin) >= MAX_OF_ONE {
             return Err(Denied::OfOne);
         }
         let mut leaves = None;
         let too_much_quic =
-            guest.is_quic && self.guests.values().filter(|other| other.is_quic).count() >= MAX_OVER_QUIC;
-        if self.guests.len() >= self.places || too_much_quic {
+            inbound.is_quic && self.connections.values().filter(|other| other.is_quic).count() >= MAX_OVER_QUIC;
+        if self.connections.len() >= self.places || too_much_quic {
             let kept = self.kept(&entered);
-            let rank = |other: &Guest| {
-                let late = guest.since.saturating_duration_since(other.since) >= WELCOME && !entered(&other.peer);
+            let rank = |other: &InboundConnection| {
+                let late = inbound.since.saturating_duration_since(other.since) >= WELCOME && !entered(&other.peer);
                 (late, count(&other.origin))
             };
-            let others = self.guests.iter();
+            let others = self.connections.iter();
             let others = others.filter(|(id, other)| !kept.contains(id) && (other.is_quic || !too_much_quic));
             let worst = others.clone().map(|(_, other)| rank(other)).max().ok_or(Denied::Full)?;
             // If no address has more connections than the newcomer's own, the newcomer itself is the one too many. The places
             // over QUIC may all be taken by honest peers from an address each, which must not displace each other for ever.
-            let own = count(&guest.origin) + usize::from(too_much_quic);
+            let own = count(&inbound.origin) + usize::from(too_much_quic);
             if !worst.0 && own >= worst.1 {
                 return Err(Denied::Full);
             }
             let mut equals: Vec<_> = others.filter(|(_, other)| rank(other) == worst).collect();
             if worst == (false, 1) {
-                if self.rotated.is_some_and(|at| guest.since.saturating_duration_since(at) < ROTATION) {
+                if self.rotated.is_some_and(|at| inbound.since.saturating_duration_since(at) < ROTATION) {
                     equals.retain(|(_, other)| !entered(&other.peer));
                 } else {
-                    self.rotated = Some(guest.since);
+                    self.rotated = Some(inbound.since);
                 }
             }
             if equals.is_empty() {
@@ -150,18 +150,23 @@ impl Guests {
             leaves = equals.get(at).map(|(id, other)| (other.peer, **id));
         }
         if let Some((_, leaving)) = leaves {
-            self.guests.remove(&leaving);
+            self.connections.remove(&leaving);
         }
-        self.guests.insert(id, guest);
+        self.connections.insert(id, inbound);
         Ok(leaves)
     }
 
     /// The connections that are never closed: those of the longest-staying room members, one from each address.
     fn kept(&self, entered: impl Fn(&PeerId) -> bool) -> BTreeSet<ConnectionId> {
-        let mut members: Vec<_> = self.guests.iter().filter(|(_, guest)| entered(&guest.peer)).collect();
-        members.sort_by_key(|(_, guest)| guest.since);
+        let mut members: Vec<_> = self.connections.iter().filter(|(_, inbound)| entered(&inbound.peer)).collect();
+        members.sort_by_key(|(_, inbound)| inbound.since);
         let mut origins = BTreeSet::new();
-        members.into_iter().filter(|(_, guest)| origins.insert(guest.origin)).take(KEPT).map(|(id, _)| *id).collect()
+        members
+            .into_iter()
+            .filter(|(_, inbound)| origins.insert(inbound.origin))
+            .take(KEPT)
+            .map(|(id, _)| *id)
+            .collect()
     }
 }
 
@@ -170,8 +175,8 @@ impl Guests {
 pub(crate) struct Admission {
     entered: Entered,
     counting: Arc<Counting>,
-    knocks: Knocks,
-    guests: Guests,
+    attempts: AttemptLimiter,
+    connections: InboundConnections,
     leaving: VecDeque<(PeerId, ConnectionId)>,
     waker: Option<Waker>,
 }
@@ -182,8 +187,8 @@ impl Admission {
         Self {
             entered,
             counting,
-            knocks: Knocks::default(),
-            guests: Guests { places: MAX_GUESTS, guests: BTreeMap::new(), rotated: None, rng },
+            attempts: AttemptLimiter::default(),
+            connections: InboundConnections { places: MAX_INBOUND, connections: BTreeMap::new(), rotated: None, rng },
             leaving: VecDeque::new(),
             waker: None,
         }
@@ -205,8 +210,8 @@ impl NetworkBehaviour for Admission {
         _: &Multiaddr,
         remote: &Multiaddr,
     ) -> Result<(), ConnectionDenied> {
-        let may = Origin::of(remote).is_none_or(|origin| self.knocks.may(Instant::now(), origin));
-        if may { Ok(()) } else { Err(self.deny(Denied::Knocks)) }
+        let may = Origin::of(remote).is_none_or(|origin| self.attempts.may(Instant::now(), origin));
+        if may { Ok(()) } else { Err(self.deny(Denied::AttemptLimiter)) }
     }
 
     fn handle_established_inbound_connection(
@@ -219,9 +224,9 @@ impl NetworkBehaviour for Admission {
         // Every transport here has IP addresses, so the fallback is never used.
         let origin = Origin::of(remote).unwrap_or(Origin(IpAddr::from([0, 0, 0, 0])));
         let is_quic = remote.iter().any(|part| part == Protocol::QuicV1);
-        let guest = Guest { peer, origin, is_quic, since: Instant::now() };
+        let inbound = InboundConnection { peer, origin, is_quic, since: Instant::now() };
         let entered = self.entered.clone();
-        let leaves = self.guests.take_in(id, guest, |peer| entered.any(peer)).map_err(|why| self.deny(why))?;
+        let leaves = self.connections.admit(id, inbound, |peer| entered.any(peer)).map_err(|why| self.deny(why))?;
         if let Some(leaves) = leaves {
             self.counting.evicted.add();
             self.leaving.push_back(leaves);
@@ -248,7 +253,7 @@ impl NetworkBehaviour for Admission {
             FromSwarm::ConnectionClosed(ConnectionClosed { connection_id, .. })
             // This never concerns an admitted connection, because no behaviour after this one denies any.
             | FromSwarm::ListenFailure(ListenFailure { connection_id, .. }) => {
-                self.guests.guests.remove(&connection_id);
+                self.connections.connections.remove(&connection_id);
             }
             _ => {}
         }

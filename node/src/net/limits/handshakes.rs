@@ -35,12 +35,12 @@ type Connected = (PeerId, StreamMuxerBox);
 /// A transport that limits how many incoming connections are in setup.
 pub(crate) struct Handshakes {
     inner: Boxed<Connected>,
-    hall: Hall,
+    handshakes: PendingHandshakes,
 }
 
 impl Handshakes {
     pub(crate) fn new(inner: Boxed<Connected>, counting: Arc<Counting>) -> Self {
-        Self { inner, hall: Hall { waiting: Arc::default(), counting } }
+        Self { inner, handshakes: PendingHandshakes { waiting: Arc::default(), counting } }
     }
 }
 
@@ -73,16 +73,16 @@ impl Transport for Handshakes {
             };
             // Every transport here has IP addresses, so the fallback is never used.
             let origin = from.unwrap_or(Origin(IpAddr::from([0, 0, 0, 0])));
-            let hall = self.hall.clone();
+            let handshakes = self.handshakes.clone();
             // A connection that is refused before this future is first polled has taken nobody's place.
-            event.map_upgrade(|upgrade| async move { hall.wait(origin, upgrade).await }.boxed())
+            event.map_upgrade(|upgrade| async move { handshakes.wait(origin, upgrade).await }.boxed())
         })
     }
 }
 
 /// The connections in setup.
 #[derive(Clone)]
-struct Hall {
+struct PendingHandshakes {
     waiting: Arc<Mutex<Waiting>>,
     counting: Arc<Counting>,
 }
@@ -107,7 +107,7 @@ impl Waiting {
     }
 }
 
-impl Hall {
+impl PendingHandshakes {
     /// The lock is held only for moments, and nothing can panic meanwhile. So the data is intact even if the lock is
     /// poisoned.
     fn waiting(&self) -> MutexGuard<'_, Waiting> {
@@ -139,19 +139,19 @@ impl Hall {
         waiting.came += 1;
         let number = waiting.came;
         waiting.all.insert(number, (origin, go));
-        (Place { hall: self.clone(), number }, goes)
+        (Place { handshakes: self.clone(), number }, goes)
     }
 }
 
 /// A connection's place, which is free again when this is dropped.
 struct Place {
-    hall: Hall,
+    handshakes: PendingHandshakes,
     number: u64,
 }
 
 impl Drop for Place {
     fn drop(&mut self) {
-        self.hall.waiting().all.remove(&self.number);
+        self.handshakes.waiting().all.remove(&self.number);
     }
 }
 
@@ -163,8 +163,8 @@ mod tests {
 
     use super::*;
 
-    fn hall() -> Hall {
-        Hall { waiting: Arc::default(), counting: Arc::default() }
+    fn handshakes() -> PendingHandshakes {
+        PendingHandshakes { waiting: Arc::default(), counting: Arc::default() }
     }
 
     fn origin(n: u8) -> Origin {
@@ -174,8 +174,8 @@ mod tests {
     type Waiter = Pin<Box<dyn Future<Output = io::Result<u8>>>>;
 
     /// A connection from that address whose other side says nothing.
-    async fn silent(hall: &Hall, n: u8) -> Waiter {
-        let mut waiter: Waiter = Box::pin(hall.clone().wait(origin(n), pending()));
+    async fn silent(handshakes: &PendingHandshakes, n: u8) -> Waiter {
+        let mut waiter: Waiter = Box::pin(handshakes.clone().wait(origin(n), pending()));
         assert!(poll!(&mut waiter).is_pending());
         waiter
     }
@@ -188,46 +188,46 @@ mod tests {
 
     #[tokio::test]
     async fn oldest_handshake_of_the_busiest_address_is_evicted() {
-        let hall = hall();
-        let mut one = vec![silent(&hall, 1).await];
+        let handshakes = handshakes();
+        let mut one = vec![silent(&handshakes, 1).await];
         let mut many = Vec::new();
         for _ in 1..MAX_WAITING {
-            many.push(silent(&hall, 2).await);
+            many.push(silent(&handshakes, 2).await);
         }
-        assert_eq!(hall.counting.snapshot().evicted, 0);
-        let mut more = vec![silent(&hall, 3).await];
+        assert_eq!(handshakes.counting.snapshot().evicted, 0);
+        let mut more = vec![silent(&handshakes, 3).await];
         assert_eq!(poll!(&mut many[0]).map(|left| left.is_err()), Poll::Ready(true), "the first of them");
         drop(many.remove(0));
         for _ in 0..1000 {
-            many.push(silent(&hall, 2).await);
+            many.push(silent(&handshakes, 2).await);
         }
         many.drain(..1000);
         assert_eq!((there(&mut one).await, there(&mut more).await), (1, 1), "others are left alone");
         assert_eq!(there(&mut many).await, MAX_WAITING - 2);
-        assert_eq!(hall.counting.snapshot().evicted, 1001);
+        assert_eq!(handshakes.counting.snapshot().evicted, 1001);
     }
 
     #[tokio::test]
     async fn finished_handshake_frees_its_place() {
-        let hall = hall();
+        let handshakes = handshakes();
         for n in 0..3 * MAX_WAITING {
-            let goes = silent(&hall, 1).await;
-            assert_eq!(hall.clone().wait(origin(2), ready(Ok(7))).await.unwrap(), 7, "{n}");
+            let goes = silent(&handshakes, 1).await;
+            assert_eq!(handshakes.clone().wait(origin(2), ready(Ok(7))).await.unwrap(), 7, "{n}");
             drop(goes);
         }
-        assert_eq!(hall.counting.snapshot().evicted, 0);
-        assert!(hall.waiting().all.is_empty());
+        assert_eq!(handshakes.counting.snapshot().evicted, 0);
+        assert!(handshakes.waiting().all.is_empty());
     }
 
     #[tokio::test]
     async fn refused_connection_evicts_no_handshake() {
-        let hall = hall();
+        let handshakes = handshakes();
         let mut waiters = Vec::new();
         for n in 0..MAX_WAITING {
-            waiters.push(silent(&hall, n as u8).await);
+            waiters.push(silent(&handshakes, n as u8).await);
         }
         for _ in 0..10 {
-            drop(hall.clone().wait(origin(200), pending::<io::Result<()>>()));
+            drop(handshakes.clone().wait(origin(200), pending::<io::Result<()>>()));
         }
         assert_eq!(there(&mut waiters).await, MAX_WAITING);
     }

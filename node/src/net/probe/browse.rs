@@ -9,7 +9,7 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-use crate::net::discovery::mdns::{self, Found, Surroundings};
+use crate::net::discovery::mdns::{self, Found, MdnsContext};
 
 /// How many addresses are returned at most.
 const MAX_FOUND: usize = 256;
@@ -24,7 +24,7 @@ pub async fn browse(time: Duration) -> Vec<(PeerId, Multiaddr)> {
     let ((_listening, listeners), (_connected, peers)) = (watch::channel(Vec::new()), watch::channel(Vec::new()));
     let ((found, mut batches), (events, _)) = (mpsc::channel(MAX_FOUND), mpsc::channel(1));
     let shutdown = CancellationToken::new();
-    let discovery = mdns::run(Surroundings {
+    let discovery = mdns::run(MdnsContext {
         me: PeerId::random(),
         listeners,
         peers,

@@ -119,7 +119,7 @@ mod tests {
     };
 
     use super::*;
-    use crate::net::limits::admission::MAX_GUESTS;
+    use crate::net::limits::admission::MAX_INBOUND;
 
     /// A node with as many incoming connections as it admits, each from another address.
     struct Besieged {
@@ -134,7 +134,7 @@ mod tests {
             let keypair = Keypair::generate_ed25519();
             let behaviour = Behaviour::new(&keypair, Entered::default(), None, Arc::clone(&counting)).unwrap();
             let mut besieged = Self { behaviour, counting, came: 0 };
-            for _ in 0..MAX_GUESTS {
+            for _ in 0..MAX_INBOUND {
                 assert!(besieged.comes(PeerId::random()));
             }
             assert_eq!(besieged.evicted(), 0);

@@ -9,7 +9,7 @@ use libp2p::{
 };
 use tracing::debug;
 
-use super::{Task, behaviour::BehaviourEvent, peers::End, probes::is_guest};
+use super::{Task, behaviour::BehaviourEvent, peers::End, probes::is_prober};
 use crate::{
     net::{
         NetEvent, NetInput,
@@ -96,7 +96,7 @@ impl Task {
             BehaviourEvent::Sync(event) => self.on_sync(event),
             BehaviourEvent::Probe(event) => self.on_probe(event),
             BehaviourEvent::Identify(identify::Event::Received { peer_id, info, .. }) => {
-                if is_guest(&info) {
+                if is_prober(&info) {
                     self.peers.welcome(&peer_id);
                     return;
                 }
@@ -174,7 +174,7 @@ impl Task {
             self.out.counting.foreign.add();
             let place = self.peers.get(&peer).and_then(|known| known.address());
             let place = place.as_ref().and_then(ip).map_or("?".to_owned(), |ip| ip.to_string());
-            if let Some(words) = self.foreign.told(Instant::now(), &place, agent, &info.protocols) {
+            if let Some(words) = self.version_warnings.warning(Instant::now(), &place, agent, &info.protocols) {
                 self.out.warn("other-version", words);
             }
             self.refuse(peer);

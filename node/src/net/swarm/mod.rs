@@ -34,7 +34,7 @@ use tracing::debug;
 
 use self::{
     away::Notices, behaviour::Behaviour, dialling::Dials, files::FileRequests, listeners::Listeners,
-    other_versions::Foreign, peers::Peers, probes::Probes, requests::Answer, supervision::Supervised,
+    other_versions::VersionWarnings, peers::Peers, probes::Probes, requests::Answer, supervision::Supervised,
 };
 use super::{
     Command, Judged, NetEvent,
@@ -42,7 +42,7 @@ use super::{
     discovery::{
         dial::{Dialer, Source, Target},
         mdns::Found,
-        rundir::Told,
+        rundir::RunDirEvent,
     },
     gossip::{
         QUEUE,
@@ -87,7 +87,7 @@ struct Task {
     /// Peers' requests that rooms are answering.
     answers: FuturesUnordered<BoxFuture<'static, Answer>>,
     offences: Offences,
-    foreign: Foreign,
+    version_warnings: VersionWarnings,
     probed: Probes,
     files: FileRequests,
     notices: Notices,
@@ -115,7 +115,7 @@ struct Inputs {
     commands: mpsc::Receiver<Command>,
     judged: mpsc::Receiver<Judged>,
     publications: Publications,
-    told: mpsc::Receiver<Told>,
+    run_dir_events: mpsc::Receiver<RunDirEvent>,
     found: mpsc::Receiver<Vec<Found>>,
     shutdown: CancellationToken,
 }
@@ -183,7 +183,7 @@ impl Task {
                 _ = wake.tick(), if self.rooms.are_due() => self.rooms.wake_due(),
                 _ = member_updates.tick(), if has_member_updates => self.send_member_updates(),
                 Some(resolved) = self.dials.resolved() => self.on_resolved(resolved),
-                Some(told) = inputs.told.recv() => self.on_told(told),
+                Some(event) = inputs.run_dir_events.recv() => self.on_run_dir(event),
                 Some(found) = inputs.found.recv() => {
                     for Found { peer, address } in found {
                         self.dialer.seen(Instant::now(), Source::Network, peer, &address);
@@ -194,7 +194,7 @@ impl Task {
                     if self.rooms.entered.take_changed() || ticks.is_multiple_of(REVIEW_MEMBERS) {
                         self.review_members();
                     }
-                    self.look_after(Instant::now());
+                    self.maintain(Instant::now());
                     self.listeners.retry(&mut self.swarm, Instant::now());
                     ticks += 1;
                     if ticks.is_multiple_of(REFRESH_MEMBERS) {
@@ -208,7 +208,7 @@ impl Task {
         }
         self.out.log_counters(&mut logged);
         self.publish_the_rest(inputs).await;
-        Box::pin(self.part()).await;
+        Box::pin(self.disconnect_all()).await;
     }
 
     fn on_commands(&mut self, commands: impl Iterator<Item = Command>) {
@@ -340,10 +340,10 @@ impl Task {
         self.dialer.refuse(now, peer, now + REFUSED);
     }
 
-    fn on_told(&mut self, told: Told) {
-        match told {
-            Told::Unusable(why) => self.out.warn("run-dir-unusable", why),
-            Told::Neighbours(neighbours) => {
+    fn on_run_dir(&mut self, event: RunDirEvent) {
+        match event {
+            RunDirEvent::Unusable(why) => self.out.warn("run-dir-unusable", why),
+            RunDirEvent::Neighbours(neighbours) => {
                 let now = Instant::now();
                 let own: Vec<_> = self.listeners.addresses().filter_map(super::address::ip).collect();
                 for (peer, addresses) in neighbours {
@@ -376,7 +376,7 @@ impl Task {
         self.swarm.behaviour_mut().gossip.are_here(here);
     }
 
-    fn look_after(&mut self, now: Instant) {
+    fn maintain(&mut self, now: Instant) {
         for peer in self.peers.strangers(now) {
             // This fails if the peer has disconnected by itself.
             let _ = self.swarm.disconnect_peer_id(peer);

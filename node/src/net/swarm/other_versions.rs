@@ -16,12 +16,12 @@ const SHOWN: usize = 48;
 
 /// The program versions that users have been told of, and when.
 #[derive(Debug, Default)]
-pub(super) struct Foreign(BTreeMap<String, Instant>);
+pub(super) struct VersionWarnings(BTreeMap<String, Instant>);
 
-impl Foreign {
+impl VersionWarnings {
     /// Returns a warning about a peer that does not speak this protocol, if it is another version of this program that was
     /// not reported recently. Other programs are ignored.
-    pub(super) fn told(
+    pub(super) fn warning(
         &mut self,
         now: Instant,
         place: &str,
@@ -65,25 +65,26 @@ mod tests {
 
     #[test]
     fn another_version_is_named_once_an_hour() {
-        let (mut foreign, now) = (Foreign::default(), Instant::now());
+        let (mut foreign, now) = (VersionWarnings::default(), Instant::now());
         let newer = protocols(&["/ipfs/id/1.0.0", "/distchat/sync/3"]);
-        let told = foreign.told(now, "10.0.0.7", "distchat/9.9.9", &newer).unwrap();
+        let warning = foreign.warning(now, "10.0.0.7", "distchat/9.9.9", &newer).unwrap();
         assert!(
-            told.contains("10.0.0.7") && told.contains("distchat/9.9.9") && told.contains("/distchat/sync/3"),
-            "{told}"
+            warning.contains("10.0.0.7") && warning.contains("distchat/9.9.9") && warning.contains("/distchat/sync/3"),
+            "{warning}"
         );
-        assert_eq!(foreign.told(now, "10.0.0.8", "distchat/9.9.9", &newer), None);
-        assert!(foreign.told(now, "10.0.0.8", "distchat/9.9.8", &newer).is_some());
-        assert!(foreign.told(now + QUIET, "10.0.0.8", "distchat/9.9.9", &newer).is_some());
+        assert_eq!(foreign.warning(now, "10.0.0.8", "distchat/9.9.9", &newer), None);
+        assert!(foreign.warning(now, "10.0.0.8", "distchat/9.9.8", &newer).is_some());
+        assert!(foreign.warning(now + QUIET, "10.0.0.8", "distchat/9.9.9", &newer).is_some());
     }
 
     #[test]
     fn other_programs_are_ignored_and_version_warnings_are_bounded() {
-        let (mut foreign, now) = (Foreign::default(), Instant::now());
-        assert_eq!(foreign.told(now, "10.0.0.7", "kubo/0.30", &protocols(&["/ipfs/kad/1.0.0"])), None);
-        let told = (0..1000).filter(|n| foreign.told(now, "x", &format!("distchat/{n}"), &[]).is_some()).count();
-        assert_eq!(told, MAX_KINDS);
-        let long = Foreign::default().told(now, "x", &format!("distchat/{}", "9".repeat(10_000)), &[]).unwrap();
+        let (mut foreign, now) = (VersionWarnings::default(), Instant::now());
+        assert_eq!(foreign.warning(now, "10.0.0.7", "kubo/0.30", &protocols(&["/ipfs/kad/1.0.0"])), None);
+        let warned = (0..1000).filter(|n| foreign.warning(now, "x", &format!("distchat/{n}"), &[]).is_some()).count();
+        assert_eq!(warned, MAX_KINDS);
+        let long =
+            VersionWarnings::default().warning(now, "x", &format!("distchat/{}", "9".repeat(10_000)), &[]).unwrap();
         assert!(long.len() < 400);
     }
 }

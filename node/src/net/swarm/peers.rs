@@ -11,7 +11,7 @@ use crate::net::address::ip;
 
 /// How long a peer may take to identify itself.
 const INTRODUCTION: Duration = Duration::from_secs(10);
-/// How long a guest may stay, which is a peer that only tests the network.
+/// How long a prober may stay, which is a peer that only tests the network.
 const VISIT: Duration = Duration::from_secs(60);
 /// A connection that has lasted this long was not merely the loser of a race between two dials.
 const SETTLED: Duration = Duration::from_secs(3);
@@ -27,7 +27,7 @@ pub(super) struct Peer {
     /// The peer has shown that it speaks the protocol.
     pub(super) ready: bool,
     /// The peer does not speak the protocol, and has connected only to test the network.
-    guest: bool,
+    prober: bool,
 }
 
 #[derive(Debug)]
@@ -81,7 +81,7 @@ impl Peers {
     pub(super) fn opened(&mut self, now: Instant, id: PeerId, connection: ConnectionId, address: Multiaddr) -> bool {
         let first = !self.0.contains_key(&id);
         let peer =
-            self.0.entry(id).or_insert_with(|| Peer { connections: BTreeMap::new(), ready: false, guest: false });
+            self.0.entry(id).or_insert_with(|| Peer { connections: BTreeMap::new(), ready: false, prober: false });
         peer.connections.insert(connection, Connection { address, since: now });
         first
     }
@@ -113,7 +113,7 @@ impl Peers {
     /// Records that a peer only wants to test the network.
     pub(super) fn welcome(&mut self, id: &PeerId) {
         if let Some(peer) = self.0.get_mut(id) {
-            peer.guest = true;
+            peer.prober = true;
         }
     }
 
@@ -127,11 +127,11 @@ impl Peers {
         self.0.get(id)?.connections.get(&connection).map(|connection| &connection.address)
     }
 
-    /// The peers that have not identified themselves in time, and the guests whose time is over.
+    /// The peers that have not identified themselves in time, and the probers whose time is over.
     pub(super) fn strangers(&self, now: Instant) -> Vec<PeerId> {
         let late = |peer: &Peer| {
             let since = peer.connections.values().map(|connection| connection.since).min();
-            let limit = if peer.guest { VISIT } else { INTRODUCTION };
+            let limit = if peer.prober { VISIT } else { INTRODUCTION };
             !peer.ready && since.is_some_and(|since| now.saturating_duration_since(since) >= limit)
         };
         self.0.iter().filter(|(_, peer)| late(peer)).map(|(id, _)| *id).collect()
@@ -199,7 +199,7 @@ mod tests {
         assert_eq!(peers.strangers(now), []);
         assert_eq!(peers.strangers(now + INTRODUCTION), [peer]);
         peers.welcome(&peer);
-        assert_eq!(peers.strangers(now + INTRODUCTION), [], "a guest may stay for a while");
+        assert_eq!(peers.strangers(now + INTRODUCTION), [], "a prober may stay for a while");
         assert_eq!(peers.strangers(now + VISIT), [peer]);
         peers.get(&peer).unwrap().ready = true;
         assert_eq!(peers.strangers(now + VISIT), []);

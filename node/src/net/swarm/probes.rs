@@ -37,9 +37,9 @@ impl Probes {
     }
 }
 
-/// Whether a peer is a guest, which only wants to test the network. A node of another version also supports these tests, but
-/// is no guest.
-pub(super) fn is_guest(info: &identify::Info) -> bool {
+/// Whether a peer is a prober, which only wants to test the network. A node of another version also supports these
+/// tests, but is no prober.
+pub(super) fn is_prober(info: &identify::Info) -> bool {
     let names = || info.protocols.iter().map(AsRef::as_ref);
     names().any(|name| name == PROBE_PROTOCOL) && !names().any(is_sync)
 }

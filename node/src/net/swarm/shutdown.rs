@@ -101,7 +101,7 @@ impl Task {
     }
 
     /// Closes all connections, and waits a moment until the peers know.
-    pub(super) async fn part(mut self) {
+    pub(super) async fn disconnect_all(mut self) {
         // There is no need to leave the topics first, since the end of a connection implies it.
         let peers: Vec<PeerId> = self.peers.all().copied().collect();
         for peer in peers {

@@ -19,7 +19,7 @@ use super::{
     dialling::Dials,
     files::FileRequests,
     listeners::{Listeners, Start},
-    other_versions::Foreign,
+    other_versions::VersionWarnings,
     peers::Peers,
     probes::Probes,
     supervision::{self, Supervised},
@@ -86,11 +86,11 @@ pub(crate) async fn start(
     let (commands_in, commands) = mpsc::channel(COMMANDS);
     let (judged_in, judged) = mpsc::channel(JUDGED);
     let (publisher, publications) = publish_queue::queue();
-    let (told_in, told) = mpsc::channel(LISTINGS);
+    let (run_dir_in, run_dir_events) = mpsc::channel(LISTINGS);
     let (found_in, found) = mpsc::channel(FINDS);
-    let dir = run_dir.map(|dir| rundir::run(dir, me, listeners.clone(), told_in, shutdown.clone()));
+    let dir = run_dir.map(|dir| rundir::run(dir, me, listeners.clone(), run_dir_in, shutdown.clone()));
     let mdns = supervised.mdns().then(|| {
-        mdns::run(mdns::Surroundings {
+        mdns::run(mdns::MdnsContext {
             me,
             listeners: listeners.clone(),
             peers: peers.clone(),
@@ -101,7 +101,8 @@ pub(crate) async fn start(
             shutdown: shutdown.clone(),
         })
     });
-    let running = supervision::keep(supervised, task, Inputs { commands, judged, publications, told, found, shutdown });
+    let running =
+        supervision::keep(supervised, task, Inputs { commands, judged, publications, run_dir_events, found, shutdown });
     let beside = join_all(dir.map(tokio::spawn).into_iter().chain(mdns.map(tokio::spawn)));
     // These run in one task with the swarm. So whoever awaits its end knows that the run directory is clean and nothing
     // listens.
@@ -155,7 +156,7 @@ pub(super) async fn task(
         inbound: Inbound::default(),
         answers: FuturesUnordered::new(),
         offences: Offences::default(),
-        foreign: Foreign::default(),
+        version_warnings: VersionWarnings::default(),
         probed: Probes::default(),
         files: FileRequests::default(),
         notices: Notices::default(),

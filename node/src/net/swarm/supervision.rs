@@ -38,11 +38,11 @@ pub(super) struct Supervised {
     entered: Entered,
     members: Members,
     subnets: watch::Sender<Subnets>,
-    changing: Mutex<Changing>,
+    state: Mutex<MutableState>,
 }
 
 #[derive(Default)]
-struct Changing {
+struct MutableState {
     rooms: BTreeMap<u32, (Topic, Option<GossipKey>, Inbox)>,
     topics: BTreeMap<Topic, u32>,
     /// Addresses that the user has asked to connect to.
@@ -54,14 +54,14 @@ struct Changing {
 impl Supervised {
     pub(super) fn new(keypair: Keypair, config: NetConfig, out: Outputs, entered: Entered, members: Members) -> Self {
         let wanted = config.connect.iter().map(|address| (address.clone(), Reason::Given)).collect();
-        let changing = Mutex::new(Changing { wanted, ..Changing::default() });
-        Self { keypair, config, out, entered, members, subnets: watch::Sender::default(), changing }
+        let state = Mutex::new(MutableState { wanted, ..MutableState::default() });
+        Self { keypair, config, out, entered, members, subnets: watch::Sender::default(), state }
     }
 
     /// The lock is held only for moments, and nothing can panic meanwhile. So the data is intact even if the lock is
     /// poisoned.
-    fn changing(&self) -> MutexGuard<'_, Changing> {
-        self.changing.lock().unwrap_or_else(PoisonError::into_inner)
+    fn state(&self) -> MutexGuard<'_, MutableState> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(super) fn keypair(&self) -> &Keypair {
@@ -117,56 +117,56 @@ impl Supervised {
 
     /// Records a room that has joined.
     pub(super) fn joined(&self, handle: u32, topic: Topic, key: Option<GossipKey>, inbox: Inbox) {
-        let mut changing = self.changing();
-        if let Some(before) = changing.topics.insert(topic, handle) {
-            changing.rooms.remove(&before);
+        let mut state = self.state();
+        if let Some(before) = state.topics.insert(topic, handle) {
+            state.rooms.remove(&before);
         }
-        changing.rooms.insert(handle, (topic, key, inbox));
+        state.rooms.insert(handle, (topic, key, inbox));
     }
 
     /// Removes a room that has left.
     pub(super) fn left(&self, handle: u32) {
-        let mut changing = self.changing();
-        if let Some((topic, ..)) = changing.rooms.remove(&handle)
-            && changing.topics.get(&topic) == Some(&handle)
+        let mut state = self.state();
+        if let Some((topic, ..)) = state.rooms.remove(&handle)
+            && state.topics.get(&topic) == Some(&handle)
         {
-            changing.topics.remove(&topic);
+            state.topics.remove(&topic);
         }
     }
 
     /// Records an address that the user has asked to connect to.
     pub(super) fn wanted(&self, address: Multiaddr, reason: Reason) {
-        let (mut changing, wanted) = (self.changing(), (address, reason));
-        if !changing.wanted.contains(&wanted) && changing.wanted.len() < MAX_WANTED {
-            changing.wanted.push(wanted);
+        let (mut state, wanted) = (self.state(), (address, reason));
+        if !state.wanted.contains(&wanted) && state.wanted.len() < MAX_WANTED {
+            state.wanted.push(wanted);
         }
     }
 
     /// Records that the user no longer wants an address, which has no peer id.
     pub(super) fn unwanted(&self, bare: &Multiaddr) {
-        self.changing().wanted.retain(|(address, _)| !is_at(address, bare));
+        self.state().wanted.retain(|(address, _)| !is_at(address, bare));
     }
 
     /// Whether the user has given this address, which has no peer id, in this run.
     pub(super) fn is_given(&self, bare: &Multiaddr) -> bool {
-        self.changing().wanted.iter().any(|(address, _)| is_at(address, bare))
+        self.state().wanted.iter().any(|(address, _)| is_at(address, bare))
     }
 
     /// Records the addresses on which the next task must listen.
     pub(super) fn set_listened(&self, addresses: Vec<Multiaddr>) {
-        self.changing().listen = addresses;
+        self.state().listen = addresses;
     }
 
     /// The addresses on which the previous task listened.
     pub(super) fn listened(&self) -> Vec<Multiaddr> {
-        self.changing().listen.clone()
+        self.state().listen.clone()
     }
 
     /// Gives a new task the rooms and addresses of the previous one.
     pub(super) fn restore(&self, task: &mut Task) -> Result<(), NetError> {
         let (rooms, wanted) = {
-            let changing = self.changing();
-            (changing.rooms.clone(), changing.wanted.clone())
+            let state = self.state();
+            (state.rooms.clone(), state.wanted.clone())
         };
         for (address, reason) in &wanted {
             task.dialer.want(Instant::now(), address, *reason)?;

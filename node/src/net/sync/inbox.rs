@@ -40,7 +40,7 @@ pub(crate) trait Doorbell: Debug + Send + Sync {
 
 /// An input, and how many bytes of messages it carries.
 #[derive(Debug)]
-struct Weighed {
+struct SizedInput {
     input: NetInput,
     bytes: usize,
 }
@@ -48,7 +48,7 @@ struct Weighed {
 /// The sending end of the queue in an inbox.
 #[derive(Clone, Debug)]
 pub(crate) struct InputSender {
-    sender: mpsc::Sender<Box<Weighed>>,
+    sender: mpsc::Sender<Box<SizedInput>>,
     /// How many bytes of messages are in the queue.
     held: Arc<AtomicUsize>,
 }
@@ -56,7 +56,7 @@ pub(crate) struct InputSender {
 /// The receiving end of an inbox.
 #[derive(Debug)]
 pub(crate) struct Inputs {
-    receiver: boxed::Receiver<Weighed>,
+    receiver: boxed::Receiver<SizedInput>,
     held: Arc<AtomicUsize>,
 }
 
@@ -85,7 +85,7 @@ impl Inputs {
         self.receiver.is_empty()
     }
 
-    fn open(&self, Weighed { input, bytes }: Weighed) -> NetInput {
+    fn open(&self, SizedInput { input, bytes }: SizedInput) -> NetInput {
         self.held.fetch_sub(bytes, Ordering::Relaxed);
         input
     }
@@ -124,7 +124,7 @@ impl Inbox {
 
 /// A reserved place in a room's inbox.
 pub(crate) struct Place<'a> {
-    permit: mpsc::Permit<'a, Box<Weighed>>,
+    permit: mpsc::Permit<'a, Box<SizedInput>>,
     held: &'a AtomicUsize,
     bell: &'a dyn Doorbell,
 }
@@ -137,7 +137,7 @@ impl Place<'_> {
         self.held.fetch_add(bytes, Ordering::Relaxed);
         // The bell must ring after the input is in: a room that is just falling asleep then either sees the input or
         // hears the bell.
-        self.permit.send(Box::new(Weighed { input, bytes }));
+        self.permit.send(Box::new(SizedInput { input, bytes }));
         self.bell.ring();
     }
 }

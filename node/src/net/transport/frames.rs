@@ -68,8 +68,8 @@ enum Fault {
 /// The connection as yamux sees it.
 pub(super) struct Frames<S> {
     io: S,
-    read: Follower,
-    written: Follower,
+    read: HeaderScanner,
+    written: HeaderScanner,
     streams: Streams,
     unread: Unread,
     counting: Arc<Counting>,
@@ -79,7 +79,7 @@ pub(super) struct Frames<S> {
 
 impl<S> Frames<S> {
     pub(super) fn new(io: S, unread: Unread, counting: Arc<Counting>) -> Self {
-        let (read, written, streams) = (Follower::default(), Follower::default(), Streams::default());
+        let (read, written, streams) = (HeaderScanner::default(), HeaderScanner::default(), Streams::default());
         Self { io, read, written, streams, unread, counting, over: None }
     }
 
@@ -88,7 +88,7 @@ impl<S> Frames<S> {
     }
 
     /// Records a fault. The connection then fails at its next read or write.
-    fn looked(&mut self, result: Result<(), Fault>) {
+    fn record_fault(&mut self, result: Result<(), Fault>) {
         if let Err(fault) = result {
             debug!(%fault, "a connection is ended for what is on its streams");
             self.counting.bad_streams.add();
@@ -110,11 +110,11 @@ impl<S: AsyncRead + Unpin> AsyncRead for Frames<S> {
             this.streams.came(frame)?;
             // Other frames do not create a stream in yamux, and it does not keep their data.
             if frame.is_of_a_stream() && !frame.has(RST) {
-                this.unread.comes(frame.stream, frame.has(SYN), frame.body());
+                this.unread.received(frame.stream, frame.has(SYN), frame.body());
             }
             Ok(())
         });
-        this.looked(result);
+        this.record_fault(result);
         Poll::Ready(this.goes_on().map(|()| count))
     }
 }
@@ -125,7 +125,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Frames<S> {
         this.goes_on()?;
         let count = ready!(Pin::new(&mut this.io).poll_write(cx, buf))?;
         let result = this.written.follow(buf.get(..count).unwrap_or_default(), |frame| this.streams.went(frame));
-        this.looked(result);
+        this.record_fault(result);
         // The bytes are already sent, even if a fault was found in them.
         Poll::Ready(Ok(count))
     }
@@ -174,7 +174,7 @@ impl Frame {
 
 /// Finds the frame headers in one direction, however the bytes are split.
 #[derive(Default)]
-struct Follower {
+struct HeaderScanner {
     header: [u8; HEADER],
     /// How many bytes of the header have arrived.
     begun: usize,
@@ -182,7 +182,7 @@ struct Follower {
     body: usize,
 }
 
-impl Follower {
+impl HeaderScanner {
     /// Whether the next byte begins a frame.
     fn is_between(&self) -> bool {
         self.begun == 0 && self.body == 0

@@ -77,7 +77,7 @@ pub(super) fn build(
             let stream = stream.into_inner();
             stream.watch_over(PATIENCE);
             let lifeline = lifeline(&ends, &stream.0);
-            Impatient::new(stream, SILENCE, PATIENCE, lifeline)
+            StallTimeout::new(stream, SILENCE, PATIENCE, lifeline)
         })
         .upgrade(upgrade::Version::V1Lazy)
         .authenticate(noise)
@@ -127,7 +127,7 @@ impl Socket for tcp::tokio::TcpStream {
 /// If a host is gone, the system keeps a TCP connection to it for a quarter of an hour. Closing the connection gracefully
 /// does not help, because that waits for unsent data, and until then the peer counts as connected. A failure ends the
 /// connection at once.
-struct Impatient<S> {
+struct StallTimeout<S> {
     stream: S,
     silence_limit: Duration,
     stall_limit: Duration,
@@ -141,7 +141,7 @@ struct Impatient<S> {
     lifeline: Option<Lifeline>,
 }
 
-impl<S: Socket> Impatient<S> {
+impl<S: Socket> StallTimeout<S> {
     fn new(stream: S, silence_limit: Duration, stall_limit: Duration, lifeline: Option<Lifeline>) -> Self {
         let silence = Box::pin(sleep(silence_limit));
         Self {
@@ -202,7 +202,7 @@ impl<S: Socket> Impatient<S> {
     }
 }
 
-impl<S: AsyncRead + Socket + Unpin> AsyncRead for Impatient<S> {
+impl<S: AsyncRead + Socket + Unpin> AsyncRead for StallTimeout<S> {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut [u8]) -> Poll<io::Result<usize>> {
         let result = Pin::new(&mut self.stream).poll_read(cx, buf);
         self.after_read(cx, result)
@@ -218,7 +218,7 @@ impl<S: AsyncRead + Socket + Unpin> AsyncRead for Impatient<S> {
     }
 }
 
-impl<S: AsyncWrite + Socket + Unpin> AsyncWrite for Impatient<S> {
+impl<S: AsyncWrite + Socket + Unpin> AsyncWrite for StallTimeout<S> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
         let result = Pin::new(&mut self.stream).poll_write(cx, buf);
         self.after_write(cx, result)
@@ -285,9 +285,9 @@ mod tests {
         }
     }
 
-    fn stream(takes: usize, gives: usize) -> Impatient<Narrow> {
+    fn stream(takes: usize, gives: usize) -> StallTimeout<Narrow> {
         let limit = Duration::from_millis(20);
-        Impatient::new(Narrow(takes, gives), limit, limit, None)
+        StallTimeout::new(Narrow(takes, gives), limit, limit, None)
     }
 
     #[tokio::test]
@@ -303,7 +303,7 @@ mod tests {
     async fn a_stream_that_is_cut_fails() {
         let (ends, limit, here) = (Teardown::default(), Duration::from_secs(60), std::net::IpAddr::from([10, 0, 0, 1]));
         let lifeline = ends.note(here, (here, 1).into());
-        let mut narrow = Impatient::new(Narrow(0, 0), limit, limit, Some(lifeline));
+        let mut narrow = StallTimeout::new(Narrow(0, 0), limit, limit, Some(lifeline));
         let mut byte = [0; 1];
         let (read, ()) = futures::join!(narrow.read(&mut byte), async { ends.cut_from(here) });
         assert_eq!(read.unwrap_err().kind(), io::ErrorKind::ConnectionAborted);

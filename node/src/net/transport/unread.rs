@@ -21,16 +21,16 @@ use futures::{AsyncRead, AsyncWrite};
 /// How many unread bytes all streams of a connection may hold, not counting the last frame. It is the same as over QUIC.
 pub(super) const MOST: usize = 2 * 1024 * 1024;
 /// The overhead of a frame in bytes, which lasts as long as any byte of the frame is unread.
-const A_FRAME: usize = 64;
+const FRAME_OVERHEAD: usize = 64;
 
 /// The unread data on a connection's streams.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Unread(Arc<Mutex<Lying>>);
+pub(crate) struct Unread(Arc<Mutex<UnreadBytes>>);
 
 #[derive(Debug, Default)]
-struct Lying {
+struct UnreadBytes {
     /// The unread data of each stream that is in use here, or not accepted yet.
-    of: BTreeMap<u32, Heap>,
+    of: BTreeMap<u32, StreamBytes>,
     /// The memory that all of it takes.
     all: usize,
     /// The task that waits until it is less.
@@ -39,16 +39,16 @@ struct Lying {
 
 /// The unread data of one stream.
 #[derive(Debug, Default)]
-struct Heap {
+struct StreamBytes {
     bytes: usize,
     /// The memory that these bytes take, including the overhead of their frames.
     takes: usize,
 }
 
-impl Heap {
+impl StreamBytes {
     /// Accounts for this many bytes that were read. Returns how much memory that frees. Where frames end is not known, so
     /// their overhead is assumed to be spread evenly. At the latest, the result is exact once everything has been read.
-    fn less(&mut self, read: usize) -> usize {
+    fn release(&mut self, read: usize) -> usize {
         let freed = if read < self.bytes { self.takes * read / self.bytes } else { self.takes };
         self.bytes = self.bytes.saturating_sub(read);
         self.takes -= freed;
@@ -56,8 +56,8 @@ impl Heap {
     }
 }
 
-impl Lying {
-    fn less(&mut self, by: usize) {
+impl UnreadBytes {
+    fn release(&mut self, by: usize) {
         self.all = self.all.saturating_sub(by);
         if self.all < MOST
             && let Some(waiting) = self.waiting.take()
@@ -70,45 +70,45 @@ impl Lying {
 impl Unread {
     /// The lock is held only for moments, and nothing can panic meanwhile. So the data is intact even if the lock is
     /// poisoned.
-    fn lying(&self) -> MutexGuard<'_, Lying> {
+    fn lock(&self) -> MutexGuard<'_, UnreadBytes> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Accounts for data that arrives on a stream, which may begin with it. Data for a stream that was dropped here is not
     /// kept.
-    pub(crate) fn comes(&self, stream: u32, begins: bool, bytes: u32) {
-        let (mut lying, bytes) = (self.lying(), bytes as usize);
+    pub(crate) fn received(&self, stream: u32, begins: bool, bytes: u32) {
+        let (mut lock, bytes) = (self.lock(), bytes as usize);
         if begins {
-            lying.of.entry(stream).or_default();
+            lock.of.entry(stream).or_default();
         }
-        if let Some(heap) = lying.of.get_mut(&stream).filter(|_| bytes > 0) {
-            heap.bytes += bytes;
-            heap.takes += bytes + A_FRAME;
-            lying.all += bytes + A_FRAME;
+        if let Some(held) = lock.of.get_mut(&stream).filter(|_| bytes > 0) {
+            held.bytes += bytes;
+            held.takes += bytes + FRAME_OVERHEAD;
+            lock.all += bytes + FRAME_OVERHEAD;
         }
     }
 
     fn read(&self, stream: u32, bytes: usize) {
-        let mut lying = self.lying();
-        if let Some(freed) = lying.of.get_mut(&stream).map(|heap| heap.less(bytes)) {
-            lying.less(freed);
+        let mut lock = self.lock();
+        if let Some(freed) = lock.of.get_mut(&stream).map(|held| held.release(bytes)) {
+            lock.release(freed);
         }
     }
 
     fn dropped(&self, stream: u32) {
-        let mut lying = self.lying();
-        if let Some(heap) = lying.of.remove(&stream) {
-            lying.less(heap.takes);
+        let mut lock = self.lock();
+        if let Some(held) = lock.of.remove(&stream) {
+            lock.release(held.takes);
         }
     }
 
     /// Waits until another frame may be read.
     pub(super) fn poll_room(&self, cx: &mut Context<'_>) -> Poll<()> {
-        let mut lying = self.lying();
-        if lying.all < MOST {
+        let mut lock = self.lock();
+        if lock.all < MOST {
             return Poll::Ready(());
         }
-        lying.waiting = Some(cx.waker().clone());
+        lock.waiting = Some(cx.waker().clone());
         Poll::Pending
     }
 }
@@ -122,7 +122,7 @@ pub(super) struct Stream {
 
 impl Stream {
     pub(super) fn new(inner: yamux::Stream, unread: &Unread) -> Self {
-        unread.lying().of.entry(inner.id().val()).or_default();
+        unread.lock().of.entry(inner.id().val()).or_default();
         Self { inner, unread: unread.clone() }
     }
 }

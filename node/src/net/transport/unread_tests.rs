@@ -18,7 +18,7 @@ const RST: u8 = 8;
 /// How many bytes arrive on each stream.
 const OF_EACH: usize = 100_000;
 /// How many such streams arrive before any data must be read.
-const AT_ONCE: usize = MOST.div_ceil(OF_EACH + A_FRAME);
+const AT_ONCE: usize = MOST.div_ceil(OF_EACH + FRAME_OVERHEAD);
 
 /// Yields the prepared bytes as fast as they are read, and accepts all data.
 struct Wire(Cursor<Vec<u8>>);
@@ -133,7 +133,7 @@ fn partial_read_frees_part_of_the_budget() {
 fn tiny_frames_count_with_their_overhead() {
     const CRUMBS: usize = 10_000;
     let stream = |n: u32| (0..CRUMBS).map(move |crumb| frame(DATA, if crumb == 0 { SYN } else { 0 }, 2 * n + 1, 1));
-    assert_eq!(Scene::of((0..50).flat_map(stream)).goes_on(), MOST.div_ceil(CRUMBS * (1 + A_FRAME)));
+    assert_eq!(Scene::of((0..50).flat_map(stream)).goes_on(), MOST.div_ceil(CRUMBS * (1 + FRAME_OVERHEAD)));
 }
 
 #[test]
@@ -145,7 +145,7 @@ fn frames_without_a_stream_take_no_budget() {
     });
     let mut scene = Scene::of(frames.chain(streams(100)));
     assert_eq!(scene.goes_on(), AT_ONCE);
-    assert_eq!(scene.muxer.unread().lying().of.len(), AT_ONCE);
+    assert_eq!(scene.muxer.unread().lock().of.len(), AT_ONCE);
     scene.arrived.clear();
-    assert!(scene.muxer.unread().lying().of.is_empty());
+    assert!(scene.muxer.unread().lock().of.is_empty());
 }

@@ -9,7 +9,7 @@ use std::{
 
 use rusqlite::ErrorCode;
 
-use super::salvage::begun;
+use super::salvage::creation;
 use crate::store::{
     error::StoreError,
     schema::{open_reader, version_of},
@@ -22,10 +22,10 @@ use crate::store::{
 /// If the history cannot be read, is damaged, or belongs to another program or version.
 pub(crate) fn check(path: &Path, patience: Duration) -> Result<bool, StoreError> {
     let looked = || {
-        match begun::state(path).map_err(|error| StoreError::io(path, &error))? {
-            begun::State::Begun => return Ok(true),
-            begun::State::Held => {}
-            begun::State::Lost(detail) => return Err(StoreError::damaged(detail)),
+        match creation::state(path).map_err(|error| StoreError::io(path, &error))? {
+            creation::State::Empty => return Ok(true),
+            creation::State::Held => {}
+            creation::State::Lost(detail) => return Err(StoreError::damaged(detail)),
         }
         let conn = open_reader(path)?;
         version_of(&conn, Some(path))?;

@@ -10,7 +10,7 @@ use super::{
     index::{Entry, Index},
     tokens,
     words::Question,
-    work::Trouble,
+    work::IndexError,
 };
 use crate::store::RoomNo;
 
@@ -28,7 +28,7 @@ pub(super) fn find(
     history: &History,
     question: &Question,
     limit: usize,
-) -> Result<Vec<StoredHit>, Trouble> {
+) -> Result<Vec<StoredHit>, IndexError> {
     let Some(filters) = filters(history, question)? else { return Ok(Vec::new()) };
     let (mut hits, mut unread) = (Vec::new(), BTreeMap::<RoomNo, usize>::new());
     let (mut scans, mut scanned) = (question.has_prefix(), 0);
@@ -59,13 +59,13 @@ pub(super) fn find(
 }
 
 /// Whether the message can be read, and does not match.
-fn differs(history: &History, question: &Question, entry: Entry) -> Result<bool, Trouble> {
+fn differs(history: &History, question: &Question, entry: Entry) -> Result<bool, IndexError> {
     let read = history.texts(entry.room, vec![entry.key], 0)?.unwrap_or_default();
     Ok(read.first().is_some_and(|text| !text.document.as_ref().is_some_and(|document| question.matches(document))))
 }
 
 /// Returns the filters by room and author in the syntax of FTS5, or `None` if no message can pass them.
-fn filters(history: &History, question: &Question) -> Result<Option<Vec<String>>, Trouble> {
+fn filters(history: &History, question: &Question) -> Result<Option<Vec<String>>, IndexError> {
     let mut filters: Vec<Vec<String>> = Vec::new();
     if !question.rooms.is_empty() {
         let rooms = history.rooms()?.into_iter();

@@ -181,7 +181,7 @@ impl History {
             let texts = query::read_as(conn, room, &keys, max_bytes, |key, bytes| {
                 let message = doubts.check(room, key, bytes)?;
                 let (kind, body) = (message.kind(), message.body());
-                let document = said(kind, body).map(|text| tokens::document(room, &message.author(), &text));
+                let document = searchable_text(kind, body).map(|text| tokens::document(room, &message.author(), &text));
                 let revises = body.first_chunk().filter(|_| matches!(kind, kind::EDIT | kind::RETRACTION));
                 Some(Text { key: *key, document, revises: revises.map(Key::from_bytes) })
             })?;
@@ -213,7 +213,7 @@ fn horizon() -> Timestamp {
 }
 
 /// Returns the text of a message in which users can search.
-fn said(kind: u32, body: &[u8]) -> Option<Cow<'_, str>> {
+fn searchable_text(kind: u32, body: &[u8]) -> Option<Cow<'_, str>> {
     match kind {
         kind::EDIT => return std::str::from_utf8(body.get(KEY_LEN..)?).ok().map(Cow::from),
         kind::FILE => return Manifest::read(body).map(|file| format!("{} {}", file.name, file.caption).into()),

@@ -15,7 +15,7 @@ use super::{
     history::History,
     index::{self, Index},
     words::Question,
-    work::{Trouble, Work},
+    work::{IndexError, Work},
 };
 use crate::{
     model::error::SearchError,
@@ -180,17 +180,17 @@ impl Indexer {
     }
 
     /// Opens the index, if it is not open.
-    fn open(&mut self) -> Result<&mut Work, Trouble> {
+    fn open(&mut self) -> Result<&mut Work, IndexError> {
         if self.work.is_none() {
             // Opening the index compares the tallies of all rooms, so the marks are not needed any more.
             self.marks.take_rooms();
             self.work = Some(Work::begin(Index::open(self.path.as_deref())?, &self.history)?);
         }
-        self.work.as_mut().ok_or(Trouble::Misfit)
+        self.work.as_mut().ok_or(IndexError::Misfit)
     }
 
     /// Takes in the waiting messages.
-    fn take_in(&mut self) -> Result<(), Trouble> {
+    fn take_in(&mut self) -> Result<(), IndexError> {
         self.open()?;
         self.waiting_since = None;
         let waiting = std::mem::take(&mut self.waiting);
@@ -202,20 +202,20 @@ impl Indexer {
         taken_in
     }
 
-    fn take_up_marks(&mut self) -> Result<(), Trouble> {
+    fn take_up_marks(&mut self) -> Result<(), IndexError> {
         self.open()?;
         let marked = self.marks.take_rooms();
         let Some(work) = &mut self.work else { return Ok(()) };
         marked.into_iter().try_for_each(|room| work.mark(&self.history, room))
     }
 
-    fn step(&mut self) -> Result<(), Trouble> {
+    fn step(&mut self) -> Result<(), IndexError> {
         self.take_up_marks()?;
         let Some(work) = &mut self.work else { return Ok(()) };
         work.step(&self.history)
     }
 
-    fn attempt(&mut self, work: impl FnOnce(&mut Self) -> Result<(), Trouble>) {
+    fn attempt(&mut self, work: impl FnOnce(&mut Self) -> Result<(), IndexError>) {
         if let Err(trouble) = work(self) {
             self.recover(&trouble);
         }
@@ -229,7 +229,7 @@ impl Indexer {
     }
 
     /// Handles a failure: starts over, with an empty index if the old one was damaged. Returns whether it was.
-    fn recover(&mut self, trouble: &Trouble) -> bool {
+    fn recover(&mut self, trouble: &IndexError) -> bool {
         if trouble.is_lack_of_space() {
             if self.pause_until.is_none_or(|until| until < Instant::now()) {
                 tracing::warn!(%trouble, "there is no space for the search index: trying again in a minute");
@@ -238,7 +238,7 @@ impl Indexer {
             return false;
         }
         self.drop_work();
-        if matches!(trouble, Trouble::History(StoreError::Closed)) {
+        if matches!(trouble, IndexError::History(StoreError::Closed)) {
             self.pause_until = Some(Instant::now() + PAUSE);
             return false;
         }

@@ -25,7 +25,7 @@ const FEW: u64 = 1000;
 
 /// Why the index cannot be used as it is.
 #[derive(Debug, Error)]
-pub(super) enum Trouble {
+pub(super) enum IndexError {
     #[error("{0}")]
     Index(#[from] rusqlite::Error),
     #[error("{0}")]
@@ -35,7 +35,7 @@ pub(super) enum Trouble {
     Misfit,
 }
 
-impl Trouble {
+impl IndexError {
     /// Whether the disk is too full for new entries. The index can still be read.
     pub(super) fn is_lack_of_space(&self) -> bool {
         matches!(self, Self::Index(error) if error.sqlite_error_code() == Some(ErrorCode::DiskFull))
@@ -108,20 +108,20 @@ impl Walk {
 
 impl Work {
     /// Starts with an index: compares the tallies of all rooms.
-    pub(super) fn begin(index: Index, history: &History) -> Result<Self, Trouble> {
+    pub(super) fn begin(index: Index, history: &History) -> Result<Self, IndexError> {
         let mut indexed: BTreeMap<_, _> =
             index.rooms()?.into_iter().map(|(number, name, tally)| (number, (name, tally))).collect();
         let mut work = Self { index, rooms: BTreeMap::new() };
         for (number, name) in history.rooms()? {
             let taken_in = match indexed.remove(&number) {
                 Some((known, tally)) if known == name => tally,
-                Some(_) => return Err(Trouble::Misfit),
+                Some(_) => return Err(IndexError::Misfit),
                 None => Tally::default(),
             };
             work.rooms.insert(number, Room::new(name, taken_in));
             work.measure(history, number)?;
         }
-        if indexed.is_empty() { Ok(work) } else { Err(Trouble::Misfit) }
+        if indexed.is_empty() { Ok(work) } else { Err(IndexError::Misfit) }
     }
 
     #[cfg(test)]
@@ -130,7 +130,7 @@ impl Work {
     }
 
     /// Handles a room with commits that the indexer was not told of.
-    pub(super) fn mark(&mut self, history: &History, number: RoomNo) -> Result<(), Trouble> {
+    pub(super) fn mark(&mut self, history: &History, number: RoomNo) -> Result<(), IndexError> {
         match self.room(history, number)?.walk.as_mut() {
             Some(walk) => walk.marked = true,
             None => self.measure(history, number)?,
@@ -139,7 +139,12 @@ impl Work {
     }
 
     /// Takes in messages that were committed.
-    pub(super) fn take_in(&mut self, history: &History, number: RoomNo, keys: &BTreeSet<Key>) -> Result<(), Trouble> {
+    pub(super) fn take_in(
+        &mut self,
+        history: &History,
+        number: RoomNo,
+        keys: &BTreeSet<Key>,
+    ) -> Result<(), IndexError> {
         let room = self.room(history, number)?;
         let whole = room.held == room.taken_in.count;
         let mut missing = self.index.missing(number, keys.iter().rev().copied())?;
@@ -168,7 +173,7 @@ impl Work {
     }
 
     /// Does one step of catching up, in the room with the newest messages that have yet to be checked.
-    pub(super) fn step(&mut self, history: &History) -> Result<(), Trouble> {
+    pub(super) fn step(&mut self, history: &History) -> Result<(), IndexError> {
         let at = |room: &Room| room.walk.as_ref().map(Walk::at);
         let newest = self.rooms.iter().filter_map(|(number, room)| Some((at(room)?, *number))).max();
         let Some((_, number)) = newest else { return Ok(()) };
@@ -203,7 +208,7 @@ impl Work {
     }
 
     /// Finds the newest lines that match.
-    pub(super) fn find(&mut self, history: &History, question: &Question, limit: usize) -> Result<Found, Trouble> {
+    pub(super) fn find(&mut self, history: &History, question: &Question, limit: usize) -> Result<Found, IndexError> {
         let hits = find(&self.index, history, question, limit)?;
         self.measure_again(history)?;
         let (done, of) = self.rooms.values().fold((0, 0), |(done, of), room| {
@@ -215,11 +220,11 @@ impl Work {
     }
 
     /// Returns the state of a room. A new room counts as complete, because the indexer is told of all its messages.
-    fn room(&mut self, history: &History, number: RoomNo) -> Result<&mut Room, Trouble> {
+    fn room(&mut self, history: &History, number: RoomNo) -> Result<&mut Room, IndexError> {
         Ok(match self.rooms.entry(number) {
             Entry::Occupied(entry) => entry.into_mut(),
             Entry::Vacant(entry) => {
-                let name = history.rooms()?.remove(&number).ok_or(Trouble::Misfit)?;
+                let name = history.rooms()?.remove(&number).ok_or(IndexError::Misfit)?;
                 entry.insert(Room::new(name, Tally::default()))
             }
         })
@@ -230,7 +235,7 @@ impl Work {
     }
 
     /// Compares a room's tally with the history, and starts a walk if messages are missing.
-    fn measure(&mut self, history: &History, number: RoomNo) -> Result<(), Trouble> {
+    fn measure(&mut self, history: &History, number: RoomNo) -> Result<(), IndexError> {
         let Some(tally) = history.tally(number)? else {
             self.give_up(number);
             return Ok(());
@@ -245,7 +250,7 @@ impl Work {
         // Messages are only taken in from the history, so the index cannot have more, unless it is damaged or belongs
         // to another history.
         if tally.count <= room.taken_in.count {
-            return Err(Trouble::Misfit);
+            return Err(IndexError::Misfit);
         }
         let walk = room.walk.get_or_insert_with(|| Walk::new(tally.count));
         walk.enough = tally.count;
@@ -263,7 +268,7 @@ impl Work {
 
     /// Compares the tallies again of rooms that may have more messages than is known, may be complete, or have been
     /// repaired.
-    fn measure_again(&mut self, history: &History) -> Result<(), Trouble> {
+    fn measure_again(&mut self, history: &History) -> Result<(), IndexError> {
         let is_doubtful = |(number, room): &(&RoomNo, &Room)| match &room.walk {
             Some(walk) => walk.marked || room.taken_in.count >= walk.enough,
             None => room.unreadable && !history.is_in_doubt(**number),
@@ -273,7 +278,7 @@ impl Work {
     }
 
     /// Ends a walk. If messages are still missing, because they came during the walk, another one follows.
-    fn finish(&mut self, history: &History, number: RoomNo) -> Result<(), Trouble> {
+    fn finish(&mut self, history: &History, number: RoomNo) -> Result<(), IndexError> {
         let Some(room) = self.rooms.get_mut(&number) else { return Ok(()) };
         let Some(walked) = room.walk.take() else { return Ok(()) };
         let unreadable = room.unreadable;
@@ -284,7 +289,7 @@ impl Work {
         }
         // All keys have entries, but the tally is smaller.
         if walked.absent == 0 {
-            return Err(Trouble::Misfit);
+            return Err(IndexError::Misfit);
         }
         tracing::warn!(room = number.0, absent = walked.absent, "the history lists messages that it does not contain");
         room.walk = None;
@@ -300,7 +305,7 @@ impl Work {
         history: &History,
         number: RoomNo,
         keys: Vec<Key>,
-    ) -> Result<(Vec<Key>, usize), Trouble> {
+    ) -> Result<(Vec<Key>, usize), IndexError> {
         let texts = history.texts(number, keys.clone(), MAX_STEP_BYTES)?;
         let Some(room) = self.rooms.get_mut(&number) else { return Ok((Vec::new(), 0)) };
         room.unreadable |= texts.is_none();

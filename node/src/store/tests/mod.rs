@@ -1,6 +1,6 @@
 //! Tests of the store: against a model, and with damaged files and failing disks.
 
-mod begun;
+mod creation;
 mod damage;
 mod disk;
 mod faults;

@@ -24,7 +24,7 @@ fn refuse<T>(path: &Path, why: impl Into<String>) -> Result<T, Refused> {
     Err(Refused::Unsafe(Unsafe { path: path.to_owned(), why: why.into() }))
 }
 
-fn look(path: &Path) -> Result<Metadata, Refused> {
+fn lstat(path: &Path) -> Result<Metadata, Refused> {
     fs::symlink_metadata(path).map_err(|error| Refused::Io(path.to_owned(), error))
 }
 
@@ -53,7 +53,7 @@ fn way_of(dir: &Path, user: u32) -> Result<Option<String>, Refused> {
             continue;
         }
         let next = at.join(&part);
-        let metadata = look(&next)?;
+        let metadata = lstat(&next)?;
         if metadata.is_symlink() {
             links += 1;
             if links > LINKS {
@@ -75,7 +75,7 @@ fn way_of(dir: &Path, user: u32) -> Result<Option<String>, Refused> {
         open_to_all(&at)?;
         at = next;
     }
-    let metadata = look(&at)?;
+    let metadata = lstat(&at)?;
     if !metadata.is_dir() {
         return refuse(&at, "it is not a directory");
     }
@@ -84,7 +84,7 @@ fn way_of(dir: &Path, user: u32) -> Result<Option<String>, Refused> {
     }
     let Some(parent) = at.parent() else { return Ok(None) };
     above(parent, user)?;
-    Ok(group(&look(parent)?).map(|group| {
+    Ok(group(&lstat(parent)?).map(|group| {
         let parent = parent.display();
         format!(
             "members of the group {group} can replace files in {parent}: if you are not its only member, run \
@@ -110,14 +110,14 @@ fn parts(path: &Path) -> VecDeque<OsString> {
 
 /// What is in this directory is another's only by root's hand.
 fn above(dir: &Path, user: u32) -> Result<(), Refused> {
-    if !is_trusted(&look(dir)?, user) {
+    if !is_trusted(&lstat(dir)?, user) {
         return refuse(dir, "it belongs to another user, who could replace anything in it");
     }
     open_to_all(dir)
 }
 
 fn open_to_all(dir: &Path) -> Result<(), Refused> {
-    if look(dir)?.mode() & (EVERYBODY_WRITES | STICKY) == EVERYBODY_WRITES {
+    if lstat(dir)?.mode() & (EVERYBODY_WRITES | STICKY) == EVERYBODY_WRITES {
         return refuse(dir, "everybody can write to it; fix that with `chmod o-w`");
     }
     Ok(())
@@ -162,7 +162,7 @@ fn contents(dir: &Path, user: u32) -> Result<Vec<(PathBuf, Metadata)>, Refused> 
     let mut contents = Vec::new();
     for entry in fs::read_dir(dir).map_err(failed)? {
         let path = entry.map_err(failed)?.path();
-        let metadata = match look(&path) {
+        let metadata = match lstat(&path) {
             // Another program of this user may just have removed it.
             Err(Refused::Io(_, error)) if error.kind() == io::ErrorKind::NotFound => continue,
             looked => looked?,

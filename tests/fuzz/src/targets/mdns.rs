@@ -3,23 +3,23 @@
 #[path = "../../../../node/src/net/discovery/mdns/wire.rs"]
 mod wire;
 
-use wire::Said;
+use wire::Packet;
 
 /// A packet may announce only a limited number of addresses. What it says must be read as the same when it is sent
 /// again.
 pub(super) fn run(bytes: &[u8]) {
-    match wire::understand(bytes, "name") {
-        Some(Said::Asks(id)) => assert_eq!(wire::understand(&wire::question(id), "name"), Some(Said::Asks(id))),
-        Some(Said::Tells(told)) => {
-            assert!(!told.is_empty() && told.len() <= wire::MAX_ADDRESSES);
-            for (peer, address) in told {
+    match wire::parse(bytes, "name") {
+        Some(Packet::Asks(id)) => assert_eq!(wire::parse(&wire::question(id), "name"), Some(Packet::Asks(id))),
+        Some(Packet::Announces(announced)) => {
+            assert!(!announced.is_empty() && announced.len() <= wire::MAX_ADDRESSES);
+            for (peer, address) in announced {
                 // An address that contains a peer id, or is too long for one text record, cannot be dialled.
                 let Some(packet) = wire::answer("name", peer, std::slice::from_ref(&address), false) else { continue };
-                if let Some(Said::Tells(again)) = wire::understand(&packet, "name") {
+                if let Some(Packet::Announces(again)) = wire::parse(&packet, "name") {
                     assert_eq!(again, [(peer, address)]);
                 }
             }
         }
-        Some(Said::Browses | Said::Resolves | Said::Enumerates) | None => {}
+        Some(Packet::Browses | Packet::Resolves | Packet::Enumerates) | None => {}
     }
 }

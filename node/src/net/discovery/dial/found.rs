@@ -10,7 +10,7 @@ use std::{
 use libp2p::{Multiaddr, PeerId, multiaddr::Protocol};
 use rand::{RngExt, rngs::StdRng};
 
-use super::{Dial, Failure, Source, Target, doubt::Doubts, jittered};
+use super::{Dial, Failure, Source, Target, jittered, penalty::Penalties};
 use crate::net::address::ip;
 
 /// How many found peers are remembered, and how many unconnected ones on one host.
@@ -43,10 +43,10 @@ pub(super) const FORGET: Duration = Duration::from_secs(10 * 60);
 
 /// All found peers.
 #[derive(Debug)]
-pub(super) struct Founds {
+pub(super) struct FoundPeers {
     me: PeerId,
     peers: BTreeMap<PeerId, Found>,
-    doubts: Doubts,
+    penalties: Penalties,
     /// The hosts that are being dialled though they may have no peer, and the peer that was announced there.
     unsure: BTreeMap<IpAddr, PeerId>,
     /// The end of the pause: see [`REST`].
@@ -81,12 +81,12 @@ struct Address {
     reached: bool,
 }
 
-impl Founds {
+impl FoundPeers {
     pub(super) fn new(me: PeerId) -> Self {
         Self {
             me,
             peers: BTreeMap::new(),
-            doubts: Doubts::default(),
+            penalties: Penalties::default(),
             unsure: BTreeMap::new(),
             rest_until: None,
             dropped: 0,
@@ -125,10 +125,10 @@ impl Founds {
             return;
         }
         if let Some(host) = ip(&address).filter(|_| source != Source::Machine) {
-            self.doubts.announced(now, host);
+            self.penalties.announced(now, host);
         }
         let spread = SPREAD.mul_f64(connected.len().saturating_sub(WELL_CONNECTED) as f64 * random.random::<f64>());
-        let next = now + self.politeness(&peer) + spread;
+        let next = now + self.dial_delay(&peer) + spread;
         let found = self.peers.entry(peer).or_insert_with(|| Found {
             addresses: VecDeque::new(),
             tried: 0,
@@ -158,7 +158,7 @@ impl Founds {
 
     pub(super) fn connected(&mut self, now: Instant, peer: &PeerId, address: &Multiaddr) {
         if let Some(ip) = ip(address) {
-            self.doubts.host_answered(&ip);
+            self.penalties.host_answered(&ip);
         }
         if let Some(found) = self.peers.get_mut(peer) {
             found.seen = now;
@@ -173,7 +173,7 @@ impl Founds {
     }
 
     pub(super) fn disconnected(&mut self, now: Instant, peer: &PeerId, random: &mut StdRng) {
-        let polite = self.politeness(peer);
+        let polite = self.dial_delay(peer);
         if let Some(found) = self.peers.get_mut(peer) {
             let refused = found.met.is_some_and(|met| now.saturating_duration_since(met) < BRIEF);
             found.refusals = if refused { found.refusals.saturating_add(1) } else { 0 };
@@ -188,7 +188,7 @@ impl Founds {
 
     pub(super) fn reached(&mut self, peer: &PeerId, address: &Multiaddr) {
         self.unsure.retain(|_, dialled| dialled != peer);
-        self.doubts.answered(address);
+        self.penalties.answered(address);
         let Some(found) = self.peers.get_mut(peer) else { return };
         found.dialing = false;
         // The address that worked is tried first the next time.
@@ -210,9 +210,9 @@ impl Founds {
         let sure = !self.unsure.values().any(|dialled| dialled == peer);
         self.unsure.retain(|_, dialled| dialled != peer);
         if !sure && failure != Failure::Unneeded {
-            self.doubts.failed(now, address, random);
+            self.penalties.failed(now, address, random);
         }
-        let polite = self.politeness(peer);
+        let polite = self.dial_delay(peer);
         let Some(found) = self.peers.get_mut(peer) else { return };
         (found.dialing, found.dialled_at) = (false, None);
         match failure {
@@ -250,7 +250,7 @@ impl Founds {
         let idle = self.peers.iter().filter(|(peer, found)| found.idle(peer, connected));
         let due = idle.filter_map(|(peer, found)| {
             let (at, address, sure) = self.ready(now, found, connected.len())?;
-            let rank = (!sure, (!sure).then(|| self.doubts.rank(&address.address)), at);
+            let rank = (!sure, (!sure).then(|| self.penalties.rank(&address.address)), at);
             (at <= now).then(|| (rank, *peer, address.address.clone(), sure))
         });
         let (_, peer, address, sure) = due.min_by_key(|(rank, ..)| *rank)?;
@@ -279,7 +279,7 @@ impl Founds {
                 return None;
             }
             let rest_until = self.rest_until.filter(|_| connected >= WELL_CONNECTED);
-            let until = self.doubts.until(&address.address).max(rest_until);
+            let until = self.penalties.until(&address.address).max(rest_until);
             Some((until.map_or(found.next, |until| until.max(found.next)), address, false))
         });
         // If several addresses can be dialled at the same time, this returns the first.
@@ -289,11 +289,11 @@ impl Founds {
     pub(super) fn forget(&mut self, now: Instant, connected: &BTreeSet<PeerId>) {
         self.peers
             .retain(|peer, found| !found.idle(peer, connected) || now.saturating_duration_since(found.seen) < FORGET);
-        self.doubts.forget(now);
+        self.penalties.forget(now);
     }
 
     /// How long this node waits for the other one to dial.
-    fn politeness(&self, peer: &PeerId) -> Duration {
+    fn dial_delay(&self, peer: &PeerId) -> Duration {
         if self.me < *peer { Duration::ZERO } else { WAIT }
     }
 
@@ -303,9 +303,10 @@ impl Founds {
     /// longest ago.
     fn make_room(&mut self, source: Source, address: &Multiaddr, connected: &BTreeSet<PeerId>) -> bool {
         let mut on_host: BTreeMap<IpAddr, usize> = BTreeMap::new();
-        let told = |found: &Found| found.addresses.front().filter(|first| first.source != Source::Machine)?.ip();
+        let announced_host =
+            |found: &Found| found.addresses.front().filter(|first| first.source != Source::Machine)?.ip();
         let idle = || self.peers.iter().filter(|(peer, found)| found.idle(peer, connected));
-        for host in idle().filter_map(|(_, found)| told(found)) {
+        for host in idle().filter_map(|(_, found)| announced_host(found)) {
             *on_host.entry(host).or_default() += 1;
         }
         let host = ip(address).filter(|_| source != Source::Machine);
@@ -313,7 +314,7 @@ impl Founds {
         if full.is_none() && self.peers.len() < MAX_KNOWN {
             return true;
         }
-        let evictable = idle().filter_map(|(peer, found)| Some((peer, found, told(found)?)));
+        let evictable = idle().filter_map(|(peer, found)| Some((peer, found, announced_host(found)?)));
         let evictable = evictable.filter(|(.., host)| full.is_none_or(|full| full == *host));
         let crowd = |host: &IpAddr| on_host.get(host).copied().unwrap_or_default();
         let evicted = evictable

@@ -7,9 +7,9 @@
 //! * [`wanted`] addresses were given by the user, or are remembered. They are dialled for ever.
 //!
 //! Announcements from the network may be forged to have somebody dialled who is no peer. So if this node has never reached a
-//! peer at its address, three limits apply. Few dials go to that address, whichever peer is announced there ([`doubt`]).
-//! Only one dial at a time goes to that host. And such dials never take up all the places, so that they do not delay other
-//! peers.
+//! peer at its address, three limits apply. Few dials go to that address, whichever peer is announced there
+//! ([`penalty`]). Only one dial at a time goes to that host. And such dials never take up all the places, so that they
+//! do not delay other peers.
 //!
 //! A node dials only so many found peers. At that limit it keeps its connections, and now and then trades one for a peer
 //! that waits, so that a crowd does not stay divided.
@@ -17,8 +17,8 @@
 //! Every dial tries one address. Trying several at once would be faster if some of them are dead. But each one that succeeds
 //! is a connection that the other side must process, and all but one would be closed again at once.
 
-mod doubt;
 mod found;
+mod penalty;
 mod wanted;
 
 use std::{
@@ -29,7 +29,7 @@ use std::{
 use libp2p::{Multiaddr, PeerId};
 use rand::{RngExt, SeedableRng, rngs::StdRng, seq::IteratorRandom};
 
-use self::{found::Founds, wanted::Wanteds};
+use self::{found::FoundPeers, wanted::WantedPeers};
 use crate::net::limits::connections::MAX_FOUND_DIALLED;
 use crate::net::{
     address::{Dialable, dialable, dialable_or_named},
@@ -90,8 +90,8 @@ pub(crate) enum Failure {
 #[derive(Debug)]
 pub(crate) struct Dialer {
     me: PeerId,
-    found: Founds,
-    wanted: Wanteds,
+    found: FoundPeers,
+    wanted: WantedPeers,
     connected: BTreeSet<PeerId>,
     /// The found peers that this node has dialled, and when it next trades one of them.
     dialled: BTreeSet<PeerId>,
@@ -107,8 +107,8 @@ impl Dialer {
     pub(crate) fn new(me: PeerId, seed: u64) -> Self {
         Self {
             me,
-            found: Founds::new(me),
-            wanted: Wanteds::default(),
+            found: FoundPeers::new(me),
+            wanted: WantedPeers::default(),
             connected: BTreeSet::new(),
             dialled: BTreeSet::new(),
             rotate_at: None,

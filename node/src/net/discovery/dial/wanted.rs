@@ -34,7 +34,7 @@ pub(crate) enum Reason {
 
 /// All wanted addresses.
 #[derive(Debug, Default)]
-pub(super) struct Wanteds(BTreeMap<Multiaddr, Wanted>);
+pub(super) struct WantedPeers(BTreeMap<Multiaddr, Wanted>);
 
 #[derive(Debug)]
 struct Wanted {
@@ -44,11 +44,11 @@ struct Wanted {
     pause: Duration,
     dialing: bool,
     /// The user has been told that nobody answers there.
-    told: bool,
+    warned: bool,
     reason: Reason,
 }
 
-impl Wanteds {
+impl WantedPeers {
     pub(super) fn want(
         &mut self,
         now: Instant,
@@ -59,12 +59,12 @@ impl Wanteds {
         if !self.0.contains_key(&bare) && self.0.len() >= MAX_WANTED {
             return Err(ConnectError::TooMany(MAX_WANTED));
         }
-        let fresh = Wanted { peer, next: now, pause: PAUSE.0, dialing: false, told: false, reason };
+        let fresh = Wanted { peer, next: now, pause: PAUSE.0, dialing: false, warned: false, reason };
         let wanted = self.0.entry(bare).or_insert(fresh);
         if wanted.reason != reason {
             wanted.reason = Reason::GivenToRemember;
         }
-        wanted.told = false;
+        wanted.warned = false;
         wanted.next = now;
         if peer.is_some() && !wanted.dialing {
             wanted.peer = peer;
@@ -92,7 +92,7 @@ impl Wanteds {
     pub(super) fn connected(&mut self, peer: &PeerId) {
         for wanted in self.of(peer) {
             wanted.pause = PAUSE.0;
-            wanted.told = false;
+            wanted.warned = false;
         }
     }
 
@@ -127,7 +127,7 @@ impl Wanteds {
         }
         let is_given = wanted.reason != Reason::Remembered;
         wanted.pause = (wanted.pause * 2).min(if is_given { PAUSE.1 } else { REMEMBERED_PAUSE });
-        is_given && !std::mem::replace(&mut wanted.told, true)
+        is_given && !std::mem::replace(&mut wanted.warned, true)
     }
 
     pub(super) fn next(&mut self, now: Instant, connected: &BTreeSet<PeerId>) -> Option<Dial> {

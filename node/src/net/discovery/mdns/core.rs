@@ -14,10 +14,10 @@ use libp2p::{Multiaddr, PeerId};
 use rand::{RngExt, SeedableRng, distr::Alphanumeric, rngs::StdRng};
 
 use super::{
-    heard::Heard,
+    cache::AnnouncementCache,
     link::Link,
-    voice::{Say, Voice},
-    wire::{self, Said},
+    schedule::{Outgoing, SendSchedule},
+    wire::{self, Packet},
 };
 use crate::net::address::{ip, tcp};
 
@@ -41,14 +41,14 @@ pub(super) struct Core {
     links: BTreeMap<Link, State>,
     listening: Vec<Multiaddr>,
     connected: BTreeSet<PeerId>,
-    heard: Heard,
+    cache: AnnouncementCache,
     random: StdRng,
 }
 
 /// The state of one link.
 #[derive(Debug)]
 struct State {
-    voice: Voice,
+    schedule: SendSchedule,
     /// The addresses at which this node can be reached on the link.
     own: Vec<Multiaddr>,
     /// The id of the last question, by which the node recognises its own questions.
@@ -67,7 +67,7 @@ impl Core {
             links: BTreeMap::new(),
             listening: Vec::new(),
             connected: BTreeSet::new(),
-            heard: Heard::new(now),
+            cache: AnnouncementCache::new(now),
             random,
         }
     }
@@ -77,8 +77,8 @@ impl Core {
         self.links.retain(|link, _| links.contains(link));
         for link in links {
             if !self.links.contains_key(link) {
-                let (own, voice) = (own(&self.listening, link), Voice::new(now, &mut self.random));
-                self.links.insert(link.clone(), State { voice, own, asked: 0, enumerated: false });
+                let (own, schedule) = (own(&self.listening, link), SendSchedule::new(now, &mut self.random));
+                self.links.insert(link.clone(), State { schedule, own, asked: 0, enumerated: false });
             }
         }
     }
@@ -90,7 +90,7 @@ impl Core {
             let own = own(&self.listening, link);
             if state.own != own {
                 state.own = own;
-                state.voice.announce(now, &mut self.random);
+                state.schedule.announce(now, &mut self.random);
             }
         }
     }
@@ -105,40 +105,40 @@ impl Core {
 
     /// Begins discovery anew on all links, and reports known peers again when they are heard again.
     pub(super) fn begin(&mut self, now: Instant) {
-        self.heard.forget_passed_on();
+        self.cache.forget_passed_on();
         for link in self.links.values_mut() {
-            link.voice.begin(now, &mut self.random);
+            link.schedule.begin(now, &mut self.random);
         }
     }
 
     /// Handles a packet from a host on a link. Returns false if the packet was ignored because there were too many.
-    pub(super) fn hears(&mut self, now: Instant, on: &Link, from: IpAddr, packet: &[u8]) -> bool {
+    pub(super) fn on_packet(&mut self, now: Instant, on: &Link, from: IpAddr, packet: &[u8]) -> bool {
         let Some(state) = self.links.get_mut(on) else { return true };
         if !wire::is_about_nodes(packet, &self.name) {
             return true;
         }
-        if !self.heard.admits(now, from) {
+        if !self.cache.admits(now, from) {
             return false;
         }
         let peers = self.connected.len();
-        match wire::understand(packet, &self.name) {
-            Some(Said::Asks(id)) if from == on.address && id == state.asked => {}
-            Some(Said::Asks(_)) => state.voice.heard_question(now, peers, &mut self.random),
-            Some(said @ (Said::Browses | Said::Enumerates)) => {
-                state.enumerated |= said == Said::Enumerates;
-                state.voice.answer(now, peers, &mut self.random);
+        match wire::parse(packet, &self.name) {
+            Some(Packet::Asks(id)) if from == on.address && id == state.asked => {}
+            Some(Packet::Asks(_)) => state.schedule.on_question(now, peers, &mut self.random),
+            Some(parsed @ (Packet::Browses | Packet::Enumerates)) => {
+                state.enumerated |= parsed == Packet::Enumerates;
+                state.schedule.answer(now, peers, &mut self.random);
             }
-            Some(Said::Resolves) => state.voice.announce(now, &mut self.random),
-            Some(Said::Tells(told)) => {
-                state.voice.heard_answer(told.iter().any(|(peer, _)| self.connected.contains(peer)));
+            Some(Packet::Resolves) => state.schedule.announce(now, &mut self.random),
+            Some(Packet::Announces(announced)) => {
+                state.schedule.on_answer(announced.iter().any(|(peer, _)| self.connected.contains(peer)));
                 // Two hosts that both have IPv4 meet over that, so that they do not connect twice.
-                let has_ipv4 = told.iter().any(|(_, address)| ip(address).is_some_and(|ip| ip.is_ipv4()));
+                let has_ipv4 = announced.iter().any(|(_, address)| ip(address).is_some_and(|ip| ip.is_ipv4()));
                 if from.is_ipv6() && has_ipv4 && on.announced.iter().any(IpAddr::is_ipv4) {
                     return true;
                 }
-                for (peer, address) in told {
+                for (peer, address) in announced {
                     if peer != self.me && !from.is_loopback() && ip(&address) == Some(from) {
-                        self.heard.tells(now, from, peer, address);
+                        self.cache.insert(now, from, peer, address);
                     }
                 }
             }
@@ -150,26 +150,28 @@ impl Core {
     /// Returns the next thing to do now, if any.
     pub(super) fn next(&mut self, now: Instant) -> Option<Output> {
         for (link, state) in &mut self.links {
-            while let Some(say) = state.voice.next(now, self.connected.len(), &mut self.random) {
-                self.heard.forget(now);
+            while let Some(say) = state.schedule.next(now, self.connected.len(), &mut self.random) {
+                self.cache.forget(now);
                 let packet = match say {
-                    Say::Question => {
+                    Outgoing::Question => {
                         state.asked = self.random.random();
                         Some(wire::question(state.asked))
                     }
-                    Say::Answer => wire::answer(&self.name, self.me, &state.own, std::mem::take(&mut state.enumerated)),
+                    Outgoing::Answer => {
+                        wire::answer(&self.name, self.me, &state.own, std::mem::take(&mut state.enumerated))
+                    }
                 };
                 if let Some(packet) = packet {
                     return Some(Output::Send(link.clone(), packet));
                 }
             }
         }
-        self.heard.next(now).map(|(peer, address)| Output::Found(peer, address))
+        self.cache.next(now).map(|(peer, address)| Output::Found(peer, address))
     }
 
     /// When [`Self::next`] may have something to do, if nothing else happens before.
     pub(super) fn deadline(&self, now: Instant) -> Option<Instant> {
-        self.links.values().map(|link| link.voice.deadline()).chain(self.heard.deadline(now)).min()
+        self.links.values().map(|link| link.schedule.deadline()).chain(self.cache.deadline(now)).min()
     }
 }
 

@@ -48,7 +48,7 @@ fn talk(start: Instant, ms: std::ops::Range<u64>, nodes: &mut [(Ipv4Addr, Core)]
                         assert_eq!(from, link(nodes[n].0));
                         // The sender receives its own packet, too.
                         for (on, node) in nodes.iter_mut() {
-                            assert!(node.hears(now, &link(*on), from.address, &packet));
+                            assert!(node.on_packet(now, &link(*on), from.address, &packet));
                         }
                     }
                 }
@@ -103,10 +103,10 @@ fn packet_can_only_point_to_its_sender() {
     let addresses =
         [tcp(victim, 80), tcp(Ipv4Addr::LOCALHOST, 80), tcp(BOB, 1), "/dns4/example.org/tcp/80".parse().unwrap()];
     let packet = answer("somebody", PeerId::random(), &addresses);
-    assert!(ann.hears(now, &link(ANN), BOB.into(), &packet));
+    assert!(ann.on_packet(now, &link(ANN), BOB.into(), &packet));
     // Packets are ignored if they arrive on an unknown link, or speak in the name of this node.
-    assert!(ann.hears(now, &link(BOB), victim.into(), &packet));
-    assert!(ann.hears(now, &link(ANN), BOB.into(), &answer("ann", ann.me, &[tcp(BOB, 2)])));
+    assert!(ann.on_packet(now, &link(BOB), victim.into(), &packet));
+    assert!(ann.on_packet(now, &link(ANN), BOB.into(), &answer("ann", ann.me, &[tcp(BOB, 2)])));
     let found: Vec<_> = std::iter::from_fn(|| ann.next(now)).collect();
     assert!(matches!(&found[..], [Output::Found(_, address)] if *address == tcp(BOB, 1)), "{found:?}");
 }
@@ -122,11 +122,11 @@ fn a_crowd_of_forged_hosts_hides_nobody() {
         for n in 0..10_u32 {
             let host = Ipv4Addr::from(0x0a00_0003 + (ms as u32 * 10 + n) % 250);
             let addresses: Vec<_> = (1..=8).map(|port| tcp(host, port)).collect();
-            ann.hears(now, &link(ANN), host.into(), &answer("fake", PeerId::random(), &addresses));
+            ann.on_packet(now, &link(ANN), host.into(), &answer("fake", PeerId::random(), &addresses));
         }
         if ms == 3000 {
             let packet = answer("bob", PeerId::random(), std::slice::from_ref(&honest));
-            assert!(ann.hears(now, &link(ANN), BOB.into(), &packet));
+            assert!(ann.on_packet(now, &link(ANN), BOB.into(), &packet));
         }
         while let Some(output) = ann.next(now) {
             if matches!(output, Output::Found(_, address) if address == honest) {
@@ -165,7 +165,7 @@ fn idle_crowd_sends_few_packets_and_finds_a_newcomer() {
             while let Some(output) = nodes[n].1.next(now) {
                 let Output::Send(from, packet) = output else { continue };
                 packets += u32::from(now > start + 20 * SECOND);
-                nodes.iter_mut().for_each(|(on, node)| _ = node.hears(now, &link(*on), from.address, &packet));
+                nodes.iter_mut().for_each(|(on, node)| _ = node.on_packet(now, &link(*on), from.address, &packet));
             }
         }
         now = nodes.iter().filter_map(|(_, node)| node.deadline(now)).min().unwrap();

@@ -39,7 +39,7 @@ use crate::{
 };
 
 /// How often the machine's interfaces are checked.
-const LOOK: Duration = Duration::from_secs(2);
+const INTERFACE_POLL: Duration = Duration::from_secs(2);
 /// How many links are served.
 const MAX_LINKS: usize = 96;
 /// How many packets are read from a socket before others have their turn.
@@ -47,7 +47,7 @@ const BATCH: usize = 32;
 
 /// What the driver needs from the rest of the node.
 #[derive(Clone)]
-pub(crate) struct Surroundings {
+pub(crate) struct MdnsContext {
     pub(crate) me: PeerId,
     pub(crate) listeners: watch::Receiver<Vec<Multiaddr>>,
     pub(crate) peers: watch::Receiver<Vec<(PeerId, Multiaddr)>>,
@@ -59,7 +59,7 @@ pub(crate) struct Surroundings {
 }
 
 /// Runs mDNS until cancelled. After a panic, it is restarted.
-pub(crate) async fn run(surroundings: Surroundings) {
+pub(crate) async fn run(surroundings: MdnsContext) {
     let mut intensity = Intensity::default();
     loop {
         let failure = match tokio::spawn(Driver::new(surroundings.clone()).run()).await {
@@ -79,7 +79,7 @@ pub(crate) async fn run(surroundings: Surroundings) {
     }
 }
 
-impl Surroundings {
+impl MdnsContext {
     /// Warns the user that mDNS does not work.
     fn warn(&self, why: &str) {
         let message =
@@ -95,7 +95,7 @@ impl Surroundings {
 }
 
 struct Driver {
-    around: Surroundings,
+    around: MdnsContext,
     core: Core,
     ports: Vec<Port>,
     /// The index of the port that is read first the next time.
@@ -107,7 +107,7 @@ struct Driver {
     renewal: Renewal,
     send_failures: SendFailures,
     /// The user has been told that no interface can be used.
-    told: bool,
+    warned: bool,
 }
 
 /// A socket, with the links that use it.
@@ -117,7 +117,7 @@ struct Port {
 }
 
 impl Driver {
-    fn new(around: Surroundings) -> Self {
+    fn new(around: MdnsContext) -> Self {
         let now = Instant::now();
         Self {
             core: Core::new(now, around.me, rand::random()),
@@ -128,13 +128,13 @@ impl Driver {
             failed: Vec::new(),
             renewal: Renewal::new(now, SystemTime::now()),
             send_failures: SendFailures::default(),
-            told: false,
+            warned: false,
         }
     }
 
     async fn run(mut self) {
-        let mut look = interval(LOOK);
-        look.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut poll = interval(INTERFACE_POLL);
+        poll.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let shutdown = self.around.shutdown.clone();
         let mut buffer = vec![0; MAX_PACKET];
         self.note_peers();
@@ -142,12 +142,12 @@ impl Driver {
             let deadline = self.core.deadline(Instant::now());
             tokio::select! {
                 () = shutdown.cancelled() => return,
-                _ = look.tick() => self.look().await,
+                _ = poll.tick() => self.refresh_links().await,
                 changed = self.around.listeners.changed() => {
                     if changed.is_err() {
                         return;
                     }
-                    self.look().await;
+                    self.refresh_links().await;
                 }
                 changed = self.around.peers.changed() => {
                     if changed.is_err() {
@@ -155,7 +155,7 @@ impl Driver {
                     }
                     self.note_peers();
                 }
-                (port, heard) = hear(&self.ports, &mut self.turn, &mut buffer) => self.heard(port, heard, &mut buffer),
+                (port, received) = receive(&self.ports, &mut self.turn, &mut buffer) => self.on_received(port, received, &mut buffer),
                 () = sleep_until(deadline.unwrap_or_else(Instant::now).into()), if deadline.is_some() => {}
             }
             self.perform();
@@ -168,7 +168,7 @@ impl Driver {
     }
 
     /// Checks the interfaces, and serves those that there are.
-    async fn look(&mut self) {
+    async fn refresh_links(&mut self) {
         match spawn_blocking(if_addrs::get_if_addrs).await.map_err(io::Error::other).flatten() {
             Ok(interfaces) => {
                 let mut links = links(interfaces);
@@ -219,7 +219,7 @@ impl Driver {
         self.failed = self.missing().cloned().collect();
         if let Some(error) = failure
             && self.ports.is_empty()
-            && !std::mem::replace(&mut self.told, true)
+            && !std::mem::replace(&mut self.warned, true)
         {
             self.around.warn(&error.to_string());
         }
@@ -232,15 +232,15 @@ impl Driver {
     }
 
     /// Handles the first packet from a port, and others that already wait there.
-    fn heard(&mut self, at: usize, first: io::Result<(usize, SocketAddr)>, buffer: &mut [u8]) {
+    fn on_received(&mut self, at: usize, first: io::Result<(usize, SocketAddr)>, buffer: &mut [u8]) {
         let mut next = Some(first);
         let mut more = 1..BATCH;
-        while let Some(heard) = next.take() {
+        while let Some(received) = next.take() {
             let port = &self.ports[at];
-            match heard {
+            match received {
                 Ok((length, from)) => {
                     let looked_at = socket::link_of(&port.links, from)
-                        .is_some_and(|link| self.core.hears(Instant::now(), link, from.ip(), &buffer[..length]));
+                        .is_some_and(|link| self.core.on_packet(Instant::now(), link, from.ip(), &buffer[..length]));
                     if !looked_at {
                         self.around.counting.mdns_ignored.add();
                     }
@@ -305,7 +305,7 @@ impl Port {
 
 /// Returns the next packet, and the index of its port. The following port has the next `turn`, so a flood on one port does
 /// not delay the others.
-async fn hear(ports: &[Port], turn: &mut usize, buffer: &mut [u8]) -> (usize, io::Result<(usize, SocketAddr)>) {
+async fn receive(ports: &[Port], turn: &mut usize, buffer: &mut [u8]) -> (usize, io::Result<(usize, SocketAddr)>) {
     poll_fn(|cx| {
         for (at, port) in ports.iter().enumerate().cycle().skip(*turn).take(ports.len()) {
             let mut into = ReadBuf::new(buffer);
@@ -348,13 +348,13 @@ mod tests {
                 send(flooded, 50).await;
             }
             send(quiet, 1).await;
-            let mut heard = Vec::new();
+            let mut received = Vec::new();
             for _ in 0..PORTS {
-                let (at, length) = hear(&ports, &mut turn, &mut buffer).await;
+                let (at, length) = receive(&ports, &mut turn, &mut buffer).await;
                 assert_eq!(&buffer[..length.unwrap().0], &[at as u8]);
-                heard.push(at);
+                received.push(at);
             }
-            assert!(heard.contains(&quiet), "{heard:?}");
+            assert!(received.contains(&quiet), "{received:?}");
         }
     }
 }

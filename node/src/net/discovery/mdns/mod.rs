@@ -4,28 +4,29 @@
 //! Anybody on the network can send any packet, in anybody's name. So the design starts from two questions: what may a packet
 //! cost, and against whom can it be used?
 //!
-//! * Parsing a packet takes a bounded time and memory, and packets are parsed at a limited rate ([`heard`]).
+//! * Parsing a packet takes a bounded time and memory, and packets are parsed at a limited rate ([`cache`]).
 //! * A packet is believed only about the host that sent it ([`core`]).
 //! * The most that a packet can cause is a dial, and [`dial`](super::dial) remembers failed ones.
-//! * Answers go to the whole multicast group, at most once a second ([`voice`]), so they cannot be directed at a victim.
+//! * Answers go to the whole multicast group, at most once a second ([`schedule`]), so they cannot be directed at a
+//!   victim.
 //! * Nothing waits for mDNS: its results go to the network task through a queue, and are dropped if it is full.
 //!
 //! [`core`] combines the parts and does no I/O. [`wire`] encodes and decodes the packets, [`driver`] is the task with a
 //! [`socket`] for each [`link`], and [`renewal`] tells it when to reopen them.
 
+mod cache;
 mod core;
 mod driver;
 mod failures;
-mod heard;
 mod link;
 mod renewal;
+mod schedule;
 mod socket;
-mod voice;
 mod wire;
 
 use libp2p::{Multiaddr, PeerId};
 
-pub(crate) use driver::{Surroundings, run};
+pub(crate) use driver::{MdnsContext, run};
 pub(crate) use link::Subnets;
 
 /// A claim that this peer is at this address.

@@ -28,7 +28,7 @@ const LEAST: (usize, usize) = (5, 11);
 
 /// What a packet says about nodes.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Said {
+pub(super) enum Packet {
     /// The packet with this id asks which nodes there are.
     Asks(u16),
     /// The packet asks the same, but lists nodes that need not answer (RFC 6762, section 7.1). This node is not listed.
@@ -38,7 +38,7 @@ pub(super) enum Said {
     /// The packet asks which services there are.
     Enumerates,
     /// The packet announces these peers at these addresses.
-    Tells(Vec<(PeerId, Multiaddr)>),
+    Announces(Vec<(PeerId, Multiaddr)>),
 }
 
 /// Whether a packet may be about nodes, or about the node called `name`. Most are about printers and the like.
@@ -49,7 +49,7 @@ pub(super) fn is_about_nodes(packet: &[u8], name: &str) -> bool {
 }
 
 /// Parses a packet for the node called `name`. Returns `None` if the packet does not concern it.
-pub(super) fn understand(packet: &[u8], name: &str) -> Option<Said> {
+pub(super) fn parse(packet: &[u8], name: &str) -> Option<Packet> {
     if packet.len() > MAX_PACKET || !could_hold_what_it_counts(packet) {
         return None;
     }
@@ -60,13 +60,13 @@ pub(super) fn understand(packet: &[u8], name: &str) -> Option<Said> {
     match message.metadata.message_type {
         MessageType::Query => asked(&message, name),
         MessageType::Response => {
-            let told = told(&message);
-            (!told.is_empty()).then_some(Said::Tells(told))
+            let announced = announcements(&message);
+            (!announced.is_empty()).then_some(Packet::Announces(announced))
         }
     }
 }
 
-fn asked(message: &Message, name: &str) -> Option<Said> {
+fn asked(message: &Message, name: &str) -> Option<Packet> {
     let is_own = |full: &Name| full.iter().next().is_some_and(|label| label.eq_ignore_ascii_case(name.as_bytes()));
     let asks = |wanted: &str| message.queries.iter().any(|query| query.name().to_utf8() == wanted);
     // A known answer counts while it has half of its time to live.
@@ -75,13 +75,13 @@ fn asked(message: &Message, name: &str) -> Option<Said> {
         fresh.into_iter().any(|record| matches!(&record.data, RData::PTR(pointer) if it(&pointer.0)))
     };
     if message.queries.iter().any(|query| is_own(query.name())) {
-        Some(Said::Resolves)
+        Some(Packet::Resolves)
     } else if asks(SERVICE) && message.answers.is_empty() {
-        Some(Said::Asks(message.metadata.id))
+        Some(Packet::Asks(message.metadata.id))
     } else if asks(SERVICE) && !knows(&is_own) {
-        Some(Said::Browses)
+        Some(Packet::Browses)
     } else {
-        (asks(SERVICES) && !knows(&|service| service.to_utf8() == SERVICE)).then_some(Said::Enumerates)
+        (asks(SERVICES) && !knows(&|service| service.to_utf8() == SERVICE)).then_some(Packet::Enumerates)
     }
 }
 
@@ -95,7 +95,7 @@ fn could_hold_what_it_counts(packet: &[u8]) -> bool {
 
 /// Returns the nodes that an answer announces. Withdrawn records, with a time to live of zero, are ignored: their sender is
 /// not to be believed about others, and a node that is gone is noticed anyway.
-fn told(message: &Message) -> Vec<(PeerId, Multiaddr)> {
+fn announcements(message: &Message) -> Vec<(PeerId, Multiaddr)> {
     let instances: BTreeSet<&Name> = message
         .answers
         .iter()
@@ -179,8 +179,8 @@ fn place(address: &Multiaddr) -> Option<(IpAddr, u16)> {
 mod tests {
     use super::*;
 
-    fn understand(packet: &[u8]) -> Option<Said> {
-        super::understand(packet, "a-name")
+    fn parse(packet: &[u8]) -> Option<Packet> {
+        super::parse(packet, "a-name")
     }
 
     fn addr(text: &str) -> Multiaddr {
@@ -192,8 +192,8 @@ mod tests {
         let me = PeerId::random();
         let addresses = [addr("/ip4/10.0.0.1/tcp/4001"), addr("/ip4/10.0.0.1/udp/4001/quic-v1")];
         let packet = answer("a-name", me, &addresses, false).unwrap();
-        assert_eq!(understand(&packet), Some(Said::Tells(addresses.map(|address| (me, address)).to_vec())));
-        assert_eq!(understand(&question(7)), Some(Said::Asks(7)));
+        assert_eq!(parse(&packet), Some(Packet::Announces(addresses.map(|address| (me, address)).to_vec())));
+        assert_eq!(parse(&question(7)), Some(Packet::Asks(7)));
         assert_eq!(answer("a-name", me, &[], false), None);
     }
 
@@ -223,15 +223,15 @@ mod tests {
                 message.add_answer(Record::from_rdata(name(asked), ttl, RData::PTR(rdata::PTR(name(known)))));
             }
             let packet = message.to_vec().unwrap();
-            is_about_nodes(&packet, "a-name").then(|| understand(&packet)).flatten()
+            is_about_nodes(&packet, "a-name").then(|| parse(&packet)).flatten()
         };
-        assert_eq!(ask(SERVICE, Some(("other._p2p._udp.local.", TTL))), Some(Said::Browses));
+        assert_eq!(ask(SERVICE, Some(("other._p2p._udp.local.", TTL))), Some(Packet::Browses));
         assert_eq!(ask(SERVICE, Some(("a-name._p2p._udp.local.", TTL))), None);
-        assert_eq!(ask(SERVICE, Some(("a-name._p2p._udp.local.", TTL / 4))), Some(Said::Browses));
-        assert_eq!(ask("a-name._p2p._udp.local.", None), Some(Said::Resolves));
-        assert_eq!(ask("a-name.local.", None), Some(Said::Resolves));
+        assert_eq!(ask(SERVICE, Some(("a-name._p2p._udp.local.", TTL / 4))), Some(Packet::Browses));
+        assert_eq!(ask("a-name._p2p._udp.local.", None), Some(Packet::Resolves));
+        assert_eq!(ask("a-name.local.", None), Some(Packet::Resolves));
         assert_eq!(ask("other._p2p._udp.local.", None), None);
-        assert_eq!(ask(SERVICES, None), Some(Said::Enumerates));
+        assert_eq!(ask(SERVICES, None), Some(Packet::Enumerates));
         assert_eq!(ask(SERVICES, Some((SERVICE, TTL))), None);
     }
 
@@ -250,28 +250,28 @@ mod tests {
         packet.extend_from_slice(&(text.len() as u16 + 1).to_be_bytes());
         packet.push(text.len() as u8);
         packet.extend_from_slice(text.as_bytes());
-        assert_eq!(understand(&packet), Some(Said::Tells(vec![(peer, addr("/ip4/10.0.0.1/tcp/4001"))])));
+        assert_eq!(parse(&packet), Some(Packet::Announces(vec![(peer, addr("/ip4/10.0.0.1/tcp/4001"))])));
         for n in 0..packet.len() {
-            assert_eq!(understand(&packet[..n]), None, "the first {n} bytes of it");
+            assert_eq!(parse(&packet[..n]), None, "the first {n} bytes of it");
         }
         // The record is withdrawn.
         let ttl = packet.windows(4).position(|bytes| bytes == b"\0\0\x01\x68").unwrap();
         packet[ttl..ttl + 4].fill(0);
-        assert_eq!(understand(&packet), None);
+        assert_eq!(parse(&packet), None);
     }
 
     #[test]
     fn unrelated_packets_are_ignored() {
         let printer = b"\0\0\0\0\0\x01\0\0\0\0\0\0\x04_ipp\x04_tcp\x05local\0\0\x0c\0\x01";
         for packet in [&b""[..], &[0; 12], &[0xff; 100], printer] {
-            assert_eq!(understand(packet), None);
+            assert_eq!(parse(packet), None);
         }
         let mut counts_too_many = question(7);
         counts_too_many[10..12].fill(0xff);
-        assert_eq!(understand(&counts_too_many), None);
+        assert_eq!(parse(&counts_too_many), None);
         let mut too_long = question(7);
         too_long.resize(MAX_PACKET + 1, 0);
-        assert_eq!(understand(&too_long), None);
+        assert_eq!(parse(&too_long), None);
     }
 
     #[test]
@@ -286,7 +286,7 @@ mod tests {
             let text = RData::TXT(rdata::TXT::new(vec![text; 4]));
             message.add_additional(Record::from_rdata(instance, u32::MAX, text));
         }
-        let Some(Said::Tells(told)) = understand(&message.to_vec().unwrap()) else { panic!("not understood") };
-        assert_eq!(told.len(), MAX_ADDRESSES);
+        let Some(Packet::Announces(announced)) = parse(&message.to_vec().unwrap()) else { panic!("not understood") };
+        assert_eq!(announced.len(), MAX_ADDRESSES);
     }
 }

@@ -7,7 +7,7 @@
 //! 2. `.part` is renamed to `.salvaged`. This is the commit point. A start that finds no `.salvaged` finds the old
 //!    history unchanged, and begins again. A start that finds it carries out the following steps, from wherever they
 //!    were interrupted.
-//! 3. The rename is made durable, and the report in `.moving` is recorded for the user (see [`mod@told`]).
+//! 3. The rename is made durable, and the report in `.moving` is recorded for the user (see [`mod@report`]).
 //! 4. The files of the old history are moved, the main file last. So if the main file has been moved already, all have,
 //!    and any files in their place came there since. The same is true of a file whose new name is taken. In that case
 //!    everything that is there now goes to another unused name, which is recorded and reported like the first one.
@@ -24,7 +24,7 @@ use std::{
     time::{SystemTime, UNIX_EPOCH},
 };
 
-use super::{beside, is_absent, noted, told};
+use super::{beside, is_absent, noted, reports};
 use crate::util::durable::{self, remove};
 
 /// The files of a history, in the order in which they are moved: their suffixes before and after.
@@ -49,7 +49,7 @@ fn salvaged(path: &Path) -> PathBuf {
 #[derive(Debug, PartialEq, Eq)]
 struct Moving {
     aside: PathBuf,
-    told: String,
+    report: String,
 }
 
 impl Moving {
@@ -59,7 +59,7 @@ impl Moving {
 
     fn write(&self, path: &Path) -> io::Result<()> {
         let name = self.aside.file_name().unwrap_or_default().to_string_lossy();
-        durable::write(&Self::note(path), format!("{name}\n{}", self.told).as_bytes())
+        durable::write(&Self::note(path), format!("{name}\n{}", self.report).as_bytes())
     }
 
     /// Reads the note. If the disk cannot read it, this is an error and nothing is moved, because some of the files may
@@ -76,9 +76,9 @@ impl Moving {
             }
         };
         let text = String::from_utf8_lossy(&bytes);
-        let Some((name, told)) = text.split_once('\n') else { return Ok(None) };
+        let Some((name, report)) = text.split_once('\n') else { return Ok(None) };
         let is_name = Path::new(name).file_name().is_some_and(|only| only == name);
-        Ok(is_name.then(|| Self { aside: path.with_file_name(name), told: told.to_owned() }))
+        Ok(is_name.then(|| Self { aside: path.with_file_name(name), report: report.to_owned() }))
     }
 }
 
@@ -98,7 +98,7 @@ pub(super) fn clear(path: &Path) -> io::Result<()> {
 /// `tell` writes the report, given that name.
 pub(super) fn decide(path: &Path, word: &str, tell: impl FnOnce(&Path) -> String) -> io::Result<()> {
     let aside = free(path, word)?;
-    Moving { told: tell(&aside), aside }.write(path)?;
+    Moving { report: tell(&aside), aside }.write(path)?;
     fs::rename(part(path), salvaged(path))
 }
 
@@ -114,10 +114,10 @@ pub(super) fn finish(path: &Path) -> io::Result<()> {
         Some(moving) => moving,
         None => undecided(path)?,
     };
-    told::add(path, &moving.told)?;
+    reports::add(path, &moving.report)?;
     if came_since(path, &moving.aside)? {
         moving = another(path, &moving.aside)?;
-        told::add(path, &moving.told)?;
+        reports::add(path, &moving.report)?;
     }
     for (name, aside) in FILES {
         match fs::rename(beside(path, name), beside(&moving.aside, aside)) {
@@ -148,14 +148,14 @@ fn came_since(path: &Path, aside: &Path) -> io::Result<bool> {
 /// Chooses another name for everything that is there now, and records it with a report.
 fn another(path: &Path, first: &Path) -> io::Result<Moving> {
     let aside = free(path, "other")?;
-    let told = format!(
+    let report = format!(
         "another file appeared as the history {} while the old one was being moved to {}: it was moved to {}, and \
          nothing was recovered from it; to use it instead, stop the program and move it back",
         path.display(),
         first.display(),
         aside.display()
     );
-    let moving = Moving { aside, told };
+    let moving = Moving { aside, report };
     moving.write(path)?;
     Ok(moving)
 }
@@ -163,13 +163,13 @@ fn another(path: &Path, first: &Path) -> io::Result<Moving> {
 /// Like [`another`], for a new history without a note, as older programs left it.
 fn undecided(path: &Path) -> io::Result<Moving> {
     let aside = free(path, "damaged")?;
-    let told = format!(
+    let report = format!(
         "the history {} could not be used: it was moved to {}, and an earlier, interrupted start of the program \
          recovered what could be read; missing messages are fetched from nodes that have them",
         path.display(),
         aside.display()
     );
-    let moving = Moving { aside, told };
+    let moving = Moving { aside, report };
     moving.write(path)?;
     Ok(moving)
 }
@@ -223,12 +223,12 @@ mod tests {
     use super::*;
 
     /// Writes a new history with these bytes, and commits to it. Returns where the old one will go.
-    fn decided(path: &Path, bytes: &str, told: &str) -> PathBuf {
+    fn decided(path: &Path, bytes: &str, report: &str) -> PathBuf {
         fs::write(begin(path).unwrap(), bytes).unwrap();
         let mut to = PathBuf::new();
         let tell = |aside: &Path| {
             aside.clone_into(&mut to);
-            told.to_owned()
+            report.to_owned()
         };
         decide(path, "damaged", tell).unwrap();
         to
@@ -241,11 +241,11 @@ mod tests {
         fs::write(&path, "old").unwrap();
         fs::write(begin(&path).unwrap(), "half").unwrap();
         finish(&path).unwrap();
-        assert_eq!((told::read(&path).len(), fs::read_to_string(&path).unwrap()), (0, "old".to_owned()));
+        assert_eq!((reports::read(&path).len(), fs::read_to_string(&path).unwrap()), (0, "old".to_owned()));
         let to = decided(&path, "new", "it was moved");
         for _ in 0..2 {
             finish(&path).unwrap();
-            assert_eq!(told::read(&path), ["it was moved"]);
+            assert_eq!(reports::read(&path), ["it was moved"]);
             assert_eq!([&path, &to].map(|path| fs::read_to_string(path).unwrap()), ["new", "old"]);
         }
         // If the process is killed before the commit point, there is nothing to report, and the new history is written
@@ -253,10 +253,10 @@ mod tests {
         decided(&path, "newer", "first");
         fs::rename(salvaged(&path), part(&path)).unwrap();
         finish(&path).unwrap();
-        assert_eq!(told::read(&path), ["it was moved"]);
+        assert_eq!(reports::read(&path), ["it was moved"]);
         decided(&path, "newest", "second");
         finish(&path).unwrap();
-        assert_eq!(told::read(&path), ["it was moved", "second"]);
+        assert_eq!(reports::read(&path), ["it was moved", "second"]);
         assert_eq!(fs::read_to_string(&path).unwrap(), "newest");
     }
 
@@ -281,7 +281,7 @@ mod tests {
         finish(&path).unwrap();
         assert_eq!(fs::read_to_string(&to).unwrap(), "old");
         assert_eq!(fs::read_to_string(beside(&to, "-wal.aside")).unwrap(), "its log");
-        assert_eq!(told::read(&path), ["it was moved"]);
+        assert_eq!(reports::read(&path), ["it was moved"]);
     }
 
     #[cfg(not(target_os = "linux"))]
@@ -303,8 +303,8 @@ mod tests {
         fs::write(&log, "another").unwrap();
         finish(&path).unwrap();
         assert_eq!(fs::read_to_string(beside(&to, "-wal.aside")).unwrap(), "its log");
-        let told = told::read(&path);
-        assert_eq!(told.len(), 2, "{told:?}");
+        let report = reports::read(&path);
+        assert_eq!(report.len(), 2, "{report:?}");
         let files = fs::read_dir(temp.path()).unwrap().map(|entry| entry.unwrap().path());
         let other = files.filter(|file| file.to_str().unwrap().contains("history-other-"));
         let mut other: Vec<String> = other.map(|file| fs::read_to_string(file).unwrap()).collect();

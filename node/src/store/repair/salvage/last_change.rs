@@ -22,7 +22,7 @@ use distchat_crdt::{AuthorId, Key, Message};
 use rusqlite::{Connection, OptionalExtension, params};
 
 use super::{
-    Pouring, RoomNo,
+    Importer, RoomNo,
     carve::{Found, carve_log},
     is_absent,
 };
@@ -60,10 +60,10 @@ pub(super) fn restore(path: &Path, own: AuthorId) -> Result<(), StoreError> {
         return Ok(());
     }
     let conn = schema::open_writer(Some(path))?;
-    let mut pouring = Pouring::new(&conn, own);
+    let mut importer = Importer::new(&conn, own);
     let mut newest = BTreeMap::new();
     for message in kept {
-        let room = pouring.room(message.room())?;
+        let room = importer.room(message.room())?;
         if message.author() == own {
             let newest = match newest.entry(room) {
                 Entry::Occupied(entry) => entry.into_mut(),
@@ -73,9 +73,9 @@ pub(super) fn restore(path: &Path, own: AuthorId) -> Result<(), StoreError> {
                 continue;
             }
         }
-        pouring.take(message, None)?;
+        importer.take(message, None)?;
     }
-    pouring.flush()?;
+    importer.flush()?;
     conn.close().map_err(|(_, error)| error)?;
     Ok(durable::remove(&file(path))?)
 }

@@ -9,13 +9,13 @@
 //!
 //! If only the last change to the history is in doubt, the history stays in use: see [`last_change`].
 
-pub(super) mod begun;
 mod carve;
+pub(super) mod creation;
+mod diagnose;
 mod exchange;
 mod last_change;
 pub(crate) mod log;
-mod look;
-pub(crate) mod told;
+pub(crate) mod reports;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -39,7 +39,7 @@ use carve::{Found, carve};
 const BATCH: usize = 16 << 20;
 
 /// Why a history is replaced.
-enum Why {
+enum Reason {
     Damaged(String),
     /// It was written under the key of this author.
     Of(AuthorId),
@@ -50,7 +50,7 @@ enum Why {
 pub(crate) fn open(path: &Path, own: AuthorId) -> Result<(Store, Vec<String>), StoreError> {
     let failed = |error: io::Error| StoreError::io(path, &error);
     exchange::finish(path).map_err(failed)?;
-    if let Some(why) = look::reason(path, own).map_err(|error| error.at(Some(path)))? {
+    if let Some(why) = diagnose::reason(path, own).map_err(|error| error.at(Some(path)))? {
         salvage(path, own, &why).map_err(|error| {
             // Otherwise an attempt without enough space would leave the disk full. If this fails, the next attempt does
             // it.
@@ -68,12 +68,12 @@ pub(crate) fn open(path: &Path, own: AuthorId) -> Result<(Store, Vec<String>), S
         restored => restored?,
     }
     let store = Store::open(Some(path))?;
-    Ok((store, told::read(path)))
+    Ok((store, reports::read(path)))
 }
 
 /// Removes the reports on how the history was found, after they were delivered.
 pub(crate) fn told(path: &Path) {
-    if let Err(error) = told::clear(path) {
+    if let Err(error) = reports::clear(path) {
         tracing::warn!(%error, "notices about the history could not be cleared: the next start shows them again");
     }
 }
@@ -114,75 +114,77 @@ fn is_absent(error: &io::Error) -> bool {
 }
 
 /// Makes a new history from what can be read of this one, which is moved aside next.
-fn salvage(path: &Path, own: AuthorId, why: &Why) -> Result<(), StoreError> {
+fn salvage(path: &Path, own: AuthorId, why: &Reason) -> Result<(), StoreError> {
     let failed = |error: io::Error| StoreError::io(path, &error);
     // There may be only a log.
     schema::create_private(path).map_err(failed)?;
     let part = exchange::begin(path).map_err(failed)?;
-    let poured = pour(path, &part, own)?;
+    let recovered = recover(path, &part, own)?;
     let word = match why {
-        Why::Damaged(_) => "damaged".to_owned(),
-        Why::Of(author) => format!("of-{}", author.short()),
+        Reason::Damaged(_) => "damaged".to_owned(),
+        Reason::Of(author) => format!("of-{}", author.short()),
     };
-    exchange::decide(path, &word, |aside| tell(path, aside, why, &poured)).map_err(failed)
+    exchange::decide(path, &word, |aside| tell(path, aside, why, &recovered)).map_err(failed)
 }
 
 /// Returns the report for the user.
-fn tell(path: &Path, aside: &Path, why: &Why, poured: &Poured) -> String {
+fn tell(path: &Path, aside: &Path, why: &Reason, recovered: &Recovered) -> String {
     let (path, aside) = (path.display(), aside.display());
     let what = match why {
-        Why::Damaged(detail) => format!("the history {path} was damaged ({detail})"),
-        Why::Of(author) => format!("the history {path} was written by another author, {}", author.short()),
+        Reason::Damaged(detail) => format!("the history {path} was damaged ({detail})"),
+        Reason::Of(author) => format!("the history {path} was written by another author, {}", author.short()),
     };
-    let mut told = format!("{what}: it was moved to {aside}, and {} messages were recovered from it", poured.messages);
-    if poured.damaged > 0 {
-        told += &format!("; {} damaged ones could not be recovered", poured.damaged);
+    let mut report =
+        format!("{what}: it was moved to {aside}, and {} messages were recovered from it", recovered.messages);
+    if recovered.damaged > 0 {
+        report += &format!("; {} damaged ones could not be recovered", recovered.damaged);
     }
-    if poured.unnamed > 0 {
-        told += &format!("; {} rooms lost their names, and come back when you join them by name", poured.unnamed);
+    if recovered.unnamed > 0 {
+        report += &format!("; {} rooms lost their names, and come back when you join them by name", recovered.unnamed);
     }
-    told + "; missing messages are fetched from nodes that have them"
+    report + "; missing messages are fetched from nodes that have them"
 }
 
 /// What was taken over from the old history.
 #[derive(Default)]
-struct Poured {
+struct Recovered {
     messages: u64,
     damaged: u64,
     unnamed: u64,
 }
 
 /// Fills a new history with the messages found in the files of the old one. When this returns, it is on disk.
-fn pour(path: &Path, new: &Path, own: AuthorId) -> Result<Poured, StoreError> {
+fn recover(path: &Path, new: &Path, own: AuthorId) -> Result<Recovered, StoreError> {
     let conn = schema::open_writer(Some(new))?;
     // The new history does not count before it is complete. So only the end waits for the disk, not each of the rooms.
     conn.pragma_update(None, "synchronous", "OFF")?;
     conn.execute("INSERT INTO owner VALUES (?)", [own.0])?;
-    let mut pouring = Pouring::new(&conn, own);
-    let mut poured = Poured::default();
+    let mut importer = Importer::new(&conn, own);
+    let mut recovered = Recovered::default();
     carve(path, &beside(path, "-wal"), &mut |found| {
         match found {
-            Found::Message { message, row } => pouring.take(*message, row)?,
+            Found::Message { message, row } => importer.take(*message, row)?,
             Found::Room(name) => drop(query::room(&conn, &name)?),
-            Found::Damaged => poured.damaged += 1,
+            Found::Damaged => recovered.damaged += 1,
         }
         Ok::<(), StoreError>(())
     })?;
-    pouring.flush()?;
+    importer.flush()?;
 
     for (room, has_name) in rooms(&conn)? {
         if !has_name {
-            poured.unnamed += 1;
+            recovered.unnamed += 1;
             continue;
         }
         let judged = mend::judge(&conn, room, own)?;
-        poured.damaged += mend::rewrite(&conn, room, own, &judged)?.aside;
+        recovered.damaged += mend::rewrite(&conn, room, own, &judged)?.aside;
     }
-    poured.messages = conn.query_row("SELECT count(*) FROM message", [], |row| row.get::<_, i64>(0))?.cast_unsigned();
+    recovered.messages =
+        conn.query_row("SELECT count(*) FROM message", [], |row| row.get::<_, i64>(0))?.cast_unsigned();
     conn.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |_| Ok(()))?;
     conn.close().map_err(|(_, error)| error)?;
     File::options().write(true).open(new)?.sync_all()?;
-    Ok(poured)
+    Ok(recovered)
 }
 
 /// Returns all rooms, and whether each has a name that it can be opened with.
@@ -200,7 +202,7 @@ type Arrival = Option<(i64, bool)>;
 
 /// Messages on their way into a history. Of the derived data only the lists of keys are updated, so their rooms must be
 /// judged afterwards.
-struct Pouring<'a> {
+struct Importer<'a> {
     conn: &'a Connection,
     own: AuthorId,
     rooms: BTreeMap<RoomId, RoomNo>,
@@ -208,7 +210,7 @@ struct Pouring<'a> {
     bytes: usize,
 }
 
-impl<'a> Pouring<'a> {
+impl<'a> Importer<'a> {
     fn new(conn: &'a Connection, own: AuthorId) -> Self {
         Self { conn, own, rooms: BTreeMap::new(), batch: Vec::new(), bytes: 0 }
     }

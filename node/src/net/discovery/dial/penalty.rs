@@ -31,24 +31,24 @@ const MAX: usize = 1024;
 
 /// The failures by port and by host.
 #[derive(Debug, Default)]
-pub(super) struct Doubts {
-    ports: BTreeMap<Multiaddr, Doubt>,
-    hosts: BTreeMap<IpAddr, Doubt>,
+pub(super) struct Penalties {
+    ports: BTreeMap<Multiaddr, Penalty>,
+    hosts: BTreeMap<IpAddr, Penalty>,
 }
 
 #[derive(Debug)]
-struct Doubt {
+struct Penalty {
     failures: u32,
     /// The end of the pause. Before the first pause, the time of the first announcement or failure.
     until: Instant,
 }
 
-impl Doubts {
+impl Penalties {
     /// When this address may be dialled. `None` if it may be at any time.
     pub(super) fn until(&self, address: &Multiaddr) -> Option<Instant> {
         let host = ip(address).and_then(|ip| self.hosts.get(&ip));
         let port = self.ports.get(address);
-        [host, port].into_iter().flatten().map(|doubt| doubt.until).max()
+        [host, port].into_iter().flatten().map(|penalty| penalty.until).max()
     }
 
     /// Notes that a peer is announced on this host.
@@ -59,7 +59,7 @@ impl Doubts {
     /// Returns the rank of this address's host. The host with the lowest rank is tried first.
     pub(super) fn rank(&self, address: &Multiaddr) -> (u32, Reverse<Option<Instant>>) {
         let host = ip(address).and_then(|ip| self.hosts.get(&ip));
-        (host.map_or(0, |doubt| doubt.failures), Reverse(host.map(|doubt| doubt.until)))
+        (host.map_or(0, |penalty| penalty.failures), Reverse(host.map(|penalty| penalty.until)))
     }
 
     /// Notes a failed dial: nobody answered, or another peer.
@@ -85,28 +85,28 @@ impl Doubts {
 
     /// Forgets failures whose pause has been over for long.
     pub(super) fn forget(&mut self, now: Instant) {
-        self.ports.retain(|_, doubt| now.saturating_duration_since(doubt.until) < FORGET);
-        self.hosts.retain(|_, doubt| now.saturating_duration_since(doubt.until) < FORGET);
+        self.ports.retain(|_, penalty| now.saturating_duration_since(penalty.until) < FORGET);
+        self.hosts.retain(|_, penalty| now.saturating_duration_since(penalty.until) < FORGET);
     }
 }
 
-fn entry<K: Ord + Clone>(of: &mut BTreeMap<K, Doubt>, now: Instant, key: K) -> &mut Doubt {
+fn entry<K: Ord + Clone>(of: &mut BTreeMap<K, Penalty>, now: Instant, key: K) -> &mut Penalty {
     if of.len() >= MAX && !of.contains_key(&key) {
         // Forget the address with the fewest failures, because those with the longest pauses matter most.
-        let least = of.iter().min_by_key(|(_, doubt)| (doubt.failures, doubt.until)).map(|(key, _)| key.clone());
+        let least = of.iter().min_by_key(|(_, penalty)| (penalty.failures, penalty.until)).map(|(key, _)| key.clone());
         if let Some(least) = least {
             of.remove(&least);
         }
     }
-    of.entry(key).or_insert(Doubt { failures: 0, until: now })
+    of.entry(key).or_insert(Penalty { failures: 0, until: now })
 }
 
-fn note<K: Ord + Clone>(of: &mut BTreeMap<K, Doubt>, now: Instant, key: K, free: u32, random: &mut StdRng) {
-    let doubt = entry(of, now, key);
-    doubt.failures = doubt.failures.saturating_add(1);
-    if let Some(doubled) = doubt.failures.checked_sub(free.max(1)) {
+fn note<K: Ord + Clone>(of: &mut BTreeMap<K, Penalty>, now: Instant, key: K, free: u32, random: &mut StdRng) {
+    let penalty = entry(of, now, key);
+    penalty.failures = penalty.failures.saturating_add(1);
+    if let Some(doubled) = penalty.failures.checked_sub(free.max(1)) {
         let pause = PAUSE.0.saturating_mul(2_u32.saturating_pow(doubled)).min(PAUSE.1);
-        doubt.until = now + jittered(random, pause);
+        penalty.until = now + jittered(random, pause);
     }
 }
 
@@ -123,17 +123,17 @@ mod tests {
     /// Counts the dials within this time to a host that never answers, if peers are announced at these ports.
     fn dials(within: Duration, port: impl Fn(u32) -> u16) -> u32 {
         let (start, mut random) = (Instant::now(), StdRng::seed_from_u64(7));
-        let (mut doubts, mut now, mut count) = (Doubts::default(), start, 0);
+        let (mut penalties, mut now, mut count) = (Penalties::default(), start, 0);
         while now < start + within {
             let address = addr(1, port(count));
-            match doubts.until(&address).filter(|until| *until > now) {
+            match penalties.until(&address).filter(|until| *until > now) {
                 Some(until) => now = until,
                 None => {
-                    doubts.failed(now, &address, &mut random);
+                    penalties.failed(now, &address, &mut random);
                     count += 1;
                 }
             }
-            doubts.forget(now);
+            penalties.forget(now);
         }
         count
     }
@@ -148,30 +148,30 @@ mod tests {
     #[test]
     fn one_answer_restores_trust() {
         let (now, mut random) = (Instant::now(), StdRng::seed_from_u64(7));
-        let mut doubts = Doubts::default();
+        let mut penalties = Penalties::default();
         for port in 1..10 {
-            doubts.failed(now, &addr(1, port), &mut random);
+            penalties.failed(now, &addr(1, port), &mut random);
         }
-        assert!(doubts.until(&addr(1, 77)) > Some(now + PAUSE.0));
-        assert_eq!(doubts.rank(&addr(1, 77)).0, 9);
-        doubts.answered(&addr(1, 77));
-        assert_eq!(doubts.until(&addr(1, 77)), None);
-        assert!(doubts.until(&addr(1, 1)).is_some(), "another port, at which nobody answered");
+        assert!(penalties.until(&addr(1, 77)) > Some(now + PAUSE.0));
+        assert_eq!(penalties.rank(&addr(1, 77)).0, 9);
+        penalties.answered(&addr(1, 77));
+        assert_eq!(penalties.until(&addr(1, 77)), None);
+        assert!(penalties.until(&addr(1, 1)).is_some(), "another port, at which nobody answered");
     }
 
     #[test]
     fn memory_is_bounded_and_keeps_the_worst() {
         let (now, mut random) = (Instant::now(), StdRng::seed_from_u64(7));
-        let mut doubts = Doubts::default();
+        let mut penalties = Penalties::default();
         for port in 1..10 {
-            doubts.failed(now, &addr(1, port), &mut random);
+            penalties.failed(now, &addr(1, port), &mut random);
         }
         for host in 2..10_000 {
-            doubts.failed(now, &addr(host, 1), &mut random);
+            penalties.failed(now, &addr(host, 1), &mut random);
         }
-        assert_eq!((doubts.hosts.len(), doubts.ports.len()), (MAX, MAX));
-        assert_eq!(doubts.rank(&addr(1, 1)).0, 9);
-        doubts.forget(now + PAUSE.1 + FORGET);
-        assert_eq!((doubts.hosts.len(), doubts.ports.len()), (0, 0));
+        assert_eq!((penalties.hosts.len(), penalties.ports.len()), (MAX, MAX));
+        assert_eq!(penalties.rank(&addr(1, 1)).0, 9);
+        penalties.forget(now + PAUSE.1 + FORGET);
+        assert_eq!((penalties.hosts.len(), penalties.ports.len()), (0, 0));
     }
 }

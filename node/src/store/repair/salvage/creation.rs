@@ -24,8 +24,8 @@ use std::{
 use super::{
     beside,
     carve::{PAGE, be32},
+    diagnose::unreadable,
     is_absent, length,
-    look::unreadable,
 };
 
 /// The first bytes of a valid journal.
@@ -39,7 +39,7 @@ const HEADER: usize = 512;
 #[derive(Debug, PartialEq, Eq)]
 pub(in crate::store) enum State {
     /// The history does not exist, or has nothing but the remains of its interrupted first transaction.
-    Begun,
+    Empty,
     /// The history has contents.
     Held,
     /// The history had contents that are gone, or that opening it would destroy.
@@ -60,9 +60,9 @@ pub(in crate::store) fn state(path: &Path) -> io::Result<State> {
     match (file, pages_before) {
         (0 | 1, _) if log > 0 => lost("it is missing or empty, but its log exists"),
         (0 | 1, Some(1..)) => lost("it is missing or empty, but its journal exists"),
-        (0, _) => Ok(State::Begun),
+        (0, _) => Ok(State::Empty),
         (_, Some(0)) if file > PAGE as u64 || log > 0 => lost("the journal beside it belongs to another file"),
-        (_, Some(0)) => Ok(State::Begun),
+        (_, Some(0)) => Ok(State::Empty),
         _ => Ok(State::Held),
     }
 }

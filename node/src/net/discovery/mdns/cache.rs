@@ -31,7 +31,7 @@ const PASSED_ON: Rate = Rate { burst: 256, per_second: 64 };
 
 /// Everything that hosts have announced.
 #[derive(Debug)]
-pub(super) struct Heard {
+pub(super) struct AnnouncementCache {
     hosts: BTreeMap<IpAddr, Host>,
     /// The hosts with results to report, in the order of their turns.
     turns: VecDeque<IpAddr>,
@@ -46,16 +46,16 @@ struct Host {
     known: BTreeMap<(PeerId, Multiaddr), Known>,
     /// The addresses to be reported.
     new: VecDeque<(PeerId, Multiaddr)>,
-    heard: Instant,
+    last_seen: Instant,
 }
 
 #[derive(Debug)]
 struct Known {
-    heard: Instant,
+    last_seen: Instant,
     passed_on: Option<Instant>,
 }
 
-impl Heard {
+impl AnnouncementCache {
     pub(super) fn new(now: Instant) -> Self {
         Self {
             hosts: BTreeMap::new(),
@@ -74,19 +74,19 @@ impl Heard {
             packets: TokenBucket::full(PACKETS_OF_ONE, now),
             known: BTreeMap::new(),
             new: VecDeque::new(),
-            heard: now,
+            last_seen: now,
         });
-        host.heard = now;
+        host.last_seen = now;
         host.packets.take(now) && self.packets.take(now)
     }
 
     /// Records that a host, which was [admitted](Self::admits), announces this peer at one of its own addresses.
-    pub(super) fn tells(&mut self, now: Instant, from: IpAddr, peer: PeerId, address: Multiaddr) {
+    pub(super) fn insert(&mut self, now: Instant, from: IpAddr, peer: PeerId, address: Multiaddr) {
         let Some(host) = self.hosts.get_mut(&from) else { return };
         let has_turn = !host.new.is_empty();
-        let told = (peer, address);
-        if let Some(known) = host.known.get_mut(&told) {
-            known.heard = now;
+        let record = (peer, address);
+        if let Some(known) = host.known.get_mut(&record) {
+            known.last_seen = now;
             let lately = known.passed_on.is_none_or(|at| now.saturating_duration_since(at) < AGAIN);
             if lately {
                 return;
@@ -96,9 +96,9 @@ impl Heard {
             if host.known.len() >= MAX_ADDRESSES {
                 host.forget_one();
             }
-            host.known.insert(told.clone(), Known { heard: now, passed_on: None });
+            host.known.insert(record.clone(), Known { last_seen: now, passed_on: None });
         }
-        host.new.push_back(told);
+        host.new.push_back(record);
         if !has_turn {
             self.turns.push_back(from);
         }
@@ -112,14 +112,14 @@ impl Heard {
         }
         self.turns.pop_front();
         let host = self.hosts.get_mut(&turn)?;
-        let told = host.new.pop_front()?;
+        let record = host.new.pop_front()?;
         if !host.new.is_empty() {
             self.turns.push_back(turn);
         }
-        if let Some(known) = host.known.get_mut(&told) {
+        if let Some(known) = host.known.get_mut(&record) {
             known.passed_on = Some(now);
         }
-        Some(told)
+        Some(record)
     }
 
     /// When [`Self::next`] may have a result.
@@ -137,13 +137,13 @@ impl Heard {
     pub(super) fn forget_passed_on(&mut self) {
         for host in self.hosts.values_mut() {
             let Host { known, new, .. } = host;
-            known.retain(|told, _| new.contains(told));
+            known.retain(|record, _| new.contains(record));
         }
     }
 
     /// Forgets hosts that are silent.
     pub(super) fn forget(&mut self, now: Instant) {
-        self.hosts.retain(|_, host| !host.new.is_empty() || now.saturating_duration_since(host.heard) < FORGET);
+        self.hosts.retain(|_, host| !host.new.is_empty() || now.saturating_duration_since(host.last_seen) < FORGET);
     }
 
     /// Makes room for another host. Returns false if all known hosts still have results to report.
@@ -152,7 +152,7 @@ impl Heard {
             return true;
         }
         let idle = self.hosts.iter().filter(|(_, host)| host.new.is_empty());
-        let longest = idle.min_by_key(|(_, host)| host.heard).map(|(ip, _)| *ip);
+        let longest = idle.min_by_key(|(_, host)| host.last_seen).map(|(ip, _)| *ip);
         longest.is_some_and(|ip| self.hosts.remove(&ip).is_some())
     }
 }
@@ -160,10 +160,10 @@ impl Heard {
 impl Host {
     /// Forgets the address that was announced longest ago.
     fn forget_one(&mut self) {
-        let longest = self.known.iter().min_by_key(|(_, known)| known.heard).map(|(told, _)| told.clone());
-        if let Some(told) = longest {
-            self.known.remove(&told);
-            self.new.retain(|new| *new != told);
+        let longest = self.known.iter().min_by_key(|(_, known)| known.last_seen).map(|(record, _)| record.clone());
+        if let Some(record) = longest {
+            self.known.remove(&record);
+            self.new.retain(|new| *new != record);
         }
     }
 }
@@ -176,22 +176,22 @@ mod tests {
         IpAddr::from((0x0a00_0000 + n as u32).to_be_bytes())
     }
 
-    fn told(n: usize, port: usize) -> (PeerId, Multiaddr) {
+    fn record(n: usize, port: usize) -> (PeerId, Multiaddr) {
         (PeerId::random(), format!("/ip4/{}/tcp/{port}", ip(n)).parse().unwrap())
     }
 
-    fn all(heard: &mut Heard, now: Instant) -> Vec<(PeerId, Multiaddr)> {
-        std::iter::from_fn(|| heard.next(now)).collect()
+    fn all(cache: &mut AnnouncementCache, now: Instant) -> Vec<(PeerId, Multiaddr)> {
+        std::iter::from_fn(|| cache.next(now)).collect()
     }
 
     #[test]
     fn repeated_announcement_is_passed_on_periodically() {
-        let (start, (peer, address)) = (Instant::now(), told(1, 1));
-        let mut heard = Heard::new(start);
+        let (start, (peer, address)) = (Instant::now(), record(1, 1));
+        let mut cache = AnnouncementCache::new(start);
         let mut tell = |now| {
-            assert!(heard.admits(now, ip(1)));
-            heard.tells(now, ip(1), peer, address.clone());
-            all(&mut heard, now).len()
+            assert!(cache.admits(now, ip(1)));
+            cache.insert(now, ip(1), peer, address.clone());
+            all(&mut cache, now).len()
         };
         assert_eq!([tell(start), tell(start), tell(start + AGAIN / 2), tell(start + AGAIN)], [1, 0, 0, 1]);
     }
@@ -199,61 +199,62 @@ mod tests {
     #[test]
     fn noisy_host_waits_behind_quiet_hosts() {
         let now = Instant::now();
-        let mut heard = Heard::new(now);
+        let mut cache = AnnouncementCache::new(now);
         for n in 0..100 {
-            assert!(heard.admits(now, ip(n)));
+            assert!(cache.admits(now, ip(n)));
             for port in 1..100 {
-                let (peer, address) = told(n, port);
-                heard.tells(now, ip(n), peer, address);
+                let (peer, address) = record(n, port);
+                cache.insert(now, ip(n), peer, address);
             }
         }
-        let honest = told(200, 1);
-        assert!(heard.admits(now, ip(200)));
-        heard.tells(now, ip(200), honest.0, honest.1.clone());
-        let passed_on = all(&mut heard, now);
+        let honest = record(200, 1);
+        assert!(cache.admits(now, ip(200)));
+        cache.insert(now, ip(200), honest.0, honest.1.clone());
+        let passed_on = all(&mut cache, now);
         assert_eq!(passed_on.len(), PASSED_ON.burst as usize);
         assert!(passed_on[..101].contains(&honest));
-        assert_eq!(all(&mut heard, now + Duration::from_secs(1)).len(), PASSED_ON.per_second as usize);
+        assert_eq!(all(&mut cache, now + Duration::from_secs(1)).len(), PASSED_ON.per_second as usize);
     }
 
     #[test]
     fn memory_is_bounded() {
         let start = Instant::now();
-        let mut heard = Heard::new(start);
+        let mut cache = AnnouncementCache::new(start);
         let mut admitted = 0;
         for n in 0..10_000 {
             let now = start + Duration::from_millis(n as u64);
-            if heard.admits(now, ip(n)) {
+            if cache.admits(now, ip(n)) {
                 admitted += 1;
                 for port in 1..100 {
-                    let (peer, address) = told(n, port);
-                    heard.tells(now, ip(n), peer, address);
+                    let (peer, address) = record(n, port);
+                    cache.insert(now, ip(n), peer, address);
                 }
             }
-            heard.next(now);
+            cache.next(now);
         }
         assert!(admitted < 2 * MAX_HOSTS, "{admitted}");
-        assert!(heard.hosts.len() <= MAX_HOSTS);
-        assert_eq!(heard.turns.len(), heard.hosts.values().filter(|host| !host.new.is_empty()).count());
-        assert!(heard.hosts.values().all(|host| host.known.len() <= MAX_ADDRESSES && host.new.len() <= MAX_ADDRESSES));
+        assert!(cache.hosts.len() <= MAX_HOSTS);
+        assert_eq!(cache.turns.len(), cache.hosts.values().filter(|host| !host.new.is_empty()).count());
+        assert!(cache.hosts.values().all(|host| host.known.len() <= MAX_ADDRESSES && host.new.len() <= MAX_ADDRESSES));
         let mut later = start + Duration::from_secs(10);
-        while !heard.turns.is_empty() {
+        while !cache.turns.is_empty() {
             later += Duration::from_secs(1);
-            assert!(!all(&mut heard, later).is_empty(), "everybody has his turn");
+            assert!(!all(&mut cache, later).is_empty(), "everybody has his turn");
         }
-        heard.forget(later + FORGET);
-        assert_eq!(heard.hosts.len(), 0);
+        cache.forget(later + FORGET);
+        assert_eq!(cache.hosts.len(), 0);
     }
 
     #[test]
     fn packets_are_rate_limited() {
         let start = Instant::now();
-        let mut heard = Heard::new(start);
-        let admitted = |heard: &mut Heard, now, from| (0..1000).filter(|_| heard.admits(now, ip(from))).count();
-        assert_eq!(admitted(&mut heard, start, 1), 32);
-        assert_eq!(admitted(&mut heard, start, 2), 32, "somebody else");
-        assert_eq!(admitted(&mut heard, start + Duration::from_secs(2), 1), 8);
-        let of_many: usize = (0..200).map(|n| admitted(&mut heard, start + Duration::from_secs(3), n)).sum();
+        let mut cache = AnnouncementCache::new(start);
+        let admitted =
+            |cache: &mut AnnouncementCache, now, from| (0..1000).filter(|_| cache.admits(now, ip(from))).count();
+        assert_eq!(admitted(&mut cache, start, 1), 32);
+        assert_eq!(admitted(&mut cache, start, 2), 32, "somebody else");
+        assert_eq!(admitted(&mut cache, start + Duration::from_secs(2), 1), 8);
+        let of_many: usize = (0..200).map(|n| admitted(&mut cache, start + Duration::from_secs(3), n)).sum();
         assert_eq!(of_many, 1024, "in all");
     }
 }

@@ -20,12 +20,12 @@ fn note(path: &Path) -> PathBuf {
 /// Adds a report.
 pub(super) fn add(path: &Path, sentence: &str) -> io::Result<()> {
     let sentence = sentence.lines().collect::<Vec<_>>().join(" ");
-    let mut told = read(path);
-    if told.contains(&sentence) {
+    let mut reports = read(path);
+    if reports.contains(&sentence) {
         return Ok(());
     }
-    told.push(sentence);
-    durable::write(&note(path), (told.join("\n") + "\n").as_bytes())
+    reports.push(sentence);
+    durable::write(&note(path), (reports.join("\n") + "\n").as_bytes())
 }
 
 /// Returns all reports.
@@ -75,8 +75,11 @@ mod tests {
         let path = temp.path().join("history.sqlite3");
         std::os::unix::fs::symlink("/proc/self/mem", note(&path)).unwrap();
         add(&path, "it was gone").unwrap();
-        let told = read(&path);
-        assert!(told.len() == 2 && told[0].contains("cannot be read") && told[1] == "it was gone", "{told:?}");
+        let reports = read(&path);
+        assert!(
+            reports.len() == 2 && reports[0].contains("cannot be read") && reports[1] == "it was gone",
+            "{reports:?}"
+        );
     }
 
     #[cfg(not(target_os = "linux"))]

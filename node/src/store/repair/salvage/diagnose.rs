@@ -13,7 +13,7 @@ use std::{
 use distchat_crdt::AuthorId;
 use rusqlite::{Connection, OptionalExtension};
 
-use super::{Why, begun, beside, last_change, length, log, noted, rooms, told};
+use super::{Reason, beside, creation, last_change, length, log, noted, reports, rooms};
 use crate::{
     store::{error::StoreError, guard::Patience, repair::mend, schema},
     util::durable::remove,
@@ -24,17 +24,17 @@ use crate::{
 const SHORT: u64 = 8 << 20;
 
 /// Returns why the history must be replaced, if it must. Records any other reports for the user.
-pub(super) fn reason(path: &Path, own: AuthorId) -> Result<Option<Why>, StoreError> {
+pub(super) fn reason(path: &Path, own: AuthorId) -> Result<Option<Reason>, StoreError> {
     let noted_detail = fs::read_to_string(noted(path)).ok();
-    match Patience::default().again(|| look(path, own, noted_detail.is_some())) {
+    match Patience::default().again(|| examine(path, own, noted_detail.is_some())) {
         Ok(owner) => {
             if let Some(detail) = noted_detail {
                 tracing::warn!(detail, "the history looked damaged while it was in use, but it is not");
                 remove(&noted(path)).map_err(|error| StoreError::io(path, &error))?;
             }
-            Ok(owner.filter(|owner| *owner != own).map(Why::Of))
+            Ok(owner.filter(|owner| *owner != own).map(Reason::Of))
         }
-        Err(StoreError::Damaged { detail, .. } | StoreError::Row { detail, .. }) => Ok(Some(Why::Damaged(detail))),
+        Err(StoreError::Damaged { detail, .. } | StoreError::Row { detail, .. }) => Ok(Some(Reason::Damaged(detail))),
         Err(error) => Err(error),
     }
 }
@@ -45,23 +45,23 @@ pub(super) fn reason(path: &Path, own: AuthorId) -> Result<Option<Why>, StoreErr
 ///
 /// # Errors
 /// [`StoreError::Damaged`] if SQLite or the disk says so, and [`StoreError::Row`] if the files themselves show it.
-fn look(path: &Path, own: AuthorId, all: bool) -> Result<Option<AuthorId>, StoreError> {
-    let tell = |what: String| told::add(path, &what).map_err(|error| StoreError::io(path, &error));
+fn examine(path: &Path, own: AuthorId, all: bool) -> Result<Option<AuthorId>, StoreError> {
+    let tell = |what: String| reports::add(path, &what).map_err(|error| StoreError::io(path, &error));
     // Checked first, because SQLite truncates a broken log, whatever the reason.
     let log = beside(path, "-wal");
     let state = log::state(&log).map_err(|error| unread(&log, error))?;
     if let log::State::Changed(detail) = state {
         return Err(StoreError::row(detail));
     }
-    match begun::state(path).map_err(|error| StoreError::io(path, &error))? {
-        begun::State::Begun if path.with_file_name("search.sqlite3").exists() => tell(format!(
+    match creation::state(path).map_err(|error| StoreError::io(path, &error))? {
+        creation::State::Empty if path.with_file_name("search.sqlite3").exists() => tell(format!(
             "the history {} was missing or empty, although there had been one: its messages are fetched from nodes \
              that have them",
             path.display()
         ))?,
-        begun::State::Begun => {}
-        begun::State::Held => check_header(path)?,
-        begun::State::Lost(detail) => return Err(StoreError::damaged(detail)),
+        creation::State::Empty => {}
+        creation::State::Held => check_header(path)?,
+        creation::State::Lost(detail) => return Err(StoreError::damaged(detail)),
     }
     if let log::State::Doubtful { sound, in_one_place } = state {
         tell(format!(

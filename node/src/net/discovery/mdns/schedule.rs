@@ -36,14 +36,14 @@ const ANNOUNCE: (Duration, Duration) = (Duration::from_secs(60), Duration::from_
 
 /// What to send now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Say {
+pub(super) enum Outgoing {
     Question,
     Answer,
 }
 
 /// The timers of one link. Methods take the number of connected peers.
 #[derive(Debug)]
-pub(super) struct Voice {
+pub(super) struct SendSchedule {
     ask_at: Instant,
     /// How often a question was due since discovery began.
     asked: usize,
@@ -52,13 +52,13 @@ pub(super) struct Voice {
     answer: Option<(Instant, usize)>,
     answered: Option<Instant>,
     /// How many answers were heard since then.
-    heard: u32,
+    answers_seen: u32,
 }
 
-impl Voice {
+impl SendSchedule {
     pub(super) fn new(now: Instant, random: &mut StdRng) -> Self {
         let at = now + held_back(random);
-        Self { ask_at: at, asked: 0, announce_at: at, answer: None, answered: None, heard: 0 }
+        Self { ask_at: at, asked: 0, announce_at: at, answer: None, answered: None, answers_seen: 0 }
     }
 
     /// Begins discovery anew: other nodes may have come or gone, or may have missed a packet.
@@ -81,7 +81,7 @@ impl Voice {
     }
 
     /// Handles another node's question, which is the same as this node's own.
-    pub(super) fn heard_question(&mut self, now: Instant, peers: usize, random: &mut StdRng) {
+    pub(super) fn on_question(&mut self, now: Instant, peers: usize, random: &mut StdRng) {
         self.answer(now, peers, random);
         if self.asked > FIRST.len() && peers > 0 {
             self.ask_at = now + every(peers, random);
@@ -89,13 +89,13 @@ impl Voice {
     }
 
     /// Handles the answer of another node.
-    pub(super) fn heard_answer(&mut self, is_peer: bool) {
-        self.heard = self.heard.saturating_add(1);
+    pub(super) fn on_answer(&mut self, is_peer: bool) {
+        self.answers_seen = self.answers_seen.saturating_add(1);
         let counted = self.answer.map(|(at, others)| (at, others + usize::from(is_peer)));
         self.answer = counted.filter(|(_, others)| *others < ENOUGH);
     }
 
-    pub(super) fn next(&mut self, now: Instant, peers: usize, random: &mut StdRng) -> Option<Say> {
+    pub(super) fn next(&mut self, now: Instant, peers: usize, random: &mut StdRng) -> Option<Outgoing> {
         if self.ask_at <= now {
             let pause = FIRST.get(self.asked).map(|seconds| Duration::from_secs(*seconds));
             self.ask_at = now + pause.unwrap_or_else(|| every(peers, random));
@@ -106,14 +106,14 @@ impl Voice {
             let repeats = (1..=FIRST.len()).contains(&self.asked);
             self.asked = self.asked.saturating_add(1);
             if !repeats || peers == 0 {
-                return Some(Say::Question);
+                return Some(Outgoing::Question);
             }
         }
         if self.answer_at() <= now {
             let pause = ANNOUNCE.0.max(ANNOUNCE.1 * peers as u32);
             self.announce_at = now + pause.mul_f64(random.random_range(0.5..1.5));
-            (self.answer, self.answered, self.heard) = (None, Some(now), 0);
-            return Some(Say::Answer);
+            (self.answer, self.answered, self.answers_seen) = (None, Some(now), 0);
+            return Some(Outgoing::Answer);
         }
         None
     }
@@ -124,7 +124,7 @@ impl Voice {
 
     fn answer_at(&self) -> Instant {
         let at = self.answer.map_or(self.announce_at, |(at, _)| at.min(self.announce_at));
-        let crowded = CROWDED.0.saturating_mul(self.heard.saturating_sub(ENOUGH as u32)).min(CROWDED.1);
+        let crowded = CROWDED.0.saturating_mul(self.answers_seen.saturating_sub(ENOUGH as u32)).min(CROWDED.1);
         self.answered.map_or(at, |answered| at.max(answered + ANSWERS + crowded))
     }
 }
@@ -146,25 +146,25 @@ mod tests {
     use super::*;
 
     /// Returns what is sent within this many seconds, and when, in milliseconds.
-    fn run(seconds: u64, peers: usize, mut heard: impl FnMut(u64) -> usize) -> Vec<(u64, Say)> {
+    fn run(seconds: u64, peers: usize, mut answers_seen: impl FnMut(u64) -> usize) -> Vec<(u64, Outgoing)> {
         let (start, mut random) = (Instant::now(), StdRng::seed_from_u64(7));
-        let mut voice = Voice::new(start, &mut random);
-        let mut said = Vec::new();
+        let mut schedule = SendSchedule::new(start, &mut random);
+        let mut sent = Vec::new();
         for ms in 0..1000 * seconds {
             let now = start + Duration::from_millis(ms);
-            for _ in 0..heard(ms) {
-                voice.heard_question(now, peers, &mut random);
+            for _ in 0..answers_seen(ms) {
+                schedule.on_question(now, peers, &mut random);
             }
-            while let Some(say) = voice.next(now, peers, &mut random) {
-                said.push((ms, say));
+            while let Some(say) = schedule.next(now, peers, &mut random) {
+                sent.push((ms, say));
             }
-            assert!(voice.deadline() > now);
+            assert!(schedule.deadline() > now);
         }
-        said
+        sent
     }
 
-    fn times(said: &[(u64, Say)], what: Say) -> Vec<u64> {
-        said.iter().filter(|(_, say)| *say == what).map(|(ms, _)| *ms).collect()
+    fn times(sent: &[(u64, Outgoing)], what: Outgoing) -> Vec<u64> {
+        sent.iter().filter(|(_, say)| *say == what).map(|(ms, _)| *ms).collect()
     }
 
     fn pauses(times: &[u64]) -> Vec<u64> {
@@ -173,19 +173,19 @@ mod tests {
 
     #[test]
     fn questions_back_off() {
-        let said = run(35, 0, |_| 0);
-        let asked = times(&said, Say::Question);
+        let sent = run(35, 0, |_| 0);
+        let asked = times(&sent, Outgoing::Question);
         assert!(HELD_BACK.contains(&asked[0]), "{asked:?}");
         assert_eq!(pauses(&asked)[..4], [1000, 2000, 4000, 8000]);
         assert!(pauses(&asked)[4..].iter().all(|pause| (7_500..10_000).contains(pause)), "{asked:?}");
-        assert_eq!(times(&said, Say::Answer).len(), 4, "it announces itself");
-        let with_peers = times(&run(120, 1, |_| 0), Say::Question);
+        assert_eq!(times(&sent, Outgoing::Answer).len(), 4, "it announces itself");
+        let with_peers = times(&run(120, 1, |_| 0), Outgoing::Question);
         assert!(pauses(&with_peers)[1..].iter().all(|pause| (22_500..30_000).contains(pause)), "{with_peers:?}");
     }
 
     #[test]
     fn a_flood_of_questions_gets_an_answer_a_second() {
-        let answers = times(&run(30, 1, |_| 10), Say::Answer);
+        let answers = times(&run(30, 1, |_| 10), Outgoing::Answer);
         assert!(pauses(&answers).iter().all(|pause| *pause >= 1000), "{answers:?}");
         assert!((27..=30).contains(&answers.len()), "{answers:?}");
     }
@@ -193,18 +193,18 @@ mod tests {
     #[test]
     fn answers_of_a_crowd_delay_the_next_answer() {
         let (start, mut random) = (Instant::now(), StdRng::seed_from_u64(7));
-        let mut voice = Voice::new(start, &mut random);
+        let mut schedule = SendSchedule::new(start, &mut random);
         let now = start + Duration::from_millis(HELD_BACK.end);
-        while voice.next(now, 0, &mut random).is_some() {}
-        voice.heard_question(now, 0, &mut random);
-        assert_eq!(voice.answer_at(), now + ANSWERS);
-        (0..200).for_each(|_| voice.heard_answer(false));
-        assert_eq!(voice.answer_at(), now + ANSWERS + CROWDED.1, "strangers delay it, but cannot suppress it");
+        while schedule.next(now, 0, &mut random).is_some() {}
+        schedule.on_question(now, 0, &mut random);
+        assert_eq!(schedule.answer_at(), now + ANSWERS);
+        (0..200).for_each(|_| schedule.on_answer(false));
+        assert_eq!(schedule.answer_at(), now + ANSWERS + CROWDED.1, "strangers delay it, but cannot suppress it");
     }
 
     #[test]
     fn duplicate_questions_are_suppressed_unless_alone() {
-        let asked = |peers| times(&run(300, peers, |ms| usize::from(ms % 5000 == 0)), Say::Question).len();
+        let asked = |peers| times(&run(300, peers, |ms| usize::from(ms % 5000 == 0)), Outgoing::Question).len();
         assert_eq!(asked(1), 1);
         assert!(asked(0) > 30);
     }

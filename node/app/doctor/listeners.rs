@@ -22,29 +22,29 @@ pub(super) struct Packet {
 }
 
 /// Open sockets, one for each interface that can be listened on.
-pub(super) struct Ears {
-    waiting: FuturesUnordered<BoxFuture<'static, Heard>>,
+pub(super) struct Listeners {
+    waiting: FuturesUnordered<BoxFuture<'static, Received>>,
     /// Why the other interfaces cannot be listened on, by interface.
-    pub(super) deaf: BTreeMap<String, String>,
+    pub(super) errors: BTreeMap<String, String>,
 }
 
 /// A socket, and what it has received.
-type Heard = (Ear, io::Result<(SocketAddr, Vec<u8>)>);
+type Received = (Listener, io::Result<(SocketAddr, Vec<u8>)>);
 
-struct Ear {
+struct Listener {
     interface: String,
     socket: UdpSocket,
 }
 
-impl Ear {
-    async fn hear(self) -> Heard {
+impl Listener {
+    async fn receive(self) -> Received {
         let mut bytes = vec![0; MAX_PACKET];
-        let heard = self.socket.recv_from(&mut bytes).await;
-        let heard = heard.map(|(length, from)| {
+        let received = self.socket.recv_from(&mut bytes).await;
+        let received = received.map(|(length, from)| {
             bytes.truncate(length);
             (from, bytes)
         });
-        (self, heard)
+        (self, received)
     }
 }
 
@@ -57,20 +57,20 @@ pub(super) fn one_each(links: &[Link]) -> Vec<Link> {
     one.into_values().cloned().collect()
 }
 
-impl Ears {
+impl Listeners {
     pub(super) fn open(links: &[Link]) -> Self {
-        let mut ears = Self { waiting: FuturesUnordered::new(), deaf: BTreeMap::new() };
+        let mut listeners = Self { waiting: FuturesUnordered::new(), errors: BTreeMap::new() };
         for link in links {
             match listen(link) {
-                Ok(socket) => ears.wait(Ear { interface: link.name.clone(), socket }),
-                Err(error) => drop(ears.deaf.insert(link.name.clone(), error.to_string())),
+                Ok(socket) => listeners.wait(Listener { interface: link.name.clone(), socket }),
+                Err(error) => drop(listeners.errors.insert(link.name.clone(), error.to_string())),
             }
         }
-        ears
+        listeners
     }
 
-    fn wait(&mut self, ear: Ear) {
-        self.waiting.push(Box::pin(ear.hear()));
+    fn wait(&mut self, listener: Listener) {
+        self.waiting.push(Box::pin(listener.receive()));
     }
 
     /// Returns the next packet, or `None` if there is none before `until`.
@@ -81,12 +81,12 @@ impl Ears {
                 () = tokio::time::sleep_until(until) => return None,
             };
             match next {
-                (ear, Ok((from, bytes))) => {
-                    let packet = Packet { interface: ear.interface.clone(), from: from.ip(), bytes };
-                    self.wait(ear);
+                (listener, Ok((from, bytes))) => {
+                    let packet = Packet { interface: listener.interface.clone(), from: from.ip(), bytes };
+                    self.wait(listener);
                     return Some(packet);
                 }
-                (ear, Err(error)) => drop(self.deaf.insert(ear.interface, error.to_string())),
+                (listener, Err(error)) => drop(self.errors.insert(listener.interface, error.to_string())),
             }
         }
     }
