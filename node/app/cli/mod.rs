@@ -195,7 +195,7 @@ async fn open(mut args: Args, front_end: FrontEnd) -> Result<(Client, Args), Fai
         // The warning about an address may come before the front end reads events.
         client.keep_events().await;
         for address in connect {
-            client.connect(address).await?;
+            client.connect(address, false).await?;
         }
     }
     if let Err(problem) = args.resolve_rooms(&client).await {

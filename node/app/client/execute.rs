@@ -78,7 +78,7 @@ async fn try_to(context: &Context, command: Command, outcome: &mut Outcome) -> R
         Command::Leave(named) => {
             let name = named.or_else(|| context.current.clone()).ok_or_else(no_room)?;
             let is_current = context.current.as_ref() == Some(&name);
-            match context.node.leave_room(&name).await {
+            match context.node.leave_room(name.clone()).await {
                 // Another program has left it, or it has not been opened yet.
                 Err(problem) if problem.code == "room-not-open" && is_current => {}
                 left => left?,
@@ -368,7 +368,7 @@ pub(crate) async fn forget(node: &Client, address: Multiaddr) -> Result<Report, 
 
 async fn connect(context: &Context, address: Multiaddr, reports: &mut Vec<Report>) -> Result<(), Problem> {
     let text = address.to_string();
-    context.node.remember(address).await?;
+    context.node.connect(address, true).await?;
     reports.push(Report::Notice(format!("connecting to {text}; failed attempts are repeated")));
     Ok(())
 }

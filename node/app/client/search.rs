@@ -13,7 +13,7 @@ pub(crate) async fn run(node: &Client, text: &str) -> Result<Found, Problem> {
     for room in &mut query.rooms {
         *room = node.resolve(room, Vec::new()).await?;
     }
-    node.find(&query, FOUND).await
+    node.find(query, FOUND).await
 }
 
 fn query(text: &str) -> Result<Query, String> {

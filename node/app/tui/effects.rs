@@ -7,7 +7,7 @@ use super::transcript::receipts::Disks;
 use super::transcript::{Load, Loaded};
 use crate::client::files::paths;
 use crate::client::question::alert;
-use crate::client::rpc::{Client, HomeRequest, Problem, Room};
+use crate::client::rpc::{Client, Problem, Room};
 use crate::client::{nearby, search};
 
 /// How many messages are fetched at once to be counted.
@@ -56,7 +56,7 @@ async fn lines(node: &Client, name: &RoomName, load: Load, horizon: Key) -> Resu
     }
     let keys: Vec<Key> = loaded.messages.iter().map(|message| message.key).collect();
     loaded.edited = room.edited(&loaded.messages).await?;
-    loaded.reactions = room.reactions(&keys).await?;
+    loaded.reactions = room.reactions(keys.clone()).await?;
     Ok(loaded)
 }
 
@@ -80,7 +80,7 @@ pub(super) async fn alerts(node: Client, current: Option<RoomName>) -> Done {
 }
 
 pub(super) async fn keep_held(node: Client, room: RoomName) -> Option<Done> {
-    node.change_homes(HomeRequest::KeepHeld { room }).await.err().map(|problem| Done::Failed(problem.message))
+    node.keep_held(room).await.err().map(|problem| Done::Failed(problem.message))
 }
 
 pub(super) async fn contacts(node: Client) -> Option<Done> {
@@ -90,8 +90,8 @@ pub(super) async fn contacts(node: Client) -> Option<Done> {
 /// Fetches on how many other disks the user's messages are, as far as known.
 pub(super) async fn receipts(node: Client, name: RoomName, keys: Vec<Key>) -> Option<Done> {
     let room = room(&node, &name).ok()?;
-    let receipts = room.receipts(&keys).await.ok()?;
-    let carried = if name.is_conversation() { node.carried(&name).await.ok()? } else { Vec::new() };
+    let receipts = room.receipts(keys.clone()).await.ok()?;
+    let carried = if name.is_conversation() { node.carried(name.clone()).await.ok()? } else { Vec::new() };
     let disks = keys.iter().zip(receipts).map(|(key, receipt)| match receipt {
         Some(Receipt { on, .. }) if on.is_empty() && carried.binary_search(key).is_ok() => Disks::Carried,
         // The message is older than this run of the node, so others may have it although no receipt is known.

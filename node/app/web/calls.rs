@@ -14,7 +14,7 @@ use crate::client::execute::{self, Context};
 use crate::client::private::{report::moved_on, secret};
 use crate::client::question::{Answer, Question, switch, typed};
 use crate::client::report::{Line, Report};
-use crate::client::rpc::{HomeRequest, Problem, Room};
+use crate::client::rpc::{Problem, Room};
 use crate::client::slash::{self, Command, Typed};
 use crate::client::text::TextView;
 use crate::client::{emoji, search};
@@ -170,8 +170,8 @@ async fn perform_for_owner(web: &Web, call: Call) -> Result<Value, Problem> {
         Call::Cancel { room, key } => web.room(&room).cancel_fetch(key.0).await.map(|()| Value::Null),
         Call::Receipts { room, keys } => {
             let keys: Vec<Key> = keys.iter().take(PAGE).map(|key| key.0).collect();
-            let carried = if room.is_conversation() { web.node.carried(&room).await? } else { Vec::new() };
-            let receipts = web.room(&room).receipts(&keys).await?.into_iter().zip(&keys);
+            let carried = if room.is_conversation() { web.node.carried(room.clone()).await? } else { Vec::new() };
+            let receipts = web.room(&room).receipts(keys.clone()).await?.into_iter().zip(&keys);
             let known = receipts
                 .filter_map(|(receipt, key)| Some((receipt.filter(|it| !it.said_before || !it.on.is_empty())?, key)));
             Ok(known.map(|(it, key)| json!({"key": HexKey(*key), "on": it.on.len(), "of": it.of, "carried": carried.contains(key)})).collect())
@@ -189,7 +189,7 @@ async fn perform_for_owner(web: &Web, call: Call) -> Result<Value, Problem> {
         Call::Command { room, line, answer } => command(web, room, line, answer.as_deref()).await,
         Call::Inbox => inbox(web).await,
         Call::Alerts { room } => Ok(alerts::list(&web.node, room.as_ref()).await),
-        Call::KeepHeld { room } => web.node.change_homes(HomeRequest::KeepHeld { room }).await.map(|()| Value::Null),
+        Call::KeepHeld { room } => web.node.keep_held(room).await.map(|()| Value::Null),
         Call::Network { room } => network::view(web, &room).await,
         Call::Guests => Ok(guests()?.describe(&web.saved).await),
         Call::RemoveGuest { author } => guests()?.remove(&web.saved, author).await.map(|()| Value::Null),

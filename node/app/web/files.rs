@@ -14,7 +14,7 @@ use super::access::{Site, User};
 use super::guests::MAX_UPLOAD;
 use super::lines::HexKey;
 use crate::client::files::{blocking, source};
-use crate::client::rpc::{Problem, Room, UPLOAD_PART};
+use crate::client::rpc::{Bytes, Problem, Room, UPLOAD_PART};
 use crate::photo::PositionFilter;
 
 /// After how long without a byte an upload is given up.
@@ -63,10 +63,10 @@ pub(super) async fn upload(
         let filter = (remove_position || user.guest().is_some()).then(PositionFilter::default);
         let received = Box::pin(receive(&room, upload, body, size, filter)).await;
         if received.is_err() || user.guest().is_some_and(|guest| guest.removed.is_cancelled()) {
-            room.drop_upload(upload).await?;
+            room.client().drop_upload(upload).await?;
             return received.and(Err(FileError::Cancelled.into()));
         }
-        room.share_upload(upload, user.guest_id()).await.map(drop)
+        room.client().share_upload(upload, user.guest_id()).await.map(drop)
     });
     sharing.await.map_err(|error| Problem::new("crashed", error.to_string()))?.map(|()| StatusCode::NO_CONTENT)
 }
@@ -92,7 +92,7 @@ async fn receive(
         }
         while part.len() >= UPLOAD_PART || (left == 0 && !part.is_empty()) {
             let rest = part.split_off(part.len().min(UPLOAD_PART));
-            room.write_upload(upload, std::mem::replace(&mut part, rest)).await?;
+            room.client().write_upload(upload, Bytes(std::mem::replace(&mut part, rest))).await?;
         }
     }
     Ok(())
@@ -108,7 +108,7 @@ pub(super) async fn download(
     if status.state != FileState::Held {
         return Err(FileError::NotHeld.into());
     }
-    let first = room.read_file(key.0, 0).await?;
+    let first = room.read_file(key.0, 0).await?.0;
     let (media_type, how) =
         raster_type(&first).map_or(("application/octet-stream", "attachment"), |image| (image, "inline"));
     let name: String = status.file.name.bytes().map(|byte| format!("%{byte:02X}")).collect();
@@ -120,7 +120,7 @@ pub(super) async fn download(
         (header::CACHE_CONTROL, "private, max-age=600".to_owned()),
     ];
     let rest = stream::try_unfold((room, first.len() as u64), move |(room, done)| async move {
-        let bytes = room.read_file(key.0, done).await?;
+        let bytes = room.read_file(key.0, done).await?.0;
         let done = done + bytes.len() as u64;
         Ok::<_, Problem>((!bytes.is_empty()).then_some((bytes, (room, done))))
     });

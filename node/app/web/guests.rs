@@ -115,7 +115,7 @@ impl Guests {
             return Err(Problem::new("too-many-guests", why));
         }
         let (room, id) = (web.room(&self.room), GuestId(rand::random()));
-        let author = room.guest_author(id).await?;
+        let author = web.node.guest_author(id).await?;
         let guest = SavedGuest { id, author, room: self.room.clone(), name: name.to_owned(), cookie: Secret::new() };
         room.post_as(id, Post::Nick { nick: format!("{name}{GUEST_MARK}") }).await?;
         web.saved.change(|saved| saved.guests.push(guest.clone())).await?;

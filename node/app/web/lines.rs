@@ -54,7 +54,7 @@ pub(super) async fn render(room: &Room, lines: &[Message]) -> Result<Vec<Value>,
         return Ok(Vec::new());
     }
     let keys: Vec<Key> = lines.iter().map(|line| line.key).collect();
-    let (edited, reactions) = tokio::try_join!(Box::pin(room.edited(lines)), Box::pin(room.reactions(&keys)))?;
+    let (edited, reactions) = tokio::try_join!(Box::pin(room.edited(lines)), Box::pin(room.reactions(keys)))?;
     let may_be_file = |line: &&Message| line.text.starts_with(FILE_MARK) || edited.contains(&line.key);
     let candidates: Vec<Key> = lines.iter().filter(may_be_file).map(|line| line.key).collect();
     let files = if candidates.is_empty() { Vec::new() } else { room.files_among(candidates).await? };

@@ -19,7 +19,7 @@ pub(super) async fn view(web: &Web, name: &RoomName) -> Result<Value, Problem> {
     let members = room.members(MEMBERS).await.unwrap_or_default();
     // A peer's turn to compare may be minutes away, but a receipt comes at once.
     let newest: Vec<_> = room.messages(1).await.unwrap_or_default().iter().map(|line| line.key).collect();
-    let receipts = room.receipts(&newest).await.unwrap_or_default();
+    let receipts = room.receipts(newest).await.unwrap_or_default();
     let has_newest = |author| receipts.iter().flatten().any(|receipt| receipt.on.contains(&author));
     let peer = |peer: PeerInfo| {
         let nick = members.iter().find(|member| Some(member.author) == peer.author).map(|member| visible(&member.nick));

@@ -137,7 +137,7 @@ impl Export {
             let page = room.export(before).await?;
             let written = blocking(move || {
                 for message in &page.messages {
-                    writer.push(message)?;
+                    writer.push(&message.0)?;
                 }
                 Ok(writer)
             });

@@ -29,7 +29,7 @@ impl Forget {
             let question = format!("delete {room} from this profile? What no other member has is lost for good");
             context.confirm(&question, &format!("{room} is kept")).await?;
         }
-        context.client.forget_room(room).await?;
+        context.client.forget_room(room.clone()).await?;
         if let Some(directory) = context.client.directory() {
             tui::forget_room(directory, room).await.map_err(Failure::unexpected)?;
         }

@@ -14,7 +14,7 @@ use tokio::sync::mpsc;
 use super::Context;
 use super::progress::Progress;
 use crate::client::report::Report;
-use crate::client::rpc::{IMPORT_PAGE, Room, listed_len};
+use crate::client::rpc::{Bytes, IMPORT_PAGE, Room, listed_len};
 use crate::process::exit::Failure;
 
 /// How many pages may wait to be imported.
@@ -104,7 +104,8 @@ async fn take_in(context: &mut Context, path: &Path) -> Result<(Tally, Rooms), F
                     }
                 };
                 done += messages.len() as u64;
-                *rooms.entry(room.name().clone()).or_default() += room.import(messages).await?;
+                *rooms.entry(room.name().clone()).or_default() +=
+                    room.import(messages.into_iter().map(Bytes).collect()).await?;
                 progress.set(done, done);
             }
             Next::End(tally) => end = Some(tally),

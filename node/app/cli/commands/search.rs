@@ -74,7 +74,7 @@ impl Search {
         let waits = context.client.attached_to().is_none();
         let (mut progress, mut done, mut since) = (None, 0, Instant::now());
         loop {
-            let found = context.client.find(&query, self.newest).await?;
+            let found = context.client.find(query.clone(), self.newest).await?;
             let Some(indexing) = found.indexing.filter(|_| waits) else { return Ok(found) };
             if indexing.done != done {
                 (done, since) = (indexing.done, Instant::now());

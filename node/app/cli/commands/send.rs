@@ -109,7 +109,7 @@ impl Send {
         if context.client.attached_to().is_some() || last.is_none() || room.delivered().await? {
             return Ok(());
         }
-        let (room, keys) = (self.target.clone(), context.client.carried(&self.target).await?);
+        let (room, keys) = (self.target.clone(), context.client.carried(self.target.clone()).await?);
         let is_carried = last.is_some_and(|last| keys.contains(&last));
         context
             .mention(&Report::Private(if is_carried {
@@ -201,7 +201,7 @@ impl Send {
                 Err(Failure::unconfirmed(format!("the message is stored here, and perhaps nowhere else: {problem}")))
             }
             Err(_) => {
-                let receipts = room.receipts(&[last]).await?;
+                let receipts = room.receipts(vec![last]).await?;
                 let on = receipts.into_iter().flatten().next().map_or(0, |receipt| receipt.on.len());
                 let (waited, wanted) = (self.timeout.as_secs_f64(), self.wait);
                 Err(Failure::unconfirmed(format!(

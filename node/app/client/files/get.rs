@@ -108,7 +108,7 @@ pub(crate) async fn get(
             Err(problem) if [FileError::Damaged.code(), FileError::NotHeld.code()].contains(&&*problem.code) => {
                 (written?, fetch(room, file, &mut progress).await.map(|()| Vec::new())?)
             }
-            read => (written?, read?),
+            read => (written?, read?.0),
         };
         done += bytes.len() as u64;
         progress(Progress::Saving(done))?;

@@ -11,7 +11,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::source::Source;
 use super::{Progress, blocking};
-use crate::client::rpc::{Problem, Room, UPLOAD_PART};
+use crate::client::rpc::{Bytes, Problem, Room, UPLOAD_PART};
 
 /// How often the peers are asked whether they hold a file: at first, and at least.
 const ASK: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(2));
@@ -36,7 +36,7 @@ pub(crate) async fn share(
         let mut done = 0;
         while let Some(part) = parts.recv().await {
             done += part.len() as u64;
-            room.write_upload(upload, part).await?;
+            room.client().write_upload(upload, Bytes(part)).await?;
             progress(Progress::Reading(done));
         }
         Ok(())
@@ -44,11 +44,11 @@ pub(crate) async fn share(
     let copied = stop.run_until_cancelled(Box::pin(async { tokio::try_join!(reading, writing) })).await;
     if let Err(problem) = copied.unwrap_or(Err(FileError::Cancelled.into())) {
         // If this fails, the node has gone, and the upload with it.
-        let _ = room.drop_upload(upload).await;
+        let _ = room.client().drop_upload(upload).await;
         return Err(problem);
     }
     progress(Progress::Hashing);
-    let file = room.share_upload(upload, None).await?;
+    let file = room.client().share_upload(upload, None).await?;
     if stop.is_cancelled() {
         // The node cannot be stopped while it hashes.
         room.post(Post::Retraction { to: file.key }).await?;

@@ -8,7 +8,7 @@ use distchat_node::{AuthorId, HeldPeer, HomeError, PrivateError, RoomName};
 
 use self::report::HomeReport;
 use super::execute::no_room;
-use super::rpc::{Client, HomeRequest, Problem};
+use super::rpc::{Client, Problem};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Action {
@@ -46,24 +46,22 @@ impl Action {
 pub(crate) async fn run(node: &Client, current: Option<&RoomName>, action: Action) -> Result<HomeReport, Problem> {
     let room = || current.cloned().ok_or_else(no_room);
     Ok(match action {
-        Action::Guard(on) => {
-            node.change_homes(HomeRequest::SetHomeGuard { on }).await.map(|()| HomeReport::Guard(on))?
-        }
-        Action::Add { .. } => HomeReport::Added(node.ask_homes(HomeRequest::AddHome { room: room()? }).await?),
+        Action::Guard(on) => node.set_home_guard(on).await.map(|()| HomeReport::Guard(on))?,
+        Action::Add { .. } => HomeReport::Added(node.add_home(room()?).await?),
         Action::List => list(node, room()?).await?,
         Action::Drop(number) => {
-            let homes = node.ask_homes(HomeRequest::Homes { room: room()? }).await?;
+            let homes = node.homes(room()?).await?;
             let home = match number {
                 Some(number) => number.checked_sub(1).and_then(|at| homes.homes.get(at)),
                 None => homes.homes.iter().find(|home| homes.here.iter().any(|here| here.matches(home))),
             };
             let home = home.ok_or(HomeError::NoSuchHome(homes.room.clone()))?.clone();
-            node.change_homes(HomeRequest::RemoveHome { room: room()?, home: home.clone() }).await?;
+            node.remove_home(room()?, home.clone()).await?;
             HomeReport::Dropped { room: homes.room, home }
         }
         Action::Admit(who) => {
             let (room, author) = (room()?, find(&held_in(node, &room()?).await?, &who)?);
-            node.change_homes(HomeRequest::AdmitAuthor { room: room.clone(), author }).await?;
+            node.admit_author(room.clone(), author).await?;
             HomeReport::Admitted { room, author }
         }
     })
@@ -71,7 +69,7 @@ pub(crate) async fn run(node: &Client, current: Option<&RoomName>, action: Actio
 
 async fn list(node: &Client, room: RoomName) -> Result<HomeReport, Problem> {
     let (held, guard) = (held_in(node, &room).await?, node.home_guard().await?);
-    Ok(HomeReport::List { homes: node.ask_homes(HomeRequest::Homes { room }).await?, held, guard })
+    Ok(HomeReport::List { homes: node.homes(room).await?, held, guard })
 }
 
 pub(crate) async fn held_in(node: &Client, room: &RoomName) -> Result<Vec<HeldPeer>, Problem> {

@@ -11,7 +11,7 @@ use distchat_node::{
 
 use self::report::Private;
 use super::clock;
-use super::rpc::{Client, PrivateRequest, Problem};
+use super::rpc::{Client, Problem};
 
 /// For how long a chat that starts reminds its user of an invitation.
 const REMINDED_MS: u64 = 30 * 24 * 60 * 60 * 1000;
@@ -52,20 +52,20 @@ pub(crate) async fn run(node: &Client, current: Option<&RoomName>, action: Actio
     };
     let mut reports = Vec::new();
     let report = match action {
-        Action::Create(label) => Private::Joined(node.ask_room(PrivateRequest::CreatePrivate { label }).await?),
+        Action::Create(label) => Private::Joined(node.create_private(label).await?),
         Action::Invite(None) => {
             let room = node.visit_room(room()?).await?.name().clone();
             Private::Invitation { full_name: node.full_name(&room).await?, room }
         }
         Action::Invite(Some(who)) => {
             let (room, to) = (room()?.clone(), addressee(node, &who, &mut reports).await?);
-            node.invite(&room, to.author).await?;
+            node.invite(room.clone(), to.author).await?;
             Private::InvitationSent { room, to }
         }
         Action::Accept(Some(invitation)) if invitation.contains('~') => {
             let found = secret::find(&invitation).and_then(|found| found.room);
             let invitation = found.map_or(invitation, |room| room.as_str().to_owned());
-            Private::Joined(node.ask_room(PrivateRequest::Accept { invitation }).await?)
+            Private::Joined(node.accept(invitation).await?)
         }
         Action::Accept(which) => accept(node, current, which.as_deref()).await?,
         Action::Remove { who, confirmed } => {
@@ -80,20 +80,18 @@ pub(crate) async fn run(node: &Client, current: Option<&RoomName>, action: Actio
             return Ok(reports);
         }
         Action::Dismiss => {
-            node.dismiss_moves(room()?).await?;
+            node.dismiss_moves(room()?.clone()).await?;
             Private::Dismissed(room()?.clone())
         }
-        Action::Block(who) => Private::Contact(
-            node.ask_contact(PrivateRequest::Block { author: node.contact(&who).await?.author }).await?,
-        ),
-        Action::Unblock(who) => allow(node, node.contact(&who).await?.author).await?,
+        Action::Block(who) => Private::Contact(node.block(node.contact(who).await?.author).await?),
+        Action::Unblock(who) => allow(node, node.contact(who).await?.author).await?,
         Action::Verify(who, None) => {
             let contact = addressee(node, &who, &mut reports).await?;
             Private::Code { code: safety_code(node.author(), contact.author), contact }
         }
         Action::Verify(who, Some(trust)) => {
-            let author = node.contact(&who).await?.author;
-            Private::Contact(node.ask_contact(PrivateRequest::SetTrust { author, trust }).await?)
+            let author = node.contact(who).await?.author;
+            Private::Contact(node.set_trust(author, trust).await?)
         }
         Action::Contacts => {
             Private::Contacts { contacts: node.contacts().await?, invitations: node.invitations().await? }
@@ -117,7 +115,7 @@ pub(crate) async fn write(
 
 /// Finds a person, and warns if the user may mean somebody else.
 pub(crate) async fn addressee(node: &Client, who: &str, reports: &mut Vec<Private>) -> Result<Contact, Problem> {
-    let contact = node.contact(who).await?;
+    let contact = node.contact(who.to_owned()).await?;
     if !contact.namesakes.is_empty() || contact.trust == Trust::Mismatch {
         reports.push(Private::Doubt(contact.clone()));
     }
@@ -125,7 +123,7 @@ pub(crate) async fn addressee(node: &Client, who: &str, reports: &mut Vec<Privat
 }
 
 async fn allow(node: &Client, author: AuthorId) -> Result<Private, Problem> {
-    node.ask_contact(PrivateRequest::Allow { author }).await.map(Private::Contact)
+    node.allow(author).await.map(Private::Contact)
 }
 
 /// Accepts what `which` selects. Without it: what waits in the current conversation, or else the only thing that waits.
@@ -140,7 +138,9 @@ async fn accept(node: &Client, current: Option<&RoomName>, which: Option<&str>) 
             None
         }
         // The text may be a mangled invitation, so an error must not repeat it.
-        Some(who) => Some(node.contact(who).await.map_err(|_| Problem::from(PrivateError::Invitation))?.room),
+        Some(who) => {
+            Some(node.contact(who.to_owned()).await.map_err(|_| Problem::from(PrivateError::Invitation))?.room)
+        }
         None => current.filter(|room| room.is_conversation()).cloned(),
     };
     if let Some(from) = &from {
@@ -156,9 +156,7 @@ async fn accept(node: &Client, current: Option<&RoomName>, which: Option<&str>) 
     let is_clear = |first: &Invitation| invitations.iter().all(|other| other.via == first.via);
     // Successors are accepted in their order, so that each takes over from the one before.
     match (invitations.first(), &requests[..]) {
-        (Some(first), _) if is_clear(first) => {
-            node.ask_room(PrivateRequest::AcceptInvitation { key: first.key }).await.map(Private::Joined)
-        }
+        (Some(first), _) if is_clear(first) => node.accept_invitation(first.key).await.map(Private::Joined),
         (None, [request]) => allow(node, request.author).await,
         (None, []) => {
             Err(Problem::new("no-invitation", "no invitation or request waits; give an invitation to accept it"))
@@ -191,7 +189,7 @@ pub(crate) async fn catch_up(node: &Client, room: &RoomName, alone: Duration) ->
 pub(crate) async fn remaining(node: &Client, room: &RoomName, removed: &[String]) -> Result<Vec<Member>, Problem> {
     let mut members = node.open_room(room).await?.members(MEMBERS).await?;
     members.retain(|member| !member.own);
-    let invited = match node.invited(room).await {
+    let invited = match node.invited(room.clone()).await {
         Err(problem) if problem.code == "node-too-old" => Vec::new(),
         invited => invited?,
     };
@@ -222,9 +220,8 @@ pub(crate) async fn remaining(node: &Client, room: &RoomName, removed: &[String]
 
 /// Moves on to a successor with these members.
 pub(crate) async fn replace(node: &Client, room: RoomName, members: Vec<Member>) -> Result<Vec<Private>, Problem> {
-    let request =
-        PrivateRequest::ReplacePrivate { room, members: members.iter().map(|member| member.author).collect() };
-    Ok(vec![Private::Moved { room: node.ask_room(request).await?, members }])
+    let room = node.replace_private(room, members.iter().map(|member| member.author).collect()).await?;
+    Ok(vec![Private::Moved { room, members }])
 }
 
 /// Returns the requests, moves and recent invitations that wait for the user. A node of release 0.4 has none.

@@ -9,7 +9,7 @@ use super::Question;
 use crate::client::homes::{self, report::networks, report::who};
 use crate::client::nearby;
 use crate::client::private::report::{moved_on, moved_on_briefly, person};
-use crate::client::rpc::{Client, HomeRequest, Problem};
+use crate::client::rpc::{Client, Problem};
 use crate::client::slash::{self, Command, Typed};
 
 /// How many held peers or moves a question names.
@@ -84,7 +84,7 @@ pub(crate) async fn before_accepting(node: &Client) -> Option<Question> {
 
 /// Returns the question for a person who has typed `/here`.
 pub(crate) async fn before_adding_home(node: &Client, room: &RoomName) -> Result<Option<Question>, Problem> {
-    let homes = node.ask_homes(HomeRequest::Homes { room: room.clone() }).await?;
+    let homes = node.homes(room.clone()).await?;
     let held = homes::held_in(node, room).await?;
     let is_home = homes.here.iter().all(|here| homes.homes.iter().any(|home| home.matches(here)));
     let question = match held.is_empty() {

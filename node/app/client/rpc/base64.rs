@@ -1,22 +1,11 @@
-//! Bytes as base64 (RFC 4648): a part of a file as one text, and messages in their encoding between nodes as a list.
+//! Bytes as base64 (RFC 4648): a part of a file, or a message in its encoding between nodes.
 
 use data_encoding::BASE64;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
-/// Returns how many bytes a message takes in the list: its text, two quotes and a comma.
+/// Returns how many bytes a message takes in a list: its text, two quotes and a comma.
 pub(crate) fn listed_len(message: &[u8]) -> usize {
     BASE64.encode_len(message.len()) + 3
-}
-
-pub(super) fn serialize<S: Serializer>(messages: &[Vec<u8>], s: S) -> Result<S::Ok, S::Error> {
-    s.collect_seq(messages.iter().map(|message| BASE64.encode(message)))
-}
-
-pub(super) fn deserialize<'de, D: Deserializer<'de>>(d: D) -> Result<Vec<Vec<u8>>, D::Error> {
-    Vec::<String>::deserialize(d)?
-        .iter()
-        .map(|text| BASE64.decode(text.as_bytes()).map_err(de::Error::custom))
-        .collect()
 }
 
 /// Bytes as one base64 text.

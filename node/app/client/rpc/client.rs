@@ -5,25 +5,24 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use distchat_node::{
-    AuthorId, Builder, Config, Counters, Found, HeldPeer, LineCount, Multiaddr, Node, PeerInfo, Query, Remembered,
-    RoomInfo, RoomName, StartError, StoredRoom,
-};
+use distchat_node::{AuthorId, Builder, Config, HeldPeer, Multiaddr, Node, PeerInfo, RoomInfo, RoomName, StartError};
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
-use super::dispatch::{ClientSession, perform};
 use super::events::Events;
-use super::homes::wire::HomeRequest;
+use super::operation::{Effect, Operation};
+use super::operations::{ClientSession, TABLES};
 use super::problem::Problem;
 use super::remote::{self, Attached, Left, Order, Remote};
-use super::room::{Room, answered};
+use super::room::Room;
 use super::server::Server;
-use super::verified::Step;
-use super::wire::{Answer, FrontEnd, Request, Seen, State};
+use super::wire::{FrontEnd, Request, State};
 
 /// How long to wait for a node that holds the profile but has no socket, because it is starting or stopping.
 const BETWEEN: Duration = Duration::from_secs(10);
@@ -129,12 +128,13 @@ pub(crate) async fn running_node(config: &Config) -> Option<(Vec<PeerInfo>, Vec<
     let (remote, attached) = remote::attach(directory).await.ok()??;
     let (reply, answer) = oneshot::channel();
     let asking = async {
-        remote.order(Order { request: Request::Home(HomeRequest::HeldPeers), reply }).await;
+        let request = Request { effect: Effect::Read, fields: json!({"do": "held-peers"}) };
+        remote.order(Order { request, reply }).await;
         tokio::time::timeout(PARTING, answer).await
     };
     // A node of an older release holds nobody back.
     let held = tokio::select! {
-        Ok(Ok(Ok(Answer::HeldPeers(held)))) = asking => held,
+        Ok(Ok(Ok(held))) = asking => serde_json::from_value(held).unwrap_or_default(),
         _ = tokio::time::timeout(PARTING, Box::new(attached).run()) => Vec::new(),
     };
     Some((remote.hello.state.peers.clone(), held))
@@ -259,83 +259,52 @@ impl Client {
     }
 
     pub(crate) async fn open_room(&self, name: &RoomName) -> Result<Room, Problem> {
-        self.ask(Request::Open { room: name.clone(), visit: false }).await?;
+        self.attend_room(name.clone(), false).await?;
         Ok(Room::new(self.clone(), name.clone()))
     }
 
     /// Opens a room only to read it. Unless somebody else needs the room, the node leaves it when this program ends.
     pub(crate) async fn visit_room(&self, name: &RoomName) -> Result<Room, Problem> {
-        self.ask(Request::Open { room: name.clone(), visit: true }).await?;
+        self.attend_room(name.clone(), true).await?;
         Ok(Room::new(self.clone(), name.clone()))
     }
 
-    pub(crate) async fn leave_room(&self, name: &RoomName) -> Result<(), Problem> {
-        self.ask(Request::Leave { room: name.clone() }).await.map(drop)
-    }
-
-    pub(crate) async fn search(&self, words: &str, limit: usize) -> Result<Found, Problem> {
-        answered!(self.ask(Request::Search { words: words.to_owned(), limit, private: true }).await?, Found)
-    }
-
-    pub(crate) async fn find(&self, query: &Query, limit: usize) -> Result<Found, Problem> {
-        if !query.has_filter() {
-            // A node of release 0.4 knows this request, too.
-            return self.search(&query.words, limit).await;
+    /// Returns the name under which the node reports a room: see [`Node::resolve`].
+    pub(crate) async fn resolve(&self, name: &RoomName, authors: Vec<AuthorId>) -> Result<RoomName, Problem> {
+        if !name.is_alias() && !name.is_secret() {
+            return Ok(name.clone());
         }
-        answered!(self.ask(Request::Find { query: query.clone(), limit }).await?, Found)
+        self.resolve_alias(name.clone(), authors).await
     }
 
-    pub(crate) async fn line_counts(&self, room: Option<RoomName>) -> Result<Vec<LineCount>, Problem> {
-        answered!(self.ask(Request::LineCounts { room }).await?, LineCounts)
+    /// Returns the full name of an open room.
+    pub(crate) async fn full_name(&self, name: &RoomName) -> Result<RoomName, Problem> {
+        if name.is_alias() { self.full_name_of_alias(name.clone()).await } else { Ok(name.clone()) }
     }
 
-    pub(crate) async fn forget_room(&self, name: &RoomName) -> Result<(), Problem> {
-        self.ask(Request::ForgetRoom { room: name.clone() }).await.map(drop)
+    /// Returns the session with a node in this process. Stubs call it directly, without JSON.
+    pub(super) fn local_session(&self) -> Option<Arc<ClientSession>> {
+        if let Behind::Here(session) = &*self.0.behind.borrow() { Some(Arc::clone(session)) } else { None }
     }
 
-    /// Returns the counters of the node's network.
-    pub(crate) async fn counters(&self) -> Result<Counters, Problem> {
-        answered!(self.ask(Request::Counters).await?, Counters)
-    }
-
-    /// Returns the rooms in the history by name, open or not, with their numbers of messages.
-    pub(crate) async fn stored_rooms(&self) -> Result<Vec<StoredRoom>, Problem> {
-        answered!(self.ask(Request::StoredRooms { private: true }).await?, StoredRooms)
-    }
-
-    /// Returns at most `at_most` of the rooms that connected peers are in.
-    pub(crate) async fn seen_rooms(&self, at_most: usize) -> Result<Vec<Seen>, Problem> {
-        answered!(self.ask(Request::SeenRooms { at_most, private: true }).await?, SeenRooms)
-    }
-
-    /// Returns the next step in verifying the whole history, or `None` at its end.
-    pub(crate) async fn verify_step(&self) -> Result<Option<Step>, Problem> {
-        answered!(self.ask(Request::VerifyStep { private: true }).await?, Verified)
-    }
-
-    pub(crate) async fn connect(&self, address: Multiaddr) -> Result<(), Problem> {
-        self.ask(Request::Connect { address, remember: false }).await.map(drop)
-    }
-
-    /// Connects to an address, and has later runs do so once it has worked.
-    pub(crate) async fn remember(&self, address: Multiaddr) -> Result<(), Problem> {
-        self.ask(Request::Connect { address, remember: true }).await.map(drop)
-    }
-
-    pub(crate) async fn remembered(&self) -> Result<Vec<Remembered>, Problem> {
-        answered!(self.ask(Request::Addresses).await?, Addresses)
-    }
-
-    pub(crate) async fn forget(&self, address: Multiaddr) -> Result<(), Problem> {
-        self.ask(Request::Forget { address }).await.map(drop)
+    /// What a stub does if the node is not in this process.
+    pub(super) async fn call<T: DeserializeOwned>(
+        &self,
+        verb: &str,
+        effect: Effect,
+        arguments: impl Serialize,
+    ) -> Result<T, Problem> {
+        let mut fields = serde_json::to_value(arguments).map_err(Problem::invalid_request)?;
+        fields.as_object_mut().map(|fields| fields.insert("do".to_owned(), verb.into()));
+        decoded(serde_json::from_value(Box::pin(self.ask(Request { effect, fields })).await?))
     }
 
     /// Sends a request to the node. Requests take effect in the order in which these futures are first polled.
-    pub(super) async fn ask(&self, request: Request) -> Result<Answer, Problem> {
+    pub(super) async fn ask(&self, request: Request) -> Result<Value, Problem> {
         loop {
             let behind = self.0.behind.borrow().clone();
             match behind {
-                Behind::Here(session) => return perform(&session, request).await,
+                Behind::Here(session) => return perform(&session, &request).await,
                 Behind::Coming(..) => self.moved().await,
                 Behind::There(remote) => {
                     let (reply, answer) = oneshot::channel();
@@ -374,7 +343,7 @@ impl Client {
         let events = Events::of(self.0.behind.subscribe());
         // The result does not matter: a node in this process needs no such request, and a node that comes back gets it
         // again.
-        let _ = self.ask(Request::WATCH).await;
+        let _ = self.watch().await;
         events
     }
 
@@ -384,7 +353,7 @@ impl Client {
         if matches!(&*self.0.behind.borrow(), Behind::There(_)) {
             // Requests are taken up in order. So once this one is answered, all earlier ones have been taken up, and
             // the node completes them even though this program leaves.
-            let _ = tokio::time::timeout(PARTING, self.ask(Request::WATCH)).await;
+            let _ = tokio::time::timeout(PARTING, self.watch()).await;
         }
         let keeper = lock(&self.0.keeper).take();
         if let Some(keeper) = keeper {
@@ -404,6 +373,16 @@ impl Client {
             }
         }
     }
+}
+
+/// Carries out a request that was made before the node was in this process.
+async fn perform(session: &ClientSession, request: &Request) -> Result<Value, Problem> {
+    let operation = Operation::find(TABLES, request.verb()).ok_or_else(|| Problem::unknown_verb(request.verb()))?;
+    decoded(serde_json::from_str(&operation.call(&request.fields)?.perform(session).await?))
+}
+
+fn decoded<T>(result: serde_json::Result<T>) -> Result<T, Problem> {
+    result.map_err(|error| Problem::new("attach", format!("the node's answer does not match the request: {error}")))
 }
 
 fn closed(why: Cow<'static, str>) -> Problem {
@@ -440,7 +419,7 @@ async fn keep(inner: Arc<Inner>, attached: Box<Attached>, config: Builder, front
                 // From here on, clients get this node's events, and `Client::shutdown` stops it.
                 client.0.behind.send_replace(Behind::Coming(Arc::clone(&session), left.state.clone()));
                 for open in &left.opened {
-                    if let Err(problem) = perform(&session, open.clone()).await {
+                    if let Err(problem) = perform(&session, open).await {
                         tracing::warn!(%problem, "the new node could not open a room of the previous one");
                     }
                 }

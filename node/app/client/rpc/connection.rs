@@ -4,18 +4,22 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-use distchat_node::{Event, Node, RoomName, Update, Updates};
+use distchat_node::{Event, Node, Update, Updates};
 use futures::{FutureExt, SinkExt, StreamExt};
+use serde::Deserialize;
+use serde_json::Value;
 use tokio::time::{Instant, MissedTickBehavior};
 use tokio_util::codec::{Framed, LinesCodec, LinesCodecError};
 use tokio_util::sync::CancellationToken;
 
-use super::dispatch::ClientSession;
+use super::compat::Watcher;
+use super::operation::{encode, verb_of};
+use super::operations::ClientSession;
 use super::problem::Problem;
-use super::requests::{Answered, Requests};
+use super::requests::{self, Answered, Requests};
 use super::socket::Stream;
 use super::visits::Visits;
-use super::wire::{Asked, FromNode, FrontEnd, Hello, MAX_ANSWER, MAX_QUESTION, Request, State, VERSION};
+use super::wire::{FromNode, FrontEnd, Hello, LEVEL, MAX_ANSWER, MAX_QUESTION, Numbered, State, VERSION};
 
 /// How many unanswered requests a program may have.
 const IN_FLIGHT: usize = 256;
@@ -47,6 +51,7 @@ impl Host {
     fn hello(&self) -> Hello {
         Hello {
             distchat: VERSION,
+            level: LEVEL,
             version: env!("CARGO_PKG_VERSION").to_owned(),
             front_end: self.front_end,
             pid: std::process::id(),
@@ -71,9 +76,7 @@ struct Connection<'a> {
     /// Lines to write, in order: one batch at most.
     out: VecDeque<String>,
     events: Option<Updates>,
-    /// Whether the program can decode all updates, and not only events.
-    wants_updates: bool,
-    wants_alerts: bool,
+    watcher: Watcher,
     known: State,
     state_sent: Instant,
     /// The number of the last request that was taken up.
@@ -90,8 +93,7 @@ pub(super) async fn attend(stream: Stream, host: Arc<Host>) {
         open: Requests::new(ClientSession::new(host.node.clone(), Arc::clone(&host.visits))),
         out: VecDeque::new(),
         events: None,
-        wants_updates: false,
-        wants_alerts: false,
+        watcher: Watcher::default(),
         known: State::default(),
         state_sent: Instant::now(),
         last: None,
@@ -140,7 +142,10 @@ impl Connection<'_> {
     }
 
     fn send(&mut self, frame: &FromNode) {
-        self.out.extend(line(frame, MAX_ANSWER));
+        match encode(frame).and_then(|line| limited(line, MAX_ANSWER)) {
+            Ok(line) => self.out.push_back(line),
+            Err(problem) => tracing::error!(%problem, "a line for a client is left out"),
+        }
     }
 
     /// Sends this answer and the others that are ready, so that one write serves many.
@@ -161,10 +166,10 @@ impl Connection<'_> {
             self.take_events(Some(event));
         }
         self.send_state();
-        self.send(&match result {
-            Ok(answer) => FromNode::Answer { id, answer },
-            Err(problem) => FromNode::Problem { id, problem },
-        });
+        match result.and_then(|answer| limited(format!(r#"{{"id":{id},"answer":{answer}}}"#), MAX_ANSWER)) {
+            Ok(line) => self.out.push_back(line),
+            Err(problem) => self.send(&FromNode::Problem { id, problem }),
+        }
     }
 
     fn take_events(&mut self, first: Option<Update>) {
@@ -184,16 +189,8 @@ impl Connection<'_> {
         if events.iter().any(|event| matches!(event, Update::Event(Event::Room { .. }))) {
             self.send_state();
         }
-        events.retain(|update| self.wants_alerts || !matches!(update, Update::Held(_) | Update::Moved(_)));
-        for update in events {
-            if self.wants_updates {
-                self.send(&FromNode::Update { update });
-            } else if let Some(event) =
-                update.into_event().filter(|event| !event.room().is_some_and(RoomName::is_alias))
-            {
-                self.send(&FromNode::Event { event });
-            }
-        }
+        let watcher = self.watcher;
+        events.into_iter().filter_map(|update| watcher.frame(update)).for_each(|frame| self.send(&frame));
     }
 
     /// Sends the state if it has changed.
@@ -224,21 +221,20 @@ impl Connection<'_> {
     }
 
     fn take_up(&mut self, line: &str) {
-        let asked: Asked = match serde_json::from_str(line) {
-            Ok(asked) => asked,
-            Err(error) => {
-                let id = serde_json::from_str::<Numbered>(line).map_or(0, |numbered| numbered.id);
-                let message = format!("invalid request: {error}");
-                return self.send(&FromNode::Problem { id, problem: Problem::new("question", message) });
-            }
+        let Numbered { id, request } = match serde_json::from_str::<Numbered<Value>>(line) {
+            Ok(numbered) => numbered,
+            Err(error) => return self.send(&FromNode::Problem { id: 0, problem: Problem::invalid_request(error) }),
         };
-        self.last = Some(asked.id);
-        if let Request::Watch { updates, alerts } = asked.request
-            && self.events.is_none()
-        {
-            (self.events, self.wants_updates, self.wants_alerts) = (Some(self.host.node.updates()), updates, alerts);
+        let parsed = match requests::parse(&request) {
+            Ok(parsed) => parsed,
+            Err(problem) => return self.send(&FromNode::Problem { id, problem }),
+        };
+        self.last = Some(id);
+        if verb_of(&request) == "watch" && self.events.is_none() {
+            self.watcher = Watcher::deserialize(&request).unwrap_or_default();
+            self.events = Some(self.host.node.updates());
         }
-        if let Some(answered) = self.open.take_up(asked) {
+        if let Some(answered) = self.open.take_up(id, parsed) {
             self.answer(answered);
         }
     }
@@ -257,29 +253,13 @@ impl Connection<'_> {
     }
 }
 
-/// Serializes a line of at most `max` bytes. Over a longer one, the other side would disconnect and ask again.
-fn line(frame: &FromNode, max: usize) -> Option<String> {
-    let line = match serde_json::to_string(frame) {
-        Ok(line) => line,
-        Err(error) => {
-            tracing::error!(%error, "a line for a client cannot be encoded");
-            return None;
-        }
-    };
+/// Refuses a line of more than `max` bytes. Over that, the other side would disconnect and ask again.
+fn limited(line: String, max: usize) -> Result<String, Problem> {
     if line.len() <= max {
-        return Some(line);
+        return Ok(line);
     }
-    let length = line.len();
-    tracing::warn!(length, "a line for a client is too long");
-    let FromNode::Answer { id, .. } = frame else { return None };
-    let message = format!("the answer has {length} bytes, and the limit is {max}: ask for less");
-    serde_json::to_string(&FromNode::Problem { id: *id, problem: Problem::new("answer-too-long", message) }).ok()
-}
-
-/// Just the number of a request.
-#[derive(serde::Deserialize)]
-struct Numbered {
-    id: u64,
+    let message = format!("the answer has {} bytes, and the limit is {max}: ask for less", line.len());
+    Err(Problem::new("answer-too-long", message))
 }
 
 async fn next(events: &mut Option<Updates>) -> Option<Update> {

@@ -2,24 +2,22 @@
 //!
 //! All user interfaces (chat, commands, service) talk to a [`Client`]. Behind it is the profile's node: in this
 //! process, or in another process that started first and is reached through a [`socket`] in the profile's directory.
-//! [`dispatch`] carries out requests in both cases, so callers need not know which it is. When the other process ends,
+//! The same [`operations`](mod@operations) are carried out in both cases, so callers need not know which it is. When the other process ends,
 //! the client waits for its node to come back if it was a service, and otherwise starts the node in this process.
 //!
 //! [`wire`] defines what goes over the socket. [`server`], [`connection`] and [`requests`] are the node's end of it,
-//! [`remote`] is the client's end.
+//! [`remote`] is the client's end. [`compat`] adapts both to released versions.
 
 mod base64;
 mod client;
+mod compat;
 mod connection;
-mod dispatch;
 mod events;
-mod files;
-mod homes;
-mod private;
-mod private_wire;
+mod operation;
+mod operations;
 mod problem;
 mod remote;
-mod requests;
+pub(crate) mod requests;
 mod room;
 mod server;
 #[cfg(unix)]
@@ -29,14 +27,13 @@ mod socket;
 mod socket;
 mod verified;
 mod visits;
-mod wire;
+pub(crate) mod wire;
 
-pub(crate) use base64::listed_len;
+pub(crate) use base64::{Bytes, listed_len};
 pub(crate) use client::{Client, OpenError, running_node};
 pub(crate) use events::{Events, Notification};
-pub(crate) use files::UPLOAD_PART;
-pub(crate) use homes::wire::HomeRequest;
-pub(crate) use private_wire::PrivateRequest;
+pub(crate) use operation::{Call, Effect, Operation, PageAccess, encode, operations, verb_of};
+pub(crate) use operations::UPLOAD_PART;
 pub(crate) use problem::Problem;
 pub(crate) use room::Room;
 pub(crate) use verified::{Judged, Step, Wrong};

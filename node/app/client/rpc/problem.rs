@@ -20,12 +20,12 @@ impl Problem {
         Self { code: code.into(), message: message.into() }
     }
 
-    /// Explains the answer of a node that does not know a request.
-    pub(super) fn or_too_old(self) -> Self {
-        if self.code != "question" {
-            return self;
-        }
-        Self::new("node-too-old", "the running node is of an older release, which cannot do this: restart it")
+    pub(crate) fn invalid_request(why: impl fmt::Display) -> Self {
+        Self::new("question", format!("invalid request: {why}"))
+    }
+
+    pub(crate) fn unknown_verb(verb: &str) -> Self {
+        Self::invalid_request(format_args!("there is no operation `{verb}`"))
     }
 }
 

@@ -7,16 +7,17 @@ use std::time::Duration;
 
 use distchat_node::{Event, RoomName, RoomState, Update};
 use futures::{SinkExt, StreamExt};
+use serde_json::Value;
 use tokio::sync::{broadcast, mpsc, oneshot, watch};
 use tokio::time::Instant;
 use tokio_util::codec::{Framed, LinesCodec};
 
+use super::compat;
 use super::events::Notification;
+use super::operation::{Effect, encode};
 use super::problem::Problem;
 use super::socket::{self, Stream};
-use super::wire::{
-    Answer, AnyHello, Asked, Effect, FromNode, FrontEnd, Hello, MAX_ANSWER, MAX_QUESTION, Request, State, VERSION,
-};
+use super::wire::{AnyHello, FromNode, FrontEnd, Hello, MAX_ANSWER, MAX_QUESTION, Numbered, Request, State, VERSION};
 
 /// How many requests may wait to be sent. Callers with further ones wait.
 const QUEUE: usize = 256;
@@ -29,11 +30,11 @@ const GRACE: Duration = Duration::from_secs(5);
 /// The pause between two attempts to reach the node.
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// A request, and where its answer goes.
+/// A request, and where its result goes.
 #[derive(Debug)]
 pub(super) struct Order {
     pub(super) request: Request,
-    pub(super) reply: oneshot::Sender<Result<Answer, Problem>>,
+    pub(super) reply: oneshot::Sender<Result<Value, Problem>>,
 }
 
 /// A handle to a connection that is restored when it is lost.
@@ -73,6 +74,7 @@ pub(super) async fn attach(directory: PathBuf) -> Result<Option<(Remote, Attache
     let attached = Attached {
         directory,
         front_end: remote.hello.front_end,
+        level: remote.hello.level,
         orders: order_receiver,
         state,
         happens,
@@ -131,10 +133,11 @@ async fn greet(directory: &std::path::Path) -> Result<Option<(Lines, Hello)>, Pr
 pub(super) struct Attached {
     pub(super) directory: PathBuf,
     front_end: FrontEnd,
+    level: u32,
     orders: mpsc::Receiver<Order>,
     state: watch::Sender<State>,
     happens: broadcast::Sender<Notification>,
-    open: BTreeMap<u64, Open>,
+    open: BTreeMap<u64, Order>,
     /// The requests that have opened this program's rooms, unless somebody has left these since. They are repeated on
     /// the next node.
     opened: Vec<Request>,
@@ -155,16 +158,9 @@ struct Returning {
     /// The numbers of the unanswered requests that open those rooms.
     asked: BTreeSet<u64>,
     /// The requests that the previous node did not answer, in order.
-    held: Vec<Open>,
+    held: Vec<Order>,
     /// The new node's latest state.
     state: State,
-}
-
-/// A request without an answer.
-#[derive(Debug)]
-struct Open {
-    request: Request,
-    reply: oneshot::Sender<Result<Answer, Problem>>,
 }
 
 /// What remains when there is no node to be attached to any more.
@@ -227,7 +223,7 @@ impl Attached {
                 }
                 continue;
             };
-            self.front_end = hello.front_end;
+            (self.front_end, self.level) = (hello.front_end, hello.level);
             self.bring_back(hello.state);
             return Some(lines);
         }
@@ -239,7 +235,7 @@ impl Attached {
         self.unwritten.clear();
         let held = std::mem::take(&mut self.open).into_values().collect();
         // `Watch` comes first. Then the state that lists a room arrives before the answer that the room is open.
-        let asking = self.watching.then_some(Request::WATCH).into_iter().chain(self.opened.clone()).collect::<Vec<_>>();
+        let asking = self.watching.then(Request::watch).into_iter().chain(self.opened.clone()).collect::<Vec<_>>();
         let asked = asking.iter().filter_map(|request| match self.number(request) {
             Ok(id) => Some(id),
             Err(problem) => {
@@ -265,7 +261,7 @@ impl Attached {
     }
 
     /// Queues a request to be written, and keeps it until it is answered.
-    fn ask(&mut self, open: Open) {
+    fn ask(&mut self, open: Order) {
         match self.number(&open.request) {
             Ok(id) => _ = self.open.insert(id, open),
             // The caller may have given up.
@@ -277,8 +273,7 @@ impl Attached {
     /// because of it, and it would be sent again, for ever.
     fn number(&mut self, request: &Request) -> Result<u64, Problem> {
         let id = self.next;
-        let line = serde_json::to_string(&Asked { id, request: request.clone() })
-            .map_err(|error| Problem::new("question", format!("the request cannot be encoded: {error}")))?;
+        let line = encode(&Numbered { id, request: compat::request_for(self.level, &request.fields) })?;
         if line.len() > MAX_QUESTION {
             let length = line.len();
             let message = format!("the request has {length} bytes, and the limit is {MAX_QUESTION}: do it in parts");
@@ -298,9 +293,9 @@ impl Attached {
             let waiting = !self.unwritten.is_empty();
             tokio::select! {
                 order = self.orders.recv(), if self.returning.is_none() && self.unwritten.len() < QUEUE => {
-                    let Some(Order { request, reply }) = order else { return Ended::Unwanted };
-                    self.note(&request);
-                    self.ask(Open { request, reply });
+                    let Some(order) = order else { return Ended::Unwanted };
+                    self.note(&order.request);
+                    self.ask(order);
                 }
                 line = stream.next() => {
                     let Some(Ok(line)) = line else { return Ended::Lost(bye) };
@@ -327,16 +322,16 @@ impl Attached {
 
     /// Notes what the next node must do first.
     fn note(&mut self, request: &Request) {
-        match request {
-            Request::Open { .. } if !self.opened.contains(request) => self.opened.push(request.clone()),
-            Request::Watch { .. } => self.watching = true,
+        match request.verb() {
+            "open" if !self.opened.contains(request) => self.opened.push(request.clone()),
+            "watch" => self.watching = true,
             _ => {}
         }
     }
 
     /// Notes that a room was left. The next node need not open it.
     fn left_room(&mut self, room: &RoomName) {
-        self.opened.retain(|open| !matches!(open, Request::Open { room: opened, .. } if opened == room));
+        self.opened.retain(|open| open.room().as_ref() != Some(room));
     }
 
     /// Whether a room is open, as far as the node has said.
@@ -347,8 +342,8 @@ impl Attached {
 
     fn receive(&mut self, frame: FromNode) {
         let (id, result) = match frame {
-            FromNode::Answer { id, answer } => (id, Ok(answer)),
-            FromNode::Problem { id, problem } => (id, Err(problem)),
+            FromNode::Answer { id, answer } => (id, Ok(result_of(answer))),
+            FromNode::Problem { id, problem } => (id, Err(compat::or_too_old(problem))),
             FromNode::Event { event } => return self.receive(FromNode::Update { update: event.into() }),
             FromNode::Update { update } => {
                 // Any program may have left the room. When a node ends, it closes its connections before its rooms. An
@@ -379,12 +374,12 @@ impl Attached {
             return self.go_on_once_back();
         }
         if let Some(open) = self.open.remove(&id) {
-            match (&open.request, &result) {
+            match (open.request.verb(), &result) {
                 // Not earlier: requests made before this one may still have to be repeated on another node, which needs
                 // the room open.
-                (Request::Leave { room }, Ok(_)) => self.left_room(room),
+                ("leave", Ok(_)) => open.request.room().iter().for_each(|room| self.left_room(room)),
                 // Once more, because the room may have been left between the request and its turn.
-                (request, Ok(_)) => self.note(request),
+                (_, Ok(_)) => self.note(&open.request),
                 _ => {}
             }
             // The caller may have given up.
@@ -401,7 +396,7 @@ impl Attached {
         let taken_up = |id: u64| written(id) && bye.is_none_or(|last| last.is_some_and(|last| id <= last));
         let uncertain = self
             .open
-            .extract_if(.., |id, open| taken_up(*id) && open.request.effect() == Effect::Once)
+            .extract_if(.., |id, open| taken_up(*id) && open.request.effect == Effect::Once)
             .collect::<Vec<_>>();
         for (_, open) in uncertain {
             let message = "the node stopped before it confirmed this: check whether it was done, and repeat it if not";
@@ -411,9 +406,14 @@ impl Attached {
     }
 
     fn left(self) -> Left {
-        let open = self.open.into_values().map(|Open { request, reply }| Order { request, reply }).collect();
+        let open = self.open.into_values().collect();
         Left { orders: self.orders, open, opened: self.opened, state: self.state.borrow().clone() }
     }
+}
+
+/// Takes the result out of an answer. It is null for `"done"`.
+fn result_of(answer: Value) -> Value {
+    if let Value::Object(named) = answer { named.into_values().next().unwrap_or_default() } else { Value::Null }
 }
 
 /// Why [`Attached::attend`] returned.

@@ -10,19 +10,33 @@ use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 
 use futures::FutureExt;
+use serde_json::Value;
 use tokio::task::{Id, JoinSet};
 
-use super::dispatch::{ClientSession, perform};
-use super::problem::Problem;
-use super::wire::{Answer, Asked, Effect};
+use super::operation::{Call, Effect, Operation, verb_of};
+use super::operations::{ClientSession, TABLES};
+use super::{Problem, compat};
 
-/// A request's number and its result.
-pub(super) type Answered = (u64, Result<Answer, Problem>);
+/// A request's number and its answer as JSON.
+pub(super) type Answered = (u64, Result<String, Problem>);
 
 /// How many characters of a panic message are passed on.
 const LONGEST: usize = 300;
 
-type Doing = JoinSet<Result<Answer, Problem>>;
+type Doing = JoinSet<Result<String, Problem>>;
+
+/// A valid request of a client.
+#[derive(Debug)]
+pub(crate) struct Parsed {
+    operation: &'static Operation<ClientSession>,
+    call: Box<dyn Call<ClientSession>>,
+}
+
+pub(crate) fn parse(request: &Value) -> Result<Parsed, Problem> {
+    let operation = compat::released_operation(request).or_else(|| Operation::find(TABLES, verb_of(request)));
+    let operation = operation.ok_or_else(|| Problem::unknown_verb(verb_of(request)))?;
+    Ok(Parsed { operation, call: operation.call(request)? })
+}
 
 /// The requests in progress. The caller limits their number.
 #[derive(Debug)]
@@ -50,10 +64,13 @@ impl Requests {
     }
 
     /// Starts a request, after those taken up before it. Returns the answer if it is available immediately.
-    pub(super) fn take_up(&mut self, Asked { id, request }: Asked) -> Option<Answered> {
-        let doing = if request.effect() == Effect::None { &mut self.looking } else { &mut self.changing };
+    pub(super) fn take_up(&mut self, id: u64, Parsed { operation, call }: Parsed) -> Option<Answered> {
+        let doing = if operation.effect == Effect::Read { &mut self.looking } else { &mut self.changing };
         let session = Arc::clone(&self.session);
-        let performing = async move { perform(&session, request).await };
+        let performing = async move {
+            let result = call.perform(&session).await?;
+            Ok(operation.answer.map_or_else(|| r#""done""#.to_owned(), |name| format!(r#"{{"{name}":{result}}}"#)))
+        };
         // What the requests share stays usable when any task panics.
         let performing = AssertUnwindSafe(performing).catch_unwind();
         let mut performing = performing.map(|done| done.unwrap_or_else(|panic| Err(crashed(text_of(&*panic))))).boxed();

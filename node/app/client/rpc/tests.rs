@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use distchat_node::{Config, Event, RoomState, Update};
+use distchat_node::{Config, Event, Query, RoomState, Update};
 
 use super::*;
 
@@ -32,10 +32,10 @@ async fn oversized_request_is_refused_and_later_ones_are_answered() {
     let room = client.open_room(&"general".parse().unwrap()).await.unwrap();
     let long = "x".repeat(2 << 20);
     let asking = async {
-        assert_eq!(client.search(&long, 1).await.unwrap_err().code, "too-long");
+        assert_eq!(client.find(Query::new(&long), 1).await.unwrap_err().code, "too-long");
         assert_eq!(room.post(distchat_node::Post::text(&long)).await.unwrap_err().code, "too-long");
         assert_eq!(room.post(distchat_node::Post::text("short")).await.unwrap().unwrap().text, "short");
-        assert_eq!(client.search("short", usize::MAX).await.unwrap().hits.len(), 1);
+        assert_eq!(client.find(Query::new("short"), usize::MAX).await.unwrap().hits.len(), 1);
     };
     tokio::time::timeout(LONG, asking).await.expect("all is answered");
     client.shutdown().await;
@@ -53,7 +53,7 @@ async fn a_room_that_another_program_has_left_is_not_opened_on_the_next_node() {
     }
     let other = attach(&disk).await;
     for room in [&again, &left] {
-        other.leave_room(room).await.unwrap();
+        other.leave_room(room.clone()).await.unwrap();
     }
     other.shutdown().await;
     let mut until = async |wanted: &dyn Fn(&Notification) -> bool| {
@@ -70,4 +70,24 @@ async fn a_room_that_another_program_has_left_is_not_opened_on_the_next_node() {
     let rooms: Vec<_> = client.rooms().into_iter().map(|room| room.name).collect();
     assert_eq!(rooms, [kept, again]);
     client.shutdown().await;
+}
+
+#[test]
+fn invalid_request_names_its_cause() {
+    for (line, cause) in [
+        (r#"{"do":"say","room":"general"}"#, "missing field `text`"),
+        (r#"{"do":"say","text":"a"}"#, "missing field `room`"),
+        (r#"{"do":"open"}"#, "missing field `room`"),
+        (r#"{"do":"set-trust","trust":"blind"}"#, "unknown variant `blind`"),
+        (r#"{"do":"shout"}"#, "no operation `shout`"),
+    ] {
+        let problem = requests::parse(&serde_json::from_str(line).unwrap()).unwrap_err();
+        assert!(problem.code == "question" && problem.message.contains(cause), "{line}: {problem}");
+    }
+}
+
+#[test]
+fn verbs_are_unique() {
+    let verbs: Vec<_> = operations::TABLES.iter().copied().flatten().map(|operation| operation.verb).collect();
+    assert_eq!(verbs.iter().collect::<std::collections::BTreeSet<_>>().len(), verbs.len(), "{verbs:?}");
 }

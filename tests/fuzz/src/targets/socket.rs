@@ -1,34 +1,18 @@
 //! Lines on the socket of a running node, in both directions.
 
-#[path = "../../../../node/app/client/rpc/base64.rs"]
-mod base64;
-#[path = "../../../../node/app/client/rpc/files"]
-mod files {
-    use super::base64::Bytes;
-
-    pub(super) mod wire;
-}
-#[path = "../../../../node/app/client/rpc/homes"]
-mod homes {
-    pub(super) mod wire;
-}
-#[path = "../../../../node/app/client/rpc/private_wire.rs"]
-mod private_wire;
-#[path = "../../../../node/app/client/rpc/problem.rs"]
-mod problem;
-#[path = "../../../../node/app/client/rpc/verified.rs"]
-mod verified;
-#[path = "../../../../node/app/client/rpc/wire.rs"]
-mod wire;
-
 use std::fmt::Debug;
 
 use serde::{Serialize, de::DeserializeOwned};
 
+use crate::client::rpc::{requests, wire};
+
 /// What can be parsed must be written as something that parses to the same value.
 pub(super) fn run(bytes: &[u8]) {
     let Ok(line) = std::str::from_utf8(bytes) else { return };
-    understand::<wire::Asked>(line);
+    if let Ok(request) = serde_json::from_str::<serde_json::Value>(line) {
+        let again = serde_json::from_str(&request.to_string()).expect("it is JSON");
+        assert_eq!(requests::parse(&again).is_ok(), requests::parse(&request).is_ok());
+    }
     understand::<wire::FromNode>(line);
     understand::<wire::Hello>(line);
     let _ = serde_json::from_str::<wire::AnyHello>(line);

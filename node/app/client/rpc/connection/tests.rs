@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use distchat_node::{Config, Events, RoomName, RoomState};
+use serde_json::json;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::task::JoinHandle;
 
 use super::*;
-use crate::client::rpc::dispatch::CRASHES;
-use crate::client::rpc::wire::{Answer, Request, Which};
+use crate::client::rpc::operations::CRASHES;
 
 /// A timeout far beyond what any of these steps takes.
 const LONG: Duration = Duration::from_secs(60);
@@ -36,10 +36,10 @@ fn connect_to(host: &Arc<Host>) -> (Stream, JoinHandle<()>) {
     (client, tokio::spawn(attend(stream, Arc::clone(host))))
 }
 
-async fn ask(client: &mut Stream, questions: impl IntoIterator<Item = Request>) {
+async fn ask(client: &mut Stream, questions: impl IntoIterator<Item = Value>) {
     let mut lines = String::new();
     for (id, request) in (1..).zip(questions) {
-        lines += &serde_json::to_string(&Asked { id, request }).unwrap();
+        lines += &serde_json::to_string(&Numbered { id, request }).unwrap();
         lines.push('\n');
     }
     client.write_all(lines.as_bytes()).await.unwrap();
@@ -61,9 +61,9 @@ async fn client_that_does_not_read_blocks_nobody() {
     let (mut client, attending) = connect(&node);
     // The last answer is larger than the socket's buffer, so it blocks while the rooms are still being opened one by
     // one.
-    let much = Request::Messages { room: name("full"), which: Which::Newest, count: 64 };
+    let much = json!({"do": "messages", "room": "full", "which": "newest", "count": 64});
     let rooms = (0..200).map(|n| name(&format!("room-{n}")));
-    ask(&mut client, rooms.map(|room| Request::Open { room, visit: false }).chain([much])).await;
+    ask(&mut client, rooms.map(|room| json!({"do": "open", "room": room})).chain([much])).await;
     let opened = tokio::time::timeout(LONG, async {
         while node.room(&name("room-199")).is_none() {
             tokio::time::sleep(Duration::from_millis(1)).await;
@@ -84,8 +84,8 @@ async fn request_completes_after_its_client_disconnects() {
     let mut events = node.events();
     let (mut client, attending) = connect(&node);
     let says =
-        (0..200).map(|n| Request::Post { room: name("left"), post: distchat_node::Post::text(format!("line {n}")) });
-    ask(&mut client, says.chain([Request::Leave { room: name("left") }])).await;
+        (0..200).map(|n| json!({"do": "post", "room": "left", "post": {"do": "say", "text": format!("line {n}")}}));
+    ask(&mut client, says.chain([json!({"do": "leave", "room": "left"})])).await;
     // Close only the writing side: closing a socket with unread answers would discard the requests as well.
     client.shutdown().await.unwrap();
     until(&mut events, |event| matches!(event, Event::Room { room, state: RoomState::Left, .. } if *room == left))
@@ -101,7 +101,7 @@ async fn request_completes_after_its_client_disconnects() {
 async fn visited_room_closes_after_the_last_visit_unless_kept() {
     let node = node().await;
     let host = host(&node);
-    let open = |room, visit| Request::Open { room: name(room), visit };
+    let open = |room, visit: bool| json!({"do": "open", "room": name(room), "visit": visit});
     let rooms = || node.rooms().into_iter().map(|room| room.name.to_string()).collect::<Vec<_>>();
     let all = ["read", "shared", "joined", "written"];
     let mut events = node.events();
@@ -110,7 +110,7 @@ async fn visited_room_closes_after_the_last_visit_unless_kept() {
     until(&mut events, |event| matches!(event, Event::Room { room, .. } if room.as_str() == all[3])).await;
 
     let (mut other, attending) = connect_to(&host);
-    let say = Request::Post { room: name("written"), post: distchat_node::Post::text("hello".to_owned()) };
+    let say = json!({"do": "post", "room": "written", "post": {"do": "say", "text": "hello"}});
     ask(&mut other, [open("shared", true), open("joined", false), say]).await;
     other.shutdown().await.unwrap();
     attending.await.unwrap();
@@ -127,7 +127,7 @@ async fn disconnect_cancels_a_wait_for_receipts() {
     let room = node.open_room(&name("quiet")).await.unwrap();
     let said = room.broadcast("is anybody there?").await.unwrap();
     let (mut client, attending) = connect(&node);
-    ask(&mut client, [Request::OnDisks { room: name("quiet"), key: said.key, others: 1 }]).await;
+    ask(&mut client, [json!({"do": "on-disks", "room": "quiet", "key": said.key, "others": 1})]).await;
     drop(client);
     tokio::time::timeout(LONG, attending).await.expect("its place falls free").unwrap();
     node.shutdown().await;
@@ -143,12 +143,13 @@ async fn requests_take_effect_in_order() {
     lines.next_line().await.unwrap().unwrap();
     for round in 0..20 {
         let room = name(&format!("round-{round}"));
-        let say = |n| Request::Post { room: room.clone(), post: distchat_node::Post::text(format!("line {n}")) };
-        let open = Request::Open { room: room.clone(), visit: false };
+        let say = |n| json!({"do": "post", "room": room.clone(), "post": {"do": "say", "text": format!("line {n}")}});
+        let open = json!({"do": "open", "room": room});
         node.open_room(&room).await.unwrap();
-        let questions = (0..100).map(say).chain([Request::Leave { room: room.clone() }, open]).collect::<Vec<_>>();
+        let questions =
+            (0..100).map(say).chain([json!({"do": "leave", "room": room.clone()}), open]).collect::<Vec<_>>();
         for (id, request) in questions.iter().enumerate() {
-            let asked = Asked { id: id as u64, request: request.clone() };
+            let asked = Numbered { id: id as u64, request: request.clone() };
             writer.write_all((serde_json::to_string(&asked).unwrap() + "\n").as_bytes()).await.unwrap();
         }
         for _ in &questions {
@@ -169,10 +170,10 @@ async fn panicking_request_fails_alone() {
     let room = node.open_room(&name("quiet")).await.unwrap();
     let said = room.broadcast("is anybody there?").await.unwrap();
     let (mut client, attending) = connect(&node);
-    let waits = Request::OnDisks { room: name("quiet"), key: said.key, others: 1 };
-    let crashes = Request::Search { words: CRASHES.to_owned(), limit: 1, private: true };
-    let say = Request::Post { room: name("quiet"), post: distchat_node::Post::text("hello?".to_owned()) };
-    ask(&mut client, [waits, crashes, say, Request::Counters, Request::Leave { room: name("quiet") }]).await;
+    let waits = json!({"do": "on-disks", "room": "quiet", "key": said.key, "others": 1});
+    let crashes = json!({"do": "search", "words": CRASHES, "limit": 1});
+    let say = json!({"do": "post", "room": "quiet", "post": {"do": "say", "text": "hello?"}});
+    ask(&mut client, [waits, crashes, say, json!({"do": "counters"}), json!({"do": "leave", "room": "quiet"})]).await;
     let mut lines = BufReader::new(client).lines();
     // Skip the hello.
     lines.next_line().await.unwrap().unwrap();
@@ -208,11 +209,11 @@ async fn an_answer_does_not_wait_for_all_events() {
         let line = tokio::time::timeout(LONG, lines.next_line()).await.expect("a line").unwrap().unwrap();
         serde_json::from_str::<FromNode>(&line)
     };
-    let mut ask = async |id, request| {
-        let line = serde_json::to_string(&Asked { id, request }).unwrap() + "\n";
+    let mut ask = async |id, request: Value| {
+        let line = serde_json::to_string(&Numbered { id, request }).unwrap() + "\n";
         writer.write_all(line.as_bytes()).await.unwrap();
     };
-    ask(1, Request::Watch { updates: false, alerts: false }).await;
+    ask(1, json!({"do": "watch"})).await;
     while !matches!(next().await, Ok(FromNode::Answer { id: 1, .. })) {}
 
     // Far more than the socket's buffer holds, and several batches.
@@ -225,7 +226,7 @@ async fn an_answer_does_not_wait_for_all_events() {
         happened == EVENTS
     })
     .await;
-    ask(2, Request::Counters).await;
+    ask(2, json!({"do": "counters"})).await;
     let mut told = 0;
     loop {
         match next().await.unwrap() {
@@ -242,11 +243,6 @@ async fn an_answer_does_not_wait_for_all_events() {
 
 #[test]
 fn oversized_answer_fails_only_its_request() {
-    let answer = |count| FromNode::Answer { id: 7, answer: Answer::Receipts(vec![None; count]) };
-    let short = line(&answer(10), 200).unwrap();
-    assert!(matches!(serde_json::from_str(&short).unwrap(), FromNode::Answer { id: 7, .. }), "{short}");
-    let long = line(&answer(1000), 200).unwrap();
-    let FromNode::Problem { id: 7, problem } = serde_json::from_str(&long).unwrap() else { panic!("{long}") };
-    assert_eq!(problem.code, "answer-too-long");
-    assert!(line(&FromNode::State { state: State::default() }, 10).is_none());
+    assert_eq!(limited("x".repeat(200), 200), Ok("x".repeat(200)));
+    assert_eq!(limited("x".repeat(201), 200).unwrap_err().code, "answer-too-long");
 }

@@ -1,17 +1,21 @@
 //! A node that ends while its client still writes.
 
 use distchat_node::AuthorId;
+use serde_json::json;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 
 use super::*;
 use crate::client::rpc::socket::Socket;
 
 fn post(text: String) -> Request {
-    Request::Post { room: "general".parse().unwrap(), post: distchat_node::Post::text(text) }
+    Request {
+        effect: Effect::Once,
+        fields: json!({"do": "post", "room": "general", "post": {"do": "say", "text": text}}),
+    }
 }
 
 /// Gives the client a request. Returns where its answer will arrive.
-fn order(remote: &Remote, request: Request) -> oneshot::Receiver<Result<Answer, Problem>> {
+fn order(remote: &Remote, request: Request) -> oneshot::Receiver<Result<Value, Problem>> {
     let (reply, answer) = oneshot::channel();
     remote.orders.try_send(Order { request, reply }).unwrap();
     answer
@@ -25,6 +29,7 @@ async fn attach_to_test() -> (Remote, Attached, BufReader<Stream>) {
         let mut stream = socket.accept().await.unwrap();
         let hello = Hello {
             distchat: VERSION,
+            level: 0,
             version: String::new(),
             front_end: FrontEnd::Command,
             pid: 1,
@@ -53,7 +58,7 @@ async fn last_answers_arrive_after_the_node_stops_reading() {
     let mut last_words = String::new();
     for id in 0..TAKEN_UP {
         stream.read_line(&mut String::new()).await.unwrap();
-        last_words += &(serde_json::to_string(&FromNode::Answer { id, answer: Answer::Done }).unwrap() + "\n");
+        last_words += &(serde_json::to_string(&FromNode::Answer { id, answer: "done".into() }).unwrap() + "\n");
     }
     last_words += &(serde_json::to_string(&FromNode::Bye { bye: Some(TAKEN_UP - 1) }).unwrap() + "\n");
 
@@ -65,7 +70,7 @@ async fn last_answers_arrive_after_the_node_stops_reading() {
 
     let left = running.await.unwrap().expect("requests for the next node");
     for answer in answers {
-        assert_eq!(answer.await.unwrap(), Ok(Answer::Done));
+        assert_eq!(answer.await.unwrap(), Ok(Value::Null));
     }
     assert!(left.open.iter().map(|order| &order.request).eq(&later), "what was not taken up can be repeated");
     drop(unanswered);

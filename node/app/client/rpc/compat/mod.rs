@@ -1,0 +1,126 @@
+//! What exists only for the clients and nodes of released versions. Only the two ends of the socket use this.
+//!
+//! Release 0.4 cannot decode an alias, so its clients are told nothing about private rooms and conversations. Later
+//! clients ask for these with flags, which that release ignores.
+
+mod verbs;
+
+use distchat_node::{Multiaddr, PeerInfo, Query, RoomInfo, RoomName, Update};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+pub(super) use self::verbs::released_operation;
+use super::operation::verb_of;
+use super::problem::Problem;
+use super::wire::{FromNode, State};
+
+/// `rooms` and `peers` leave aliases out, and `private` has the whole lists.
+#[derive(Serialize, Deserialize)]
+pub(super) struct EncodedState {
+    peer_id: String,
+    rooms: Vec<RoomInfo>,
+    peers: Vec<PeerInfo>,
+    listen: Vec<Multiaddr>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    private: Option<Lists>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Lists {
+    rooms: Vec<RoomInfo>,
+    peers: Vec<PeerInfo>,
+}
+
+impl From<State> for EncodedState {
+    fn from(State { peer_id, mut rooms, mut peers, listen }: State) -> Self {
+        let mut names = rooms.iter().map(|room| &room.name).chain(peers.iter().flat_map(|peer| &peer.rooms));
+        let private = names.any(RoomName::is_alias).then(|| Lists { rooms: rooms.clone(), peers: peers.clone() });
+        rooms.retain(|room| !room.name.is_alias());
+        peers.iter_mut().for_each(|peer| peer.rooms.retain(|room| !room.is_alias()));
+        Self { peer_id, rooms, peers, listen, private }
+    }
+}
+
+impl From<EncodedState> for State {
+    fn from(EncodedState { peer_id, rooms, peers, listen, private }: EncodedState) -> Self {
+        let Lists { rooms, peers } = private.unwrap_or(Lists { rooms, peers });
+        Self { peer_id, rooms, peers, listen }
+    }
+}
+
+/// Which updates a client can decode, as its `watch` says.
+#[derive(Clone, Copy, Debug, Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Watcher {
+    /// Without this, it is of release 0.4, and knows only events.
+    updates: bool,
+    /// Without this, it is of the 0.5 preview at most, and knows neither `held` nor `moved`.
+    alerts: bool,
+}
+
+impl Watcher {
+    /// Returns an update in the form that the client knows, if there is one.
+    pub(super) fn frame(self, update: Update) -> Option<FromNode> {
+        if !self.updates {
+            let event = update.into_event().filter(|event| !event.room().is_some_and(RoomName::is_alias))?;
+            return Some(FromNode::Event { event });
+        }
+        (self.alerts || !matches!(update, Update::Held(_) | Update::Moved(_))).then_some(FromNode::Update { update })
+    }
+}
+
+/// Returns a request as it is sent to a node of this [`super::wire::LEVEL`].
+pub(super) fn request_for(level: u32, request: &Value) -> Value {
+    let is_released = level == 0;
+    let query = || Query::deserialize(request.get("query")?).ok().filter(|query| !query.has_filter());
+    let changes = match verb_of(request) {
+        "watch" => json!({"updates": true, "alerts": true}),
+        "stored-rooms" | "seen-rooms" | "verify-step" => json!({"private": true}),
+        "post" if is_released => request.get("post").cloned().unwrap_or_default(),
+        "find" if is_released && let Some(query) = query() => {
+            json!({"do": "search", "words": query.words, "private": true})
+        }
+        _ => Value::Null,
+    };
+    let mut request = request.clone();
+    if let (Value::Object(fields), Value::Object(changes)) = (&mut request, changes) {
+        fields.extend(changes);
+    }
+    request
+}
+
+/// Explains why a node calls a request invalid. A stub makes only valid ones, so the node does not know it yet.
+pub(super) fn or_too_old(problem: Problem) -> Problem {
+    if problem.code != "question" {
+        return problem;
+    }
+    Problem::new("node-too-old", "the running node is of an older release, which cannot do this: restart it")
+}
+
+#[cfg(test)]
+mod tests {
+    use distchat_node::{Key, Post};
+
+    use super::*;
+    use crate::client::rpc::requests;
+
+    #[test]
+    fn posts_keep_the_released_verbs() {
+        let to = Key::MIN;
+        for (fields, post) in [
+            (json!({"do": "say", "text": "a"}), Post::text("a")),
+            (json!({"do": "act", "text": "a"}), Post::Action { text: "a".into() }),
+            (json!({"do": "reply", "to": to, "text": "a"}), Post::Reply { to, text: "a".into() }),
+            (json!({"do": "react", "to": to, "emoji": "a"}), Post::Reaction { to, emoji: "a".into() }),
+            (json!({"do": "set-topic", "text": "a"}), Post::Topic { text: "a".into() }),
+            (json!({"do": "set-nick", "nick": "a"}), Post::Nick { nick: "a".into() }),
+            (json!({"do": "edit", "to": to, "text": "a"}), Post::Edit { to, text: "a".into() }),
+            (json!({"do": "delete", "to": to}), Post::Retraction { to }),
+        ] {
+            let request = request_for(0, &json!({"do": "post", "room": "general", "post": post}));
+            assert!(fields.as_object().unwrap().iter().all(|(name, value)| request[name] == *value), "{request}");
+            assert_eq!(released_operation(&request).unwrap().effect, crate::client::rpc::Effect::Once);
+            assert!(format!("{:?}", requests::parse(&request).unwrap()).contains(&format!("{post:?}")));
+        }
+    }
+}

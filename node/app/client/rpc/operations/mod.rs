@@ -1,0 +1,59 @@
+//! The node's operations, by subject. They are the same for a client on the socket and for the program that runs the node.
+//!
+//! Operations whose order matters take effect in the order in which their futures are first polled.
+
+mod files;
+mod homes;
+mod node;
+mod private;
+mod rooms;
+
+use std::sync::Arc;
+
+use distchat_node::{Node, Room, RoomError, RoomName, Verification};
+use tokio::sync::Mutex;
+
+pub(crate) use self::files::UPLOAD_PART;
+use self::files::Uploads;
+#[cfg(test)]
+pub(super) use self::node::CRASHES;
+pub(super) use self::node::Seen;
+use super::operation::Operation;
+use super::problem::Problem;
+use super::visits::{Visitor, Visits};
+
+pub(crate) const TABLES: &[&[Operation<ClientSession>]] =
+    &[rooms::OPERATIONS, node::OPERATIONS, private::OPERATIONS, homes::OPERATIONS, files::OPERATIONS];
+
+/// One client's access to the node, with what it keeps from one request to the next.
+#[derive(Debug)]
+pub(crate) struct ClientSession {
+    pub(super) node: Node,
+    visits: Arc<Visits>,
+    visitor: Visitor,
+    verification: Mutex<Option<Verification>>,
+    uploads: Uploads,
+}
+
+impl ClientSession {
+    /// `visits` is shared by all clients of the node.
+    pub(super) fn new(node: Node, visits: Arc<Visits>) -> Self {
+        Self { node, visitor: visits.visitor(), visits, verification: Mutex::new(None), uploads: Uploads::default() }
+    }
+
+    /// Ends the client's visits, because it has gone.
+    pub(super) async fn close(&self) {
+        self.visits.end(self.visitor, &self.node).await;
+    }
+
+    /// Returns an open room.
+    fn room(&self, name: RoomName) -> Result<Room, Problem> {
+        Ok(self.node.room(&name).ok_or(RoomError::Left(name))?)
+    }
+
+    /// Returns an open room, which then stays open, because the client does more there than read.
+    fn kept_room(&self, name: RoomName) -> Result<Room, Problem> {
+        self.visits.keep(&name);
+        self.room(name)
+    }
+}

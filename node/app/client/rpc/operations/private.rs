@@ -1,0 +1,100 @@
+//! The operations on private rooms and conversations. Most correspond to a method of [`distchat_node::Node`].
+
+use distchat_node::{AuthorId, Contact, Invitation, Key, Move, Person, RoomName, Trust};
+
+use super::ClientSession;
+use crate::client::rpc::{Problem, operations};
+
+operations! {
+    impl ClientSession, with stubs;
+
+    #[operation("resolve", Idempotent, answer = "room")]
+    fn resolve_alias(&self, room: RoomName, #[serde(default)] authors: Vec<AuthorId>) -> RoomName {
+        Ok(self.node.resolve(&room, &authors).await?)
+    }
+
+    #[operation("full-name", Read, answer = "room")]
+    fn full_name_of_alias(&self, room: RoomName) -> RoomName {
+        Ok(self.room(room)?.full_name().clone())
+    }
+
+    #[operation("create-private", Once, answer = "room")]
+    fn create_private(&self, label: RoomName) -> RoomName {
+        Ok(self.node.create_private(&label).await?.name().clone())
+    }
+
+    #[operation("invite", Once)]
+    fn invite(&self, room: RoomName, author: AuthorId) {
+        Ok(self.node.invite(&room, author).await?)
+    }
+
+    #[operation("accept", Idempotent, answer = "room")]
+    fn accept(&self, invitation: String) -> RoomName {
+        Ok(self.node.accept(&invitation).await?.name().clone())
+    }
+
+    #[operation("invitations", Idempotent)]
+    fn invitations(&self) -> Vec<Invitation> {
+        Ok(self.node.invitations().await?)
+    }
+
+    #[operation("accept-invitation", Once, answer = "room")]
+    fn accept_invitation(&self, key: Key) -> RoomName {
+        Ok(self.node.accept_invitation(key).await?.name().clone())
+    }
+
+    #[operation("replace-private", Once, answer = "room")]
+    fn replace_private(&self, room: RoomName, members: Vec<AuthorId>) -> RoomName {
+        Ok(self.node.replace_private(&room, &members).await?.name().clone())
+    }
+
+    #[operation("invited", Idempotent, answer = "persons")]
+    fn invited(&self, room: RoomName) -> Vec<Person> {
+        Ok(self.node.invited(&room).await?)
+    }
+
+    #[operation("moves", Idempotent)]
+    fn moves(&self) -> Vec<Move> {
+        Ok(self.node.moves().await?)
+    }
+
+    #[operation("dismiss-moves", Idempotent)]
+    fn dismiss_moves(&self, room: RoomName) {
+        Ok(self.node.dismiss_moves(&room).await?)
+    }
+
+    #[operation("contact", Idempotent)]
+    fn contact(&self, who: String) -> Contact {
+        Ok(self.node.contact(&who).await?)
+    }
+
+    #[operation("contacts", Read)]
+    fn contacts(&self) -> Vec<Contact> {
+        Ok(self.node.contacts())
+    }
+
+    #[operation("allow", Idempotent, answer = "contact")]
+    fn allow(&self, author: AuthorId) -> Contact {
+        Ok(self.node.allow(author).await?)
+    }
+
+    #[operation("block", Idempotent, answer = "contact")]
+    fn block(&self, author: AuthorId) -> Contact {
+        Ok(self.node.block(author).await?)
+    }
+
+    #[operation("set-trust", Idempotent, answer = "contact")]
+    fn set_trust(&self, author: AuthorId, trust: Trust) -> Contact {
+        Ok(self.node.set_trust(author, trust).await?)
+    }
+
+    #[operation("carried", Idempotent, answer = "keys")]
+    fn carried(&self, room: RoomName) -> Vec<Key> {
+        Ok(self.node.carried(&room).await?)
+    }
+
+    #[operation("hand-over", Idempotent)]
+    fn hand_over(&self) {
+        Ok(self.node.hand_over().await?)
+    }
+}

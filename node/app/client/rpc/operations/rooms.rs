@@ -1,0 +1,135 @@
+//! The operations on one room. Most correspond to a method of [`distchat_node::Room`].
+
+use distchat_node::{
+    FingerprintInfo, GuestId, Imported, Key, Member, Message, Post, Reaction, Receipt, Revision, RoomName, RoomTopic,
+    Statistics,
+};
+
+use super::ClientSession;
+use crate::client::rpc::base64::Bytes;
+use crate::client::rpc::wire::{EXPORT_PAGE, Exported, PAGE, Which};
+use crate::client::rpc::{Problem, operations};
+
+operations! {
+    impl ClientSession, with stubs;
+
+    /// With `visit`, the client only reads the room, which is then left after the last visit.
+    #[operation("open", Idempotent)]
+    fn attend_room(&self, room: RoomName, #[serde(default)] visit: bool) {
+        // The node opens private rooms by itself, and a visitor must not close these.
+        let is_kept = room.is_alias() && self.node.room(&room).is_some() && !self.visits.knows(&room);
+        self.visits.open(&room, (visit && !is_kept).then_some(self.visitor));
+        let opened = match visit {
+            false => self.node.join(&room).await.map_err(Problem::from),
+            true => self.node.open_room(&room).await.map_err(Problem::from),
+        };
+        if opened.is_err() && self.node.room(&room).is_none() {
+            self.visits.forget(&room);
+        }
+        opened.map(drop)
+    }
+
+    #[operation("leave", Once)]
+    fn leave_room(&self, room: RoomName) {
+        self.visits.forget(&room);
+        Ok(self.node.leave_room(&room).await?)
+    }
+
+    #[operation("forget-room", Once)]
+    fn forget_room(&self, room: RoomName) {
+        self.visits.forget(&room);
+        let unknown = Problem::new("no-such-room", format!("this profile has no room {room}"));
+        self.node.forget_room(&room).await?.then_some(()).ok_or(unknown)
+    }
+
+    /// Returns the post as a line of the transcript, if it is one.
+    #[operation("post", Once, answer = "message")]
+    fn store_post(&self, room: RoomName, post: Post) -> Option<Message> {
+        Ok(self.kept_room(room)?.post(&post).await?.line)
+    }
+
+    #[operation("post-as", Once, answer = "key")]
+    fn post_as(&self, room: RoomName, guest: GuestId, post: Post) -> Key {
+        Ok(self.node.post_as(guest, &self.kept_room(room)?, &post).await?)
+    }
+
+    /// Returns at most [`PAGE`] messages.
+    #[operation("messages", Read)]
+    fn message_page(&self, room: RoomName, which: Which, count: usize) -> Vec<Message> {
+        let (room, count) = (self.room(room)?, count.min(PAGE));
+        Ok(match which {
+            Which::Newest => room.messages(count).await?,
+            Which::Before(key) => room.messages_before(key, count).await?,
+            Which::After(key) => room.messages_after(key, count).await?,
+        })
+    }
+
+    #[operation("revisions", Read)]
+    fn revisions(&self, room: RoomName, of: Vec<Key>) -> Vec<Revision> {
+        Ok(self.room(room)?.revisions(&of).await?)
+    }
+
+    #[operation("reactions", Read)]
+    fn reactions(&self, room: RoomName, to: Vec<Key>) -> Vec<Reaction> {
+        Ok(self.room(room)?.reactions(&to).await?)
+    }
+
+    #[operation("topic", Read)]
+    fn topic(&self, room: RoomName) -> Option<RoomTopic> {
+        Ok(self.room(room)?.topic().await?)
+    }
+
+    #[operation("members", Read)]
+    fn members(&self, room: RoomName, at_most: usize) -> Vec<Member> {
+        Ok(self.room(room)?.members(at_most).await?)
+    }
+
+    #[operation("statistics", Read)]
+    fn statistics(&self, room: RoomName) -> Statistics {
+        Ok(self.room(room)?.statistics())
+    }
+
+    #[operation("fingerprint", Read)]
+    fn fingerprint(&self, room: RoomName) -> FingerprintInfo {
+        Ok(self.room(room)?.fingerprint().await?)
+    }
+
+    #[operation("delivered", Read)]
+    fn delivered(&self, room: RoomName) -> bool {
+        Ok(self.room(room)?.delivered().await?)
+    }
+
+    #[operation("receipts", Read)]
+    fn receipts(&self, room: RoomName, of: Vec<Key>) -> Vec<Option<Receipt>> {
+        Ok(self.room(room)?.receipts(&of).await?)
+    }
+
+    /// Returns once `others` other authors have the message on disk.
+    #[operation("on-disks", Read, answer = "receipt")]
+    fn on_disks(&self, room: RoomName, key: Key, others: usize) -> Receipt {
+        Ok(self.room(room)?.on_disks(key, others).await?)
+    }
+
+    /// Returns at most [`EXPORT_PAGE`] bytes of messages, the newest first.
+    #[operation("export", Read, answer = "exported")]
+    fn export(&self, room: RoomName, before: Option<Key>) -> Exported {
+        let page = self.room(room)?.export(before, EXPORT_PAGE).await?;
+        Ok(Exported { messages: page.messages.into_iter().map(Bytes).collect(), next: page.next })
+    }
+
+    /// Imports messages as if a peer had sent them. Takes at most [`crate::client::rpc::IMPORT_PAGE`] bytes of JSON.
+    #[operation("import", Idempotent, answer = "imported")]
+    fn import(&self, room: RoomName, messages: Vec<Bytes>) -> Imported {
+        Ok(self.kept_room(room)?.import(messages.into_iter().map(|bytes| bytes.0).collect()).await?)
+    }
+
+    #[operation("crash", Once, page = Owner)]
+    fn crash(&self, room: RoomName) {
+        Ok(self.room(room)?.crash().await?)
+    }
+
+    #[operation("restart", Once, page = Owner)]
+    fn restart(&self, room: RoomName) {
+        Ok(self.room(room)?.restart().await?)
+    }
+}
