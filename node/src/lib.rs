@@ -60,7 +60,9 @@ pub use model::event::{
 pub use model::file::{ByteSize, FILE_MARK, FileError, FileState, FileStatus, SharedFile};
 pub use model::guest::{GUEST_MARK, GuestId};
 pub use model::home::{HeldPeer, HomeError, HomeGuard, Homes, NetworkId};
+pub use model::links::links;
 pub use model::lookalike::look;
+pub use model::mention::mentioned;
 pub use model::post::{Post, Posted, Revision};
 pub use model::private::{Contact, Invitation, Move, Person, PrivateError, Standing, Trust};
 pub use model::search::{Found, Hit, Indexing, Query};

@@ -1,7 +1,7 @@
 //! Handles keys, the mouse and pastes.
 
 use crossterm::event::{KeyCode, KeyEvent, KeyEventKind, KeyModifiers, MouseButton, MouseEvent, MouseEventKind};
-use distchat_node::Key;
+use distchat_node::{Key, links};
 
 use super::draw::{self, Target};
 use super::popup::Popup;
@@ -9,7 +9,6 @@ use super::{App, Effect};
 use crate::client::slash::{COMMANDS, Command};
 use crate::process::escape::{visible, visible_start};
 use crate::tui::input::completion::{Completion, Known};
-use crate::tui::transcript::links::links;
 use crate::tui::transcript::page;
 
 /// How many rows the wheel moves.

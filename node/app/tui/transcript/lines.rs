@@ -3,12 +3,11 @@
 use std::collections::BTreeMap;
 use std::ops::RangeBounds;
 
-use distchat_node::{AuthorId, Form, Key, Message};
+use distchat_node::{AuthorId, Form, Key, Message, links, mentioned};
 use ratatui::style::{Modifier, Style};
 use ratatui::text::{Line, Span};
 
 use super::files::Files;
-use super::links::links;
 use super::names::{self, Names};
 use super::notes::Notes;
 use super::page::{Block, Layout};
@@ -202,7 +201,7 @@ impl Look<'_> {
         let mut marks: BTreeMap<usize, (usize, Style)> =
             links(text).into_iter().map(|link| (link.start, (link.end, self.theme.link))).collect();
         if !own {
-            for range in names::mentioned(text, self.own_nick) {
+            for range in mentioned(text, self.own_nick) {
                 marks.entry(range.start).or_insert((range.end, self.theme.mention));
             }
         }

@@ -9,7 +9,6 @@
 
 pub(super) mod files;
 pub(super) mod lines;
-pub(super) mod links;
 pub(super) mod names;
 pub(super) mod notes;
 pub(super) mod page;

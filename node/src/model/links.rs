@@ -4,8 +4,8 @@ use std::ops::Range;
 
 use unicode_properties::{GeneralCategoryGroup, UnicodeGeneralCategory};
 
-/// Returns where the links are, in bytes and in order.
-pub(crate) fn links(text: &str) -> Vec<Range<usize>> {
+/// Returns where the links in a text are, in bytes and in order.
+pub fn links(text: &str) -> Vec<Range<usize>> {
     let mut links: Vec<Range<usize>> = Vec::new();
     for (start, _) in text.match_indices("http") {
         let rest = text.get(start..).unwrap_or_default();
