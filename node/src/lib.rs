@@ -66,6 +66,7 @@ pub use model::mention::mentioned;
 pub use model::post::{Post, Posted, Revision};
 pub use model::private::{Contact, Invitation, Move, Person, PrivateError, Standing, Trust};
 pub use model::search::{Found, Hit, Indexing, Query};
+pub use model::state::{ProfileState, StateChange, Unread};
 pub use model::text::is_unspaced;
 pub use model::update::{Update, Updates};
 pub use model::verify::{Fault, MAX_PROBLEMS, Problem, RoomReport, Verified, VerifyError};

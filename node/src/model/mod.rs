@@ -13,6 +13,7 @@ pub(crate) mod post;
 pub(crate) mod private;
 pub(crate) mod search;
 mod serial;
+pub(crate) mod state;
 pub(crate) mod text;
 pub(crate) mod update;
 pub(crate) mod verify;

@@ -15,6 +15,7 @@ use super::{
     home::HeldPeer,
     post::Revision,
     private::{Contact, Invitation, Move},
+    state::StateChange,
 };
 
 /// How many events a reader may fall behind before it misses some. [`Event::Lagged`] reports how many it missed.
@@ -74,6 +75,8 @@ pub enum Update {
     Held(Box<HeldPeer>),
     /// Another member has moved a private room to a successor.
     Moved(Box<Move>),
+    /// The [state of the profile](crate::Node::state) has changed.
+    State(StateChange),
 }
 
 impl From<Event> for Update {

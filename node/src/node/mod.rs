@@ -15,6 +15,7 @@ mod rooms;
 mod search;
 mod shorthands;
 mod start;
+mod state;
 mod supervisor;
 pub(crate) mod verification;
 
@@ -44,6 +45,7 @@ use crate::{
         event::{PeerInfo, RoomInfo, RoomState},
         guest::GuestId,
         post::Post,
+        state::StateChange,
         update::Updates,
     },
     net::{AddressBook, ConnectError, Counters},
@@ -90,7 +92,7 @@ struct Tasks {
     supervisor: JoinHandle<()>,
     network: JoinHandle<()>,
     disk: JoinHandle<()>,
-    savers: [Option<JoinHandle<()>>; 2],
+    saver: JoinHandle<()>,
 }
 
 impl std::fmt::Debug for Node {
@@ -260,7 +262,7 @@ impl Node {
     }
 
     /// Leaves a room. Its history stays on disk, and is there when the room is opened again. The node does not open it by
-    /// itself until it is [joined](Node::join).
+    /// itself until it is [joined](Node::join), and removes it from the [joined rooms](crate::ProfileState::joined).
     ///
     /// Rooms are opened and left one after the other. Once it is this room's turn, it is left even if the caller stops
     /// waiting.
@@ -287,7 +289,13 @@ impl Node {
             } else if is_left && inner.rooms().get(&name).is_some() {
                 inner.homes.book.set_left(RoomId::of(&name).topic(), true);
             }
-            let slot = inner.rooms().remove(&name).ok_or(RoomError::Left(name))?;
+            let slot = inner.rooms().remove(&name);
+            if is_left {
+                let messages = slot.as_ref().map_or(0, |slot| slot.info().messages);
+                // The state is full, or the room unknown. Neither may keep a room open.
+                inner.change_state(StateChange::Left { room: name.clone(), messages }).ok();
+            }
+            let slot = slot.ok_or(RoomError::Left(name))?;
             inner.leave(&slot).await;
             Ok(())
         });
@@ -498,9 +506,7 @@ impl Inner {
         }
         self.stop_network.cancel();
         join(tasks.network, "the network monitor").await;
-        for saver in tasks.savers.into_iter().flatten() {
-            join(saver, "a task that saves a file of the profile").await;
-        }
+        join(tasks.saver, "the task that saves the profile's state").await;
         self.shared.store.close().await;
         self.private.directory.close().await;
         drop(self.locked.lock().unwrap_or_else(PoisonError::into_inner).take());

@@ -6,7 +6,7 @@ use distchat_crdt::{AuthorId, RoomId, RoomName, Topic};
 use libp2p::PeerId;
 
 use super::{Node, verification::Verification};
-use crate::model::{error::RoomError, verify::VerifyError};
+use crate::model::{error::RoomError, state::StateChange, verify::VerifyError};
 
 #[cfg(test)]
 mod tests;
@@ -69,7 +69,7 @@ impl Node {
             .collect())
     }
 
-    /// Leaves a room, deletes its history, its files and its home networks from this profile, and frees the space. Returns whether the profile had it.
+    /// Leaves a room, deletes its history, its files, its state and its home networks from this profile, and frees the space. Returns whether the profile had it.
     ///
     /// The history's file is rewritten, and other rooms wait for that. The search index is built anew. If the room is opened
     /// again, let it catch up before writing: otherwise others see an author who writes from two places.
@@ -91,6 +91,7 @@ impl Node {
             let had = inner.shared.store.forget(full_name).await?;
             inner.private.directory.forget(&name).await?;
             inner.homes.book.forget_room(topic);
+            inner.change_state(StateChange::Forgotten(inner.private.directory.shown(&name)))?;
             Ok(had)
         });
         forgetting.await.unwrap_or(Err(RoomError::Closed))

@@ -28,11 +28,11 @@ use super::{
 };
 use crate::{
     files::{self, Catalog},
-    model::{event::Event, home::HomeGuard, update::EventHub},
+    model::{event::Event, home::HomeGuard, state::StoredState, update::EventHub},
     net::{self, AddressBook, DEFAULT_PORT, Gate, NetConfig, NetEvent},
     room::{ChangedRooms, Shared, Wakes, check_nick},
     store::{self, Store},
-    util::saver::Saver,
+    util::saved::Saved,
 };
 
 /// How many network events, requests for files, and orders to the supervisor may wait.
@@ -45,8 +45,12 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
     }
     let (memory, name, data_dir) = (config.memory, config.profile.clone(), config.data_dir.clone());
     let opened = tokio::task::spawn_blocking(move || open(memory, &name, data_dir, files.quota)).await;
-    let (profile, store, book, (homes, homes_saver), aliases, catalog, warnings) =
+    let (profile, store, book, homes, aliases, state, catalog, warnings) =
         opened.map_err(|_| StartErrorKind::Thread)??;
+    state.edit(|stored| {
+        stored.configured_nick = config.nick.map(|nick| nick.trim().to_owned());
+        false
+    });
     let (file_requests, file_request_receiver) = mpsc::channel(QUEUE);
     let events = EventHub::new();
 
@@ -63,7 +67,6 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
         files: Some(file_requests),
         gate: (home_guard != HomeGuard::Off).then(Gate::default),
     };
-    let saver = profile.dir().map(|directory| book.saver(directory));
     let (net_events, net_event_receiver) = mpsc::channel(QUEUE);
     let stop_network = CancellationToken::new();
     let started = if config.offline {
@@ -91,7 +94,7 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
         wakes: Wakes::default().into(),
         clock_warnings: Mutex::default(),
         proven: Mutex::new(BTreeMap::new()),
-        nick: config.nick.map(|nick| nick.trim().to_owned()),
+        state,
         default_nick,
         room_limit: config.room_limit,
         pins: Arc::default(),
@@ -112,10 +115,7 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
             stop_network.clone(),
         )),
         disk: tokio::spawn(watch_disk(shared.clone(), rooms.clone(), stop.clone())),
-        savers: [
-            saver.map(|saver| save(saver, "addresses-unsaved", "addresses", &shared, &stop_network)),
-            homes_saver.map(|saver| save(saver, "homes-unsaved", "home networks", &shared, &stop_network)),
-        ],
+        saver: tokio::spawn(save(shared.clone(), book.clone(), homes.clone(), stop_network.clone())),
     };
     let node = Node(Arc::new(Inner {
         profile: profile.name().to_owned(),
@@ -137,14 +137,16 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
         tasks: Mutex::new(Some(tasks)),
         ended: CancellationToken::new(),
     }));
+    if let Err(error) = node.take_over_nick().await {
+        tracing::warn!(%error, "the last name is looked up again at the next start");
+    }
     node.start_homes();
     node.resume_private().await;
     Ok(node)
 }
 
 /// What a profile holds, and warnings about it.
-type Opened =
-    (Profile, Store, AddressBook, (HomeBook, Option<Saver<super::homes::Content>>), Directory, Catalog, Vec<String>);
+type Opened = (Profile, Store, AddressBook, HomeBook, Directory, Saved<StoredState>, Catalog, Vec<String>);
 
 /// Opens the profile and its history. This blocks.
 fn open(memory: bool, name: &str, data_dir: Option<PathBuf>, file_quota: u64) -> Result<Opened, StartError> {
@@ -154,31 +156,28 @@ fn open(memory: bool, name: &str, data_dir: Option<PathBuf>, file_quota: u64) ->
         Some(path) => store::open(&path, profile.key().author())?,
         None => (Store::open(None)?, Vec::new()),
     };
-    warnings.extend(lost);
-    let book = profile.dir().map_or(Ok(AddressBook::default()), AddressBook::load).unwrap_or_else(|warning| {
-        warnings.push(warning);
-        AddressBook::default()
-    });
-    let (homes, homes_saver, unreadable) = HomeBook::load(profile.dir(), profile.is_new());
-    warnings.extend(unreadable);
+    let (book, addresses_lost) = AddressBook::load(profile.dir());
+    let (homes, homes_lost) = HomeBook::load(profile.dir(), profile.is_new());
+    let (state, state_lost) = super::state::load(profile.dir());
     let (catalog, unlisted) = Catalog::load(profile.dir(), file_quota);
-    warnings.extend(unlisted);
-    Ok((profile, store, book, (homes, homes_saver), directory, catalog, warnings))
+    warnings.extend([lost, addresses_lost, homes_lost, state_lost].into_iter().flatten().chain(unlisted));
+    Ok((profile, store, book, homes, directory, state, catalog, warnings))
 }
 
-/// Starts a task that saves a file until `stop`. If that fails, users get a warning with this code.
-fn save<T: serde::Serialize + Send + Sync + 'static>(
-    saver: Saver<T>,
-    code: &'static str,
-    content: &'static str,
-    shared: &Arc<Shared>,
-    stop: &CancellationToken,
-) -> JoinHandle<()> {
-    let shared = shared.clone();
-    tokio::spawn(saver.run(stop.clone(), move |why| {
-        let message = format!("{content} cannot be remembered in {why}");
-        shared.events.emit(Event::Warning { code: code.into(), message });
-    }))
+/// Saves the profile's state until `stop`. If that fails, users get a warning.
+async fn save(shared: Arc<Shared>, addresses: AddressBook, homes: HomeBook, stop: CancellationToken) {
+    let events = &shared.events;
+    let warn = |code: &'static str, content: &'static str| {
+        move |why| {
+            let message = format!("{content} cannot be remembered in {why}");
+            events.emit(Event::Warning { code: code.into(), message });
+        }
+    };
+    tokio::join!(
+        addresses.0.save(&stop, warn("addresses-unsaved", "addresses")),
+        homes.0.save(&stop, warn("homes-unsaved", "home networks")),
+        shared.state.save(&stop, warn("state-unsaved", "name, joined rooms, reading positions and mutes")),
+    );
 }
 
 /// Reports network events to users. If the network's task ends by itself, it reports this, too, and the rooms go on

@@ -34,7 +34,7 @@ pub(crate) async fn glance(slot: &Slot, shared: &Shared) -> Result<Asleep, Store
         status.messages = room.index().len();
         status.fingerprint = room.fingerprint();
         status.missing = room.missing();
-        status.own_nick = shared.own_nick(slot, &view).map(str::to_owned);
+        status.own_nick = shared.own_nick(slot, &view);
     });
     Ok(Asleep::of(&room, !slot.is_introduced(), Resumed::default()))
 }

@@ -11,10 +11,13 @@ use tokio::{sync::Notify, time::Instant};
 
 use super::{ChangedRooms, clock::ClockWarnings, sleep::Wakes, slot::Slot, view::View};
 use crate::{
-    model::update::EventHub,
+    model::{state::StoredState, update::EventHub},
     net::{Network, Pins},
     store::Store,
-    util::time::{now_ms, since_boot},
+    util::{
+        saved::Saved,
+        time::{now_ms, since_boot},
+    },
 };
 
 /// What all rooms of a node share.
@@ -31,8 +34,9 @@ pub(crate) struct Shared {
     pub(crate) clock_warnings: Mutex<ClockWarnings>,
     /// The authors of the connected peers, as far as proven in any room.
     pub(crate) proven: Mutex<BTreeMap<libp2p::PeerId, AuthorId>>,
-    /// The display name of this node's author: the configured one, and the one derived from the profile's name.
-    pub(crate) nick: Option<String>,
+    /// The user's name, joined rooms, reading positions and mutes.
+    pub(crate) state: Saved<StoredState>,
+    /// The display name that derives from the profile's name.
     pub(crate) default_nick: Option<String>,
     /// How many bytes of messages a room may hold.
     pub(crate) room_limit: u64,
@@ -54,9 +58,16 @@ impl Shared {
     }
 
     /// The display name of this node's author in a room, or the one that it will use once it writes something.
-    pub(super) fn own_nick<'a>(&'a self, slot: &'a Slot, view: &'a View) -> Option<&'a str> {
-        let told = self.nick.as_deref().filter(|_| !slot.is_introduced());
-        told.or(view.own_nick()).or(slot.access.nick.as_deref()).or(self.default_nick.as_deref())
+    pub(super) fn own_nick(&self, slot: &Slot, view: &View) -> Option<String> {
+        let (stored, posted) = (self.state.read(), view.own_nick());
+        let nick = match &stored.configured_nick {
+            Some(configured) => Some(configured).filter(|_| !slot.is_introduced()),
+            None => {
+                stored.state.nick.as_ref().filter(|_| posted.is_none_or(|(at, _)| at.time.millis() < stored.named_ms))
+            }
+        };
+        let nick = nick.map(String::as_str).or(posted.map(|(_, nick)| nick));
+        nick.or(slot.access.nick.as_deref()).or(self.default_nick.as_deref()).map(str::to_owned)
     }
 
     pub(crate) fn now(&self) -> Now {

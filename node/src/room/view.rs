@@ -172,9 +172,9 @@ impl View {
                 && name.nick != author.short())
     }
 
-    /// The last name that this node's author has chosen.
-    pub(super) fn own_nick(&self) -> Option<&str> {
-        Some(&self.names.get(&self.own)?.last_key_value()?.1.nick)
+    /// The last name that this node's author has posted, with its key.
+    pub(super) fn own_nick(&self) -> Option<(Key, &str)> {
+        self.names.get(&self.own)?.last_key_value().map(|(key, name)| (*key, name.nick.as_str()))
     }
 
     pub(super) fn is_withheld(&self, key: &Key) -> bool {
@@ -279,7 +279,7 @@ mod tests {
         assert_eq!(view.nick(&A, &key(10)).0, "alice");
         assert_eq!(view.nick(&A, &key(19)).0, "alice");
         assert_eq!(view.nick(&A, &key(21)).0, "bob");
-        assert_eq!(view.own_nick(), Some("bob"));
+        assert_eq!(view.own_nick(), Some((key(20), "bob")));
     }
 
     #[test]

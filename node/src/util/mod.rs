@@ -5,6 +5,6 @@ pub(crate) mod boxed;
 pub(crate) mod durable;
 pub(crate) mod private;
 pub mod restart;
-pub(crate) mod saver;
+pub(crate) mod saved;
 pub(crate) mod time;
 pub(crate) mod token_bucket;

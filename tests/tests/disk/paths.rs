@@ -32,9 +32,10 @@ const NAMES: [&str; 18] = [
     "file:x?mode=memory",
 ];
 /// The files that a profile's directory may contain.
-const FILES: [&str; 11] = [
+const FILES: [&str; 12] = [
     "key",
     "homes.cbor",
+    "state.cbor",
     "lock",
     "socket",
     "history.sqlite3",

@@ -4,12 +4,8 @@ use std::{collections::BTreeMap, path::Path, time::Duration};
 
 use libp2p::Multiaddr;
 use serde::{Deserialize, Serialize};
-use tokio::sync::watch;
 
-use crate::util::{
-    saver::{self, Saver},
-    time::now_ms,
-};
+use crate::util::{saved::Saved, time::now_ms};
 
 const FILE: &str = "addresses.cbor";
 /// How many addresses are remembered. Beyond that, the one that worked longest ago is forgotten.
@@ -35,37 +31,31 @@ pub struct Remembered {
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
-struct Content {
+pub(crate) struct Content {
     port: Option<u16>,
     /// When each address last worked, in milliseconds since 1970.
     addresses: BTreeMap<Multiaddr, u64>,
 }
 
-/// A handle to the address book. Changes reach the disk through a [`Saver`].
+/// A handle to the address book.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct AddressBook(watch::Sender<Content>);
+pub(crate) struct AddressBook(pub(crate) Saved<Content>);
 
 impl AddressBook {
-    /// Reads the book of a profile. This blocks. The error is a warning for the user.
-    pub(crate) fn load(directory: &Path) -> Result<Self, String> {
-        let path = directory.join(FILE);
-        let unreadable = |why| format!("{} cannot be read ({why}): addresses have to be given again", path.display());
-        let book = Self(watch::Sender::new(saver::load(&path).map_err(unreadable)?.unwrap_or_default()));
+    /// Reads the book of a profile. Returns a warning if it is lost. Blocks.
+    pub(crate) fn load(directory: Option<&Path>) -> (Self, Option<String>) {
+        let (saved, warning) = Saved::load(directory, FILE, "addresses have to be given again");
+        let book = Self(saved);
         book.expire(now_ms());
-        Ok(book)
-    }
-
-    /// Returns what writes each change from now on to a profile.
-    pub(crate) fn saver(&self, directory: &Path) -> Saver<impl Serialize + use<>> {
-        Saver { path: directory.join(FILE), changes: self.0.subscribe() }
+        (book, warning)
     }
 
     pub(crate) fn port(&self) -> Option<u16> {
-        self.0.borrow().port
+        self.0.read().port
     }
 
     pub(crate) fn set_port(&self, port: u16) {
-        self.0.send_if_modified(|content| content.port.replace(port) != Some(port));
+        self.0.edit(|content| content.port.replace(port) != Some(port));
     }
 
     pub(crate) fn addresses(&self) -> Vec<Remembered> {
@@ -74,16 +64,16 @@ impl AddressBook {
             worked_ms: *worked_ms,
             expires_ms: expiry(*worked_ms),
         };
-        self.0.borrow().addresses.iter().map(remembered).collect()
+        self.0.read().addresses.iter().map(remembered).collect()
     }
 
     /// Whether there is a place for an address that the user did not give.
     pub(crate) fn can_learn(&self) -> bool {
-        self.0.borrow().addresses.len() < MAX_LEARNED
+        self.0.read().addresses.len() < MAX_LEARNED
     }
 
     pub(crate) fn worked(&self, now_ms: u64, address: &Multiaddr) {
-        self.0.send_if_modified(|Content { addresses, .. }| {
+        self.0.edit(|Content { addresses, .. }| {
             if addresses.get(address).is_some_and(|at| now_ms.abs_diff(*at) < REFRESH.as_millis() as u64) {
                 return false;
             }
@@ -98,13 +88,13 @@ impl AddressBook {
 
     /// Returns whether the address was in the book.
     pub(crate) fn forget(&self, address: &Multiaddr) -> bool {
-        self.0.send_if_modified(|content| content.addresses.remove(address).is_some())
+        self.0.edit(|content| content.addresses.remove(address).is_some())
     }
 
     /// Removes and returns the addresses that have not worked for too long.
     pub(crate) fn expire(&self, now_ms: u64) -> Vec<Multiaddr> {
         let mut expired = Vec::new();
-        self.0.send_if_modified(|content| {
+        self.0.edit(|content| {
             expired.extend(content.addresses.extract_if(.., |_, at| expiry(*at) <= now_ms).map(|(address, _)| address));
             !expired.is_empty()
         });

@@ -5,12 +5,8 @@ use std::{collections::BTreeMap, path::Path};
 use distchat_crdt::{AuthorId, Topic};
 use libp2p::Multiaddr;
 use serde::{Deserialize, Serialize};
-use tokio::sync::watch;
 
-use crate::{
-    model::home::NetworkId,
-    util::saver::{self, Saver},
-};
+use crate::{model::home::NetworkId, util::saved::Saved};
 
 const FILE: &str = "homes.cbor";
 /// How many of each are remembered. Beyond that, the oldest is forgotten.
@@ -71,7 +67,7 @@ impl RoomEntry {
         match self.homes.iter_mut().find(|home| home.matches(network)) {
             Some(home) if home.subnets.len() < MAX_SUBNETS => home.subnets.extend(network.subnets.iter().cloned()),
             Some(_) => {}
-            None => remember(&mut self.homes, network.clone(), MAX_NETWORKS),
+            None => _ = remember(&mut self.homes, network.clone(), MAX_NETWORKS),
         }
     }
 
@@ -103,44 +99,34 @@ impl RoomEntry {
     }
 }
 
-fn remember<T: PartialEq>(list: &mut Vec<T>, item: T, at_most: usize) {
-    if !list.contains(&item) {
+/// Returns whether the item is new.
+fn remember<T: PartialEq>(list: &mut Vec<T>, item: T, at_most: usize) -> bool {
+    let is_new = !list.contains(&item);
+    if is_new {
         list.drain(..(list.len() + 1).saturating_sub(at_most));
         list.push(item);
     }
+    is_new
 }
 
-/// A handle to the file's content. Changes reach the disk through a [`Saver`].
-#[derive(Debug)]
-pub(in crate::node) struct HomeBook(watch::Sender<Content>);
+/// A handle to the file's content.
+#[derive(Clone, Debug)]
+pub(in crate::node) struct HomeBook(pub(in crate::node) Saved<Content>);
 
 impl HomeBook {
-    /// Reads the book of a profile, which has no directory if it is in memory. Returns it with its saver, and a warning
-    /// if it is damaged. This blocks.
-    pub(in crate::node) fn load(
-        directory: Option<&Path>,
-        is_new: bool,
-    ) -> (Self, Option<Saver<Content>>, Option<String>) {
-        let path = directory.map(|directory| directory.join(FILE));
-        let fresh = Content { holds: Some(true), ..Content::default() };
-        let (content, must_save, warning) = match path.as_deref().map(|path| (path, saver::load(path))) {
-            Some((_, Ok(Some(content)))) => (content, false, None),
-            Some((_, Ok(None))) if !is_new => (Content::default(), false, None),
-            Some((_, Ok(None))) | None => (fresh, true, None),
-            Some((path, Err(why))) => {
-                let lost = "each public room takes the network of the next known member as its home";
-                (fresh, true, Some(format!("{} cannot be read ({why}): {lost}", path.display())))
-            }
-        };
-        let (sender, mut changes) = watch::channel(content);
-        if must_save {
-            changes.mark_changed();
+    /// Reads the book of a profile. Returns a warning if it is lost. Blocks.
+    pub(in crate::node) fn load(directory: Option<&Path>, is_new: bool) -> (Self, Option<String>) {
+        let lost = "each public room takes the network of the next known member as its home";
+        let (saved, warning) = Saved::load(directory, FILE, lost);
+        let book = Self(saved);
+        if (is_new || warning.is_some()) && book.read(|content| content.holds.is_none()) {
+            book.set_holds(true);
         }
-        (Self(sender), path.map(|path| Saver { path, changes }), warning)
+        (book, warning)
     }
 
     pub(super) fn read<T>(&self, read: impl FnOnce(&Content) -> T) -> T {
-        read(&self.0.borrow())
+        read(&self.0.read())
     }
 
     pub(super) fn room(&self, topic: &Topic) -> RoomEntry {
@@ -148,7 +134,7 @@ impl HomeBook {
     }
 
     pub(super) fn edit_room(&self, topic: Topic, edit: impl FnOnce(&mut RoomEntry)) {
-        self.0.send_if_modified(|Content { rooms, .. }| {
+        self.0.edit(|Content { rooms, .. }| {
             let before = rooms.remove(&topic).unwrap_or_default();
             let mut after = before.clone();
             edit(&mut after);
@@ -161,22 +147,21 @@ impl HomeBook {
     }
 
     pub(super) fn set_holds(&self, holds: bool) {
-        self.0.send_if_modified(|content| content.holds.replace(holds) != Some(holds));
+        self.0.edit(|content| content.holds.replace(holds) != Some(holds));
     }
 
     /// Notes that an author has answered at an address that the user gave. Returns whether nobody else did so first.
     pub(super) fn is_first_at(&self, address: &Multiaddr, author: AuthorId) -> bool {
         let first = self.read(|content| content.answered.iter().find(|(at, _)| at == address).map(|(_, first)| *first));
         if first.is_none() {
-            self.0.send_modify(|content| remember(&mut content.answered, (address.clone(), author), MAX_ADDRESSES));
+            self.0.edit(|content| remember(&mut content.answered, (address.clone(), author), MAX_ADDRESSES));
         }
         first.is_none_or(|first| first == author)
     }
 
     /// Forgets who has answered at an address, which may end in a peer id.
     pub(in crate::node) fn forget_address(&self, address: &Multiaddr) {
-        self.0
-            .send_if_modified(|content| content.answered.extract_if(.., |(at, _)| address.starts_with(at)).count() > 0);
+        self.0.edit(|content| content.answered.extract_if(.., |(at, _)| address.starts_with(at)).count() > 0);
     }
 
     pub(in crate::node) fn forget_room(&self, topic: Topic) {

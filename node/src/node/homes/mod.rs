@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use distchat_crdt::{AuthorId, RoomId, RoomName, Topic};
 
-pub(super) use self::book::{Content, HomeBook};
+pub(super) use self::book::HomeBook;
 use self::{
     review::{Held, Review},
     survey::Place,

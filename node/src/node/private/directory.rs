@@ -3,12 +3,12 @@
 //! The invariant: full names stay below the node's interface, except where a caller asks for one. Everything above sees
 //! aliases, and so cannot leak a secret.
 //!
-//! This is a file beside the history, so that it survives damage there. A change is on disk before anybody sees it.
+//! This is a file beside the history, so that it survives damage there. A change is on disk before anybody sees it. The
+//! 0.5 preview reads the same file, so it refuses the same authors.
 
 use std::{
     collections::BTreeMap,
-    fs::OpenOptions,
-    io::{BufReader, ErrorKind},
+    io::ErrorKind,
     path::{Path, PathBuf},
     sync::{Arc, Mutex, PoisonError},
 };
@@ -23,7 +23,7 @@ use crate::{
         private::{Contact, Standing, Trust},
     },
     node::profile::ProfileError,
-    util::{durable, private, time::now_ms},
+    util::{saved, time::now_ms},
 };
 
 const FILE: &str = "private.cbor";
@@ -145,33 +145,20 @@ enum File {
 impl Directory {
     /// Reads the file in a profile's directory. If it is damaged, moves it aside and returns a warning. Blocks.
     pub(in crate::node) fn load(profile: Option<&Path>) -> Result<(Self, Option<String>), ProfileError> {
-        let new = |entries, file: File| Self {
-            entries: Arc::new(Mutex::new(Arc::new(entries))),
-            file: Arc::new(file.into()),
+        let lost = "private rooms and conversations are restored from the history, but their aliases may differ, and who \
+                    was blocked, verified or removed is forgotten";
+        let path = profile.map(|profile| profile.join(FILE));
+        let (entries, warning) = match path.as_ref().map(|path| (path, saved::read(path))) {
+            Some((_, Ok(entries))) => (entries, None),
+            Some((path, Err(error))) if error.kind() == ErrorKind::InvalidData => {
+                (Entries::default(), Some(saved::set_aside(path, &error, lost)))
+            }
+            // It may be readable again later, and nobody must be unblocked meanwhile.
+            Some((path, Err(error))) => return Err(ProfileError::Io { path: path.clone(), error }),
+            None => (Entries::default(), None),
         };
-        let Some(path) = profile.map(|profile| profile.join(FILE)) else {
-            return Ok((new(Entries::default(), File::InMemory), None));
-        };
-        let failed = |error| ProfileError::Io { path: path.clone(), error };
-        let (entries, warning) = match private::open(OpenOptions::new().read(true), &path) {
-            Err(error) if error.kind() == ErrorKind::NotFound => (Entries::default(), None),
-            opened => match ciborium::from_reader(BufReader::new(opened.map_err(failed)?)) {
-                Ok(entries) => (entries, None),
-                Err(ciborium::de::Error::Io(error)) if error.kind() != ErrorKind::UnexpectedEof => {
-                    return Err(failed(error));
-                }
-                Err(_) => {
-                    std::fs::rename(&path, path.with_extension("damaged")).map_err(failed)?;
-                    let warning = format!(
-                        "{} was damaged: private rooms and conversations are restored from the history, but their aliases \
-                         may differ, and who was blocked, verified or removed is forgotten",
-                        path.display()
-                    );
-                    (Entries::default(), Some(warning))
-                }
-            },
-        };
-        Ok((new(entries, File::At(path)), warning))
+        let file = Arc::new(path.map_or(File::InMemory, File::At).into());
+        Ok((Self { entries: Arc::new(Mutex::new(Arc::new(entries))), file }, warning))
     }
 
     pub(super) fn read(&self) -> Arc<Entries> {
@@ -213,7 +200,8 @@ impl Directory {
         let entries = self.entries.clone();
         let written = tokio::task::spawn_blocking(move || {
             match &*file {
-                File::At(path) => write(path, &after)?,
+                File::At(path) => saved::write(path, &after)
+                    .map_err(|error| RoomError::Store(format!("{} cannot be written: {error}", path.display())))?,
                 File::InMemory => {}
                 File::Closed => return Err(RoomError::Closed),
             }
@@ -244,11 +232,4 @@ impl Directory {
     pub(in crate::node) async fn close(&self) {
         *self.file.lock().await = File::Closed;
     }
-}
-
-fn write(path: &Path, entries: &Entries) -> Result<(), RoomError> {
-    let mut bytes = Vec::new();
-    let encoded = ciborium::into_writer(entries, &mut bytes).map_err(std::io::Error::other);
-    let written = encoded.and_then(|()| durable::write(path, &bytes));
-    written.map_err(|error| RoomError::Store(format!("{} cannot be written: {error}", path.display())))
 }

@@ -15,6 +15,7 @@ use crate::{
     model::{
         error::RoomError,
         private::{Person, PrivateError, Standing},
+        state::StateChange,
         update::Update,
     },
     node::Node,
@@ -174,6 +175,12 @@ impl Node {
         let adopting = self.0.in_turn(async move {
             let (alias, old) = node.0.private.directory.change(|entries| entries.adopt(&successor, &replaces)).await?;
             let Some(old) = old else { return Ok((alias, None)) };
+            // The alias keeps its state, and the old room must not show who is muted.
+            for author in node.state().muted(&alias) {
+                if let Err(error) = node.change_state(StateChange::Muted { room: old.clone(), author, muted: true }) {
+                    tracing::warn!(%error, "a mute does not hold in a replaced room");
+                }
+            }
             let open = node.0.rooms().remove(&alias);
             if let Some(slot) = &open {
                 node.0.leave_unreported(slot).await;

@@ -31,10 +31,10 @@ impl Task {
             return Ok(());
         }
         if let Command::Post { kind, body, reply } = command {
-            if kind == kind::NICK {
-                self.introducing = true;
+            let named_ms = Some(self.shared.state.read().named_ms);
+            if std::mem::replace(&mut self.introduced, named_ms) != named_ms && kind != kind::NICK {
+                self.introduce();
             }
-            self.introduce();
             self.to_post.push(((kind, body), Some(reply)));
             return Ok(());
         }
@@ -136,17 +136,14 @@ impl Task {
     }
 
     /// The display name of this node's author, or the one that it will use once it writes something.
-    pub(super) fn own_nick(&self) -> Option<&str> {
+    pub(super) fn own_nick(&self) -> Option<String> {
         self.shared.own_nick(&self.slot, &self.view)
     }
 
-    /// Writes the display name of this node's author before its first message here, unless the name is known already.
+    /// Writes the display name of this node's author, unless the room knows it already.
     fn introduce(&mut self) {
-        if self.slot.is_introduced() || std::mem::replace(&mut self.introducing, true) {
-            return;
-        }
-        let wanted = self.own_nick().filter(|wanted| self.view.own_nick() != Some(*wanted)).map(str::to_owned);
-        if let Some(nick) = wanted {
+        let posted = self.view.own_nick().map(|(_, nick)| nick);
+        if let Some(nick) = self.own_nick().filter(|wanted| posted != Some(wanted)) {
             self.to_post.push(((kind::NICK, nick.into_bytes()), None));
         }
     }

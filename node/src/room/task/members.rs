@@ -18,7 +18,8 @@ impl Task {
             self.replica.peers().map(|(_, author)| author).chain(behind_peers).chain([own]).collect();
         let mut announced: BTreeMap<AuthorId, &[u8]> =
             present.iter().map(|member| (member.author, &*member.nick)).collect();
-        announced.insert(own, self.own_nick().unwrap_or_default().as_bytes());
+        let own_nick = self.own_nick();
+        announced.insert(own, own_nick.as_deref().unwrap_or_default().as_bytes());
         announced.retain(|author, nick| here.contains(author) && !nick.is_empty());
         if let (Some(partner), Some(nick)) = (self.slot.access.partner(), &self.slot.access.partner_nick) {
             announced.entry(partner).or_insert(nick.as_bytes());
@@ -41,7 +42,7 @@ impl Task {
         let member = |(author, messages, forked)| {
             let (mut nick, nick_shared) = announced.remove(&author).unwrap_or_else(|| self.view.nick_now(&author));
             if author == own
-                && let Some(known) = self.own_nick()
+                && let Some(known) = &own_nick
             {
                 known.clone_into(&mut nick);
             }

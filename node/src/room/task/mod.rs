@@ -59,8 +59,8 @@ pub(super) struct Task {
     forked: BTreeSet<AuthorId>,
     /// The messages to be written next, and the callers that wait for them.
     to_post: Vec<((u32, Vec<u8>), Waiting)>,
-    /// Whether this task has taken care of the display name of this node's author: see [`Task::introduce`].
-    introducing: bool,
+    /// The `named_ms` of the state when this task last took care of the own display name: see [`Task::introduce`].
+    introduced: Option<u64>,
     /// The name in this node's member record, once this task has set it.
     announced_nick: Option<Option<String>>,
     /// An import whose new messages are in the commit that is handed over next.
@@ -191,7 +191,7 @@ impl Task {
             synced: synced.into_iter().filter(|(peer, _)| there.contains(peer)).collect(),
             forked,
             to_post: Vec::new(),
-            introducing: false,
+            introduced: None,
             announced_nick: None,
             importing: None,
             activity: Activity::new(),
@@ -351,7 +351,7 @@ impl Task {
             })
             .collect();
         let messages = room.index().len();
-        let own_nick = self.own_nick().map(str::to_owned);
+        let own_nick = self.own_nick();
         if self.announced_nick.as_ref() != Some(&own_nick) && self.slot.access.partner().is_none() {
             let nick = self.announced_nick.insert(own_nick.clone()).as_deref().unwrap_or_default();
             self.shared.network.introduce(self.slot.handle(), self.slot.id, self.shared.signer.clone(), nick);

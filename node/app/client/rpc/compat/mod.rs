@@ -54,7 +54,7 @@ impl From<EncodedState> for State {
 pub(super) struct Watcher {
     /// Without this, it is of release 0.4, and knows only events.
     updates: bool,
-    /// Without this, it is of the 0.5 preview at most, and knows neither `held` nor `moved`.
+    /// Without this, it is of the 0.5 preview at most, and knows neither `held`, `moved` nor `state`.
     alerts: bool,
 }
 
@@ -65,7 +65,8 @@ impl Watcher {
             let event = update.into_event().filter(|event| !event.room().is_some_and(RoomName::is_alias))?;
             return Some(FromNode::Event { event });
         }
-        (self.alerts || !matches!(update, Update::Held(_) | Update::Moved(_))).then_some(FromNode::Update { update })
+        let is_later = matches!(update, Update::Held(_) | Update::Moved(_) | Update::State(_));
+        (self.alerts || !is_later).then_some(FromNode::Update { update })
     }
 }
 

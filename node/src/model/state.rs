@@ -1,0 +1,202 @@
+//! What the user of a profile has decided and read, for all front ends.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use distchat_crdt::{AuthorId, Key, RoomName};
+use serde::{Deserialize, Serialize};
+
+use super::{
+    event::{Form, Message, RoomInfo},
+    mention::mentioned,
+};
+
+/// The user's name, joined rooms, reading positions and mutes. None of it leaves the profile, except the name.
+///
+/// A front end keeps a copy of [`crate::Node::state`] current by [applying](Self::apply) each [`crate::Update::State`].
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct ProfileState {
+    /// The name that the user has chosen for all rooms.
+    pub nick: Option<String>,
+    /// The rooms that front ends for people open at their start, in the order in which they were joined.
+    pub joined: Vec<RoomName>,
+    pub(crate) rooms: BTreeMap<RoomName, RoomMarks>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct RoomMarks {
+    read: Option<Key>,
+    muted: BTreeSet<AuthorId>,
+    /// How many messages a conversation had when it was left.
+    left_at: u64,
+}
+
+/// A change of one field of the [`ProfileState`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum StateChange {
+    /// The user has chosen a name. In each room, the node posts it before the user's next message. A [`crate::Post::Nick`]
+    /// that is posted later holds in its room.
+    Nick(String),
+    /// A room is added to the end of [`ProfileState::joined`], unless it is there. This does not open it.
+    Joined(RoomName),
+    /// A room is removed from [`ProfileState::joined`]. [`crate::Node::leave_room`] does this, too.
+    Left {
+        /// The room.
+        room: RoomName,
+        /// How many messages it has: see [`ProfileState::is_hidden`].
+        messages: u64,
+    },
+    /// The user has read a room. The position only moves forwards.
+    Read {
+        /// The room.
+        room: RoomName,
+        /// The last key that is read.
+        up_to: Key,
+    },
+    /// The user does not want to see an author's lines in a room, or wants to again.
+    Muted {
+        /// The room.
+        room: RoomName,
+        /// The author.
+        author: AuthorId,
+        /// Whether they are muted from now on.
+        muted: bool,
+    },
+    /// Everything about a room is dropped. [`crate::Node::forget_room`] does this, too.
+    Forgotten(RoomName),
+}
+
+impl StateChange {
+    /// The room that the change is about.
+    pub fn room(&self) -> Option<&RoomName> {
+        match self {
+            Self::Nick(_) => None,
+            Self::Joined(room) | Self::Forgotten(room) => Some(room),
+            Self::Left { room, .. } | Self::Read { room, .. } | Self::Muted { room, .. } => Some(room),
+        }
+    }
+}
+
+/// How much of a room is unread. Own lines, muted ones and those dated in the future do not count.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Unread {
+    /// The number of lines after the reading position.
+    pub lines: u64,
+    /// How many of them mention or answer the user. In a conversation, all do.
+    pub mentions: u64,
+}
+
+impl ProfileState {
+    /// The key up to which the user has read a room. `None` if they have never seen it; in a conversation, everything is
+    /// unread then.
+    pub fn read(&self, room: &RoomName) -> Option<Key> {
+        self.rooms.get(room).and_then(|marks| marks.read).or(room.is_conversation().then_some(Key::MIN))
+    }
+
+    /// The authors who are muted in a room.
+    pub fn muted(&self, room: &RoomName) -> impl Iterator<Item = AuthorId> {
+        self.rooms.get(room).into_iter().flat_map(|marks| marks.muted.iter().copied())
+    }
+
+    /// Whether an author is muted in a room.
+    pub fn is_muted(&self, room: &RoomName, author: AuthorId) -> bool {
+        self.rooms.get(room).is_some_and(|marks| marks.muted.contains(&author))
+    }
+
+    /// Whether an open room stays out of the user's list. The node opens conversations by itself, also empty ones, and
+    /// those in which nothing is new since they were left.
+    pub fn is_hidden(&self, room: &RoomInfo) -> bool {
+        room.name.is_conversation()
+            && !self.joined.contains(&room.name)
+            && self.rooms.get(&room.name).map_or(0, |marks| marks.left_at) == room.messages
+    }
+
+    /// Counts the unread ones among a room's lines, which are in the transcript's order.
+    pub fn unread_among(&self, room: &RoomInfo, lines: &[Message]) -> Unread {
+        let read = self.read(&room.name);
+        let is_own = |key| lines.binary_search_by_key(&key, |line| line.key).is_ok_and(|at| lines[at].own);
+        let is_for_user = |line: &Message| {
+            room.name.is_conversation()
+                || matches!(line.form, Form::Reply(to) if is_own(to))
+                || !mentioned(&line.text, room.nick.as_deref().unwrap_or_default()).is_empty()
+        };
+        let mut unread = Unread::default();
+        for line in lines.iter().filter(|line| read.is_some_and(|read| line.key > read)) {
+            if !line.own && !line.future && !self.is_muted(&room.name, line.author) {
+                unread.lines += 1;
+                unread.mentions += u64::from(!line.text.is_empty() && is_for_user(line));
+            }
+        }
+        unread
+    }
+
+    /// Applies a change to this copy, and returns whether that made a difference.
+    pub fn apply(&mut self, change: &StateChange) -> bool {
+        match change {
+            StateChange::Nick(nick) => self.nick.replace(nick.clone()).as_ref() != Some(nick),
+            StateChange::Joined(room) => {
+                let is_new = !self.joined.contains(room);
+                self.joined.extend(is_new.then(|| room.clone()));
+                is_new
+            }
+            StateChange::Left { room, messages } => {
+                let left_at = if room.is_conversation() { *messages } else { 0 };
+                self.unjoin(room) | self.mark(room, |marks| marks.left_at = marks.left_at.max(left_at))
+            }
+            StateChange::Read { room, up_to } => self.mark(room, |marks| marks.read = marks.read.max(Some(*up_to))),
+            StateChange::Muted { room, author, muted: true } => {
+                self.mark(room, |marks| _ = marks.muted.insert(*author))
+            }
+            StateChange::Muted { room, author, muted: false } => {
+                self.mark(room, |marks| _ = marks.muted.remove(author))
+            }
+            StateChange::Forgotten(room) => self.unjoin(room) | self.rooms.remove(room).is_some(),
+        }
+    }
+
+    fn unjoin(&mut self, room: &RoomName) -> bool {
+        self.joined.extract_if(.., |joined| joined == room).count() > 0
+    }
+
+    /// Returns whether the marks have changed. A room without any has no entry.
+    fn mark(&mut self, room: &RoomName, edit: impl FnOnce(&mut RoomMarks)) -> bool {
+        let before = self.rooms.remove(room).unwrap_or_default();
+        let mut after = before.clone();
+        edit(&mut after);
+        let has_changed = after != before;
+        self.rooms.extend((after != RoomMarks::default()).then(|| (room.clone(), after)));
+        has_changed
+    }
+}
+
+/// The content of `state.cbor`.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct StoredState {
+    pub(crate) state: ProfileState,
+    /// When the name was chosen, in milliseconds since 1970. It replaces the names that were posted before.
+    pub(crate) named_ms: u64,
+    /// The name that the node was started with, until the user chooses another.
+    #[serde(skip)]
+    pub(crate) configured_nick: Option<String>,
+    /// Whether the history was searched for the name that a release used.
+    pub(crate) is_nick_taken_over: bool,
+    /// What `chat.cbor` said when it was last taken over.
+    pub(crate) taken_over: BTreeMap<String, ReleasedRoom>,
+}
+
+/// What the chat of release 0.4 and of the 0.5 preview keeps of a room in `chat.cbor`, apart from the draft.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct ReleasedRoom {
+    pub(crate) read: Option<Key>,
+    /// `None` in an entry that only a later chat has written.
+    pub(crate) muted: Option<BTreeSet<AuthorId>>,
+    pub(crate) place: Option<usize>,
+    pub(crate) hidden_at: u64,
+}

@@ -1,0 +1,123 @@
+//! The user's name, joined rooms, reading positions and mutes, in `state.cbor`.
+//!
+//! A change holds at once, also if the disk is full, and is saved in the background. Aliases and blocks must be on disk
+//! first, so they have a file of their own: see [`super::private`].
+
+mod takeover;
+#[cfg(test)]
+mod tests;
+
+use std::{path::Path, time::Duration};
+
+use distchat_crdt::{AuthorId, Key, RoomName};
+
+use super::{Inner, Node};
+use crate::{
+    model::{
+        error::RoomError,
+        state::{ProfileState, StateChange, StoredState, Unread},
+        update::Update,
+    },
+    room::check_nick,
+    util::{saved::Saved, time::now_ms},
+};
+
+const FILE: &str = "state.cbor";
+/// How long a reading position may wait for the disk. It changes with every line on the screen.
+const READ_DELAY: Duration = Duration::from_secs(10);
+/// The limit of joined rooms, of rooms with a position or a mute, and of the mutes in a room.
+const MAX_ENTRIES: usize = 65_536;
+/// How many of a room's newest lines are searched for unread ones, at each attempt.
+const COUNTED: [usize; 3] = [100, 1_000, 10_000];
+
+/// Reads the state of a profile, and takes over what a release has changed. Returns a warning if it is lost. Blocks.
+pub(super) fn load(directory: Option<&Path>) -> (Saved<StoredState>, Option<String>) {
+    let lost = "your name for new rooms, the list of joined rooms, reading positions and mutes are lost";
+    let (saved, warning) = Saved::load(directory, FILE, lost);
+    saved.edit(|stored| directory.is_some_and(|directory| takeover::chat_file(stored, directory)));
+    (saved, warning)
+}
+
+/// Checks a change and applies it. Returns whether it made a difference.
+fn apply(stored: &mut StoredState, change: &StateChange) -> Result<bool, RoomError> {
+    let state = &mut stored.state;
+    let entries = match change {
+        StateChange::Nick(nick) => {
+            state.nick = Some(check_nick(nick)?.to_owned());
+            // The same name again still replaces the names of single rooms.
+            (stored.named_ms, stored.configured_nick) = (now_ms(), None);
+            return Ok(true);
+        }
+        StateChange::Joined(_) => state.joined.len(),
+        StateChange::Forgotten(_) | StateChange::Muted { muted: false, .. } => 0,
+        StateChange::Muted { room, .. } if state.rooms.contains_key(room) => state.muted(room).count(),
+        _ if change.room().is_some_and(|room| state.rooms.contains_key(room)) => 0,
+        _ => state.rooms.len(),
+    };
+    let refusal = match change.room() {
+        Some(room) if room.is_secret() => "a private room's state is kept under its alias: use that".to_owned(),
+        _ if entries >= MAX_ENTRIES => format!("a profile remembers {MAX_ENTRIES} rooms or mutes: forget some first"),
+        _ => return Ok(state.apply(change)),
+    };
+    Err(RoomError::Store(refusal))
+}
+
+impl Node {
+    /// Returns a copy of the user's name, joined rooms, reading positions and mutes. They do not affect which rooms the
+    /// node opens, or which messages it reports.
+    pub fn state(&self) -> ProfileState {
+        self.0.shared.state.read().state.clone()
+    }
+
+    /// Changes the [state](Node::state) for all front ends, which get an [`Update::State`] if that made a difference. If it
+    /// cannot be saved, it holds all the same, and the warning `state-unsaved` follows.
+    ///
+    /// # Errors
+    /// If a name is invalid, a private room is not given by its alias, or the state is full.
+    pub fn change_state(&self, change: StateChange) -> Result<(), RoomError> {
+        self.0.change_state(change)
+    }
+
+    /// Whether the user has muted an author in a room. This is cheap.
+    pub fn is_muted(&self, room: &RoomName, author: AuthorId) -> bool {
+        self.0.shared.state.read().state.is_muted(room, author)
+    }
+
+    /// Counts the unread ones among the newest 10,000 lines of an open room. In a room that the user has never seen, the
+    /// reading position begins at the newest line.
+    ///
+    /// # Errors
+    /// If the room is not open or has failed, or the history cannot be read.
+    pub async fn unread(&self, room: &RoomName) -> Result<Unread, RoomError> {
+        let room = self.room(room).ok_or_else(|| RoomError::Left(room.clone()))?;
+        let (read, mut lines) = (self.0.shared.state.read().state.read(room.name()), Vec::new());
+        for count in COUNTED {
+            lines = room.messages_before(Key::last_of(room.info().horizon), count).await?;
+            if lines.len() < count || lines.first().is_some_and(|first| read.is_none_or(|read| first.key <= read)) {
+                break;
+            }
+        }
+        if read.is_none() {
+            let up_to = lines.last().map_or(Key::MIN, |newest| newest.key);
+            self.change_state(StateChange::Read { room: room.name().clone(), up_to })?;
+        }
+        let info = room.info();
+        Ok(self.0.shared.state.read().state.unread_among(&info, &lines))
+    }
+}
+
+impl Inner {
+    pub(super) fn change_state(&self, change: StateChange) -> Result<(), RoomError> {
+        let delay = if matches!(change, StateChange::Read { .. }) { READ_DELAY } else { Duration::ZERO };
+        let mut result = Ok(false);
+        self.shared.state.edit_within(delay, |stored| {
+            result = apply(stored, &change);
+            if result == Ok(true) {
+                // Under the lock, so that copies get the changes in the order in which they were applied.
+                self.shared.events.emit(Update::State(change));
+            }
+            result == Ok(true)
+        });
+        result.map(drop)
+    }
+}

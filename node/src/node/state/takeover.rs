@@ -1,0 +1,110 @@
+//! The state as release 0.4 and the 0.5 preview keep it: their chat has it in `chat.cbor`, and the name is in the history.
+//!
+//! `chat.cbor` is only read. What was taken from it is noted in the same write as the result, so a kill loses nothing, and
+//! whatever an older chat changes later is taken over at the next start.
+
+use std::{collections::BTreeMap, fs::OpenOptions, path::Path};
+
+use distchat_crdt::RoomName;
+use serde::Deserialize;
+
+use super::FILE;
+use crate::{
+    model::{
+        error::RoomError,
+        state::{ProfileState, ReleasedRoom, StateChange, StoredState},
+    },
+    node::Node,
+    room::check_nick,
+    util::{private, saved},
+};
+
+const CHAT_FILE: &str = "chat.cbor";
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct ChatFile {
+    rooms: BTreeMap<String, ReleasedRoom>,
+}
+
+/// Applies what has changed in `chat.cbor` since the last time. Returns whether anything has. Blocks.
+pub(super) fn chat_file(stored: &mut StoredState, directory: &Path) -> bool {
+    // If it cannot be read, the chat tells the user.
+    let Ok(ChatFile { rooms }) = saved::read(&directory.join(CHAT_FILE)) else { return false };
+    // Release 0.4 knows a private room by its full name. Without the secret, that is its alias.
+    let alias =
+        |name: String| RoomName::parse(&name).ok().filter(RoomName::is_secret).map_or(name, |it| it.to_string());
+    let rooms = rooms.into_iter().filter(|(_, room)| room.muted.is_some()).map(|(name, room)| (alias(name), room));
+    let before = std::mem::replace(&mut stored.taken_over, rooms.collect());
+    let mut rooms: Vec<_> = stored.taken_over.iter().filter(|(name, room)| before.get(*name) != Some(room)).collect();
+    rooms.sort_by_key(|(_, room)| room.place);
+    for (name, now) in rooms {
+        let Ok(room) = RoomName::parse_local(name) else { continue };
+        for change in changes(&room, before.get(name).cloned().unwrap_or_default(), now) {
+            stored.state.apply(&change);
+        }
+    }
+    before != stored.taken_over
+}
+
+fn changes(room: &RoomName, before: ReleasedRoom, now: &ReleasedRoom) -> Vec<StateChange> {
+    let mut changes = Vec::from_iter(now.read.map(|up_to| StateChange::Read { room: room.clone(), up_to }));
+    let (was_muted, is_muted) = (before.muted.unwrap_or_default(), now.muted.clone().unwrap_or_default());
+    for author in was_muted.symmetric_difference(&is_muted) {
+        changes.push(StateChange::Muted { room: room.clone(), author: *author, muted: is_muted.contains(author) });
+    }
+    if now.place.is_some() && before.place.is_none() {
+        changes.push(StateChange::Joined(room.clone()));
+    } else if now.place.is_none() && (before.place.is_some() || now.hidden_at != before.hidden_at) {
+        changes.push(StateChange::Left { room: room.clone(), messages: now.hidden_at });
+    }
+    changes
+}
+
+impl Node {
+    /// Once, makes the name that a person chose last the one for rooms in which they have none. A name from a private room
+    /// is not meant for everybody. A profile that only scripts or the library have used stays as it is.
+    pub(in crate::node) async fn take_over_nick(&self) -> Result<(), RoomError> {
+        let (shared, Some(directory)) = (&self.0.shared, self.directory()) else { return Ok(()) };
+        if shared.state.read().is_nick_taken_over {
+            return Ok(());
+        }
+        let files = [CHAT_FILE, "web.json"].map(|file| directory.join(file));
+        let has_person = tokio::task::spawn_blocking(move || files.iter().any(|file| file.exists())).await;
+        let mut newest = None;
+        if has_person.unwrap_or(false) {
+            for (room, author, nick) in shared.store.authors(Some(self.author())).await? {
+                let nick = String::from_utf8_lossy(&nick).into_owned();
+                if !room.is_secret() && check_nick(&nick).is_ok() && shared.default_nick.as_ref() != Some(&nick) {
+                    let key = shared.store.last_named(shared.store.room(&room).await?, author).await?;
+                    newest = newest.max(Some((key, nick)));
+                }
+            }
+        }
+        shared.state.edit(|stored| {
+            stored.state.nick = stored.state.nick.take().or(newest.map(|(_, nick)| nick));
+            !std::mem::replace(&mut stored.is_nick_taken_over, true)
+        });
+        Ok(())
+    }
+}
+
+impl ProfileState {
+    /// Reads the state from a profile's directory, after making a change there. This is only for a program beside a running
+    /// node of release 0.4 or the 0.5 preview, which keeps no state. A later node would overwrite the change. Blocks.
+    ///
+    /// # Errors
+    /// As for [`Node::change_state`], and if the file cannot be read or written.
+    pub fn beside_released_node(directory: &Path, change: Option<&StateChange>) -> Result<Self, RoomError> {
+        let path = directory.join(FILE);
+        let failed = |error| RoomError::Store(format!("{} cannot be used: {error}", path.display()));
+        let lock = private::open(OpenOptions::new().write(true).create(true), &directory.join("chat.lock"));
+        let _lock = lock.and_then(|lock| lock.lock().map(|()| lock)).map_err(failed)?;
+        let mut stored = saved::read(&path).map_err(failed)?;
+        chat_file(&mut stored, directory);
+        if change.map_or(Ok(false), |change| super::apply(&mut stored, change))? {
+            saved::write(&path, &stored).map_err(failed)?;
+        }
+        Ok(stored.state)
+    }
+}
