@@ -7,6 +7,7 @@ mod homes;
 mod node;
 mod private;
 mod rooms;
+mod state;
 
 use std::sync::Arc;
 
@@ -22,8 +23,14 @@ use super::operation::Operation;
 use super::problem::Problem;
 use super::visits::{Visitor, Visits};
 
-pub(crate) const TABLES: &[&[Operation<ClientSession>]] =
-    &[rooms::OPERATIONS, node::OPERATIONS, private::OPERATIONS, homes::OPERATIONS, files::OPERATIONS];
+pub(crate) const TABLES: &[&[Operation<ClientSession>]] = &[
+    rooms::OPERATIONS,
+    node::OPERATIONS,
+    private::OPERATIONS,
+    homes::OPERATIONS,
+    files::OPERATIONS,
+    state::OPERATIONS,
+];
 
 /// One client's access to the node, with what it keeps from one request to the next.
 #[derive(Debug)]
