@@ -35,6 +35,7 @@
 //! that speaks libp2p uses them to identify and address peers. They are re-exported here, so programs that embed this
 //! library need not depend on libp2p.
 
+mod compat;
 mod files;
 mod model;
 mod net;
@@ -43,6 +44,7 @@ mod room;
 mod store;
 mod util;
 
+pub use compat::Events;
 pub use distchat_crdt::{
     AuthorId, FileRoot, Fingerprint, KEY_LEN, Key, MAX_BODY, MessageId, RoomId, RoomName, RoomNameError, Timestamp,
     Topic, bundle,
@@ -74,6 +76,6 @@ pub use net::{ConnectError, Counters, DEFAULT_PORT, Remembered, probe};
 pub use node::config::Config;
 pub use node::error::StartError;
 pub use node::verification::Verification;
-pub use node::{Builder, Events, LineCount, Node, SeenRoom, StoredRoom, inspect};
+pub use node::{Builder, LineCount, Node, SeenRoom, StoredRoom, inspect};
 pub use room::{ExportPage, MAX_CARRY_PAGE, Room, check_nick};
 pub use util::restart;

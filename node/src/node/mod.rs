@@ -13,7 +13,6 @@ mod profile;
 mod registry;
 mod rooms;
 mod search;
-mod shorthands;
 mod start;
 mod state;
 mod supervisor;
@@ -54,7 +53,6 @@ use crate::{
 pub use builder::Builder;
 use registry::{MAX_ROOMS, Registry};
 pub use rooms::{LineCount, SeenRoom, StoredRoom};
-pub use shorthands::Events;
 
 /// A running node. Cloning is cheap; the node runs until [`Node::shutdown`].
 #[derive(Clone)]

@@ -11,7 +11,7 @@ use std::{
 use distchat_crdt::{AuthorId, Key, Keypair, Message, Signer};
 use ring::digest::{SHA256, digest};
 
-use super::{Command, Room, Shared, content};
+use super::{Command, Room, Shared, lines};
 use crate::model::{error::RoomError, guest::GuestId, post::Post};
 
 /// Of how many idle guests the last message is remembered.
@@ -48,7 +48,7 @@ impl Shared {
 
 impl Room {
     pub(crate) async fn post_as(&self, shared: &Shared, guest: GuestId, post: &Post) -> Result<Key, RoomError> {
-        let (kind, body) = content::encode(post)?;
+        let (kind, body) = lines::encode(post)?;
         Ok(self.write_as(shared, guest, kind, body).await?.key())
     }
 

@@ -1,11 +1,12 @@
 //! Rooms: the handle [`Room`] for users, and in the submodules the task behind it.
 
 mod access;
+mod changed_files;
 mod clock;
-mod content;
 mod export;
 mod failure;
 mod guest;
+mod lines;
 mod opening;
 mod own_posts;
 mod pausing;
@@ -14,7 +15,6 @@ mod shared;
 mod sleep;
 mod slot;
 mod task;
-mod view;
 
 use std::{sync::Arc, time::Duration};
 
@@ -30,10 +30,13 @@ use crate::{
     store::Lines,
 };
 pub(crate) use access::Access;
-pub use content::check_nick;
-pub(crate) use content::file::{ChangedRooms, FileChange};
+pub(crate) use changed_files::{ChangedRooms, FileChange};
 pub use export::{ExportPage, MAX_CARRY_PAGE};
 pub(crate) use failure::RoomFailure;
+pub use lines::check_nick;
+pub(crate) use lines::view::shown;
+#[cfg(test)]
+pub(crate) use lines::view::{CRASHES, CRASHES_OTHERS};
 pub(crate) use opening::glance;
 pub(crate) use own_posts::OwnPosts;
 pub(crate) use pausing::stand_in;
@@ -41,9 +44,6 @@ pub(crate) use shared::Shared;
 pub(crate) use sleep::Wakes;
 pub(crate) use slot::{Command, Slot};
 pub(crate) use task::run;
-pub(crate) use view::shown;
-#[cfg(test)]
-pub(crate) use view::{CRASHES, CRASHES_OTHERS};
 
 /// How often [`Room::on_disks`] asks for receipts again. Each time, the room asks its peers for longer than this.
 const ASK_AGAIN: Duration = Duration::from_secs(5);
@@ -121,7 +121,7 @@ impl Room {
     }
 
     pub(crate) async fn write(&self, post: &Post) -> Result<distchat_crdt::Message, RoomError> {
-        let (kind, body) = content::encode(post)?;
+        let (kind, body) = lines::encode(post)?;
         if !matches!(post, Post::Nick { .. } | Post::Retraction { .. }) {
             self.check_writable()?;
         }

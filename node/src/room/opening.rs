@@ -5,14 +5,14 @@ use std::{collections::VecDeque, sync::Arc};
 use distchat_crdt::{Key, Room, RoomName, clock::Clocks};
 
 use super::{
-    content::revision,
     failure::RoomFailure,
+    lines::revision,
+    lines::view::View,
     quarantine,
     shared::Shared,
     sleep::{Asleep, Resumed},
     slot::{Command, Mailbox, Slot},
     task::Task,
-    view::View,
 };
 use crate::{
     model::event::Event,

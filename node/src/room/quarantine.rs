@@ -10,8 +10,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use distchat_crdt::{AuthorId, Key, Message, RoomName, Timestamp, sync::MAX_PAGE};
 
-use super::content::{self, Arrival};
-use super::{shared::Shared, slot::Slot, view::View};
+use super::lines::{self, Arrival};
+use super::{lines::view::View, shared::Shared, slot::Slot};
 use crate::{
     model::event::Event,
     store::{Frontier, StoreError, StoredMessage},
@@ -61,7 +61,7 @@ fn crashes(room: &RoomName, own: AuthorId, message: &Message) -> Option<Key> {
         };
         let arrival =
             Arrival { room, horizon: Timestamp::MAX, at_ms: 0, frontier: nothing, revisions: &Default::default() };
-        (content::arrived(&mut view, message, &arrival), view.stored(&stored, Timestamp::MAX))
+        (lines::arrived(&mut view, message, &arrival), view.stored(&stored, Timestamp::MAX))
     };
     catch_unwind(AssertUnwindSafe(withhold_crashing)).is_err().then(|| message.key())
 }

@@ -9,7 +9,7 @@ use std::{
 use distchat_crdt::{AuthorId, Signer, Verifier, clock::Now};
 use tokio::{sync::Notify, time::Instant};
 
-use super::{ChangedRooms, clock::ClockWarnings, sleep::Wakes, slot::Slot, view::View};
+use super::{ChangedRooms, clock::ClockWarnings, lines::view::View, sleep::Wakes, slot::Slot};
 use crate::{
     model::{state::StoredState, update::EventHub},
     net::{Network, Pins},

@@ -9,7 +9,7 @@ use crate::{
     model::{event::Event, update::Update},
     room::{
         RoomFailure,
-        content::{
+        lines::{
             self,
             revision::{self, Revisions},
         },
@@ -58,11 +58,11 @@ impl Task {
         ascending.sort_unstable_by_key(|message| message.key());
         let revisions = self.revisions_in(&ascending, horizon).await?;
         let (room, at_ms, frontier) = (&self.slot.name, commit.arrived_ms, commit.frontier);
-        let arrival = content::Arrival { room, horizon, at_ms, frontier, revisions: &revisions };
-        let updates = ascending.iter().filter_map(|message| content::arrived(&mut self.view, message, &arrival));
+        let arrival = lines::Arrival { room, horizon, at_ms, frontier, revisions: &revisions };
+        let updates = ascending.iter().filter_map(|message| lines::arrived(&mut self.view, message, &arrival));
         let mut updates: Vec<Update> = updates.collect();
         let shown = ascending.iter().filter(|message| !self.view.is_withheld(&message.key()));
-        updates.extend(shown.filter_map(|message| content::file::arrived(message, &arrival)));
+        updates.extend(shown.filter_map(|message| crate::room::changed_files::arrived(message, &arrival)));
         // From here on nothing can panic.
         updates.into_iter().for_each(|update| self.shared.events.emit(update));
         let is_new = |key: Key| ascending.binary_search_by_key(&key, |message| message.key()).is_ok();

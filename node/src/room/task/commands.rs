@@ -15,7 +15,7 @@ use crate::{
     },
     room::{
         ExportPage, RoomFailure,
-        content::revision,
+        lines::revision,
         slot::{Command, Reply},
     },
 };

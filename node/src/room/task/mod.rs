@@ -29,11 +29,12 @@ use self::{
     tickets::{Tickets, Waiter},
 };
 use super::{
-    RoomFailure, Shared, opening,
+    RoomFailure, Shared,
+    lines::view::View,
+    opening,
     own_posts::OwnPosts,
     sleep::{Asleep, Resumed},
     slot::{Mailbox, Reply, RoomPeer, Slot},
-    view::View,
 };
 use crate::{
     net::{NetInput, RequestError},

@@ -6,7 +6,7 @@ use distchat_crdt::{Key, Timestamp, kind};
 
 use crate::{
     model::{error::RoomError, event::Message, post::Revision},
-    room::{Command, Room, Shared, Slot, view::View},
+    room::{Command, Room, Shared, Slot, lines::view::View},
     store::Lines,
 };
 

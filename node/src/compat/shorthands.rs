@@ -2,7 +2,6 @@
 
 use distchat_crdt::Key;
 
-use super::Node;
 use crate::{
     model::{
         error::RoomError,
@@ -10,6 +9,7 @@ use crate::{
         post::Post,
         update::Updates,
     },
+    node::Node,
     room::Room,
 };
 

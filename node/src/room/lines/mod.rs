@@ -1,15 +1,15 @@
 //! The kinds of messages, one file each: how a post is encoded, what users are told when one arrives, and its queries.
 
-pub(super) mod file;
 mod nick;
 mod reaction;
 pub(super) mod revision;
 pub(super) mod text;
 mod topic;
+pub(super) mod view;
 
 use distchat_crdt::{Content, Message, RoomName, Timestamp, kind};
 
-use super::view::View;
+use self::view::View;
 use crate::{
     model::{error::RoomError, post::Post, update::Update},
     store::Frontier,

@@ -8,7 +8,7 @@ use std::{
 use distchat_crdt::{Message, RoomId, Topic, kind};
 use tokio::sync::Notify;
 
-use super::Arrival;
+use super::lines::Arrival;
 use crate::model::{file::SharedFile, update::Update};
 
 /// Returns the update that follows the line of a file, unless the file was deleted before it arrived.

@@ -5,7 +5,7 @@ use distchat_crdt::Message;
 use super::Arrival;
 use crate::{
     model::{error::NickError, event::Event, limits::MAX_NICK, update::Update},
-    room::view::View,
+    room::lines::view::View,
 };
 
 /// Checks a display name. Returns it without the whitespace around it.

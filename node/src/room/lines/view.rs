@@ -11,7 +11,7 @@ use std::{
 
 use distchat_crdt::{AuthorId, Key, Timestamp, kind};
 
-use super::content::{Arrival, text};
+use super::{Arrival, text};
 use crate::{
     model::{
         event::Message,
@@ -59,7 +59,7 @@ impl Name {
 
 /// The names in a room, and how far its transcript has been shown.
 #[derive(Debug)]
-pub(super) struct View {
+pub(in crate::room) struct View {
     own: AuthorId,
     /// Each author's newest names, by the place in the transcript from which they apply.
     names: BTreeMap<AuthorId, BTreeMap<Key, Name>>,
@@ -70,16 +70,16 @@ pub(super) struct View {
     /// The other author of a conversation, and the look of the name by which this profile knows them.
     bound: Option<(AuthorId, String)>,
     /// The newest message shown that was not future-dated.
-    pub(super) newest_shown: Key,
+    pub(in crate::room) newest_shown: Key,
 }
 
 impl View {
-    pub(super) fn new(own: AuthorId, nicks: Vec<(AuthorId, Key, Vec<u8>)>, newest_shown: Key) -> Self {
+    pub(in crate::room) fn new(own: AuthorId, nicks: Vec<(AuthorId, Key, Vec<u8>)>, newest_shown: Key) -> Self {
         Self::without(BTreeSet::new(), own, nicks, newest_shown)
     }
 
     /// Like [`View::new`], but withholds these messages.
-    pub(super) fn without(
+    pub(in crate::room) fn without(
         withheld: BTreeSet<Key>,
         own: AuthorId,
         nicks: Vec<(AuthorId, Key, Vec<u8>)>,
@@ -101,12 +101,12 @@ impl View {
     }
 
     /// Has every other name of this author shown with their key: it may be that of somebody in another room.
-    pub(super) fn bind(&mut self, author: AuthorId, nick: &str) {
+    pub(in crate::room) fn bind(&mut self, author: AuthorId, nick: &str) {
         self.bound = Some((author, look(nick)));
     }
 
     /// Notes that an author has a new name from this place on, and returns it.
-    pub(super) fn renamed(&mut self, author: AuthorId, key: Key, body: &[u8]) -> String {
+    pub(in crate::room) fn renamed(&mut self, author: AuthorId, key: Key, body: &[u8]) -> String {
         let names = self.names.entry(author).or_default();
         let before = names.last_key_value().map(|(_, name)| name.look.clone());
         let name = Name::new(body, &author);
@@ -136,13 +136,13 @@ impl View {
     }
 
     /// The author's current name, and whether it may be mistaken for another author's.
-    pub(super) fn nick_now(&self, author: &AuthorId) -> (String, bool) {
+    pub(in crate::room) fn nick_now(&self, author: &AuthorId) -> (String, bool) {
         self.display_name(author, self.names.get(author).and_then(BTreeMap::last_key_value))
     }
 
     /// Returns the names of authors who have announced one but written none, and whether each may be mistaken for another
     /// author's.
-    pub(super) fn announced(&self, nicks: &BTreeMap<AuthorId, &[u8]>) -> BTreeMap<AuthorId, (String, bool)> {
+    pub(in crate::room) fn announced(&self, nicks: &BTreeMap<AuthorId, &[u8]>) -> BTreeMap<AuthorId, (String, bool)> {
         let unwritten = nicks.iter().filter(|(author, _)| !self.names.contains_key(author));
         let names: Vec<(AuthorId, Name)> = unwritten.map(|(author, nick)| (*author, Name::new(nick, author))).collect();
         let mut users: BTreeMap<&str, usize> = BTreeMap::new();
@@ -173,16 +173,16 @@ impl View {
     }
 
     /// The last name that this node's author has posted, with its key.
-    pub(super) fn own_nick(&self) -> Option<(Key, &str)> {
+    pub(in crate::room) fn own_nick(&self) -> Option<(Key, &str)> {
         self.names.get(&self.own)?.last_key_value().map(|(key, name)| (*key, name.nick.as_str()))
     }
 
-    pub(super) fn is_withheld(&self, key: &Key) -> bool {
+    pub(in crate::room) fn is_withheld(&self, key: &Key) -> bool {
         self.withheld.contains(key)
     }
 
     /// Shows a line that has just become part of the room.
-    pub(super) fn arrived(&mut self, message: &distchat_crdt::Message, arrival: &Arrival<'_>) -> Message {
+    pub(in crate::room) fn arrived(&mut self, message: &distchat_crdt::Message, arrival: &Arrival<'_>) -> Message {
         let (key, author, kind, body) = (message.key(), message.author(), message.kind(), message.body());
         let delay = (key < arrival.frontier.key).then(|| delay(key, arrival.at_ms));
         let mut shown = self.show(Raw { key, author, seq: message.seq(), kind, body, delay }, arrival.horizon);
@@ -194,7 +194,7 @@ impl View {
     }
 
     /// Shows a message from the store.
-    pub(super) fn stored(&self, message: &StoredMessage, horizon: Timestamp) -> Message {
+    pub(in crate::room) fn stored(&self, message: &StoredMessage, horizon: Timestamp) -> Message {
         let StoredMessage { key, author, seq, kind, arrived_ms, late, ref body } = *message;
         let delay = late.then(|| delay(key, arrived_ms));
         let (kind, body) = if self.withheld.contains(&key) { (kind::TEXT, WITHHELD) } else { (kind, &body[..]) };

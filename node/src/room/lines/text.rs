@@ -12,7 +12,7 @@ use crate::{
         file,
         update::Update,
     },
-    room::{Room, view::View},
+    room::{Room, lines::view::View},
 };
 
 pub(super) fn check(text: &str) -> Result<&str, RoomError> {

@@ -1,0 +1,5 @@
+//! The released interface.
+
+mod shorthands;
+
+pub use shorthands::Events;
