@@ -1,9 +1,9 @@
 //! A DistributedChat node as a library: rooms that replicate between peers, without a server.
 //!
-//! Start a [`Node`], open a [`Room`], say something, read what others say:
+//! Start a [`Node`], open a [`Room`], post something, and follow its [`Line`]s as a `Stream`:
 //!
 //! ```
-//! use distchat_node::{Event, Node, Post, Update};
+//! use distchat_node::{Change, Node, Post};
 //!
 //! #[tokio::main]
 //! async fn main() -> Result<(), Box<dyn std::error::Error>> {
@@ -14,19 +14,23 @@
 //!     # Ok(())
 //!     # }
 //!     # let node = Node::builder().profile("alice").memory(true).offline(true).start().await?;
-//!     let mut updates = node.updates();
 //!     let room = node.open_room(&"general".parse()?).await?;
+//!     let mut changes = room.subscribe();
 //!     room.post(&Post::text("hello")).await?;
-//!     while let Some(update) = updates.next().await {
-//!         if let Update::Event(Event::Message { message, .. }) = update {
-//!             println!("<{}> {}", message.nick, message.text);
-//!             # assert_eq!((&*message.nick, &*message.text), ("alice", "hello"));
+//!     while let Some(change) = changes.next().await {
+//!         if let Change::Added(line) = change {
+//!             println!("<{}> {}", line.nick, line.body);
+//!             # assert_eq!((&*line.nick, line.body.text()), ("alice", "hello"));
 //!             # node.shutdown().await;
 //!         }
 //!     }
 //!     Ok(())
 //! }
 //! ```
+//!
+//! A line is finished: edits, its quote, reactions and the state of a file are folded into it, and [`Change::Changed`] brings
+//! it again when they change. [`Room::lines`] reads the history. A program that is no chat posts [`Record`]s of its own
+//! kinds. The calls of earlier releases are in [`compat`].
 //!
 //! [`Node`] owns everything, and is the registry of the rooms. Each room runs in a task of its own, under a supervisor.
 //! One task owns the network, and one thread writes the history. ARCHITECTURE.md has a diagram.
@@ -35,7 +39,7 @@
 //! that speaks libp2p uses them to identify and address peers. They are re-exported here, so programs that embed this
 //! library need not depend on libp2p.
 
-mod compat;
+pub mod compat;
 mod files;
 mod model;
 mod net;
@@ -44,7 +48,8 @@ mod room;
 mod store;
 mod util;
 
-pub use compat::Events;
+#[doc(no_inline)]
+pub use compat::{Events, FILE_MARK, GUEST_MARK, Updates};
 pub use distchat_crdt::{
     AuthorId, FileRoot, Fingerprint, KEY_LEN, Key, MAX_BODY, MessageId, RoomId, RoomName, RoomNameError, Timestamp,
     Topic, bundle,
@@ -59,23 +64,24 @@ pub use model::event::{
     Event, FingerprintInfo, Form, Member, Message, PeerInfo, Reaction, Receipt, RoomInfo, RoomState, RoomTopic,
     Statistics,
 };
-pub use model::file::{ByteSize, FILE_MARK, FileError, FileState, FileStatus, SharedFile};
-pub use model::guest::{GUEST_MARK, GuestId};
+pub use model::file::{ByteSize, FileError, FileState, FileStatus, SharedFile};
+pub use model::guest::GuestId;
 pub use model::home::{HeldPeer, HomeError, HomeGuard, Homes, NetworkId};
+pub use model::line::{Body, Change, Delivery, Line, Page, Quote, Reactions};
 pub use model::links::links;
 pub use model::lookalike::look;
 pub use model::mention::mentioned;
-pub use model::post::{Post, Posted, Revision};
+pub use model::post::{Post, PostToken, Posted, Record, Revision, check_nick};
 pub use model::private::{Contact, Invitation, Move, Person, PrivateError, Standing, Trust};
 pub use model::search::{Found, Hit, Indexing, Query};
 pub use model::state::{ProfileState, StateChange, Unread};
 pub use model::text::is_unspaced;
-pub use model::update::{Update, Updates};
+pub use model::update::{Subscription, Update};
 pub use model::verify::{Fault, MAX_PROBLEMS, Problem, RoomReport, Verified, VerifyError};
 pub use net::{ConnectError, Counters, DEFAULT_PORT, Remembered, probe};
 pub use node::config::Config;
 pub use node::error::StartError;
 pub use node::verification::Verification;
 pub use node::{Builder, LineCount, Node, SeenRoom, StoredRoom, inspect};
-pub use room::{ExportPage, MAX_CARRY_PAGE, Room, check_nick};
+pub use room::{ExportPage, MAX_CARRY_PAGE, Room};
 pub use util::restart;

@@ -1,87 +1,99 @@
-//! The calls of release 0.4 that [`Room::post`] and [`Node::updates`] generalise. New kinds get none.
+//! The released calls that [`Room::post`] and [`Room::lines`] generalise.
 
-use distchat_crdt::Key;
+use distchat_crdt::{Key, kind};
 
 use crate::{
     model::{
         error::RoomError,
-        event::{Event, Message},
-        post::Post,
-        update::Updates,
+        event::{Message, Reaction},
+        guest::GuestId,
+        kinds::{self, Annotation},
+        line::Page,
+        post::{Post, Revision},
     },
     node::Node,
-    room::Room,
+    room::{Detail, Room},
 };
 
+/// # Released shorthands
+///
+/// New programs use [`Room::post`] and [`Room::lines`], whose errors these have.
 impl Room {
     /// Posts a text, and returns it as a line.
-    ///
-    /// # Errors
-    /// As for [`Room::post`].
     pub async fn broadcast(&self, text: &str) -> Result<Message, RoomError> {
-        Ok(self.own_line(&self.write(&Post::text(text)).await?))
+        self.post_line(Post::text(text)).await
     }
 
     /// Tells everybody in the room what this node's author does, in the third person: `waves`.
-    ///
-    /// # Errors
-    /// As for [`Room::post`].
     pub async fn act(&self, text: &str) -> Result<Message, RoomError> {
-        Ok(self.own_line(&self.write(&Post::Action { text: text.into() }).await?))
+        self.post_line(Post::Action { text: text.into() }).await
     }
 
     /// Replies to the message with this key.
-    ///
-    /// # Errors
-    /// As for [`Room::post`].
     pub async fn reply(&self, to: Key, text: &str) -> Result<Message, RoomError> {
-        Ok(self.own_line(&self.write(&Post::Reply { to, text: text.into() }).await?))
+        self.post_line(Post::Reply { to, text: text.into() }).await
     }
 
     /// Sets this author's reaction to the message with this key: usually an emoji. An empty text withdraws the
     /// reaction.
-    ///
-    /// # Errors
-    /// As for [`Room::post`].
     pub async fn react(&self, to: Key, emoji: &str) -> Result<(), RoomError> {
-        self.write(&Post::Reaction { to, emoji: emoji.into() }).await.map(drop)
+        self.post(&Post::Reaction { to, emoji: emoji.into() }).await.map(drop)
     }
 
     /// Sets the room's topic. An empty text removes it.
-    ///
-    /// # Errors
-    /// As for [`Room::post`].
     pub async fn set_topic(&self, text: &str) -> Result<(), RoomError> {
-        self.write(&Post::Topic { text: text.into() }).await.map(drop)
+        self.post(&Post::Topic { text: text.into() }).await.map(drop)
     }
 
     /// Changes this author's display name in this room: see [`Post::Nick`].
-    ///
-    /// # Errors
-    /// As for [`Room::post`].
     pub async fn set_nick(&self, nick: &str) -> Result<(), RoomError> {
-        self.write(&Post::Nick { nick: nick.into() }).await.map(drop)
+        self.post(&Post::Nick { nick: nick.into() }).await.map(drop)
+    }
+
+    /// Returns the newest messages, at most `newest`, in the transcript's order.
+    pub async fn messages(&self, newest: usize) -> Result<Vec<Message>, RoomError> {
+        self.read_messages(Page::Newest(newest)).await
+    }
+
+    /// Returns the newest messages before a place in the transcript, at most `newest`, in the transcript's order.
+    pub async fn messages_before(&self, before: Key, newest: usize) -> Result<Vec<Message>, RoomError> {
+        self.read_messages(Page::Before(before, newest)).await
+    }
+
+    /// Returns the oldest messages after a place in the transcript, at most `oldest`, in the transcript's order.
+    pub async fn messages_after(&self, after: Key, oldest: usize) -> Result<Vec<Message>, RoomError> {
+        self.read_messages(Page::After(after, oldest)).await
+    }
+
+    /// Returns the current reactions to these messages, grouped by message, in the order given.
+    pub async fn reactions(&self, to: &[Key]) -> Result<Vec<Reaction>, RoomError> {
+        let (slot, keys) = (self.slot(), to.iter().copied().collect());
+        let found = self.store()?.about(slot.number, kind::REACTION, keys, self.info().horizon).await?;
+        let current = to.iter().filter_map(|key| found.get(key)).flat_map(|all| kinds::current_reactions(all)).cloned();
+        let admitted = current.filter(|reaction| slot.access.admits(&reaction.author));
+        Ok(admitted.map(|Annotation { key, author, to, text }| Reaction { key, author, to, emoji: text }).collect())
+    }
+
+    /// Returns which of these lines were edited or deleted, in the transcript's order. Messages that are read from the
+    /// room have their current text already.
+    pub async fn revisions(&self, of: &[Key]) -> Result<Vec<Revision>, RoomError> {
+        let found = self.store()?.revisions(self.slot().number, of.iter().copied().collect(), self.info().horizon);
+        Ok(found.await?.into_values().collect())
+    }
+
+    async fn post_line(&self, post: Post) -> Result<Message, RoomError> {
+        Ok((&self.own_line(&self.post_message(&post, None).await?)).into())
+    }
+
+    async fn read_messages(&self, page: Page) -> Result<Vec<Message>, RoomError> {
+        Ok(self.read_lines(&page, Detail::Bare).await?.iter().map(Message::from).collect())
     }
 }
 
+/// # Released shorthand for guests
 impl Node {
-    /// Like [`Node::updates`], but only those that are events.
-    pub fn events(&self) -> Events {
-        Events(self.updates())
-    }
-}
-
-/// A node's events from the moment [`Node::events`] was called.
-#[derive(Debug)]
-pub struct Events(Updates);
-
-impl Events {
-    /// Returns the next event, or `None` once the node has shut down, however often it is called.
-    pub async fn next(&mut self) -> Option<Event> {
-        loop {
-            if let Some(event) = self.0.next().await?.into_event() {
-                return Some(event);
-            }
-        }
+    /// [`Room::post_as`], without a token.
+    pub async fn post_as(&self, guest: GuestId, room: &Room, post: &Post) -> Result<Key, RoomError> {
+        room.post_as(guest, post, None).await
     }
 }

@@ -23,7 +23,7 @@ use crate::{
         file::{FileError, FileState, FileStatus, SharedFile},
         private::Standing,
     },
-    room::Room,
+    room::{Room, Slot},
     store::Selection,
     util::time::now_ms,
 };
@@ -143,7 +143,7 @@ impl Files {
             tokio::time::sleep(LOOK).await;
         }
         self.file(key).await?;
-        self.outcome(&id).unwrap_or(Err(FileError::NotHeld))
+        self.service.outcome(&id).unwrap_or(Err(FileError::NotHeld))
     }
 
     /// Ends the fetch of a file, and discards what has arrived. Returns whether there was one.
@@ -208,12 +208,15 @@ impl Files {
             return Err(RoomError::Left(self.room.name().clone()).into());
         }
         let stored = self.service.stored(self.room.slot(), selection).await?.into_iter();
-        let status = |file| FileStatus { state: self.state(&self.id(&file)), file };
+        let status = |file| FileStatus { state: self.service.state(self.room.slot(), &file), file };
         Ok(stored.filter(|stored| !stored.is_deleted).map(|stored| status(stored.file)).collect())
     }
+}
 
-    fn state(&self, id: &CopyId) -> FileState {
-        let fetching = lock(&self.service.wants).state(id);
+impl Service {
+    pub(crate) fn state(&self, room: &Slot, file: &SharedFile) -> FileState {
+        let id = &CopyId { topic: room.id.topic(), content: file.content() };
+        let fetching = lock(&self.wants).state(id);
         fetching.unwrap_or_else(|| match self.outcome(id) {
             Some(Ok(())) => FileState::Held,
             Some(Err(error)) => error.into(),
@@ -225,8 +228,8 @@ impl Files {
     fn outcome(&self, id: &CopyId) -> Option<Result<(), FileError>> {
         match id.content.size {
             0 => Some(if id.content.root == blob::empty_root() { Ok(()) } else { Err(FileError::WrongBytes) }),
-            _ if self.service.catalog.get(id).is_some_and(|copy| copy.is_whole()) => Some(Ok(())),
-            _ => lock(&self.service.wants).failure(id).map(Err),
+            _ if self.catalog.get(id).is_some_and(|copy| copy.is_whole()) => Some(Ok(())),
+            _ => lock(&self.wants).failure(id).map(Err),
         }
     }
 }

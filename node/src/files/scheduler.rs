@@ -63,7 +63,7 @@ impl Service {
 
     pub(super) fn report(&self, job: &Job, state: FileState) {
         let update = lock(&self.wants).report(job, state);
-        update.into_iter().for_each(|update| self.shared.events.emit(update));
+        update.into_iter().for_each(|update| self.emit(job, update));
     }
 
     /// Ends a fetch, and tells the users.
@@ -71,6 +71,13 @@ impl Service {
         // A deleted file may be shared again.
         let reason = result.clone().err().filter(|error| *error != FileError::Unknown);
         let Some(job) = lock(&self.wants).remove(id, reason) else { return };
-        self.shared.events.emit(job.update(result.map_or_else(FileState::from, |()| FileState::Held)));
+        self.emit(&job, job.update(result.map_or_else(FileState::from, |()| FileState::Held)));
+    }
+
+    fn emit(&self, job: &Job, update: crate::model::update::Update) {
+        self.shared.events.emit(update);
+        if self.shared.events.has_subscribers() {
+            job.slot.line_changed(job.file.key);
+        }
     }
 }

@@ -125,8 +125,8 @@ impl Upload {
         let is_new = id.content.size > 0 && service.blocking(add).await?;
         let body = manifest.body().unwrap_or_default();
         let posted = match guest {
-            Some(guest) => room.write_as(&service.shared, *guest, kind::FILE, body).await,
-            None => room.write_body(kind::FILE, body).await,
+            Some(guest) => room.post_body_as(*guest, kind::FILE, body, None).await,
+            None => room.post_body(kind::FILE, body, None).await,
         };
         if posted.is_err() && is_new {
             service.blocking(move |service| service.catalog.remove(&id)).await?;

@@ -11,9 +11,6 @@ use thiserror::Error;
 
 use super::error::RoomError;
 
-/// What the text of a file's line begins with.
-pub const FILE_MARK: &str = "[file] ";
-
 /// A file that somebody has shared in a room. It is also a line of the transcript, with the same key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -49,13 +46,6 @@ impl SharedFile {
     pub(crate) fn content(&self) -> ContentId {
         ContentId { root: self.root, size: self.size }
     }
-}
-
-/// Returns the text of the line with this manifest.
-pub(crate) fn line_text(body: &[u8]) -> Option<String> {
-    let Manifest { content, name, caption, .. } = Manifest::read(body)?;
-    let text = format!("{FILE_MARK}{} ({})", safe_name(&name), ByteSize(content.size));
-    Some(if caption.is_empty() { text } else { format!("{text} {caption}") })
 }
 
 /// How far this node has a file's content.

@@ -2,9 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-/// What a guest's nick ends with.
-pub const GUEST_MARK: &str = " (guest)";
-
 /// Names a guest of a profile. The guest's key is derived from this number and the profile's key, so the number is no
 /// secret, and means the same author after a restart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

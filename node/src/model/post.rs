@@ -3,7 +3,10 @@
 use distchat_crdt::{AuthorId, Key};
 use serde::{Deserialize, Serialize};
 
-use super::event::Message;
+use super::{error::NickError, event::Message, limits::MAX_NICK};
+
+/// How many tokens a profile remembers: those of its latest posts that had one.
+pub(crate) const MAX_TOKENS: usize = 16_384;
 
 /// Something to write into a room with [`crate::Room::post`]. Later releases add kinds.
 ///
@@ -66,6 +69,15 @@ pub enum Post {
         /// The line.
         to: Key,
     },
+    /// An application's own data. It is replicated and ordered like every message, and no chat shows it: see
+    /// [`crate::Room::records`].
+    #[serde(rename = "post-record")]
+    Record {
+        /// Chosen by the application, to tell its records from each other and from those of other applications.
+        kind: u16,
+        /// Any bytes.
+        body: Vec<u8>,
+    },
 }
 
 impl Post {
@@ -90,9 +102,60 @@ impl Post {
             Self::Reply { to, .. } | Self::Reaction { to, .. } | Self::Edit { to, .. } | Self::Retraction { to } => {
                 Some(to)
             }
-            Self::Text { .. } | Self::Action { .. } | Self::Topic { .. } | Self::Nick { .. } => None,
+            _ => None,
         }
     }
+}
+
+/// Checks a display name. Returns it without the whitespace around it.
+///
+/// # Errors
+/// If it has no or more than 32 characters, or a control character.
+pub fn check_nick(nick: &str) -> Result<&str, NickError> {
+    let nick = nick.trim();
+    let fits = (1..=MAX_NICK).contains(&nick.chars().count()) && !nick.chars().any(char::is_control);
+    if fits { Ok(nick) } else { Err(NickError) }
+}
+
+/// Identifies a post across attempts: see [`crate::Room::post_once`]. Serialized as 32 hex digits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub struct PostToken(pub(crate) [u8; 16]);
+
+impl PostToken {
+    /// Returns a token that nobody has used.
+    pub fn random() -> Self {
+        Self(rand::random())
+    }
+}
+
+impl From<PostToken> for String {
+    fn from(PostToken(bytes): PostToken) -> Self {
+        format!("{:032x}", u128::from_be_bytes(bytes))
+    }
+}
+
+impl TryFrom<String> for PostToken {
+    type Error = &'static str;
+
+    fn try_from(hex: String) -> Result<Self, Self::Error> {
+        let number = u128::from_str_radix(&hex, 16).ok().filter(|_| hex.len() == 32);
+        number.map(|number| Self(number.to_be_bytes())).ok_or("a token has 32 hex digits")
+    }
+}
+
+/// An application's own data in a room: see [`Post::Record`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Record {
+    /// Its place in the room's order.
+    pub key: Key,
+    /// Who posted it.
+    pub author: AuthorId,
+    /// The application's kind.
+    pub kind: u16,
+    /// Whatever the author has posted: any member can post any bytes.
+    pub body: Vec<u8>,
 }
 
 /// A post that is on this node's disk.
@@ -117,4 +180,7 @@ pub struct Revision {
     pub author: AuthorId,
     /// The line's text now. Empty if the line is deleted.
     pub text: String,
+    /// Whether the line is deleted.
+    #[serde(default, skip_serializing_if = "super::serial::is_default")]
+    pub deleted: bool,
 }

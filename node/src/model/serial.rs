@@ -1,5 +1,10 @@
 //! Serialization of types that do not support serde.
 
+/// Whether a field can be left out.
+pub(crate) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
+}
+
 /// Serializes a value as text, with `Display` and `FromStr`.
 pub(crate) mod as_text {
     use std::fmt::Display;

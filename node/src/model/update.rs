@@ -2,10 +2,13 @@
 
 use std::{
     collections::VecDeque,
-    sync::{Mutex, PoisonError, RwLock, RwLockReadGuard},
+    pin::Pin,
+    sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard},
+    task::{Context, Poll},
 };
 
 use distchat_crdt::{Key, RoomName};
+use futures::{Stream, StreamExt, stream};
 use serde::{Deserialize, Serialize};
 use tokio::sync::broadcast;
 
@@ -13,7 +16,8 @@ use super::{
     event::Event,
     file::{FileStatus, SharedFile},
     home::HeldPeer,
-    post::Revision,
+    line::Change,
+    post::{Record, Revision},
     private::{Contact, Invitation, Move},
     state::StateChange,
 };
@@ -31,7 +35,21 @@ const EARLY_WARNINGS: usize = 256;
 pub enum Update {
     /// Anything that release 0.4 reports.
     Event(Event),
-    /// A line was edited or deleted. If the line arrives later than that, this follows its [`Event::Message`].
+    /// The lines of a room have changed.
+    Line {
+        /// Which room.
+        room: RoomName,
+        /// How.
+        change: Change,
+    },
+    /// An application's record is on disk. Its place may be anywhere in the room's order.
+    Record {
+        /// In which room.
+        room: RoomName,
+        /// The record.
+        record: Record,
+    },
+    /// A line was edited or deleted. If the line arrives later than that, this follows it.
     Revised {
         /// In which room.
         room: RoomName,
@@ -56,7 +74,7 @@ pub enum Update {
         /// The alias that the old room has now.
         old: RoomName,
     },
-    /// A file was shared. This follows the [`Event::Message`] of its line.
+    /// A file was shared. Only [`crate::Node::updates`] has this, after the [`Event::Message`] of its line.
     Shared {
         /// In which room.
         room: RoomName,
@@ -95,24 +113,32 @@ impl Update {
     }
 }
 
-/// A node's updates from the moment [`crate::Node::updates`] was called.
-#[derive(Debug)]
-pub struct Updates {
-    early: VecDeque<Update>,
-    receiver: broadcast::Receiver<Update>,
+/// A [`Stream`] of what happens from the moment at which it was made. Nothing waits for a slow reader: it misses items, and
+/// is told so. It ends when the node has shut down, and may be polled after that.
+pub struct Subscription<T>(Pin<Box<dyn Stream<Item = T> + Send + Sync>>);
+
+impl<T> Subscription<T> {
+    pub(crate) fn new(stream: impl Stream<Item = T> + Send + Sync + 'static) -> Self {
+        Self(Box::pin(stream.fuse()))
+    }
+
+    /// Returns the next item, or `None` at the end. Cancel safe.
+    pub async fn next(&mut self) -> Option<T> {
+        self.0.next().await
+    }
 }
 
-impl Updates {
-    /// Returns the next update, or `None` once the node has shut down, however often it is called. Cancel safe.
-    pub async fn next(&mut self) -> Option<Update> {
-        if let Some(warning) = self.early.pop_front() {
-            return Some(warning);
-        }
-        match self.receiver.recv().await {
-            Ok(update) => Some(update),
-            Err(broadcast::error::RecvError::Lagged(missed)) => Some(Event::Lagged { missed }.into()),
-            Err(broadcast::error::RecvError::Closed) => None,
-        }
+impl<T> Stream for Subscription<T> {
+    type Item = T;
+
+    fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<T>> {
+        self.0.poll_next_unpin(context)
+    }
+}
+
+impl<T> std::fmt::Debug for Subscription<T> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Subscription").finish_non_exhaustive()
     }
 }
 
@@ -122,6 +148,8 @@ pub(crate) struct EventHub {
     channel: RwLock<Option<broadcast::Sender<Update>>>,
     /// The warnings so far, until the first reader takes them. It can subscribe only once the node has started.
     early: Mutex<Option<VecDeque<Update>>>,
+    /// Each subscriber holds a clone.
+    subscribers: Arc<()>,
 }
 
 impl EventHub {
@@ -129,6 +157,7 @@ impl EventHub {
         Self {
             channel: RwLock::new(Some(broadcast::Sender::new(EVENT_BUFFER))),
             early: Mutex::new(Some(VecDeque::new())),
+            subscribers: Arc::default(),
         }
     }
 
@@ -137,11 +166,39 @@ impl EventHub {
         self.channel.read().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(crate) fn subscribe(&self) -> Updates {
+    /// Whether anybody wants complete lines and their changes. They cost queries.
+    pub(crate) fn has_subscribers(&self) -> bool {
+        Arc::strong_count(&self.subscribers) > 1
+    }
+
+    /// Returns a reader of all updates. The first one also gets the warnings so far.
+    pub(crate) fn subscribe(&self) -> Subscription<Update> {
+        self.reader(Some(self.subscribers.clone()), true)
+    }
+
+    /// Like [`Self::subscribe`], but leaves the warnings to another reader.
+    pub(crate) fn subscribe_to_lines(&self) -> Subscription<Update> {
+        self.reader(Some(self.subscribers.clone()), false)
+    }
+
+    /// Like [`Self::subscribe`], for a reader that needs only the bodies of new lines.
+    pub(crate) fn listen(&self) -> Subscription<Update> {
+        self.reader(None, true)
+    }
+
+    fn reader(&self, subscriber: Option<Arc<()>>, takes_warnings: bool) -> Subscription<Update> {
         let mut early = self.early.lock().unwrap_or_else(PoisonError::into_inner);
         // After the end, the reader gets a channel that is closed already.
         let receiver = self.channel().as_ref().map_or_else(|| broadcast::channel(1).1, broadcast::Sender::subscribe);
-        Updates { early: early.take().unwrap_or_default(), receiver }
+        let updates = stream::unfold((receiver, subscriber), async |(mut receiver, subscriber)| {
+            let update = match receiver.recv().await {
+                Ok(update) => update,
+                Err(broadcast::error::RecvError::Lagged(missed)) => Event::Lagged { missed }.into(),
+                Err(broadcast::error::RecvError::Closed) => return None,
+            };
+            Some((update, (receiver, subscriber)))
+        });
+        Subscription::new(stream::iter(early.take_if(|_| takes_warnings).unwrap_or_default()).chain(updates))
     }
 
     pub(crate) fn emit(&self, update: impl Into<Update>) {

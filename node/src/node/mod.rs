@@ -25,7 +25,7 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use distchat_crdt::{AuthorId, Key, RoomId, RoomName, Signer};
+use distchat_crdt::{AuthorId, RoomId, RoomName, Signer};
 use futures::FutureExt;
 use libp2p::{Multiaddr, PeerId};
 use tokio::{
@@ -43,12 +43,12 @@ use crate::{
         error::RoomError,
         event::{PeerInfo, RoomInfo, RoomState},
         guest::GuestId,
-        post::Post,
+        line::{Body, Line},
         state::StateChange,
-        update::Updates,
+        update::{EventHub, Subscription, Update},
     },
     net::{AddressBook, ConnectError, Counters},
-    room::{self, Room, Shared, Slot},
+    room::{self, Overlay, Room, Shared, Slot},
 };
 pub use builder::Builder;
 use registry::{MAX_ROOMS, Registry};
@@ -219,7 +219,7 @@ impl Node {
         let slot = Slot::new(access, number, inner.stop.child_token(), &network.peer_id(), wakes.clone(), own_posts);
         let sleeps = inner.enter(&slot, wakes.are_many_awake() && !is_long).await?;
         inner.files.watch(&slot);
-        let room = Room::new(slot, inner.restarts.clone());
+        let room = inner.handle(slot);
         if !sleeps && !is_long {
             // This is answered once the history is loaded. So the caller sees the room as it is, and so does the next
             // call that opens or leaves a room.
@@ -231,22 +231,12 @@ impl Node {
     /// Returns the open room with this name.
     pub fn room(&self, name: &RoomName) -> Option<Room> {
         let slot = self.0.rooms().get(&self.0.private.directory.alias(name))?.clone();
-        Some(Room::new(slot, self.0.restarts.clone()))
+        Some(self.0.handle(slot))
     }
 
     /// Returns the author as which a guest writes.
     pub fn guest_author(&self, guest: GuestId) -> AuthorId {
         self.0.shared.guest_key(guest).author()
-    }
-
-    /// Like [`Room::post`], but under a guest's key, and only in a public room. Returns the message's key.
-    ///
-    /// A guest's first post should be a nick that ends with [`crate::GUEST_MARK`].
-    ///
-    /// # Errors
-    /// As for [`Room::post`].
-    pub async fn post_as(&self, guest: GuestId, room: &Room, post: &Post) -> Result<Key, RoomError> {
-        room.post_as(&self.0.shared, guest, post).await
     }
 
     /// Returns the shared files of a room that is open on this node.
@@ -366,13 +356,16 @@ impl Node {
         self.0.shared.network.counters()
     }
 
-    /// Returns a new reader of all updates of this node and its rooms from now on. The node's first reader also gets the
-    /// warnings since the start.
+    /// Returns a stream of all updates of this node and its rooms from now on. The node's first reader also gets the
+    /// warnings since the start. [`Room::subscribe`] has only the lines of one room.
     ///
-    /// It may still get the update about a message that was written just before: [`Room::post`] returns before that is
-    /// sent.
-    pub fn updates(&self) -> Updates {
-        self.0.shared.events.subscribe()
+    /// It may still get the line of a post that was made just before: [`Room::post`] returns before that is reported.
+    pub fn subscribe(&self) -> Subscription<Update> {
+        self.hub().subscribe()
+    }
+
+    pub(crate) fn hub(&self) -> &EventHub {
+        &self.0.shared.events
     }
 
     /// Shuts the node down: stores what was written before, closes the connections and the history, and frees the
@@ -400,7 +393,20 @@ impl Node {
     }
 }
 
+impl Overlay for Inner {
+    fn apply(&self, room: &Slot, line: &mut Line) {
+        line.muted = self.shared.state.read().state.is_muted(&room.name, line.author);
+        if let Body::File(status) = &mut line.body {
+            status.state = self.files.state(room, &status.file);
+        }
+    }
+}
+
 impl Inner {
+    fn handle(&self, slot: Arc<Slot>) -> Room {
+        Room::new(slot, self.shared.clone(), self.restarts.clone())
+    }
+
     /// Opens or leaves a room once all earlier calls have done so, in the order in which these futures are first
     /// polled. If the caller drops the future before it is its turn, nothing happens. After that, the change is
     /// completed in any case.
@@ -482,7 +488,7 @@ impl Inner {
         // woken.
         if slot.is_awake() {
             // The room may have failed, or may crash now. It is left all the same.
-            let _ = Room::new(slot.clone(), self.restarts.clone()).catch_up().await;
+            let _ = self.handle(slot.clone()).catch_up().await;
         }
         slot.stop.cancel();
         slot.close();

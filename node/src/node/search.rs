@@ -69,7 +69,7 @@ impl Node {
         };
         let hits = found.hits.iter().filter(|hit| is_shown(&hit.room, hit.message.author)).map(|hit| {
             let message = room::shown(self.0.author, &hit.message, hit.nick.clone(), horizon);
-            Hit { room: directory.shown(&hit.room), message }
+            Hit { room: directory.shown(&hit.room), message: (&message).into() }
         });
         Ok(Found { hits: hits.collect(), indexing: found.indexing })
     }

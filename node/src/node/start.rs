@@ -28,9 +28,9 @@ use super::{
 };
 use crate::{
     files::{self, Catalog},
-    model::{event::Event, home::HomeGuard, state::StoredState, update::EventHub},
+    model::{event::Event, home::HomeGuard, post::check_nick, state::StoredState, update::EventHub},
     net::{self, AddressBook, DEFAULT_PORT, Gate, NetConfig, NetEvent},
-    room::{ChangedRooms, Shared, Wakes, check_nick},
+    room::{ChangedRooms, Shared, Wakes},
     store::{self, Store},
     util::saved::Saved,
 };
@@ -100,6 +100,7 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
         pins: Arc::default(),
         mail: Notify::new(),
         changed_files: ChangedRooms::default(),
+        overlay: Default::default(),
     });
     let (stop, rooms) = (CancellationToken::new(), Arc::new(Mutex::new(Registry::default())));
     let (starts, start_receiver) = mpsc::channel(QUEUE);
@@ -140,6 +141,7 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
     if let Err(error) = node.take_over_nick().await {
         tracing::warn!(%error, "the last name is looked up again at the next start");
     }
+    node.0.shared.overlay.get_or_init(|| Arc::<Inner>::downgrade(&node.0));
     node.start_homes();
     node.resume_private().await;
     Ok(node)

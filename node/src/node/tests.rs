@@ -526,7 +526,7 @@ fn before_all() -> distchat_crdt::Key {
     distchat_crdt::Key::MIN
 }
 
-async fn wait_state(events: &mut Events, wanted: RoomState) {
+async fn wait_state(events: &mut crate::Events, wanted: RoomState) {
     while !matches!(events.next().await.unwrap(), Event::Room { state, .. } if state == wanted) {}
 }
 

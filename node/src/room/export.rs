@@ -63,7 +63,8 @@ impl Room {
     /// As for [`Room::messages`].
     pub async fn export(&self, before: Option<Key>, max_bytes: usize) -> Result<ExportPage, RoomError> {
         let max_bytes = max_bytes.min(MAX_CARRY_PAGE);
-        self.call(|reply| Command::Export { before, max_bytes, reply }).await
+        let (messages, next) = self.store()?.page_down(self.slot.number, before, max_bytes).await?;
+        Ok(ExportPage { messages, next })
     }
 
     /// Imports messages, each given by its complete bytes, in any order. Returns how many were of which kind.

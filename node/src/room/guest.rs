@@ -11,8 +11,13 @@ use std::{
 use distchat_crdt::{AuthorId, Key, Keypair, Message, Signer};
 use ring::digest::{SHA256, digest};
 
-use super::{Command, Room, Shared, lines};
-use crate::model::{error::RoomError, guest::GuestId, post::Post};
+use super::{Command, Room, Shared};
+use crate::model::{
+    error::RoomError,
+    guest::GuestId,
+    kinds,
+    post::{Post, PostToken},
+};
 
 /// Of how many idle guests the last message is remembered.
 const REMEMBERED: usize = 1024;
@@ -47,23 +52,28 @@ impl Shared {
 }
 
 impl Room {
-    pub(crate) async fn post_as(&self, shared: &Shared, guest: GuestId, post: &Post) -> Result<Key, RoomError> {
-        let (kind, body) = lines::encode(post)?;
-        Ok(self.write_as(shared, guest, kind, body).await?.key())
+    /// Posts under a guest's key, and only in a public room. Returns the message's key. With a token this is like
+    /// [`Room::post_once`]. A guest's first post should be their [nick](GuestId::nick).
+    ///
+    /// # Errors
+    /// As for [`Room::post`].
+    pub async fn post_as(&self, guest: GuestId, post: &Post, token: Option<PostToken>) -> Result<Key, RoomError> {
+        let (kind, body) = kinds::encode(post)?;
+        Ok(self.post_body_as(guest, kind, body, token).await?.key())
     }
 
-    pub(crate) async fn write_as(
+    pub(crate) async fn post_body_as(
         &self,
-        shared: &Shared,
         guest: GuestId,
         kind: u32,
         body: Vec<u8>,
+        token: Option<PostToken>,
     ) -> Result<Message, RoomError> {
         if self.slot.name.is_alias() {
             return Err(self.slot.paused("guests can write only in public rooms".to_owned()));
         }
         self.check_length(&body)?;
-        let signer = Arc::new(shared.guest_key(guest));
+        let signer = Arc::new(self.shared.guest_key(guest));
         let turn = self.slot.guests.turn(signer.author());
         let mut known = turn.lock().await;
         let prev = match known.take() {
@@ -71,12 +81,13 @@ impl Room {
             None => {
                 // This waits until all earlier messages are on disk.
                 self.fingerprint().await?;
-                shared.store.tip(self.slot.number, signer.author()).await?
+                self.shared.store.tip(self.slot.number, signer.author()).await?
             }
         };
-        let post = |reply| Command::PostAs { signer: signer.clone(), prev, kind, body: body.clone(), reply };
+        let post = |reply| Command::PostAs { signer: signer.clone(), prev, kind, body: body.clone(), token, reply };
         let message = self.call(post).await?;
-        *known = Some(Some((message.key(), message.seq())));
+        // A repeated token returns an earlier message.
+        *known = Some(prev.max(Some((message.key(), message.seq()))));
         Ok(message)
     }
 }

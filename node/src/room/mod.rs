@@ -24,19 +24,21 @@ use tokio::sync::{mpsc, oneshot};
 use crate::{
     model::{
         error::RoomError,
-        event::{FingerprintInfo, Member, Message, Receipt, RoomInfo, RoomState, Statistics},
-        post::{Post, Posted},
+        event::{FingerprintInfo, Member, Receipt, RoomInfo, RoomState, Statistics},
+        kinds::{self, Role},
+        line::Line,
+        post::{Post, PostToken, Posted},
     },
-    store::Lines,
+    store::Store,
 };
 pub(crate) use access::Access;
 pub(crate) use changed_files::{ChangedRooms, FileChange};
 pub use export::{ExportPage, MAX_CARRY_PAGE};
 pub(crate) use failure::RoomFailure;
-pub use lines::check_nick;
 pub(crate) use lines::view::shown;
 #[cfg(test)]
 pub(crate) use lines::view::{CRASHES, CRASHES_OTHERS};
+pub(crate) use lines::{Detail, Overlay};
 pub(crate) use opening::glance;
 pub(crate) use own_posts::OwnPosts;
 pub(crate) use pausing::stand_in;
@@ -57,6 +59,7 @@ const TRIES: usize = 3;
 #[derive(Clone)]
 pub struct Room {
     slot: Arc<Slot>,
+    shared: Arc<Shared>,
     restart: mpsc::Sender<Arc<Slot>>,
 }
 
@@ -67,8 +70,8 @@ impl std::fmt::Debug for Room {
 }
 
 impl Room {
-    pub(crate) fn new(slot: Arc<Slot>, restart: mpsc::Sender<Arc<Slot>>) -> Self {
-        Self { slot, restart }
+    pub(crate) fn new(slot: Arc<Slot>, shared: Arc<Shared>, restart: mpsc::Sender<Arc<Slot>>) -> Self {
+        Self { slot, shared, restart }
     }
 
     /// The room's name; for a private room or a conversation, its alias.
@@ -99,13 +102,13 @@ impl Room {
     /// ```
     /// # #[tokio::main]
     /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// use distchat_node::{Node, Post};
+    /// use distchat_node::{Node, Page, Post};
     ///
     /// let node = Node::builder().memory(true).offline(true).start().await?;
     /// let room = node.open_room(&"general".parse()?).await?;
     /// let question = room.post(&Post::text("lunch?")).await?;
     /// room.post(&Post::Reaction { to: question.key, emoji: "🍕".into() }).await?;
-    /// assert_eq!(room.reactions(&[question.key]).await?[0].emoji, "🍕");
+    /// assert_eq!(room.lines(Page::Newest(1)).await?[0].reactions[0].emoji, "🍕");
     /// # node.shutdown().await;
     /// # Ok(())
     /// # }
@@ -116,16 +119,42 @@ impl Room {
     /// which a key takes [`crate::KEY_LEN`]. If the room has failed, is paused or was left, or the message could not be stored.
     /// In all these cases nothing was written.
     pub async fn post(&self, post: &Post) -> Result<Posted, RoomError> {
-        let message = self.write(post).await?;
-        Ok(Posted { key: message.key(), line: post.is_line().then(|| self.own_line(&message)) })
+        Ok(self.posted(&self.post_message(post, None).await?))
     }
 
-    pub(crate) async fn write(&self, post: &Post) -> Result<distchat_crdt::Message, RoomError> {
-        let (kind, body) = lines::encode(post)?;
+    /// Like [`Room::post`], for a caller that may not learn the result, and then tries again with the same token. If a post
+    /// with this token is in the room, returns that, also after a restart. The tokens of a profile's latest 16,384 such posts
+    /// are known.
+    ///
+    /// # Errors
+    /// As for [`Room::post`].
+    pub async fn post_once(&self, post: &Post, token: PostToken) -> Result<Posted, RoomError> {
+        Ok(self.posted(&self.post_message(post, Some(token)).await?))
+    }
+
+    fn posted(&self, message: &distchat_crdt::Message) -> Posted {
+        let line = Role::of(message.kind()).is_line().then(|| (&self.own_line(message)).into());
+        Posted { key: message.key(), line }
+    }
+
+    /// Shows a line that was just posted here.
+    pub(crate) fn own_line(&self, message: &distchat_crdt::Message) -> Line {
+        let (key, author) = (message.key(), message.author());
+        let (body, quote) = kinds::decode(message.kind(), key, author, message.body());
+        let nick = self.slot.status.borrow().own_nick.clone().unwrap_or_else(|| author.short());
+        Line { quote, own: true, ..Line::new(key, author, nick, message.seq(), body) }
+    }
+
+    pub(crate) async fn post_message(
+        &self,
+        post: &Post,
+        token: Option<PostToken>,
+    ) -> Result<distchat_crdt::Message, RoomError> {
+        let (kind, body) = kinds::encode(post)?;
         if !matches!(post, Post::Nick { .. } | Post::Retraction { .. }) {
             self.check_writable()?;
         }
-        self.write_body(kind, body).await
+        self.post_body(kind, body, token).await
     }
 
     /// Fails if users must not write here.
@@ -138,62 +167,20 @@ impl Room {
         if body.len() > max { Err(RoomError::TooLong { len: body.len(), max }) } else { Ok(()) }
     }
 
-    pub(crate) async fn write_body(&self, kind: u32, body: Vec<u8>) -> Result<distchat_crdt::Message, RoomError> {
+    pub(crate) async fn post_body(
+        &self,
+        kind: u32,
+        body: Vec<u8>,
+        token: Option<PostToken>,
+    ) -> Result<distchat_crdt::Message, RoomError> {
         self.check_length(&body)?;
-        let message = self.call(|reply| Command::Post { kind, body: body.clone(), reply }).await?;
-        if kind == distchat_crdt::kind::NICK {
+        let message = self.call(|reply| Command::Post { kind, body: body.clone(), token, reply }).await?;
+        if matches!(Role::of(kind), Role::Name) {
             // After this, the room's status has the new name, which the next line is returned with. If this fails, the
             // name was changed all the same.
             let _ = self.catch_up().await;
         }
         Ok(message)
-    }
-
-    /// Returns the newest messages, at most `newest`, in the transcript's order.
-    ///
-    /// # Errors
-    /// If the room has failed or was left, or the history cannot be read.
-    pub async fn messages(&self, newest: usize) -> Result<Vec<Message>, RoomError> {
-        self.call(|reply| Command::Lines { lines: Lines::Newest(newest), reply }).await
-    }
-
-    /// Returns the newest messages before a place in the transcript, at most `newest`, in the transcript's order.
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # use distchat_node::{Config, Node};
-    /// # let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await?;
-    /// # let room = node.open_room(&"general".parse()?).await?;
-    /// for text in ["one", "two", "three"] {
-    ///     room.broadcast(text).await?;
-    /// }
-    /// // Back to the beginning, page by page.
-    /// let mut page = room.messages(2).await?;
-    /// let mut pages = Vec::new();
-    /// while let Some(first) = page.first() {
-    ///     let before = first.key;
-    ///     pages.push(page.iter().map(|message| message.text.clone()).collect::<Vec<_>>());
-    ///     page = room.messages_before(before, 2).await?;
-    /// }
-    /// assert_eq!(pages, [vec!["two", "three"], vec!["one"]]);
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
-    ///
-    /// # Errors
-    /// As for [`Room::messages`].
-    pub async fn messages_before(&self, before: Key, newest: usize) -> Result<Vec<Message>, RoomError> {
-        self.call(|reply| Command::Lines { lines: Lines::Before(before, newest), reply }).await
-    }
-
-    /// Returns the oldest messages after a place in the transcript, at most `oldest`, in the transcript's order.
-    ///
-    /// # Errors
-    /// As for [`Room::messages`].
-    pub async fn messages_after(&self, after: Key, oldest: usize) -> Result<Vec<Message>, RoomError> {
-        self.call(|reply| Command::Lines { lines: Lines::After(after, oldest), reply }).await
     }
 
     /// Returns the authors who have written here or are here now, at most `at_most`: first this node's author, then
@@ -358,6 +345,11 @@ impl Room {
     /// Waits until the room's task has handled all commands given before.
     pub(crate) async fn catch_up(&self) -> Result<(), RoomError> {
         self.call(|reply| Command::CatchUp { reply }).await
+    }
+
+    /// The store, for reads that need no task, and so do not wake a sleeping room.
+    pub(crate) fn store(&self) -> Result<&Store, RoomError> {
+        self.usable().map(|()| &self.shared.store)
     }
 
     fn usable(&self) -> Result<(), RoomError> {

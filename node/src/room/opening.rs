@@ -6,7 +6,7 @@ use distchat_crdt::{Key, Room, RoomName, clock::Clocks};
 
 use super::{
     failure::RoomFailure,
-    lines::revision,
+    lines::reader::Reader,
     lines::view::View,
     quarantine,
     shared::Shared,
@@ -65,10 +65,11 @@ pub(super) async fn open(
         tokio::select! {
             loaded = &mut load => break loaded?,
             Some(command) = mailbox.commands.recv(), if aside.len() < ASIDE => match command {
-                Command::Lines { lines, reply } => {
+                Command::Lines { page, detail, reply } => {
                     let horizon = Clocks::default().read(shared.now()).horizon;
+                    let lines = Box::pin(Reader { slot: &slot, shared: &shared, horizon }.page(&view, page, detail)).await;
                     // The caller may have stopped waiting.
-                    reply.send(revision::lines((&slot, &shared, &view), lines, horizon).await).ok();
+                    reply.send(lines.map_err(Into::into)).ok();
                 }
                 command => aside.push_back(command),
             },

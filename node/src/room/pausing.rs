@@ -59,25 +59,21 @@ impl Command {
     /// Tells the caller why the command is refused.
     pub(super) fn refuse(self, why: RoomError) {
         match self {
-            Self::Post { reply, .. } | Self::PostAs { reply, .. } => tell(reply, why),
-            Self::Lines { reply, .. } => tell(reply, why),
-            Self::About { reply, .. } => tell(reply, why),
-            Self::Topic { reply } => tell(reply, why),
-            Self::Members { reply, .. } => tell(reply, why),
-            Self::Fingerprint { reply } => tell(reply, why),
-            Self::Delivered { reply } => tell(reply, why),
-            Self::Receipts { reply, .. } => tell(reply, why),
-            Self::Export { reply, .. } => tell(reply, why),
-            Self::Import { reply, .. } => tell(reply, why),
-            Self::Revisions { reply, .. } => tell(reply, why),
-            Self::CatchUp { reply } | Self::Greet { reply, .. } => tell(reply, why),
+            Self::Post { reply, .. } | Self::PostAs { reply, .. } => refuse(reply, why),
+            Self::Lines { reply, .. } => refuse(reply, why),
+            Self::Members { reply, .. } => refuse(reply, why),
+            Self::Fingerprint { reply } => refuse(reply, why),
+            Self::Delivered { reply } => refuse(reply, why),
+            Self::Receipts { reply, .. } => refuse(reply, why),
+            Self::Import { reply, .. } => refuse(reply, why),
+            Self::CatchUp { reply } | Self::Greet { reply, .. } => refuse(reply, why),
             // There is nothing to crash.
-            Self::Crash => {}
+            Self::Changed(_) | Self::Crash => {}
         }
     }
 }
 
-fn tell<T>(reply: Reply<T>, why: RoomError) {
+fn refuse<T>(reply: Reply<T>, why: RoomError) {
     // The caller may have stopped waiting.
     reply.send(Err(why)).ok();
 }

@@ -10,11 +10,11 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use distchat_crdt::{AuthorId, Key, Message, RoomName, Timestamp, sync::MAX_PAGE};
 
-use super::lines::{self, Arrival};
+use super::lines::feed;
 use super::{lines::view::View, shared::Shared, slot::Slot};
 use crate::{
     model::event::Event,
-    store::{Frontier, StoreError, StoredMessage},
+    store::{StoreError, StoredMessage},
 };
 
 /// Examines each message alone, withholds those that panic, and warns users about each.
@@ -49,7 +49,6 @@ pub(super) async fn withhold_crashing(slot: &Slot, shared: &Shared) -> Result<()
 fn crashes(room: &RoomName, own: AuthorId, message: &Message) -> Option<Key> {
     let withhold_crashing = || {
         let mut view = View::new(own, Vec::new(), Key::MIN);
-        let nothing = Frontier { key: Key::MIN, unfinished: false };
         let stored = StoredMessage {
             key: message.key(),
             author: message.author(),
@@ -59,9 +58,7 @@ fn crashes(room: &RoomName, own: AuthorId, message: &Message) -> Option<Key> {
             late: false,
             body: message.body().to_vec(),
         };
-        let arrival =
-            Arrival { room, horizon: Timestamp::MAX, at_ms: 0, frontier: nothing, revisions: &Default::default() };
-        (lines::arrived(&mut view, message, &arrival), view.stored(&stored, Timestamp::MAX))
+        (feed::update_of(room, &mut view, message), view.stored(&stored, Timestamp::MAX))
     };
     catch_unwind(AssertUnwindSafe(withhold_crashing)).is_err().then(|| message.key())
 }

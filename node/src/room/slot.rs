@@ -1,7 +1,7 @@
 //! The part of a room that outlives its task: the mailbox, the state, and the commits on their way to the disk.
 
 use std::{
-    collections::{BTreeSet, VecDeque},
+    collections::VecDeque,
     sync::{
         Arc, Mutex, MutexGuard, PoisonError, Weak,
         atomic::{AtomicBool, AtomicU32, Ordering},
@@ -21,8 +21,7 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    Access,
-    export::ExportPage,
+    Access, Detail,
     guest::{GuestTips, Tip},
     own_posts::OwnPosts,
     sleep::{Asleep, SleepState, Wakes},
@@ -31,10 +30,11 @@ use crate::{
     model::{
         error::RoomError,
         event::{self, FingerprintInfo, RoomInfo, RoomState, Statistics},
-        post::Revision,
+        line::{Line, Page},
+        post::PostToken,
     },
     net::{self, Doorbell, Inbox, InputSender, Inputs, Network},
-    store::{About, Annotation, Frontier, Lines, RoomNo},
+    store::{Frontier, RoomNo},
     util::{
         backoff::Backoff,
         boxed,
@@ -145,20 +145,51 @@ pub(super) type Reply<T> = oneshot::Sender<Result<T, RoomError>>;
 
 /// A request from the room's users to its task.
 pub(crate) enum Command {
-    Post { kind: u32, body: Vec<u8>, reply: Reply<Message> },
-    PostAs { signer: Arc<Keypair>, prev: Tip, kind: u32, body: Vec<u8>, reply: Reply<Message> },
-    Lines { lines: Lines, reply: Reply<Vec<event::Message>> },
-    About { about: About, reply: Reply<Vec<Annotation>> },
-    Topic { reply: Reply<Option<event::RoomTopic>> },
-    Members { at_most: usize, reply: Reply<Vec<event::Member>> },
-    Fingerprint { reply: Reply<FingerprintInfo> },
-    Delivered { reply: Reply<bool> },
-    Receipts { of: Vec<Key>, reply: Reply<Vec<Option<event::Receipt>>> },
-    Export { before: Option<Key>, max_bytes: usize, reply: Reply<ExportPage> },
-    Import { messages: Arc<Vec<Vec<u8>>>, reply: Reply<Imported> },
-    Revisions { of: BTreeSet<Key>, reply: Reply<Vec<Revision>> },
-    Greet { asked: bool, reply: Reply<()> },
-    CatchUp { reply: Reply<()> },
+    Post {
+        kind: u32,
+        body: Vec<u8>,
+        token: Option<PostToken>,
+        reply: Reply<Message>,
+    },
+    PostAs {
+        signer: Arc<Keypair>,
+        prev: Tip,
+        kind: u32,
+        body: Vec<u8>,
+        token: Option<PostToken>,
+        reply: Reply<Message>,
+    },
+    Lines {
+        page: Page,
+        detail: Detail,
+        reply: Reply<Vec<Line>>,
+    },
+    Changed(Key),
+    Members {
+        at_most: usize,
+        reply: Reply<Vec<event::Member>>,
+    },
+    Fingerprint {
+        reply: Reply<FingerprintInfo>,
+    },
+    Delivered {
+        reply: Reply<bool>,
+    },
+    Receipts {
+        of: Vec<Key>,
+        reply: Reply<Vec<Option<event::Receipt>>>,
+    },
+    Import {
+        messages: Arc<Vec<Vec<u8>>>,
+        reply: Reply<Imported>,
+    },
+    Greet {
+        asked: bool,
+        reply: Reply<()>,
+    },
+    CatchUp {
+        reply: Reply<()>,
+    },
     Crash,
 }
 
@@ -245,6 +276,14 @@ impl Slot {
             Ok(())
         })
         .await
+    }
+
+    /// Has a line reported as changed, by something that is no message.
+    pub(crate) fn line_changed(&self, key: Key) {
+        // Such a line is not settled, so front ends also read it again by themselves.
+        if self.commands.try_send(Box::new(Command::Changed(key))).is_ok() {
+            self.sleep_state.ring();
+        }
     }
 
     /// The mailbox's sending end for the network.

@@ -1,66 +1,96 @@
 //! Reading the messages of a kind that are about other messages, such as reactions and edits. Their body begins with a key.
 
-use std::{collections::BTreeMap, ops::RangeInclusive};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::RangeInclusive,
+};
 
 use distchat_crdt::{AuthorId, Key, Timestamp, kind};
-use rusqlite::{Connection, params};
+use rusqlite::{Connection, OptionalExtension, params};
 
 use super::{
     RoomNo, Store,
     error::StoreError,
-    query::{is_sound, read_key},
+    query::{MAX_KEY, is_sound, read_key},
     repair::doubts::Doubts,
 };
-use crate::model::limits::text_start;
+use crate::model::{
+    kinds::{Annotation, KINDS},
+    limits::{EMOJI_BYTES, text_start},
+};
 
 /// How many of the newest messages about one key are read. Anybody can write any number of them.
 const MAX_ROWS: u32 = 1000;
 
-/// Which messages to read.
-#[derive(Clone, Debug)]
-pub(crate) struct About {
-    pub(crate) kind: u32,
-    pub(crate) keys: Vec<Key>,
-    /// How many bytes of each text are needed.
-    pub(crate) max_bytes: usize,
-}
-
-/// A message about another one.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Annotation<Text = String> {
-    pub(crate) key: Key,
-    pub(crate) author: AuthorId,
-    pub(crate) to: Key,
-    pub(crate) text: Text,
-}
-
 impl Store {
-    /// Returns each author's last readable message about each key, as of `horizon`. They are grouped by key in the order
-    /// given, and then in the transcript's order.
+    /// Returns the readable messages of a kind about these keys as of `horizon`: by key, and then in the transcript's order.
+    /// Of each text, only as much is read as a reaction has.
     pub(crate) async fn about(
         &self,
         room: RoomNo,
-        about: About,
+        kind: u32,
+        keys: BTreeSet<Key>,
         horizon: Timestamp,
-    ) -> Result<Vec<Annotation>, StoreError> {
+    ) -> Result<BTreeMap<Key, Vec<Annotation>>, StoreError> {
         let doubts = self.doubts();
-        self.on_reader(move |conn| read(conn, room, &about, horizon, &doubts)).await
+        self.on_reader(move |conn| {
+            let (mut found, mut next) = (BTreeMap::new(), keys.last());
+            // Few lines are targets, so this goes from one target to the next.
+            while let Some(at_most) = next
+                && let Some(to) = last_target(conn, room, kind, *at_most)?
+            {
+                if keys.contains(&to) {
+                    found.insert(to, read(conn, room, kind, to, horizon, &doubts)?);
+                }
+                next = keys.range(..to.min(*at_most)).next_back();
+            }
+            Ok(found)
+        })
+        .await
     }
+
+    /// Returns the greatest key that any message is about.
+    pub(crate) async fn last_target(&self, room: RoomNo) -> Result<Option<Key>, StoreError> {
+        self.on_reader(move |conn| {
+            let mut kinds = KINDS.iter().filter(|(_, role)| role.has_target());
+            kinds.try_fold(None, |last, (kind, _)| Ok(last.max(last_target(conn, room, *kind, MAX_KEY)?)))
+        })
+        .await
+    }
+}
+
+/// The tables and the condition for a room's messages of a kind. The kind is a literal, because the indexes are partial.
+fn of_kind(kind: u32) -> String {
+    match kind {
+        kind::REPLY => format!("message INDEXED BY message_reply WHERE kind = {kind}"),
+        kind::REACTION => format!("message INDEXED BY message_reaction WHERE kind = {kind}"),
+        _ => format!("message INDEXED BY message_kind WHERE kind > 5 AND kind = {kind}"),
+    }
+}
+
+/// Returns the greatest target of the messages of a kind, up to a key.
+pub(super) fn last_target(conn: &Connection, room: RoomNo, kind: u32, at_most: Key) -> Result<Option<Key>, StoreError> {
+    let target = "substr(bytes, body_at + 1, 40)";
+    let query =
+        format!("SELECT {target} FROM {} AND room = ? AND {target} <= ? ORDER BY 1 DESC LIMIT 1", of_kind(kind));
+    let found = conn.prepare_cached(&query)?.query_row(params![room.0, at_most.to_bytes()], |row| Ok(key_in(row)));
+    Ok(found.optional()?.flatten())
+}
+
+pub(super) fn key_in(row: &rusqlite::Row<'_>) -> Option<Key> {
+    row.get(0).ok().map(|bytes| Key::from_bytes(&bytes))
 }
 
 /// The one query for messages of a kind about a range of keys: by key, and then newest first.
 ///
-/// The kind is a literal, because the indexes are partial. A message is also read whole, to check its hash, unless it
-/// is much longer than the text that is needed.
+/// A message is also read whole, to check its hash, unless it is much longer than the text that is needed.
 pub(super) fn query(kind: u32) -> String {
-    let (index, of_index) =
-        if kind == kind::REACTION { ("message_reaction", "") } else { ("message_kind", "kind > 5 AND") };
     format!(
         "SELECT time, id, substr(bytes, 39, 32), substr(bytes, body_at + 1, min(length(bytes) - 66 - body_at, 40 + ?1)),
             iif(typeof(bytes) = 'blob' AND length(bytes) > 1024 + ?1, NULL, bytes)
-        FROM message INDEXED BY {index}
-        WHERE room = ?2 AND {of_index} kind = {kind} AND substr(bytes, body_at + 1, 40) BETWEEN ?3 AND ?4 AND time <= ?5
-        ORDER BY substr(bytes, body_at + 1, 40) DESC, time DESC, id DESC LIMIT ?6"
+        FROM {} AND room = ?2 AND substr(bytes, body_at + 1, 40) BETWEEN ?3 AND ?4 AND time <= ?5
+        ORDER BY substr(bytes, body_at + 1, 40) DESC, time DESC, id DESC LIMIT ?6",
+        of_kind(kind)
     )
 }
 
@@ -105,28 +135,21 @@ impl Scan {
     }
 }
 
-fn read(
+/// Returns the readable messages of a kind about one key, in the transcript's order.
+pub(super) fn read(
     conn: &Connection,
     room: RoomNo,
-    about: &About,
+    kind: u32,
+    to: Key,
     horizon: Timestamp,
     doubts: &Doubts,
 ) -> Result<Vec<Annotation>, StoreError> {
-    let About { kind, ref keys, max_bytes } = *about;
     let mut found = Vec::new();
-    for &to in keys {
-        let mut last = BTreeMap::new();
-        let scan = Scan { kind, keys: to..=to, horizon, max_bytes, max_rows: Some(MAX_ROWS) };
-        scan.run(conn, room, doubts, |Annotation { key, author, to, text }| {
-            if let Some(text) = text_start(text, max_bytes) {
-                // The rows come newest first, so the first one of an author counts.
-                last.entry(author).or_insert_with(|| Annotation { key, author, to, text: text.to_owned() });
-            }
-            Ok(())
-        })?;
-        let mut here: Vec<Annotation> = last.into_values().collect();
-        here.sort_by_key(|annotation| annotation.key);
-        found.append(&mut here);
-    }
+    let scan = Scan { kind, keys: to..=to, horizon, max_bytes: EMOJI_BYTES, max_rows: Some(MAX_ROWS) };
+    scan.run(conn, room, doubts, |Annotation { key, author, to, text }| {
+        found.extend(text_start(text, EMOJI_BYTES).map(|text| Annotation { key, author, to, text: text.to_owned() }));
+        Ok(())
+    })?;
+    found.reverse();
     Ok(found)
 }

@@ -10,7 +10,7 @@ use super::{
     error::StoreError,
     keys, mail,
     repair::checksums::{self, Change, Checksums},
-    size,
+    size, tokens,
 };
 
 /// A message, with its room and what its job says about it.
@@ -84,7 +84,10 @@ impl<'a> Merged<'a> {
 /// Writes the jobs in the order given. The caller provides the transaction.
 pub(super) fn apply<'a>(conn: &Connection, jobs: impl Iterator<Item = &'a CommitJob>) -> Result<(), StoreError> {
     let mut merged = Merged::default();
-    jobs.for_each(|job| merged.take(job));
+    for job in jobs {
+        merged.take(job);
+        tokens::add(conn, job.room, &job.tokens)?;
+    }
     // A stable sort: if a message came twice, the first arrival counts.
     merged.rows.sort_by_key(|row| (row.room, row.message.key()));
     let mut changes: BTreeMap<RoomNo, Checksums> = BTreeMap::new();

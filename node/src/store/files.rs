@@ -89,7 +89,7 @@ fn one(
     let message = conn.prepare_cached(ONE)?.query_row(place, |row| Ok(whole(row, 2, room, doubts))).optional()?;
     let Some(mut file) = message.flatten().and_then(|(_, message)| SharedFile::of(&message)) else { return Ok(None) };
     let revision = revisions::read(conn, room, &[key].into(), horizon, doubts)?.remove(&key);
-    let is_deleted = revision.as_ref().is_some_and(|revision| revision.text.is_empty());
+    let is_deleted = revision.as_ref().is_some_and(|revision| revision.deleted);
     file.caption = revision.map_or(file.caption, |revision| revision.text);
     Ok(Some(StoredFile { file, is_deleted }))
 }

@@ -24,6 +24,7 @@ mod search;
 mod size;
 #[cfg(test)]
 mod tests;
+mod tokens;
 mod writer;
 
 use std::{
@@ -43,8 +44,7 @@ use rusqlite::Connection;
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 
 pub(crate) use self::files::{Selection, StoredFile};
-use crate::model::{error::SearchError, event::RoomTopic};
-pub(crate) use about::{About, Annotation};
+use crate::model::{error::SearchError, event::RoomTopic, line::Page, post::PostToken};
 pub(crate) use error::{Closed, StoreError};
 pub(crate) use mail::{Place, Stage};
 pub(crate) use query::MAX_NAMES;
@@ -82,6 +82,8 @@ pub(crate) struct CommitJob {
     pub(crate) frontier: Frontier,
     /// Whether the messages go into the outbox, because they were written here in a conversation.
     pub(crate) is_outgoing: bool,
+    /// The tokens with which messages were posted.
+    pub(crate) tokens: Vec<(PostToken, Key)>,
     /// Called once the commit is durable or has failed. It runs on the writer's thread, so it must neither block nor
     /// panic. After a failure every later commit of the room fails too, until the room is loaded again.
     pub(crate) done: Box<dyn FnOnce(Result<(), StoreError>) + Send>,
@@ -109,7 +111,7 @@ pub(crate) struct Loaded {
     pub(crate) mended: Option<Mended>,
 }
 
-/// A message that is shown as a line (a text, an action or a reply).
+/// A message, and how it has arrived.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct StoredMessage {
     /// Its place in the transcript.
@@ -118,7 +120,6 @@ pub(crate) struct StoredMessage {
     pub(crate) author: AuthorId,
     /// Its sequence number: how many messages the author wrote before it.
     pub(crate) seq: u64,
-    /// Text, action or reply.
     pub(crate) kind: u32,
     /// When it arrived at this node, in milliseconds since 1970.
     pub(crate) arrived_ms: u64,
@@ -126,16 +127,6 @@ pub(crate) struct StoredMessage {
     pub(crate) late: bool,
     /// The body's bytes, which may not be valid.
     pub(crate) body: Vec<u8>,
-}
-
-/// Which of a room's lines to read, and at most how many.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Lines {
-    Newest(usize),
-    /// The newest lines before a key.
-    Before(Key, usize),
-    /// The oldest lines after a key.
-    After(Key, usize),
 }
 
 /// A handle on the open store. The threads end when [`Store::close`] is called or the last handle is dropped.
@@ -407,9 +398,21 @@ impl Store {
     }
 
     /// Returns lines of the room, in the transcript's order.
-    pub(crate) async fn lines(&self, room: RoomNo, lines: Lines) -> Result<Vec<StoredMessage>, StoreError> {
+    pub(crate) async fn lines(&self, room: RoomNo, page: Page) -> Result<Vec<StoredMessage>, StoreError> {
         let doubts = self.doubts();
-        self.on_reader(move |conn| query::lines(conn, room, lines, &doubts)).await
+        self.on_reader(move |conn| query::page(conn, room, &query::IS_LINE, &page, &doubts)).await
+    }
+
+    /// Returns the oldest messages of a kind after a key.
+    pub(crate) async fn of_kind(
+        &self,
+        room: RoomNo,
+        kind: u32,
+        after: Key,
+        oldest: usize,
+    ) -> Result<Vec<StoredMessage>, StoreError> {
+        let (doubts, page) = (self.doubts(), Page::After(after, oldest));
+        self.on_reader(move |conn| query::page(conn, room, &format!("+kind = {kind}"), &page, &doubts)).await
     }
 
     /// Returns the room's topic, as of `horizon`.

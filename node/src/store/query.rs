@@ -1,6 +1,6 @@
 //! Reading from the tables.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, sync::LazyLock};
 
 use distchat_crdt::{
     AuthorId, Claim, KEY_LEN, Key, MAX_OWN_TIPS, Message, MessageId, RoomId, RoomName, Snapshot, Timestamp,
@@ -8,7 +8,7 @@ use distchat_crdt::{
 use rusqlite::{Connection, OptionalExtension, Row, params};
 
 use super::{
-    Lines, Loaded, RoomNo, StoredMessage, authors,
+    Loaded, RoomNo, StoredMessage, authors,
     error::StoreError,
     keys,
     repair::{
@@ -16,7 +16,7 @@ use super::{
         doubts::Doubts,
     },
 };
-use crate::model::{event::RoomTopic, limits::NICK_BYTES};
+use crate::model::{event::RoomTopic, kinds::KINDS, limits::NICK_BYTES, line::Page};
 
 /// How many unwanted rows to step over before looking up the next key instead. Measured: a step costs 0.6 us, a lookup
 /// 3 to 9 us.
@@ -50,27 +50,15 @@ pub(super) const NICKS: &str = "SELECT time, id, substr(bytes, body_at + 1, min(
         AND NOT EXISTS (SELECT 1 FROM withheld AS w WHERE w.room = m.room AND w.time = m.time AND w.id = m.id)
     ORDER BY time DESC, id DESC LIMIT ?";
 
-/// The condition for the kinds that are lines of the transcript: texts, actions, replies and files.
-macro_rules! is_line {
-    () => {
-        "kind IN (0, 2, 3, 10)"
-    };
-}
-pub(super) use is_line;
-
-/// Lines, from a key downwards and upwards.
-pub(super) const LINES_BEFORE: &str = concat!(
-    "SELECT time, id, bytes, arrived, late FROM message
-    WHERE room = ? AND ",
-    is_line!(),
-    " AND (time, id) < (?, ?) ORDER BY time DESC, id DESC"
-);
-pub(super) const LINES_AFTER: &str = concat!(
-    "SELECT time, id, bytes, arrived, late FROM message
-    WHERE room = ? AND ",
-    is_line!(),
-    " AND (time, id) > (?, ?) ORDER BY time, id"
-);
+/// The condition for the kinds that are lines.
+pub(super) static IS_LINE: LazyLock<String> = LazyLock::new(|| {
+    let lines = KINDS.iter().filter(|(_, role)| role.is_line()).map(|(kind, _)| kind.to_string());
+    format!("kind IN ({})", lines.collect::<Vec<_>>().join(", "))
+});
+/// Messages from a key downwards, from a key upwards, and at a key.
+pub(super) const BEFORE: &str = "(time, id) < (?, ?) ORDER BY time DESC, id DESC";
+pub(super) const AFTER: &str = "(time, id) > (?, ?) ORDER BY time, id";
+pub(super) const AT: &str = "time = ? AND id = ?";
 /// The room's topics, newest first. There are several in case the newest are unreadable, but few ever are.
 pub(super) const TOPICS: &str =
     "SELECT time, id, bytes FROM message INDEXED BY message_topic WHERE room = ? AND kind = 5 AND time <= ?
@@ -270,30 +258,38 @@ pub(super) fn read_as<T>(
     Ok(found)
 }
 
-/// Returns lines of the room, in the transcript's order.
-pub(super) fn lines(
+/// The query for the messages of a room that meet a condition on their kind and one on their place.
+pub(super) fn select(kinds: &str, place: &str) -> String {
+    format!("SELECT time, id, bytes, arrived, late FROM message WHERE room = ? AND {kinds} AND {place}")
+}
+
+/// Returns a page of the messages that meet a condition on their kind, in the transcript's order.
+pub(super) fn page(
     conn: &Connection,
     room: RoomNo,
-    lines: Lines,
+    kinds: &str,
+    page: &Page,
     doubts: &Doubts,
 ) -> Result<Vec<StoredMessage>, StoreError> {
-    // No real message has an id of all ones, so everything is "before" this key.
-    let (edge, count, down) = match lines {
-        Lines::Newest(count) => (MAX_KEY, count, true),
-        Lines::Before(key, count) => (key.min(MAX_KEY), count, true),
-        Lines::After(key, count) => (key.min(MAX_KEY), count, false),
-    };
-    let mut statement = conn.prepare_cached(if down { LINES_BEFORE } else { LINES_AFTER })?;
-    let mut rows = statement.query(params![room.0, edge.time.0.cast_signed(), edge.id.0])?;
     let mut messages = Vec::new();
-    while messages.len() < count
-        && let Some(row) = rows.next()?
-    {
-        messages.extend(line(row, room, doubts)?);
+    let mut read = |place: &str, key: &Key, count: usize| -> Result<(), StoreError> {
+        let (Key { time, id }, mut statement) = (MAX_KEY.min(*key), conn.prepare_cached(&select(kinds, place))?);
+        let mut rows = statement.query(params![room.0, time.0.cast_signed(), id.0])?;
+        while messages.len() < count
+            && let Some(row) = rows.next()?
+        {
+            messages.extend(line(row, room, doubts)?);
+        }
+        Ok(())
+    };
+    match page {
+        // No real message has an id of all ones, so everything is before this key.
+        Page::Newest(count) => read(BEFORE, &MAX_KEY, *count)?,
+        Page::Before(key, count) => read(BEFORE, key, *count)?,
+        Page::After(key, count) => read(AFTER, key, *count)?,
+        Page::These(keys) => BTreeSet::from_iter(keys).into_iter().try_for_each(|key| read(AT, key, usize::MAX))?,
     }
-    if down {
-        messages.reverse();
-    }
+    messages.sort_by_key(|message| message.key);
     Ok(messages)
 }
 

@@ -10,17 +10,12 @@ use rusqlite::{Connection, OptionalExtension, params};
 
 use super::{
     RoomNo, Store,
-    about::{Annotation, Scan},
+    about::{Scan, key_in},
     error::StoreError,
-    query::is_line,
+    query::IS_LINE,
     repair::doubts::Doubts,
 };
-use crate::model::post::Revision;
-
-const AUTHOR_OF_LINE: &str =
-    concat!("SELECT substr(bytes, 39, 32) FROM message WHERE room = ? AND time = ? AND id = ? AND ", is_line!());
-const LAST_TARGET: &str = "SELECT substr(bytes, body_at + 1, 40) FROM message INDEXED BY message_kind
-    WHERE room = ? AND kind > 5 AND kind = ? ORDER BY substr(bytes, body_at + 1, 40) DESC LIMIT 1";
+use crate::model::{kinds::Annotation, post::Revision};
 
 impl Store {
     /// Returns the revisions that hold for these lines, by line.
@@ -33,20 +28,6 @@ impl Store {
         let doubts = self.doubts();
         self.on_reader(move |conn| read(conn, room, &of, horizon, &doubts)).await
     }
-
-    /// Returns the greatest key that any edit or retraction is about.
-    pub(crate) async fn last_revised(&self, room: RoomNo) -> Result<Option<Key>, StoreError> {
-        self.on_reader(move |conn| {
-            let mut statement = conn.prepare_cached(LAST_TARGET)?;
-            let mut last = |kind| statement.query_row(params![room.0, kind], |row| Ok(key_in(row))).optional();
-            Ok(last(kind::EDIT)?.max(last(kind::RETRACTION)?).flatten())
-        })
-        .await
-    }
-}
-
-fn key_in(row: &rusqlite::Row<'_>) -> Option<Key> {
-    row.get(0).ok().map(|bytes| Key::from_bytes(&bytes))
 }
 
 pub(super) fn read(
@@ -58,7 +39,9 @@ pub(super) fn read(
 ) -> Result<BTreeMap<Key, Revision>, StoreError> {
     let mut found = BTreeMap::<Key, Revision>::new();
     let Some((&first, &last)) = of.first().zip(of.last()) else { return Ok(found) };
-    let mut author_of = conn.prepare_cached(AUTHOR_OF_LINE)?;
+    let of_line =
+        format!("SELECT substr(bytes, 39, 32) FROM message WHERE room = ? AND time = ? AND id = ? AND {}", *IS_LINE);
+    let mut author_of = conn.prepare_cached(&of_line)?;
     for (kind, horizon) in [(kind::RETRACTION, Timestamp::MAX), (kind::EDIT, horizon)] {
         // Without a limit on rows, or others could bury an author's retraction.
         let scan = Scan { kind, keys: first..=last, horizon, max_bytes: MAX_BODY, max_rows: None };
@@ -71,7 +54,8 @@ pub(super) fn read(
             let Some(text) = text.filter(|_| of.contains(&to)) else { return Ok(()) };
             let place = params![room.0, to.time.0.cast_signed(), to.id.0];
             if author_of.query_row(place, |row| Ok(row.get(0).ok())).optional()?.flatten() == Some(author.0) {
-                found.insert(to, Revision { key, to, author, text: text.to_owned() });
+                found
+                    .insert(to, Revision { key, to, author, text: text.to_owned(), deleted: kind == kind::RETRACTION });
             }
             Ok(())
         })?;

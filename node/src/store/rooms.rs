@@ -3,10 +3,14 @@
 use distchat_crdt::{AuthorId, Key, RoomName};
 use rusqlite::{Connection, OptionalExtension, Row, Transaction, TransactionBehavior, params};
 
-use super::{RoomNo, Store, error::StoreError, query::read_key};
+use super::{
+    RoomNo, Store,
+    error::StoreError,
+    query::{IS_LINE, read_key},
+};
 
 /// The tables with rows of a room. `message` is last, so that its triggers find nothing to do.
-const TABLES: [&str; 11] = [
+const TABLES: [&str; 12] = [
     "sums",
     "key_page",
     "author",
@@ -17,6 +21,7 @@ const TABLES: [&str; 11] = [
     "set_aside",
     "outbox",
     "unopened",
+    "post_token",
     "message",
 ];
 
@@ -27,7 +32,7 @@ const LINES: &str = "WITH chosen AS (SELECT no FROM room WHERE ?1 IS NULL OR nam
         UNION ALL SELECT room, substr(bytes, 39, 32), -1 FROM message INDEXED BY message_nick WHERE room IN chosen AND kind = 1
         UNION ALL SELECT room, substr(bytes, 39, 32), -1 FROM message INDEXED BY message_reaction WHERE room IN chosen AND kind = 4
         UNION ALL SELECT room, substr(bytes, 39, 32), -1 FROM message INDEXED BY message_topic WHERE room IN chosen AND kind = 5
-        UNION ALL SELECT room, substr(bytes, 39, 32), -1 FROM message INDEXED BY message_kind WHERE room IN chosen AND kind > 5 AND kind != 10
+        UNION ALL SELECT room, substr(bytes, 39, 32), -1 FROM message INDEXED BY message_kind WHERE room IN chosen AND kind > 5 AND NOT {is_line}
     ) JOIN room ON no = room GROUP BY no, author";
 
 /// Each room with each of its authors, and the author's last nick there.
@@ -121,7 +126,7 @@ impl Store {
         room: Option<RoomName>,
     ) -> Result<Vec<(RoomName, AuthorId, u64)>, StoreError> {
         self.on_reader(move |conn| {
-            let mut statement = conn.prepare_cached(LINES)?;
+            let mut statement = conn.prepare_cached(&LINES.replace("{is_line}", &IS_LINE))?;
             let (mut rows, mut counts) = (statement.query([room.as_ref().map(RoomName::as_str)])?, Vec::new());
             while let Some(row) = rows.next()? {
                 if let Some(name) = name_in(row, 0) {

@@ -12,7 +12,7 @@ const APPLICATION: i64 = 0x4443_6874;
 
 /// One script for each version, in order. A script that was released is never edited; changes go into a new one. Each
 /// version has tables of its own, by which it is known if its number was damaged.
-pub(super) const VERSIONS: [&str; 8] = [V1, V2, V3, V4, V5, V6, V7, V8];
+pub(super) const VERSIONS: [&str; 9] = [V1, V2, V3, V4, V5, V6, V7, V8, V9];
 const NEWEST: i32 = VERSIONS.len() as i32;
 
 /// The first tables.
@@ -231,6 +231,18 @@ CREATE TABLE unopened (
 INSERT INTO unopened SELECT room, time, id FROM message INDEXED BY message_kind WHERE kind > 5 AND kind = 8;
 ";
 
+/// Adds the replies by their target, and the tokens of posts, see `tokens.rs`. The number 9 differs from 8 in one bit, so
+/// this must be harmless if it runs again.
+const V9: &str = "
+CREATE INDEX IF NOT EXISTS message_reply ON message (room, substr(bytes, body_at + 1, 40), time, id) WHERE kind = 3;
+CREATE TABLE IF NOT EXISTS post_token (
+    room INTEGER NOT NULL,
+    token BLOB NOT NULL,
+    time INTEGER NOT NULL,
+    id BLOB NOT NULL
+);
+";
+
 /// How long to wait for a lock. Users may open their history with another program, which may lock it for a moment.
 pub(super) const BUSY: Duration = Duration::from_secs(10);
 
@@ -304,7 +316,7 @@ pub(super) fn open_reader(path: &Path) -> Result<Connection, StoreError> {
 /// of (time, id) is planned again whenever its bounds are bound, which took a third of a lookup's time.
 fn settle_plans(conn: &Connection) -> Result<(), StoreError> {
     conn.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_QPSG, true)?;
-    conn.set_prepared_statement_cache_capacity(48);
+    conn.set_prepared_statement_cache_capacity(64);
     Ok(())
 }
 

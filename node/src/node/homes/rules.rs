@@ -12,7 +12,7 @@ use super::{
     survey::{Place, Survey},
 };
 use crate::{
-    model::{error::RoomError, guest::GUEST_MARK, home::HomeGuard},
+    model::{error::RoomError, guest::GuestId, home::HomeGuard},
     net::{Arrival, Candidate},
     node::Node,
     room::Slot,
@@ -128,9 +128,8 @@ impl Node {
         if entry.stage != Stage::Alone {
             return Ok(false);
         }
-        let is_from_elsewhere = move |author, nick: &[u8]| {
-            author != own && !entry.authors.contains(&author) && !nick.ends_with(GUEST_MARK.as_bytes())
-        };
+        let is_from_elsewhere =
+            move |author, nick: &[u8]| author != own && !entry.authors.contains(&author) && !GuestId::is_nick(nick);
         Ok(!self.0.shared.store.any_author(slot.number, is_from_elsewhere).await?)
     }
 }

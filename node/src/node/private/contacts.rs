@@ -8,7 +8,7 @@ use super::{
     directory::{Entries, Entry, Partner},
     people::{alias_for, is_key},
 };
-use crate::model::guest::GUEST_MARK;
+use crate::model::guest::GuestId;
 use crate::{
     model::{
         error::RoomError,
@@ -138,7 +138,7 @@ impl Node {
         }
         let full_name = private.key.conversation(author).ok_or(PrivateError::Key(author))?.name().clone();
         let known = self.people(Some(author)).await?.in_rooms();
-        if let Some(guest) = known.nick_of(author).filter(|nick| nick.ends_with(GUEST_MARK))
+        if let Some(guest) = known.nick_of(author).filter(|nick| GuestId::is_nick(nick.as_bytes()))
             && standing == Standing::Accepted
         {
             return Err(PrivateError::Guest(guest));

@@ -145,7 +145,7 @@ impl Node {
         let room = self.join(&self.adopt(name, replaces).await?).await?;
         if is_new && room.check_writable().is_ok() {
             room.catch_up().await?;
-            let nick = room.info().nick.filter(|nick| crate::room::check_nick(nick).is_ok());
+            let nick = room.info().nick.filter(|nick| crate::model::post::check_nick(nick).is_ok());
             room.post(&Post::Nick { nick: nick.unwrap_or_else(|| self.author().short()) }).await?;
         }
         Ok(room)
@@ -170,7 +170,7 @@ impl Node {
         to: &Contact,
         invitation: &private::Invitation,
     ) -> Result<(), PrivateError> {
-        self.join(&to.room).await?.write_body(kind::INVITATION, invitation.body()).await?;
+        self.join(&to.room).await?.post_body(kind::INVITATION, invitation.body(), None).await?;
         Ok(())
     }
 }

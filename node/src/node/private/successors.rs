@@ -227,9 +227,9 @@ impl Node {
                 names => format!("I have moved on to a new room without {names}, who can still read this one."),
             };
             let moved = Moved { successor: private::Invitation::mark(successor), left_out };
-            room.write_body(kind::MOVED, moved.body()).await?;
+            room.post_body(kind::MOVED, moved.body(), None).await?;
             // Older releases show only this.
-            room.write_body(kind::TEXT, text.into_bytes()).await
+            room.post_body(kind::TEXT, text.into_bytes(), None).await
         };
         if let Err(error) = marking.await {
             self.warn("move-unmarked", format!("only its invitation tells the others of the new room: {error}"));

@@ -15,10 +15,11 @@ use super::{Inner, Node};
 use crate::{
     model::{
         error::RoomError,
+        line::Change,
+        post::check_nick,
         state::{ProfileState, StateChange, StoredState, Unread},
         update::Update,
     },
-    room::check_nick,
     util::{saved::Saved, time::now_ms},
 };
 
@@ -114,7 +115,10 @@ impl Inner {
             result = apply(stored, &change);
             if result == Ok(true) {
                 // Under the lock, so that copies get the changes in the order in which they were applied.
-                self.shared.events.emit(Update::State(change));
+                self.shared.events.emit(Update::State(change.clone()));
+                if let StateChange::Muted { room, .. } = change {
+                    self.shared.events.emit(Update::Line { room, change: Change::Reload });
+                }
             }
             result == Ok(true)
         });

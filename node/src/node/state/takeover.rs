@@ -10,12 +10,12 @@ use serde::Deserialize;
 
 use super::FILE;
 use crate::{
+    model::post::check_nick,
     model::{
         error::RoomError,
         state::{ProfileState, ReleasedRoom, StateChange, StoredState},
     },
     node::Node,
-    room::check_nick,
     util::{private, saved},
 };
 

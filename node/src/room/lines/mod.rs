@@ -1,59 +1,128 @@
-//! The kinds of messages, one file each: how a post is encoded, what users are told when one arrives, and its queries.
+//! The lines of a room.
+//!
+//! The [`reader`] folds stored messages into lines, with the names of the [`view`]. The [`feed`] follows the room's commits,
+//! and reports how the lines change. Both take what a kind means from [`crate::model::kinds`].
 
-mod nick;
-mod reaction;
-pub(super) mod revision;
-pub(super) mod text;
-mod topic;
+pub(super) mod feed;
+pub(super) mod reader;
 pub(super) mod view;
 
-use distchat_crdt::{Content, Message, RoomName, Timestamp, kind};
+use distchat_crdt::Key;
+use futures::{StreamExt, future::ready};
 
-use self::view::View;
+use super::{Command, Room, Slot};
 use crate::{
-    model::{error::RoomError, post::Post, update::Update},
-    store::Frontier,
+    model::{
+        error::RoomError,
+        event::{Event, Receipt, RoomState, RoomTopic},
+        kinds,
+        line::{Change, Delivery, Line, Page},
+        post::Record,
+        update::{Subscription, Update},
+    },
+    store::Stage,
 };
-pub use nick::check_nick;
 
-/// Where and when messages have arrived.
-pub(super) struct Arrival<'a> {
-    pub(super) room: &'a RoomName,
-    /// Messages dated later than this are future-dated.
-    pub(super) horizon: Timestamp,
-    /// In milliseconds since 1970.
-    pub(super) at_ms: u64,
-    /// How far the room had been shown by then.
-    pub(super) frontier: Frontier,
-    /// What holds for the lines among them.
-    pub(super) revisions: &'a revision::Revisions,
+/// Adds to a line what only the node knows, and no message says.
+pub(crate) trait Overlay: Send + Sync {
+    fn apply(&self, room: &Slot, line: &mut Line);
 }
 
-/// Checks a post, and returns the kind and body of its message.
-pub(super) fn encode(post: &Post) -> Result<(u32, Vec<u8>), RoomError> {
-    let content = match post {
-        Post::Text { text } => Content::Text(text::check(text)?),
-        Post::Action { text } => Content::Action(text::check(text)?),
-        Post::Reply { to, text } => Content::Reply { to: *to, text: text::check(text)? },
-        Post::Reaction { to, emoji } => Content::Reaction { to: *to, emoji },
-        Post::Topic { text } => Content::Topic(text),
-        Post::Nick { nick } => Content::Nick(check_nick(nick)?),
-        Post::Edit { to, text } => {
-            return Ok((kind::EDIT, [to.to_bytes().as_slice(), text::check(text)?.as_bytes()].concat()));
+/// How much is folded into lines.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Detail {
+    /// Only edits and retractions.
+    Bare,
+    Full,
+}
+
+impl Room {
+    /// Reads lines, in the transcript's order.
+    ///
+    /// ```
+    /// # #[tokio::main]
+    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    /// use distchat_node::{Node, Page, Post};
+    ///
+    /// # let node = Node::builder().memory(true).offline(true).start().await?;
+    /// # let room = node.open_room(&"general".parse()?).await?;
+    /// for text in ["one", "two", "three"] {
+    ///     room.post(&Post::text(text)).await?;
+    /// }
+    /// let newest = room.lines(Page::Newest(2)).await?;
+    /// let earlier = room.lines(Page::Before(newest[0].key, 2)).await?;
+    /// assert_eq!((earlier[0].body.text(), newest[0].body.text()), ("one", "two"));
+    /// # node.shutdown().await;
+    /// # Ok(())
+    /// # }
+    /// ```
+    ///
+    /// # Errors
+    /// If the room has failed or was left, or the history cannot be read.
+    pub async fn lines(&self, page: Page) -> Result<Vec<Line>, RoomError> {
+        let mut lines = self.read_lines(&page, Detail::Full).await?;
+        let own: Vec<Key> = lines.iter().filter(|line| line.own).map(|line| line.key).collect();
+        if matches!(page, Page::These(_)) && !own.is_empty() {
+            let (receipts, carried) = (self.receipts(&own).await?, self.carried().await?);
+            for (line, receipt) in lines.iter_mut().filter(|line| line.own).zip(receipts) {
+                line.delivery = Some(match receipt {
+                    Some(Receipt { on, .. }) if on.is_empty() && carried.contains(&line.key) => Delivery::Carried,
+                    Some(Receipt { on, of, said_before }) if !(on.is_empty() && said_before) => {
+                        Delivery::Stored { on: on.len(), of }
+                    }
+                    _ => Delivery::Unknown,
+                });
+            }
         }
-        Post::Retraction { to } => return Ok((kind::RETRACTION, to.to_bytes().to_vec())),
-    };
-    Ok((content.kind(), content.body()))
-}
+        Ok(lines)
+    }
 
-/// Takes in a message that has become part of the room. Returns what users are told of it, if anything.
-pub(super) fn arrived(view: &mut View, message: &Message, arrival: &Arrival<'_>) -> Option<Update> {
-    match message.kind() {
-        _ if view.is_withheld(&message.key()) => None,
-        kind::TEXT | kind::ACTION | kind::REPLY | kind::FILE => Some(text::arrived(view, message, arrival)),
-        kind::NICK => Some(nick::arrived(view, message, arrival)),
-        kind::REACTION => reaction::arrived(message, arrival),
-        kind::TOPIC => topic::arrived(message, arrival),
-        _ => None,
+    /// Returns a stream of the changes of this room's lines from now on. It ends when the room is left.
+    ///
+    /// To show a room, subscribe first and then read its [lines](Room::lines), so that none is missed. A line may then come
+    /// both ways: its key tells.
+    pub fn subscribe(&self) -> Subscription<Change> {
+        let (slot, name) = (self.slot.clone(), self.name().clone());
+        let is_open = move || *slot.state.borrow() != RoomState::Left;
+        let updates = self.shared.events.subscribe_to_lines().take(if is_open() { usize::MAX } else { 0 });
+        let changes = updates.scan((), move |(), update| {
+            ready(match update {
+                Update::Line { room, change } if room == name => Some(Some(change)),
+                Update::Event(Event::Room { room, state: RoomState::Left, .. }) if room == name && !is_open() => None,
+                Update::Event(Event::Lagged { .. }) => is_open().then_some(Some(Change::Reload)),
+                _ => Some(None),
+            })
+        });
+        Subscription::new(changes.filter_map(ready))
+    }
+
+    /// Returns the room's current topic, if anybody has set one. Its text is empty if the topic was removed.
+    ///
+    /// # Errors
+    /// As for [`Room::lines`].
+    pub async fn topic(&self) -> Result<Option<RoomTopic>, RoomError> {
+        let topic = self.store()?.topic(self.slot.number, self.info().horizon).await?;
+        Ok(topic.filter(|topic| self.slot.access.admits(&topic.author)))
+    }
+
+    /// Returns the oldest [records](crate::Post::Record) of a kind after a place, at most `oldest`, in the room's order.
+    /// [`Key::MIN`] is the place before all. [`Update::Record`] reports new ones.
+    ///
+    /// # Errors
+    /// As for [`Room::lines`].
+    pub async fn records(&self, kind: u16, after: Key, oldest: usize) -> Result<Vec<Record>, RoomError> {
+        let stored = self.store()?.of_kind(self.slot.number, kinds::record(kind), after, oldest).await?.into_iter();
+        let admitted = stored.filter(|stored| self.slot.access.admits(&stored.author));
+        Ok(admitted.map(|stored| Record { key: stored.key, author: stored.author, kind, body: stored.body }).collect())
+    }
+
+    pub(crate) async fn read_lines(&self, page: &Page, detail: Detail) -> Result<Vec<Line>, RoomError> {
+        self.call(|reply| Command::Lines { page: page.clone(), detail, reply }).await
+    }
+
+    /// Returns the own messages that another node carries in an envelope.
+    pub(crate) async fn carried(&self) -> Result<Vec<Key>, RoomError> {
+        let letters = self.shared.store.outbox(self.slot.number, Stage::Carried..=Stage::Carried, usize::MAX).await?;
+        Ok(letters.into_iter().map(|letter| letter.key).collect())
     }
 }

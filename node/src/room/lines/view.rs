@@ -11,13 +11,14 @@ use std::{
 
 use distchat_crdt::{AuthorId, Key, Timestamp, kind};
 
-use super::{Arrival, text};
 use crate::{
     model::{
-        event::Message,
+        kinds,
         limits::{MAX_NICK, NICK_BYTES},
+        line::Line,
         lookalike::{is_like_a_key, look, look_of_key},
     },
+    room::slot::Unannounced,
     store::{MAX_NAMES, StoredMessage},
 };
 
@@ -182,10 +183,15 @@ impl View {
     }
 
     /// Shows a line that has just become part of the room.
-    pub(in crate::room) fn arrived(&mut self, message: &distchat_crdt::Message, arrival: &Arrival<'_>) -> Message {
+    pub(in crate::room) fn arrived(
+        &mut self,
+        message: &distchat_crdt::Message,
+        commit: &Unannounced,
+        horizon: Timestamp,
+    ) -> Line {
         let (key, author, kind, body) = (message.key(), message.author(), message.kind(), message.body());
-        let delay = (key < arrival.frontier.key).then(|| delay(key, arrival.at_ms));
-        let mut shown = self.show(Raw { key, author, seq: message.seq(), kind, body, delay }, arrival.horizon);
+        let delay = (key < commit.frontier.key).then(|| delay(key, commit.arrived_ms));
+        let mut shown = self.show(Raw { key, author, seq: message.seq(), kind, body, delay }, horizon);
         shown.late = !shown.future && key < self.newest_shown;
         if !shown.future {
             self.newest_shown = self.newest_shown.max(key);
@@ -194,45 +200,27 @@ impl View {
     }
 
     /// Shows a message from the store.
-    pub(in crate::room) fn stored(&self, message: &StoredMessage, horizon: Timestamp) -> Message {
+    pub(in crate::room) fn stored(&self, message: &StoredMessage, horizon: Timestamp) -> Line {
         let StoredMessage { key, author, seq, kind, arrived_ms, late, ref body } = *message;
         let delay = late.then(|| delay(key, arrived_ms));
         let (kind, body) = if self.withheld.contains(&key) { (kind::TEXT, WITHHELD) } else { (kind, &body[..]) };
         self.show(Raw { key, author, seq, kind, body, delay }, horizon)
     }
 
-    fn show(&self, raw: Raw<'_>, horizon: Timestamp) -> Message {
+    fn show(&self, raw: Raw<'_>, horizon: Timestamp) -> Line {
         let Raw { key, author, seq, kind, body, delay } = raw;
         #[cfg(test)]
         assert!(body != CRASHES.as_bytes() && (body != CRASHES_OTHERS.as_bytes() || author == self.own));
         let (nick, nick_shared) = self.nick(&author, &key);
-        let (form, text) = text::read(kind, body);
-        Message {
-            id: key.id,
-            key,
-            author,
-            nick,
-            nick_shared,
-            seq,
-            time: key.time,
-            form,
-            text,
-            own: author == self.own,
-            late: false,
-            delay,
-            future: key.time > horizon,
-        }
+        let (body, quote) = kinds::decode(kind, key, author, body);
+        let (own, future) = (author == self.own, key.time > horizon);
+        Line { nick_shared, quote, own, delay, future, ..Line::new(key, author, nick, seq, body) }
     }
 }
 
 /// Shows a message from the store without loading its room. `nick` is the last name that its author had chosen before
 /// it. Names of other authors are not known, so a shared name is not marked.
-pub(crate) fn shown(
-    own: AuthorId,
-    message: &StoredMessage,
-    nick: Option<(Key, Vec<u8>)>,
-    horizon: Timestamp,
-) -> Message {
+pub(crate) fn shown(own: AuthorId, message: &StoredMessage, nick: Option<(Key, Vec<u8>)>, horizon: Timestamp) -> Line {
     let nick = nick.into_iter().map(|(key, body)| (message.author, key, body)).collect();
     View::new(own, nick, Key::MIN).stored(message, horizon)
 }
@@ -324,6 +312,6 @@ mod tests {
         assert_eq!(view.nick(&A, &key(11)).0, "aaaaaaaa");
         assert_eq!(view.nick(&B, &key(11)).0.len(), MAX_NICK);
         let shown = view.show(raw(12, B, &[0xff, 0xfe]), Timestamp::MAX);
-        assert_eq!(shown.text, "[2 bytes that are not text]");
+        assert_eq!(shown.body.to_string(), "[2 bytes that are not text]");
     }
 }

@@ -3,19 +3,20 @@
 use std::collections::BTreeSet;
 
 use distchat_crdt::{
-    AuthorId, Key, Message, kind,
+    AuthorId, Key, Message,
     sync::{Imported, Input},
 };
 
-use super::{Task, tickets::Waiter};
+use super::{Task, perform::Poster, tickets::Waiter};
 use crate::{
     model::{
         error::RoomError,
         event::{FingerprintInfo, Receipt},
+        kinds::{self, Role},
+        post::{MAX_TOKENS, Post, PostToken},
     },
     room::{
-        ExportPage, RoomFailure,
-        lines::revision,
+        RoomFailure,
         slot::{Command, Reply},
     },
 };
@@ -24,53 +25,46 @@ impl Task {
     pub(super) async fn command(&mut self, command: Command) -> Result<(), RoomFailure> {
         self.activity.heard();
         self.update_pause().await?;
+        if let Command::Post { token: Some(token), .. } | Command::PostAs { token: Some(token), .. } = command
+            && let Some(message) = self.posted_with(token).await?
+        {
+            if let Command::Post { reply, .. } | Command::PostAs { reply, .. } = command {
+                reply.send(Ok(message)).ok();
+            }
+            return Ok(());
+        }
         if command.adds()
             && let Some(why) = self.why_paused()
         {
             command.refuse(why);
             return Ok(());
         }
-        if let Command::Post { kind, body, reply } = command {
+        if let Command::Post { kind, body, token, reply } = command {
             let named_ms = Some(self.shared.state.read().named_ms);
-            if std::mem::replace(&mut self.introduced, named_ms) != named_ms && kind != kind::NICK {
+            if std::mem::replace(&mut self.introduced, named_ms) != named_ms && !matches!(Role::of(kind), Role::Name) {
                 self.introduce();
             }
-            self.to_post.push(((kind, body), Some(reply)));
+            self.to_post.push(((kind, body), Some(Poster { token, reply })));
             return Ok(());
         }
         // A caller that has written something before must see it in the answer.
         self.post_waiting().await?;
         match command {
             Command::Post { .. } => {}
-            Command::PostAs { signer, prev, kind, body, reply } => {
+            Command::PostAs { signer, prev, kind, body, token, reply } => {
                 let clock = self.replica.clock(self.shared.now());
                 match self.replica.room().sign_after(prev, &*signer, &clock, kind, body) {
-                    Ok(message) => self.take_from_guest(&message, reply).await?,
+                    Ok(message) => self.take_from_guest(&message, Poster { token, reply }).await?,
                     Err(_) => drop(reply.send(Err(RoomError::Clock))),
                 }
             }
-            Command::Lines { lines, reply } => {
+            Command::Lines { page, detail, reply } => {
                 self.catch_up().await?;
-                let horizon = self.replica.clock(self.shared.now()).horizon;
-                reply.send(revision::lines((&self.slot, &self.shared, &self.view), lines, horizon).await).ok();
+                let reader = self.reader();
+                let lines = Box::pin(reader.page(&self.feed.view, page, detail)).await;
+                reply.send(lines.map_err(RoomError::from)).ok();
             }
-            Command::Revisions { of, reply } => {
-                let horizon = self.replica.clock(self.shared.now()).horizon;
-                let found = self.shared.store.revisions(self.slot.number, of, horizon).await;
-                reply.send(found.map(|found| found.into_values().collect()).map_err(RoomError::from)).ok();
-            }
-            Command::About { about, reply } => {
-                let horizon = self.replica.clock(self.shared.now()).horizon;
-                let mut found = self.shared.store.about(self.slot.number, about, horizon).await;
-                found.iter_mut().for_each(|found| found.retain(|each| self.slot.access.admits(&each.author)));
-                reply.send(found.map_err(RoomError::from)).ok();
-            }
-            Command::Topic { reply } => {
-                let horizon = self.replica.clock(self.shared.now()).horizon;
-                let topic = self.shared.store.topic(self.slot.number, horizon).await;
-                let topic = topic.map(|topic| topic.filter(|topic| self.slot.access.admits(&topic.author)));
-                reply.send(topic.map_err(RoomError::from)).ok();
-            }
+            Command::Changed(key) => self.report_change(key).await,
             Command::Greet { asked, reply } => {
                 self.greet(asked).await?;
                 reply.send(Ok(())).ok();
@@ -105,15 +99,25 @@ impl Task {
                 self.handle(Input::WatchReceipts { of: of.clone() }).await?;
                 reply.send(Ok(of.into_iter().map(|key| self.receipt_of(key)).collect())).ok();
             }
-            Command::Export { before, max_bytes, reply } => {
-                let page = self.shared.store.page_down(self.slot.number, before, max_bytes).await;
-                reply.send(page.map(|(messages, next)| ExportPage { messages, next }).map_err(RoomError::from)).ok();
-            }
             Command::Import { messages, reply } => self.import(&messages, reply).await?,
             #[expect(clippy::panic, reason = "this is what was asked for")]
             Command::Crash => panic!("room `{}` was asked to crash", self.slot.name),
         }
         Ok(())
+    }
+
+    /// Notes a token. Returns the message that was posted with it before, if there is one.
+    async fn posted_with(&mut self, token: PostToken) -> Result<Option<Message>, RoomFailure> {
+        if self.tokens.as_ref().is_none_or(|tokens| tokens.len() > 2 * MAX_TOKENS) {
+            self.post_waiting().await?;
+            self.tokens = Some(self.shared.store.tokens(self.slot.number).await?);
+        }
+        if self.tokens.get_or_insert_default().insert(token) {
+            return Ok(None);
+        }
+        // The first attempt may still be on its way to the disk, or was refused.
+        self.post_waiting().await?;
+        Ok(self.shared.store.posted_with(self.slot.number, token).await?)
     }
 
     /// Handles everything that the store has written so far.
@@ -137,15 +141,14 @@ impl Task {
 
     /// The display name of this node's author, or the one that it will use once it writes something.
     pub(super) fn own_nick(&self) -> Option<String> {
-        self.shared.own_nick(&self.slot, &self.view)
+        self.shared.own_nick(&self.slot, &self.feed.view)
     }
 
     /// Writes the display name of this node's author, unless the room knows it already.
     fn introduce(&mut self) {
-        let posted = self.view.own_nick().map(|(_, nick)| nick);
-        if let Some(nick) = self.own_nick().filter(|wanted| posted != Some(wanted)) {
-            self.to_post.push(((kind::NICK, nick.into_bytes()), None));
-        }
+        let posted = self.feed.view.own_nick().map(|(_, nick)| nick);
+        let wanted = self.own_nick().filter(|wanted| posted != Some(wanted));
+        self.to_post.extend(wanted.and_then(|nick| kinds::encode(&Post::Nick { nick }).ok()).map(|nick| (nick, None)));
     }
 
     /// Writes all waiting messages at once. They make one commit, and cost each peer one signature check.
@@ -175,10 +178,10 @@ impl Task {
     }
 
     /// Merges a guest's message like an import. It is published once it is on disk.
-    async fn take_from_guest(&mut self, message: &Message, reply: Reply<Message>) -> Result<(), RoomFailure> {
+    async fn take_from_guest(&mut self, message: &Message, poster: Poster) -> Result<(), RoomFailure> {
         self.of_guests.insert(message.key());
         let import = Input::Import { ticket: self.tickets.next(), messages: vec![message.bytes().to_vec()] };
         let outputs = self.replica.handle(self.shared.now(), import);
-        self.perform(outputs, vec![Some(reply)]).await
+        self.perform(outputs, vec![Some(poster)]).await
     }
 }

@@ -24,7 +24,7 @@ impl Task {
         if let (Some(partner), Some(nick)) = (self.slot.access.partner(), &self.slot.access.partner_nick) {
             announced.entry(partner).or_insert(nick.as_bytes());
         }
-        let mut announced = self.view.announced(&announced);
+        let mut announced = self.feed.view.announced(&announced);
         let silent =
             here.iter().filter(|author| !room.authors().contains_key(author)).map(|author| (*author, 0, false));
         let authors = room.authors().iter().map(|(author, log)| (*author, log.count(), log.is_forked()));
@@ -40,7 +40,7 @@ impl Task {
         }
         all.sort_unstable_by_key(rank);
         let member = |(author, messages, forked)| {
-            let (mut nick, nick_shared) = announced.remove(&author).unwrap_or_else(|| self.view.nick_now(&author));
+            let (mut nick, nick_shared) = announced.remove(&author).unwrap_or_else(|| self.feed.view.nick_now(&author));
             if author == own
                 && let Some(known) = &own_nick
             {

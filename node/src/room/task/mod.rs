@@ -11,7 +11,7 @@ mod perform;
 mod tickets;
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::{BTreeMap, BTreeSet, HashSet},
     sync::Arc,
 };
 
@@ -30,13 +30,14 @@ use self::{
 };
 use super::{
     RoomFailure, Shared,
-    lines::view::View,
+    lines::{feed::Feed, view::View},
     opening,
     own_posts::OwnPosts,
     sleep::{Asleep, Resumed},
     slot::{Mailbox, Reply, RoomPeer, Slot},
 };
 use crate::{
+    model::post::PostToken,
     net::{NetInput, RequestError},
     store::{Frontier, Loaded, StoreError},
 };
@@ -48,7 +49,7 @@ pub(super) struct Task {
     slot: Arc<Slot>,
     shared: Arc<Shared>,
     replica: Replica,
-    view: View,
+    feed: Feed,
     /// How far the room had been shown before the messages that arrive now: see [`Frontier`].
     frontier: Frontier,
     tickets: Tickets,
@@ -73,8 +74,8 @@ pub(super) struct Task {
     size: u64,
     /// Whether the room accepts no new messages.
     paused: bool,
-    /// The greatest key that an edit or a retraction is about. Newer lines need no lookup.
-    last_revised: Option<Key>,
+    /// The tokens that may have been used here. They are read for the first post that has one.
+    tokens: Option<HashSet<PostToken>>,
     /// The messages of guests that are on their way to the disk.
     of_guests: BTreeSet<Key>,
 }
@@ -93,8 +94,8 @@ pub(crate) async fn run(slot: Arc<Slot>, shared: Arc<Shared>) -> Result<(), Room
     let (mut task, early) = opened.map_err(RoomFailure::while_loading)?;
     task.size = task.shared.store.size(slot.number).await.map_err(RoomFailure::Loading)?;
     let mut written = task.commits.watch();
-    task.last_revised = task.shared.store.last_revised(slot.number).await.map_err(RoomFailure::Loading)?;
-    task.tell_unannounced().await?;
+    task.feed.last_target = task.shared.store.last_target(slot.number).await.map_err(RoomFailure::Loading)?;
+    task.announce_left_over().await?;
     for (peer, _) in task.shared.network.peers() {
         task.peer_up(&peer).await?;
     }
@@ -184,7 +185,7 @@ impl Task {
             slot,
             shared,
             replica,
-            view,
+            feed: Feed { view, last_target: None },
             frontier,
             tickets: Tickets::default(),
             reads: FuturesUnordered::new(),
@@ -199,7 +200,7 @@ impl Task {
             disk,
             size: 0,
             paused: false,
-            last_revised: None,
+            tokens: None,
             of_guests: BTreeSet::new(),
         }
     }

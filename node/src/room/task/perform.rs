@@ -5,22 +5,25 @@ use std::sync::{Arc, PoisonError, atomic::Ordering};
 use distchat_crdt::{
     Commit, Message,
     clock::Now,
-    kind,
     sync::{Imported, Input, Output, Peer, Ticket},
 };
 use libp2p::PeerId;
-use tokio::sync::oneshot;
 
 use super::{Task, commits::Written, tickets::Waiter};
 use crate::{
-    model::{error::RoomError, event::Event},
+    model::{error::RoomError, event::Event, kinds::Role, post::PostToken},
     net::Offence,
-    room::RoomFailure,
+    room::{RoomFailure, slot::Reply},
     store::{CommitJob, Frontier},
 };
 
 /// The caller that waits for a message to be on disk, if any.
-pub(super) type Waiting = Option<oneshot::Sender<Result<Message, RoomError>>>;
+pub(super) type Waiting = Option<Poster>;
+
+pub(super) struct Poster {
+    pub(super) token: Option<PostToken>,
+    pub(super) reply: Reply<Message>,
+}
 
 impl Task {
     /// Carries out the replica's outputs. `waiting` has one entry for each message that was just written here.
@@ -86,7 +89,7 @@ impl Task {
         }
         // The replica could not make messages of these, and never will.
         for waiting in waiting.into_iter().flatten() {
-            waiting.send(Err(RoomError::Clock)).ok();
+            waiting.reply.send(Err(RoomError::Clock)).ok();
         }
         Ok(())
     }
@@ -105,6 +108,8 @@ impl Task {
         let commit = Arc::new(commit);
         self.size += commit.messages.iter().map(|message| message.bytes().len() as u64).sum::<u64>();
         let waiting: Vec<Waiting> = waiting.drain(..commit.messages.len().min(waiting.len())).collect();
+        let tokens = waiting.iter().zip(&commit.messages);
+        let tokens = tokens.filter_map(|(waiting, message)| Some((waiting.as_ref()?.token?, message.key()))).collect();
         let posted = commit.clone();
         let slot = self.slot.clone();
         let frontier = self.frontier;
@@ -126,7 +131,10 @@ impl Task {
             }
             for (waiting, message) in waiting.into_iter().zip(&posted.messages) {
                 if let Some(waiting) = waiting {
-                    waiting.send(result.clone().map(|()| message.clone()).map_err(|error| slot.refused(error))).ok();
+                    waiting
+                        .reply
+                        .send(result.clone().map(|()| message.clone()).map_err(|error| slot.refused(error)))
+                        .ok();
                 }
             }
         };
@@ -136,8 +144,17 @@ impl Task {
         // A new name alone is not worth an envelope.
         let is_outgoing = is_own
             && self.slot.access.partner().is_some()
-            && commit.messages.iter().any(|message| message.kind() != kind::NICK);
-        let job = CommitJob { room, own: own_author, commit, arrived_ms, frontier, is_outgoing, done: Box::new(done) };
+            && commit.messages.iter().any(|message| !matches!(Role::of(message.kind()), Role::Name));
+        let job = CommitJob {
+            room,
+            own: own_author,
+            commit,
+            arrived_ms,
+            frontier,
+            is_outgoing,
+            tokens,
+            done: Box::new(done),
+        };
         self.shared.store.submit(job).await.map_err(|closed| RoomFailure::Store(closed.into()))
     }
 
@@ -185,7 +202,7 @@ impl Task {
     /// Marks the room as caught up. The messages on disk have been shown. Those still on their way to the disk keep the
     /// frontier that they arrived with.
     fn caught_up(&mut self) {
-        self.frontier = Frontier { key: self.view.newest_shown, unfinished: false };
+        self.frontier = Frontier { key: self.feed.view.newest_shown, unfinished: false };
     }
 
     /// Reports that another author has on disk what was written here, up to and including one message.

@@ -12,7 +12,8 @@ use rusqlite::{Connection, params, types::Value};
 
 use crate::store::{RoomNo, error::StoreError};
 
-const NAMES: [&str; 5] = ["message_own", "message_nick", "message_reaction", "message_topic", "message_kind"];
+const NAMES: [&str; 6] =
+    ["message_own", "message_nick", "message_reaction", "message_topic", "message_kind", "message_reply"];
 
 /// Whether each of the indexes lacks one of a room's rows from one key up to another, which is excluded.
 pub(in crate::store) const LACKING: &str = "SELECT
@@ -36,6 +37,11 @@ pub(in crate::store) const LACKING: &str = "SELECT
             SELECT 1 FROM message AS i INDEXED BY message_kind
             WHERE i.room = m.room AND i.kind > 5 AND i.kind = m.kind
                 AND substr(i.bytes, i.body_at + 1, 40) = substr(m.bytes, m.body_at + 1, 40)
+                AND i.time = m.time AND i.id = m.id) END),
+        max(CASE WHEN kind = 3 THEN NOT EXISTS (
+            SELECT 1 FROM message AS i INDEXED BY message_reply
+            WHERE i.room = m.room AND i.kind = 3
+                AND substr(i.bytes, i.body_at + 1, 40) = substr(m.bytes, m.body_at + 1, 40)
                 AND i.time = m.time AND i.id = m.id) END)
     FROM message AS m WHERE room = ? AND (time, id) >= (?, ?) AND (time, id) < (?, ?)";
 
@@ -51,8 +57,8 @@ pub(crate) fn lacking(
         || ((Value::Integer(i64::MIN), Value::Blob(Vec::new())), (Value::Blob(Vec::new()), Value::Blob(Vec::new())));
     let (from, to) = between.map_or_else(all, |(from, to)| (bounds(from), bounds(to)));
     let mut statement = conn.prepare_cached(LACKING)?;
-    let lacks: [Option<bool>; 5] = statement.query_row(params![room.0, from.0, from.1, to.0, to.1], |row| {
-        Ok([row.get(0)?, row.get(1)?, row.get(2)?, row.get(3)?, row.get(4)?])
+    let lacks: [Option<bool>; 6] = statement.query_row(params![room.0, from.0, from.1, to.0, to.1], |row| {
+        Ok([row.get(0)?, row.get(1)?, row.get(2)?, row.get(3)?, row.get(4)?, row.get(5)?])
     })?;
     Ok(NAMES.into_iter().zip(lacks).filter(|(_, lacks)| *lacks == Some(true)).map(|(name, _)| name).collect())
 }

@@ -16,7 +16,10 @@ use rusqlite::{Connection, params};
 use tokio::sync::{mpsc, oneshot};
 
 use super::{index::Tally, superseded, tokens};
-use crate::model::text::fold;
+use crate::model::{
+    kinds::{self, Role},
+    text::fold,
+};
 use crate::store::{
     RoomNo, StoreError, StoredMessage,
     error::Closed,
@@ -38,14 +41,15 @@ pub(crate) struct StoredHit {
 }
 
 /// A line with its room's name. Messages that are withheld from users are left out.
-pub(in crate::store) const HIT: &str = concat!(
-    "SELECT m.time, m.id, m.bytes, m.arrived, m.late, room.name
-    FROM message AS m JOIN room ON room.no = m.room
-    WHERE m.room = ? AND m.time = ? AND m.id = ? AND m.",
-    query::is_line!(),
-    "
-        AND NOT EXISTS (SELECT 1 FROM withheld AS w WHERE w.room = m.room AND w.time = m.time AND w.id = m.id)"
-);
+pub(in crate::store) fn hit_query() -> String {
+    format!(
+        "SELECT m.time, m.id, m.bytes, m.arrived, m.late, room.name
+        FROM message AS m JOIN room ON room.no = m.room
+        WHERE m.room = ? AND m.time = ? AND m.id = ? AND m.{}
+            AND NOT EXISTS (SELECT 1 FROM withheld AS w WHERE w.room = m.room AND w.time = m.time AND w.id = m.id)",
+        *query::IS_LINE
+    )
+}
 
 /// What the index needs of a message.
 pub(super) struct Text {
@@ -182,8 +186,8 @@ impl History {
                 let message = doubts.check(room, key, bytes)?;
                 let (kind, body) = (message.kind(), message.body());
                 let document = searchable_text(kind, body).map(|text| tokens::document(room, &message.author(), &text));
-                let revises = body.first_chunk().filter(|_| matches!(kind, kind::EDIT | kind::RETRACTION));
-                Some(Text { key: *key, document, revises: revises.map(Key::from_bytes) })
+                let revises = kinds::target(&message).filter(|_| Role::of(kind).is_revision());
+                Some(Text { key: *key, document, revises })
             })?;
             Ok(texts.into_iter().map(|(_, text)| text).collect())
         })
@@ -232,7 +236,7 @@ fn hit(conn: &Connection, room: RoomNo, found: Key, doubts: &Doubts) -> Result<O
     if revision.as_ref().map_or(key, |revision| revision.key) != found {
         return Ok(None);
     }
-    let mut statement = conn.prepare_cached(HIT)?;
+    let mut statement = conn.prepare_cached(&hit_query())?;
     let mut rows = statement.query(params![room.0, key.time.0.cast_signed(), key.id.0])?;
     let Some(row) = rows.next()? else { return Ok(None) };
     let Some(mut message) = query::line(row, room, doubts)? else { return Ok(None) };

@@ -34,9 +34,9 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::RoomNo;
 use crate::model::{error::SearchError, search::Indexing};
-#[cfg(test)]
-pub(super) use history::HIT;
 pub(crate) use history::StoredHit;
+#[cfg(test)]
+pub(super) use history::hit_query;
 pub(super) use history::{History, Source};
 use indexer::Indexer;
 pub(super) use pace::Pace;

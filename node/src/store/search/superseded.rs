@@ -20,7 +20,7 @@ pub(super) fn read(
     for (line, holds) in revisions::read(conn, room, lines, horizon, doubts)? {
         superseded.insert(line);
         // An edit that is dated in the future holds once its time has come, unless the line is retracted.
-        let horizon = if holds.text.is_empty() { Timestamp::MAX } else { horizon };
+        let horizon = if holds.deleted { Timestamp::MAX } else { horizon };
         let edits = Scan { kind: kind::EDIT, keys: line..=line, horizon, max_bytes: 0, max_rows: None };
         edits.run(conn, room, doubts, |edit| {
             superseded.extend((edit.key != holds.key).then_some(edit.key));

@@ -80,7 +80,16 @@ async fn panicking_job_fails_alone() {
     let commit = Arc::new(commit_of(vec![message(0, 0, 9, 0, b"x")]));
     let own = keypair(0).author();
     store
-        .submit(CommitJob { is_outgoing: false, room, own, commit, arrived_ms: 0, frontier: FRONTIER, done })
+        .submit(CommitJob {
+            is_outgoing: false,
+            tokens: Vec::new(),
+            room,
+            own,
+            commit,
+            arrived_ms: 0,
+            frontier: FRONTIER,
+            done,
+        })
         .await
         .unwrap();
     save(&store, room, vec![message(0, 1, 10, 0, b"x")]).await.unwrap();

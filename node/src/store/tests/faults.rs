@@ -82,6 +82,7 @@ fn writer_to_be_killed() {
             store
                 .submit(CommitJob {
                     is_outgoing: false,
+                    tokens: Vec::new(),
                     room,
                     own: keypair(0).author(),
                     commit,
@@ -396,8 +397,10 @@ fn the_indexes_are_used() {
         (indexes::LACKING, "USING INDEX message_nick (room=? AND <expr>=? AND time=? AND id=?)"),
         (indexes::LACKING, "USING INDEX message_reaction (room=? AND <expr>=? AND time=? AND id=?)"),
         (indexes::LACKING, "USING COVERING INDEX message_topic (room=? AND time=? AND id=?)"),
-        (query::LINES_BEFORE, "USING PRIMARY KEY (room=? AND (time,id)<(?,?))"),
-        (query::LINES_AFTER, "USING PRIMARY KEY (room=? AND (time,id)>(?,?))"),
+        (&query::select(&query::IS_LINE, query::BEFORE), "USING PRIMARY KEY (room=? AND (time,id)<(?,?))"),
+        (&query::select(&query::IS_LINE, query::AT), "USING PRIMARY KEY (room=? AND time=? AND id=?)"),
+        (&about::query(distchat_crdt::kind::REPLY), "USING INDEX message_reply (room=? AND <expr>>? AND <expr><?)"),
+        (&query::select(&query::IS_LINE, query::AFTER), "USING PRIMARY KEY (room=? AND (time,id)>(?,?))"),
         (
             &about::query(distchat_crdt::kind::REACTION),
             "USING INDEX message_reaction (room=? AND <expr>>? AND <expr><?)",
@@ -410,7 +413,7 @@ fn the_indexes_are_used() {
         (query::TOPICS, "USING INDEX message_topic (room=? AND time<?)"),
         (keys::BELOW, "USING PRIMARY KEY (room=? AND (time,id)<(?,?))"),
         (keys::BELOW_UNPAGED, "USING PRIMARY KEY (room=? AND (time,id)<(?,?))"),
-        (super::super::search::HIT, "USING PRIMARY KEY (room=? AND time=? AND id=?)"),
+        (&super::super::search::hit_query(), "USING PRIMARY KEY (room=? AND time=? AND id=?)"),
         ("SELECT nick FROM chat", "USING INDEX message_nick (room=? AND <expr>=? AND (time,id)<(?,?))"),
     ] {
         let mut statement = conn.prepare(&format!("EXPLAIN QUERY PLAN {query}")).unwrap();

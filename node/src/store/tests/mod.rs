@@ -61,6 +61,7 @@ async fn submit(
     let done_fn = Box::new(move |result| drop(sender.send(result)));
     let job = CommitJob {
         is_outgoing: false,
+        tokens: Vec::new(),
         room,
         own,
         commit: Arc::new(commit),

@@ -144,23 +144,24 @@ async fn check(store: &Store, room: RoomNo, model: &Model, pool: &[Message]) -> 
 
     let middle = pool[POOL / 2].key();
     for lines in [
-        Lines::Newest(5),
-        Lines::Newest(usize::MAX),
-        Lines::Before(middle, 4),
-        Lines::Before(Key::MIN, 4),
-        Lines::Before(Key::last_of(Timestamp(u64::MAX)), 3),
-        Lines::After(middle, 4),
-        Lines::After(Key::MIN, usize::MAX),
-        Lines::After(Key::last_of(Timestamp(u64::MAX)), 3),
+        Page::Newest(5),
+        Page::Newest(usize::MAX),
+        Page::Before(middle, 4),
+        Page::Before(Key::MIN, 4),
+        Page::Before(Key::last_of(Timestamp(u64::MAX)), 3),
+        Page::After(middle, 4),
+        Page::After(Key::MIN, usize::MAX),
+        Page::After(Key::last_of(Timestamp(u64::MAX)), 3),
     ] {
         let shown =
             model.messages.values().filter(|message| [kind::TEXT, kind::ACTION, kind::REPLY].contains(&message.kind()));
         let all: Vec<_> = shown.collect();
         let at = |key: &Key| all.partition_point(|message| message.key() < *key);
         let expect = match lines {
-            Lines::Newest(count) => &all[all.len().saturating_sub(count)..],
-            Lines::Before(key, count) => &all[at(&key).saturating_sub(count)..at(&key)],
-            Lines::After(key, count) => {
+            Page::These(_) => unreachable!(),
+            Page::Newest(count) => &all[all.len().saturating_sub(count)..],
+            Page::Before(key, count) => &all[at(&key).saturating_sub(count)..at(&key)],
+            Page::After(key, count) => {
                 let from = all.partition_point(|message| message.key() <= key);
                 &all[from..from.saturating_add(count).min(all.len())]
             }
@@ -169,7 +170,7 @@ async fn check(store: &Store, room: RoomNo, model: &Model, pool: &[Message]) -> 
             .iter()
             .map(|message| (message.key(), message.author(), message.seq(), message.kind(), message.body().to_vec()))
             .collect();
-        let found = store.lines(room, lines).await.unwrap();
+        let found = store.lines(room, lines.clone()).await.unwrap();
         prop_assert!(found.iter().all(|message| message.arrived_ms == 1234 && !message.late));
         let found: Vec<_> = found
             .into_iter()

@@ -3,6 +3,7 @@
 use distchat_crdt::{Content, kind};
 
 use super::*;
+use crate::model::kinds::{Annotation, current_reactions};
 
 const ANY_TIME: Timestamp = Timestamp(u64::MAX);
 
@@ -10,8 +11,9 @@ fn said(author: u8, seq: u64, time: u64, content: Content<'_>) -> Message {
     message(author, seq, time, content.kind(), &content.body())
 }
 
-fn reactions(keys: Vec<Key>) -> About {
-    About { kind: kind::REACTION, keys, max_bytes: 256 }
+async fn reactions(store: &Store, room: RoomNo, to: &[Key], horizon: Timestamp) -> Vec<Annotation> {
+    let found = store.about(room, kind::REACTION, to.iter().copied().collect(), horizon).await.unwrap();
+    to.iter().filter_map(|key| found.get(key)).flat_map(|all| current_reactions(all)).cloned().collect()
 }
 
 async fn store() -> (Store, RoomNo) {
@@ -30,7 +32,7 @@ async fn an_authors_last_reaction_holds() {
     let first = react(1, 0, 20, "a");
     let withdrawn = react(2, 1, 30, "");
     let by_three = react(3, 0, 40, "d");
-    let mut messages = vec![target, other, first, react(2, 0, 21, "b"), by_three.clone(), withdrawn.clone()];
+    let mut messages = vec![target, other, first, react(2, 0, 21, "b"), by_three.clone(), withdrawn];
     let elsewhere = said(1, 2, 41, Content::Reaction { to: about, emoji: "e" });
     messages.extend([elsewhere.clone(), message(4, 0, 42, kind::REACTION, &[&to.to_bytes()[..], b"\xff"].concat())]);
     // What is no text does not take the place of what is.
@@ -46,14 +48,11 @@ async fn an_authors_last_reaction_holds() {
         to,
         text: emoji.to_owned(),
     };
-    assert_eq!(
-        store.about(room, reactions(vec![to]), ANY_TIME).await.unwrap(),
-        [of(&by_one, "c"), of(&withdrawn, ""), of(&by_three, "d")]
-    );
-    let both = store.about(room, reactions(vec![about, Key::MIN, to]), ANY_TIME).await.unwrap();
-    assert_eq!(both.iter().map(|reaction| reaction.text.as_str()).collect::<Vec<_>>(), ["e", "c", "", "d"]);
+    assert_eq!(reactions(&store, room, &[to], ANY_TIME).await, [of(&by_one, "c"), of(&by_three, "d")]);
+    let both = reactions(&store, room, &[about, Key::MIN, to], ANY_TIME).await;
+    assert_eq!(both.iter().map(|reaction| reaction.text.as_str()).collect::<Vec<_>>(), ["e", "c", "d"]);
     // A reaction that is dated in the future counts from that time on.
-    let then = store.about(room, reactions(vec![to]), Timestamp(24)).await.unwrap();
+    let then = reactions(&store, room, &[to], Timestamp(24)).await;
     assert_eq!(then.iter().map(|reaction| reaction.text.as_str()).collect::<Vec<_>>(), ["a", "b"]);
 }
 
@@ -65,7 +64,7 @@ async fn reads_of_short_kinds_are_truncated() {
     let react = said(1, 0, 20, Content::Reaction { to: target.key(), emoji: &long });
     let named = said(2, 0, 21, Content::Nick(&long));
     save(&store, room, vec![target.clone(), react, named]).await.unwrap();
-    let reactions = store.about(room, reactions(vec![target.key()]), ANY_TIME).await.unwrap();
+    let reactions = reactions(&store, room, &[target.key()], ANY_TIME).await;
     assert_eq!(reactions.iter().map(|reaction| reaction.text.as_str()).collect::<Vec<_>>(), [&long[..256]]);
     let nicks = store.nicks(room).await.unwrap();
     assert_eq!(nicks.iter().map(|(.., nick)| &nick[..]).collect::<Vec<_>>(), [&long.as_bytes()[..512]]);
@@ -129,7 +128,16 @@ async fn late_flag_is_stored() {
         let commit = Arc::new(commit_of(messages[range].to_vec()));
         let done_fn = Box::new(move |result| drop(sender.send(result)));
         store
-            .submit(CommitJob { is_outgoing: false, room, own, commit, arrived_ms: 7, frontier, done: done_fn })
+            .submit(CommitJob {
+                is_outgoing: false,
+                tokens: Vec::new(),
+                room,
+                own,
+                commit,
+                arrived_ms: 7,
+                frontier,
+                done: done_fn,
+            })
             .await
             .unwrap();
         done.await.unwrap().unwrap();
@@ -137,7 +145,7 @@ async fn late_flag_is_stored() {
     store.close().await;
 
     let store = Store::open(Some(&path)).unwrap();
-    let late: Vec<bool> = store.lines(room, Lines::Newest(9)).await.unwrap().iter().map(|line| line.late).collect();
+    let late: Vec<bool> = store.lines(room, Page::Newest(9)).await.unwrap().iter().map(|line| line.late).collect();
     assert_eq!(late, [true, false, false]);
     assert_eq!(store.load(room, own).await.unwrap().frontier, Some(messages[1].key()));
     save(&store, room, vec![messages[3].clone()]).await.unwrap();

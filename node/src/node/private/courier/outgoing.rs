@@ -61,10 +61,7 @@ impl Node {
     /// # Errors
     /// If the history cannot be read or the node has shut down.
     pub async fn carried(&self, conversation: &RoomName) -> Result<Vec<Key>, RoomError> {
-        let room = self.room(conversation).ok_or_else(|| RoomError::Left(conversation.clone()))?;
-        let letters =
-            self.0.shared.store.outbox(room.slot().number, Stage::Carried..=Stage::Carried, usize::MAX).await?;
-        Ok(letters.into_iter().map(|letter| letter.key).collect())
+        self.room(conversation).ok_or_else(|| RoomError::Left(conversation.clone()))?.carried().await
     }
 
     /// Works through the outbox. Returns whether anything is left in it.
@@ -171,7 +168,7 @@ impl Outbox<'_> {
             for (keys, batch) in batches {
                 let too_long = RoomError::TooLong { len: batch.len(), max: ENVELOPE_CONTENT };
                 let body = conversation.seal(rand::random(), &batch).ok_or(too_long)?;
-                let envelope = (carrier.slot().number, carrier.write_body(kind::ENVELOPE, body).await?.key());
+                let envelope = (carrier.slot().number, carrier.post_body(kind::ENVELOPE, body, None).await?.key());
                 store.mark_sealed(self.places(&keys), envelope).await.map_err(RoomError::from)?;
             }
         }

@@ -1,0 +1,68 @@
+//! A node's updates, with messages in place of lines.
+
+use std::sync::Arc;
+
+use crate::{
+    model::{
+        event::Event,
+        line::Change,
+        update::{Subscription, Update},
+    },
+    node::Node,
+};
+
+/// # Released shorthands
+///
+/// New programs use [`Node::subscribe`].
+impl Node {
+    /// Like [`Node::subscribe`], but a new line comes as [`Event::Message`], and there is no [`Update::Line`].
+    pub fn updates(&self) -> Updates {
+        Updates { updates: self.hub().listen(), file: None }
+    }
+
+    /// Like [`Node::updates`], but only those that are events.
+    pub fn events(&self) -> Events {
+        Events(self.updates())
+    }
+}
+
+/// A node's updates from the moment [`Node::updates`] was called.
+#[derive(Debug)]
+pub struct Updates {
+    updates: Subscription<Update>,
+    /// The update that follows the message of a file.
+    file: Option<Update>,
+}
+
+impl Updates {
+    /// Returns the next update, or `None` once the node has shut down, however often it is called. Cancel safe.
+    pub async fn next(&mut self) -> Option<Update> {
+        while self.file.is_none() {
+            match self.updates.next().await? {
+                Update::Line { room, change: Change::Added(line) } => {
+                    let shared = |file| Update::Shared { room: room.clone(), file: Box::new(file) };
+                    self.file = line.body.file().map(|status| shared(status.file.clone()));
+                    return Some(Event::Message { room, message: Arc::new((&*line).into()) }.into());
+                }
+                Update::Line { .. } => {}
+                update => return Some(update),
+            }
+        }
+        self.file.take()
+    }
+}
+
+/// A node's events from the moment [`Node::events`] was called.
+#[derive(Debug)]
+pub struct Events(Updates);
+
+impl Events {
+    /// Returns the next event, or `None` once the node has shut down, however often it is called.
+    pub async fn next(&mut self) -> Option<Event> {
+        loop {
+            if let Some(event) = self.0.next().await?.into_event() {
+                return Some(event);
+            }
+        }
+    }
+}

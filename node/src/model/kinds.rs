@@ -1,0 +1,157 @@
+//! The table of kinds: what each kind of message means, and how a post becomes one.
+//!
+//! The store's queries, the folding of messages into lines, and the services that follow a room all derive from it.
+
+use std::collections::BTreeMap;
+
+use distchat_crdt::{AuthorId, KEY_LEN, Key, Message, file::Manifest, kind};
+
+use super::{
+    error::RoomError,
+    file::{FileState, FileStatus, SharedFile},
+    line::{Body, Line, Quote, Reactions},
+    post::{Post, Revision, check_nick},
+};
+
+/// The kind of the [records](Post::Record) of kind 0. No kind of the chat is this high.
+const FIRST_RECORD: u32 = 1 << 16;
+
+pub(crate) const KINDS: &[(u32, Role)] = &[
+    (kind::TEXT, Role::Line(|_, _, body| text(body).map(Body::Text))),
+    (kind::NICK, Role::Name),
+    (kind::ACTION, Role::Line(|_, _, body| text(body).map(Body::Action))),
+    (kind::REPLY, Role::Reply),
+    (kind::REACTION, Role::Annotation(fold_reactions)),
+    (kind::TOPIC, Role::Topic),
+    (kind::EDIT, Role::Edit),
+    (kind::RETRACTION, Role::Retraction),
+    (kind::ENVELOPE, Role::Mail),
+    (kind::INVITATION, Role::Mail),
+    (kind::FILE, Role::Line(file)),
+    (kind::MOVED, Role::Mail),
+];
+
+/// What the messages of a kind are for.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Role {
+    /// A line. The function reads the body, unless that is malformed.
+    Line(fn(Key, AuthorId, &[u8]) -> Option<Body>),
+    /// A line with a text, which quotes its target.
+    Reply,
+    /// A new text for its target, which must be a line of the same author.
+    Edit,
+    /// Takes back its target, which must be a line of the same author.
+    Retraction,
+    /// Adds something to its target, which may be anybody's line. The function folds all such messages into that line.
+    Annotation(fn(&mut Line, &[Annotation])),
+    /// The author's display name.
+    Name,
+    Topic,
+    /// Something for the courier of private rooms and conversations.
+    Mail,
+    /// An application's record of this kind.
+    Record(u16),
+    /// Kept and passed on, but not shown.
+    Unknown,
+}
+
+impl Role {
+    pub(crate) fn of(kind: u32) -> Self {
+        let record = || kind.checked_sub(FIRST_RECORD)?.try_into().ok().map(Self::Record);
+        KINDS.iter().find(|(known, _)| *known == kind).map(|(_, role)| *role).or_else(record).unwrap_or(Self::Unknown)
+    }
+
+    pub(crate) fn is_line(self) -> bool {
+        matches!(self, Self::Line(_) | Self::Reply)
+    }
+
+    pub(crate) fn is_revision(self) -> bool {
+        matches!(self, Self::Edit | Self::Retraction)
+    }
+
+    /// Whether the body begins with the key of a line: its *target*.
+    pub(crate) fn has_target(self) -> bool {
+        matches!(self, Self::Reply | Self::Edit | Self::Retraction | Self::Annotation(_))
+    }
+}
+
+/// A message with a target.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Annotation<Text = String> {
+    pub(crate) key: Key,
+    pub(crate) author: AuthorId,
+    pub(crate) to: Key,
+    /// What follows the target in the body.
+    pub(crate) text: Text,
+}
+
+pub(crate) fn record(kind: u16) -> u32 {
+    FIRST_RECORD + u32::from(kind)
+}
+
+pub(crate) fn target(message: &Message) -> Option<Key> {
+    message.body().first_chunk().filter(|_| Role::of(message.kind()).has_target()).map(Key::from_bytes)
+}
+
+/// Checks a post, and returns the kind and body of its message.
+pub(crate) fn encode(post: &Post) -> Result<(u32, Vec<u8>), RoomError> {
+    let filled = |text: &str| if text.is_empty() { Err(RoomError::Empty) } else { Ok(text.as_bytes().to_vec()) };
+    let about = |to: &Key, rest: &[u8]| [&to.to_bytes(), rest].concat();
+    Ok(match post {
+        Post::Text { text } => (kind::TEXT, filled(text)?),
+        Post::Nick { nick } => (kind::NICK, check_nick(nick)?.into()),
+        Post::Action { text } => (kind::ACTION, filled(text)?),
+        Post::Reply { to, text } => (kind::REPLY, about(to, &filled(text)?)),
+        Post::Reaction { to, emoji } => (kind::REACTION, about(to, emoji.as_bytes())),
+        Post::Topic { text } => (kind::TOPIC, text.as_bytes().into()),
+        Post::Edit { to, text } => (kind::EDIT, about(to, &filled(text)?)),
+        Post::Retraction { to } => (kind::RETRACTION, about(to, b"")),
+        Post::Record { kind, body } => (record(*kind), body.clone()),
+    })
+}
+
+/// Reads the body of a line, and what it quotes.
+pub(crate) fn decode(kind: u32, key: Key, author: AuthorId, body: &[u8]) -> (Body, Option<Quote>) {
+    let decoded = match Role::of(kind) {
+        Role::Line(read) => read(key, author, body).map(|body| (body, None)),
+        Role::Reply => body.split_first_chunk::<KEY_LEN>().and_then(|(to, rest)| {
+            Some((Body::Text(text(rest)?), Some(Quote { key: Key::from_bytes(to), line: None })))
+        }),
+        _ => None,
+    };
+    decoded.unwrap_or((Body::Unknown { bytes: body.len() }, None))
+}
+
+fn text(body: &[u8]) -> Option<String> {
+    str::from_utf8(body).ok().map(str::to_owned)
+}
+
+fn file(key: Key, author: AuthorId, body: &[u8]) -> Option<Body> {
+    let file = SharedFile::new(key, author, Manifest::read(body)?);
+    Some(Body::File(FileStatus { file, state: FileState::Remote }.into()))
+}
+
+pub(crate) fn fold_revision(line: &mut Line, Revision { text, deleted, .. }: &Revision) {
+    line.edited = !deleted;
+    match &mut line.body {
+        body if *deleted => *body = Body::Deleted { action: body.is_action() },
+        Body::Action(old) => old.clone_from(text),
+        Body::File(status) => status.file.caption.clone_from(text),
+        body => *body = Body::Text(text.clone()),
+    }
+}
+
+/// Returns each author's last reaction, unless it is one without an emoji, which withdraws those before.
+pub(crate) fn current_reactions(all: &[Annotation]) -> impl Iterator<Item = &Annotation> {
+    let last: BTreeMap<AuthorId, Key> = all.iter().map(|reaction| (reaction.author, reaction.key)).collect();
+    all.iter().filter(move |reaction| last.get(&reaction.author) == Some(&reaction.key) && !reaction.text.is_empty())
+}
+
+fn fold_reactions(line: &mut Line, all: &[Annotation]) {
+    for Annotation { author, text, .. } in current_reactions(all) {
+        match line.reactions.iter_mut().find(|same| same.emoji == *text) {
+            Some(same) => same.authors.push(*author),
+            None => line.reactions.push(Reactions { emoji: text.clone(), authors: vec![*author] }),
+        }
+    }
+}

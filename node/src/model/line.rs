@@ -1,0 +1,226 @@
+//! Lines: what front ends show of a room.
+
+use std::{fmt, sync::Arc, time::Duration};
+
+use distchat_crdt::{AuthorId, Key};
+use serde::{Deserialize, Serialize};
+
+use super::{
+    file::{ByteSize, FileState, FileStatus},
+    serial::{is_default, shared},
+};
+
+/// A text, an action or a file, with everything that later messages have added to it. Names and texts are raw: the
+/// program that displays them must escape them.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Line {
+    /// Its place in the transcript, which is sorted by key. The key also has its time and its id.
+    pub key: Key,
+    /// Who posted it.
+    pub author: AuthorId,
+    /// The author's display name at this place, or the first digits of the author's key. Never empty.
+    pub nick: String,
+    /// Whether the nick may be mistaken for another author's. Then show the author's key, too.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub nick_shared: bool,
+    /// How many messages the author posted in this room before this one.
+    pub seq: u64,
+    /// What it says now.
+    pub body: Body,
+    /// Whether its author has changed its text.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub edited: bool,
+    /// The line that it replies to.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub quote: Option<Quote>,
+    /// The reactions to it, in the order in which each emoji was first given.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub reactions: Vec<Reactions>,
+    /// How far an own line has come. Only [`Page::These`] asks the peers, and sets this.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub delivery: Option<Delivery>,
+    /// Whether this node's author posted it.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub own: bool,
+    /// Whether this node's user has muted its author in this room.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub muted: bool,
+    /// Whether lines with a later place were reported before it. Only set in [`Change::Added`].
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub late: bool,
+    /// How long after it was posted it arrived here, if newer lines had been shown by then. `None` if it arrived in time,
+    /// or while the room was catching up after an absence.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub delay: Option<Duration>,
+    /// Whether it is dated more than two minutes ahead of the clock.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub future: bool,
+}
+
+impl Line {
+    /// A line to which nothing has been added.
+    pub(crate) fn new(key: Key, author: AuthorId, nick: String, seq: u64, body: Body) -> Self {
+        let (nick_shared, edited, quote, reactions, delivery, own, muted, late, delay, future) = Default::default();
+        Self {
+            key,
+            author,
+            nick,
+            nick_shared,
+            seq,
+            body,
+            edited,
+            quote,
+            reactions,
+            delivery,
+            own,
+            muted,
+            late,
+            delay,
+            future,
+        }
+    }
+
+    /// Whether every further change of the line will be reported. Receipts and the progress of a fetch are not: while such
+    /// a line is on the screen, read it with [`Page::These`] about once a second.
+    pub fn is_settled(&self) -> bool {
+        let is_delivered = matches!(self.delivery, Some(Delivery::Stored { on, of }) if on > 0 && on == of);
+        (is_delivered || !self.own) && self.body.file().is_none_or(|status| status.state == FileState::Held)
+    }
+}
+
+/// What a line says. `Display` gives it as one text, which is raw.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Body {
+    /// A plain text.
+    Text(String),
+    /// What the author does, in the third person: `waves`.
+    Action(String),
+    /// A shared file, and how far this node has its content.
+    File(Box<FileStatus>),
+    /// Its author has taken it back.
+    Deleted {
+        /// Whether it was an action.
+        action: bool,
+    },
+    /// Bytes that do not have the form of their kind.
+    Unknown {
+        /// How many.
+        bytes: usize,
+    },
+}
+
+impl Body {
+    /// What the author has typed: a text, an action or a caption. Empty for other bodies.
+    pub fn text(&self) -> &str {
+        match self {
+            Self::Text(text) | Self::Action(text) => text,
+            Self::File(status) => &status.file.caption,
+            Self::Deleted { .. } | Self::Unknown { .. } => "",
+        }
+    }
+
+    /// The file, if this is one.
+    pub fn file(&self) -> Option<&FileStatus> {
+        if let Self::File(status) = self { Some(status) } else { None }
+    }
+
+    /// Whether this is an action, or was one until it was deleted.
+    pub fn is_action(&self) -> bool {
+        matches!(self, Self::Action(_) | Self::Deleted { action: true })
+    }
+
+    /// Whether the author has taken it back.
+    pub fn is_deleted(&self) -> bool {
+        matches!(self, Self::Deleted { .. })
+    }
+}
+
+impl fmt::Display for Body {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Text(text) | Self::Action(text) => f.write_str(text),
+            Self::File(status) => {
+                let FileStatus { file, .. } = &**status;
+                let described = format!("[file] {} ({})", file.name, ByteSize(file.size));
+                if file.caption.is_empty() {
+                    f.write_str(&described)
+                } else {
+                    write!(f, "{described} {}", file.caption)
+                }
+            }
+            Self::Deleted { .. } => f.write_str("(deleted)"),
+            Self::Unknown { bytes } => write!(f, "[{bytes} bytes that are not text]"),
+        }
+    }
+}
+
+/// The line that a reply answers.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Quote {
+    /// Its place in the transcript.
+    pub key: Key,
+    /// The line as it is now, without its reactions and its own quoted line. `None` while this node does not hold it.
+    pub line: Option<Box<Line>>,
+}
+
+/// The authors who have reacted to a line with one emoji.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Reactions {
+    /// Usually an emoji.
+    pub emoji: String,
+    /// In the order of their reactions.
+    pub authors: Vec<AuthorId>,
+}
+
+/// How far an own line has come.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Delivery {
+    /// It was posted before this node started, and no peer has confirmed it since.
+    Unknown,
+    /// It is a direct message that only third parties have, in an envelope.
+    Carried,
+    /// Other authors have confirmed that it is on their disks.
+    Stored {
+        /// How many. May be 0.
+        on: usize,
+        /// How many could have it: those, and the others who are in the room now.
+        of: usize,
+    },
+}
+
+/// Which lines of a room to read. They come in the transcript's order.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Page {
+    /// At most this many of the newest lines.
+    Newest(usize),
+    /// At most this many of the newest lines before a place.
+    Before(Key, usize),
+    /// At most this many of the oldest lines after a place.
+    After(Key, usize),
+    /// The lines with these keys, as far as they are here, with their [`Delivery`].
+    These(Vec<Key>),
+}
+
+/// How the lines of a room have changed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Change {
+    /// A line is on disk. Its place may be anywhere in the transcript.
+    Added(#[serde(with = "shared")] Arc<Line>),
+    /// A line is different now: its text, its reactions, the line that it quotes, or the state of its file.
+    Changed(#[serde(with = "shared")] Arc<Line>),
+    /// There is no line at this place, though a message refers to one. If one is shown there, it can no longer be read.
+    Removed(Key),
+    /// Too much has changed to be listed: read the lines that are shown again.
+    Reload,
+}

@@ -1,0 +1,153 @@
+//! Follows the commits of a room, and tells users and services what they mean.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use distchat_crdt::{Key, Message, RoomName, kind};
+
+use super::{Detail, reader::Reader, view::View};
+use crate::{
+    model::{
+        event::{Event, Reaction, RoomTopic},
+        kinds::{self, Role},
+        limits::{EMOJI_BYTES, text_start},
+        line::{Body, Change, Page},
+        post::Record,
+        update::Update,
+    },
+    room::{FileChange, slot::Unannounced},
+    store::StoreError,
+};
+
+/// If one commit changes more lines, subscribers load the room again instead.
+const MAX_CHANGED: usize = 200;
+
+/// What must be known of the commits so far.
+pub(in crate::room) struct Feed {
+    pub(in crate::room) view: View,
+    /// The greatest key that any message is about. Newer lines, and so nearly all that arrive, need no lookup.
+    pub(in crate::room) last_target: Option<Key>,
+}
+
+impl Feed {
+    /// Reports the messages of a commit that is on disk, all or none. If one of them crashes the task, the next task finds
+    /// the commit again, and nothing is reported twice.
+    pub(in crate::room) async fn announce(
+        &mut self,
+        reader: &Reader<'_>,
+        commit: &Unannounced,
+    ) -> Result<(), StoreError> {
+        let Reader { slot, shared, horizon } = *reader;
+        let is_shown =
+            |message: &&Message| slot.access.admits(&message.author()) && !self.view.is_withheld(&message.key());
+        let mut messages: Vec<&Message> = commit.commit.messages.iter().filter(is_shown).collect();
+        // In the order of acceptance, a voucher comes before what it vouches for. Users read the transcript's order.
+        messages.sort_unstable_by_key(|message| message.key());
+        let targets = |wanted: fn(Role) -> bool| -> BTreeSet<Key> {
+            let chosen = messages.iter().filter(|message| wanted(Role::of(message.kind())));
+            chosen.filter_map(|message| kinds::target(message)).collect()
+        };
+        let is_new = |key: &Key| messages.binary_search_by_key(key, |message| message.key()).is_ok();
+        self.last_target = self.last_target.max(targets(Role::has_target).pop_last());
+        let renames_lines = renames_lines(commit, self.view.newest_shown);
+
+        // `None` stands for the next of the lines.
+        let (mut lines, mut updates) = (Vec::new(), Vec::new());
+        for message in &messages {
+            if Role::of(message.kind()).is_line() {
+                lines.push(self.view.arrived(message, commit, horizon));
+                updates.push(None);
+            } else {
+                updates.extend(update_of(&slot.name, &mut self.view, message).map(Some));
+            }
+        }
+        // A message may arrive before its target.
+        let awaited: BTreeSet<Key> =
+            lines.iter().map(|line| line.key).take_while(|key| Some(*key) <= self.last_target).collect();
+        let revised = &targets(Role::is_revision) | &awaited;
+        let mut revisions = reader.revise(&mut lines, revised.clone()).await?;
+        revisions.retain(|revision| is_new(&revision.key) || is_new(&revision.to));
+
+        let mut changes = Vec::new();
+        if shared.events.has_subscribers() {
+            reader.complete(&self.view, &mut lines, &awaited).await?;
+            let mut changed = targets(|role| role.has_target() && !role.is_line());
+            changed.extend(reader.about(kind::REPLY, &revised).await?.into_values().flatten().map(|reply| reply.key));
+            changed.retain(|key| !is_new(key));
+            changes = if renames_lines { vec![Change::Reload] } else { self.changes(reader, changed).await? };
+        }
+
+        // From here on nothing can panic.
+        if revisions.iter().any(|revision| revision.deleted) {
+            shared.changed_files.mark(slot.id.topic(), FileChange::Any);
+        } else if lines.iter().any(|line| matches!(line.body, Body::File(_))) {
+            shared.changed_files.mark(slot.id.topic(), FileChange::Shared);
+        }
+        if slot.access.partner().is_some()
+            || messages.iter().any(|message| matches!(Role::of(message.kind()), Role::Mail))
+        {
+            shared.mail.notify_one();
+        }
+        let of_line = |change| Update::Line { room: slot.name.clone(), change };
+        let mut added = lines.into_iter().map(|line| of_line(Change::Added(line.into())));
+        updates
+            .into_iter()
+            .filter_map(|update| update.or_else(|| added.next()))
+            .chain(revisions.into_iter().map(|revision| Update::Revised { room: slot.name.clone(), revision }))
+            .chain(changes.into_iter().map(of_line))
+            .for_each(|update| shared.events.emit(update));
+        Ok(())
+    }
+
+    /// Reads lines that have changed.
+    pub(in crate::room) async fn changes(
+        &self,
+        reader: &Reader<'_>,
+        mut keys: BTreeSet<Key>,
+    ) -> Result<Vec<Change>, StoreError> {
+        match keys.len() {
+            0 => return Ok(Vec::new()),
+            1..=MAX_CHANGED => {}
+            _ => return Ok(vec![Change::Reload]),
+        }
+        let lines = reader.page(&self.view, Page::These(keys.iter().copied().collect()), Detail::Full).await?;
+        lines.iter().for_each(|line| _ = keys.remove(&line.key));
+        Ok(lines
+            .into_iter()
+            .map(|line| Change::Changed(line.into()))
+            .chain(keys.into_iter().map(Change::Removed))
+            .collect())
+    }
+}
+
+/// Whether a commit has a name that arrives after messages that were posted under it.
+fn renames_lines(Unannounced { commit, .. }: &Unannounced, newest_shown: Key) -> bool {
+    let is_old_name =
+        |message: &&Message| message.key() < newest_shown && matches!(Role::of(message.kind()), Role::Name);
+    let first: BTreeMap<_, _> =
+        commit.messages.iter().filter(is_old_name).map(|name| (name.author(), name.seq())).collect();
+    commit.authors.iter().any(|(author, log)| {
+        first.get(author).is_some_and(|named| {
+            let new = commit.messages.iter().filter(|message| message.author() == *author && message.seq() > *named);
+            let held: u64 = log.ranges().map(|(from, to)| to.saturating_sub(from.saturating_sub(1).max(*named))).sum();
+            held > new.count() as u64
+        })
+    })
+}
+
+/// Takes in a message that is no line. Returns what users are told of it, if anything.
+pub(in crate::room) fn update_of(room: &RoomName, view: &mut View, message: &Message) -> Option<Update> {
+    let (room, key, author, body) = (room.clone(), message.key(), message.author(), message.body());
+    Some(match Role::of(message.kind()) {
+        Role::Name => Event::Named { room, author, from: key, nick: view.renamed(author, key, body) }.into(),
+        Role::Topic => {
+            Event::Topic { room, topic: RoomTopic { key, author, text: str::from_utf8(body).ok()?.into() } }.into()
+        }
+        Role::Record(kind) => Update::Record { room, record: Record { key, author, kind, body: body.to_vec() } },
+        _ if message.kind() == kind::REACTION => {
+            let (to, emoji) = body.split_first_chunk()?;
+            let (to, emoji) = (Key::from_bytes(to), text_start(emoji, EMOJI_BYTES)?.to_owned());
+            Event::Reacted { room, reaction: Reaction { key, author, to, emoji } }.into()
+        }
+        _ => return None,
+    })
+}

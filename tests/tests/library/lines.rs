@@ -1,0 +1,172 @@
+//! Lines and their changes, records, and posts that are repeated.
+
+use distchat_node::{
+    Body, Change, Delivery, FileState, GuestId, Key, Line, Node, Page, Post, PostToken, Room, Subscription, Update,
+};
+use distchat_tests::PATIENCE;
+
+use super::{start, start_at};
+
+async fn open(name: &str) -> (Node, Room) {
+    let node = start(name).await;
+    let room = node.open_room(&"general".parse().unwrap()).await.unwrap();
+    (node, room)
+}
+
+async fn post(room: &Room, post: Post) -> Key {
+    room.post(&post).await.unwrap().key
+}
+
+async fn next(changes: &mut Subscription<Change>) -> Change {
+    tokio::time::timeout(PATIENCE, changes.next()).await.unwrap().unwrap()
+}
+
+async fn added(changes: &mut Subscription<Change>) -> Line {
+    match next(changes).await {
+        Change::Added(line) => (*line).clone(),
+        other => panic!("{other:?}"),
+    }
+}
+
+async fn changed(changes: &mut Subscription<Change>) -> Line {
+    match next(changes).await {
+        Change::Changed(line) => (*line).clone(),
+        other => panic!("{other:?}"),
+    }
+}
+
+fn quoted(line: &Line) -> Option<&Body> {
+    line.quote.as_ref()?.line.as_ref().map(|line| &line.body)
+}
+
+#[tokio::test]
+async fn subscription_follows_reactions_edits_and_quotes() {
+    let (node, room) = open("alice").await;
+    let mut changes = room.subscribe();
+    let to = post(&room, Post::text("lunch?")).await;
+    assert_eq!(added(&mut changes).await.body, Body::Text("lunch?".into()));
+    let reply = post(&room, Post::Reply { to, text: "yes".into() }).await;
+    assert_eq!(quoted(&added(&mut changes).await), Some(&Body::Text("lunch?".into())));
+
+    post(&room, Post::Reaction { to, emoji: "🍕".into() }).await;
+    let reactions = changed(&mut changes).await.reactions;
+    assert_eq!((&*reactions[0].emoji, &reactions[0].authors[..]), ("🍕", &[node.author()][..]));
+
+    post(&room, Post::Edit { to, text: "dinner?".into() }).await;
+    let (line, answer) = (changed(&mut changes).await, changed(&mut changes).await);
+    assert_eq!((line.body.text(), line.edited, line.reactions.len()), ("dinner?", true, 1));
+    assert_eq!((answer.key, quoted(&answer)), (reply, Some(&line.body)));
+
+    post(&room, Post::Retraction { to }).await;
+    let last = [changed(&mut changes).await, changed(&mut changes).await];
+    assert!(last[0].body.is_deleted() && !last[0].edited && quoted(&last[1]).unwrap().is_deleted());
+    assert_eq!(room.lines(Page::Newest(9)).await.unwrap(), last);
+
+    node.leave_room(room.name()).await.unwrap();
+    assert_eq!((changes.next().await, room.subscribe().next().await), (None, None));
+    node.shutdown().await;
+}
+
+/// Whatever the order in which messages arrive, a subscriber that applies the changes has the lines of the room.
+#[tokio::test]
+async fn changes_add_up_to_the_lines_in_any_order_of_arrival() {
+    let (source, room) = open("alice").await;
+    let mut keys = vec![post(&room, Post::text("first")).await];
+    for n in 0..6 {
+        let to = keys[n / 2];
+        keys.push(post(&room, Post::Reply { to, text: format!("reply {n}") }).await);
+        post(&room, Post::Reaction { to, emoji: n.to_string() }).await;
+        post(&room, if n == 3 { Post::Retraction { to } } else { Post::Edit { to, text: format!("edit {n}") } }).await;
+        post(&room, Post::Nick { nick: format!("name {n}") }).await;
+    }
+    let mut messages = room.export(None, 1 << 20).await.unwrap().messages;
+    let mut random = crate::random::Random::new();
+    for _ in 0..10 {
+        random.shuffle(&mut messages);
+        let (node, room) = open("bob").await;
+        let (mut changes, mut shown) = (room.subscribe(), std::collections::BTreeMap::new());
+        for message in &messages {
+            room.import(vec![message.clone()]).await.unwrap();
+            let lines = room.lines(Page::Newest(99)).await.unwrap();
+            while let Some(change) = futures::FutureExt::now_or_never(tokio::task::unconstrained(changes.next())) {
+                match change.unwrap() {
+                    Change::Added(line) | Change::Changed(line) => _ = shown.insert(line.key, (*line).clone()),
+                    Change::Removed(key) => _ = shown.remove(&key),
+                    _ => shown = lines.iter().map(|line| (line.key, line.clone())).collect(),
+                }
+            }
+            shown.values_mut().for_each(|line| line.late = false);
+            assert_eq!(shown.values().cloned().collect::<Vec<_>>(), lines);
+        }
+        assert_eq!(shown.len(), keys.len());
+        node.shutdown().await;
+    }
+    source.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn file_is_told_from_a_text_that_looks_like_one() {
+    let ((alice, hers), (bob, his)) = (open("alice").await, open("bob").await);
+    let mut changes = his.subscribe();
+    let mut upload = alice.files(&hers).upload("notes.txt", "", 0).await.unwrap();
+    upload.write(b"cake".to_vec()).await.unwrap();
+    let file = upload.share().await.unwrap().key;
+    let text = post(&hers, Post::text("[file] notes.txt (4 B)")).await;
+    alice.connect(bob.listeners().remove(0)).await.unwrap();
+    let lines = [added(&mut changes).await, added(&mut changes).await];
+    assert_eq!(lines[0].body.to_string(), lines[1].body.to_string());
+    assert_eq!(
+        lines.each_ref().map(|line| line.body.file().map(|status| &status.state)),
+        [Some(&FileState::Remote), None]
+    );
+
+    bob.files(&his).fetch(file).await.unwrap();
+    while !changed(&mut changes).await.is_settled() {}
+    hers.on_disks(text, 1).await.unwrap();
+    let own = hers.lines(Page::These(vec![text, file, text])).await.unwrap();
+    assert_eq!(own.iter().map(|line| line.delivery).collect::<Vec<_>>(), [Some(Delivery::Stored { on: 1, of: 1 }); 2]);
+    alice.shutdown().await;
+    bob.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn records_are_replicated_by_kind_and_are_no_lines() {
+    let ((alice, hers), (bob, his)) = (open("alice").await, open("bob").await);
+    for (kind, byte) in [(0, 1), (u16::MAX, 2), (0, 3)] {
+        post(&hers, Post::Record { kind, body: vec![byte, 0xff] }).await;
+    }
+    let (mut updates, mut reported) = (bob.subscribe(), Vec::new());
+    alice.connect(bob.listeners().remove(0)).await.unwrap();
+    while reported.len() < 3 {
+        if let Update::Record { record, .. } = tokio::time::timeout(PATIENCE, updates.next()).await.unwrap().unwrap() {
+            reported.push(record);
+        }
+    }
+    assert_eq!(his.records(0, Key::MIN, 9).await.unwrap(), [reported[0].clone(), reported[2].clone()]);
+    assert_eq!(his.records(0, reported[0].key, 9).await.unwrap()[0].body, [3, 0xff]);
+    assert_eq!(his.records(u16::MAX, Key::MIN, 9).await.unwrap(), [reported[1].clone()]);
+    assert_eq!(his.lines(Page::Newest(9)).await.unwrap(), []);
+    assert_eq!(bob.line_counts(None).await.unwrap().iter().map(|count| count.lines).sum::<u64>(), 0);
+    alice.shutdown().await;
+    bob.shutdown().await;
+}
+
+#[tokio::test]
+async fn repeated_token_posts_once_also_at_once_and_after_a_restart() {
+    let (directory, hello) = (tempfile::tempdir().unwrap(), Post::text("hello"));
+    let [own, of_guest] = [PostToken::random(), PostToken::random()];
+    let mut keys = Vec::new();
+    for run in 1..=2 {
+        let node = start_at("alice", Some(directory.path())).await;
+        let room = node.open_room(&"general".parse().unwrap()).await.unwrap();
+        let (first, second) = tokio::join!(room.post_once(&hello, own), room.post_once(&hello, own));
+        let guest = room.post_as(GuestId(1), &hello, Some(of_guest)).await.unwrap();
+        keys.push([first.unwrap().key, second.unwrap().key, guest]);
+        // The same text with another token is another post, and continues the guest's chain.
+        room.post_as(GuestId(1), &hello, Some(PostToken::random())).await.unwrap();
+        assert_eq!(room.lines(Page::Newest(9)).await.unwrap().len(), 2 + run);
+        assert!(room.members(9).await.unwrap().iter().all(|member| !member.forked));
+        node.shutdown().await;
+    }
+    assert!(keys[0] == keys[1] && keys[0][0] == keys[0][1], "{keys:?}");
+}
