@@ -8,6 +8,7 @@
 
 use anyhow::{Result, ensure};
 use distchat_examples::start;
+use distchat_node::{Page, Post};
 
 #[tokio::main]
 async fn main() -> Result<()> {
@@ -16,18 +17,18 @@ async fn main() -> Result<()> {
     println!("alice is in room `{}`, alone", room.name());
 
     for text in ["hello", "is anybody here?"] {
-        let message = room.broadcast(text).await?;
-        println!("said {:?}: it is stored under {}", message.text, message.id.short());
+        let posted = room.post(&Post::text(text)).await?;
+        println!("posted {text:?}: it is stored under {}", posted.key.id.short());
     }
 
     println!("what the room holds:");
-    let messages = room.messages(50).await?;
-    for message in &messages {
-        println!("  <{}> {}", message.nick, message.text);
+    let lines = room.lines(Page::Newest(50)).await?;
+    for line in &lines {
+        println!("  <{}> {}", line.nick, line.body);
     }
-    let texts: Vec<&str> = messages.iter().map(|message| message.text.as_str()).collect();
-    ensure!(texts == ["hello", "is anybody here?"], "the room does not hold what was said");
-    ensure!(messages.iter().all(|message| message.nick == "alice"), "alice goes by her profile's name");
+    let texts: Vec<&str> = lines.iter().map(|line| line.body.text()).collect();
+    ensure!(texts == ["hello", "is anybody here?"], "the room does not hold what was posted");
+    ensure!(lines.iter().all(|line| line.nick == "alice"), "alice goes by her profile's name");
     alice.shutdown().await;
     Ok(())
 }

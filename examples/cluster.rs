@@ -35,7 +35,7 @@ async fn main() -> Result<()> {
         Ok(Config { memory: true, same_machine: true, run_dir: run_dir.clone(), ..local(name)? })
     };
     let four = Node::start(near("node4")?).await?;
-    let mut events = four.events();
+    let mut events = four.subscribe();
     let five = Node::start(near("node5")?).await?;
     let met = wait(&mut events, |event| matches!(event, Event::Peer { connected: true, .. })).await?;
     let Event::Peer { peer_id, .. } = met else { return Err(anyhow::anyhow!("not a peer")) };

@@ -10,7 +10,7 @@
 
 use anyhow::{Result, ensure};
 use distchat_examples::{start, wait};
-use distchat_node::{Event, RoomError, RoomState};
+use distchat_node::{Event, Page, Post, RoomError, RoomState};
 
 #[tokio::main]
 async fn main() -> Result<()> {
@@ -18,33 +18,33 @@ async fn main() -> Result<()> {
     std::panic::set_hook(Box::new(|panic| println!("  panic: {}", panic.payload_as_str().unwrap_or("?"))));
 
     let alice = start("alice").await?;
-    let mut events = alice.events();
+    let mut events = alice.subscribe();
     let room = alice.open_room(&"general".parse()?).await?;
     let other = alice.open_room(&"other".parse()?).await?;
-    room.broadcast("before the crash").await?;
-    other.broadcast("in another room").await?;
+    room.post(&Post::text("before the crash")).await?;
+    other.post(&Post::text("in another room")).await?;
 
     for crash in 1..=5 {
         room.crash().await?;
         wait(&mut events, |event| is(event, RoomState::Restarted)).await?;
         // The handle is the same: there is no need to open the room again.
-        room.broadcast(&format!("after crash {crash}")).await?;
-        println!("crash {crash}: restarted, {} messages there", room.messages(50).await?.len());
+        room.post(&Post::text(format!("after crash {crash}"))).await?;
+        println!("crash {crash}: restarted, {} messages there", room.lines(Page::Newest(50)).await?.len());
     }
-    let texts: Vec<String> = room.messages(50).await?.into_iter().map(|message| message.text).collect();
+    let texts: Vec<String> = room.lines(Page::Newest(50)).await?.iter().map(|line| line.body.to_string()).collect();
     ensure!(texts.len() == 6 && texts[0] == "before the crash", "a message was lost: {texts:?}");
 
     room.crash().await?;
     wait(&mut events, |event| is(event, RoomState::Failed)).await?;
-    let refused = room.broadcast("anybody?").await;
+    let refused = room.post(&Post::text("anybody?")).await;
     println!("crash 6 within a minute: {}", refused.as_ref().err().map_or_else(String::new, ToString::to_string));
     ensure!(matches!(refused, Err(RoomError::Failed(_))), "a failed room says so");
-    ensure!(other.broadcast("still here").await.is_ok(), "the other room does not notice");
+    ensure!(other.post(&Post::text("still here")).await.is_ok(), "the other room does not notice");
 
     room.restart().await?;
     wait(&mut events, |event| is(event, RoomState::Restarted)).await?;
-    room.broadcast("started by hand").await?;
-    let count = room.messages(50).await?.len();
+    room.post(&Post::text("started by hand")).await?;
+    let count = room.lines(Page::Newest(50)).await?.len();
     println!("restarted by hand: {count} messages there");
     ensure!(count == 7, "a message was lost");
     alice.shutdown().await;

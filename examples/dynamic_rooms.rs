@@ -8,7 +8,7 @@
 
 use anyhow::{Result, ensure};
 use distchat_examples::start;
-use distchat_node::RoomName;
+use distchat_node::{Page, Post, RoomName};
 
 #[tokio::main]
 async fn main() -> Result<()> {
@@ -17,7 +17,7 @@ async fn main() -> Result<()> {
         ["general", "rust", "cooking"].iter().map(|name| name.parse()).collect::<Result<_, _>>()?;
     for name in &names {
         let room = alice.open_room(name).await?;
-        room.broadcast(&format!("this is {name}")).await?;
+        room.post(&Post::text(format!("this is {name}"))).await?;
     }
 
     println!("open rooms:");
@@ -37,7 +37,7 @@ async fn main() -> Result<()> {
 
     for name in &names {
         let room = alice.open_room(name).await?;
-        let texts: Vec<String> = room.messages(50).await?.into_iter().map(|message| message.text).collect();
+        let texts: Vec<String> = room.lines(Page::Newest(50)).await?.iter().map(|line| line.body.to_string()).collect();
         println!("{name}: {texts:?}");
         ensure!(texts == [format!("this is {name}")], "a room holds its own messages and no others");
     }
@@ -45,8 +45,12 @@ async fn main() -> Result<()> {
     alice.leave_room(&names[2]).await?;
     ensure!(alice.rooms().len() == 2, "a room was left");
     let again = alice.open_room(&names[2]).await?;
-    println!("left and opened again, `{}` still holds {} message", again.name(), again.messages(50).await?.len());
-    ensure!(again.messages(50).await?.len() == 1, "its history stayed");
+    println!(
+        "left and opened again, `{}` still holds {} message",
+        again.name(),
+        again.lines(Page::Newest(50)).await?.len()
+    );
+    ensure!(again.lines(Page::Newest(50)).await?.len() == 1, "its history stayed");
     alice.shutdown().await;
     Ok(())
 }

@@ -9,8 +9,8 @@
 #![allow(clippy::print_stdout, reason = "an example shows what it does")]
 
 use anyhow::{Result, ensure};
-use distchat_examples::{connect, local, start, wait_for_agreement, wait_for_messages};
-use distchat_node::{Config, Node};
+use distchat_examples::{connect, local, start, wait_for_agreement, wait_for_lines};
+use distchat_node::{Config, Node, Page, Post};
 
 #[tokio::main]
 async fn main() -> Result<()> {
@@ -28,15 +28,15 @@ async fn main() -> Result<()> {
     let at_alice = alice.open_room(&name).await?;
     let at_bob = bob.open_room(&name).await?;
     let at_carol = carol.open_room(&name).await?;
-    at_alice.broadcast("everybody here?").await?;
+    at_alice.post(&Post::text("everybody here?")).await?;
     wait_for_agreement([&alice, &bob], [&at_alice, &at_bob]).await?;
     wait_for_agreement([&alice, &carol], [&at_alice, &at_carol]).await?;
-    println!("carol has {:?}", wait_for_messages(&carol, &at_carol, 1).await?);
+    println!("carol has {:?}", wait_for_lines(&at_carol, 1).await?);
 
     carol.shutdown().await;
     println!("carol is gone");
     for text in ["carol does not hear this", "nor this"] {
-        at_alice.broadcast(text).await?;
+        at_alice.post(&Post::text(text)).await?;
     }
     wait_for_agreement([&alice, &bob], [&at_alice, &at_bob]).await?;
     alice.shutdown().await;
@@ -44,11 +44,11 @@ async fn main() -> Result<()> {
 
     let carol = Node::start(carol_config()?).await?;
     let at_carol = carol.open_room(&name).await?;
-    let before = at_carol.messages(50).await?.len();
+    let before = at_carol.lines(Page::Newest(50)).await?.len();
     ensure!(before == 1, "carol's own disk has what she had, and that is {before} messages");
     connect(&carol, &bob).await?;
     wait_for_agreement([&bob, &carol], [&at_bob, &at_carol]).await?;
-    let caught_up = wait_for_messages(&carol, &at_carol, 3).await?;
+    let caught_up = wait_for_lines(&at_carol, 3).await?;
     println!("carol is back and has caught up from bob:");
     for line in &caught_up {
         println!("  {line}");

@@ -8,7 +8,8 @@
 #![allow(clippy::print_stdout, reason = "an example shows what it does")]
 
 use anyhow::{Result, ensure};
-use distchat_examples::{connect, start, wait_for_agreement, wait_for_messages};
+use distchat_examples::{connect, start, wait_for_agreement, wait_for_lines};
+use distchat_node::Post;
 use futures::future::join_all;
 
 #[tokio::main]
@@ -25,7 +26,7 @@ async fn main() -> Result<()> {
     // All three talk at once.
     let talk = rooms.iter().zip(&nodes).map(|(room, node)| async move {
         for n in 1..=5 {
-            room.broadcast(&format!("line {n} from {}", node.profile())).await?;
+            room.post(&Post::text(format!("line {n} from {}", node.profile()))).await?;
         }
         Ok::<(), distchat_node::RoomError>(())
     });
@@ -33,13 +34,13 @@ async fn main() -> Result<()> {
         talked?;
     }
 
-    wait_for_messages(&nodes[0], &rooms[0], 15).await?;
+    wait_for_lines(&rooms[0], 15).await?;
     for pair in [[0, 1], [1, 2]] {
         wait_for_agreement(pair.map(|n| &nodes[n]), pair.map(|n| &rooms[n])).await?;
     }
     let mut transcripts = Vec::new();
     for (room, node) in rooms.iter().zip(&nodes) {
-        let transcript = wait_for_messages(node, room, 15).await?;
+        let transcript = wait_for_lines(room, 15).await?;
         let fingerprint = room.fingerprint().await?.fingerprint;
         println!("{:6} has {} messages, fingerprint {}", node.profile(), transcript.len(), fingerprint.grouped());
         transcripts.push((transcript, fingerprint));

@@ -1,7 +1,7 @@
 //! The library without a chat: a shopping list that a household shares, even while some of its members are offline.
 //!
 //! Rooms are not limited to chatting. A room is a set of signed messages with one total order, the same on every node.
-//! So it can hold anything that is a function of a sequence of changes. Here each message is a change, and the list is
+//! So it can hold anything that is a function of a sequence of changes. Here each message is a record with a change, and the list is
 //! the result of all changes in the room's order. If two users change the same item at once, both still get the same
 //! list, because the order decides which change is the last. That is state machine replication (Schneider, 1990) over a
 //! replicated log that needs no leader.
@@ -13,49 +13,40 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Result, ensure};
-use distchat_examples::{connect, start, wait_for_agreement, wait_for_messages};
-use distchat_node::{Node, Room};
+use distchat_examples::{connect, start, wait_for_agreement};
+use distchat_node::{Key, Node, Post, Room};
 
-/// A change of the list: how much of an item is wanted. Zero removes the item.
-struct Want<'a>(&'a str, u32);
+/// The kind of this application's records. A chat in the same room does not show them.
+const WANT: u16 = 1;
 
-impl Want<'_> {
-    /// The change as the text of a message.
-    fn to_text(&self) -> String {
-        let Self(item, count) = self;
-        format!("want {count} {item}")
-    }
-
-    /// Returns `None` if the text is not a change, but for example comes from another version of this program. All
-    /// nodes skip such texts, so they still have the same list.
-    fn parse(text: &str) -> Option<Want<'_>> {
-        let (count, item) = text.strip_prefix("want ")?.split_once(' ')?;
-        Some(Want(item, count.parse().ok()?))
-    }
-}
+/// A change of the list: an item, and how much of it is wanted. Zero removes the item.
+type Want = (String, u32);
 
 /// The wanted items, and how much of each.
 type List = BTreeMap<String, u32>;
 
 /// Computes the list from all changes, in the room's order.
 ///
-/// A program that runs for long would keep the list, and update it with every [`distchat_node::Event::Message`]. After
-/// a message that is `late`, it would compute the list again from that message's place on.
+/// A program that runs for long would keep the list, and apply every [`distchat_node::Update::Record`] to it. After a record
+/// that sorts before the last one, it would compute the list again.
 async fn list(room: &Room) -> Result<List> {
     let mut list = List::new();
-    for message in room.messages(10_000).await? {
-        match Want::parse(&message.text) {
-            Some(Want(item, 0)) => drop(list.remove(item)),
-            Some(Want(item, count)) => drop(list.insert(item.to_owned(), count)),
-            None => {}
+    for record in room.records(WANT, Key::MIN, usize::MAX).await? {
+        match ciborium::from_reader::<Want, _>(&record.body[..]) {
+            Ok((item, 0)) => drop(list.remove(&item)),
+            Ok((item, count)) => drop(list.insert(item, count)),
+            // It may come from another version of this program. All nodes skip it, so they still have the same list.
+            Err(_) => {}
         }
     }
     Ok(list)
 }
 
-async fn change(room: &Room, change: Want<'_>) -> Result<()> {
+async fn want(room: &Room, item: &str, count: u32) -> Result<()> {
+    let mut body = Vec::new();
+    ciborium::into_writer(&(item, count), &mut body)?;
     // When this returns, the change is stored on this node, whether or not any other node is there.
-    room.broadcast(&change.to_text()).await?;
+    room.post(&Post::Record { kind: WANT, body }).await?;
     Ok(())
 }
 
@@ -69,16 +60,15 @@ async fn main() -> Result<()> {
     let (in_kitchen, on_phone) = (open(&kitchen).await?, open(&phone).await?);
 
     // The two nodes are not connected yet.
-    change(&in_kitchen, Want("milk", 2)).await?;
-    change(&in_kitchen, Want("bread", 1)).await?;
-    change(&on_phone, Want("apples", 6)).await?;
-    change(&on_phone, Want("milk", 1)).await?;
+    want(&in_kitchen, "milk", 2).await?;
+    want(&in_kitchen, "bread", 1).await?;
+    want(&on_phone, "apples", 6).await?;
+    want(&on_phone, "milk", 1).await?;
     println!("in the kitchen: {:?}", list(&in_kitchen).await?);
     println!("on the phone:   {:?}", list(&on_phone).await?);
 
     // Now they connect, and exchange their changes.
     connect(&kitchen, &phone).await?;
-    wait_for_messages(&kitchen, &in_kitchen, 4).await?;
     wait_for_agreement([&kitchen, &phone], [&in_kitchen, &on_phone]).await?;
     let shared = list(&in_kitchen).await?;
     println!("on both:        {shared:?}");
@@ -86,8 +76,7 @@ async fn main() -> Result<()> {
     ensure!(shared.len() == 3, "something is not on the list");
 
     // Bread was bought.
-    change(&on_phone, Want("bread", 0)).await?;
-    wait_for_messages(&kitchen, &in_kitchen, 5).await?;
+    want(&on_phone, "bread", 0).await?;
     wait_for_agreement([&kitchen, &phone], [&in_kitchen, &on_phone]).await?;
     let shared = list(&in_kitchen).await?;
     println!("after shopping: {shared:?}");

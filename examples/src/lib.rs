@@ -3,7 +3,7 @@
 use std::{future::Future, time::Duration};
 
 use anyhow::{Context, Result, bail};
-use distchat_node::{Config, Event, Events, Node, Room};
+use distchat_node::{Config, Event, Node, Page, Room, Subscription, Update};
 
 /// How long an example waits for anything before it fails.
 pub const PATIENCE: Duration = Duration::from_secs(20);
@@ -36,7 +36,7 @@ pub fn local(name: &str) -> Result<Config> {
 /// # Errors
 /// If they are not connected in time.
 pub async fn connect(from: &Node, to: &Node) -> Result<()> {
-    let mut sides = [(from.events(), to.peer_id()), (to.events(), from.peer_id())];
+    let mut sides = [(from.subscribe(), to.peer_id()), (to.subscribe(), from.peer_id())];
     let address = to.listeners().into_iter().next().context("the node does not listen")?;
     from.connect(address).await?;
     for (events, other) in &mut sides {
@@ -49,10 +49,10 @@ pub async fn connect(from: &Node, to: &Node) -> Result<()> {
 ///
 /// # Errors
 /// If it does not come in time.
-pub async fn wait(events: &mut Events, mut wanted: impl FnMut(&Event) -> bool) -> Result<Event> {
+pub async fn wait(events: &mut Subscription<Update>, mut wanted: impl FnMut(&Event) -> bool) -> Result<Event> {
     in_time(async {
-        while let Some(event) = events.next().await {
-            if wanted(&event) {
+        while let Some(update) = events.next().await {
+            if let Some(event) = update.into_event().filter(&mut wanted) {
                 return Ok(event);
             }
         }
@@ -68,7 +68,7 @@ pub async fn wait(events: &mut Events, mut wanted: impl FnMut(&Event) -> bool) -
 /// # Errors
 /// If they do not agree in time.
 pub async fn wait_for_agreement(nodes: [&Node; 2], rooms: [&Room; 2]) -> Result<()> {
-    let mut events = [nodes[0].events(), nodes[1].events()];
+    let mut events = [nodes[0].subscribe(), nodes[1].subscribe()];
     in_time(async {
         while rooms[0].fingerprint().await? != rooms[1].fingerprint().await? {
             let [first, second] = &mut events;
@@ -83,22 +83,19 @@ pub async fn wait_for_agreement(nodes: [&Node; 2], rooms: [&Room; 2]) -> Result<
     .await
 }
 
-/// Waits until a room holds at least `count` texts, and returns all of them.
+/// Waits until a room holds at least `count` lines, and returns all of them.
 ///
 /// # Errors
 /// If they do not arrive in time.
-pub async fn wait_for_messages(node: &Node, room: &Room, count: usize) -> Result<Vec<String>> {
-    let mut events = node.events();
+pub async fn wait_for_lines(room: &Room, count: usize) -> Result<Vec<String>> {
+    let mut changes = room.subscribe();
     in_time(async {
         loop {
-            let messages = room.messages(usize::MAX).await?;
-            if messages.len() >= count {
-                return Ok(messages
-                    .into_iter()
-                    .map(|message| format!("<{}> {}", message.nick, message.text))
-                    .collect());
+            let lines = room.lines(Page::Newest(usize::MAX)).await?;
+            if lines.len() >= count {
+                return Ok(lines.iter().map(|line| format!("<{}> {}", line.nick, line.body)).collect());
             }
-            events.next().await.context("the node has shut down")?;
+            changes.next().await.context("the room was left")?;
         }
     })
     .await
