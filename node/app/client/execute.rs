@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use distchat_node::{Message, Multiaddr, Post, RoomInfo, RoomName, Standing};
+use distchat_node::{Message, Multiaddr, RoomName, StateChange};
 
 use super::private::{self, Action, report::Private, secret};
 use super::question::alert;
@@ -11,15 +11,13 @@ use super::question::{addressee, switch};
 use super::report::{COPIES_STAY, Report};
 use super::rpc::{Client, Problem, Room};
 use super::slash::Command;
-use super::{counts, files, homes, search};
+use super::{counts, files, homes, profile, search};
 
 /// What a command starts from.
 pub(crate) struct Context {
     pub(crate) node: Client,
     /// The room that lines go to.
     pub(crate) current: Option<RoomName>,
-    /// The nick chosen since the start. Rooms that are opened later use it, too.
-    pub(crate) nick: Option<String>,
     /// Whether people read the result, or a program.
     pub(crate) for_people: bool,
     /// Whether a person gives the commands, who is asked in case of doubt. A script is only told.
@@ -36,8 +34,6 @@ pub(crate) struct Outcome {
     pub(crate) entered: Option<RoomName>,
     /// The room that was left, or could not be opened.
     pub(crate) closed: Option<RoomName>,
-    /// The nick chosen.
-    pub(crate) nick: Option<String>,
     /// The conversation in which a direct message was sent.
     pub(crate) written_to: Option<RoomName>,
     /// Why a direct message was not sent.
@@ -51,7 +47,7 @@ pub(crate) struct Outcome {
 }
 
 fn only_on_screen() -> Problem {
-    Problem::new("only-on-screen", "muting works only in the full-screen chat; here, filter the output instead")
+    Problem::new("only-on-screen", "a script gets all messages: filter the output instead")
 }
 
 /// Returns the error that there is no room for typed lines.
@@ -118,7 +114,9 @@ async fn try_to(context: &Context, command: Command, outcome: &mut Outcome) -> R
             let room = context.room(None)?;
             reports.push(Report::Members { room: room.name().clone(), members: room.members(MEMBERS).await? });
         }
-        Command::Mute(_) | Command::Unmute(_) => return Err(only_on_screen()),
+        Command::Mute(_) | Command::Unmute(_) if !context.is_person() => return Err(only_on_screen()),
+        Command::Mute(who) => reports.push(profile::mute(&context.room(None)?, who.as_deref(), true).await?),
+        Command::Unmute(who) => reports.push(profile::mute(&context.room(None)?, Some(&who), false).await?),
         Command::Rooms => {
             reports.push(Report::Rooms { rooms: context.node.rooms(), current: context.current.clone() });
         }
@@ -129,7 +127,11 @@ async fn try_to(context: &Context, command: Command, outcome: &mut Outcome) -> R
         Command::Forget(address) => reports.push(forget(&context.node, address).await?),
         Command::History(newest) => {
             let room = context.room(None)?;
-            let messages = room.messages(newest).await?;
+            let mut messages = room.messages(newest).await?;
+            if context.is_person() {
+                let state = context.node.profile_state().await?;
+                messages.retain(|message| !state.is_muted(room.name(), message.author));
+            }
             reports.push(Report::History {
                 room: room.name().clone(),
                 edited: room.edited(&messages).await?,
@@ -142,9 +144,8 @@ async fn try_to(context: &Context, command: Command, outcome: &mut Outcome) -> R
             reports.push(Report::Fingerprint { room: room.name().clone(), info });
         }
         Command::Nick(nick) => {
-            go_by(&context.node, context.node.rooms(), &nick, reports).await?;
+            reports.extend(profile::set_nick(&context.node, context.node.rooms(), &nick).await?);
             reports.push(Report::Notice(format!("your name is now {nick}")));
-            outcome.nick = Some(nick);
         }
         Command::Crash(name) => context.room(name.as_ref())?.crash().await?,
         Command::Restart(name) => context.room(name.as_ref())?.restart().await?,
@@ -152,10 +153,18 @@ async fn try_to(context: &Context, command: Command, outcome: &mut Outcome) -> R
         Command::Explain(text) => reports.push(Report::Notice(text)),
         Command::Quit => outcome.quit = true,
     }
+    if let Some(room) = outcome.entered.as_ref().or(outcome.written_to.as_ref()).filter(|_| context.is_person()) {
+        context.node.change_state(StateChange::Joined(room.clone())).await?;
+    }
     Ok(())
 }
 
 impl Context {
+    /// Whether a person types and reads. Only they join rooms for later runs, and have mutes.
+    fn is_person(&self) -> bool {
+        self.asks && self.for_people
+    }
+
     /// Returns the room `name`, or else the current one.
     fn room(&self, name: Option<&RoomName>) -> Result<Room, Problem> {
         let Some(name) = name.or(self.current.as_ref()) else {
@@ -182,7 +191,7 @@ async fn in_private(context: &Context, action: Action, outcome: &mut Outcome) ->
     let warning = private::alias_warning(&context.node, &reports).await;
     for report in reports {
         if let Private::Joined(room) = &report {
-            enter(&context.node, room, context.nick.as_deref()).await?;
+            context.node.open_room(room).await?;
             (outcome.entered, outcome.current) = (Some(room.clone()), Some(room.clone()));
         }
         outcome.reports.push(Report::Private(report));
@@ -233,10 +242,7 @@ async fn join(context: &Context, name: RoomName, outcome: &mut Outcome) -> Resul
     let name = resolve(context, name, outcome).await?;
     // A room that is open already is entered all the same: it may be open only for as long as somebody reads it.
     let open = context.node.room_info(&name);
-    // Opening a conversation sends nothing, not even a name.
-    let nick = context.nick.as_deref().filter(|_| open.is_none() && !name.is_conversation());
-    if let Err(problem) = enter(&context.node, &name, nick).await {
-        // If only the nick was refused, the room is open.
+    if let Err(problem) = context.node.open_room(&name).await {
         outcome.closed = Some(name).filter(|name| context.node.room(name).is_none());
         return Err(problem);
     }
@@ -252,56 +258,6 @@ pub(crate) fn namesake_notice(node: &Client, room: &RoomName) -> Option<Report> 
     let open = node.rooms();
     let alias = switch::namesake(room, open.iter().map(|info| &info.name))?;
     Some(Report::Notice(switch::namesake_warning(room, alias)))
-}
-
-/// Opens a room, and uses this nick there.
-pub(crate) async fn enter(node: &Client, name: &RoomName, nick: Option<&str>) -> Result<Room, Problem> {
-    let room = node.open_room(name).await?;
-    if let Some(nick) = nick {
-        // Another program's node tells the user's name in the room only to clients that want its events.
-        let _events = node.events().await;
-        if node.room_info(name).is_none_or(|info| has_other_name(&info, nick)) {
-            room.post(Post::Nick { nick: nick.into() }).await?;
-        }
-    }
-    Ok(room)
-}
-
-/// Whether the user has another name than this in a room. A name is a message that stays in the room for good, so it
-/// should not be repeated.
-pub(crate) fn has_other_name(room: &RoomInfo, nick: &str) -> bool {
-    room.nick.as_deref() != Some(nick)
-}
-
-/// Changes the user's nick in these rooms; all others must have it already. A room that has failed does not prevent the
-/// change in the others.
-pub(crate) async fn go_by(
-    node: &Client,
-    rooms: Vec<RoomInfo>,
-    nick: &str,
-    reports: &mut Vec<Report>,
-) -> Result<(), Problem> {
-    let mut problems = Vec::new();
-    let has_conversation = rooms.iter().any(|info| info.name.is_conversation());
-    let contacts = if has_conversation { node.contacts().await? } else { Vec::new() };
-    // A name must not begin a conversation, or answer a request.
-    let is_silent = |info: &RoomInfo| {
-        contacts
-            .iter()
-            .any(|with| with.room == info.name && (info.messages == 0 || with.standing != Standing::Accepted))
-    };
-    for info in rooms.iter().filter(|info| !is_silent(info)) {
-        let Some(room) = node.room(&info.name) else { continue };
-        match room.post(Post::Nick { nick: nick.into() }).await {
-            // The nick would be refused in every room.
-            Err(problem) if problem.code == "bad-nick" => return Err(problem),
-            Err(problem) => problems.push(problem),
-            Ok(_) => {}
-        }
-    }
-    let refused = if problems.len() < node.rooms().len() { None } else { problems.pop() };
-    reports.extend(problems.into_iter().map(Report::from));
-    refused.map_or(Ok(()), Err)
 }
 
 /// Returns who is connected, by the names that they have in the rooms.
@@ -371,50 +327,4 @@ async fn connect(context: &Context, address: Multiaddr, reports: &mut Vec<Report
     context.node.connect(address, true).await?;
     reports.push(Report::Notice(format!("connecting to {text}; failed attempts are repeated")));
     Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use std::time::Duration;
-
-    use distchat_node::{Config, RoomState};
-
-    use super::*;
-    use crate::client::rpc::FrontEnd;
-    use crate::client::session;
-    use crate::client::testing::room_name;
-
-    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-    async fn a_room_that_has_failed_keeps_no_nick_from_the_others() {
-        let config = Config { memory: true, offline: true, ..Config::default() };
-        let node = Client::start(config, FrontEnd::Chat).await.unwrap();
-        let [first, failed, last] = ["a", "b", "c"].map(room_name);
-        for room in [&first, &failed, &last] {
-            node.open_room(room).await.unwrap();
-        }
-        let state = |room| node.room_info(room).unwrap().state;
-        while state(&failed) != RoomState::Failed {
-            let _ = node.room(&failed).unwrap().crash().await;
-            tokio::time::sleep(Duration::from_millis(5)).await;
-        }
-        let context =
-            || Context { node: node.clone(), current: Some(first.clone()), nick: None, for_people: true, asks: true };
-        let outcome = execute(context(), Command::Nick("ann".to_owned())).await;
-        assert_eq!(outcome.nick.as_deref(), Some("ann"));
-        let problems = outcome.reports.iter().filter_map(|report| match report {
-            Report::Error { code, message } => Some((&**code, message.contains("`b`"))),
-            _ => None,
-        });
-        assert_eq!(problems.collect::<Vec<_>>(), [("room-failed", true)]);
-        for room in [&first, &last] {
-            let said = node.room(room).unwrap().post(Post::text("hi")).await.unwrap().unwrap();
-            assert_eq!(said.nick, "ann", "in {room}");
-        }
-        // At the next start with this name, only the failed room does not have it.
-        let outcome = session::open(node.clone(), Vec::new(), Some("ann".to_owned())).await;
-        assert_eq!((outcome.nick.as_deref(), outcome.reports.len()), (Some("ann"), 1));
-        let outcome = execute(context(), Command::Nick(String::new())).await;
-        assert!(outcome.nick.is_none() && outcome.reports.len() == 1, "{outcome:?}");
-        node.shutdown().await;
-    }
 }

@@ -13,6 +13,7 @@ pub(crate) mod nearby;
 pub(crate) mod outbox;
 pub(crate) mod printer;
 pub(crate) mod private;
+pub(crate) mod profile;
 pub(crate) mod question;
 pub(crate) mod report;
 pub(crate) mod rpc;

@@ -47,8 +47,6 @@ pub(crate) struct Outbox {
     for_people: bool,
     /// Whether a person types, who is asked in case of doubt.
     asks: bool,
-    /// The nick chosen since the start. Rooms that are opened later use it, too.
-    nick: Option<String>,
     waiting: VecDeque<Turn>,
     /// Either posts, or one command.
     running: FuturesOrdered<BoxFuture<'static, Finished>>,
@@ -67,7 +65,6 @@ impl Outbox {
             opens_rooms: false,
             for_people: true,
             asks: false,
-            nick: None,
             waiting,
             running,
             commands: 0,
@@ -163,7 +160,6 @@ impl Outbox {
                 self.transfers.start(&self.node, from.clone(), action);
             }
             (self.commands, self.command_runs) = (self.commands - 1, false);
-            self.nick = outcome.nick.clone().or(self.nick.take());
         }
         Some(finished)
     }
@@ -189,7 +185,6 @@ impl Outbox {
                     let context = Context {
                         node: self.node.clone(),
                         current: from.clone(),
-                        nick: self.nick.clone(),
                         for_people: self.for_people,
                         asks: self.asks,
                     };

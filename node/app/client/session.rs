@@ -6,9 +6,9 @@ use std::time::Duration;
 use distchat_node::RoomName;
 
 use super::execute::{self, Outcome};
-use super::private;
 use super::report::Report;
 use super::rpc::Client;
+use super::{private, profile};
 
 /// How often to check whether the messages have reached somebody.
 const DELIVERY: Duration = Duration::from_millis(50);
@@ -56,11 +56,9 @@ pub(crate) async fn open(node: Client, rooms: impl IntoIterator<Item = RoomName>
     }
     if let Some(nick) = nick {
         let mut rooms = node.rooms();
-        rooms.retain(|room| execute::has_other_name(room, &nick));
-        match execute::go_by(&node, rooms, &nick, &mut outcome.reports).await {
-            Ok(()) => outcome.nick = Some(nick),
-            Err(problem) => outcome.reports.push(problem.into()),
-        }
+        // A name is a message that stays in the room for good, so it should not be repeated.
+        rooms.retain(|room| room.nick.as_ref() != Some(&nick));
+        outcome.reports.extend(profile::set_nick(&node, rooms, &nick).await.unwrap_or_else(|why| vec![why.into()]));
     }
     outcome
 }

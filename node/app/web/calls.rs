@@ -282,8 +282,7 @@ fn asking(question: &Question) -> Value {
 }
 
 async fn run(web: &Web, current: Option<RoomName>, command: Command, answer: Option<&str>) -> Result<Value, Problem> {
-    let context =
-        Context { node: web.node.clone(), current: current.clone(), nick: None, for_people: true, asks: true };
+    let context = Context { node: web.node.clone(), current: current.clone(), for_people: true, asks: true };
     let outcome = execute::execute(context, command).await;
     let (mut view, mut data, mut notices) = (TextView::new(Clock::local()), Vec::new(), Vec::new());
     for report in outcome.reports {

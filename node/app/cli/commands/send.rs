@@ -13,7 +13,7 @@ use crate::client::outbox::{Finished, Outbox};
 use crate::client::private::{self, report::Private};
 use crate::client::report::Report;
 use crate::client::rpc::Room;
-use crate::client::{execute, nearby, session};
+use crate::client::{nearby, profile, session};
 use crate::process::exit::Failure;
 use crate::process::input::{ENDLESS, Input, LONGEST, Stdin};
 
@@ -61,7 +61,7 @@ impl Send {
     async fn send(&self, context: &mut Context) -> Result<(), Failure> {
         let nick = context.args.session(&context.client).nick;
         let is_new = !context.is_stored(&self.target).await?;
-        let room = execute::enter(&context.client, &self.target, nick.as_deref()).await?;
+        let room = profile::open_as(&context.client, &self.target, nick.as_deref()).await?;
         self.warn_of_surprises(context, &room).await?;
         let mut skipped = 0;
         let last = if self.lines {

@@ -309,7 +309,11 @@ impl Client {
                 Behind::There(remote) => {
                     let (reply, answer) = oneshot::channel();
                     if remote.order(Order { request: request.clone(), reply }).await {
-                        return answer.await.unwrap_or_else(|_| Err(closed("disconnected from the node".into())));
+                        let answer = answer.await.unwrap_or_else(|_| Err(closed("disconnected from the node".into())));
+                        if remote.hello.level > 0 {
+                            return answer;
+                        }
+                        return super::compat::state::complete((self, &remote), &request.fields, answer).await;
                     }
                     self.moved().await;
                 }

@@ -44,9 +44,10 @@ fn apply(stored: &mut StoredState, change: &StateChange) -> Result<bool, RoomErr
     let state = &mut stored.state;
     let entries = match change {
         StateChange::Nick(nick) => {
-            state.nick = Some(check_nick(nick)?.to_owned());
+            let nick = check_nick(nick)?;
+            stored.configured_nick.take_if(|configured| configured != nick);
             // The same name again still replaces the names of single rooms.
-            (stored.named_ms, stored.configured_nick) = (now_ms(), None);
+            (state.nick, stored.named_ms) = (Some(nick.to_owned()), now_ms());
             return Ok(true);
         }
         StateChange::Joined(_) => state.joined.len(),

@@ -15,7 +15,7 @@ use crate::client::files::report::FileReport;
 use crate::client::files::source::Source;
 use crate::client::files::{Progress, blocking, share};
 use crate::client::rpc::{Problem, Room};
-use crate::client::{execute, private};
+use crate::client::{private, profile};
 use crate::process::exit::Failure;
 
 /// Share files in a room.
@@ -63,7 +63,7 @@ impl Share {
         private_commands::tell(context, doubts).await?;
         private_commands::warnings::of_text(context, &target, &self.caption).await?;
         let nick = context.args.session(&context.client).nick;
-        let (room, mut files) = (execute::enter(&context.client, &target, nick.as_deref()).await?, Vec::new());
+        let (room, mut files) = (profile::open_as(&context.client, &target, nick.as_deref()).await?, Vec::new());
         for (source, warning) in sources {
             if let Some(warning) = warning {
                 context.notice(warning).await?;

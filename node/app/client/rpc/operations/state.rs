@@ -1,5 +1,4 @@
-//! The operations on the profile's state. Front ends call them through [`crate::client::profile`], which also works with a
-//! released node.
+//! The operations on the profile's state. With a released node, `compat::state` stands in.
 
 use distchat_node::{ProfileState, RoomName, StateChange, Unread};
 

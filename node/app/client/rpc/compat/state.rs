@@ -1,0 +1,73 @@
+//! A released node keeps no state of the profile, so its clients do that in its place. Only the client that makes a change
+//! learns of it at once.
+
+use distchat_node::{Key, Post, ProfileState, RoomName, StateChange, Update};
+use futures::FutureExt;
+use futures::future::BoxFuture;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use crate::client::rpc::remote::Remote;
+use crate::client::rpc::{Client, Notification, Problem, Room};
+
+/// How many of a room's newest lines are searched for unread ones.
+const COUNTED: usize = 1_000;
+
+/// Takes a released node's answer, and does what a later node would have done with the state.
+pub(in crate::client::rpc) fn complete<'a>(
+    (client, remote): (&'a Client, &'a Remote),
+    request: &'a Value,
+    answer: Result<Value, Problem>,
+) -> BoxFuture<'a, Result<Value, Problem>> {
+    let completing = async move {
+        let room = || RoomName::deserialize(&request["room"]).map_err(Problem::invalid_request);
+        let is_unknown = answer.as_ref().is_err_and(|problem| problem.code == "node-too-old");
+        let kept = match super::verb_of(request) {
+            "profile-state" if is_unknown => return Ok(json!(stored(client, None).await?)),
+            "change-state" if is_unknown => {
+                let change = StateChange::deserialize(&request["change"]).map_err(Problem::invalid_request)?;
+                stored(client, Some(change.clone())).await?;
+                // An error only means that nobody listens.
+                let _ = remote.happens.send(Notification::Update(Update::State(change)));
+                return Ok(Value::Null);
+            }
+            "unread" if is_unknown && let Some(info) = client.room_info(&room()?) => {
+                let room = Room::new(client.clone(), info.name.clone());
+                let lines = room.messages_before(Key::last_of(info.horizon), COUNTED).await?;
+                return Ok(json!(stored(client, None).await?.unread_among(&info, &lines)));
+            }
+            "leave" => leave(client, room()?).await,
+            "forget-room" if answer.is_ok() => client.change_state(StateChange::Forgotten(room()?)).await,
+            "open" if answer.is_ok() && request["visit"] != true => introduce(client, room()?).await,
+            _ => Ok(()),
+        };
+        if let Err(problem) = kept {
+            tracing::warn!(%problem, "the profile's state is not kept beside an older node");
+        }
+        answer
+    };
+    completing.boxed()
+}
+
+async fn leave(client: &Client, room: RoomName) -> Result<(), Problem> {
+    let messages = client.stored_rooms().await?.iter().find(|stored| stored.name == room).map_or(0, |it| it.messages);
+    client.change_state(StateChange::Left { room, messages }).await
+}
+
+async fn stored(client: &Client, change: Option<StateChange>) -> Result<ProfileState, Problem> {
+    let directory = client.directory().map(ToOwned::to_owned).unwrap_or_default();
+    let result = tokio::task::spawn_blocking(move || ProfileState::beside_released_node(&directory, change.as_ref()));
+    Ok(result.await.map_err(|error| Problem::new("crashed", error.to_string()))??)
+}
+
+/// Posts the user's name in a room where they have none yet. It must not begin a conversation.
+async fn introduce(client: &Client, room: RoomName) -> Result<(), Problem> {
+    let is_unnamed = client.room_info(&room).is_some_and(|info| info.nick.is_none_or(|nick| nick == client.profile()));
+    if is_unnamed
+        && !room.is_conversation()
+        && let Some(nick) = stored(client, None).await?.nick.filter(|nick| nick != client.profile())
+    {
+        client.store_post(room, Post::Nick { nick }).await?;
+    }
+    Ok(())
+}
