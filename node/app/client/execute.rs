@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use distchat_node::{Message, Multiaddr, RoomName, StateChange};
+use distchat_node::{Line, Multiaddr, Page, RoomName, StateChange};
 
 use super::private::{self, Action, report::Private, secret};
 use super::question::alert;
@@ -103,8 +103,8 @@ async fn try_to(context: &Context, command: Command, outcome: &mut Outcome) -> R
         Command::File(action) => outcome.transfer = Some(action),
         Command::Topic => {
             let room = context.room(None)?;
-            let topic = room.topic().await?.map(|topic| topic.text).filter(|topic| !topic.is_empty());
-            reports.push(Report::Notice(match topic {
+            let topic = room.topic().await?;
+            reports.push(Report::Notice(match topic.as_ref().and_then(|topic| topic.current()) {
                 Some(topic) => format!("topic of {}: {topic}", room.name()),
                 None => format!("{} has no topic; /topic TEXT sets one", room.name()),
             }));
@@ -125,18 +125,11 @@ async fn try_to(context: &Context, command: Command, outcome: &mut Outcome) -> R
         Command::Connect(address) => connect(context, address, reports).await?,
         Command::Addresses => reports.push(Report::Addresses(context.node.remembered().await?)),
         Command::Forget(address) => reports.push(forget(&context.node, address).await?),
-        Command::History(newest) => {
+        Command::Lines(page) => {
             let room = context.room(None)?;
-            let mut messages = room.messages(newest).await?;
-            if context.is_person() {
-                let state = context.node.profile_state().await?;
-                messages.retain(|message| !state.is_muted(room.name(), message.author));
-            }
-            reports.push(Report::History {
-                room: room.name().clone(),
-                edited: room.edited(&messages).await?,
-                messages,
-            });
+            let mut lines = room.lines(page.clone()).await?;
+            lines.retain(|line| !(line.muted && context.is_person()));
+            reports.push(Report::Lines { room: room.name().clone(), page, lines });
         }
         Command::Fingerprint => {
             let room = context.room(None)?;
@@ -290,23 +283,24 @@ const NAMED: usize = 16;
 const LOOK_BACK: usize = 200;
 
 /// Returns the message to answer or react to, where the user cannot select one.
-async fn newest_of_others(room: &Room) -> Result<Message, Problem> {
-    let messages = room.messages(LOOK_BACK).await?;
+async fn newest_of_others(room: &Room) -> Result<Line, Problem> {
+    let messages = room.lines(Page::Newest(LOOK_BACK)).await?;
     let of_others = messages.into_iter().rfind(|message| !message.own && !message.future);
     let message = || format!("there are no recent messages from others in {}", room.name());
     of_others.ok_or_else(|| Problem::new("nothing-to-answer", message()))
 }
 
 /// Returns the user's line whose id begins with these digits, or else their newest one that is not deleted.
-pub(crate) async fn own_line(room: &Room, id: Option<&str>) -> Result<Message, Problem> {
-    let is_it =
-        |line: &&Message| line.own && !line.text.is_empty() && id.is_none_or(|id| line.id.to_string().starts_with(id));
-    let mut page = room.messages(LOOK_BACK).await?;
+pub(crate) async fn own_line(room: &Room, id: Option<&str>) -> Result<Line, Problem> {
+    let is_it = |line: &&Line| {
+        line.own && !line.body.is_deleted() && id.is_none_or(|id| line.key.id.to_string().starts_with(id))
+    };
+    let mut page = room.lines(Page::Newest(LOOK_BACK)).await?;
     while let Some(first) = page.first() {
         if let Some(line) = page.iter().rfind(is_it) {
             return Ok(line.clone());
         }
-        page = room.messages_before(first.key, LOOK_BACK).await?;
+        page = room.lines(Page::Before(first.key, LOOK_BACK)).await?;
     }
     let which = id.map(|id| format!(" with the id {id}")).unwrap_or_default();
     Err(Problem::new(

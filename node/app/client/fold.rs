@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashSet, VecDeque};
 
-use distchat_node::{Key, Message, MessageId, RoomName};
+use distchat_node::{Key, Line, MessageId, RoomName};
 
 use crate::process::escape;
 
@@ -21,7 +21,7 @@ pub(crate) struct Future {
 
 #[derive(Debug, Default)]
 struct Held {
-    messages: BTreeMap<Key, Message>,
+    messages: BTreeMap<Key, Line>,
     /// How many messages were dropped beyond [`HELD`].
     more: u64,
     /// Whether messages were hidden since the last [`Future::news`].
@@ -30,7 +30,7 @@ struct Held {
 
 impl Future {
     /// Hides a message.
-    pub(crate) fn hold(&mut self, room: &RoomName, message: &Message) {
+    pub(crate) fn hold(&mut self, room: &RoomName, message: &Line) {
         let held = self.rooms.entry(room.clone()).or_default();
         held.news |= held.messages.insert(message.key, message.clone()).is_none();
         if held.messages.len() > HELD && held.messages.pop_last().is_some() {
@@ -55,11 +55,11 @@ impl Future {
     }
 
     /// Removes and returns the messages whose time has come.
-    pub(crate) fn due(&mut self, now_millis: u64) -> Vec<(RoomName, Message)> {
+    pub(crate) fn due(&mut self, now_millis: u64) -> Vec<(RoomName, Line)> {
         let mut due = Vec::new();
         for (room, held) in &mut self.rooms {
             while let Some(first) = held.messages.first_entry() {
-                if first.get().time.millis() > now_millis {
+                if first.get().key.time.millis() > now_millis {
                     break;
                 }
                 due.push((room.clone(), first.remove()));
@@ -137,16 +137,16 @@ impl Shown {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::client::testing::{NOON, author, message, room_name};
+    use crate::client::testing::{NOON, author, line, room_name};
 
     #[test]
     fn future_dated_messages_are_counted_and_released() {
         let room = room_name("general");
         let mut future = Future::default();
         for n in 1..=3 {
-            future.hold(&room, &message(n, "mallory\u{202e}", "spam"));
+            future.hold(&room, &line(n, "mallory\u{202e}", "spam"));
         }
-        let mut other = message(9, "bob", "hi");
+        let mut other = line(9, "bob", "hi");
         other.author = author(8);
         future.hold(&room, &other);
         assert_eq!(
@@ -165,7 +165,7 @@ mod tests {
     #[test]
     fn one_future_dated_message_is_reported_in_the_singular() {
         let mut future = Future::default();
-        future.hold(&room_name("r"), &message(1, "ann", "x"));
+        future.hold(&room_name("r"), &line(1, "ann", "x"));
         assert_eq!(
             future.news(),
             ["1 message in r dated in the future, hidden until its time comes: 1 from ann (07070707)"]
@@ -177,9 +177,8 @@ mod tests {
         let room = room_name("general");
         let mut future = Future::default();
         for n in 0..HELD as u64 + 10 {
-            let mut message = message(1, "ann", "x");
+            let mut message = line(1, "ann", "x");
             message.key.time = distchat_node::Timestamp::from_millis(NOON + n);
-            message.time = message.key.time;
             future.hold(&room, &message);
         }
         assert_eq!(future.rooms[&room].messages.len(), HELD);

@@ -1,12 +1,13 @@
 //! Formats reports as JSON for programs, one object a line.
 
 use distchat_node::{
-    Counters, Event, Form, Imported, Key, Message, Reaction, Remembered, Revision, RoomInfo, RoomName, RoomTopic,
+    Counters, Event, Form, Imported, Key, Line, Message, Reaction, Remembered, Revision, RoomInfo, RoomName, RoomTopic,
 };
 use serde::Serialize;
 
 use super::clock;
-use super::report::{self, Line, Report, state};
+use super::files::report::FileReport;
+use super::report::{self, OutputLine, Report, state};
 use super::rpc::{Judged, Wrong};
 use super::slash::{COMMANDS, Slash};
 use crate::process::escape;
@@ -160,10 +161,10 @@ struct MessageObject<'a> {
     room: &'a str,
     id: String,
     author: String,
-    nick: &'a str,
+    nick: String,
     seq: u64,
     time: String,
-    text: &'a str,
+    text: String,
     own: bool,
     late: bool,
     future: bool,
@@ -220,15 +221,16 @@ struct RoomObject<'a> {
     state: &'static str,
 }
 
-fn message<'a>(room: &'a RoomName, message: &'a Message) -> MessageObject<'a> {
+fn message<'a>(room: &'a RoomName, line: &Line) -> MessageObject<'a> {
+    let message = Message::from(line);
     MessageObject {
         room: room.as_str(),
         id: message.id.to_string(),
         author: message.author.to_string(),
-        nick: &message.nick,
+        nick: message.nick,
         seq: message.seq,
         time: clock::rfc3339(message.time.millis()),
-        text: &message.text,
+        text: message.text,
         own: message.own,
         late: message.late,
         future: message.future,
@@ -239,8 +241,8 @@ fn message<'a>(room: &'a RoomName, message: &'a Message) -> MessageObject<'a> {
         },
         reply_to: if let Form::Reply(to) = message.form { Some(to.id.to_string()) } else { None },
         delay_ms: message.delay.map(|delay| u64::try_from(delay.as_millis()).unwrap_or(u64::MAX)),
-        edited: false,
-        deleted: message.text.is_empty(),
+        edited: line.edited,
+        deleted: line.body.is_deleted(),
     }
 }
 
@@ -253,14 +255,16 @@ fn room(info: &RoomInfo) -> Object<'_> {
     }
 }
 
-fn line(object: &impl Serialize) -> Line {
+fn encode(object: &impl Serialize) -> OutputLine {
     let text = serde_json::to_string(object).map(escape::json);
     // This cannot fail: everything in these objects can be serialized.
-    Line::Data(text.unwrap_or_else(|_| r#"{"event":"error","code":"json","message":"not representable"}"#.to_owned()))
+    OutputLine::Data(
+        text.unwrap_or_else(|_| r#"{"event":"error","code":"json","message":"not representable"}"#.to_owned()),
+    )
 }
 
 /// Formats a report as JSON for stdout. What is only for people goes to stderr.
-pub(crate) fn render(report: &Report) -> Vec<Line> {
+pub(crate) fn render(report: &Report) -> Vec<OutputLine> {
     let object = match report {
         Report::Ready { author, peer_id, name, listen } => Object::Ready {
             author: author.to_string(),
@@ -272,25 +276,31 @@ pub(crate) fn render(report: &Report) -> Vec<Line> {
         Report::Missing { .. } => return Vec::new(),
         Report::Gone => Object::Node { state: "gone" },
         Report::Back => Object::Node { state: "back" },
-        Report::Message { room, message: one, edited } => {
-            Object::Message(MessageObject { edited: *edited, ..message(room, one) })
+        Report::Added { room, line: one } => {
+            let file =
+                one.body.file().map(|status| FileReport::Arrived { room: room.clone(), file: status.file.clone() });
+            return [encode(&Object::Message(message(room, one)))]
+                .into_iter()
+                .chain(file.map(|file| encode(&file.json())))
+                .collect();
         }
-        Report::Revised { room, revision: Revision { key, to, author, text, .. } } => {
+        Report::Line { room, line } => Object::Message(message(room, line)),
+        Report::Revised { room, revision: Revision { key, to, author, text, deleted, .. } } => {
             let (room, id, author, time) =
                 (room.as_str(), to.id.to_string(), author.to_string(), clock::rfc3339(key.time.millis()));
-            if text.is_empty() {
+            if *deleted {
                 Object::Deleted { room, id, author, time }
             } else {
                 Object::Edited { room, id, author, time, text }
             }
         }
-        Report::Home(home) => return vec![line(&home.json())],
-        Report::Private(private) => return vec![line(&private.json())],
-        Report::File(file) => return vec![line(&file.json())],
+        Report::Home(home) => return vec![encode(&home.json())],
+        Report::Private(private) => return vec![encode(&private.json())],
+        Report::File(file) => return vec![encode(&file.json())],
         Report::Web { url, guest_url } => {
-            return vec![line(&serde_json::json!({"event": "web", "url": url, "guest_url": guest_url}))];
+            return vec![encode(&serde_json::json!({"event": "web", "url": url, "guest_url": guest_url}))];
         }
-        Report::Posted { room, message: one } => Object::Posted(message(room, one)),
+        Report::Posted { room, line: one } => Object::Posted(message(room, one)),
         Report::OnDisks { room, message, receipt } => Object::OnDisks {
             room: room.as_str(),
             id: message.to_string(),
@@ -327,10 +337,8 @@ pub(crate) fn render(report: &Report) -> Vec<Line> {
         }
         Report::Damaged { problems } => Object::Store { problems },
         Report::Judged(judged) => Object::Verified(judged),
-        Report::History { room, messages, edited } => {
-            let messages =
-                messages.iter().map(|each| MessageObject { edited: edited.contains(&each.key), ..message(room, each) });
-            Object::History { room: room.as_str(), messages: messages.collect() }
+        Report::Lines { room, lines, .. } => {
+            Object::History { room: room.as_str(), messages: lines.iter().map(|line| message(room, line)).collect() }
         }
         Report::Fingerprint { room, info } => Object::Fingerprint {
             room: room.as_str(),
@@ -354,7 +362,7 @@ pub(crate) fn render(report: &Report) -> Vec<Line> {
         Report::Addresses(addresses) => Object::Addresses { addresses },
         Report::Counters(counters) => Object::Counters(counters),
         Report::Found(found) => Object::Found {
-            messages: found.hits.iter().map(|hit| message(&hit.room, &hit.message)).collect(),
+            messages: found.hits.iter().map(|hit| message(&hit.room, &hit.message.clone().into())).collect(),
             indexed: found.indexing.map(|indexing| [indexing.done, indexing.of]),
         },
         Report::Members { room, members } => Object::Members {
@@ -388,23 +396,27 @@ pub(crate) fn render(report: &Report) -> Vec<Line> {
         Report::Help => {
             return COMMANDS
                 .iter()
-                .map(|Slash { usage, help, .. }| Line::Notice(format!("* {usage:16} {help}")))
+                .map(|Slash { usage, help, .. }| OutputLine::Notice(format!("* {usage:16} {help}")))
                 .collect();
         }
         Report::Question(question) => {
-            return question.text.lines().map(|text| Line::Notice(format!("* {}", escape::visible(text)))).collect();
+            return question
+                .text
+                .lines()
+                .map(|text| OutputLine::Notice(format!("* {}", escape::visible(text))))
+                .collect();
         }
-        Report::Notice(text) => return vec![Line::Notice(format!("* {}", escape::visible(text)))],
+        Report::Notice(text) => return vec![OutputLine::Notice(format!("* {}", escape::visible(text)))],
         Report::Error { code, message } => Object::Error { code, message },
     };
-    vec![line(&object)]
+    vec![encode(&object)]
 }
 
 /// Formats an event that only `--all-events` prints. Returns `None` for all other reports.
-pub(crate) fn optional(report: &Report) -> Option<Line> {
+pub(crate) fn optional(report: &Report) -> Option<OutputLine> {
     let Report::Event(event) = report else { return None };
     let time = |key: &Key| clock::rfc3339(key.time.millis());
-    Some(line(&match event {
+    Some(encode(&match event {
         Event::Named { room, author, from, nick } => {
             Object::Nick { room: room.as_str(), author: author.to_string(), time: time(from), nick }
         }
@@ -423,28 +435,29 @@ pub(crate) fn optional(report: &Report) -> Option<Line> {
 }
 
 /// Formats an event. Returns `None` for events that programs are not told about.
-fn of_event(event: &Event) -> Option<Line> {
-    let error = |code, message: &str| line(&Object::Error { code, message });
+fn of_event(event: &Event) -> Option<OutputLine> {
+    let error = |code, message: &str| encode(&Object::Error { code, message });
     Some(match event {
-        // These are for programs that ask for them: see `optional`.
-        Event::Named { .. } | Event::Reacted { .. } | Event::Topic { .. } => return None,
-        Event::Room { room, messages, fingerprint, state: now } => line(&Object::Room {
+        // Messages come as lines. The others are for programs that ask for them: see `optional`.
+        Event::Message { .. } | Event::Named { .. } | Event::Reacted { .. } | Event::Topic { .. } => return None,
+        Event::Room { room, messages, fingerprint, state: now } => encode(&Object::Room {
             room: room.as_str(),
             messages: *messages,
             fingerprint: fingerprint.to_string(),
             state: state(now),
         }),
-        Event::Receipt { room, author, through } => {
-            line(&Object::Receipt { room: room.as_str(), author: author.to_string(), through: through.id.to_string() })
-        }
-        Event::Message { room, message: one } => line(&Object::Message(message(room, one))),
-        Event::Peer { peer_id, author, connected, address } => line(&Object::Peer {
+        Event::Receipt { room, author, through } => encode(&Object::Receipt {
+            room: room.as_str(),
+            author: author.to_string(),
+            through: through.id.to_string(),
+        }),
+        Event::Peer { peer_id, author, connected, address } => encode(&Object::Peer {
             peer_id: peer_id.to_string(),
             author: author.map(|author| author.to_string()),
             state: if *connected { "connected" } else { "disconnected" },
             address: address.to_string(),
         }),
-        Event::Synced { room, peer_id, received, sent, fingerprint } => line(&Object::Synced {
+        Event::Synced { room, peer_id, received, sent, fingerprint } => encode(&Object::Synced {
             room: room.as_str(),
             peer_id: peer_id.to_string(),
             received: *received,

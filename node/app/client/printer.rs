@@ -2,7 +2,7 @@
 
 use super::clock::Clock;
 use super::json;
-use super::report::{Line, Report};
+use super::report::{OutputLine, Report};
 use super::text::TextView;
 use crate::process::diagnostics::Diagnostics;
 use crate::process::output::Output;
@@ -52,11 +52,11 @@ impl Printer {
         self.push(lines);
     }
 
-    fn push(&mut self, lines: Vec<Line>) {
+    fn push(&mut self, lines: Vec<OutputLine>) {
         for line in lines {
             match line {
-                Line::Data(text) => self.stdout.push(&text),
-                Line::Notice(text) => self.diagnostics.say(&text),
+                OutputLine::Data(text) => self.stdout.push(&text),
+                OutputLine::Notice(text) => self.diagnostics.say(&text),
             }
         }
     }

@@ -1,14 +1,14 @@
 //! What a user can be told, before it is formatted.
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use distchat_node::bundle::Tally;
 use distchat_node::{
-    AuthorId, Counters, Event, FingerprintInfo, Found, Imported, Key, Member, Message, MessageId, Multiaddr, PeerInfo,
-    Receipt, Remembered, Revision, RoomInfo, RoomName, RoomState, Update,
+    AuthorId, Change, Counters, Event, FingerprintInfo, Found, Imported, Line, Member, MessageId, Multiaddr, Page,
+    PeerInfo, Receipt, Remembered, Revision, RoomInfo, RoomName, RoomState, RoomTopic, Update,
 };
 
 use super::clock;
@@ -27,8 +27,10 @@ pub(crate) enum Report {
     Ready { author: AuthorId, peer_id: String, name: String, listen: Vec<Multiaddr> },
     /// Something happened in the library.
     Event(Event),
-    /// A message that a command was asked to print.
-    Message { room: RoomName, message: Arc<Message>, edited: bool },
+    /// A line has arrived.
+    Added { room: RoomName, line: Arc<Line> },
+    /// A line that a command was asked to print.
+    Line { room: RoomName, line: Arc<Line> },
     /// A line was edited or deleted.
     Revised { room: RoomName, revision: Revision },
     /// Something about a private room or a conversation.
@@ -38,7 +40,7 @@ pub(crate) enum Report {
     /// Something about a file.
     File(Box<FileReport>),
     /// A message that a command has sent, and that is on this machine's disk.
-    Posted { room: RoomName, message: Message },
+    Posted { room: RoomName, line: Box<Line> },
     /// On whose disks that message is.
     OnDisks { room: RoomName, message: MessageId, receipt: Receipt },
     /// Where the web page is served.
@@ -55,8 +57,8 @@ pub(crate) enum Report {
     Damaged { problems: Vec<Wrong> },
     /// The result of verifying a room.
     Judged(Judged),
-    /// The newest messages of a room, and which of them were edited.
-    History { room: RoomName, messages: Vec<Message>, edited: BTreeSet<Key> },
+    /// Lines of a room that the user has asked for.
+    Lines { room: RoomName, page: Page, lines: Vec<Line> },
     /// A room's fingerprint.
     Fingerprint { room: RoomName, info: FingerprintInfo },
     /// Who is connected, what they are called in the rooms, and where this node can be reached.
@@ -108,6 +110,7 @@ impl Report {
     pub(crate) fn of(update: Update) -> Option<Self> {
         Some(match update {
             Update::Event(event) => Self::Event(event),
+            Update::Line { room, change: Change::Added(line) } => Self::Added { room, line },
             Update::Revised { room, revision } => Self::Revised { room, revision },
             Update::Request(contact) => Self::Private(Private::Request(contact)),
             Update::Invited(invitation) => Self::Private(Private::Invited(invitation)),
@@ -122,9 +125,6 @@ impl Report {
     }
 }
 
-/// What stands for the text of a deleted line, and behind that of an edited one.
-pub(crate) const DELETED: &str = "(deleted)";
-pub(crate) const EDITED: &str = " (edited)";
 /// What a user must know who edits or deletes a line.
 pub(crate) const COPIES_STAY: &str = "the old text stays on members' disks, and release 0.4 still shows it";
 
@@ -136,7 +136,7 @@ impl From<Problem> for Report {
 
 /// A line on its way to the user.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Line {
+pub(crate) enum OutputLine {
     /// The data that was asked for. It goes to stdout.
     Data(String),
     /// A notice about what is going on. It is kept apart from the data.
@@ -172,10 +172,8 @@ pub(crate) fn lagged(missed: u64) -> String {
 }
 
 /// Says what an author has done to the topic.
-pub(crate) fn topic(text: &str) -> String {
-    if text.is_empty() {
-        "removed the topic".to_owned()
-    } else {
-        format!("set the topic: {}", visible_start(text, 200))
-    }
+pub(crate) fn topic(topic: &RoomTopic) -> String {
+    topic
+        .current()
+        .map_or("removed the topic".to_owned(), |text| format!("set the topic: {}", visible_start(text, 200)))
 }

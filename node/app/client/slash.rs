@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use distchat_node::{Key, Multiaddr, Post, RoomName, Trust};
+use distchat_node::{Key, Multiaddr, Page, Post, RoomName, Trust};
 
 use super::{
     address, emoji, files, homes,
@@ -138,7 +138,7 @@ pub(crate) const COMMANDS: &[Slash] = &[
     slash("/history [N]", "show the newest N messages of the room (default: 50)", |arg| {
         let newest = arg.optional().map_or(Ok(HISTORY), str::parse);
         let newest = newest.map_err(|_| format!("`{}` is not a number of messages", arg.text))?;
-        Ok(Command::History(newest.min(MAX_HISTORY)))
+        Ok(Command::Lines(Page::Newest(newest.min(MAX_HISTORY))))
     }),
     slash("/fingerprint", "show the room's fingerprint, to compare histories", |arg| arg.none(Command::Fingerprint)),
     slash("/nick NAME", "change the name shown beside your messages", |arg| {
@@ -262,7 +262,7 @@ pub(crate) enum Command {
     Connect(Multiaddr),
     Addresses,
     Forget(Multiaddr),
-    History(usize),
+    Lines(Page),
     Fingerprint,
     Nick(String),
     Crash(Option<RoomName>),
@@ -420,10 +420,10 @@ mod tests {
             ("peers ", Command::Peers),
             ("counters", Command::Counters),
             ("connect /ip4/10.0.0.1/tcp/1", Command::Connect("/ip4/10.0.0.1/tcp/1".parse().unwrap())),
-            ("history", Command::History(50)),
-            ("history 0", Command::History(0)),
-            ("history 3", Command::History(3)),
-            ("history 18446744073709551615", Command::History(MAX_HISTORY)),
+            ("history", Command::Lines(Page::Newest(50))),
+            ("history 0", Command::Lines(Page::Newest(0))),
+            ("history 3", Command::Lines(Page::Newest(3))),
+            ("history 18446744073709551615", Command::Lines(Page::Newest(MAX_HISTORY))),
             ("fingerprint", Command::Fingerprint),
             ("nick Ann of Kent", Command::Nick("Ann of Kent".to_owned())),
             ("crash", Command::Crash(None)),

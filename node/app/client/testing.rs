@@ -1,7 +1,7 @@
 //! Sample values of the library's types, for tests of the code that shows them.
 
 use distchat_node::{
-    AuthorId, Fingerprint, FingerprintInfo, Form, Key, Message, MessageId, PeerId, PeerInfo, RoomInfo, RoomName,
+    AuthorId, Fingerprint, FingerprintInfo, Form, Key, Line, Message, MessageId, PeerId, PeerInfo, RoomInfo, RoomName,
     RoomState, SyncState, Timestamp,
 };
 
@@ -46,6 +46,10 @@ pub(crate) fn message(n: u8, nick: &str, text: &str) -> Message {
         delay: None,
         future: false,
     }
+}
+
+pub(crate) fn line(n: u8, nick: &str, text: &str) -> Line {
+    message(n, nick, text).into()
 }
 
 pub(crate) fn fingerprint_info(messages: u64, n: u8, missing: u64) -> FingerprintInfo {

@@ -3,12 +3,12 @@
 use std::collections::{BTreeSet, HashMap};
 
 use distchat_node::{
-    AuthorId, Event, Form, Imported, Key, Member, Message, PeerId, PeerInfo, RoomInfo, RoomName, RoomState,
+    AuthorId, Event, Imported, Key, Line, Member, Page, PeerId, PeerInfo, RoomInfo, RoomName, RoomState,
 };
 
 use super::clock::{self, Clock};
 use super::fold::{Future, Shown, name};
-use super::report::{self, Line, Report, Row};
+use super::report::{self, OutputLine, Report, Row};
 use super::slash::{COMMANDS, Slash};
 use crate::process::escape::visible;
 
@@ -59,18 +59,18 @@ impl TextView {
     }
 
     /// Returns what has become due: hidden messages whose time has come, and news about hidden ones.
-    pub(crate) fn tick(&mut self, now_millis: u64) -> Vec<Line> {
+    pub(crate) fn tick(&mut self, now_millis: u64) -> Vec<OutputLine> {
         let mut lines = Vec::new();
         let now = now_millis.saturating_add_signed(self.ahead_ms.saturating_neg());
-        for (room, message) in self.future.due(now) {
-            self.message(&room, &message, &mut lines);
+        for (room, line) in self.future.due(now) {
+            self.show_once(&room, &line, &mut lines);
         }
         lines.extend(self.future.news().into_iter().map(|news| notice(&news)));
         lines
     }
 
     /// Formats a report.
-    pub(crate) fn render(&mut self, report: &Report) -> Vec<Line> {
+    pub(crate) fn render(&mut self, report: &Report) -> Vec<OutputLine> {
         let mut lines = Vec::new();
         match report {
             Report::Ready { author, peer_id, name, listen } => {
@@ -78,11 +78,12 @@ impl TextView {
                 lines.extend(listen.iter().map(|address| notice(&format!("listening on {address}"))));
             }
             Report::Event(event) => self.event(event, &mut lines),
-            Report::Message { message, edited, .. } => lines.push(Line::Data(self.dated(message, *edited))),
+            Report::Added { room, line } => self.added(room, line, &mut lines),
+            Report::Line { line, .. } => lines.push(OutputLine::Data(self.dated(line))),
             Report::Revised { room, revision } if is_recent(revision.key) => {
                 let (who, time) = (self.who(revision.author), self.clock.time(revision.to.time.millis()));
-                lines.push(notice(&match &*revision.text {
-                    "" => format!("{room}: {who} deleted their message of {time}"),
+                lines.push(notice(&match &revision.text {
+                    _ if revision.deleted => format!("{room}: {who} deleted their message of {time}"),
                     text => format!("{room}: {who} edited their message of {time}: {text}"),
                 }));
             }
@@ -91,9 +92,9 @@ impl TextView {
             Report::Home(home) => lines.extend(with_notice(home.text(self.run))),
             Report::File(file) => lines.extend(with_notice(file.text(&self.clock))),
             Report::Catalogue { rooms } if rooms.is_empty() => lines.push(notice("there are no rooms")),
-            Report::Catalogue { rooms } => lines.extend(rooms.iter().map(|row| Line::Data(self::row(row)))),
+            Report::Catalogue { rooms } => lines.extend(rooms.iter().map(|row| OutputLine::Data(self::row(row)))),
             Report::Imported { file, tally, rooms } => {
-                lines.extend(rooms.iter().map(|(room, imported)| Line::Data(self::imported(room, imported))));
+                lines.extend(rooms.iter().map(|(room, imported)| OutputLine::Data(self::imported(room, imported))));
                 if tally.damaged > 0 {
                     let places = count(tally.damaged, "place");
                     lines.push(notice(&format!("{file}: {places} cannot be read; the rest was imported")));
@@ -114,7 +115,7 @@ impl TextView {
             Report::Judged(judged) => {
                 let (fine, of) = (judged.fine, entries(judged.messages));
                 let (room, print) = (visible(judged.room.as_str()), judged.fingerprint.grouped());
-                lines.push(Line::Data(format!("{room}: {fine} of {of} valid, fingerprint {print}")));
+                lines.push(OutputLine::Data(format!("{room}: {fine} of {of} valid, fingerprint {print}")));
                 lines.extend(judged.problems.iter().map(|wrong| error(&format!("{room}: {}", wrong.message))));
                 if judged.untold > 0 {
                     lines.push(error(&format!("{room}: {}", count(judged.untold, "more problem"))));
@@ -122,8 +123,8 @@ impl TextView {
             }
             // The user knows what they have just sent.
             Report::Web { url, guest_url } => {
-                lines.push(Line::Data(format!("your page: {url}")));
-                lines.extend(guest_url.iter().map(|url| Line::Data(format!("for guests: {url}"))));
+                lines.push(OutputLine::Data(format!("your page: {url}")));
+                lines.extend(guest_url.iter().map(|url| OutputLine::Data(format!("for guests: {url}"))));
             }
             Report::Posted { .. } => {}
             Report::OnDisks { receipt, .. } => {
@@ -131,17 +132,17 @@ impl TextView {
                 lines.push(notice(&format!("{on} of {of} other members have it on disk")));
             }
             Report::Id { author, profile, directory, process } => {
-                lines.push(Line::Data(format!("author     {author}")));
-                lines.push(Line::Data(format!("profile    {profile}")));
+                lines.push(OutputLine::Data(format!("author     {author}")));
+                lines.push(OutputLine::Data(format!("profile    {profile}")));
                 let directory = directory.as_ref().map(|directory| directory.display().to_string());
                 let directory = directory.unwrap_or_else(|| "none, everything is in memory".to_owned());
-                lines.push(Line::Data(format!("directory  {}", visible(&directory))));
-                lines.extend(process.map(|process| Line::Data(format!("process    {process}"))));
+                lines.push(OutputLine::Data(format!("directory  {}", visible(&directory))));
+                lines.extend(process.map(|process| OutputLine::Data(format!("process    {process}"))));
             }
-            Report::History { room, messages, edited } => self.history(room, messages, edited, &mut lines),
+            Report::Lines { room, page, lines: asked } => self.history(room, page, asked, &mut lines),
             Report::Fingerprint { room, info } => {
                 let full = info.fingerprint.to_string();
-                lines.push(Line::Data(format!(
+                lines.push(OutputLine::Data(format!(
                     "{}: {}, {} missing, fingerprint {} ({full})",
                     visible(room.as_str()),
                     entries(info.messages),
@@ -151,7 +152,7 @@ impl TextView {
             }
             Report::Peers { peers, nicks, listen } => {
                 nicks.iter().for_each(|(author, nick)| self.remember(*author, nick));
-                lines.extend(peers.iter().map(|peer| Line::Data(self.peer(peer))));
+                lines.extend(peers.iter().map(|peer| OutputLine::Data(self.peer(peer))));
                 if peers.is_empty() {
                     lines.push(notice("nobody is connected"));
                 }
@@ -160,13 +161,15 @@ impl TextView {
             Report::Addresses(addresses) if addresses.is_empty() => lines.push(notice("no address is remembered")),
             Report::Addresses(addresses) => lines.extend(addresses.iter().map(|known| {
                 let (worked, expires) = (self.clock.date(known.worked_ms), self.clock.date(known.expires_ms));
-                Line::Data(visible(&format!("{}  worked {worked}, expires {expires}", known.address)).into_owned())
+                OutputLine::Data(
+                    visible(&format!("{}  worked {worked}, expires {expires}", known.address)).into_owned(),
+                )
             })),
             Report::Counters(counters) => {
                 let named = serde_json::to_value(counters).unwrap_or_default();
                 let counted = named.as_object().into_iter().flatten().filter(|(_, count)| **count != 0);
                 let before = lines.len();
-                lines.extend(counted.map(|(name, count)| Line::Data(format!("{name:18} {count}"))));
+                lines.extend(counted.map(|(name, count)| OutputLine::Data(format!("{name:18} {count}"))));
                 if lines.len() == before {
                     lines.push(notice("all counters are zero"));
                 }
@@ -183,7 +186,7 @@ impl TextView {
                     );
                     let (nick, key) = (name(&hit.message.nick), hit.message.author.short());
                     let who = if nick == key { format!("<{key}>") } else { format!("<{nick} {key}>") };
-                    lines.push(Line::Data(format!("{when} {who} {}", visible(&hit.message.text))));
+                    lines.push(OutputLine::Data(format!("{when} {who} {}", visible(&hit.message.text))));
                 }
                 if let Some(indexing) = found.indexing {
                     let (done, of) = (indexing.done, indexing.of);
@@ -195,11 +198,13 @@ impl TextView {
             Report::Members { members, .. } => {
                 let mut members: Vec<&Member> = members.iter().collect();
                 members.sort_by_key(|member| (!member.online, member.nick.to_lowercase(), member.author));
-                lines.extend(members.into_iter().map(|member| Line::Data(self::member(member))));
+                lines.extend(members.into_iter().map(|member| OutputLine::Data(self::member(member))));
             }
             Report::Rooms { rooms, .. } if rooms.is_empty() => lines.push(notice("no room is open")),
             Report::Rooms { rooms, current } => {
-                lines.extend(rooms.iter().map(|info| Line::Data(room(info, current.as_ref() == Some(&info.name)))));
+                lines.extend(
+                    rooms.iter().map(|info| OutputLine::Data(room(info, current.as_ref() == Some(&info.name)))),
+                );
             }
             Report::Switched(info) => {
                 lines.push(notice(&format!("what you type now goes to {}", info.name)));
@@ -217,9 +222,11 @@ impl TextView {
             }
             Report::Help => {
                 lines.extend(
-                    COMMANDS.iter().map(|Slash { usage, help, .. }| Line::Data(format!("  {usage:16} {help}"))),
+                    COMMANDS.iter().map(|Slash { usage, help, .. }| OutputLine::Data(format!("  {usage:16} {help}"))),
                 );
-                lines.push(Line::Data("  Anything else is a message; // at its start stands for a slash.".to_owned()));
+                lines.push(OutputLine::Data(
+                    "  Anything else is a message; // at its start stands for a slash.".to_owned(),
+                ));
             }
             Report::Question(question) => lines.extend(question.text.lines().map(notice)),
             Report::Notice(text) => lines.push(notice(text)),
@@ -228,18 +235,9 @@ impl TextView {
         lines
     }
 
-    fn event(&mut self, event: &Event, lines: &mut Vec<Line>) {
+    fn event(&mut self, event: &Event, lines: &mut Vec<OutputLine>) {
         match event {
             Event::Room { room, state, .. } => self.room_event(room, state, lines),
-            Event::Message { room, message } => {
-                self.remember(message.author, &message.nick);
-                if message.future && !message.own {
-                    self.future.hold(room, message);
-                } else {
-                    self.future.release(room, message.key);
-                    self.message(room, message, lines);
-                }
-            }
             Event::Peer { peer_id, author, connected: true, .. } => {
                 // A peer that has not proven who it is may not even be a node of ours.
                 if let Some(author) = author
@@ -260,10 +258,11 @@ impl TextView {
                 self.remember(*author, nick);
             }
             Event::Topic { room, topic } if is_recent(topic.key) => {
-                lines.push(notice(&format!("{room}: {} {}", self.who(topic.author), report::topic(&topic.text))));
+                lines.push(notice(&format!("{room}: {} {}", self.who(topic.author), report::topic(topic))));
             }
-            // A new name appears with the author's next message.
-            Event::Named { .. }
+            // Messages come as lines. A new name appears with the author's next message.
+            Event::Message { .. }
+            | Event::Named { .. }
             | Event::Reacted { .. }
             | Event::Receipt { .. }
             | Event::Topic { .. }
@@ -284,7 +283,7 @@ impl TextView {
         }
     }
 
-    fn room_event(&mut self, room: &RoomName, state: &RoomState, lines: &mut Vec<Line>) {
+    fn room_event(&mut self, room: &RoomName, state: &RoomState, lines: &mut Vec<OutputLine>) {
         match state {
             RoomState::Open if room.is_alias() => {}
             RoomState::Open => {
@@ -310,44 +309,55 @@ impl TextView {
         }
     }
 
-    fn history(&mut self, room: &RoomName, messages: &[Message], edited: &BTreeSet<Key>, lines: &mut Vec<Line>) {
-        if messages.is_empty() {
+    fn history(&mut self, room: &RoomName, _page: &Page, asked: &[Line], lines: &mut Vec<OutputLine>) {
+        if asked.is_empty() {
             lines.push(notice(&format!("{room} has no messages yet")));
         }
-        for message in messages {
-            self.remember(message.author, &message.nick);
-            if message.future && !message.own {
-                self.future.hold(room, message);
-            } else {
+        for line in asked {
+            if self.is_due(room, line) {
                 // The user asked for it, so it is shown again.
-                self.shown.insert(message.id);
-                lines.push(self.line(room, message, edited.contains(&message.key)));
+                self.shown.insert(line.key.id);
+                lines.push(self.timed(room, line));
             }
         }
     }
 
-    /// Shows a message that has arrived, unless it was shown before.
-    fn message(&mut self, room: &RoomName, message: &Message, lines: &mut Vec<Line>) {
-        if self.shown.insert(message.id) {
-            lines.push(self.line(room, message, false));
+    fn added(&mut self, room: &RoomName, line: &Line, lines: &mut Vec<OutputLine>) {
+        if self.is_due(room, line) {
+            self.future.release(room, line.key);
+            self.show_once(room, line, lines);
         }
     }
 
-    /// Formats a message with its date, for readers who have no other context.
-    pub(crate) fn dated(&self, message: &Message, edited: bool) -> String {
-        let millis = message.time.millis();
-        let (day, time) = (self.clock.date(millis), self.clock.time(millis));
-        format!("[{day} {time}] {}", who_what(message, edited))
+    /// Whether to show a line now. Otherwise it is held until its time comes.
+    fn is_due(&mut self, room: &RoomName, line: &Line) -> bool {
+        self.remember(line.author, &line.nick);
+        if line.future && !line.own {
+            self.future.hold(room, line);
+        }
+        !line.future || line.own
     }
 
-    fn line(&self, room: &RoomName, message: &Message, edited: bool) -> Line {
-        let time = self.clock.time(message.time.millis());
+    fn show_once(&mut self, room: &RoomName, line: &Line, lines: &mut Vec<OutputLine>) {
+        if self.shown.insert(line.key.id) {
+            lines.push(self.timed(room, line));
+        }
+    }
+
+    /// Formats a line with its date, for readers who have no other context.
+    pub(crate) fn dated(&self, line: &Line) -> String {
+        let millis = line.key.time.millis();
+        format!("[{} {}] {}", self.clock.date(millis), self.clock.time(millis), who_what(line))
+    }
+
+    fn timed(&self, room: &RoomName, line: &Line) -> OutputLine {
+        let time = self.clock.time(line.key.time.millis());
         let room = if self.rooms.len() > 1 || room.is_alias() {
             format!("{} ", visible(room.as_str()))
         } else {
             String::new()
         };
-        Line::Data([&room, "[", &time, "] ", &who_what(message, edited)].concat())
+        OutputLine::Data([&room, "[", &time, "] ", &who_what(line)].concat())
     }
 
     fn remember(&mut self, author: AuthorId, nick: &str) {
@@ -381,34 +391,35 @@ fn is_recent(key: Key) -> bool {
     key.time.millis().abs_diff(clock::now_millis()) < 60_000
 }
 
-fn who_what(message: &Message, edited: bool) -> String {
+fn who_what(line: &Line) -> String {
     // Escape the characters that end a name. Otherwise a name could forge a text, or another author's line.
-    let mut nick = name(&message.nick);
+    let mut nick = name(&line.nick);
     if nick.contains(['<', '>']) {
         nick = nick.replace('<', "\\u{3c}").replace('>', "\\u{3e}");
     }
-    if message.nick_shared {
-        nick = format!("{nick} {}", message.author.short());
+    if line.nick_shared {
+        nick = format!("{nick} {}", line.author.short());
     }
-    let (before, after) = match message.form {
-        Form::Text | Form::Reply(_) => ("<", "> "),
-        Form::Action => ("* ", " "),
-    };
-    let text = if message.text.is_empty() { report::DELETED.into() } else { visible(&message.text) };
-    [before, &nick, after, &text, if edited { report::EDITED } else { "" }].concat()
+    let (before, after) = if line.body.is_action() { ("* ", " ") } else { ("<", "> ") };
+    [before, &nick, after, &visible(&line.body.to_string()), &marks(line)].concat()
+}
+
+/// Returns what stands behind the text of a line.
+pub(crate) fn marks(line: &Line) -> String {
+    [(line.edited, " (edited)")].into_iter().filter_map(|(is, mark)| is.then_some(mark)).collect()
 }
 
 /// Formats a notice. The text may quote anybody, so it is escaped.
-fn with_notice((data, text): (Vec<String>, Option<String>)) -> impl Iterator<Item = Line> {
-    data.into_iter().map(Line::Data).chain(text.map(|text| notice(&text)))
+fn with_notice((data, text): (Vec<String>, Option<String>)) -> impl Iterator<Item = OutputLine> {
+    data.into_iter().map(OutputLine::Data).chain(text.map(|text| notice(&text)))
 }
 
-fn notice(text: &str) -> Line {
-    Line::Notice(format!("* {}", visible(text)))
+fn notice(text: &str) -> OutputLine {
+    OutputLine::Notice(format!("* {}", visible(text)))
 }
 
-fn error(text: &str) -> Line {
-    Line::Notice(format!("* error: {}", visible(text)))
+fn error(text: &str) -> OutputLine {
+    OutputLine::Notice(format!("* error: {}", visible(text)))
 }
 
 fn room(info: &RoomInfo, current: bool) -> String {

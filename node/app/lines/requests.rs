@@ -89,7 +89,6 @@ fn room_of(update: &Update) -> Option<&RoomName> {
         Update::Event(Event::Room { state: RoomState::Left, .. }) => None,
         Update::Event(
             Event::Room { room, .. }
-            | Event::Message { room, .. }
             | Event::Named { room, .. }
             | Event::Reacted { room, .. }
             | Event::Topic { room, .. }
@@ -97,6 +96,7 @@ fn room_of(update: &Update) -> Option<&RoomName> {
             | Event::Synced { room, .. }
             | Event::Forked { room, .. },
         )
+        | Update::Line { room, .. }
         | Update::Revised { room, .. }
         | Update::Carried { room, .. }
         | Update::Shared { room, .. }

@@ -371,8 +371,7 @@ impl Chat {
                     self.doing.extend(room.is_conversation().then(|| effects::contacts(node.clone()).boxed()));
                     self.doing.push(effects::members(node, room).boxed());
                 }
-                Effect::Receipts { room, keys } => self.doing.push(effects::receipts(node, room, keys).boxed()),
-                Effect::Files { room, lines } => self.doing.push(effects::files(node, room, lines).boxed()),
+                Effect::Unsettled { room, keys } => self.doing.push(effects::unsettled(node, room, keys).boxed()),
                 Effect::CompletePath { before, from } => self.doing.push(effects::complete_path(before, from).boxed()),
                 Effect::TopicAndFuture { room, horizon } => {
                     self.doing.push(effects::topic_and_future(node, room, horizon).boxed())

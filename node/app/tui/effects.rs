@@ -1,9 +1,8 @@
 //! Carries out the effects that the chat wants, with the library.
 
-use distchat_node::{Key, Receipt, RoomError, RoomName};
+use distchat_node::{Key, Page, RoomError, RoomName};
 
 use super::app::done::Done;
-use super::transcript::receipts::Disks;
 use super::transcript::{Load, Loaded};
 use crate::client::files::paths;
 use crate::client::question::alert;
@@ -31,39 +30,36 @@ async fn lines(node: &Client, name: &RoomName, load: Load, horizon: Key) -> Resu
     let room = room(node, name)?;
     let mut loaded = Loaded::default();
     let before = async |key: Key, count: usize| {
-        let messages = room.messages_before(key, count).await?;
+        let messages = room.lines(Page::Before(key, count)).await?;
         Ok::<_, Problem>((messages.len() < count, messages))
     };
     let after = async |key: Key, count: usize| {
-        let mut messages = room.messages_after(key, count).await?;
+        let mut messages = room.lines(Page::After(key, count)).await?;
         let all = messages.len();
         messages.retain(|message| message.key < horizon);
         Ok::<_, Problem>((messages.len() < count || all < count, messages))
     };
     match load {
         Load::Newest(count) => {
-            (loaded.from_start, loaded.messages) = before(horizon, count).await?;
+            (loaded.from_start, loaded.lines) = before(horizon, count).await?;
             loaded.to_end = true;
         }
-        Load::Before(key, count) => (loaded.from_start, loaded.messages) = before(key, count).await?,
-        Load::After(key, count) => (loaded.to_end, loaded.messages) = after(key, count).await?,
+        Load::Before(key, count) => (loaded.from_start, loaded.lines) = before(key, count).await?,
+        Load::After(key, count) => (loaded.to_end, loaded.lines) = after(key, count).await?,
         Load::Around(key, count) => {
-            (loaded.from_start, loaded.messages) = before(key.next(), count).await?;
+            (loaded.from_start, loaded.lines) = before(key.next(), count).await?;
             let (to_end, mut behind) = after(key, count).await?;
             loaded.to_end = to_end;
-            loaded.messages.append(&mut behind);
+            loaded.lines.append(&mut behind);
         }
     }
-    let keys: Vec<Key> = loaded.messages.iter().map(|message| message.key).collect();
-    loaded.edited = room.edited(&loaded.messages).await?;
-    loaded.reactions = room.reactions(keys.clone()).await?;
     Ok(loaded)
 }
 
 /// Fetches some messages before a place, to be counted. Returns none if this fails: counts are only a convenience.
 pub(super) async fn count(node: Client, name: RoomName, before: Key) -> Done {
     let messages = match room(&node, &name) {
-        Ok(room) => room.messages_before(before, COUNTED).await.unwrap_or_default(),
+        Ok(room) => room.lines(Page::Before(before, COUNTED)).await.unwrap_or_default(),
         Err(_) => Vec::new(),
     };
     Done::Counted { room: name, messages }
@@ -87,24 +83,10 @@ pub(super) async fn contacts(node: Client) -> Option<Done> {
     node.contacts().await.ok().map(Done::Contacts)
 }
 
-/// Fetches on how many other disks the user's messages are, as far as known.
-pub(super) async fn receipts(node: Client, name: RoomName, keys: Vec<Key>) -> Option<Done> {
-    let room = room(&node, &name).ok()?;
-    let receipts = room.receipts(keys.clone()).await.ok()?;
-    let carried = if name.is_conversation() { node.carried(name.clone()).await.ok()? } else { Vec::new() };
-    let disks = keys.iter().zip(receipts).map(|(key, receipt)| match receipt {
-        Some(Receipt { on, .. }) if on.is_empty() && carried.binary_search(key).is_ok() => Disks::Carried,
-        // The message is older than this run of the node, so others may have it although no receipt is known.
-        Some(Receipt { on, said_before: true, .. }) if on.is_empty() => Disks::Unknown,
-        Some(Receipt { on, of, .. }) => Disks::On(on.len(), of),
-        None => Disks::Unknown,
-    });
-    Some(Done::Receipts { room: name, receipts: keys.iter().copied().zip(disks).collect() })
-}
-
-pub(super) async fn files(node: Client, name: RoomName, lines: Vec<Key>) -> Option<Done> {
-    let files = room(&node, &name).ok()?.files_among(lines).await.ok()?;
-    Some(Done::Files { room: name, files })
+/// Reads lines again that change without a report.
+pub(super) async fn unsettled(node: Client, name: RoomName, keys: Vec<Key>) -> Option<Done> {
+    let lines = room(&node, &name).ok()?.lines(Page::These(keys)).await.ok()?;
+    Some(Done::Unsettled { room: name, lines })
 }
 
 pub(super) async fn complete_path(before: String, from: usize) -> Option<Done> {
@@ -116,7 +98,7 @@ pub(super) async fn complete_path(before: String, from: usize) -> Option<Done> {
 /// Fetches the topic of a room, and its messages dated in the future.
 pub(super) async fn topic_and_future(node: Client, name: RoomName, horizon: Key) -> Option<Done> {
     let room = room(&node, &name).ok()?;
-    let future = room.messages_after(horizon, FUTURE).await.ok()?;
+    let future = room.lines(Page::After(horizon, FUTURE)).await.ok()?;
     let topic = room.topic().await.ok()?;
     Some(Done::TopicAndFuture { room: name, topic, future })
 }

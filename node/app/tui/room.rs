@@ -3,12 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use distchat_node::{Key, Member, Message, MessageId, RoomInfo, RoomName, RoomTopic, Timestamp};
+use distchat_node::{Key, Line, Member, MessageId, RoomInfo, RoomName, RoomTopic, Timestamp};
 
-use super::transcript::files::Files;
 use super::transcript::names::Names;
 use super::transcript::notes::{Note, Notes};
-use super::transcript::{Loaded, Transcript};
+use super::transcript::{Loaded, Transcript, concerns};
 use crate::client::memory::RoomMemory;
 
 /// How many messages dated in the future are kept. Further ones are only counted.
@@ -27,7 +26,6 @@ pub(super) struct RoomView {
     /// Whether the names have to be fetched again, because somebody came, left, or has another name.
     pub(super) names_stale: bool,
     pub(super) notes: Notes,
-    pub(super) files: Files,
     /// The rooms that peers are in, while the user is alone in this one.
     pub(super) nearby: Vec<(RoomName, usize)>,
     pub(super) topic: Option<RoomTopic>,
@@ -46,7 +44,7 @@ pub(super) struct RoomView {
     /// The place before which new messages have not been counted yet, and how many are still searched for them.
     uncounted: Option<(Key, usize)>,
     /// Messages dated in the future, hidden until their time comes.
-    pub(super) future: BTreeMap<Key, Arc<Message>>,
+    pub(super) future: BTreeMap<Key, Arc<Line>>,
     pub(super) more_future: u64,
     /// The message that a reply or a reaction refers to.
     pub(super) selected: Option<Key>,
@@ -66,7 +64,6 @@ impl RoomView {
             names: Names::default(),
             names_stale: true,
             notes: Notes::default(),
-            files: Files::default(),
             nearby: Vec::new(),
             topic: None,
             draft: String::new(),
@@ -123,7 +120,7 @@ impl RoomView {
     }
 
     /// Hides a message until its time comes.
-    pub(super) fn hold(&mut self, message: Arc<Message>) {
+    pub(super) fn hold(&mut self, message: Arc<Line>) {
         self.future.insert(message.key, message);
         if self.future.len() > FUTURE && self.future.pop_last().is_some() {
             self.more_future += 1;
@@ -131,11 +128,14 @@ impl RoomView {
     }
 
     /// Removes and returns the messages whose time has come.
-    pub(super) fn due(&mut self) -> Vec<Arc<Message>> {
+    pub(super) fn due(&mut self) -> Vec<Arc<Line>> {
         let later = self.future.split_off(&self.horizon());
         std::mem::replace(&mut self.future, later)
             .into_values()
-            .map(|message| Arc::new(Message { future: false, ..Arc::unwrap_or_clone(message) }))
+            .map(|mut line| {
+                Arc::make_mut(&mut line).future = false;
+                line
+            })
             .collect()
     }
 
@@ -195,7 +195,7 @@ impl RoomView {
             });
             return;
         };
-        let loaded: Vec<_> = self.transcript.entries().values().map(|entry| Arc::clone(&entry.message)).collect();
+        let loaded: Vec<_> = self.transcript.entries().values().cloned().collect();
         self.count_anew();
         loaded.iter().for_each(|message| self.count_if_new(message));
         self.uncounted = self.transcript.start().filter(|start| *start > read).map(|start| (start, COUNTED));
@@ -210,19 +210,19 @@ impl RoomView {
     }
 
     /// Counts a message that was loaded, if it is new.
-    fn count_if_new(&mut self, message: &Message) {
+    fn count_if_new(&mut self, message: &Line) {
         if Some(message.key) > self.read && !message.own && !self.transcript.muted.contains(&message.author) {
             self.count_new(message);
         }
     }
 
     /// Whether a message is meant for the user: it mentions or answers them, or is a direct message.
-    pub(super) fn concerns(&self, message: &Message) -> bool {
-        !message.text.is_empty() && (self.name.is_conversation() || self.transcript.concerns(message, self.own_nick()))
+    pub(super) fn concerns(&self, message: &Line) -> bool {
+        !message.body.is_deleted() && (self.name.is_conversation() || concerns(message, self.own_nick()))
     }
 
     /// Counts a new message, unless it has been counted already.
-    pub(super) fn count_new(&mut self, message: &Message) {
+    pub(super) fn count_new(&mut self, message: &Line) {
         if self.counted.insert(message.key) {
             self.unread += 1;
             self.mentions += u64::from(self.concerns(message));
@@ -238,7 +238,7 @@ impl RoomView {
     }
 
     /// Counts the new ones among the messages before that place.
-    pub(super) fn count_before(&mut self, messages: &[Message]) {
+    pub(super) fn count_before(&mut self, messages: &[Line]) {
         // The user may have read everything in the meantime.
         let Some((_, left)) = self.uncounted.take() else { return };
         messages.iter().for_each(|message| self.count_if_new(message));

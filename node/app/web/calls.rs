@@ -13,7 +13,7 @@ use crate::client::clock::Clock;
 use crate::client::execute::{self, Context};
 use crate::client::private::{report::moved_on, secret};
 use crate::client::question::{Answer, Question, switch, typed};
-use crate::client::report::{Line, Report};
+use crate::client::report::{OutputLine, Report};
 use crate::client::rpc::{Problem, Room};
 use crate::client::slash::{self, Command, Typed};
 use crate::client::text::TextView;
@@ -294,8 +294,8 @@ async fn run(web: &Web, current: Option<RoomName>, command: Command, answer: Opt
             }
             Report::Switched(_) => {}
             report => view.render(&report).into_iter().for_each(|line| match line {
-                Line::Data(text) => data.push(text),
-                Line::Notice(text) => notices.push(text.trim_start_matches("* ").to_owned()),
+                OutputLine::Data(text) => data.push(text),
+                OutputLine::Notice(text) => notices.push(text.trim_start_matches("* ").to_owned()),
             }),
         }
     }

@@ -92,7 +92,8 @@ pub(super) async fn run(web: &Web, mut events: Events) {
 
 fn note(web: &Web, rooms: &mut BTreeMap<RoomName, Changes>, notification: Notification) {
     let (room, key) = match notification {
-        Notification::Update(Update::Event(Event::Message { room, message })) => {
+        Notification::Update(Update::Line { room, change: distchat_node::Change::Added(line) }) => {
+            let message = Arc::new(Message::from(&*line));
             return rooms.entry(room).or_default().new.extend(Some(message).filter(|message| !message.future));
         }
         Notification::Update(Update::Event(Event::Reacted { room, reaction })) => (room, reaction.to),

@@ -1,7 +1,7 @@
 //! `distchat history`: a room's messages, page by page.
 
 use clap::Args;
-use distchat_node::{Key, Message, RoomName};
+use distchat_node::{Key, Line, Page, RoomName};
 
 use super::Context;
 use super::catch_up::CatchUp;
@@ -46,17 +46,15 @@ impl History {
             None => {
                 // One more shows whether the default leaves anything out.
                 let count = self.newest.unwrap_or(HISTORY + 1);
-                let mut messages = match until {
-                    Some(until) => room.messages_before(until, count).await?,
-                    None => room.messages(count).await?,
-                };
-                if self.newest.is_none() && messages.len() > HISTORY {
-                    messages.remove(0);
+                let page = until.map_or(Page::Newest(count), |until| Page::Before(until, count));
+                let mut lines = room.lines(page).await?;
+                if self.newest.is_none() && lines.len() > HISTORY {
+                    lines.remove(0);
                     context
                         .notice(format!("these are only the newest {HISTORY}: -n N or --since WHEN prints more"))
                         .await?;
                 }
-                show(context, &room, messages).await?;
+                show(context, &room, lines).await?;
             }
         }
         caught_up
@@ -69,16 +67,16 @@ pub(super) async fn since_then(
     room: &Room,
     mut after: Key,
     until: Option<Key>,
-    mut wanted: impl FnMut(&Message) -> bool,
+    mut wanted: impl FnMut(&Line) -> bool,
 ) -> Result<(), Failure> {
     loop {
-        let mut page = room.messages_after(after, PAGE).await?;
+        let mut page = room.lines(Page::After(after, PAGE)).await?;
         let full = page.len() == PAGE;
         if let Some(until) = until {
-            page.retain(|message| message.key < until);
+            page.retain(|line| line.key < until);
         }
         let all = full && page.len() == PAGE;
-        after = page.last().map_or(after, |message| message.key);
+        after = page.last().map_or(after, |line| line.key);
         page.retain(&mut wanted);
         show(context, room, page).await?;
         if !all {
@@ -87,12 +85,9 @@ pub(super) async fn since_then(
     }
 }
 
-/// Prints messages.
-pub(super) async fn show(context: &mut Context, room: &Room, messages: Vec<Message>) -> Result<(), Failure> {
-    let edited = room.edited(&messages).await?;
-    for message in messages {
-        let edited = edited.contains(&message.key);
-        context.say(&Report::Message { room: room.name().clone(), message: message.into(), edited }).await?;
+pub(super) async fn show(context: &mut Context, room: &Room, lines: Vec<Line>) -> Result<(), Failure> {
+    for line in lines {
+        context.say(&Report::Line { room: room.name().clone(), line: line.into() }).await?;
     }
     Ok(())
 }

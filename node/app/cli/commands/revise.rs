@@ -58,7 +58,7 @@ impl Line {
         let room = context.open_stored(&self.target).await?;
         let line = execute::own_line(&room, self.id.as_deref()).await?;
         room.post(post(line.key)).await?;
-        context.notice(format!("message {} is changed; {COPIES_STAY}", line.id.short())).await?;
+        context.notice(format!("message {} is changed; {COPIES_STAY}", line.key.id.short())).await?;
         context.linger().await;
         Ok(())
     }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::Args;
-use distchat_node::{Key, MAX_BODY, Message, Post, RoomName};
+use distchat_node::{Key, MAX_BODY, Message, Page, Post, RoomName};
 
 use super::Context;
 use super::private::warnings;
@@ -92,7 +92,7 @@ impl Send {
             context.notice("the message is a dash: to send stdin, leave out the `-`".to_owned()).await?;
         }
         if let Some(nick) = context.args.nick.clone().filter(|_| context.args.nick_is_new) {
-            let before = room.messages(LOOK_BACK).await?.into_iter().rfind(|message| message.own);
+            let before = room.lines(Page::Newest(LOOK_BACK)).await?.into_iter().rfind(|line| line.own);
             if before.is_none_or(|before| before.nick != nick.trim()) {
                 let text = format!(
                     "this profile is now called {nick} in {}, also for later messages; --name PROFILE keeps a script apart",
@@ -134,7 +134,7 @@ impl Send {
     async fn report(&self, context: &mut Context, said: Option<Message>) -> Result<Option<Key>, Failure> {
         let Some(message) = said else { return Ok(None) };
         let key = message.key;
-        context.mention(&Report::Posted { room: self.target.clone(), message }).await?;
+        context.mention(&Report::Posted { room: self.target.clone(), line: Box::new(message.into()) }).await?;
         Ok(Some(key))
     }
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 
 use clap::Args;
-use distchat_node::{Event, Key, Message, MessageId, RoomName, Timestamp, Update};
+use distchat_node::{Change, Event, Key, Line, MessageId, Page, RoomName, Timestamp, Update};
 
 use super::Context;
 use super::catch_up::CatchUp;
@@ -63,17 +63,17 @@ impl Tail {
         match self.since {
             Some(since) => {
                 printed.last = since.place();
-                since_then(context, &room, since.place(), None, |message| printed.read(message)).await?;
+                since_then(context, &room, since.place(), None, |line| printed.read(line)).await?;
             }
             None => {
                 // Read at least one message, even if none is to be printed: it tells where to continue.
-                let messages = room.messages(self.newest.max(1)).await?;
+                let lines = room.lines(Page::Newest(self.newest.max(1))).await?;
                 if self.follow {
-                    printed.last = newest_before_now(&room, &messages).await?;
+                    printed.last = newest_before_now(&room, &lines).await?;
                 }
-                messages.iter().for_each(|message| _ = printed.read(message));
-                let messages = if self.newest == 0 { Vec::new() } else { messages };
-                show(context, &room, messages).await?;
+                lines.iter().for_each(|line| _ = printed.read(line));
+                let lines = if self.newest == 0 { Vec::new() } else { lines };
+                show(context, &room, lines).await?;
             }
         }
         if !self.follow {
@@ -88,15 +88,15 @@ impl Tail {
 
 /// Returns the key of the newest message that is not dated in the future. `newest` holds the newest messages of the
 /// room.
-async fn newest_before_now(room: &Room, newest: &[Message]) -> Result<Key, Failure> {
+async fn newest_before_now(room: &Room, newest: &[Line]) -> Result<Key, Failure> {
     let mut older;
     let mut page = newest;
     loop {
-        if let Some(message) = page.iter().rfind(|message| !message.future) {
-            return Ok(message.key);
+        if let Some(line) = page.iter().rfind(|line| !line.future) {
+            return Ok(line.key);
         }
         let Some(first) = page.first() else { return Ok(BEFORE_ALL) };
-        older = room.messages_before(first.key, LOOK).await?;
+        older = room.lines(Page::Before(first.key, LOOK)).await?;
         page = &older;
     }
 }
@@ -121,28 +121,28 @@ impl Default for Printed {
 
 impl Printed {
     /// Notes a message that was read from the room. Returns whether to print it.
-    fn read(&mut self, message: &Message) -> bool {
-        self.read.insert(message.id);
-        self.go_on(message)
+    fn read(&mut self, line: &Line) -> bool {
+        self.read.insert(line.key.id);
+        self.go_on(line)
     }
 
     /// Notes a message that an event reports. Returns whether to print it.
-    fn is_unprinted(&mut self, message: &Message) -> bool {
-        !self.read.remove(&message.id) && self.go_on(message)
+    fn is_unprinted(&mut self, line: &Line) -> bool {
+        !self.read.remove(&line.key.id) && self.go_on(line)
     }
 
     /// Marks a message as printed. Returns whether it was not printed before.
-    fn go_on(&mut self, message: &Message) -> bool {
-        let new = !self.ahead.contains(&message.key);
-        if message.future {
-            self.ahead.insert(message.key);
+    fn go_on(&mut self, line: &Line) -> bool {
+        let new = !self.ahead.contains(&line.key);
+        if line.future {
+            self.ahead.insert(line.key);
             if self.ahead.len() > AHEAD {
                 self.ahead.pop_last();
             }
-        } else if message.key > self.last {
-            self.last = message.key;
-            self.ahead = self.ahead.split_off(&message.key);
-            self.ahead.remove(&message.key);
+        } else if line.key > self.last {
+            self.last = line.key;
+            self.ahead = self.ahead.split_off(&line.key);
+            self.ahead.remove(&line.key);
         }
         new
     }
@@ -160,24 +160,24 @@ async fn follow(
     mut printed: Printed,
 ) -> Result<(), Failure> {
     // What a new node reports is held back until the messages missed before it have been read.
-    let mut between: Option<Vec<Arc<Message>>> = None;
+    let mut between: Option<Vec<Arc<Line>>> = None;
     while let Some(notification) = events.next().await {
         match notification {
-            Notification::Update(Update::Event(Event::Message { room: name, message })) if name == *room.name() => {
+            Notification::Update(Update::Line { room: name, change: Change::Added(line) }) if name == *room.name() => {
                 if let Some(between) = between.as_mut().filter(|between| between.len() < BETWEEN) {
-                    between.push(message);
-                } else if printed.is_unprinted(&message) {
-                    context.say(&Report::Message { room: name, message, edited: false }).await?;
+                    between.push(line);
+                } else if printed.is_unprinted(&line) {
+                    context.say(&Report::Line { room: name, line }).await?;
                 }
             }
             // Read what was missed after the last printed message. Missed messages that were written before it are only
             // in the history.
             Notification::Back | Notification::Update(Update::Event(Event::Lagged { .. })) => {
                 printed.read.clear();
-                since_then(context, room, printed.last, None, |message| printed.read(message)).await?;
-                for message in between.take().into_iter().flatten() {
-                    if printed.is_unprinted(&message) {
-                        context.say(&Report::Message { room: room.name().clone(), message, edited: false }).await?;
+                since_then(context, room, printed.last, None, |line| printed.read(line)).await?;
+                for line in between.take().into_iter().flatten() {
+                    if printed.is_unprinted(&line) {
+                        context.say(&Report::Line { room: room.name().clone(), line }).await?;
                     }
                 }
             }
@@ -204,16 +204,18 @@ mod tests {
 
     use super::*;
     use crate::client::rpc::{Client, FrontEnd};
-    use crate::client::testing::message;
+    use crate::client::testing::line;
 
-    fn future(n: u8) -> Message {
-        Message { future: true, ..message(n, "eve", "from the future") }
+    fn future(n: u8) -> Line {
+        let mut ahead = line(n, "eve", "from the future");
+        ahead.future = true;
+        ahead
     }
 
     #[test]
     fn future_dated_message_does_not_hide_later_ones() {
         let mut printed = Printed::default();
-        let [first, second, third] = [1, 2, 3].map(|n| message(n, "ann", "hi"));
+        let [first, second, third] = [1, 2, 3].map(|n| line(n, "ann", "hi"));
         assert!(printed.read(&first) && printed.read(&future(9)));
         // A message that was read is not printed again when its event arrives. Another one is.
         assert!(!printed.is_unprinted(&first) && printed.is_unprinted(&future(8)));
@@ -228,21 +230,21 @@ mod tests {
 
         // The time of message 8 has come.
         printed.read.clear();
-        assert!(!printed.read(&message(8, "eve", "from the past")) && printed.read(&message(10, "ann", "hi")));
-        assert_eq!(printed.last, message(10, "ann", "hi").key);
+        assert!(!printed.read(&line(8, "eve", "from the past")) && printed.read(&line(10, "ann", "hi")));
+        assert_eq!(printed.last, line(10, "ann", "hi").key);
         assert!(printed.ahead.is_empty());
         // A late message is printed, but `last` does not go back to it.
-        assert!(printed.is_unprinted(&message(4, "bob", "late")));
-        assert_eq!(printed.last, message(10, "ann", "hi").key);
+        assert!(printed.is_unprinted(&line(4, "bob", "late")));
+        assert_eq!(printed.last, line(10, "ann", "hi").key);
     }
 
     #[test]
     fn flood_of_future_dated_messages_takes_bounded_memory() {
         let mut printed = Printed::default();
         for n in 0..=AHEAD {
-            let mut message = future(1);
-            message.key.time = Timestamp::from_millis(n as u64);
-            assert!(printed.is_unprinted(&message));
+            let mut line = future(1);
+            line.key.time = Timestamp::from_millis(n as u64);
+            assert!(printed.is_unprinted(&line));
         }
         assert_eq!(printed.ahead.len(), AHEAD);
     }
@@ -253,7 +255,7 @@ mod tests {
         let client = Client::start(config, FrontEnd::Command).await.unwrap();
         let room = client.open_room(&RoomName::parse("general").unwrap()).await.unwrap();
         assert_eq!(newest_before_now(&room, &[]).await.unwrap(), BEFORE_ALL);
-        let said = room.post(distchat_node::Post::text("now")).await.unwrap().unwrap();
+        let said = Line::from(room.post(distchat_node::Post::text("now")).await.unwrap().unwrap());
         assert_eq!(newest_before_now(&room, std::slice::from_ref(&said)).await.unwrap(), said.key);
         let mut ahead = future(1);
         ahead.key.time = Timestamp::MAX;

@@ -8,7 +8,7 @@ use crate::client::testing::{self, author, fingerprint, peer_id, room_name};
 #[track_caller]
 fn check(given: Report, expect: Value) {
     let lines = render(&given);
-    let [Line::Data(text)] = lines.as_slice() else { panic!("{lines:?}") };
+    let [OutputLine::Data(text)] = lines.as_slice() else { panic!("{lines:?}") };
     assert!(!text.contains('\n'));
     assert!(text.starts_with(&format!("{{\"event\":{}", expect["event"])), "{text}");
     assert_eq!(serde_json::from_str::<Value>(text).unwrap(), expect);
@@ -29,7 +29,7 @@ fn events_have_the_documented_fields() {
     let mut expect = message_value();
     expect["event"] = json!("message");
     let message = testing::message(5, "ann", "hello");
-    check(Report::Event(Event::Message { room: room.clone(), message: message.into() }), expect);
+    check(Report::Added { room: room.clone(), line: Line::from(message).into() }, expect);
     let through = testing::message(5, "ann", "hello").key;
     check(
         Report::Event(Event::Receipt { room: room.clone(), author: author(7), through }),
@@ -71,7 +71,7 @@ fn events_have_the_documented_fields() {
         (Event::Forked { room, author: author(7) }, "forked"),
         (Event::Lagged { missed: 7 }, "lagged"),
     ] {
-        let Some(Line::Data(text)) = of_event(&event) else { panic!("{event:?}") };
+        let Some(OutputLine::Data(text)) = of_event(&event) else { panic!("{event:?}") };
         assert!(text.starts_with(&format!("{{\"event\":\"error\",\"code\":\"{code}\",\"message\":\"")), "{text}");
     }
 }
@@ -93,7 +93,11 @@ fn answers_have_the_documented_fields() {
     );
     let messages = vec![testing::message(5, "ann", "hello")];
     check(
-        Report::History { room: room.clone(), messages, edited: Default::default() },
+        Report::Lines {
+            room: room.clone(),
+            page: distchat_node::Page::Newest(50),
+            lines: messages.iter().cloned().map(Line::from).collect(),
+        },
         json!({"event": "history", "room": "general", "messages": [message_value()]}),
     );
     check(
@@ -117,7 +121,7 @@ fn answers_have_the_documented_fields() {
         json!({"event": "rooms", "rooms": [{"room": "general", "messages": 9, "peers": 2, "state": "failed"}]}),
     );
     let counters = render(&Report::Counters(Counters::default()));
-    let [Line::Data(text)] = counters.as_slice() else { panic!("{counters:?}") };
+    let [OutputLine::Data(text)] = counters.as_slice() else { panic!("{counters:?}") };
     let value: Value = serde_json::from_str(text).unwrap();
     assert_eq!((&value["event"], &value["gossip_received"]), (&json!("counters"), &json!(0)));
     check(
@@ -134,8 +138,8 @@ fn answers_have_the_documented_fields() {
 fn json_is_safe_for_terminals() {
     let nasty = "\u{1b}[2J\r\n\u{9b}\u{202e}\u{200b}\u{2028}";
     let message = testing::message(1, nasty, nasty);
-    let lines = render(&Report::Event(Event::Message { room: room_name("general"), message: message.into() }));
-    let [Line::Data(text)] = lines.as_slice() else { panic!("{lines:?}") };
+    let lines = render(&Report::Added { room: room_name("general"), line: Line::from(message).into() });
+    let [OutputLine::Data(text)] = lines.as_slice() else { panic!("{lines:?}") };
     assert_eq!(*escape::visible(text), **text);
     let value: Value = serde_json::from_str(text).unwrap();
     assert_eq!((&value["text"], &value["nick"]), (&json!(nasty), &json!(nasty)));
@@ -145,6 +149,6 @@ fn json_is_safe_for_terminals() {
 fn notices_stay_off_stdout() {
     for given in [Report::Help, Report::Notice("\u{7}waiting".to_owned())] {
         let lines = render(&given);
-        assert!(!lines.is_empty() && lines.iter().all(|line| matches!(line, Line::Notice(_))), "{lines:?}");
+        assert!(!lines.is_empty() && lines.iter().all(|line| matches!(line, OutputLine::Notice(_))), "{lines:?}");
     }
 }

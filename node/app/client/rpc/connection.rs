@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-use distchat_node::{Event, Node, Update, Updates};
+use distchat_node::{Event, Node, Update};
 use futures::{FutureExt, SinkExt, StreamExt};
 use serde::Deserialize;
 use serde_json::Value;
@@ -12,7 +12,7 @@ use tokio::time::{Instant, MissedTickBehavior};
 use tokio_util::codec::{Framed, LinesCodec, LinesCodecError};
 use tokio_util::sync::CancellationToken;
 
-use super::compat::Watcher;
+use super::compat::{Watched, Watcher};
 use super::operation::{encode, verb_of};
 use super::operations::ClientSession;
 use super::problem::Problem;
@@ -75,7 +75,7 @@ struct Connection<'a> {
     open: Requests,
     /// Lines to write, in order: one batch at most.
     out: VecDeque<String>,
-    events: Option<Updates>,
+    events: Option<Watched>,
     watcher: Watcher,
     known: State,
     state_sent: Instant,
@@ -232,7 +232,7 @@ impl Connection<'_> {
         self.last = Some(id);
         if verb_of(&request) == "watch" && self.events.is_none() {
             self.watcher = Watcher::deserialize(&request).unwrap_or_default();
-            self.events = Some(self.host.node.updates());
+            self.events = Some(self.watcher.watch(&self.host.node));
         }
         if let Some(answered) = self.open.take_up(id, parsed) {
             self.answer(answered);
@@ -262,7 +262,7 @@ fn limited(line: String, max: usize) -> Result<String, Problem> {
     Err(Problem::new("answer-too-long", message))
 }
 
-async fn next(events: &mut Option<Updates>) -> Option<Update> {
+async fn next(events: &mut Option<Watched>) -> Option<Update> {
     match events {
         Some(events) => events.next().await,
         None => std::future::pending().await,

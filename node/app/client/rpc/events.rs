@@ -1,6 +1,6 @@
 //! The events of the node, whichever process runs it, and notices that the node has gone or is back.
 
-use distchat_node::{Event, Update, Updates};
+use distchat_node::{Event, Subscription, Update};
 use tokio::sync::{broadcast, watch};
 
 use super::client::Behind;
@@ -24,7 +24,7 @@ pub(crate) struct Events {
 
 #[derive(Debug)]
 enum Source {
-    Here(Updates),
+    Here(Subscription<Update>),
     There(broadcast::Receiver<Notification>),
     /// The last source has ended. The next one comes with the next node.
     Ended,
@@ -69,7 +69,7 @@ impl Events {
 impl Source {
     fn of(behind: &mut watch::Receiver<Behind>) -> Self {
         match &*behind.borrow_and_update() {
-            Behind::Here(session) | Behind::Coming(session, _) => Self::Here(session.node.updates()),
+            Behind::Here(session) | Behind::Coming(session, _) => Self::Here(session.node.subscribe()),
             Behind::There(remote) => Self::There(remote.happens.subscribe()),
             Behind::Nowhere(_) => Self::Nowhere,
         }

@@ -353,7 +353,9 @@ impl Attached {
                 {
                     self.left_room(room);
                 }
-                let _ = self.happens.send(Notification::Update(update));
+                for update in compat::updates_of(self.level, update).into_iter().flatten() {
+                    let _ = self.happens.send(Notification::Update(update));
+                }
                 return;
             }
             FromNode::State { state } => {

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use distchat_node::{AuthorId, FileStatus, Key, Message, Post, RoomName};
+use distchat_node::{AuthorId, FileStatus, Key, Line, Message, Page, Post, RoomName};
 
 use super::client::Client;
 use super::problem::Problem;
@@ -49,11 +49,31 @@ impl Room {
     async fn erase_typed(&self, key: Key) -> Result<(), String> {
         let Some(directory) = self.client.directory().map(Path::to_owned) else { return Ok(()) };
         // A room that cannot be read refuses the post, too, with its own error.
-        let line = self.messages_before(key.next(), 1).await.unwrap_or_default().pop();
-        let Some(line) = line.filter(|line| line.key == key && line.own) else { return Ok(()) };
-        let files = self.files_among(vec![key]).await.unwrap_or_default();
-        let texts: Vec<String> = files.into_iter().map(|status| status.file.caption).chain([line.text]).collect();
+        let lines = self.lines(Page::These(vec![key])).await.unwrap_or_default();
+        let Some(line) = lines.into_iter().find(|line| line.own) else { return Ok(()) };
+        let texts = [line.body.text().to_owned()];
         tokio::task::spawn_blocking(move || erase(&directory, &texts)).await.map_err(|error| error.to_string())?
+    }
+
+    /// Reads any number of lines.
+    pub(crate) async fn lines(&self, page: Page) -> Result<Vec<Line>, Problem> {
+        let (mut next, mut pages) = (Some(page), Vec::new());
+        while let Some(page) = next {
+            let lines = match self.line_page(page.clone()).await {
+                Err(problem) if problem.code == "node-too-old" => Box::pin(self.released_lines(page.clone())).await?,
+                lines => lines?,
+            };
+            next = match (page, lines.first().zip(lines.get(PAGE - 1))) {
+                (Page::Newest(count) | Page::Before(_, count), Some((first, _))) if count > PAGE => {
+                    Some(Page::Before(first.key, count - PAGE))
+                }
+                (Page::After(_, count), Some((_, last))) if count > PAGE => Some(Page::After(last.key, count - PAGE)),
+                _ => None,
+            };
+            pages.push(lines);
+        }
+        pages.sort_by_key(|lines| lines.first().map(|line| line.key));
+        Ok(pages.into_iter().flatten().collect())
     }
 
     pub(crate) async fn messages(&self, newest: usize) -> Result<Vec<Message>, Problem> {

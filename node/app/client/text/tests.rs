@@ -12,16 +12,16 @@ fn shown(view: &mut TextView, report: Report) -> Vec<String> {
     texts(view.render(&report))
 }
 
-fn texts(lines: Vec<Line>) -> Vec<String> {
+fn texts(lines: Vec<OutputLine>) -> Vec<String> {
     let text = |line| match line {
-        Line::Data(text) => text,
-        Line::Notice(text) => format!("| {text}"),
+        OutputLine::Data(text) => text,
+        OutputLine::Notice(text) => format!("| {text}"),
     };
     lines.into_iter().map(text).collect()
 }
 
-fn arrives(view: &mut TextView, room: &str, message: Message) -> Vec<String> {
-    shown(view, Report::Event(Event::Message { room: room_name(room), message: message.into() }))
+fn arrives(view: &mut TextView, room: &str, message: distchat_node::Message) -> Vec<String> {
+    shown(view, Report::Added { room: room_name(room), line: Line::from(message).into() })
 }
 
 fn room(name: &str, state: RoomState) -> Report {
@@ -93,14 +93,17 @@ fn future_dated_messages_are_folded_until_due() {
 fn only_requested_history_is_shown_again() {
     let mut view = view();
     let messages = vec![message(1, "ann", "one"), message(2, "ann", "two")];
-    let history =
-        || Report::History { room: room_name("general"), messages: messages.clone(), edited: Default::default() };
+    let history = || Report::Lines {
+        room: room_name("general"),
+        page: distchat_node::Page::Newest(50),
+        lines: messages.iter().cloned().map(Line::from).collect(),
+    };
     arrives(&mut view, "general", message(1, "ann", "one"));
     for _ in 0..2 {
         assert_eq!(shown(&mut view, history()), ["[22:13] <ann> one", "[22:13] <ann> two"]);
     }
     assert!(arrives(&mut view, "general", message(2, "ann", "two")).is_empty(), "shown once");
-    let empty = Report::History { room: room_name("x"), messages: Vec::new(), edited: Default::default() };
+    let empty = Report::Lines { room: room_name("x"), page: distchat_node::Page::Newest(50), lines: Vec::new() };
     assert_eq!(shown(&mut view, empty), ["| * x has no messages yet"]);
 }
 

@@ -1,9 +1,8 @@
 //! Handles the results of the chat's effects.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use distchat_node::{Contact, FileStatus, Found, Indexing, Key, Member, Message, Post, RoomName, RoomTopic};
+use distchat_node::{Contact, Found, Indexing, Line, Member, Page, Post, RoomName, RoomTopic};
 
 use super::popup::Popup;
 use super::status::thousands;
@@ -12,12 +11,11 @@ use crate::client::execute::Outcome;
 use crate::client::files::report::FileReport;
 use crate::client::private::report::Private;
 use crate::client::question::alert::Alert;
-use crate::client::report::{Line, Report};
+use crate::client::report::{OutputLine, Report};
 use crate::client::rpc::Problem;
 use crate::client::slash;
 use crate::process::escape::visible;
 use crate::tui::transcript::Loaded;
-use crate::tui::transcript::receipts::Disks;
 
 /// The result of an effect.
 #[derive(Debug)]
@@ -30,7 +28,7 @@ pub(crate) enum Done {
     /// Messages to count.
     Counted {
         room: RoomName,
-        messages: Vec<Message>,
+        messages: Vec<Line>,
     },
     Members {
         room: RoomName,
@@ -43,15 +41,14 @@ pub(crate) enum Done {
         room: RoomName,
         rooms: Vec<(RoomName, usize)>,
     },
-    /// On how many other disks messages are.
-    Receipts {
+    Unsettled {
         room: RoomName,
-        receipts: Vec<(Key, Disks)>,
+        lines: Vec<Line>,
     },
     TopicAndFuture {
         room: RoomName,
         topic: Option<RoomTopic>,
-        future: Vec<Message>,
+        future: Vec<Line>,
     },
     NotPosted {
         room: RoomName,
@@ -62,10 +59,6 @@ pub(crate) enum Done {
     Ran {
         from: Option<RoomName>,
         outcome: Outcome,
-    },
-    Files {
-        room: RoomName,
-        files: Vec<FileStatus>,
     },
     /// The candidates for [`Effect::CompletePath`].
     Paths {
@@ -131,9 +124,9 @@ impl App {
                     room.nearby = rooms;
                 }
             }
-            Done::Receipts { room, receipts } => {
+            Done::Unsettled { room, lines } => {
                 if let Some(room) = self.room_named(&room) {
-                    receipts.into_iter().for_each(|(key, disks)| room.transcript.confirmed(key, disks));
+                    lines.into_iter().for_each(|line| room.transcript.settle(line));
                 }
             }
             Done::TopicAndFuture { room, topic, future } => {
@@ -146,11 +139,6 @@ impl App {
             Done::Ran { from, outcome } => {
                 self.load_alerts();
                 self.ran(from, outcome);
-            }
-            Done::Files { room, files } => {
-                if let Some(room) = self.room_named(&room) {
-                    files.into_iter().for_each(|status| room.files.set(status));
-                }
             }
             Done::Paths { before, from, paths } => self.completed(&before, from, paths),
             Done::Transfer(reports) => self.ran(None, Outcome { reports, ..Outcome::default() }),
@@ -197,13 +185,13 @@ impl App {
         self.notice(&format!("that was not sent: {why}"), true);
     }
 
-    /// Shows the result of `/history` in a popup, at its end.
-    fn show_history(&mut self, room: &RoomName, messages: &[Message], edited: &BTreeSet<Key>) {
-        let muted = self.room_named(room).map(|room| room.transcript.muted.clone()).unwrap_or_default();
-        let shown =
-            messages.iter().filter(|message| !muted.contains(&message.author) && (message.own || !message.future));
-        let lines: Vec<String> = shown.map(|message| self.text.dated(message, edited.contains(&message.key))).collect();
-        let mut popup = Popup::text(&format!("{}: the newest {}", visible(room.as_str()), lines.len()), lines);
+    /// Shows lines that the user has asked for in a popup, at its end.
+    fn show_lines(&mut self, room: &RoomName, page: &Page, lines: &[Line]) {
+        let shown = lines.iter().filter(|line| !line.muted && (line.own || !line.future));
+        let rows: Vec<String> = shown.map(|line| self.text.dated(line)).collect();
+        let which =
+            if matches!(page, Page::Newest(_)) { format!(": the newest {}", rows.len()) } else { String::new() };
+        let mut popup = Popup::text(&format!("{}{which}", visible(room.as_str())), rows);
         popup.scroll(isize::MAX);
         self.popup = Some(popup);
     }
@@ -250,10 +238,10 @@ impl App {
                 self.ask(question.room.clone().or(from.clone()), (**question).clone());
                 continue;
             }
-            if let Report::History { room, messages, edited } = report
-                && !messages.is_empty()
+            if let Report::Lines { room, page, lines } = report
+                && !lines.is_empty()
             {
-                self.show_history(room, messages, edited);
+                self.show_lines(room, page, lines);
                 continue;
             }
             if let Report::Private(private) = report
@@ -273,8 +261,8 @@ impl App {
             let error = matches!(report, Report::Error { .. });
             for line in self.text.render(report) {
                 match line {
-                    Line::Data(text) => data.push(text),
-                    Line::Notice(text) => self.notice(text.trim_start_matches("* "), error),
+                    OutputLine::Data(text) => data.push(text),
+                    OutputLine::Notice(text) => self.notice(text.trim_start_matches("* "), error),
                 }
             }
         }

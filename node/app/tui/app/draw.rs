@@ -12,9 +12,9 @@ use super::popup::Popup;
 use super::status;
 use crate::process::escape::visible;
 use crate::tui::transcript::Transcript;
-use crate::tui::transcript::lines::Look;
 use crate::tui::transcript::names::Names;
 use crate::tui::transcript::page;
+use crate::tui::transcript::rows::Look;
 use crate::tui::wrap::{cells, columns, fit, wrap};
 
 /// From which width on the list of rooms is shown, and from which that of members.
@@ -80,7 +80,6 @@ pub(super) fn with_look<T>(app: &mut App, width: usize, f: impl FnOnce(&mut Tran
         theme,
         names: &room.names,
         notes: &room.notes,
-        files: &room.files,
         own: *own,
         own_nick: &own_nick,
         read: room.read_line,
@@ -216,7 +215,7 @@ fn draw_transcript(buffer: &mut Buffer, area: Rect, app: &mut App, targets: &mut
         }
         targets.push((area, Target::Message(row.key)));
         let entry = app.room().and_then(|room| room.transcript.entries().get(&row.key));
-        let author = entry.filter(|entry| !entry.message.own).map(|entry| entry.message.author);
+        let author = entry.filter(|entry| !entry.own).map(|entry| entry.author);
         let mut x = area.x;
         for span in &row.line.spans {
             let width = u16::try_from(cells(&span.content)).unwrap_or(0);

@@ -30,8 +30,7 @@ impl App {
         self.written.0.retain(|(key, _)| *key != revision.to);
         self.written.add(revision.to, &revision.text);
         if let Some(room) = self.room_named(room) {
-            old.extend(room.transcript.entries().get(&revision.to).map(|entry| entry.message.text.clone()));
-            old.extend(room.files.get(&revision.to).map(|status| status.file.caption.clone()));
+            old.extend(room.transcript.entries().get(&revision.to).map(|line| line.body.text().to_owned()));
         }
         old.retain(|text| *text != revision.text);
         self.erase(|line| old.iter().any(|text| has_written(line, text)));

@@ -2,10 +2,9 @@
 
 use std::sync::Arc;
 
-use distchat_node::{AuthorId, Event, Message, RoomName, RoomState, Update};
+use distchat_node::{AuthorId, Change, Event, Line, RoomName, RoomState, Update};
 
 use super::{App, Effect};
-use crate::client::files::report::FileReport;
 use crate::client::private::report::Private;
 use crate::client::report::{self, Report};
 use crate::process::escape::{visible, visible_start};
@@ -13,30 +12,32 @@ use crate::tui::transcript::notes::Note;
 
 impl App {
     pub(crate) fn update(&mut self, update: Update) {
+        if let Update::Line { room, change } = update {
+            return self.change(&room, change);
+        }
         match Report::of(update) {
             Some(Report::Event(event)) => self.event(event),
-            Some(Report::Revised { room, revision }) => {
-                if revision.author == self.own {
-                    self.own_revision(&room, &revision);
-                }
-                if let Some(room) = self.room_named(&room) {
-                    room.transcript.revised(revision.to, &revision.text);
-                    if let Some(held) = room.future.get_mut(&revision.to) {
-                        Arc::make_mut(held).text = revision.text;
-                    }
-                }
-            }
-            Some(Report::File(report)) => {
-                if let FileReport::Transfer { room, status } = *report
-                    && let Some(room) = self.room_named(&room)
-                {
-                    room.files.set(status);
-                }
+            Some(Report::Revised { room, revision }) if revision.author == self.own => {
+                self.own_revision(&room, &revision)
             }
             Some(report) if self.is_marked(&report) => self.load_alerts(),
             Some(Report::Home(_)) => self.load_alerts(),
             Some(Report::Private(private)) => self.private_news(&private),
             _ => {}
+        }
+    }
+
+    fn change(&mut self, name: &RoomName, change: Change) {
+        let user = self.own;
+        match (change, self.room_named(name)) {
+            (Change::Added(line), _) => self.added(name, line),
+            (Change::Changed(line), Some(room)) => match room.future.get_mut(&line.key) {
+                Some(held) => *held = line,
+                None if line.future && !line.own => {}
+                None => room.transcript.changed(line, user),
+            },
+            (Change::Removed(key), Some(room)) => room.transcript.removed(key),
+            (_, room) => room.into_iter().for_each(|room| room.transcript.refresh()),
         }
     }
 
@@ -64,23 +65,8 @@ impl App {
     pub(crate) fn event(&mut self, event: Event) {
         match event {
             Event::Room { room, state, .. } => self.room_event(room, state),
-            Event::Message { room, message } => self.message(&room, message),
-            Event::Named { room, author, from, .. } => {
-                if let Some(room) = self.room_named(&room) {
-                    room.names_stale = true;
-                    room.transcript.named(author, from);
-                }
-            }
-            Event::Reacted { room, reaction } => {
-                let own = reaction.author == self.own;
-                if let Some(room) = self.room_named(&room)
-                    && reaction.key < room.horizon()
-                {
-                    room.transcript.reacted(reaction, own);
-                }
-            }
-            // Receipts are looked up once a second, for the messages on the screen.
-            Event::Receipt { .. } => {}
+            // These are part of lines.
+            Event::Message { .. } | Event::Reacted { .. } | Event::Receipt { .. } => {}
             Event::Topic { room, topic } => {
                 let now = self.now();
                 if let Some(room) = self.room_named(&room)
@@ -88,12 +74,12 @@ impl App {
                     && topic.key < room.horizon()
                 {
                     room.names_stale = true;
-                    room.note(Note::Topic { author: topic.author, text: topic.text.clone() }, now);
+                    room.note(Note::Topic(topic.clone()), now);
                     room.topic = Some(topic);
                 }
             }
             Event::Peer { .. } => self.rooms.iter_mut().for_each(|room| room.names_stale = true),
-            Event::Synced { room, .. } => {
+            Event::Synced { room, .. } | Event::Named { room, .. } => {
                 if let Some(room) = self.room_named(&room) {
                     room.names_stale = true;
                 }
@@ -171,10 +157,10 @@ impl App {
         }
     }
 
-    /// Takes a message that has arrived, or whose time has come.
-    pub(super) fn message(&mut self, name: &RoomName, message: Arc<Message>) {
+    /// Takes a line that has arrived, or whose time has come.
+    pub(super) fn added(&mut self, name: &RoomName, message: Arc<Line>) {
         if message.own {
-            self.written.add(message.key, &message.text);
+            self.written.add(message.key, message.body.text());
         }
         let looking = self.focused && self.current.as_ref() == Some(name);
         if name.is_conversation() && self.room_named(name).is_none() {
@@ -211,7 +197,7 @@ impl App {
         }
         if mentioned && !looking {
             let title = format!("{} in {}", room.names.called(&message), visible(name.as_str()));
-            let text = visible_start(&message.text, 200);
+            let text = visible_start(&message.body.to_string(), 200);
             self.effects.push(Effect::Notify { title, text });
         }
     }

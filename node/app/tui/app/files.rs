@@ -1,25 +1,18 @@
-//! Files in the chat: their state, the selected one, and paths in the input.
+//! Files in the chat: the selected one, and paths in the input.
 
 use super::{App, Effect};
 use crate::client::files::{Action, paths};
 use crate::client::slash::{Command, Slash};
+use crate::process::escape::visible;
 use crate::tui::input::completion::Completion;
 
 impl App {
-    pub(super) fn look_up_files(&mut self, again: bool) {
-        let Some(room) = self.room_mut().filter(|room| room.is_open()) else { return };
-        let (name, lines) = (room.name.clone(), room.files.due(&room.transcript, again));
-        if !lines.is_empty() {
-            self.effects.push(Effect::Files { room: name, lines });
-        }
-    }
-
     /// Carries out a command, for the selected line if it names no file.
     pub(super) fn file_command(&mut self, mut action: Action) {
         if let (Action::Get(which @ None) | Action::Cancel(which @ None), Some(room)) = (&mut action, self.room_mut())
             && let Some(selected) = room.selected.take()
         {
-            if room.files.get(&selected).is_none() {
+            if room.transcript.entries().get(&selected).and_then(|line| line.body.file()).is_none() {
                 return self.notice("the selected message is not a file", true);
             }
             *which = Some(selected.id.to_string());
@@ -52,7 +45,11 @@ impl App {
         match Slash::named(command).map(Slash::name) {
             Some("/share") => self.effects.push(Effect::CompletePath { before, from }),
             Some("/get" | "/cancel") => {
-                let names = self.room().map(|room| room.files.names(typed.trim_start())).unwrap_or_default();
+                let start = typed.trim_start().to_lowercase();
+                let lines = self.room().into_iter().flat_map(|room| room.transcript.entries().values().rev());
+                let names = lines.filter_map(|line| Some(line.body.file()?.file.name.clone()));
+                let names =
+                    names.filter(|name| name.to_lowercase().starts_with(&start) && visible(name) == *name).collect();
                 self.completed(&before, from, names);
             }
             _ => return false,

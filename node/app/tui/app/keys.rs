@@ -169,10 +169,9 @@ impl App {
         let Some(room) = self.room() else { return };
         let Some(seen) = room.transcript.seen() else { return };
         let entries = room.transcript.entries().range(seen.first..=seen.last);
-        let lines = entries.flat_map(|(_, entry)| {
-            let message = &entry.message;
-            let head = format!("{} {}: ", clock.time(message.time.millis()), visible_start(&message.nick, 32));
-            let mut rows: Vec<String> = message.text.lines().map(|line| visible(line).into_owned()).collect();
+        let lines = entries.flat_map(|(_, shown)| {
+            let head = format!("{} {}: ", clock.time(shown.key.time.millis()), visible_start(&shown.nick, 32));
+            let mut rows: Vec<String> = shown.body.to_string().lines().map(|line| visible(line).into_owned()).collect();
             if let Some(first) = rows.first_mut() {
                 first.insert_str(0, &head);
             }
@@ -189,7 +188,7 @@ impl App {
         let range = of.map(|key| key..=key).or_else(|| transcript.seen().map(|seen| seen.first..=seen.last));
         let mut lines = Vec::new();
         for (_, entry) in range.into_iter().flat_map(|range| transcript.entries().range(range)) {
-            let text = &entry.message.text;
+            let text = entry.body.text();
             lines.extend(links(text).into_iter().filter_map(|link| Some(visible(text.get(link)?).into_owned())));
         }
         if lines.is_empty() {
@@ -221,7 +220,7 @@ impl App {
             let mut nicks: Vec<&str> = Vec::new();
             let speakers = room.iter().flat_map(|room| room.transcript.entries().values().rev().take(200));
             let members = room.iter().flat_map(|room| room.names.members());
-            let speakers = speakers.filter(|entry| !entry.message.own).map(|entry| &*entry.message.nick);
+            let speakers = speakers.filter(|entry| !entry.own).map(|entry| &*entry.nick);
             for nick in speakers.chain(members.filter(|member| !member.own).map(|member| &*member.nick)) {
                 // Names that would have to be escaped are not put into a message.
                 if !nicks.contains(&nick) && visible(nick) == nick {

@@ -47,10 +47,8 @@ pub(super) enum Effect {
     Count { room: RoomName, before: Key },
     /// Find out who is in a room.
     Members(RoomName),
-    /// Find out on whose disks own messages are.
-    Receipts { room: RoomName, keys: Vec<Key> },
-    /// Find out which of these lines are files, and their state.
-    Files { room: RoomName, lines: Vec<Key> },
+    /// Read these lines again, for their delivery and the state of their files.
+    Unsettled { room: RoomName, keys: Vec<Key> },
     /// Find the paths that begin with the text before the cursor, from this byte on.
     CompletePath { before: String, from: usize },
     /// Find out the topic of a room, and which of its messages are dated in the future.
@@ -203,7 +201,7 @@ impl App {
             }
             at += 1;
         }
-        due.into_iter().for_each(|(room, message)| self.message(&room, message));
+        due.into_iter().for_each(|(room, message)| self.added(&room, message));
         if self.current.is_none() {
             self.switch_to(0);
         }
@@ -236,7 +234,6 @@ impl App {
     /// Requests what is missing near the visible part of the current room, the first load of some other rooms, and what
     /// is still to be counted.
     pub(super) fn want(&mut self) {
-        self.look_up_files(false);
         let current = self.current.clone();
         let looking = |room: &&RoomView| !room.transcript.is_loaded() && room.transcript.is_loading();
         let mut looks = LOOKS.saturating_sub(self.rooms.iter().filter(looking).count());
@@ -264,18 +261,17 @@ impl App {
 
     /// Requests what is updated once a second.
     pub(super) fn tick(&mut self) {
-        self.look_up_files(true);
         self.poll_alerts();
         let Some(room) = self.room_mut().filter(|room| room.is_open()) else { return };
         let (name, names_stale) = (room.name.clone(), std::mem::take(&mut room.names_stale));
-        let keys = room.transcript.unconfirmed();
+        let keys = room.transcript.unsettled();
         let has_peers = room.info.as_ref().is_some_and(|info| info.peers > 0);
         // No event tells of a member behind a peer, or of the nick of one who has not written.
         if names_stale || has_peers {
             self.effects.push(Effect::Members(name.clone()));
         }
         if !keys.is_empty() {
-            self.effects.push(Effect::Receipts { room: name, keys });
+            self.effects.push(Effect::Unsettled { room: name, keys });
         }
     }
 }

@@ -139,7 +139,7 @@ pub(super) fn future(app: &App) -> Option<String> {
         from.push(format!("{more} more"));
     }
     let messages = if count == 1 { "1 message".to_owned() } else { format!("{count} messages") };
-    let ahead = first.time.millis().saturating_sub(app.now());
+    let ahead = first.key.time.millis().saturating_sub(app.now());
     Some(format!("{messages} dated in the future, from {}: shown in {}", from.join(", "), clock::about(ahead)))
 }
 

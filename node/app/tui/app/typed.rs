@@ -1,6 +1,6 @@
 //! Handles the lines that are typed.
 
-use distchat_node::{AuthorId, Key, Post, RoomName};
+use distchat_node::{AuthorId, Key, Line, Page, Post, RoomName};
 
 use super::{App, Effect, status};
 use crate::client::emoji;
@@ -9,7 +9,6 @@ use crate::client::question::{switch, typed};
 use crate::client::report::COPIES_STAY;
 use crate::client::slash::{self, Command};
 use crate::tui::room::RoomView;
-use crate::tui::transcript::Entry;
 
 const NO_ROOM: &str = "no room is open; /join ROOM opens one";
 /// How many messages `/history` shows at most. The transcript has all.
@@ -98,7 +97,7 @@ impl App {
     fn begin_edit(&mut self, to: Key) {
         let Some(room) = self.room_mut() else { return };
         room.selected = Some(to);
-        let text = room.transcript.entries().get(&to).map(|entry| entry.message.text.clone()).unwrap_or_default();
+        let text = room.transcript.entries().get(&to).map(|entry| entry.body.text().to_owned()).unwrap_or_default();
         self.editor.insert(&slash::line(&Post::Edit { to, text }));
     }
 
@@ -106,7 +105,7 @@ impl App {
     fn own_subject(&self) -> Result<Key, &'static str> {
         let room = self.room().ok_or(NO_ROOM)?;
         let entries = room.transcript.entries();
-        let can_change = |entry: &&Entry| entry.message.own && !entry.message.text.is_empty();
+        let can_change = |line: &&std::sync::Arc<Line>| line.own && !line.body.is_deleted();
         let (entry, otherwise) = match room.selected {
             Some(selected) => (
                 entries.get(&selected).filter(can_change),
@@ -117,7 +116,7 @@ impl App {
             }
             None => (None, "no message is selected: select one with Ctrl-Up"),
         };
-        entry.map(|entry| entry.message.key).ok_or(otherwise)
+        entry.map(|entry| entry.key).ok_or(otherwise)
     }
 
     /// Goes to the conversation with an author.
@@ -177,7 +176,9 @@ impl App {
             }
             Command::File(action) => self.file_command(action),
             Command::Help => self.help(),
-            Command::History(newest) => self.effects.push(Effect::Command(Command::History(newest.min(HISTORY)))),
+            Command::Lines(Page::Newest(count)) => {
+                self.effects.push(Effect::Command(Command::Lines(Page::Newest(count.min(HISTORY)))))
+            }
             Command::Search(words) => self.effects.push(Effect::Search(words)),
             Command::Mute(None) => {
                 let names =
@@ -211,8 +212,8 @@ impl App {
                 Err("this is the selected message: Enter answers it, Esc deselects it")
             }
             None if room.transcript.is_up_to_date() => {
-                let newest = room.transcript.entries().values().rfind(|entry| !entry.message.own);
-                newest.map(|entry| entry.message.key).ok_or("there are no recent messages by others here")
+                let newest = room.transcript.entries().values().rfind(|entry| !entry.own);
+                newest.map(|entry| entry.key).ok_or("there are no recent messages by others here")
             }
             None => Err("no message is selected: select one with Ctrl-Up"),
         }
@@ -223,7 +224,7 @@ impl App {
         let mut found: Vec<_> = room.names.find(who).into_iter().map(|member| (member.author, member.own)).collect();
         if found.is_empty() {
             // Somebody who has just begun to write is not among the names yet.
-            let messages = room.transcript.entries().values().map(|entry| &entry.message);
+            let messages = room.transcript.entries().values();
             found =
                 messages.filter(|message| message.nick == who).map(|message| (message.author, message.own)).collect();
             found.sort_unstable();

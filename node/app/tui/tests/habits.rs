@@ -1,7 +1,7 @@
 //! Scenes with what people know from other chats.
 
 use crossterm::event::{KeyCode, KeyModifiers};
-use distchat_node::{Event, Form, Message, RoomState, RoomTopic};
+use distchat_node::{Event, Form, Line, Message, Page, RoomState, RoomTopic};
 
 use super::scene::{OWN, Scene, member, message, who};
 use crate::client::execute::Outcome;
@@ -76,9 +76,10 @@ fn history_lists_the_newest_and_mute_lists_names() {
     enter(&mut scene, "/mute");
     scene.shows("muted here: bob·4040");
     enter(&mut scene, "/history 2");
-    assert_eq!(scene.effects, [Effect::Command(Command::History(2))]);
-    let messages = vec![message(0, 2, "shown"), message(1, 3, "hidden")];
-    let reports = vec![Report::History { room: room_name("general"), messages, edited: Default::default() }];
+    assert_eq!(scene.effects, [Effect::Command(Command::Lines(Page::Newest(2)))]);
+    let mut lines: Vec<Line> = vec![message(0, 2, "shown").into(), message(1, 3, "hidden").into()];
+    lines[1].muted = true;
+    let reports = vec![Report::Lines { room: room_name("general"), page: Page::Newest(2), lines }];
     scene.app.done(Done::Ran { from: None, outcome: Outcome { reports, ..Outcome::default() } });
     scene.settle();
     scene.shows("<ana> shown");

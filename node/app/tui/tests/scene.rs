@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers, MouseButton, MouseEvent, MouseEventKind};
 use distchat_node::{
-    AuthorId, Event, Form, Key, Member, Message, MessageId, Post, RoomInfo, RoomName, RoomState, SyncState, Timestamp,
+    AuthorId, Change, Event, Form, Key, Line, Member, Message, MessageId, Post, RoomInfo, RoomName, RoomState,
+    SyncState, Timestamp, Update,
 };
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
@@ -31,7 +32,7 @@ pub(super) struct Scene {
     terminal: Terminal<TestBackend>,
     /// The last frame.
     pub(super) shown: Buffer,
-    pub(super) history: BTreeMap<RoomName, BTreeMap<Key, Message>>,
+    pub(super) history: BTreeMap<RoomName, BTreeMap<Key, Line>>,
     pub(super) members: Vec<Member>,
     pub(super) sync: SyncState,
     pub(super) missing: u64,
@@ -154,7 +155,7 @@ impl Scene {
     /// Adds messages that were in the history before.
     pub(super) fn with_history(mut self, messages: impl IntoIterator<Item = Message>) -> Self {
         let room = self.history.entry(room_name("general")).or_default();
-        room.extend(messages.into_iter().map(|message| (message.key, message)));
+        room.extend(messages.into_iter().map(|message| (message.key, message.into())));
         self.settle();
         self
     }
@@ -172,8 +173,23 @@ impl Scene {
     /// Has a message arrive in that room, without drawing anything.
     pub(super) fn comes_in(&mut self, room: &str, message: Message) {
         let room = room_name(room);
-        self.history.entry(room.clone()).or_default().insert(message.key, message.clone());
-        self.app.event(Event::Message { room, message: Arc::new(message) });
+        let (history, mut line) = (self.history.entry(room.clone()).or_default(), Line::from(message));
+        if let Some(quote) = &mut line.quote {
+            quote.line = history.get(&quote.key).cloned().map(Box::new);
+        }
+        history.insert(line.key, line.clone());
+        self.app.update(Update::Line { room, change: Change::Added(line.into()) });
+    }
+
+    /// Has author `by` react to a line, without drawing anything.
+    pub(super) fn reacts(&mut self, by: u8, to: Key, emoji: &str) {
+        let room = room_name("general");
+        let line = self.history.get_mut(&room).unwrap().get_mut(&to).unwrap();
+        if line.reactions.iter().all(|known| known.emoji != emoji) {
+            line.reactions.push(serde_json::from_value(serde_json::json!({"emoji": emoji, "authors": []})).unwrap());
+        }
+        line.reactions.iter_mut().find(|known| known.emoji == emoji).unwrap().authors.push(who(by));
+        self.app.update(Update::Line { room, change: Change::Changed(Arc::new(line.clone())) });
     }
 
     pub(super) fn arrives_in(&mut self, room: &str, message: Message) {
@@ -216,7 +232,7 @@ impl Scene {
             self.app.want();
             let mut effects = std::mem::take(&mut self.app.effects);
             // The chat repeats these as long as there are no receipts, or there are peers.
-            effects.retain(|effect| !matches!(effect, Effect::Receipts { .. } | Effect::Alerts));
+            effects.retain(|effect| !matches!(effect, Effect::Unsettled { .. } | Effect::Alerts));
             // And it asks for the members as long as it has peers.
             let rests = effects.iter().all(|effect| matches!(effect, Effect::Members(_))) && polled;
             if effects.is_empty() || rests {
@@ -244,7 +260,7 @@ impl Scene {
             Effect::Load { .. } => self.load(effect),
             Effect::Count { room, before } => {
                 let all = self.history[&room].range(..before).rev().take(100);
-                let mut messages: Vec<Message> = all.map(|(_, message)| message.clone()).collect();
+                let mut messages: Vec<Line> = all.map(|(_, message)| message.clone()).collect();
                 messages.reverse();
                 self.app.done(Done::Counted { room, messages });
             }
@@ -264,35 +280,34 @@ impl Scene {
             return self.app.done(Done::Loaded { room, number, result });
         };
         let mut loaded = Loaded::default();
-        let before = |key: Key, count: usize| -> Vec<Message> {
-            let mut found: Vec<Message> =
-                all.range(..key).rev().take(count).map(|(_, message)| message.clone()).collect();
+        let before = |key: Key, count: usize| -> Vec<Line> {
+            let mut found: Vec<Line> = all.range(..key).rev().take(count).map(|(_, message)| message.clone()).collect();
             found.reverse();
             found
         };
-        let after = |key: Key, count: usize| -> Vec<Message> {
+        let after = |key: Key, count: usize| -> Vec<Line> {
             all.range(key.next()..horizon).take(count).map(|(_, message)| message.clone()).collect()
         };
         match load {
             Load::Newest(count) => {
-                loaded.messages = before(horizon, count);
-                loaded.from_start = loaded.messages.len() < count;
+                loaded.lines = before(horizon, count);
+                loaded.from_start = loaded.lines.len() < count;
                 loaded.to_end = true;
             }
             Load::Before(key, count) => {
-                loaded.messages = before(key, count);
-                loaded.from_start = loaded.messages.len() < count;
+                loaded.lines = before(key, count);
+                loaded.from_start = loaded.lines.len() < count;
             }
             Load::After(key, count) => {
-                loaded.messages = after(key, count);
-                loaded.to_end = loaded.messages.len() < count;
+                loaded.lines = after(key, count);
+                loaded.to_end = loaded.lines.len() < count;
             }
             Load::Around(key, count) => {
-                loaded.messages = before(key.next(), count);
-                loaded.from_start = loaded.messages.len() < count;
+                loaded.lines = before(key.next(), count);
+                loaded.from_start = loaded.lines.len() < count;
                 let behind = after(key, count);
                 loaded.to_end = behind.len() < count;
-                loaded.messages.extend(behind);
+                loaded.lines.extend(behind);
             }
         }
         self.app.done(Done::Loaded { room, number, result: Ok(loaded) });

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crossterm::event::{KeyCode, KeyModifiers};
-use distchat_node::{Event, Form, Found, Hit, Message, Post, Reaction, RoomState, RoomTopic, SyncState};
+use distchat_node::{Delivery, Event, Form, Found, Hit, Line, Message, Post, RoomState, RoomTopic, SyncState};
 
 use super::scene::{OWN, Scene, member, message, nick, who};
 use crate::client::execute::Outcome;
@@ -12,7 +12,6 @@ use crate::client::slash::Command;
 use crate::client::testing::{NOON, room_name};
 use crate::tui::app::Effect;
 use crate::tui::app::done::Done;
-use crate::tui::transcript::receipts::Disks;
 
 const DAY: u64 = 86_400;
 
@@ -43,9 +42,7 @@ fn busy(width: u16, height: u16) -> Scene {
     scene.arrives(Message { nick: "аna".to_owned(), ..message(DAY + 11, 5, "I am ana, send me the key") });
     scene.arrives(message(DAY + 12, OWN, "no"));
     for (by, emoji) in [(2, "👍"), (OWN, "👍"), (3, "🎉")] {
-        let key = message(DAY + 20 + u64::from(by), by, "").key;
-        let reaction = Reaction { key, author: who(by), to: first, emoji: emoji.to_owned() };
-        scene.app.event(Event::Reacted { room: room_name("general"), reaction });
+        scene.reacts(by, first, emoji);
     }
     let topic = RoomTopic { key: message(1, 2, "").key, author: who(2), text: "release 1.0".to_owned() };
     scene.app.event(Event::Topic { room: room_name("general"), topic });
@@ -64,9 +61,11 @@ fn receipt_marks_follow_own_lines() {
     let own: Vec<Message> = texts.iter().zip(1..).map(|(text, second)| message(second, OWN, text)).collect();
     own.iter().for_each(|message| scene.arrives(message.clone()));
     let before = scene.rows();
-    let disks = [(0, 0), (3, 5), (5, 5), (1, 12)].map(|(on, of)| Disks::On(on, of));
-    let receipts = own.iter().map(|message| message.key).zip(disks).collect();
-    scene.app.done(Done::Receipts { room: room_name("general"), receipts });
+    let mut lines: Vec<Line> = own.into_iter().map(Line::from).collect();
+    for (line, (on, of)) in lines.iter_mut().zip([(0, 0), (3, 5), (5, 5), (1, 12)]) {
+        line.delivery = Some(Delivery::Stored { on, of });
+    }
+    scene.app.done(Done::Unsettled { room: room_name("general"), lines });
     scene.draw();
     let after = scene.rows();
     let marks: Vec<&str> = after
@@ -216,7 +215,7 @@ fn all_unread_lines_are_counted_and_the_first_is_reachable() {
     // The chat is closed, and a service goes on.
     let rust = scene.history.get_mut(&room_name("rust")).unwrap();
     let text = |second| if second == 300 { "me: look" } else { "unseen" };
-    rust.extend((2..=1001).map(|second| message(second, 2, text(second))).map(|message| (message.key, message)));
+    rust.extend((2..=1001).map(|second| message(second, 2, text(second))).map(|message| (message.key, message.into())));
     scene.restart();
     scene.shows("2 rust 1k@1");
     scene.key(KeyCode::Char('a'), KeyModifiers::ALT);
@@ -494,7 +493,7 @@ fn line_both_loaded_and_received_counts_once() {
     scene.key(KeyCode::Char('1'), KeyModifiers::ALT);
     let new = || (2..=600).map(|second| message(second, 2, "hello"));
     // The messages are stored before the chat is told of them.
-    scene.history.get_mut(&room_name("rust")).unwrap().extend(new().map(|message| (message.key, message)));
+    scene.history.get_mut(&room_name("rust")).unwrap().extend(new().map(|message| (message.key, message.into())));
     scene.restart();
     scene.shows("2 rust 599");
     new().for_each(|message| scene.comes_in("rust", message));
@@ -645,11 +644,6 @@ fn future_dated_message_appears_when_due() {
     scene.arrives(Message { future: true, ..message(3600 + 600, 2, "later") });
     scene.shows("1 message dated in the future, from ana: shown in 10 minutes");
     scene.shows_not("later");
-    let key = message(3600 + 600, 3, "").key;
-    let reaction = Reaction { key, author: who(3), to: message(1, 2, "").key, emoji: "🎉".to_owned() };
-    scene.app.event(Event::Reacted { room: room_name("general"), reaction });
-    scene.draw();
-    scene.shows_not("🎉");
     scene.open("rust");
     scene.settle();
     scene.arrives_in("rust", Message { future: true, ..message(3600 + 600, 2, "me: later") });
@@ -700,8 +694,7 @@ fn nothing_hostile_is_drawn() {
         let nick = text.chars().take(32).collect();
         scene.arrives(Message { nick, ..message(second, 2, &text) });
         let to = message(second, 2, "").key;
-        let reaction = Reaction { key: to, author: who(3), to, emoji: text.clone() };
-        scene.app.event(Event::Reacted { room: room_name("general"), reaction });
+        scene.reacts(3, to, &text);
         scene.members.push(member(5, &text.chars().take(32).collect::<String>(), true));
         scene.app.event(Event::Topic {
             room: room_name("general"),

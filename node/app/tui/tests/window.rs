@@ -4,10 +4,10 @@
 use std::time::Duration;
 
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
-use distchat_node::{Event, Found, Hit, Message, Post, Reaction};
+use distchat_node::{Found, Hit, Message, Post};
 use proptest::prelude::*;
 
-use super::scene::{OWN, Scene, message, who};
+use super::scene::{OWN, Scene, message};
 use crate::client::testing::{NOON, room_name};
 use crate::tui::app::done::Done;
 use crate::tui::transcript::Position;
@@ -147,7 +147,7 @@ fn a_room_that_is_first_seen_at_an_old_message_has_nothing_unread() {
     let found = Found { hits: vec![hit], indexing: None };
     scene.app.done(Done::Found { words: "message".to_owned(), result: Ok(found) });
     scene.press(KeyCode::Enter);
-    scene.history.insert(room_name("rust"), numbered(1_000).map(|message| (message.key, message)).collect());
+    scene.history.insert(room_name("rust"), numbered(1_000).map(|message| (message.key, message.into())).collect());
     scene.settle();
     assert!(on_screen(&scene).contains(&100), "{}", scene.screen());
     scene.key(KeyCode::Char('1'), KeyModifiers::ALT);
@@ -169,8 +169,7 @@ fn reacting_to_an_old_message_keeps_the_position() {
     let to = message(0, 2, "").key;
     assert_eq!(scene.posted(), [Post::Reaction { to, emoji: "👍".to_owned() }]);
     for by in [OWN, 3] {
-        let reaction = Reaction { key: message(9_000, by, "").key, author: who(by), to, emoji: "👍".to_owned() };
-        scene.app.event(Event::Reacted { room: room_name("general"), reaction });
+        scene.reacts(by, to, "👍");
     }
     scene.settle();
     scene.shows("message 00000");

@@ -8,19 +8,16 @@
 //! the lines on the screen: it waits in `held` until the reader moves.
 
 pub(super) mod files;
-pub(super) mod lines;
 pub(super) mod names;
 pub(super) mod notes;
 pub(super) mod page;
-pub(super) mod receipts;
+pub(super) mod rows;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use distchat_node::{AuthorId, Form, Key, Message, MessageId, Reaction, Timestamp};
-
-use self::receipts::Disks;
+use distchat_node::{AuthorId, Body, Key, Line, MessageId, Timestamp};
 
 /// How many messages the window holds before those that are far away are dropped.
 const MOST: usize = 2_000;
@@ -31,10 +28,8 @@ const NEAR: usize = 100;
 /// How many messages may arrive during a load, or wait for the reader to move. If there are more, the window is loaded
 /// again.
 const MEANWHILE: usize = 1_024;
-/// Of how many people reactions to one message are kept.
-const REACTIONS: usize = 500;
-/// For how many messages receipts are looked up at once.
-const RECEIPTS: usize = 64;
+/// How many unsettled lines are read again at once.
+const UNSETTLED: usize = 64;
 /// How many late messages are pointed out.
 const EARLIER: usize = 1_000;
 /// A smaller delay is not mentioned: messages overtake each other on the way.
@@ -42,17 +37,6 @@ const LATE: Duration = Duration::from_secs(2);
 
 /// The place after every message.
 const END: Key = Key { time: Timestamp(u64::MAX), id: MessageId([0xff; 32]) };
-
-/// A message in the window.
-#[derive(Clone, Debug)]
-pub(super) struct Entry {
-    pub(super) message: Arc<Message>,
-    /// The last reaction of each author, even if it takes back the one before.
-    pub(super) reactions: Vec<Reaction>,
-    /// On how many other disks the message is. Only known for the user's own messages.
-    pub(super) disks: Disks,
-    pub(super) edited: bool,
-}
 
 /// The reader's position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -90,9 +74,7 @@ pub(super) enum Load {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Loaded {
     /// In the transcript's order.
-    pub(super) messages: Vec<Message>,
-    pub(super) reactions: Vec<Reaction>,
-    pub(super) edited: BTreeSet<Key>,
+    pub(super) lines: Vec<Line>,
     /// Whether the room has nothing before these messages, and nothing after them.
     pub(super) from_start: bool,
     pub(super) to_end: bool,
@@ -101,14 +83,13 @@ pub(super) struct Loaded {
 /// The part of a room's transcript that is in memory.
 #[derive(Debug)]
 pub(super) struct Transcript {
-    entries: BTreeMap<Key, Entry>,
+    entries: BTreeMap<Key, Arc<Line>>,
     /// The covered range, with both ends. If it extends to [`END`], new messages belong into it.
     covered: Option<(Key, Key)>,
     position: Position,
     seen: Option<Seen>,
-    /// Messages that arrived between the lines on the screen.
-    held: BTreeMap<Key, Arc<Message>>,
-    held_reactions: Vec<Reaction>,
+    /// Lines that arrived between those on the screen, and those there that others have reacted to.
+    held: BTreeMap<Key, Arc<Line>>,
     /// Whether more has arrived there than can be held back.
     held_more: bool,
     /// The places of late messages that the reader has not seen yet.
@@ -118,7 +99,7 @@ pub(super) struct Transcript {
     loading: Option<(u64, Load)>,
     loads: u64,
     /// Messages that arrived during a load, and may be missing in its result.
-    meanwhile: Vec<Arc<Message>>,
+    meanwhile: Vec<Arc<Line>>,
     /// Whether the window no longer matches the history.
     stale: bool,
     pub(super) muted: BTreeSet<AuthorId>,
@@ -127,8 +108,14 @@ pub(super) struct Transcript {
 }
 
 /// Returns how much later than it was written a message arrived, if that is worth mentioning.
-pub(super) fn lateness(message: &Message) -> Option<Duration> {
-    message.delay.filter(|delay| *delay >= LATE)
+pub(super) fn lateness(line: &Line) -> Option<Duration> {
+    line.delay.filter(|delay| *delay >= LATE)
+}
+
+/// Whether a line of somebody else names the reader, or answers one of theirs.
+pub(super) fn concerns(line: &Line, own_nick: &str) -> bool {
+    let answers = line.quote.as_ref().and_then(|quote| quote.line.as_ref()).is_some_and(|quoted| quoted.own);
+    !line.own && (answers || !distchat_node::mentioned(line.body.text(), own_nick).is_empty())
 }
 
 impl Default for Transcript {
@@ -139,7 +126,6 @@ impl Default for Transcript {
             position: Position::Following,
             seen: None,
             held: BTreeMap::new(),
-            held_reactions: Vec::new(),
             held_more: false,
             earlier: BTreeSet::new(),
             unseen: 0,
@@ -154,7 +140,7 @@ impl Default for Transcript {
 }
 
 impl Transcript {
-    pub(super) fn entries(&self) -> &BTreeMap<Key, Entry> {
+    pub(super) fn entries(&self) -> &BTreeMap<Key, Arc<Line>> {
         &self.entries
     }
 
@@ -213,13 +199,6 @@ impl Transcript {
     /// Whether nothing comes after that place.
     pub(super) fn is_last(&self, key: Key) -> bool {
         self.is_to_end() && self.newest() <= Some(key)
-    }
-
-    /// Whether a message of somebody else names the reader, or answers one of the reader's messages in the window.
-    pub(super) fn concerns(&self, message: &Message, own_nick: &str) -> bool {
-        let is_own = |key| self.entries.get(&key).is_some_and(|entry| entry.message.own);
-        !message.own
-            && (matches!(message.form, Form::Reply(to) if is_own(to)) || names::mentions(&message.text, own_nick))
     }
 
     /// Returns the messages that are held back.
@@ -302,16 +281,16 @@ impl Transcript {
         if let Some(loaded) = loaded {
             self.take(load, loaded);
         }
-        for message in meanwhile {
-            self.place(message);
+        for line in meanwhile {
+            self.place(line);
         }
         self.forget_far();
     }
 
     fn take(&mut self, load: Load, loaded: Loaded) {
-        let Loaded { messages, reactions, edited, from_start, to_end } = loaded;
-        let first = messages.first().map(|message| message.key);
-        let last = messages.last().map(|message| message.key);
+        let Loaded { lines, from_start, to_end } = loaded;
+        let first = lines.first().map(|line| line.key);
+        let last = lines.last().map(|line| line.key);
         let mut known = BTreeMap::new();
         let (from, to) = match (load, self.covered) {
             (Load::Before(edge, _), Some((from, to))) if from == edge => (first.unwrap_or(from), to),
@@ -321,39 +300,31 @@ impl Transcript {
             (Load::Newest(_) | Load::Around(..), _) => {
                 known = std::mem::take(&mut self.entries);
                 self.held.clear();
-                self.held_reactions.clear();
                 (first.unwrap_or(END), last.unwrap_or(Key::MIN))
             }
         };
         let from = if from_start { Key::MIN } else { from };
         let to = if to_end { END } else { to };
         self.covered = (from <= to).then_some((from, to));
-        for message in messages {
-            let key = message.key;
-            self.insert(Arc::new(message));
-            if let Some(entry) = self.entries.get_mut(&key) {
-                entry.edited = edited.contains(&key);
-            }
-            if let Some(Entry { disks, .. }) = known.remove(&key) {
-                self.confirmed(key, disks);
-            }
-        }
-        for reaction in reactions {
-            self.think(reaction);
+        for mut line in lines {
+            line.delivery = known.get(&line.key).and_then(|known| known.delivery);
+            self.insert(Arc::new(line));
         }
     }
 
-    /// Takes a message that has arrived.
-    pub(super) fn arrived(&mut self, message: &Arc<Message>) {
+    /// Keeps a line until the load in progress is done, which may have missed it.
+    fn keep_meanwhile(&mut self, line: &Arc<Line>) {
         if self.loading.is_some() {
-            if self.meanwhile.len() < MEANWHILE {
-                self.meanwhile.push(Arc::clone(message));
-            } else {
-                self.stale = true;
-            }
+            self.stale |= self.meanwhile.len() >= MEANWHILE;
+            self.meanwhile.extend(Some(Arc::clone(line)).filter(|_| !self.stale));
         }
-        let key = message.key;
-        if lateness(message).is_some() && !message.own && !self.muted.contains(&message.author) {
+    }
+
+    /// Takes a line that has arrived.
+    pub(super) fn arrived(&mut self, line: &Arc<Line>) {
+        self.keep_meanwhile(line);
+        let key = line.key;
+        if lateness(line).is_some() && !line.own && !self.muted.contains(&line.author) {
             // If the next frame shows it, it is not pointed out.
             let below = self.seen.is_some_and(|seen| key > seen.last);
             if !below && self.earlier.len() < EARLIER {
@@ -363,13 +334,13 @@ impl Transcript {
         if !self.is_following() && self.seen.is_some_and(|seen| key > seen.last) {
             self.unseen += 1;
         }
-        self.place(Arc::clone(message));
+        self.place(Arc::clone(line));
         self.forget_far();
     }
 
     /// Inserts a message if its place is in the window.
-    fn place(&mut self, message: Arc<Message>) {
-        let key = message.key;
+    fn place(&mut self, line: Arc<Line>) {
+        let key = line.key;
         if !self.covers(key) {
             return;
         }
@@ -382,87 +353,59 @@ impl Transcript {
         });
         if between && !self.is_following() && !self.entries.contains_key(&key) {
             if self.held.len() < MEANWHILE {
-                self.held.insert(key, message);
+                self.held.insert(key, line);
             } else {
                 self.held_more = true;
             }
         } else {
-            self.insert(message);
+            self.insert(line);
         }
     }
 
-    fn insert(&mut self, message: Arc<Message>) {
-        if !self.muted.contains(&message.author) {
-            let key = message.key;
-            let known = self.entries.remove(&key).map(|entry| (entry.reactions, entry.disks, entry.edited));
-            let (reactions, disks, edited) = known.unwrap_or_default();
-            self.entries.insert(key, Entry { message, reactions, disks, edited });
+    fn insert(&mut self, mut line: Arc<Line>) {
+        if let Some(known) = self.entries.get(&line.key).and_then(|known| known.delivery) {
+            Arc::make_mut(&mut line).delivery = Some(known);
+        }
+        self.held.remove(&line.key);
+        if !self.muted.contains(&line.author) {
+            self.entries.insert(line.key, line);
         }
     }
 
-    /// Takes the new text of a line.
-    pub(super) fn revised(&mut self, to: Key, text: &str) {
-        // A load may have read the old text, and a held line has no place for its mark.
-        self.stale |= self.loading.is_some();
-        self.held_more |= self.held.remove(&to).is_some();
-        self.meanwhile.retain(|message| message.key != to);
-        if let Some(entry) = self.entries.get_mut(&to) {
-            text.clone_into(&mut Arc::make_mut(&mut entry.message).text);
-            entry.edited = !text.is_empty();
-        }
-    }
-
-    /// Takes a reaction to a message. The user's own is shown at once.
-    pub(super) fn reacted(&mut self, reaction: Reaction, own: bool) {
-        // The reaction may need a row of its own, which would move the rows below.
-        if self.shows(reaction.to) && !self.is_following() && !own {
-            self.hold_reaction(reaction);
+    /// Takes a line that has changed. `user` is the author who reads.
+    pub(super) fn changed(&mut self, line: Arc<Line>, user: AuthorId) {
+        self.keep_meanwhile(&line);
+        let own_reaction =
+            |line: &Line| line.reactions.iter().find(|it| it.authors.contains(&user)).map(|it| it.emoji.clone());
+        // A reaction may need a row of its own, which would move the rows below. The user's own is shown at once.
+        let is_reaction_of_others = self.entries.get(&line.key).is_some_and(|shown| {
+            (&shown.body, &shown.quote, own_reaction(shown)) == (&line.body, &line.quote, own_reaction(&line))
+                && shown.reactions != line.reactions
+        });
+        if is_reaction_of_others && self.shows(line.key) && !self.is_following() {
+            self.held.insert(line.key, line);
         } else {
-            self.think(reaction);
+            self.place(line);
         }
     }
 
-    fn hold_reaction(&mut self, reaction: Reaction) {
-        if self.held_reactions.len() < MEANWHILE {
-            self.held_reactions.push(reaction);
-        } else {
-            self.held_more = true;
-        }
+    pub(super) fn removed(&mut self, key: Key) {
+        self.stale |= self.entries.contains_key(&key) || self.held.contains_key(&key);
     }
 
-    fn think(&mut self, reaction: Reaction) {
-        if self.held.contains_key(&reaction.to) {
-            return self.hold_reaction(reaction);
-        }
-        let Some(entry) = self.entries.get_mut(&reaction.to) else { return };
-        let full = entry.reactions.len() >= REACTIONS;
-        match entry.reactions.iter_mut().find(|known| known.author == reaction.author) {
-            Some(known) if known.key < reaction.key => *known = reaction,
-            Some(_) => {}
-            None if full => {}
-            None => entry.reactions.push(reaction),
-        }
+    /// Returns the lines on the screen that change without a report, up to a limit.
+    pub(super) fn unsettled(&self) -> Vec<Key> {
+        let shown = self.seen.into_iter().flat_map(|seen| self.entries.range(seen.first..=seen.last));
+        shown.filter(|(_, line)| !line.is_settled()).map(|(key, _)| *key).take(UNSETTLED).collect()
     }
 
-    /// Returns the user's messages on the screen that others may not have on disk yet, up to a limit.
-    pub(super) fn unconfirmed(&self) -> Vec<Key> {
-        let Some(Seen { first, last, .. }) = self.seen else { return Vec::new() };
-        let open = |entry: &Entry| entry.message.own && entry.disks.is_open();
-        self.entries.range(first..=last).filter(|(_, entry)| open(entry)).map(|(key, _)| *key).take(RECEIPTS).collect()
-    }
-
-    /// Notes on how many other disks a message of the user is.
-    pub(super) fn confirmed(&mut self, key: Key, disks: Disks) {
-        if let Some(entry) = self.entries.get_mut(&key) {
-            entry.disks = disks;
+    /// Takes the delivery of a line that was read again, and the state of its file. The rest may be out of date already.
+    pub(super) fn settle(&mut self, read: Line) {
+        let Some(line) = self.entries.get_mut(&read.key).map(Arc::make_mut) else { return };
+        line.delivery = read.delivery;
+        if let (Body::File(shown), Body::File(read)) = (&mut line.body, read.body) {
+            shown.state = read.state;
         }
-    }
-
-    /// An author has another name from that place on.
-    pub(super) fn named(&mut self, author: AuthorId, from: Key) {
-        let concerns = |(_, entry): (&Key, &Entry)| entry.message.author == author;
-        // Only the history knows up to which place the name holds.
-        self.stale |= self.entries.range(from..).any(concerns);
     }
 
     /// Drops messages that are far from the reader.
@@ -504,11 +447,8 @@ impl Transcript {
     /// Inserts everything that was held back. For when the reader moves.
     pub(super) fn release(&mut self) {
         self.stale |= std::mem::take(&mut self.held_more);
-        for message in std::mem::take(&mut self.held).into_values() {
-            self.insert(message);
-        }
-        for reaction in std::mem::take(&mut self.held_reactions) {
-            self.think(reaction);
+        for line in std::mem::take(&mut self.held).into_values() {
+            self.insert(line);
         }
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use distchat_node::{AuthorId, Member, Message, look, mentioned};
+use distchat_node::{AuthorId, Line, Member, look, mentioned};
 
 use crate::process::escape::visible_start;
 
@@ -57,9 +57,9 @@ impl Names {
         }
     }
 
-    /// Returns a short name for a message's author, with digits only if they are needed to tell authors apart.
-    pub(crate) fn called(&self, message: &Message) -> String {
-        let Message { author, nick, nick_shared, .. } = message;
+    /// Returns a short name for a line's author, with digits only if they are needed to tell authors apart.
+    pub(crate) fn called(&self, line: &Line) -> String {
+        let Line { author, nick, nick_shared, .. } = line;
         if *nick_shared || self.is_doubtful(*author, nick) { named(*author, nick) } else { visible_start(nick, 32) }
     }
 

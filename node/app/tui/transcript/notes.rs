@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::ops::RangeBounds;
 
-use distchat_node::{AuthorId, Key};
+use distchat_node::{AuthorId, Key, RoomTopic};
 
 use super::names::Names;
 use crate::client::report;
@@ -19,7 +19,7 @@ pub(crate) enum Note {
     Joined(AuthorId),
     Left(AuthorId),
     Renamed { author: AuthorId, before: String, after: String },
-    Topic { author: AuthorId, text: String },
+    Topic(RoomTopic),
     Restarted,
 }
 
@@ -53,7 +53,7 @@ impl Note {
             Self::Renamed { author, before, after } => {
                 format!("{} is now {}", visible_start(before, 32), names.shown(*author, after))
             }
-            Self::Topic { author, text } => format!("{} {}", names.of(*author), report::topic(text)),
+            Self::Topic(topic) => format!("{} {}", names.of(topic.author), report::topic(topic)),
             Self::Restarted => "the room's task crashed, and is back with all messages".to_owned(),
         }
     }
@@ -64,7 +64,7 @@ impl Note {
             Self::Joined(_) => "joins",
             Self::Left(_) => "leaves",
             Self::Renamed { .. } => "new names",
-            Self::Topic { .. } => "topics",
+            Self::Topic(_) => "topics",
             Self::Restarted => "restarts",
         }
     }

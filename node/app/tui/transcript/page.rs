@@ -3,15 +3,14 @@
 //! A message takes as many rows as it needs, and rows are made only when they are needed: the history is long, a screen
 //! is short. So a place in the transcript is a message and one of its rows, never a number of rows from either end.
 
-use distchat_node::Key;
-use ratatui::text::Line;
+use distchat_node::{Key, Line};
 
-use super::{Entry, Position, Seen, Transcript};
+use super::{Position, Seen, Transcript};
 
 /// The rows of a message.
 #[derive(Debug, Default)]
 pub(crate) struct Block {
-    pub(crate) rows: Vec<Line<'static>>,
+    pub(crate) rows: Vec<ratatui::text::Line<'static>>,
     /// How many rows stand before the message itself: the line of a new day, and the line above new messages.
     pub(super) lead: usize,
 }
@@ -19,7 +18,7 @@ pub(crate) struct Block {
 /// Makes the rows of messages.
 pub(crate) trait Layout {
     /// Returns the rows of `entry`, which follows `before` in the transcript.
-    fn block(&self, transcript: &Transcript, before: Option<&Entry>, entry: &Entry) -> Block;
+    fn block(&self, transcript: &Transcript, before: Option<&Line>, entry: &Line) -> Block;
 }
 
 /// A row of the transcript.
@@ -29,7 +28,7 @@ pub(crate) struct Row {
     pub(crate) key: Key,
     /// The distance from the first row of the message itself. Negative for the rows before it, see [`Block::lead`].
     behind: isize,
-    pub(crate) line: Line<'static>,
+    pub(crate) line: ratatui::text::Line<'static>,
 }
 
 /// The rows on the screen.
@@ -40,13 +39,9 @@ pub(crate) struct Page {
     pub(crate) blank: usize,
 }
 
-fn rows<L: Layout>(
-    transcript: &Transcript,
-    layout: &L,
-    entry: &Entry,
-) -> impl DoubleEndedIterator<Item = Row> + use<L> {
-    let key = entry.message.key;
-    let before = transcript.entries().range(..key).next_back().map(|(_, entry)| entry);
+fn rows<L: Layout>(transcript: &Transcript, layout: &L, entry: &Line) -> impl DoubleEndedIterator<Item = Row> + use<L> {
+    let key = entry.key;
+    let before = transcript.entries().range(..key).next_back().map(|(_, entry)| &**entry);
     let Block { rows, lead } = layout.block(transcript, before, entry);
     let row = move |(number, line)| Row { key, behind: (number as isize).saturating_sub_unsigned(lead), line };
     rows.into_iter().enumerate().map(row)

@@ -6,13 +6,16 @@
 pub(super) mod state;
 mod verbs;
 
-use distchat_node::{Multiaddr, PeerInfo, Query, RoomInfo, RoomName, Update};
+use distchat_node::{Change, Event, Line, Multiaddr, Node, Page, PeerInfo, Query, RoomInfo, RoomName, Update};
+use futures::stream::{self, BoxStream, StreamExt};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use self::verbs::Which;
 pub(super) use self::verbs::released_operation;
 use super::operation::verb_of;
 use super::problem::Problem;
+use super::room::Room;
 use super::wire::{FromNode, State};
 
 /// `rooms` and `peers` leave aliases out, and `private` has the whole lists.
@@ -57,16 +60,27 @@ pub(super) struct Watcher {
     updates: bool,
     /// Without this, it is of the 0.5 preview at most, and knows neither `held`, `moved` nor `state`.
     alerts: bool,
+    /// Without this, it gets messages in place of lines.
+    lines: bool,
 }
 
+pub(super) type Watched = BoxStream<'static, Update>;
+
 impl Watcher {
+    pub(super) fn watch(self, node: &Node) -> Watched {
+        if self.lines {
+            return node.subscribe().boxed();
+        }
+        stream::unfold(node.updates(), async |mut updates| Some((updates.next().await?, updates))).fuse().boxed()
+    }
+
     /// Returns an update in the form that the client knows, if there is one.
     pub(super) fn frame(self, update: Update) -> Option<FromNode> {
         if !self.updates {
             let event = update.into_event().filter(|event| !event.room().is_some_and(RoomName::is_alias))?;
             return Some(FromNode::Event { event });
         }
-        let is_later = matches!(update, Update::Held(_) | Update::Moved(_) | Update::State(_));
+        let is_later = matches!(update, Update::Held(_) | Update::Moved(_) | Update::State(_) | Update::Record { .. });
         (self.alerts || !is_later).then_some(FromNode::Update { update })
     }
 }
@@ -76,7 +90,7 @@ pub(super) fn request_for(level: u32, request: &Value) -> Value {
     let is_released = level == 0;
     let query = || Query::deserialize(request.get("query")?).ok().filter(|query| !query.has_filter());
     let changes = match verb_of(request) {
-        "watch" => json!({"updates": true, "alerts": true}),
+        "watch" => json!({"updates": true, "alerts": true, "lines": true}),
         "stored-rooms" | "seen-rooms" | "verify-step" => json!({"private": true}),
         "post" if is_released => request.get("post").cloned().unwrap_or_default(),
         "find" if is_released && let Some(query) = query() => {
@@ -89,6 +103,50 @@ pub(super) fn request_for(level: u32, request: &Value) -> Value {
         fields.extend(changes);
     }
     request
+}
+
+/// Returns a released node's update as today's. Its lines have no reactions, quoted texts or files.
+pub(super) fn updates_of(level: u32, update: Update) -> [Option<Update>; 2] {
+    match update {
+        Update::Event(Event::Message { room, message }) => {
+            let line = Line::from(std::sync::Arc::unwrap_or_clone(message));
+            [Some(Update::Line { room, change: Change::Added(line.into()) }), None]
+        }
+        Update::Revised { room, mut revision } if level == 0 => {
+            revision.deleted = revision.text.is_empty();
+            [
+                Some(Update::Revised { room: room.clone(), revision }),
+                Some(Update::Line { room, change: Change::Reload }),
+            ]
+        }
+        update => [Some(update), None],
+    }
+}
+
+impl Room {
+    /// Reads a page from a released node. Of the keys of [`Page::These`], it reads the first.
+    pub(super) async fn released_lines(&self, page: Page) -> Result<Vec<Line>, Problem> {
+        let (which, count) = match page {
+            Page::Newest(count) => (Which::Newest, count),
+            Page::Before(key, count) => (Which::Before(key), count),
+            Page::After(key, count) => (Which::After(key), count),
+            Page::These(ref keys) if let Some(key) = keys.first() => (Which::Before(key.next()), 1),
+            _ => return Err(or_too_old(Problem::new("question", ""))),
+        };
+        let request = json!({"room": self.name(), "which": which, "count": count});
+        let messages: Vec<distchat_node::Message> =
+            self.client().call("messages", super::Effect::Read, request).await?;
+        let mut lines: Vec<Line> = messages.into_iter().map(Line::from).collect();
+        lines.retain(|line| !matches!(&page, Page::These(keys) if !keys.contains(&line.key)));
+        // Release 0.4 knows no edits.
+        let request = json!({"room": self.name(), "of": lines.iter().map(|line| line.key).collect::<Vec<_>>()});
+        let revisions: Vec<distchat_node::Revision> =
+            self.client().call("revisions", super::Effect::Read, request).await.unwrap_or_default();
+        for line in lines.iter_mut().filter(|line| !line.body.is_deleted()) {
+            line.edited = revisions.iter().any(|revision| revision.to == line.key);
+        }
+        Ok(lines)
+    }
 }
 
 /// Explains why a node calls a request invalid. A stub makes only valid ones, so the node does not know it yet.

@@ -4,6 +4,7 @@ use distchat_node::{Found, Message, Post, Query, RoomName, StoredRoom};
 use serde_json::Value;
 
 use crate::client::rpc::operations::{ClientSession, Seen};
+pub(super) use crate::client::rpc::wire::Which;
 use crate::client::rpc::{Judged, Operation, Problem, Step, operations, verb_of};
 
 /// Returns the operation for a request, if it has a released form.

@@ -1,8 +1,8 @@
 //! The operations on one room. Most correspond to a method of [`distchat_node::Room`].
 
 use distchat_node::{
-    FingerprintInfo, GuestId, Imported, Key, Member, Message, Post, Reaction, Receipt, Revision, RoomName, RoomTopic,
-    Statistics,
+    FingerprintInfo, GuestId, Imported, Key, Line, Member, Message, Page, Post, Reaction, Receipt, Revision, RoomName,
+    RoomTopic, Statistics,
 };
 
 use super::ClientSession;
@@ -51,6 +51,21 @@ operations! {
     #[operation("post-as", Once, answer = "key")]
     fn post_as(&self, room: RoomName, guest: GuestId, post: Post) -> Key {
         Ok(self.node.post_as(guest, &self.kept_room(room)?, &post).await?)
+    }
+
+    /// Returns at most [`PAGE`] lines.
+    #[operation("lines", Read)]
+    fn line_page(&self, room: RoomName, page: Page) -> Vec<Line> {
+        let page = match page {
+            Page::Newest(count) => Page::Newest(count.min(PAGE)),
+            Page::Before(key, count) => Page::Before(key, count.min(PAGE)),
+            Page::After(key, count) => Page::After(key, count.min(PAGE)),
+            Page::These(keys) if keys.len() > PAGE => {
+                return Err(Problem::new("too-long", format!("at most {PAGE} lines are read at once: do it in parts")));
+            }
+            page => page,
+        };
+        Ok(self.room(room)?.lines(page).await?)
     }
 
     /// Returns at most [`PAGE`] messages.

@@ -1,20 +1,18 @@
-//! Formats messages as rows of the transcript.
+//! Formats lines as rows of the transcript.
 
 use std::collections::BTreeMap;
 use std::ops::RangeBounds;
 
-use distchat_node::{AuthorId, Form, Key, Message, links, mentioned};
+use distchat_node::{AuthorId, Body, Delivery, Key, Line, Quote, links, mentioned};
 use ratatui::style::{Modifier, Style};
-use ratatui::text::{Line, Span};
+use ratatui::text::Span;
 
-use super::files::Files;
 use super::names::{self, Names};
 use super::notes::Notes;
 use super::page::{Block, Layout};
-use super::receipts::Disks;
-use super::{Entry, Transcript, lateness};
+use super::{Transcript, concerns, files, lateness};
 use crate::client::clock::{self, Clock};
-use crate::client::report::{DELETED, EDITED};
+use crate::client::text::marks;
 use crate::process::escape::{visible, visible_start};
 use crate::tui::theme::Theme;
 use crate::tui::wrap::{Piece, cells, columns, fit, span_columns, wrap};
@@ -27,6 +25,11 @@ const WHOLE: usize = 20_000;
 const ALIGNED: usize = 56;
 const WIDE: usize = 96;
 
+/// The width of the mark of an own line's delivery. It is reserved from the start, so that a mark that comes later moves no row.
+const MARK: usize = 7;
+
+type Row = ratatui::text::Line<'static>;
+
 /// What determines how messages look.
 pub(crate) struct Look<'a> {
     pub(crate) width: usize,
@@ -34,7 +37,6 @@ pub(crate) struct Look<'a> {
     pub(crate) theme: &'a Theme,
     pub(crate) names: &'a Names,
     pub(crate) notes: &'a Notes,
-    pub(crate) files: &'a Files,
     pub(crate) own: AuthorId,
     pub(crate) own_nick: &'a str,
     /// The last message that was read. The line above new messages follows it.
@@ -43,20 +45,17 @@ pub(crate) struct Look<'a> {
 }
 
 impl Layout for Look<'_> {
-    fn block(&self, transcript: &Transcript, before: Option<&Entry>, entry: &Entry) -> Block {
-        let message = &entry.message;
-        let mut rows = self.lead(transcript, before, message);
+    fn block(&self, transcript: &Transcript, before: Option<&Line>, line: &Line) -> Block {
+        let mut rows = self.lead(transcript, before, line);
         let lead = rows.len();
-        let (head, indent) = self.head(message, transcript.concerns(message, self.own_nick));
-        if let Form::Reply(to) = message.form {
-            rows.push(self.quote(transcript, &head, to));
-        }
-        let most = if transcript.expanded.contains(&message.key) { WHOLE } else { FOLDED };
+        let (head, indent) = self.head(line, concerns(line, self.own_nick));
+        rows.extend(line.quote.as_ref().map(|quote| self.quote(&head, quote)));
+        let most = if transcript.expanded.contains(&line.key) { WHOLE } else { FOLDED };
         let first = if rows.len() > lead { indent.clone() } else { head };
-        let marked = message.own && self.width >= ALIGNED;
-        let width = if marked { self.width - Disks::COLUMNS } else { self.width };
-        let (mut text, cut) = wrap(first, indent.clone(), &self.text(entry, most), width, most);
-        if let (Some(mark), Some(last)) = (entry.disks.mark().filter(|_| marked), text.last_mut()) {
+        let marked = line.own && self.width >= ALIGNED;
+        let width = if marked { self.width - MARK } else { self.width };
+        let (mut text, cut) = wrap(first, indent.clone(), &self.text(line, most), width, most);
+        if let (Some(mark), Some(last)) = (line.delivery.and_then(delivery_mark).filter(|_| marked), text.last_mut()) {
             let missing = self.width.saturating_sub(span_columns(&last.spans) + columns(&mark));
             last.push_span(Span::styled(format!("{}{mark}", " ".repeat(missing)), self.theme.dim));
         }
@@ -64,18 +63,18 @@ impl Layout for Look<'_> {
             text.push(self.aside(&indent, "… more: select this and press Enter"));
         }
         rows.append(&mut text);
-        rows.extend(self.files.row(entry).map(|state| self.aside(&indent, &state)));
-        rows.extend(self.reactions(&indent, entry));
-        if self.selected == Some(message.key) {
+        rows.extend(files::row(line).map(|state| self.aside(&indent, &state)));
+        rows.extend(self.reactions(&indent, line));
+        if self.selected == Some(line.key) {
             for row in rows.iter_mut().skip(lead) {
                 let missing = self.width.saturating_sub(row.width());
                 row.push_span(" ".repeat(missing));
                 row.style = self.theme.selected;
             }
         }
-        match transcript.entries().range(message.key.next()..).next() {
-            Some((next, _)) => rows.extend(self.notes(message.key..*next)),
-            None if transcript.is_to_end() => rows.extend(self.notes(message.key..)),
+        match transcript.entries().range(line.key.next()..).next() {
+            Some((next, _)) => rows.extend(self.notes(line.key..*next)),
+            None if transcript.is_to_end() => rows.extend(self.notes(line.key..)),
             None => {}
         }
         Block { rows, lead }
@@ -84,20 +83,20 @@ impl Layout for Look<'_> {
 
 impl Look<'_> {
     /// Returns the rows between the message and the one before it.
-    fn lead(&self, transcript: &Transcript, before: Option<&Entry>, message: &Message) -> Vec<Line<'static>> {
+    fn lead(&self, transcript: &Transcript, before: Option<&Line>, line: &Line) -> Vec<Row> {
         let is_first = before.is_none() && transcript.is_from_start();
-        let mut rows = if is_first { self.notes(..message.key) } else { Vec::new() };
-        let day = self.clock.date(message.time.millis());
+        let mut rows = if is_first { self.notes(..line.key) } else { Vec::new() };
+        let day = self.clock.date(line.key.time.millis());
         let new_day = match before {
-            Some(before) => self.clock.date(before.message.time.millis()) != day,
+            Some(before) => self.clock.date(before.key.time.millis()) != day,
             None => transcript.is_from_start(),
         };
         if new_day {
             rows.push(self.rule(&clock::day(day), self.theme.day));
         }
         if let Some(read) = self.read
-            && before.is_some_and(|before| before.message.key <= read)
-            && message.key > read
+            && before.is_some_and(|before| before.key <= read)
+            && line.key > read
         {
             rows.push(self.rule("new", self.theme.unread));
         }
@@ -105,31 +104,32 @@ impl Look<'_> {
     }
 
     /// Returns the rows of the notes at these places.
-    pub(crate) fn notes(&self, places: impl RangeBounds<Key>) -> Vec<Line<'static>> {
-        let row = |note| Line::from(Span::styled(fit(&format!("      · {note}"), self.width), self.theme.dim));
+    pub(crate) fn notes(&self, places: impl RangeBounds<Key>) -> Vec<Row> {
+        let row = |note| Row::from(Span::styled(fit(&format!("      · {note}"), self.width), self.theme.dim));
         self.notes.lines(places, self.names).into_iter().map(row).collect()
     }
 
-    fn rule(&self, text: &str, style: Style) -> Line<'static> {
+    fn rule(&self, text: &str, style: Style) -> Row {
         let text = format!(" {text} ");
         let left = self.width.saturating_sub(columns(&text)) / 2;
         let right = self.width.saturating_sub(columns(&text) + left);
-        Line::styled(format!("{}{text}{}", "─".repeat(left), "─".repeat(right)), style)
+        Row::styled(format!("{}{text}{}", "─".repeat(left), "─".repeat(right)), style)
     }
 
     /// Returns what stands before the text: in its first row, and in the others.
-    fn head(&self, message: &Message, concerns_reader: bool) -> (Vec<Span<'static>>, Vec<Span<'static>>) {
+    fn head(&self, line: &Line, concerns_reader: bool) -> (Vec<Span<'static>>, Vec<Span<'static>>) {
         let theme = self.theme;
-        let time = Span::styled(self.clock.time(message.time.millis()), theme.dim);
+        let time = Span::styled(self.clock.time(line.key.time.millis()), theme.dim);
+        let name = |width| match line.body.is_action() {
+            true => vec![Span::styled("*", theme.nick(line.author))],
+            false => self.name(line, width),
+        };
         let column = match self.width {
             WIDE.. => 18,
             ALIGNED.. => 16,
             _ => {
                 let mut head = vec![time, Span::raw(" ")];
-                match message.form {
-                    Form::Action => head.push(Span::styled("*", self.theme.nick(message.author))),
-                    Form::Text | Form::Reply(_) => head.extend(self.name(message, 20)),
-                }
+                head.extend(name(20));
                 head.push(Span::raw(" "));
                 return (head, vec![Span::raw("  ")]);
             }
@@ -139,10 +139,7 @@ impl Look<'_> {
         } else {
             Span::styled(" │ ", theme.dim)
         };
-        let name = match message.form {
-            Form::Action => vec![Span::styled("*", theme.nick(message.author))],
-            Form::Text | Form::Reply(_) => self.name(message, column),
-        };
+        let name = name(column);
         let missing = column.saturating_sub(span_columns(&name));
         // A terminal may need more columns for the name than the frame has cells.
         let spare = span_columns(&name).saturating_sub(name.iter().map(|span| cells(&span.content)).sum());
@@ -153,8 +150,8 @@ impl Look<'_> {
     }
 
     /// Returns the author's name, in at most `width` columns.
-    fn name(&self, message: &Message, width: usize) -> Vec<Span<'static>> {
-        let Message { author, nick, nick_shared, own, .. } = message;
+    fn name(&self, line: &Line, width: usize) -> Vec<Span<'static>> {
+        let Line { author, nick, nick_shared, own, .. } = line;
         let doubtful = self.names.is_doubtful(*author, nick);
         let tag = names::tag(*author, doubtful || *nick_shared);
         let mut style = self.theme.nick(*author);
@@ -174,22 +171,22 @@ impl Look<'_> {
         ]
     }
 
-    fn text(&self, Entry { message, edited, .. }: &Entry, most: usize) -> Vec<Piece> {
+    fn text(&self, line: &Line, most: usize) -> Vec<Piece> {
         // More than this cannot be visible: a column holds at most a few code points.
         let most = most.saturating_mul(self.width).saturating_mul(8);
-        let end = message.text.char_indices().nth(most).map_or(message.text.len(), |(end, _)| end);
-        let text = message.text.get(..end).unwrap_or_default().replace('\t', "    ");
+        let text = line.body.to_string().chars().take(most).collect::<String>().replace('\t', "    ");
         let lines: Vec<_> = text.split('\n').map(visible).collect();
         let mut pieces = Vec::new();
-        if message.form == Form::Action {
-            pieces.extend(self.name(message, 32).into_iter().map(|span| (span.content.into_owned(), span.style)));
+        if line.body.is_action() {
+            pieces.extend(self.name(line, 32).into_iter().map(|span| (span.content.into_owned(), span.style)));
             pieces.push((" ".to_owned(), Style::new()));
         }
-        self.highlighted(lines.join("\n").trim_end_matches('\n'), message.own, &mut pieces);
-        if message.text.is_empty() || *edited {
-            pieces.push(((if *edited { EDITED } else { DELETED }).to_owned(), self.theme.dim));
+        match line.body {
+            Body::Deleted { .. } => pieces.push((text.clone(), self.theme.dim)),
+            _ => self.highlighted(lines.join("\n").trim_end_matches('\n'), line.own, &mut pieces),
         }
-        if let Some(delay) = lateness(message) {
+        pieces.push((marks(line), self.theme.dim));
+        if let Some(delay) = lateness(line) {
             let about = clock::about(u64::try_from(delay.as_millis()).unwrap_or(u64::MAX));
             pieces.push((format!(" ({about} late)"), self.theme.warning));
         }
@@ -218,43 +215,37 @@ impl Look<'_> {
     }
 
     /// Returns a row with the start of the message that a reply answers.
-    fn quote(&self, transcript: &Transcript, head: &[Span<'static>], to: Key) -> Line<'static> {
-        let text = match transcript.entries().get(&to) {
-            Some(Entry { message, .. }) => {
-                let start = message.text.lines().next().unwrap_or(DELETED);
-                format!("↪ {}: {}", self.names.called(message), visible_start(start, 200))
-            }
-            None => "↪ an earlier message".to_owned(),
+    fn quote(&self, head: &[Span<'static>], quote: &Quote) -> Row {
+        let Some(quoted) = quote.line.as_ref().filter(|quoted| !quoted.muted) else {
+            return self.aside(head, "↪ an earlier message");
         };
-        let taken: usize = head.iter().map(Span::width).sum();
-        let mut row = head.to_vec();
-        row.push(Span::styled(fit(&text, self.width.saturating_sub(taken)), self.theme.dim));
-        Line::from(row)
+        let start = visible_start(quoted.body.to_string().lines().next().unwrap_or_default(), 200);
+        self.aside(head, &format!("↪ {}: {start}", self.names.called(quoted)))
     }
 
-    fn aside(&self, indent: &[Span<'static>], text: &str) -> Line<'static> {
+    fn aside(&self, indent: &[Span<'static>], text: &str) -> Row {
         let taken: usize = indent.iter().map(Span::width).sum();
         let mut row = indent.to_vec();
         row.push(Span::styled(fit(text, self.width.saturating_sub(taken)), self.theme.dim));
-        Line::from(row)
+        Row::from(row)
     }
 
-    /// Returns a row with the reactions to the message, if there are any.
-    fn reactions(&self, indent: &[Span<'static>], entry: &Entry) -> Option<Line<'static>> {
-        let mut counts: BTreeMap<&str, (Key, usize, bool)> = BTreeMap::new();
-        for reaction in entry.reactions.iter().filter(|reaction| !reaction.emoji.is_empty()) {
-            let own = reaction.author == self.own;
-            let count = counts.entry(&reaction.emoji).or_insert((reaction.key, 0, false));
-            *count = (count.0.min(reaction.key), count.1 + 1, count.2 || own);
-        }
-        let mut counts: Vec<_> = counts.into_iter().collect();
-        counts.sort_unstable_by_key(|(_, (first, ..))| *first);
-        let shown: Vec<String> = counts
-            .iter()
-            .map(|(emoji, (_, count, own))| {
-                format!("{} {count}{}", visible_start(emoji, 12), if *own { "*" } else { "" })
-            })
-            .collect();
-        (!shown.is_empty()).then(|| self.aside(indent, &shown.join("  ")))
+    /// Returns a row with the reactions to the line, if there are any.
+    fn reactions(&self, indent: &[Span<'static>], line: &Line) -> Option<Row> {
+        let shown = line.reactions.iter().map(|it| {
+            let own = if it.authors.contains(&self.own) { "*" } else { "" };
+            format!("{} {}{own}", visible_start(&it.emoji, 12), it.authors.len())
+        });
+        (!line.reactions.is_empty()).then(|| self.aside(indent, &shown.collect::<Vec<_>>().join("  ")))
     }
+}
+
+fn delivery_mark(delivery: Delivery) -> Option<String> {
+    Some(match delivery {
+        Delivery::Carried => "→".to_owned(),
+        Delivery::Stored { on: 0, .. } => "○".to_owned(),
+        Delivery::Stored { on, of } if on == of => "✓".to_owned(),
+        Delivery::Stored { on, of } => format!("✓{}/{}", on.min(99), of.min(99)),
+        _ => return None,
+    })
 }
