@@ -309,7 +309,7 @@ impl Args {
         ];
         let idle: Vec<&str> = given.iter().filter(|(_, given)| *given).map(|(option, _)| *option).collect();
         let but = if idle.is_empty() { String::new() } else { format!(", which ignores {}", idle.join(" and ")) };
-        let nick = self.nick.as_deref().filter(|_| self.nick_is_new && node.attached_to().is_some());
+        let nick = self.nick.as_deref().filter(|_| self.nick_is_new);
         session::Options {
             rooms: self.rooms.clone(),
             rooms_are_given: self.rooms_are_given,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use distchat_node::{AuthorId, Member, Post, RoomInfo, RoomName, Standing, StateChange};
+use distchat_node::{AuthorId, Member, Page, Post, RoomInfo, RoomName, Standing, StateChange};
 
 use super::report::Report;
 use super::rpc::{Client, Problem, Room};
@@ -55,7 +55,9 @@ pub(crate) async fn mute(room: &Room, who: Option<&str>, muted: bool) -> Result<
     let mut found = called(&members, who);
     if found.is_empty() {
         // They may have changed their name since.
-        found.extend(room.messages(LINES).await?.iter().filter(|line| line.nick == who).map(|line| line.author));
+        found.extend(
+            room.lines(Page::Newest(LINES)).await?.iter().filter(|line| line.nick == who).map(|line| line.author),
+        );
     }
     let notice = match Vec::from_iter(found)[..] {
         [] => return Err(Problem::new("unknown-person", format!("nobody here is called {who}; /who lists everybody"))),
@@ -136,11 +138,12 @@ mod tests {
             room.post_as(GuestId(guest), Post::Nick { nick: nick.into() }).await.unwrap();
             room.post_as(GuestId(guest), Post::text("hello")).await.unwrap();
         }
-        let [twin, _, renamed, _] = &room.messages(4).await.unwrap()[..] else { panic!() };
+        let [twin, _, renamed, _] = &room.lines(Page::Newest(4)).await.unwrap()[..] else { panic!() };
         let (twin, renamed) = (twin.author.short(), renamed.author.short());
         for (who, muted, expect) in [
             (None, true, "muted here: nobody"),
             (Some("eve"), true, "nobody here is called eve"),
+            (Some(&twin[..3]), true, "nobody here is called"),
             (Some("me"), true, "that is you"),
             (Some("twin"), true, "there is more than one twin"),
             (Some("old"), true, "old's messages are hidden now"),

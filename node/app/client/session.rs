@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use distchat_node::RoomName;
+use distchat_node::{ProfileState, RoomName};
 
 use super::execute::{self, Outcome};
 use super::report::Report;
@@ -22,7 +22,7 @@ pub(crate) struct Options {
     pub(crate) rooms: Vec<RoomName>,
     /// Whether the user has named the rooms for this run.
     pub(crate) rooms_are_given: bool,
-    /// The nick that was given for this run, if the node was not started with it.
+    /// The nick that was given for this run.
     pub(crate) nick: Option<String>,
     /// How long to wait at the end until others have the messages.
     pub(crate) linger: Duration,
@@ -34,13 +34,19 @@ pub(crate) struct Options {
     pub(crate) attached: Option<String>,
 }
 
-/// Opens the rooms of the command line. The first one becomes the current room. `nick` is used in all rooms.
-pub(crate) async fn open(node: Client, rooms: impl IntoIterator<Item = RoomName>, nick: Option<String>) -> Outcome {
+impl Options {
+    /// Returns the rooms in which a person begins: those given, or else those joined, or else the default ones.
+    pub(crate) fn first_rooms(&self, state: &ProfileState) -> Vec<RoomName> {
+        if self.rooms_are_given || state.joined.is_empty() { self.rooms.clone() } else { state.joined.clone() }
+    }
+}
+
+/// Opens rooms. The first one becomes the current room. `nick` becomes the user's name in all rooms.
+pub(crate) async fn open(node: Client, rooms: Vec<RoomName>, nick: Option<String>) -> Outcome {
     let mut outcome = Outcome::default();
-    let before = node.rooms();
     for name in rooms {
         // There is no event for a room that another program has already opened.
-        outcome.reports.extend(before.iter().find(|info| info.name == name).cloned().map(Report::Switched));
+        outcome.reports.extend(node.room_info(&name).map(Report::Switched));
         match node.open_room(&name).await {
             Ok(_) => {
                 outcome.current.get_or_insert(name);
@@ -88,7 +94,7 @@ pub(crate) async fn handing_over<T>(node: &Client, time: Duration, waiting: impl
 }
 
 /// Opens the first rooms of a chat, and reports the requests and invitations that wait.
-pub(crate) async fn begin(node: Client, rooms: impl IntoIterator<Item = RoomName>, nick: Option<String>) -> Outcome {
+pub(crate) async fn begin(node: Client, rooms: Vec<RoomName>, nick: Option<String>) -> Outcome {
     let mut outcome = open(node.clone(), rooms, nick).await;
     outcome.reports.extend(outcome.current.as_ref().and_then(|room| execute::namesake_notice(&node, room)));
     outcome.reports.extend(private::waiting(&node).await.into_iter().map(Report::Private));

@@ -13,7 +13,7 @@ use std::convert::Infallible;
 use std::io::IsTerminal;
 use std::time::Duration;
 
-use distchat_node::{Contact, Event, MAX_BODY, Post, RoomName, Update};
+use distchat_node::{AuthorId, Change, Contact, Event, MAX_BODY, Post, ProfileState, RoomName, Update};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use tokio::time::{Interval, MissedTickBehavior};
@@ -57,6 +57,8 @@ pub(crate) struct Session {
     /// Whether updates pass [`Self::requests`].
     holds_requests: bool,
     requests: Requests,
+    /// Has the mutes of a person. A script gets all messages.
+    state: Option<ProfileState>,
     options: Options,
     /// Whether to go on after the end of the input.
     stay: bool,
@@ -118,6 +120,16 @@ async fn maybe<T>(future: &mut Option<BoxFuture<'static, T>>) -> T {
     }
 }
 
+/// Returns the room and the author of a line that an update shows.
+fn author_of(update: &Update) -> Option<(&RoomName, AuthorId)> {
+    match update {
+        Update::Line { room, change: Change::Added(line) } => Some((room, line.author)),
+        Update::Revised { room, revision } => Some((room, revision.author)),
+        Update::Shared { room, file } => Some((room, file.author)),
+        _ => None,
+    }
+}
+
 /// Says where the others are, unless somebody comes into this room first.
 async fn hint(node: Client, room: RoomName) -> Option<Report> {
     loop {
@@ -154,6 +166,7 @@ impl Session {
             moved: BTreeMap::new(),
             holds_requests: !(options.requests || is_typed && printer.is_text()),
             requests,
+            state: None,
             events: node.events().await,
             receipts: (!printer.is_text()).then(|| receipts::watch(node.clone()).boxed()),
             outbox: Outbox::new(node.clone())
@@ -192,7 +205,13 @@ impl Session {
         for warning in self.node.warnings() {
             self.printer.say(&Report::Error { code: "profile".into(), message: warning });
         }
-        self.outbox.begin(session::begin(self.node.clone(), self.options.rooms.clone(), self.options.nick.clone()));
+        let is_person = self.is_typed && self.printer.is_text();
+        if is_person {
+            self.state = self.node.profile_state().await.map_err(|problem| self.printer.say(&problem.into())).ok();
+        }
+        // A script's own node has the nick for this run only.
+        let nick = self.options.nick.take().filter(|_| is_person || self.node.attached_to().is_some());
+        self.outbox.begin(session::begin(self.node.clone(), self.options.rooms.clone(), nick));
         let stop = loop {
             self.leave_if_done();
             let step = self.wait().await;
@@ -350,6 +369,13 @@ impl Session {
     }
 
     fn say_update(&mut self, update: Update) {
+        match (&mut self.state, &update) {
+            (Some(state), Update::State(change)) => _ = state.apply(change),
+            (Some(state), update) if author_of(update).is_some_and(|(room, author)| state.is_muted(room, author)) => {
+                return;
+            }
+            _ => {}
+        }
         if let Update::Event(Event::Synced { room, .. }) = &update
             && self.printer.is_text()
         {

@@ -18,13 +18,10 @@ use super::log::LogFile;
 use super::terminal::keyboard::Keyboard;
 use super::terminal::notify::{Desktop, Notify};
 use super::terminal::screen::Screen;
-use super::unopened::Unopened;
-use crate::client::execute::Outcome;
 use crate::client::memory::{Kept, Memory};
 use crate::client::outbox::{Finished, Outbox};
 use crate::client::rpc::{Client, Events, Notification};
 use crate::client::session;
-use crate::client::slash::Command;
 use crate::client::{clock, nearby};
 use crate::process::signals::Signals;
 
@@ -44,6 +41,8 @@ const FRAME: Duration = Duration::from_millis(33);
 const REMEMBER: Duration = Duration::from_secs(20);
 /// How long keys wait while a private room is being entered. They are meant for it, but Ctrl-C must work if the node hangs.
 const TYPE_AHEAD: Duration = Duration::from_secs(2);
+/// How long the node may take to accept the last reading positions.
+const SAVING: Duration = Duration::from_secs(1);
 /// How long the node may take to carry out what was typed, and then to stop.
 const STOPPING: Duration = Duration::from_secs(10);
 
@@ -65,9 +64,6 @@ pub(super) struct Chat {
     desktop: Desktop,
     outbox: Outbox,
     doing: FuturesUnordered<BoxFuture<'static, Option<Done>>>,
-    /// Opens the other rooms once the one on the screen is open.
-    opening: Option<BoxFuture<'static, Option<Done>>>,
-    unopened: Unopened,
     leaving: Option<BoxFuture<'static, ()>>,
     linger: Duration,
     /// The only thing that the screen shows until a key is pressed.
@@ -127,8 +123,6 @@ impl Chat {
             notify: options.notify,
             desktop: Desktop::default(),
             doing: FuturesUnordered::new(),
-            opening: None,
-            unopened: Unopened::default(),
             leaving: None,
             linger: options.session.linger,
             bare: None,
@@ -153,21 +147,10 @@ impl Chat {
         for warning in self.node.warnings() {
             self.app.notice(&warning, true);
         }
-        let rooms = self.app.begin(&options.session.rooms, options.session.rooms_are_given);
-        // The room on the screen is opened separately, so that it is shown before all others are open: there may be
-        // thousands. The others come after it, not beside it: otherwise both might write the user's new name into the
-        // same room.
-        let (first, others): (Vec<_>, Vec<_>) =
-            rooms.into_iter().partition(|room| Some(room) == self.app.current.as_ref());
-        let nick = &options.session.nick;
-        // They are listed already. One that cannot be opened stays in the list: the next time, it may be possible.
-        let listed = |outcome| Outcome { current: None, failure: None, ..outcome };
-        self.outbox.begin(session::begin(self.node.clone(), Unopened::new(first), nick.clone()).map(listed));
-        if !others.is_empty() {
-            self.unopened = Unopened::new(others);
-            let opening = session::open(self.node.clone(), self.unopened.clone(), nick.clone());
-            self.opening = Some(opening.map(move |outcome| Some(Done::Opened(listed(outcome)))).boxed());
-        }
+        self.app.done(effects::state(self.node.clone()).await);
+        // The room on the screen is shown before the others are opened: there may be thousands.
+        let first = self.app.begin(&options.session);
+        self.outbox.begin(session::begin(self.node.clone(), first, options.session.nick.clone()).map(effects::listed));
         let mut ticks = tokio::time::interval(Duration::from_secs(1));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut result = Ok(());
@@ -292,7 +275,7 @@ impl Chat {
             Notification::Update(update) => self.app.update(update),
             Notification::Gone => self.app.node_gone(),
             Notification::Back => {
-                let rooms = self.app.rooms.iter().filter(|room| room.wanted != Some(false));
+                let rooms = self.app.rooms.iter().filter(|room| !room.is_leaving);
                 let rooms = rooms.map(|room| room.name.clone()).collect();
                 self.doing.push(effects::open_again(self.node.clone(), rooms).map(Some).boxed());
             }
@@ -324,9 +307,8 @@ impl Chat {
 
     fn take(&mut self, done: Done) {
         if let Done::Ran { outcome, .. } = &done {
-            // A room may have been opened or left, and another chat of the profile may be started soon.
+            // The room may have changed, and another chat of the profile may be started soon.
             self.remember_due = Instant::now();
-            self.doing.extend(self.opening.take());
             if !self.outbox.has_command() {
                 self.app.last_command_done(outcome);
             }
@@ -364,9 +346,10 @@ impl Chat {
                 Effect::Load { room, number, load, horizon } => {
                     self.doing.push(effects::load(node, room, number, load, horizon).map(Some).boxed());
                 }
-                Effect::Count { room, before } => {
-                    self.doing.push(effects::count(node, room, before).map(Some).boxed());
-                }
+                Effect::Count { room, read } => self.doing.push(effects::count(node, room, read).map(Some).boxed()),
+                Effect::LoadState => self.doing.push(effects::state(node).map(Some).boxed()),
+                Effect::ChangeState(change) => self.doing.push(effects::change_state(node, change).boxed()),
+                Effect::Open(room) => self.doing.push(effects::open(node, room).map(Some).boxed()),
                 Effect::Members(room) => {
                     self.doing.extend(room.is_conversation().then(|| effects::contacts(node.clone()).boxed()));
                     self.doing.push(effects::members(node, room).boxed());
@@ -381,14 +364,7 @@ impl Chat {
                     self.app.done(Done::NotPosted { room, post, why });
                 }
                 Effect::Post { room, post } => self.outbox.post(0, room, post),
-                Effect::Command(command) => {
-                    if let Command::Leave(named) = &command
-                        && let Some(room) = named.as_ref().or(self.app.current.as_ref())
-                    {
-                        self.unopened.leave(room);
-                    }
-                    self.outbox.command(self.app.current.clone(), command);
-                }
+                Effect::Command(command) => self.outbox.command(self.app.current.clone(), command),
                 Effect::Alerts => self.doing.push(effects::alerts(node, self.app.current.clone()).map(Some).boxed()),
                 Effect::KeepHeld(room) => self.doing.push(effects::keep_held(node, room).boxed()),
                 Effect::Search(words) => self.doing.push(effects::search(node, words).map(Some).boxed()),
@@ -436,8 +412,11 @@ impl Chat {
         let _ = self.draw();
         // If this takes too long, the node must still be stopped.
         let _ = tokio::time::timeout(STOPPING, self.complete()).await;
+        let positions = self.app.unsaved_positions().into_iter().map(|change| self.node.change_state(change));
+        // Positions are only a convenience, and the node may hang.
+        let saving = tokio::time::timeout(SAVING, futures::future::join_all(positions));
         tokio::select! {
-            () = self.node.shutdown() => {}
+            () = saving.then(|_| self.node.shutdown()) => {}
             () = self.signals.recv() => {}
             () = tokio::time::sleep(STOPPING) => {}
         }
@@ -456,8 +435,6 @@ impl Chat {
     /// Carries out what was typed before the user left. Its room may not even be open yet. A message that cannot be sent
     /// goes back into the input, which is remembered for the next time.
     async fn complete(&mut self) {
-        // Nobody needs the other rooms any more, and there may be thousands.
-        self.opening = None;
         self.outbox.transfers.abandon();
         while !self.outbox.is_empty() {
             let done = tokio::select! {

@@ -1,16 +1,19 @@
 //! Carries out the effects that the chat wants, with the library.
 
-use distchat_node::{Key, Page, RoomError, RoomName};
+use std::time::{Duration, Instant};
+
+use distchat_node::{Key, Page, RoomError, RoomName, StateChange};
 
 use super::app::done::Done;
 use super::transcript::{Load, Loaded};
+use crate::client::execute::Outcome;
 use crate::client::files::paths;
 use crate::client::question::alert;
 use crate::client::rpc::{Client, Problem, Room};
-use crate::client::{nearby, search};
+use crate::client::{nearby, search, session};
 
-/// How many messages are fetched at once to be counted.
-const COUNTED: usize = 250;
+/// A count of unread lines that takes longer than this is followed by a pause, of at most the second value.
+const SLOW_COUNT: (Duration, Duration) = (Duration::from_millis(5), Duration::from_secs(1));
 /// How many members of a room are fetched.
 const MEMBERS: usize = 1_000;
 /// How many messages dated in the future are fetched.
@@ -56,13 +59,32 @@ async fn lines(node: &Client, name: &RoomName, load: Load, horizon: Key) -> Resu
     Ok(loaded)
 }
 
-/// Fetches some messages before a place, to be counted. Returns none if this fails: counts are only a convenience.
-pub(super) async fn count(node: Client, name: RoomName, before: Key) -> Done {
-    let messages = match room(&node, &name) {
-        Ok(room) => room.lines(Page::Before(before, COUNTED)).await.unwrap_or_default(),
-        Err(_) => Vec::new(),
-    };
-    Done::Counted { room: name, messages }
+/// Moves a room's reading position, and has the node count what is unread. The count is only a convenience, so a
+/// failure is not reported.
+pub(super) async fn count(node: Client, room: RoomName, read: Key) -> Done {
+    let begun = Instant::now();
+    let moved = node.change_state(StateChange::Read { room: room.clone(), up_to: read }).await;
+    let unread = moved.and(node.unread(room.clone()).await).ok();
+    // While many lines arrive, one count follows the other, and must leave the room most of its time.
+    tokio::time::sleep((9 * begun.elapsed().saturating_sub(SLOW_COUNT.0)).min(SLOW_COUNT.1)).await;
+    Done::Counted { room, unread }
+}
+
+pub(super) async fn state(node: Client) -> Done {
+    node.profile_state().await.map_or_else(|problem| Done::Failed(problem.message), Done::State)
+}
+
+pub(super) async fn change_state(node: Client, change: StateChange) -> Option<Done> {
+    node.change_state(change).await.err().map(|problem| Done::Failed(problem.message))
+}
+
+pub(super) async fn open(node: Client, room: RoomName) -> Done {
+    Done::Opened(listed(session::open(node, vec![room], None).await))
+}
+
+/// Keeps a room that cannot be opened in the list: the next time, it may be possible.
+pub(super) fn listed(outcome: Outcome) -> Outcome {
+    Outcome { current: None, failure: None, ..outcome }
 }
 
 /// Fetches the members of a room.

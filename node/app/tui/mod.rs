@@ -16,12 +16,10 @@ pub(crate) mod terminal;
 mod tests;
 pub(crate) mod theme;
 mod transcript;
-mod unopened;
 mod wrap;
 
 use std::path::Path;
 
-use distchat_node::RoomName;
 use tokio::sync::mpsc;
 
 use self::app::App;
@@ -32,7 +30,7 @@ use self::terminal::notify::Notify;
 use self::terminal::screen::Screen;
 use self::theme::{Ground, Theme};
 use crate::client::clock::{self, Clock};
-use crate::client::memory::{self, Memory};
+use crate::client::memory::Memory;
 use crate::client::rpc::Client;
 use crate::client::session;
 use crate::process::exit::Failure;
@@ -75,28 +73,6 @@ pub(crate) async fn run(
     let mut chat = Chat::new(node, app, terminal, signals, memory, options).await;
     chat.log(logs, log);
     Box::pin(chat.run(options)).await.map_err(failed)
-}
-
-/// Returns the rooms that the user of the profile in `directory` was in when the last chat ended.
-pub(crate) async fn open_rooms(directory: &Path) -> Vec<RoomName> {
-    let directory = directory.to_owned();
-    let read = tokio::task::spawn_blocking(move || Memory::read(&directory)).await;
-    // If the memory cannot be read, the next chat tells the user.
-    read.ok().and_then(Result::ok).unwrap_or_default().open_rooms()
-}
-
-/// Drops a room's draft, and its place in the list, so that the next chat does not open it again.
-pub(crate) async fn forget_room(directory: &Path, room: &RoomName) -> Result<(), String> {
-    let (directory, room) = (directory.to_owned(), room.to_string());
-    let forget = move || {
-        // If the memory cannot be read, the next chat begins a new one.
-        let before = Memory::read(&directory).unwrap_or_default();
-        let mut after = before.clone();
-        let Some(memory) = after.rooms.get_mut(&room) else { return Ok(()) };
-        *memory = memory::RoomMemory::default();
-        after.write(&before, &directory)
-    };
-    tokio::task::spawn_blocking(forget).await.map_err(|error| error.to_string())?
 }
 
 /// Returns what the previous run remembered, and the log file. Shows a notice if there is a problem with either.

@@ -1,19 +1,19 @@
 //! The chat's state of a room.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use distchat_node::{Key, Line, Member, MessageId, RoomInfo, RoomName, RoomTopic, Timestamp};
+use distchat_node::{
+    Key, Line, Member, MessageId, ProfileState, RoomInfo, RoomName, RoomTopic, StateChange, Timestamp, Unread,
+};
 
 use super::transcript::names::Names;
 use super::transcript::notes::{Note, Notes};
-use super::transcript::{Loaded, Transcript, concerns};
-use crate::client::memory::RoomMemory;
+use super::transcript::{Loaded, Transcript};
+use crate::client::memory::Memory;
 
 /// How many messages dated in the future are kept. Further ones are only counted.
 const FUTURE: usize = 200;
-/// How many messages before the window are searched for new ones. If there are more, the count is too low.
-const COUNTED: usize = 10_000;
 
 /// The chat's state of a room.
 #[derive(Debug)]
@@ -31,7 +31,7 @@ pub(super) struct RoomView {
     pub(super) topic: Option<RoomTopic>,
     /// The text that is being typed, while another room is shown.
     pub(super) draft: String,
-    /// The place up to which everything was read. `None` until it is known.
+    /// The place up to which everything was read. `None` until it is known. The node learns it with the next count.
     pub(super) read: Option<Key>,
     /// The message after which the line above new messages stands.
     pub(super) read_line: Option<Key>,
@@ -39,20 +39,17 @@ pub(super) struct RoomView {
     seen_line: Option<Key>,
     pub(super) unread: u64,
     pub(super) mentions: u64,
-    /// The newest of the messages in `unread`. What is loaded may come as an event, too, and counts only once.
-    counted: BTreeSet<Key>,
-    /// The place before which new messages have not been counted yet, and how many are still searched for them.
-    uncounted: Option<(Key, usize)>,
+    /// The unread lines that arrived late, before the reading position. The node does not count these.
+    late: Unread,
+    /// The reading position at the last count. `None` if something else has changed since.
+    counted: Option<Key>,
     /// Messages dated in the future, hidden until their time comes.
     pub(super) future: BTreeMap<Key, Arc<Line>>,
     pub(super) more_future: u64,
     /// The message that a reply or a reaction refers to.
     pub(super) selected: Option<Key>,
-    /// Whether the user wants to be in the room, as far as they have shown it in this chat: by entering it, writing in
-    /// it, or leaving it. Other rooms were opened by another program, perhaps only to be read.
-    pub(super) wanted: Option<bool>,
-    /// The place in the list that the previous run remembered. It stays as it is unless `wanted` is known.
-    pub(super) place: Option<usize>,
+    /// Whether the user has asked to leave the room.
+    pub(super) is_leaving: bool,
 }
 
 impl RoomView {
@@ -72,13 +69,12 @@ impl RoomView {
             seen_line: None,
             unread: 0,
             mentions: 0,
-            counted: BTreeSet::new(),
-            uncounted: None,
+            late: Unread::default(),
+            counted: None,
             future: BTreeMap::new(),
             more_future: 0,
             selected: None,
-            wanted: None,
-            place: None,
+            is_leaving: false,
         }
     }
 
@@ -144,8 +140,7 @@ impl RoomView {
         if let Some(newest) = self.transcript.newest() {
             self.read = self.read.max(Some(newest));
         }
-        self.count_anew();
-        self.uncounted = None;
+        (self.unread, self.mentions, self.late) = Default::default();
     }
 
     /// Moves the line above new messages to the first unread one, if there is any. A line that the user has not seen
@@ -167,11 +162,21 @@ impl RoomView {
         self.read_line.is_none_or(|line| self.seen_line == Some(line) || self.transcript.is_last(line))
     }
 
-    /// Returns what to remember of the room. `at` is its place in the list if it is open.
-    pub(super) fn memory(&self, at: Option<usize>) -> RoomMemory {
-        let (draft, muted) = (self.draft.clone(), self.transcript.muted.clone());
-        let place = self.wanted.map_or(self.place, |wanted| at.filter(|_| wanted));
-        RoomMemory { read: self.read, draft, selected: self.selected, muted, place, hidden_at: 0 }
+    pub(super) fn remember(&self, memory: &mut Memory) {
+        let room = memory.rooms.entry(self.name.as_str().to_owned()).or_default();
+        (room.draft, room.selected) = (self.draft.clone(), self.selected);
+    }
+
+    /// Takes the reading position from the profile's state.
+    pub(super) fn follow(&mut self, state: &ProfileState) {
+        if state.read(&self.name) > self.read {
+            (self.read, self.late) = (state.read(&self.name), Unread::default());
+        }
+    }
+
+    pub(super) fn unsaved_position(&self, state: &ProfileState) -> Option<StateChange> {
+        let up_to = self.read.filter(|_| self.read > state.read(&self.name))?;
+        Some(StateChange::Read { room: self.name.clone(), up_to })
     }
 
     /// Takes the result of a load. `None` if it failed. `now` is in milliseconds since 1970.
@@ -195,55 +200,35 @@ impl RoomView {
             });
             return;
         };
-        let loaded: Vec<_> = self.transcript.entries().values().cloned().collect();
-        self.count_anew();
-        loaded.iter().for_each(|message| self.count_if_new(message));
-        self.uncounted = self.transcript.start().filter(|start| *start > read).map(|start| (start, COUNTED));
         // This is set even if nothing is new yet: what was written in the meantime comes from others, who may not be
         // connected yet.
         self.read_line = Some(read);
     }
 
-    fn count_anew(&mut self) {
-        (self.unread, self.mentions) = (0, 0);
-        self.counted.clear();
-    }
-
-    /// Counts a message that was loaded, if it is new.
-    fn count_if_new(&mut self, message: &Line) {
-        if Some(message.key) > self.read && !message.own && !self.transcript.muted.contains(&message.author) {
-            self.count_new(message);
+    /// Counts a line that has arrived, until the node has counted again.
+    pub(super) fn count_new(&mut self, key: Key, is_mention: bool) {
+        self.unread += 1;
+        self.mentions += u64::from(is_mention);
+        if Some(key) <= self.read {
+            self.late.lines += 1;
+            self.late.mentions += u64::from(is_mention);
         }
+        self.count_again();
     }
 
-    /// Whether a message is meant for the user: it mentions or answers them, or is a direct message.
-    pub(super) fn concerns(&self, message: &Line) -> bool {
-        !message.body.is_deleted() && (self.name.is_conversation() || concerns(message, self.own_nick()))
+    pub(super) fn count_again(&mut self) {
+        self.counted = None;
     }
 
-    /// Counts a new message, unless it has been counted already.
-    pub(super) fn count_new(&mut self, message: &Line) {
-        if self.counted.insert(message.key) {
-            self.unread += 1;
-            self.mentions += u64::from(self.concerns(message));
+    /// Returns the reading position, if the node has to count again.
+    pub(super) fn begin_count(&mut self) -> Option<Key> {
+        self.read.filter(|read| self.counted.replace(*read) != Some(*read))
+    }
+
+    /// Takes the node's count, unless it is outdated.
+    pub(super) fn end_count(&mut self, unread: Unread) {
+        if self.counted == self.read {
+            (self.unread, self.mentions) = (unread.lines + self.late.lines, unread.mentions + self.late.mentions);
         }
-        if self.counted.len() > COUNTED {
-            self.counted.pop_first();
-        }
-    }
-
-    /// Returns the place before which new messages are still to be counted.
-    pub(super) fn uncounted(&self) -> Option<Key> {
-        self.uncounted.map(|(before, _)| before)
-    }
-
-    /// Counts the new ones among the messages before that place.
-    pub(super) fn count_before(&mut self, messages: &[Line]) {
-        // The user may have read everything in the meantime.
-        let Some((_, left)) = self.uncounted.take() else { return };
-        messages.iter().for_each(|message| self.count_if_new(message));
-        let left = left.saturating_sub(messages.len());
-        let further = messages.first().filter(|first| Some(first.key) > self.read && left > 0);
-        self.uncounted = further.map(|first| (first.key, left));
     }
 }

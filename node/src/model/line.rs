@@ -2,11 +2,12 @@
 
 use std::{fmt, sync::Arc, time::Duration};
 
-use distchat_crdt::{AuthorId, Key};
+use distchat_crdt::{AuthorId, Key, RoomName};
 use serde::{Deserialize, Serialize};
 
 use super::{
     file::{ByteSize, FileState, FileStatus},
+    mention::mentioned,
     serial::{is_default, shared},
 };
 
@@ -79,6 +80,17 @@ impl Line {
             delay,
             future,
         }
+    }
+
+    /// Whether another author mentions the user, who has this nick, or answers one of their lines.
+    pub fn concerns(&self, nick: &str) -> bool {
+        let answers = self.quote.as_ref().and_then(|quote| quote.line.as_ref()).is_some_and(|quoted| quoted.own);
+        !self.own && (answers || !mentioned(self.body.text(), nick).is_empty())
+    }
+
+    /// Whether it asks for the user's attention: it [concerns](Self::concerns) them, or is a direct message.
+    pub fn is_for(&self, room: &RoomName, nick: &str) -> bool {
+        !self.body.is_deleted() && (room.is_conversation() || self.concerns(nick))
     }
 
     /// Whether every further change of the line will be reported. Receipts and the progress of a fetch are not: while such

@@ -5,10 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use distchat_crdt::{AuthorId, Key, RoomName};
 use serde::{Deserialize, Serialize};
 
-use super::{
-    event::{Form, Message, RoomInfo},
-    mention::mentioned,
-};
+use super::{event::RoomInfo, line::Line};
 
 /// The user's name, joined rooms, reading positions and mutes. None of it leaves the profile, except the name.
 ///
@@ -91,6 +88,20 @@ pub struct Unread {
     pub mentions: u64,
 }
 
+impl Unread {
+    /// Counts those of a room's lines that come after a reading position. Without one, nothing is unread.
+    pub fn among(lines: &[Line], read: Option<Key>, room: &RoomInfo) -> Self {
+        let mut unread = Self::default();
+        for line in lines.iter().filter(|line| read.is_some_and(|read| line.key > read)) {
+            if !line.own && !line.future && !line.muted {
+                unread.lines += 1;
+                unread.mentions += u64::from(line.is_for(&room.name, room.nick.as_deref().unwrap_or_default()));
+            }
+        }
+        unread
+    }
+}
+
 impl ProfileState {
     /// The key up to which the user has read a room. `None` if they have never seen it; in a conversation, everything is
     /// unread then.
@@ -114,25 +125,6 @@ impl ProfileState {
         room.name.is_conversation()
             && !self.joined.contains(&room.name)
             && self.rooms.get(&room.name).map_or(0, |marks| marks.left_at) == room.messages
-    }
-
-    /// Counts the unread ones among a room's lines, which are in the transcript's order.
-    pub fn unread_among(&self, room: &RoomInfo, lines: &[Message]) -> Unread {
-        let read = self.read(&room.name);
-        let is_own = |key| lines.binary_search_by_key(&key, |line| line.key).is_ok_and(|at| lines[at].own);
-        let is_for_user = |line: &Message| {
-            room.name.is_conversation()
-                || matches!(line.form, Form::Reply(to) if is_own(to))
-                || !mentioned(&line.text, room.nick.as_deref().unwrap_or_default()).is_empty()
-        };
-        let mut unread = Unread::default();
-        for line in lines.iter().filter(|line| read.is_some_and(|read| line.key > read)) {
-            if !line.own && !line.future && !self.is_muted(&room.name, line.author) {
-                unread.lines += 1;
-                unread.mentions += u64::from(!line.text.is_empty() && is_for_user(line));
-            }
-        }
-        unread
     }
 
     /// Applies a change to this copy, and returns whether that made a difference.

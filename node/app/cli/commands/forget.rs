@@ -4,8 +4,8 @@ use clap::Args;
 use distchat_node::RoomName;
 
 use super::Context;
+use crate::client::memory::erase;
 use crate::process::exit::Failure;
-use crate::tui;
 
 /// Delete a room from this profile, and free its space.
 ///
@@ -31,7 +31,7 @@ impl Forget {
         }
         context.client.forget_room(room.clone()).await?;
         if let Some(directory) = context.client.directory() {
-            tui::forget_room(directory, room).await.map_err(Failure::unexpected)?;
+            erase::forget_room(directory.to_owned(), room.to_string()).await.map_err(Failure::unexpected)?;
         }
         context.notice(format!("{room} is deleted from this profile")).await
     }

@@ -11,7 +11,6 @@ use crate::client::execute;
 use crate::client::nearby::SEEN;
 use crate::client::report::Report;
 use crate::process::exit::Failure;
-use crate::tui;
 
 /// How often to check whether the peers have proven who they are.
 const LOOK: Duration = Duration::from_millis(50);
@@ -19,8 +18,8 @@ const LOOK: Duration = Duration::from_millis(50);
 /// List the connected peers.
 ///
 /// If no node is running, this starts one, which looks for peers for up to --linger seconds. You see who a peer is only
-/// if you are in a room together. So this node visits the rooms given with --room, or else those that you were in when you
-/// last closed the chat.
+/// if you are in a room together. So this node visits the rooms given with --room, or else those that you have joined
+/// in the chat or on the page.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Peers {}
 
@@ -39,11 +38,8 @@ impl Peers {
 /// Visits those of the user's rooms that peers are in: only there do they prove who they are. They see the user come, so
 /// a room that the user has left is not visited.
 async fn meet(context: &mut Context) -> Result<(), Failure> {
-    let rooms = match context.client.directory() {
-        _ if context.args.rooms_are_given => context.args.rooms.clone(),
-        Some(directory) => tui::open_rooms(directory).await,
-        None => Vec::new(),
-    };
+    let given = context.args.rooms_are_given.then(|| context.args.rooms.clone());
+    let rooms = given.unwrap_or(context.client.profile_state().await?.joined);
     let by_topic = rooms.into_iter().map(|name| (RoomId::of(&name).topic().short(), name));
     let mut rooms: BTreeMap<String, RoomName> = by_topic.collect();
     let mut shared = Vec::new();

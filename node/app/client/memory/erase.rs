@@ -1,6 +1,7 @@
-//! Removes the text of a message that was deleted or edited from the input history and the drafts.
+//! Removes the text of a message that was deleted or edited from the input history and the drafts, and the
+//! draft of a room that is forgotten.
 
-use std::path::Path;
+use std::path::PathBuf;
 
 use super::Memory;
 use crate::client::emoji;
@@ -13,15 +14,30 @@ pub(crate) fn has_written(line: &str, text: &str) -> bool {
     !text.is_empty() && (fits(line) || line.contains(':') && fits(&emoji::expand(line)))
 }
 
-/// Removes texts from the memory in `directory`. Blocks.
-pub(crate) fn erase(directory: &Path, texts: &[String]) -> Result<(), String> {
-    // If the memory cannot be read, the next chat begins a new one.
-    let before = Memory::read(directory).unwrap_or_default();
-    let mut after = before.clone();
-    let is_it = |line: &str| texts.iter().any(|text| has_written(line, text));
-    after.typed.retain(|line| !is_it(line));
-    after.rooms.values_mut().filter(|room| is_it(&room.draft)).for_each(|room| room.draft.clear());
-    if after == before { Ok(()) } else { after.write(&before, directory) }
+/// Removes texts from the memory in `directory`.
+pub(crate) async fn erase(directory: PathBuf, texts: Vec<String>) -> Result<(), String> {
+    let is_it = move |line: &str| texts.iter().any(|text| has_written(line, text));
+    let erase = move |memory: &mut Memory| {
+        memory.typed.retain(|line| !is_it(line));
+        memory.rooms.values_mut().filter(|room| is_it(&room.draft)).for_each(|room| room.draft.clear());
+    };
+    edit(directory, erase).await
+}
+
+/// Removes a room from the memory in `directory`.
+pub(crate) async fn forget_room(directory: PathBuf, room: String) -> Result<(), String> {
+    edit(directory, move |memory| drop(memory.rooms.remove(&room))).await
+}
+
+async fn edit(directory: PathBuf, edit: impl FnOnce(&mut Memory) + Send + 'static) -> Result<(), String> {
+    let editing = tokio::task::spawn_blocking(move || {
+        // If the memory cannot be read, the next chat begins a new one.
+        let before = Memory::read(&directory).unwrap_or_default();
+        let mut after = before.clone();
+        edit(&mut after);
+        if after == before { Ok(()) } else { after.write(&before, &directory) }
+    });
+    editing.await.map_err(|error| error.to_string())?
 }
 
 #[cfg(test)]

@@ -1,5 +1,5 @@
-//! What the full-screen chat remembers from one run to the next: which rooms are open, how far each was read, what was
-//! being typed, and who is muted.
+//! What the full-screen chat remembers from one run to the next: the typed lines, each room's draft, and the room on the
+//! screen. What all front ends share is the node's: see [`distchat_node::ProfileState`].
 //!
 //! It is kept in the profile's directory, and is only a convenience: if the file cannot be read, the user is told, and
 //! a new one begins. Several chats of one profile share the file. Each writes what it has changed itself, and leaves
@@ -7,13 +7,13 @@
 
 pub(crate) mod erase;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::io::{ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use distchat_node::{AuthorId, Key, RoomName};
+use distchat_node::{Key, RoomName};
 use serde::{Deserialize, Serialize};
 
 /// How many typed lines are remembered.
@@ -78,28 +78,16 @@ impl Kept {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct RoomMemory {
-    /// The place up to which everything was read.
-    pub(crate) read: Option<Key>,
     /// The text that was being typed.
     pub(crate) draft: String,
     /// The selected message, which the text may answer.
     pub(crate) selected: Option<Key>,
-    pub(crate) muted: BTreeSet<AuthorId>,
-    /// The room's place in the list, unless it was left. A room that is not opened for a while keeps its place.
-    pub(crate) place: Option<usize>,
-    /// How many messages a conversation had when it was closed. It is listed again once it has more.
-    pub(crate) hidden_at: u64,
+    /// The state as released chats keep it. It stays, for them and for the node, which takes it over.
+    #[serde(flatten)]
+    released: BTreeMap<String, ciborium::Value>,
 }
 
 impl Memory {
-    /// Returns the rooms that were not left, in the order of the list.
-    pub(crate) fn open_rooms(&self) -> Vec<RoomName> {
-        let open = self.rooms.iter().filter_map(|(name, room)| Some((room.place?, RoomName::parse_local(name).ok()?)));
-        let mut open: Vec<_> = open.collect();
-        open.sort_unstable();
-        open.into_iter().map(|(_, name)| name).collect()
-    }
-
     /// Reads the memory from `directory`. Blocks.
     ///
     /// # Errors
@@ -117,10 +105,7 @@ impl Memory {
         match read() {
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(Self::default()),
             read => read.map(Self::with_aliases).map_err(|error| {
-                format!(
-                    "{} cannot be read ({error}): open rooms, read positions, drafts and mutes are lost",
-                    path.display()
-                )
+                format!("{} cannot be read ({error}): drafts and typed lines are lost", path.display())
             }),
         }
     }
@@ -173,34 +158,21 @@ impl Memory {
         if self.current != before.current {
             kept.current.clone_from(&self.current);
         }
+        kept.rooms.retain(|name, _| self.rooms.contains_key(name) || !before.rooms.contains_key(name));
         let nothing = RoomMemory::default();
         for (name, room) in &self.rooms {
             let before = before.rooms.get(name).unwrap_or(&nothing);
             if room != before {
-                kept.rooms.entry(name.clone()).or_default().change(before, room);
+                let kept = kept.rooms.entry(name.clone()).or_default();
+                if room.draft != before.draft {
+                    kept.draft.clone_from(&room.draft);
+                }
+                if room.selected != before.selected {
+                    kept.selected = room.selected;
+                }
             }
         }
         kept
-    }
-}
-
-impl RoomMemory {
-    fn change(&mut self, before: &Self, after: &Self) {
-        self.read = self.read.max(after.read);
-        if after.draft != before.draft {
-            self.draft.clone_from(&after.draft);
-        }
-        if after.selected != before.selected {
-            self.selected = after.selected;
-        }
-        if after.place != before.place {
-            self.place = after.place;
-        }
-        if after.hidden_at != before.hidden_at {
-            self.hidden_at = after.hidden_at;
-        }
-        self.muted.retain(|author| after.muted.contains(author) || !before.muted.contains(author));
-        self.muted.extend(after.muted.difference(&before.muted));
     }
 }
 
@@ -219,19 +191,16 @@ fn create_private(path: &PathBuf) -> std::io::Result<std::fs::File> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::client::testing::{author, message};
+    use crate::client::testing::message;
 
     #[test]
     fn memory_round_trips() {
         let directory = tempfile::tempdir().unwrap();
         assert_eq!(Memory::read(directory.path()), Ok(Memory::default()));
         let room = RoomMemory {
-            hidden_at: 0,
-            read: Some(message(1, "ana", "x").key),
             draft: "half a".to_owned(),
             selected: Some(message(1, "ana", "x").key),
-            muted: [author(3)].into(),
-            place: Some(0),
+            ..RoomMemory::default()
         };
         let memory = Memory {
             typed: vec!["one".to_owned()],
@@ -264,32 +233,36 @@ mod tests {
     }
 
     #[test]
+    fn state_of_a_released_chat_stays_in_the_file() {
+        let directory = tempfile::tempdir().unwrap();
+        let released = include_bytes!("../../../../tests/data/release-0.4/profile/chat.cbor");
+        std::fs::write(directory.path().join(FILE), released).unwrap();
+        let before = Memory::read(directory.path()).unwrap();
+        let mut after = before.clone();
+        let room = after.rooms.get_mut("general").unwrap();
+        assert!(room.released.keys().eq(["muted", "place", "read"]));
+        room.draft = "another".to_owned();
+        after.write(&before, directory.path()).unwrap();
+        assert_eq!(Memory::read(directory.path()), Ok(after));
+    }
+
+    #[test]
     fn two_chats_of_one_profile_merge_their_memory() {
         let directory = tempfile::tempdir().unwrap();
-        let room = |read: u8, draft: &str, muted: &[u8]| RoomMemory {
-            hidden_at: 0,
-            read: Some(message(read, "ana", "x").key),
-            draft: draft.to_owned(),
-            selected: None,
-            muted: muted.iter().map(|number| author(*number)).collect(),
-            place: Some(0),
-        };
+        let room = |draft: &str| RoomMemory { draft: draft.to_owned(), ..RoomMemory::default() };
         let memory = |typed: &[&str], rooms: &[(&str, RoomMemory)]| Memory {
             typed: typed.iter().map(ToString::to_string).collect(),
             rooms: rooms.iter().map(|(name, room)| (name.to_string(), room.clone())).collect(),
             current: None,
         };
-        let both = memory(&["one"], &[("a", room(1, "", &[1, 2])), ("b", room(1, "b", &[]))]);
+        let both = memory(&["one"], &[("a", room("")), ("b", room("b")), ("c", room("c"))]);
         both.write(&Memory::default(), directory.path()).unwrap();
-        let mut left = memory(&["one", "left"], &[("a", room(5, "to a", &[2, 3])), ("b", room(1, "b", &[]))]);
-        // One of them leaves a room.
-        left.rooms.get_mut("b").unwrap().place = None;
-        let right = memory(&["one", "right"], &[("a", room(3, "", &[1, 2, 4])), ("b", room(9, "to b", &[]))]);
+        // One of them forgets a room.
+        let left = memory(&["one", "left"], &[("a", room("to a")), ("b", room("b"))]);
+        let right = memory(&["one", "right"], &[("a", room("")), ("b", room("to b")), ("c", room("c"))]);
         left.write(&both, directory.path()).unwrap();
         right.write(&both, directory.path()).unwrap();
-        let mut expect =
-            memory(&["one", "left", "right"], &[("a", room(5, "to a", &[2, 3, 4])), ("b", room(9, "to b", &[]))]);
-        expect.rooms.get_mut("b").unwrap().place = None;
+        let expect = memory(&["one", "left", "right"], &[("a", room("to a")), ("b", room("to b"))]);
         assert_eq!(Memory::read(directory.path()), Ok(expect));
     }
 

@@ -299,6 +299,11 @@ impl Client {
         decoded(serde_json::from_value(Box::pin(self.ask(Request { effect, fields })).await?))
     }
 
+    /// Returns the connection to the node, if another process runs it.
+    pub(super) fn remote(&self) -> Option<Remote> {
+        if let Behind::There(remote) = &*self.0.behind.borrow() { Some(remote.clone()) } else { None }
+    }
+
     /// Sends a request to the node. Requests take effect in the order in which these futures are first polled.
     pub(super) async fn ask(&self, request: Request) -> Result<Value, Problem> {
         loop {
@@ -313,7 +318,7 @@ impl Client {
                         if remote.hello.level > 0 {
                             return answer;
                         }
-                        return super::compat::state::complete((self, &remote), &request.fields, answer).await;
+                        return super::compat::state::complete(self, &request.fields, answer).await;
                     }
                     self.moved().await;
                 }

@@ -5,7 +5,7 @@ use std::future::poll_fn;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use distchat_node::{Event, RoomName, RoomState, Update};
+use distchat_node::{Event, ProfileState, RoomName, RoomState, Update};
 use futures::{SinkExt, StreamExt};
 use serde_json::Value;
 use tokio::sync::{broadcast, mpsc, oneshot, watch};
@@ -45,6 +45,8 @@ pub(super) struct Remote {
     turn: std::sync::Arc<tokio::sync::Mutex<()>>,
     pub(super) state: watch::Receiver<State>,
     pub(super) happens: broadcast::Sender<Notification>,
+    /// The state that this client keeps in place of a released node, as last read. Empty with a later node.
+    pub(super) profile: watch::Sender<ProfileState>,
 }
 
 impl Remote {
@@ -70,11 +72,13 @@ pub(super) async fn attach(directory: PathBuf) -> Result<Option<(Remote, Attache
         turn: Default::default(),
         state: state_receiver,
         happens: happens.clone(),
+        profile: watch::Sender::default(),
     };
     let attached = Attached {
         directory,
         front_end: remote.hello.front_end,
         level: remote.hello.level,
+        profile: remote.profile.subscribe(),
         orders: order_receiver,
         state,
         happens,
@@ -134,6 +138,7 @@ pub(super) struct Attached {
     pub(super) directory: PathBuf,
     front_end: FrontEnd,
     level: u32,
+    profile: watch::Receiver<ProfileState>,
     orders: mpsc::Receiver<Order>,
     state: watch::Sender<State>,
     happens: broadcast::Sender<Notification>,
@@ -353,7 +358,7 @@ impl Attached {
                 {
                     self.left_room(room);
                 }
-                for update in compat::updates_of(self.level, update).into_iter().flatten() {
+                for update in compat::updates_of(self.level, &self.profile.borrow(), update).into_iter().flatten() {
                     let _ = self.happens.send(Notification::Update(update));
                 }
                 return;

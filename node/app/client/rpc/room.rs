@@ -51,8 +51,7 @@ impl Room {
         // A room that cannot be read refuses the post, too, with its own error.
         let lines = self.lines(Page::These(vec![key])).await.unwrap_or_default();
         let Some(line) = lines.into_iter().find(|line| line.own) else { return Ok(()) };
-        let texts = [line.body.text().to_owned()];
-        tokio::task::spawn_blocking(move || erase(&directory, &texts)).await.map_err(|error| error.to_string())?
+        erase(directory, vec![line.body.text().to_owned()]).await
     }
 
     /// Reads any number of lines.

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use distchat_node::{Contact, Found, Indexing, Line, Member, Page, Post, RoomName, RoomTopic};
+use distchat_node::{Contact, Found, Indexing, Line, Member, Page, Post, ProfileState, RoomName, RoomTopic, Unread};
 
 use super::popup::Popup;
 use super::status::thousands;
@@ -25,11 +25,11 @@ pub(crate) enum Done {
         number: u64,
         result: Result<Loaded, Problem>,
     },
-    /// Messages to count.
     Counted {
         room: RoomName,
-        messages: Vec<Line>,
+        unread: Option<Unread>,
     },
+    State(ProfileState),
     Members {
         room: RoomName,
         members: Vec<Member>,
@@ -70,7 +70,7 @@ pub(crate) enum Done {
     Transfer(Vec<Report>),
     /// The typed lines that another program has erased.
     Erased(Vec<String>),
-    /// The rooms that are not on the screen were opened at the start.
+    /// The result of [`Effect::Open`].
     Opened(Outcome),
     /// There is a node again, and the rooms are open, except for these problems.
     Back(Vec<String>),
@@ -105,11 +105,15 @@ impl App {
                     self.notice(&format!("the history cannot be shown: {problem}"), true);
                 }
             }
-            Done::Counted { room, messages } => {
-                self.counting = false;
-                if let Some(room) = self.room_named(&room) {
-                    room.count_before(&messages);
+            Done::Counted { room, unread } => {
+                self.counting -= 1;
+                if let Some((room, unread)) = self.room_named(&room).zip(unread) {
+                    room.end_count(unread);
                 }
+            }
+            Done::State(state) => {
+                self.rooms.iter_mut().for_each(|room| room.follow(&state));
+                self.state = state;
             }
             Done::Members { room, members } => {
                 let now = self.now();
@@ -138,12 +142,16 @@ impl App {
             Done::NotPosted { room, post, why } => self.not_posted(&room, post, &why),
             Done::Ran { from, outcome } => {
                 self.load_alerts();
+                self.effects.extend(self.unopened.pop_front().map(Effect::Open));
                 self.ran(from, outcome);
             }
             Done::Paths { before, from, paths } => self.completed(&before, from, paths),
             Done::Transfer(reports) => self.ran(None, Outcome { reports, ..Outcome::default() }),
             Done::Erased(lines) => self.erase(|line| lines.iter().any(|erased| erased == line)),
-            Done::Opened(outcome) => self.ran(None, outcome),
+            Done::Opened(outcome) => {
+                self.effects.extend(self.unopened.pop_front().map(Effect::Open));
+                self.ran(None, outcome);
+            }
             Done::Back(problems) => {
                 self.node_back();
                 problems.iter().for_each(|problem| self.notice(problem, true));
@@ -283,14 +291,9 @@ impl App {
             }
             self.close(closed);
         }
-        if let Some(entered) = &outcome.entered {
-            // There was no event if another program has opened the room.
-            if self.room_named(entered).is_none() {
-                self.open(entered.clone());
-            }
-            if let Some(room) = self.room_named(entered) {
-                room.wanted = Some(true);
-            }
+        // There was no event if another program has opened the room.
+        if let Some(entered) = outcome.entered.filter(|entered| self.room_named(entered).is_none()) {
+            self.open(entered);
         }
         // If the user has gone to another room in the meantime, they stay there.
         if let Some(current) = &outcome.current

@@ -12,10 +12,12 @@ use crate::tui::transcript::notes::Note;
 
 impl App {
     pub(crate) fn update(&mut self, update: Update) {
-        if let Update::Line { room, change } = update {
-            return self.change(&room, change);
-        }
-        match Report::of(update) {
+        let report = match update {
+            Update::State(change) => return self.state_changed(&change),
+            Update::Line { room, change } => return self.change(&room, change),
+            update => Report::of(update),
+        };
+        match report {
             Some(Report::Event(event)) => self.event(event),
             Some(Report::Revised { room, revision }) if revision.author == self.own => {
                 self.own_revision(&room, &revision)
@@ -103,7 +105,9 @@ impl App {
         for room in &mut self.rooms {
             room.transcript.refresh();
             room.names_stale = true;
+            room.count_again();
         }
+        self.effects.push(Effect::LoadState);
     }
 
     /// The node, which ran in another process, has ended.
@@ -172,13 +176,11 @@ impl App {
         }
         room.names_stale |= room.names.get(&message.author).is_none();
         room.transcript.arrived(&message);
-        if message.own || room.transcript.muted.contains(&message.author) {
-            if message.own && message.delay.is_none() {
-                // A user who writes has read what is there.
+        if message.own || message.muted {
+            // A user who posts here has read what is there. A script of the same profile has not.
+            if looking && message.own && message.delay.is_none() {
                 room.read = room.read.max(Some(message.key));
-                if looking {
-                    room.read_line.take_if(|line| *line < message.key);
-                }
+                room.read_line.take_if(|line| *line < message.key);
             }
             return;
         }
@@ -188,12 +190,12 @@ impl App {
         if room.read.is_none_or(|read| message.key <= read && !counts_late) {
             return;
         }
-        let mentioned = room.concerns(&message);
+        let mentioned = message.is_for(name, room.own_nick());
         // Until the history is loaded, `read` tells what was read before the start.
         if looking && room.transcript.is_up_to_date() {
             room.read = Some(message.key);
         } else {
-            room.count_new(&message);
+            room.count_new(message.key, mentioned);
         }
         if mentioned && !looking {
             let title = format!("{} in {}", room.names.called(&message), visible(name.as_str()));

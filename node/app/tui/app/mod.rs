@@ -16,7 +16,7 @@ mod typed;
 
 use std::collections::VecDeque;
 
-use distchat_node::{AuthorId, Contact, Key, Post, RoomInfo, RoomName};
+use distchat_node::{AuthorId, Contact, Key, Post, ProfileState, RoomInfo, RoomName, StateChange};
 
 use self::alerts::Alerts;
 use self::draw::MouseMap;
@@ -38,13 +38,22 @@ use crate::client::text::TextView;
 /// How many rooms may be loading for the first time at once. There may be thousands, and loading wakes them.
 const LOOKS: usize = 8;
 
+/// How many rooms are counted in one round.
+const COUNTS: usize = 16;
+
 /// Something that the chat wants to have done.
 #[derive(Debug, PartialEq)]
 pub(super) enum Effect {
     /// Load a part of a room's transcript.
     Load { room: RoomName, number: u64, load: Load, horizon: Key },
-    /// Count what is new in a room before that place.
-    Count { room: RoomName, before: Key },
+    /// Tell the node how far a room is read, and find out how much is unread.
+    Count { room: RoomName, read: Key },
+    /// Fetch the profile's state.
+    LoadState,
+    /// Change the profile's state.
+    ChangeState(StateChange),
+    /// Open a room that is listed since the start.
+    Open(RoomName),
     /// Find out who is in a room.
     Members(RoomName),
     /// Read these lines again, for their delivery and the state of their files.
@@ -105,9 +114,13 @@ pub(super) struct App {
     pub(super) focused: bool,
     pub(super) leaving: bool,
     pub(super) mouse_map: MouseMap,
-    /// Whether messages are being fetched to be counted.
-    pub(super) counting: bool,
-    /// What is remembered of rooms, including those that are not open.
+    /// For how many rooms the node is counting unread lines.
+    counting: usize,
+    /// A copy of the node's state, as its updates tell it.
+    state: ProfileState,
+    /// The rooms that are still to be opened at the start, one after the other.
+    unopened: VecDeque<RoomName>,
+    /// The drafts, including those of rooms that are not open.
     pub(super) memory: Memory,
     pub(super) text: TextView,
     /// Whether a private room is being entered. What is typed meanwhile must not go to the room on the screen.
@@ -151,7 +164,9 @@ impl App {
             focused: true,
             leaving: false,
             mouse_map: MouseMap::default(),
-            counting: false,
+            counting: 0,
+            state: ProfileState::default(),
+            unopened: VecDeque::new(),
             memory: Memory::default(),
             entering: false,
             astray: false,
@@ -192,7 +207,7 @@ impl App {
                 at = self.rooms.iter().position(|room| room.name == info.name).unwrap_or(self.rooms.len());
             }
             // Another program that uses the node may have opened it.
-            if at == self.rooms.len() && !self.is_hidden(&info) {
+            if at == self.rooms.len() && !self.state.is_hidden(&info) {
                 self.open(info.name.clone());
             }
             if let Some(room) = self.rooms.get_mut(at) {
@@ -237,12 +252,15 @@ impl App {
         let current = self.current.clone();
         let looking = |room: &&RoomView| !room.transcript.is_loaded() && room.transcript.is_loading();
         let mut looks = LOOKS.saturating_sub(self.rooms.iter().filter(looking).count());
+        // Counts come in rounds, so that a busy room does not keep the others waiting.
+        let may_count = self.counting == 0;
         for room in self.rooms.iter_mut().filter(|room| room.is_open()) {
-            if !self.counting
-                && let Some(before) = room.uncounted()
+            if may_count
+                && self.counting < COUNTS
+                && let Some(read) = room.begin_count()
             {
-                self.counting = true;
-                self.effects.push(Effect::Count { room: room.name.clone(), before });
+                self.counting += 1;
+                self.effects.push(Effect::Count { room: room.name.clone(), read });
             }
             let (first, is_current) = (!room.transcript.is_loaded(), Some(&room.name) == current.as_ref());
             if !is_current && (!first || looks == 0 || room.transcript.is_loading()) {

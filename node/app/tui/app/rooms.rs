@@ -1,9 +1,10 @@
 //! The list of rooms, the current one, and what is remembered of each.
 
-use distchat_node::{Key, RoomInfo, RoomName};
+use distchat_node::{RoomName, StateChange};
 
-use super::App;
-use crate::client::memory::{Memory, RoomMemory};
+use super::{App, Effect};
+use crate::client::memory::Memory;
+use crate::client::session::Options;
 use crate::client::slash::has_secret;
 use crate::tui::input::history::History;
 use crate::tui::room::RoomView;
@@ -16,21 +17,35 @@ impl App {
             None => {
                 let memory = self.memory.rooms.get(name.as_str()).cloned().unwrap_or_default();
                 let mut room = RoomView::new(name);
-                // In a new conversation, everything is unread.
-                room.read = memory.read.or(room.name.is_conversation().then_some(Key::MIN));
-                room.draft = memory.draft;
-                room.selected = memory.selected;
-                room.transcript.muted = memory.muted;
-                room.place = memory.place;
+                (room.draft, room.selected) = (memory.draft, memory.selected);
+                room.follow(&self.state);
                 self.rooms.push(room);
             }
         }
     }
 
-    /// Whether an open room stays out of the list. The node opens conversations by itself, also if nothing is new in them.
-    pub(super) fn is_hidden(&self, info: &RoomInfo) -> bool {
-        info.name.is_conversation()
-            && self.memory.rooms.get(info.name.as_str()).map_or(0, |room| room.hidden_at) == info.messages
+    /// Takes a change that any front end has made.
+    pub(super) fn state_changed(&mut self, change: &StateChange) {
+        self.state.apply(change);
+        if let Some(room) = self.rooms.iter_mut().find(|room| Some(&room.name) == change.room()) {
+            room.follow(&self.state);
+            if matches!(change, StateChange::Muted { .. }) {
+                room.transcript.refresh();
+                room.count_again();
+            }
+        }
+    }
+
+    /// Has a room opened at later starts, too. Another program may have opened it, perhaps only to read it.
+    pub(super) fn join(&mut self, name: &RoomName) {
+        if !self.state.joined.contains(name) {
+            self.effects.push(Effect::ChangeState(StateChange::Joined(name.clone())));
+        }
+    }
+
+    /// Returns the reading positions that the node does not know yet.
+    pub(crate) fn unsaved_positions(&self) -> Vec<StateChange> {
+        self.rooms.iter().filter_map(|room| room.unsaved_position(&self.state)).collect()
     }
 
     /// Removes a room that is no longer open, and remembers it for the next time.
@@ -41,8 +56,8 @@ impl App {
         if was_current {
             room.draft = self.editor.take();
         }
-        let hidden_at = room.info.as_ref().filter(|_| name.is_conversation()).map_or(0, |info| info.messages);
-        self.memory.rooms.insert(name.as_str().to_owned(), RoomMemory { hidden_at, ..room.memory(None) });
+        room.remember(&mut self.memory);
+        self.effects.extend(room.unsaved_position(&self.state).map(Effect::ChangeState));
         if was_current && let Some(room) = self.rooms.last().map(|room| room.name.clone()) {
             self.switch(&room);
         }
@@ -54,28 +69,25 @@ impl App {
         self.memory = memory;
     }
 
-    /// Lists the rooms to open at the start, and returns them. Unless `rooms` were given on purpose, the chat goes on in
-    /// those that the user was in. Whatever is typed from now on is meant for the current one.
-    pub(crate) fn begin(&mut self, rooms: &[RoomName], are_given: bool) -> Vec<RoomName> {
-        let remembered = self.memory.open_rooms();
-        let goes_on = !are_given && !remembered.is_empty();
-        let rooms = if goes_on { remembered } else { rooms.to_vec() };
-        let last = self.memory.current.as_deref().filter(|_| goes_on);
+    /// Lists the first rooms, and returns the one to open before all others. Whatever is typed from now on is meant for it.
+    pub(crate) fn begin(&mut self, options: &Options) -> Vec<RoomName> {
+        let rooms = options.first_rooms(&self.state);
+        let last = self.memory.current.as_deref().filter(|_| !options.rooms_are_given);
         let current = rooms.iter().find(|room| Some(room.as_str()) == last).or(rooms.first()).cloned();
-        rooms.iter().for_each(|room| self.open(room.clone()));
-        self.rooms.iter_mut().for_each(|room| room.wanted = Some(true));
+        for room in &rooms {
+            self.open(room.clone());
+            self.join(room);
+        }
         current.iter().for_each(|room| self.switch(room));
-        rooms
+        self.unopened = rooms.into_iter().filter(|room| Some(room) != current.as_ref()).collect();
+        current.into_iter().collect()
     }
 
     /// Returns what the next run should remember.
     pub(crate) fn memory(&mut self) -> &Memory {
-        for (place, room) in self.rooms.iter().enumerate() {
-            let mut memory = room.memory(Some(place));
-            if self.current.as_ref() == Some(&room.name) {
-                memory.draft = self.editor.text();
-            }
-            self.memory.rooms.insert(room.name.as_str().to_owned(), memory);
+        self.rooms.iter().for_each(|room| room.remember(&mut self.memory));
+        if let Some(current) = self.current.as_ref().and_then(|name| self.memory.rooms.get_mut(name.as_str())) {
+            current.draft = self.editor.text();
         }
         self.memory.rooms.values_mut().filter(|room| has_secret(&room.draft)).for_each(|room| room.draft.clear());
         self.memory.current = self.current.as_ref().map(ToString::to_string);

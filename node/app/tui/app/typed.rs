@@ -8,7 +8,6 @@ use crate::client::private::{Action, secret};
 use crate::client::question::{switch, typed};
 use crate::client::report::COPIES_STAY;
 use crate::client::slash::{self, Command};
-use crate::tui::room::RoomView;
 
 const NO_ROOM: &str = "no room is open; /join ROOM opens one";
 /// How many messages `/history` shows at most. The transcript has all.
@@ -85,11 +84,11 @@ impl App {
         };
         let name = room.name.clone();
         room.selected = None;
-        room.wanted = Some(true);
         if post.is_line() {
             room.read_line = None;
             self.go(|room| room.transcript.follow());
         }
+        self.join(&name);
         self.effects.push(Effect::Post { room: name, post });
     }
 
@@ -158,11 +157,12 @@ impl App {
                 // What is typed from now on is meant for that room.
                 self.effects.push(Effect::Command(Command::Join(name.clone())));
                 self.switch(&name);
-                self.want_room(&name, true);
+                self.room_mut().into_iter().for_each(|room| room.is_leaving = false);
             }
             Command::Leave(named) => {
                 if let Some(name) = named.clone().or_else(|| self.current.clone()) {
-                    self.want_room(&name, false);
+                    self.unopened.retain(|room| *room != name);
+                    self.room_named(&name).into_iter().for_each(|room| room.is_leaving = true);
                 }
                 self.effects.push(Effect::Command(Command::Leave(named)));
             }
@@ -180,24 +180,7 @@ impl App {
                 self.effects.push(Effect::Command(Command::Lines(Page::Newest(count.min(HISTORY)))))
             }
             Command::Search(words) => self.effects.push(Effect::Search(words)),
-            Command::Mute(None) => {
-                let names =
-                    |room: &RoomView| room.transcript.muted.iter().map(|author| room.names.of(*author)).collect();
-                let muted: Vec<String> = self.room().map(names).unwrap_or_default();
-                let list = if muted.is_empty() { "nobody".to_owned() } else { muted.join(", ") };
-                self.notice(&format!("muted here: {list}"), false);
-            }
-            Command::Mute(Some(who)) => self.mute(&who, true),
-            Command::Unmute(who) => self.mute(&who, false),
             other => self.effects.push(Effect::Command(other)),
-        }
-    }
-
-    /// Notes whether the user wants to be in a room. This is remembered even if they close the chat before the
-    /// command is carried out.
-    fn want_room(&mut self, name: &RoomName, wanted: bool) {
-        if let Some(room) = self.room_named(name) {
-            room.wanted = Some(wanted);
         }
     }
 
@@ -217,34 +200,5 @@ impl App {
             }
             None => Err("no message is selected: select one with Ctrl-Up"),
         }
-    }
-
-    fn mute(&mut self, who: &str, mute: bool) {
-        let Some(room) = self.room_mut() else { return };
-        let mut found: Vec<_> = room.names.find(who).into_iter().map(|member| (member.author, member.own)).collect();
-        if found.is_empty() {
-            // Somebody who has just begun to write is not among the names yet.
-            let messages = room.transcript.entries().values();
-            found =
-                messages.filter(|message| message.nick == who).map(|message| (message.author, message.own)).collect();
-            found.sort_unstable();
-            found.dedup();
-        }
-        let text = match found.as_slice() {
-            [] => format!("nobody here is called {who}; /who lists everybody"),
-            [(_, true)] => "that is you".to_owned(),
-            [(author, _)] => {
-                let changed =
-                    if mute { room.transcript.muted.insert(*author) } else { room.transcript.muted.remove(author) };
-                room.transcript.refresh();
-                let what = if mute { "hidden now" } else { "shown again" };
-                if changed { format!("{who}'s messages are {what}") } else { "that changes nothing".to_owned() }
-            }
-            several => {
-                let keys: Vec<String> = several.iter().map(|(author, _)| author.short()).collect();
-                format!("there is more than one {who}: use a key instead, one of {}", keys.join(", "))
-            }
-        };
-        self.notice(&text, found.len() != 1);
     }
 }

@@ -70,11 +70,8 @@ fn wrapped_link_is_shown_whole() {
 }
 
 #[test]
-fn history_lists_the_newest_and_mute_lists_names() {
+fn history_lists_the_newest() {
     let mut scene = Scene::new(80, 24).with_history([]);
-    enter(&mut scene, "/mute bob");
-    enter(&mut scene, "/mute");
-    scene.shows("muted here: bob·4040");
     enter(&mut scene, "/history 2");
     assert_eq!(scene.effects, [Effect::Command(Command::Lines(Page::Newest(2)))]);
     let mut lines: Vec<Line> = vec![message(0, 2, "shown").into(), message(1, 3, "hidden").into()];

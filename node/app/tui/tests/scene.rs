@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers, MouseButton, MouseEvent, MouseEventKind};
 use distchat_node::{
-    AuthorId, Change, Event, Form, Key, Line, Member, Message, MessageId, Post, RoomInfo, RoomName, RoomState,
-    SyncState, Timestamp, Update,
+    AuthorId, Change, Event, Form, Key, Line, Member, Message, MessageId, Post, ProfileState, RoomInfo, RoomName,
+    RoomState, StateChange, SyncState, Timestamp, Unread, Update,
 };
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
@@ -15,6 +15,8 @@ use ratatui::layout::Rect;
 
 use crate::client::clock::Clock;
 use crate::client::rpc::Problem;
+use crate::client::session::Options;
+use crate::client::slash::Command;
 use crate::client::testing::{NOON, author, fingerprint, room_name};
 use crate::tui::app::done::Done;
 use crate::tui::app::draw;
@@ -33,6 +35,8 @@ pub(super) struct Scene {
     /// The last frame.
     pub(super) shown: Buffer,
     pub(super) history: BTreeMap<RoomName, BTreeMap<Key, Line>>,
+    /// The node's state.
+    state: ProfileState,
     pub(super) members: Vec<Member>,
     pub(super) sync: SyncState,
     pub(super) missing: u64,
@@ -103,6 +107,7 @@ impl Scene {
             terminal: Terminal::new(TestBackend::new(width, height)).unwrap(),
             shown: Buffer::empty(Rect::new(0, 0, width, height)),
             history: BTreeMap::new(),
+            state: ProfileState::default(),
             members: (1..=4).map(|n| member(n, nick(n), n < 4)).collect(),
             sync: SyncState::InSync,
             missing: 0,
@@ -138,8 +143,45 @@ impl Scene {
     /// Ends the chat and starts it again, without any rooms.
     pub(super) fn begin_again(&mut self) {
         let memory = self.app.memory().clone();
+        self.app.unsaved_positions().into_iter().for_each(|change| self.change_state(change));
         self.app = app();
         self.app.remember(memory);
+        self.app.done(Done::State(self.state.clone()));
+    }
+
+    /// Begins the chat with these options, and returns the rooms that it lists.
+    pub(super) fn begin(&mut self, rooms: &[RoomName], rooms_are_given: bool) -> Vec<RoomName> {
+        let (nick, linger, download_dir, requests, attached) = Default::default();
+        self.app.begin(&Options {
+            rooms: rooms.to_vec(),
+            rooms_are_given,
+            nick,
+            linger,
+            download_dir,
+            requests,
+            attached,
+        });
+        std::mem::take(&mut self.app.effects).into_iter().for_each(|effect| self.perform(effect));
+        self.app.rooms.iter().map(|room| room.name.clone()).collect()
+    }
+
+    /// Changes the node's state, as any front end can.
+    pub(super) fn change_state(&mut self, change: StateChange) {
+        if self.state.apply(&change) {
+            self.app.update(Update::State(change));
+        }
+    }
+
+    /// Mutes or unmutes author `n` in the current room.
+    pub(super) fn mute(&mut self, n: u8, muted: bool) {
+        self.change_state(StateChange::Muted { room: self.app.current.clone().unwrap(), author: who(n), muted });
+        self.settle();
+    }
+
+    /// Has another client leave a room.
+    pub(super) fn left(&mut self, name: &str) {
+        self.change_state(StateChange::Left { room: room_name(name), messages: 9 });
+        self.room(name, RoomState::Left);
     }
 
     /// Ends the chat and starts it again, with the same rooms open.
@@ -178,6 +220,7 @@ impl Scene {
             quote.line = history.get(&quote.key).cloned().map(Box::new);
         }
         history.insert(line.key, line.clone());
+        line.muted = self.state.is_muted(&room, line.author);
         self.app.update(Update::Line { room, change: Change::Added(line.into()) });
     }
 
@@ -258,18 +301,41 @@ impl Scene {
         match effect {
             Effect::Load { .. } if self.slow => self.waiting.push(effect),
             Effect::Load { .. } => self.load(effect),
-            Effect::Count { room, before } => {
-                let all = self.history[&room].range(..before).rev().take(100);
-                let mut messages: Vec<Line> = all.map(|(_, message)| message.clone()).collect();
-                messages.reverse();
-                self.app.done(Done::Counted { room, messages });
+            Effect::Count { room, read } => {
+                self.change_state(StateChange::Read { room: room.clone(), up_to: read });
+                let info = self.info(&room);
+                let dated = |line: &Line| {
+                    let mut line = line.clone();
+                    line.future = line.key.time > info.horizon;
+                    line
+                };
+                let lines = self.history.get(&room).map(|lines| Vec::from_iter(lines.values().map(dated)));
+                let unread = lines.map(|lines| self.with_mutes(&room, lines));
+                let unread = unread.map(|lines| Unread::among(&lines, self.state.read(&room), &info));
+                self.app.done(Done::Counted { room, unread });
             }
+            Effect::LoadState => self.app.done(Done::State(self.state.clone())),
+            Effect::ChangeState(change) => self.change_state(change),
             Effect::Members(room) => self.app.done(Done::Members { room, members: self.members.clone() }),
             Effect::TopicAndFuture { room, .. } => {
                 self.app.done(Done::TopicAndFuture { room, topic: None, future: Vec::new() })
             }
-            effect => self.effects.push(effect),
+            effect => {
+                match (&effect, self.app.current.clone()) {
+                    (Effect::Command(Command::Join(room)), _) => self.change_state(StateChange::Joined(room.clone())),
+                    (Effect::Command(Command::Leave(None)), Some(room)) => {
+                        self.change_state(StateChange::Left { room, messages: 9 });
+                    }
+                    _ => {}
+                }
+                self.effects.push(effect);
+            }
         }
+    }
+
+    fn with_mutes(&self, room: &RoomName, mut lines: Vec<Line>) -> Vec<Line> {
+        lines.iter_mut().for_each(|line| line.muted = self.state.is_muted(room, line.author));
+        lines
     }
 
     /// Loads messages as the library does.
@@ -310,6 +376,7 @@ impl Scene {
                 loaded.lines.extend(behind);
             }
         }
+        loaded.lines = self.with_mutes(&room, loaded.lines);
         self.app.done(Done::Loaded { room, number, result: Ok(loaded) });
     }
 

@@ -294,8 +294,7 @@ fn unread_counts_survive_a_restart() {
     scene.open("rust");
     scene.arrives_in("rust", message(1, 2, "old"));
     scene.key(KeyCode::Char('2'), KeyModifiers::ALT);
-    scene.types("/mute bob");
-    scene.press(KeyCode::Enter);
+    scene.mute(3, true);
     scene.key(KeyCode::Char('1'), KeyModifiers::ALT);
     for (second, by, text) in [(2, 2, "me: look"), (3, 2, "hello?"), (4, 3, "me: buy this"), (5, OWN, "later")] {
         scene.arrives_in("rust", message(second, by, text));
@@ -309,8 +308,7 @@ fn unread_counts_survive_a_restart() {
 #[test]
 fn draft_survives_any_change_of_its_room() {
     let mut scene = Scene::new(80, 24).with_history([message(1, 3, "from bob")]);
-    scene.types("/mute bob");
-    scene.press(KeyCode::Enter);
+    scene.mute(3, true);
     scene.types("half a");
     // Another chat of the profile leaves the room, and opens it again.
     scene.room("general", RoomState::Left);
@@ -363,22 +361,22 @@ fn the_chat_goes_on_in_the_rooms_that_were_not_left() {
         scene.joins(room);
     }
     scene.key(KeyCode::Char('2'), KeyModifiers::ALT);
-    scene.room("projects", RoomState::Left);
+    scene.left("projects");
     let usual = names(&["lobby"]);
     scene.begin_again();
-    assert_eq!(scene.app.begin(&usual, false), names(&["general", "zoo", "art"]));
+    assert_eq!(scene.begin(&usual, false), names(&["general", "zoo", "art"]));
     assert_eq!(scene.app.current, Some(room_name("zoo")));
     // Other rooms are given for once. Those that were not left are there again the next time.
     scene.begin_again();
-    assert_eq!(scene.app.begin(&names(&["rust"]), true), names(&["rust"]));
+    assert_eq!(scene.begin(&names(&["rust"]), true), names(&["rust"]));
     scene.begin_again();
-    assert_eq!(scene.app.begin(&usual, false), names(&["general", "rust", "zoo", "art"]));
+    assert_eq!(scene.begin(&usual, false), names(&["general", "zoo", "art", "rust"]));
     assert_eq!(scene.app.current, Some(room_name("rust")));
     for room in ["general", "rust", "zoo", "art"] {
-        scene.room(room, RoomState::Left);
+        scene.left(room);
     }
     scene.begin_again();
-    assert_eq!(scene.app.begin(&usual, false), usual);
+    assert_eq!(scene.begin(&usual, false), usual);
 }
 
 #[test]
@@ -388,20 +386,20 @@ fn room_visited_by_a_command_is_not_remembered_as_joined() {
     scene.joins("rust");
     scene.begin_again();
     // Commands visit two rooms, and one of them ends before the chat does.
-    scene.app.begin(&usual, true);
+    scene.begin(&usual, true);
     for room in ["lobby", "rust", "builds"] {
         scene.open(room);
     }
     scene.room("rust", RoomState::Left);
     scene.begin_again();
-    assert_eq!(scene.app.begin(&usual, false), ["lobby", "rust"].map(room_name));
+    assert_eq!(scene.begin(&usual, false), ["rust", "lobby"].map(room_name));
     // Whoever writes in a room is in it.
     scene.open("builds");
     scene.app.switch(&room_name("builds"));
     scene.types("hello");
     scene.press(KeyCode::Enter);
     scene.begin_again();
-    assert_eq!(scene.app.begin(&usual, false), ["lobby", "rust", "builds"].map(room_name));
+    assert_eq!(scene.begin(&usual, false), ["rust", "lobby", "builds"].map(room_name));
 }
 
 #[test]
@@ -413,7 +411,34 @@ fn a_room_is_left_for_good_even_if_the_chat_is_closed_at_once() {
     scene.press(KeyCode::Enter);
     // Nothing has told the chat that the room was left.
     scene.begin_again();
-    assert_eq!(scene.app.begin(&[], false), [room_name("general")]);
+    assert_eq!(scene.begin(&[], false), [room_name("general")]);
+}
+
+#[test]
+fn room_that_is_left_before_its_turn_is_not_opened() {
+    let mut scene = Scene::new(80, 24);
+    scene.begin(&["general", "a", "b", "c"].map(room_name), true);
+    scene.app.done(Done::Ran { from: None, outcome: Outcome::default() });
+    scene.types("/leave b");
+    scene.press(KeyCode::Enter);
+    for _ in 0..2 {
+        scene.app.done(Done::Opened(Outcome::default()));
+        scene.settle();
+    }
+    scene.effects.retain(|effect| matches!(effect, Effect::Open(_)));
+    assert_eq!(scene.effects, ["a", "c"].map(room_name).map(Effect::Open));
+}
+
+#[test]
+fn reading_in_another_front_end_lowers_the_count() {
+    let mut scene = Scene::new(80, 24);
+    scene.open("rust");
+    scene.settle();
+    (1..=3).for_each(|second| scene.arrives_in("rust", message(second, 2, "new")));
+    scene.shows("2 rust 3");
+    scene.change_state(distchat_node::StateChange::Read { room: room_name("rust"), up_to: message(2, 2, "").key });
+    scene.settle();
+    scene.shows("2 rust 1");
 }
 
 #[test]
@@ -432,13 +457,13 @@ fn leaving_and_rejoining_at_once_keeps_the_room() {
         scene.app.done(Done::Ran { from: rust.clone(), outcome });
     }
     scene.begin_again();
-    assert_eq!(scene.app.begin(&[], false), ["general", "rust"].map(room_name));
+    assert_eq!(scene.begin(&[], false), ["general", "rust"].map(room_name));
 }
 
 #[test]
 fn a_command_that_fails_closes_no_room() {
     let mut scene = Scene::new(80, 24);
-    scene.app.begin(&["general", "rust"].map(room_name), true);
+    scene.begin(&["general", "rust"].map(room_name), true);
     scene.app.switch(&room_name("rust"));
     scene.settle();
     scene.shows("opening");
@@ -625,17 +650,12 @@ fn names_are_completed() {
 #[test]
 fn muted_authors_are_hidden() {
     let mut scene = Scene::new(80, 24).with_history([message(1, 2, "from ana"), message(2, 3, "from bob")]);
-    scene.types("/mute ana");
-    scene.press(KeyCode::Enter);
+    scene.mute(2, true);
     scene.arrives(message(3, 2, "more from ana"));
     scene.shows_not("from ana");
     scene.shows("from bob");
-    scene.types("/unmute ana");
-    scene.press(KeyCode::Enter);
+    scene.mute(2, false);
     scene.shows("more from ana");
-    scene.types("/mute eve");
-    scene.press(KeyCode::Enter);
-    scene.shows("nobody here is called eve");
 }
 
 #[test]

@@ -102,7 +102,6 @@ pub(super) struct Transcript {
     meanwhile: Vec<Arc<Line>>,
     /// Whether the window no longer matches the history.
     stale: bool,
-    pub(super) muted: BTreeSet<AuthorId>,
     /// Long messages that are shown in full.
     pub(super) expanded: BTreeSet<Key>,
 }
@@ -110,12 +109,6 @@ pub(super) struct Transcript {
 /// Returns how much later than it was written a message arrived, if that is worth mentioning.
 pub(super) fn lateness(line: &Line) -> Option<Duration> {
     line.delay.filter(|delay| *delay >= LATE)
-}
-
-/// Whether a line of somebody else names the reader, or answers one of theirs.
-pub(super) fn concerns(line: &Line, own_nick: &str) -> bool {
-    let answers = line.quote.as_ref().and_then(|quote| quote.line.as_ref()).is_some_and(|quoted| quoted.own);
-    !line.own && (answers || !distchat_node::mentioned(line.body.text(), own_nick).is_empty())
 }
 
 impl Default for Transcript {
@@ -133,7 +126,6 @@ impl Default for Transcript {
             loads: 0,
             meanwhile: Vec::new(),
             stale: true,
-            muted: BTreeSet::new(),
             expanded: BTreeSet::new(),
         }
     }
@@ -324,7 +316,7 @@ impl Transcript {
     pub(super) fn arrived(&mut self, line: &Arc<Line>) {
         self.keep_meanwhile(line);
         let key = line.key;
-        if lateness(line).is_some() && !line.own && !self.muted.contains(&line.author) {
+        if lateness(line).is_some() && !line.own && !line.muted {
             // If the next frame shows it, it is not pointed out.
             let below = self.seen.is_some_and(|seen| key > seen.last);
             if !below && self.earlier.len() < EARLIER {
@@ -367,7 +359,7 @@ impl Transcript {
             Arc::make_mut(&mut line).delivery = Some(known);
         }
         self.held.remove(&line.key);
-        if !self.muted.contains(&line.author) {
+        if !line.muted {
             self.entries.insert(line.key, line);
         }
     }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use distchat_node::{AuthorId, Line, Member, look, mentioned};
+use distchat_node::{AuthorId, Line, Member, look};
 
 use crate::process::escape::visible_start;
 
@@ -62,17 +62,6 @@ impl Names {
         let Line { author, nick, nick_shared, .. } = line;
         if *nick_shared || self.is_doubtful(*author, nick) { named(*author, nick) } else { visible_start(nick, 32) }
     }
-
-    /// Returns the members with this name, or else those whose key begins with these digits.
-    pub(crate) fn find(&self, who: &str) -> Vec<&Member> {
-        let by_name: Vec<&Member> = self.members.iter().filter(|member| member.nick == who).collect();
-        if !by_name.is_empty() {
-            return by_name;
-        }
-        let digits = who.to_ascii_lowercase();
-        let fits = |member: &&Member| digits.len() >= 4 && member.author.to_string().starts_with(&digits);
-        self.members.iter().filter(fits).collect()
-    }
 }
 
 /// Returns a name with its author's digits. For places where it is unknown who else has that name.
@@ -84,11 +73,6 @@ pub(crate) fn named(author: AuthorId, nick: &str) -> String {
 pub(super) fn tag(author: AuthorId, doubtful: bool) -> String {
     let short = author.short();
     if doubtful { short } else { short.chars().take(4).collect() }
-}
-
-/// Whether a text mentions a name: as a separate word outside of links, in upper or lower case.
-pub(crate) fn mentions(text: &str, nick: &str) -> bool {
-    !mentioned(text, nick).is_empty()
 }
 
 #[cfg(test)]
@@ -129,12 +113,8 @@ mod tests {
     }
 
     #[test]
-    fn people_are_found_by_name_or_key() {
+    fn online_members_are_listed_first() {
         let names = Names::new(vec![member(1, "ana"), member(2, "ana"), member(3, "bob")]);
-        assert_eq!(names.find("ana").len(), 2);
-        assert_eq!(names.find("0303").len(), 1);
-        assert_eq!(names.find("03").len(), 0);
-        assert_eq!(names.find("carol").len(), 0);
-        assert_eq!(names.members().first().map(|member| member.author), Some(author(2)), "who is here comes first");
+        assert_eq!(names.members().first().map(|member| member.author), Some(author(2)));
     }
 }

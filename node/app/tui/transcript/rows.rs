@@ -10,7 +10,7 @@ use ratatui::text::Span;
 use super::names::{self, Names};
 use super::notes::Notes;
 use super::page::{Block, Layout};
-use super::{Transcript, concerns, files, lateness};
+use super::{Transcript, files, lateness};
 use crate::client::clock::{self, Clock};
 use crate::client::text::marks;
 use crate::process::escape::{visible, visible_start};
@@ -48,7 +48,7 @@ impl Layout for Look<'_> {
     fn block(&self, transcript: &Transcript, before: Option<&Line>, line: &Line) -> Block {
         let mut rows = self.lead(transcript, before, line);
         let lead = rows.len();
-        let (head, indent) = self.head(line, concerns(line, self.own_nick));
+        let (head, indent) = self.head(line, line.concerns(self.own_nick));
         rows.extend(line.quote.as_ref().map(|quote| self.quote(&head, quote)));
         let most = if transcript.expanded.contains(&line.key) { WHOLE } else { FOLDED };
         let first = if rows.len() > lead { indent.clone() } else { head };

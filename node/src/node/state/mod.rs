@@ -16,6 +16,7 @@ use crate::{
     model::{
         error::RoomError,
         line::Change,
+        line::Page,
         post::check_nick,
         state::{ProfileState, StateChange, StoredState, Unread},
         update::Update,
@@ -94,7 +95,7 @@ impl Node {
         let room = self.room(room).ok_or_else(|| RoomError::Left(room.clone()))?;
         let (read, mut lines) = (self.0.shared.state.read().state.read(room.name()), Vec::new());
         for count in COUNTED {
-            lines = room.messages_before(Key::last_of(room.info().horizon), count).await?;
+            lines = room.lines(Page::Before(Key::last_of(room.info().horizon), count)).await?;
             if lines.len() < count || lines.first().is_some_and(|first| read.is_none_or(|read| first.key <= read)) {
                 break;
             }
@@ -103,8 +104,7 @@ impl Node {
             let up_to = lines.last().map_or(Key::MIN, |newest| newest.key);
             self.change_state(StateChange::Read { room: room.name().clone(), up_to })?;
         }
-        let info = room.info();
-        Ok(self.0.shared.state.read().state.unread_among(&info, &lines))
+        Ok(Unread::among(&lines, read, &room.info()))
     }
 }
 

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::process::{Command, Stdio};
 
 use clap::Args;
-use distchat_node::RoomName;
+use distchat_node::{RoomName, StateChange};
 
 use super::Context;
 use super::private::warnings;
@@ -47,9 +47,15 @@ impl Web {
             warnings::of_rooms(context, vec![room.clone()]).await?;
         }
         let (events, chat) = (context.client.events().await, context.args.session(&context.client));
-        let given = chat.rooms.into_iter().filter(|_| chat.rooms_are_given || self.guests.is_none());
-        let rooms: Vec<RoomName> = self.guests.iter().cloned().chain(given).collect();
-        let outcome = session::open(context.client.clone(), rooms, chat.nick).await;
+        let state = context.client.profile_state().await?;
+        // A host of guests needs no default room.
+        let has_own = chat.rooms_are_given || !state.joined.is_empty() || self.guests.is_none();
+        let mut rooms = if has_own { chat.first_rooms(&state) } else { Vec::new() };
+        rooms.splice(..0, self.guests.clone());
+        let outcome = session::open(context.client.clone(), rooms.clone(), chat.nick).await;
+        for room in rooms.into_iter().filter(|room| !state.joined.contains(room)) {
+            context.client.change_state(StateChange::Joined(room)).await?;
+        }
         for report in outcome.reports.iter().filter(|report| matches!(report, Report::Error { .. })) {
             context.mention(report).await?;
         }

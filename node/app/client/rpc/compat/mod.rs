@@ -6,7 +6,9 @@
 pub(super) mod state;
 mod verbs;
 
-use distchat_node::{Change, Event, Line, Multiaddr, Node, Page, PeerInfo, Query, RoomInfo, RoomName, Update};
+use distchat_node::{
+    Change, Event, Line, Multiaddr, Node, Page, PeerInfo, ProfileState, Query, RoomInfo, RoomName, Update,
+};
 use futures::stream::{self, BoxStream, StreamExt};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -106,10 +108,11 @@ pub(super) fn request_for(level: u32, request: &Value) -> Value {
 }
 
 /// Returns a released node's update as today's. Its lines have no reactions, quoted texts or files.
-pub(super) fn updates_of(level: u32, update: Update) -> [Option<Update>; 2] {
+pub(super) fn updates_of(level: u32, state: &ProfileState, update: Update) -> [Option<Update>; 2] {
     match update {
         Update::Event(Event::Message { room, message }) => {
-            let line = Line::from(std::sync::Arc::unwrap_or_clone(message));
+            let mut line = Line::from(std::sync::Arc::unwrap_or_clone(message));
+            line.muted = state.is_muted(&room, line.author);
             [Some(Update::Line { room, change: Change::Added(line.into()) }), None]
         }
         Update::Revised { room, mut revision } if level == 0 => {
@@ -138,6 +141,9 @@ impl Room {
             self.client().call("messages", super::Effect::Read, request).await?;
         let mut lines: Vec<Line> = messages.into_iter().map(Line::from).collect();
         lines.retain(|line| !matches!(&page, Page::These(keys) if !keys.contains(&line.key)));
+        if let Some(remote) = self.client().remote() {
+            lines.iter_mut().for_each(|line| line.muted = remote.profile.borrow().is_muted(self.name(), line.author));
+        }
         // Release 0.4 knows no edits.
         let request = json!({"room": self.name(), "of": lines.iter().map(|line| line.key).collect::<Vec<_>>()});
         let revisions: Vec<distchat_node::Revision> =

@@ -1,13 +1,12 @@
 //! A released node keeps no state of the profile, so its clients do that in its place. Only the client that makes a change
 //! learns of it at once.
 
-use distchat_node::{Key, Post, ProfileState, RoomName, StateChange, Update};
+use distchat_node::{Key, Page, Post, ProfileState, RoomName, StateChange, Unread, Update};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::client::rpc::remote::Remote;
 use crate::client::rpc::{Client, Notification, Problem, Room};
 
 /// How many of a room's newest lines are searched for unread ones.
@@ -15,7 +14,7 @@ const COUNTED: usize = 1_000;
 
 /// Takes a released node's answer, and does what a later node would have done with the state.
 pub(in crate::client::rpc) fn complete<'a>(
-    (client, remote): (&'a Client, &'a Remote),
+    client: &'a Client,
     request: &'a Value,
     answer: Result<Value, Problem>,
 ) -> BoxFuture<'a, Result<Value, Problem>> {
@@ -26,15 +25,13 @@ pub(in crate::client::rpc) fn complete<'a>(
             "profile-state" if is_unknown => return Ok(json!(stored(client, None).await?)),
             "change-state" if is_unknown => {
                 let change = StateChange::deserialize(&request["change"]).map_err(Problem::invalid_request)?;
-                stored(client, Some(change.clone())).await?;
-                // An error only means that nobody listens.
-                let _ = remote.happens.send(Notification::Update(Update::State(change)));
-                return Ok(Value::Null);
+                return stored(client, Some(change)).await.map(|_| Value::Null);
             }
             "unread" if is_unknown && let Some(info) = client.room_info(&room()?) => {
+                let read = stored(client, None).await?.read(&info.name);
                 let room = Room::new(client.clone(), info.name.clone());
-                let lines = room.messages_before(Key::last_of(info.horizon), COUNTED).await?;
-                return Ok(json!(stored(client, None).await?.unread_among(&info, &lines)));
+                let lines = room.lines(Page::Before(Key::last_of(info.horizon), COUNTED)).await?;
+                return Ok(json!(Unread::among(&lines, read, &info)));
             }
             "leave" => leave(client, room()?).await,
             "forget-room" if answer.is_ok() => client.change_state(StateChange::Forgotten(room()?)).await,
@@ -54,10 +51,17 @@ async fn leave(client: &Client, room: RoomName) -> Result<(), Problem> {
     client.change_state(StateChange::Left { room, messages }).await
 }
 
+/// Returns the state in the profile's directory, after making a change there and reporting it to this client.
 async fn stored(client: &Client, change: Option<StateChange>) -> Result<ProfileState, Problem> {
-    let directory = client.directory().map(ToOwned::to_owned).unwrap_or_default();
+    let (directory, update) = (client.directory().map(ToOwned::to_owned).unwrap_or_default(), change.clone());
     let result = tokio::task::spawn_blocking(move || ProfileState::beside_released_node(&directory, change.as_ref()));
-    Ok(result.await.map_err(|error| Problem::new("crashed", error.to_string()))??)
+    let state = result.await.map_err(|error| Problem::new("crashed", error.to_string()))??;
+    if let Some(remote) = client.remote() {
+        remote.profile.send_replace(state.clone());
+        // An error only means that nobody listens.
+        update.and_then(|change| remote.happens.send(Notification::Update(Update::State(change))).ok());
+    }
+    Ok(state)
 }
 
 /// Posts the user's name in a room where they have none yet. It must not begin a conversation.
