@@ -71,6 +71,6 @@ pub use content::{Content, kind};
 pub use id::{AuthorId, FileRoot, Fingerprint, MessageId, RoomId, Signature, Topic};
 pub use key::{KEY_LEN, Key, Timestamp};
 pub use message::{DecodeError, Draft, MAX_BODY, MAX_MESSAGE, MAX_SEEN, MIN_MESSAGE, Message, SEQ_LIMIT, VERSION};
-pub use name::{MAX_ROOM_NAME, RoomName, RoomNameError};
+pub use name::{MAX_ROOM_NAME, RoomName, RoomNameError, RoomRef};
 pub use room::{MAX_OWN_TIPS, MAX_SEEN_CLAIMS, MAX_SEEN_CLAIMS_PER_AUTHOR, Merge, Room};
 pub use sign::{Keypair, Signer, Verifier, Zip215};

@@ -28,6 +28,29 @@ pub const MAX_ROOM_NAME: usize = 64;
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RoomName(Arc<str>);
 
+/// The room that a name refers to.
+///
+/// ```
+/// use distchat_crdt::{RoomName, RoomRef};
+///
+/// assert_eq!(RoomName::parse("general")?.to_ref(), RoomRef::Public("general"));
+/// assert_eq!(RoomName::parse_local("p/team")?.to_ref(), RoomRef::Private("team"));
+/// assert_eq!(RoomName::direct("@Ann")?.to_ref(), RoomRef::Direct("ann"));
+/// # Ok::<(), distchat_crdt::RoomNameError>(())
+/// ```
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RoomRef<'a> {
+    /// A room that everybody can enter who knows this name.
+    Public(&'a str),
+    /// The private room that has this label in one profile.
+    Private(&'a str),
+    /// The conversation with whom one profile calls so.
+    Direct(&'a str),
+    /// A private room or a conversation by its full name, which this does not hold. A node takes such a name, and reports
+    /// the room by one of the others.
+    Secret,
+}
+
 /// Why a text is not a room name.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum RoomNameError {
@@ -86,6 +109,42 @@ impl RoomName {
             }
             _ => Self::parse(text),
         }
+    }
+
+    /// Returns the alias of the conversation with a person, as users write them: `ann`, `@ann` or `dm/ann`.
+    ///
+    /// # Errors
+    /// If the person's name is not a room name.
+    pub fn direct(who: &str) -> Result<Self, RoomNameError> {
+        Self::parse_local(&format!("{CONVERSATION}/{}", who.trim_start_matches('@').trim_start_matches("dm/")))
+    }
+
+    /// Tells which sort of room this refers to.
+    pub fn to_ref(&self) -> RoomRef<'_> {
+        match self.0.split_once('/') {
+            Some((CONVERSATION, who)) => RoomRef::Direct(who),
+            Some((_, label)) => RoomRef::Private(label),
+            None if self.is_secret() => RoomRef::Secret,
+            None => RoomRef::Public(&self.0),
+        }
+    }
+
+    /// Returns the name without its sort and its secret: `general`, `team` or `ann`.
+    pub fn label(&self) -> &str {
+        match self.to_ref() {
+            RoomRef::Public(label) | RoomRef::Private(label) | RoomRef::Direct(label) => label,
+            RoomRef::Secret => private::label(self).unwrap_or_default(),
+        }
+    }
+
+    /// Whether this is the name of a public room.
+    pub fn is_public(&self) -> bool {
+        matches!(self.to_ref(), RoomRef::Public(_))
+    }
+
+    /// Whether this is the alias of a private room, and not of a conversation.
+    pub fn is_private(&self) -> bool {
+        matches!(self.to_ref(), RoomRef::Private(_))
     }
 
     /// Whether this is the alias of a private room or a conversation.

@@ -51,8 +51,8 @@ mod util;
 #[doc(no_inline)]
 pub use compat::{Events, FILE_MARK, GUEST_MARK, Updates};
 pub use distchat_crdt::{
-    AuthorId, FileRoot, Fingerprint, KEY_LEN, Key, MAX_BODY, MessageId, RoomId, RoomName, RoomNameError, Timestamp,
-    Topic, bundle,
+    AuthorId, FileRoot, Fingerprint, KEY_LEN, Key, MAX_BODY, MessageId, RoomId, RoomName, RoomNameError, RoomRef,
+    Timestamp, Topic, bundle,
     file::MAX_FILE,
     private::{MAX_DIRECT_BODY, safety_code},
     sync::{Imported, MAX_LOOKED_UP, SyncState},
@@ -74,6 +74,7 @@ pub use model::mention::mentioned;
 pub use model::post::{Post, PostToken, Posted, Record, Revision, check_nick};
 pub use model::private::{Contact, Invitation, Move, Person, PrivateError, Standing, Trust};
 pub use model::search::{Found, Hit, Indexing, Query};
+pub use model::secret::Secret;
 pub use model::state::{ProfileState, StateChange, Unread};
 pub use model::text::is_unspaced;
 pub use model::update::{Subscription, Update};

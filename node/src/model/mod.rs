@@ -14,6 +14,7 @@ pub(crate) mod mention;
 pub(crate) mod post;
 pub(crate) mod private;
 pub(crate) mod search;
+pub(crate) mod secret;
 mod serial;
 pub(crate) mod state;
 pub(crate) mod text;

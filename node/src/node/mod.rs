@@ -213,7 +213,7 @@ impl Node {
         }
         let Shared { store, network, wakes, .. } = &*inner.shared;
         let access = Box::pin(self.access(name)).await?;
-        let number = store.room(&access.full_name).await?;
+        let number = store.room(access.full_name.expose()).await?;
         let is_long = store.is_long(number).await?;
         let own_posts = inner.rooms().recall(&access.name);
         let slot = Slot::new(access, number, inner.stop.child_token(), &network.peer_id(), wakes.clone(), own_posts);

@@ -4,7 +4,7 @@ use std::sync::{Mutex, PoisonError};
 
 use distchat_crdt::{AuthorId, MAX_BODY, RoomName, private::MAX_DIRECT_BODY};
 
-use crate::model::private::Standing;
+use crate::model::{private::Standing, secret::Secret};
 
 /// How many bytes of a request are taken in before it is accepted. One page more may be on its way by then.
 pub(super) const REQUEST_LIMIT: u64 = 256 * 1024;
@@ -13,7 +13,7 @@ pub(super) const REQUEST_LIMIT: u64 = 256 * 1024;
 pub(crate) struct Access {
     /// The name for users: that of a public room, or an alias.
     pub(crate) name: RoomName,
-    pub(crate) full_name: RoomName,
+    pub(crate) full_name: Secret<RoomName>,
     /// This node's author and the other one, if this is a conversation.
     pair: Option<[AuthorId; 2]>,
     standing: Mutex<Standing>,
@@ -26,7 +26,7 @@ pub(crate) struct Access {
 }
 
 impl Access {
-    pub(crate) fn new(name: RoomName, full_name: RoomName) -> Self {
+    pub(crate) fn new(name: RoomName, full_name: Secret<RoomName>) -> Self {
         let standing = Standing::Accepted.into();
         Self { name, full_name, pair: None, standing, is_replaced: false, nick: None, partner_nick: None }
     }

@@ -82,7 +82,7 @@ impl Room {
     /// The name from which the room's id derives, and which a bundle needs. That of a private room is its invitation:
     /// whoever has it can read the room for good.
     pub fn full_name(&self) -> &RoomName {
-        &self.slot.access.full_name
+        self.slot.access.full_name.expose()
     }
 
     pub(crate) fn slot(&self) -> &Arc<Slot> {

@@ -56,7 +56,7 @@ pub(super) async fn open(
     let withheld = shared.store.withheld(slot.number).await?;
     let mut view = View::without(withheld, own, shared.store.nicks(slot.number).await?, Key::MIN);
     if let Some(partner) = slot.access.partner() {
-        view.bind(partner, slot.name.as_str().trim_start_matches("dm/"));
+        view.bind(partner, slot.name.label());
     }
     let mut aside = VecDeque::new();
     let load = shared.store.load(slot.number, own);

@@ -293,7 +293,7 @@ mod tests {
         (
             me,
             Slot::new(
-                crate::room::Access::new(name.clone(), name),
+                crate::room::Access::new(name.clone(), name.into()),
                 number,
                 CancellationToken::new(),
                 &me,

@@ -233,7 +233,7 @@ impl Slot {
             own_nick: None,
             peers: Vec::new(),
         };
-        let id = RoomId::of(&access.full_name);
+        let id = RoomId::of(access.full_name.expose());
         Self {
             id,
             sleep_state: Arc::new(SleepState::new(me, id, slot, wakes)),

@@ -46,7 +46,7 @@ pub(crate) enum Action {
 /// Carries out an action in the room `current`. A room that the user enters by it is reported as [`Private::Joined`].
 pub(crate) async fn run(node: &Client, current: Option<&RoomName>, action: Action) -> Result<Vec<Private>, Problem> {
     let room = || match current {
-        Some(room) if room.is_alias() && !room.is_conversation() => Ok(room),
+        Some(room) if room.is_private() => Ok(room),
         Some(room) => Err(PrivateError::NotPrivate(room.clone()).into()),
         None => Err(Problem::new("room-not-open", "no private room is open; /private LABEL makes one")),
     };
@@ -177,7 +177,7 @@ pub(crate) async fn alias_warning(node: &Client, reports: &[Private]) -> Option<
 
 /// Lets a private room catch up, so that its newest members are known. Returns a warning if it cannot.
 pub(crate) async fn catch_up(node: &Client, room: &RoomName, alone: Duration) -> Result<Option<String>, Problem> {
-    if !room.is_alias() || room.is_conversation() {
+    if !room.is_private() {
         return Err(PrivateError::NotPrivate(room.clone()).into());
     }
     node.open_room(room).await?;

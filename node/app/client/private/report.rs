@@ -168,7 +168,7 @@ impl Private {
 
 /// What users type for the other author of a conversation.
 fn word(conversation: &RoomName) -> &str {
-    conversation.as_str().trim_start_matches("dm/")
+    conversation.label()
 }
 
 fn who(contact: &Contact) -> String {

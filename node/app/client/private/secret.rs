@@ -57,7 +57,7 @@ pub(crate) fn hide(mut text: &str) -> String {
 
 /// Refuses a mangled invitation as the name of a public room, unless the profile has that room already.
 pub(crate) async fn check_room(node: &Client, name: &RoomName) -> Result<(), Problem> {
-    if name.is_secret() || name.is_alias() {
+    if !name.is_public() {
         return Ok(());
     }
     let Some(found) = find(name.as_str()) else { return Ok(()) };

@@ -271,7 +271,7 @@ impl Client {
 
     /// Returns the name under which the node reports a room: see [`Node::resolve`].
     pub(crate) async fn resolve(&self, name: &RoomName, authors: Vec<AuthorId>) -> Result<RoomName, Problem> {
-        if !name.is_alias() && !name.is_secret() {
+        if name.is_public() {
             return Ok(name.clone());
         }
         self.resolve_alias(name.clone(), authors).await

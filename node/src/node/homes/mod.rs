@@ -46,7 +46,7 @@ impl HomeNetworks {
 }
 
 fn public_topic(room: &RoomName) -> Result<Topic, HomeError> {
-    if room.is_alias() || room.is_secret() {
+    if !room.is_public() {
         return Err(HomeError::NotPublic(room.clone()));
     }
     Ok(RoomId::of(room).topic())

@@ -41,7 +41,7 @@ impl Node {
         let (directory, everybody) = (&self.0.private.directory, self.people(None).await?);
         let colleagues = everybody.in_rooms();
         let nick = alias_for(who);
-        let alias = nick.clone().or_else(|| RoomName::parse_local(&format!("dm/{who}")).ok());
+        let alias = nick.clone().or_else(|| RoomName::direct(who).ok());
         let mut contact = match alias.and_then(|alias| directory.read().contact_called(&alias)) {
             Some(contact) => contact,
             None if is_key(who) => {

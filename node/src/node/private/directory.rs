@@ -21,6 +21,7 @@ use crate::{
         error::RoomError,
         lookalike::look,
         private::{Contact, Standing, Trust},
+        secret::Secret,
     },
     node::profile::ProfileError,
     util::{saved, time::now_ms},
@@ -33,7 +34,7 @@ const GRACE_MS: u64 = 30 * 24 * 60 * 60 * 1000;
 /// A private room or a conversation.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(in crate::node) struct Entry {
-    pub(super) full_name: RoomName,
+    pub(super) full_name: Secret<RoomName>,
     /// Whether the node opens it when it starts.
     pub(in crate::node) joined: bool,
     /// When it got a successor, in milliseconds since 1970.
@@ -41,7 +42,7 @@ pub(in crate::node) struct Entry {
     pub(super) partner: Option<Partner>,
     /// The full name of the room that has taken over its alias.
     #[serde(default)]
-    pub(super) successor: Option<RoomName>,
+    pub(super) successor: Option<Secret<RoomName>>,
     /// The marks of the successors that the user does not want to be told of.
     #[serde(default)]
     pub(super) dismissed: Vec<[u8; 32]>,
@@ -49,7 +50,14 @@ pub(in crate::node) struct Entry {
 
 impl Entry {
     pub(super) fn joined(full_name: RoomName) -> Self {
-        Self { full_name, joined: true, replaced_ms: None, partner: None, successor: None, dismissed: Vec::new() }
+        Self {
+            full_name: full_name.into(),
+            joined: true,
+            replaced_ms: None,
+            partner: None,
+            successor: None,
+            dismissed: Vec::new(),
+        }
     }
 
     /// Whether the node may open the room by itself.
@@ -76,7 +84,7 @@ pub(super) struct Entries {
 
 impl Entries {
     pub(super) fn alias_of(&self, full_name: &RoomName) -> Option<&RoomName> {
-        self.rooms.iter().find(|(_, entry)| entry.full_name == *full_name).map(|(alias, _)| alias)
+        self.rooms.iter().find(|(_, entry)| entry.full_name.expose() == full_name).map(|(alias, _)| alias)
     }
 
     pub(super) fn contacts(&self) -> impl Iterator<Item = Contact> {
@@ -111,7 +119,7 @@ impl Entries {
         let is_free = |alias: &RoomName| {
             if alias.is_conversation() { self.contact_called(alias).is_none() } else { !self.is_taken(alias) }
         };
-        let alias = aliases.find(is_free).unwrap_or_else(|| redacted(&entry.full_name));
+        let alias = aliases.find(is_free).unwrap_or_else(|| redacted(entry.full_name.expose()));
         self.rooms.insert(alias.clone(), entry);
         alias
     }
@@ -181,7 +189,7 @@ impl Directory {
 
     /// Returns what the store calls a room. Only a known alias changes.
     pub(in crate::node) fn full_name(&self, name: &RoomName) -> RoomName {
-        self.read().rooms.get(name).map_or(name, |entry| &entry.full_name).clone()
+        self.read().rooms.get(name).map_or(name, |entry| entry.full_name.expose()).clone()
     }
 
     pub(in crate::node) fn contact_in(&self, alias: &RoomName) -> Option<Contact> {

@@ -18,10 +18,7 @@ use std::{
     time::Duration,
 };
 
-use distchat_crdt::{
-    AuthorId, RoomId, RoomName,
-    private::{self, CONVERSATION},
-};
+use distchat_crdt::{AuthorId, RoomId, RoomName, RoomRef, private::CONVERSATION};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
 pub(super) use self::directory::Directory;
@@ -72,12 +69,13 @@ impl Node {
     pub async fn resolve(&self, name: &RoomName, authors: &[AuthorId]) -> Result<RoomName, PrivateError> {
         let directory = &self.0.private.directory;
         let name = directory.alias(name);
-        match private::label(&name) {
-            Some(CONVERSATION) => self.restore_conversation(&name, authors).await,
-            Some(_) => Ok(Box::pin(self.add_private(name)).await?),
-            None if !name.is_alias() || directory.read().rooms.contains_key(&name) => Ok(name),
-            None if name.is_conversation() => Ok(self.contact(name.as_str()).await?.room),
-            None => Err(PrivateError::UnknownRoom(name)),
+        match name.to_ref() {
+            RoomRef::Public(_) => Ok(name),
+            RoomRef::Secret if name.label() == CONVERSATION => self.restore_conversation(&name, authors).await,
+            RoomRef::Secret => Ok(Box::pin(self.add_private(name)).await?),
+            _ if directory.read().rooms.contains_key(&name) => Ok(name),
+            RoomRef::Direct(who) => Ok(self.contact(who).await?.room),
+            RoomRef::Private(_) => Err(PrivateError::UnknownRoom(name)),
         }
     }
 
@@ -87,7 +85,7 @@ impl Node {
     /// # Errors
     /// As for [`Node::resolve`] and [`Node::open_room`].
     pub async fn join(&self, name: &RoomName) -> Result<Room, PrivateError> {
-        if !name.is_alias() && !name.is_secret() {
+        if name.is_public() {
             self.0.homes.book.set_left(RoomId::of(name).topic(), false);
             return Ok(self.open_room(name).await?);
         }
@@ -99,7 +97,7 @@ impl Node {
     /// Finds out what a room that is being opened is, and who may enter it.
     pub(super) async fn access(&self, alias: RoomName) -> Result<Access, RoomError> {
         if !alias.is_alias() {
-            return Ok(Access::new(alias.clone(), alias));
+            return Ok(Access::new(alias.clone(), alias.into()));
         }
         let entry = self.0.private.directory.read().rooms.get(&alias).cloned();
         let Entry { full_name, replaced_ms, partner, .. } = entry.ok_or_else(|| RoomError::Left(alias.clone()))?;

@@ -73,8 +73,8 @@ impl Node {
         }
         let (entries, people, mut moves) = (self.0.private.directory.read(), self.people(None).await?, Vec::new());
         for (alias, entry) in entries.current() {
-            let posted_in = |entry: &Entry| posted.get(&entry.full_name).into_iter().flatten();
-            let earlier = || entries.predecessors(&entry.full_name).flat_map(|(_, entry)| posted_in(entry));
+            let posted_in = |entry: &Entry| posted.get(entry.full_name.expose()).into_iter().flatten();
+            let earlier = || entries.predecessors(entry.full_name.expose()).flat_map(|(_, entry)| posted_in(entry));
             let claim = |(key, author, moved): &(Key, AuthorId, Moved), is_rival| Claim {
                 key: *key,
                 author: *author,
@@ -86,12 +86,12 @@ impl Node {
             for posted in posted_in(entry) {
                 // Whoever has switched to a rival may have come back.
                 let is_rival = earlier().any(|(.., moved)| moved.successor == posted.2.successor);
-                if !is_rival || !self.has_come_over(posted.1, posted.0, &entry.full_name).await? {
+                if !is_rival || !self.has_come_over(posted.1, posted.0, entry.full_name.expose()).await? {
                     claims.push(claim(posted, is_rival));
                 }
             }
             for rival in earlier().filter(|(.., moved)| entries.marked(&moved.successor).is_none()) {
-                if !self.has_come_over(rival.1, rival.0, &entry.full_name).await? {
+                if !self.has_come_over(rival.1, rival.0, entry.full_name.expose()).await? {
                     claims.push(claim(rival, true));
                 }
             }
@@ -100,7 +100,7 @@ impl Node {
             claims.retain(|claim| !entry.dismissed.contains(&claim.moved.successor));
             claims.sort_by_key(|claim| claim.key);
 
-            let mark = private::Invitation::mark(&entry.full_name);
+            let mark = private::Invitation::mark(entry.full_name.expose());
             let followed = earlier().filter(|(.., moved)| moved.successor == mark).min_by_key(|(key, ..)| *key);
             let persons = |authors: &[AuthorId]| authors.iter().map(|author| people.person(*author)).collect();
             for Claim { key, author, moved, is_rival, invitation } in claims {

@@ -15,6 +15,7 @@ use crate::{
 };
 
 /// An author who has written in a room, or is in it now.
+#[derive(Clone)]
 struct Sighting {
     room: RoomName,
     author: AuthorId,
@@ -52,16 +53,7 @@ impl Node {
 impl People {
     /// Leaves out conversations, which any stranger can begin under any name.
     pub(super) fn in_rooms(&self) -> Self {
-        let in_rooms = self.0.iter().filter(|sighting| !sighting.room.is_conversation());
-        Self(
-            in_rooms
-                .map(|Sighting { room, author, nick }| Sighting {
-                    room: room.clone(),
-                    author: *author,
-                    nick: nick.clone(),
-                })
-                .collect(),
-        )
+        Self(self.0.iter().filter(|sighting| !sighting.room.is_conversation()).cloned().collect())
     }
 
     pub(super) fn authors(&self) -> impl Iterator<Item = AuthorId> {

@@ -35,7 +35,7 @@ impl Node {
     /// # Errors
     /// If the label is too long or `dm`, or the room cannot be opened.
     pub async fn create_private(&self, label: &RoomName) -> Result<Room, PrivateError> {
-        self.enter_private(&new_name(label.as_str().strip_prefix("p/").unwrap_or(label.as_str()))?, &[0; 32]).await
+        self.enter_private(&new_name(if label.is_private() { label.label() } else { label.as_str() })?, &[0; 32]).await
     }
 
     /// Joins a private room by its [full name](Room::full_name). Case, spaces and line breaks do not matter. A successor takes
@@ -59,7 +59,7 @@ impl Node {
         if let Some((_, old)) = entries.predecessors(&name).next() {
             let members = self.people(None).await?.in_room(room);
             let others = members.into_iter().filter(|member| ![author, self.author()].contains(member));
-            invitation.replaces = private::Invitation::mark(&old.full_name);
+            invitation.replaces = private::Invitation::mark(old.full_name.expose());
             invitation.invited = [author].into_iter().chain(others).take(MAX_INVITED).collect();
         }
         self.send_invitation(&self.invitee(author).await?, &invitation).await
@@ -153,11 +153,11 @@ impl Node {
 
     /// Returns the full name of the private room with this alias.
     pub(super) fn private_name(&self, alias: &RoomName) -> Result<RoomName, PrivateError> {
-        if !alias.is_alias() || alias.is_conversation() {
+        if !alias.is_private() {
             return Err(PrivateError::NotPrivate(alias.clone()));
         }
         let entries = self.0.private.directory.read();
-        Ok(entries.rooms.get(alias).ok_or_else(|| PrivateError::UnknownRoom(alias.clone()))?.full_name.clone())
+        Ok(entries.rooms.get(alias).ok_or_else(|| PrivateError::UnknownRoom(alias.clone()))?.full_name.expose().clone())
     }
 
     pub(super) async fn invitee(&self, author: AuthorId) -> Result<Contact, PrivateError> {

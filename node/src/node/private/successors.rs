@@ -53,7 +53,8 @@ impl Entries {
 
     pub(super) fn predecessors<'a>(&'a self, of: &'a RoomName) -> impl Iterator<Item = (&'a RoomName, &'a Entry)> {
         self.rooms.iter().filter(move |(_, entry)| {
-            entry.successor.as_ref() == Some(of) || private::moves_between(&entry.full_name, of) == Some(1)
+            entry.successor.as_ref().is_some_and(|it| it.expose() == of)
+                || private::moves_between(entry.full_name.expose(), of) == Some(1)
         })
     }
 
@@ -65,14 +66,15 @@ impl Entries {
     }
 
     pub(super) fn marked(&self, mark: &[u8; 32]) -> Option<(&RoomName, &Entry)> {
-        let is_it = |entry: &Entry| entry.partner.is_none() && private::Invitation::mark(&entry.full_name) == *mark;
+        let is_it =
+            |entry: &Entry| entry.partner.is_none() && private::Invitation::mark(entry.full_name.expose()) == *mark;
         self.rooms.iter().find(|(_, entry)| is_it(entry))
     }
 
     /// Relates a room by its name. Older releases choose unrelated names, and send the mark of what it `replaces`.
     pub(super) fn relation(&self, name: &RoomName, replaces: &[u8; 32]) -> Option<Relation> {
         let by_name = self.current().find_map(|(alias, entry)| {
-            Some(match private::moves_between(&entry.full_name, name)? {
+            Some(match private::moves_between(entry.full_name.expose(), name)? {
                 ..0 => Relation::Predecessor(alias.clone()),
                 0 => Relation::Rival(alias.clone()),
                 1.. => Relation::Successor(alias.clone()),
@@ -101,7 +103,7 @@ impl Entries {
             }
             Some(Relation::Successor(alias) | Relation::Rival(alias)) => {
                 let old = self.rooms.insert(alias.clone(), new);
-                let old = old.map(|old| Entry { replaced_ms, successor: Some(name.clone()), ..old });
+                let old = old.map(|old| Entry { replaced_ms, successor: Some(name.clone().into()), ..old });
                 let old = old.map(|old| self.add(&format!("{alias}-old"), old));
                 (alias, old)
             }

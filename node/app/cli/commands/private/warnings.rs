@@ -10,7 +10,7 @@ use crate::process::exit::Failure;
 
 /// Warns of each public room whose name looks like an invitation, or like a private room or a conversation of the profile.
 pub(in crate::cli::commands) async fn of_rooms(context: &mut Context, mut rooms: Vec<RoomName>) -> Result<(), Failure> {
-    rooms.retain(|room| !room.is_alias() && !room.is_secret());
+    rooms.retain(|room| room.is_public());
     if rooms.is_empty() {
         return Ok(());
     }

@@ -83,7 +83,7 @@ impl Web {
 
 fn public_room(text: &str) -> Result<RoomName, String> {
     let room = RoomName::parse_local(text).map_err(|error| error.to_string())?;
-    let is_public = !room.is_alias() && !room.is_secret();
+    let is_public = room.is_public();
     is_public.then_some(room).ok_or_else(|| "guests can be let only into a public room".to_owned())
 }
 
