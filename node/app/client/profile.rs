@@ -135,8 +135,8 @@ mod tests {
         let node = start().await;
         let room = open_as(&node, &room_name("general"), Some("me")).await.unwrap();
         for (guest, nick) in [(1, "twin"), (2, "twin"), (3, "old"), (3, "new")] {
-            room.post_as(GuestId(guest), Post::Nick { nick: nick.into() }).await.unwrap();
-            room.post_as(GuestId(guest), Post::text("hello")).await.unwrap();
+            room.post_as(GuestId(guest), Post::Nick { nick: nick.into() }, None).await.unwrap();
+            room.post_as(GuestId(guest), Post::text("hello"), None).await.unwrap();
         }
         let [twin, _, renamed, _] = &room.lines(Page::Newest(4)).await.unwrap()[..] else { panic!() };
         let (twin, renamed) = (twin.author.short(), renamed.author.short());

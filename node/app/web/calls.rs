@@ -233,7 +233,7 @@ async fn post(web: &Web, user: &User, room: &Room, post: Post, again: Option<Hex
         }
     }
     match user.guest() {
-        Some(guest) => guest.admit_post().map(|()| room.post_as(guest.saved.id, post))?.await.map(Some),
+        Some(guest) => guest.admit_post().map(|()| room.post_as(guest.saved.id, post, None))?.await.map(Some),
         None => Ok(room.post(post).await?.map(|line| line.key)),
     }
 }

@@ -117,7 +117,7 @@ impl Guests {
         let (room, id) = (web.room(&self.room), GuestId(rand::random()));
         let author = web.node.guest_author(id).await?;
         let guest = SavedGuest { id, author, room: self.room.clone(), name: name.to_owned(), cookie: Secret::new() };
-        room.post_as(id, Post::Nick { nick: format!("{name}{GUEST_MARK}") }).await?;
+        room.post_as(id, Post::Nick { nick: format!("{name}{GUEST_MARK}") }, None).await?;
         web.saved.change(|saved| saved.guests.push(guest.clone())).await?;
         lock(&self.all).push(Guest::new(guest.clone()));
         Ok(guest.cookie)

@@ -413,6 +413,19 @@ fn burst_of_posts_and_events_passes_the_socket() {
 }
 
 #[test]
+fn posts_under_way_when_the_service_is_killed_are_stored_once() {
+    let machine = Machine::loopback();
+    let mut service = daemon(machine.chat("ann"));
+    let chat = machine.chat("ann").room("general").start();
+    let texts: Vec<String> = (0..3000).map(|number| format!("line {number}")).collect();
+    chat.send(&texts.join("\n"));
+    chat.wait_text("line 10");
+    service.kill9();
+    service.begin_again();
+    assert!(chat.history().iter().map(|message| &message.text).eq(&texts), "{}", chat.report());
+}
+
+#[test]
 fn concurrent_scripts_post_everything_in_order() {
     let machine = Machine::loopback();
     let daemon = daemon(machine.chat("ann"));

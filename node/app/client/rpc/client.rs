@@ -128,7 +128,7 @@ pub(crate) async fn running_node(config: &Config) -> Option<(Vec<PeerInfo>, Vec<
     let (remote, attached) = remote::attach(directory).await.ok()??;
     let (reply, answer) = oneshot::channel();
     let asking = async {
-        let request = Request { effect: Effect::Read, fields: json!({"do": "held-peers"}) };
+        let request = Request::new(Effect::Read, json!({"do": "held-peers"}));
         remote.order(Order { request, reply }).await;
         tokio::time::timeout(PARTING, answer).await
     };
@@ -296,7 +296,7 @@ impl Client {
     ) -> Result<T, Problem> {
         let mut fields = serde_json::to_value(arguments).map_err(Problem::invalid_request)?;
         fields.as_object_mut().map(|fields| fields.insert("do".to_owned(), verb.into()));
-        decoded(serde_json::from_value(Box::pin(self.ask(Request { effect, fields })).await?))
+        decoded(serde_json::from_value(Box::pin(self.ask(Request::new(effect, fields))).await?))
     }
 
     /// Returns the connection to the node, if another process runs it.

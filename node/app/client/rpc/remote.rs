@@ -277,6 +277,9 @@ impl Attached {
     /// Gives a request its number and queues it to be written. Refuses one that is too long: the node would disconnect
     /// because of it, and it would be sent again, for ever.
     fn number(&mut self, request: &Request) -> Result<u64, Problem> {
+        if request.may_be_done && !compat::knows_tokens(self.level) {
+            return Err(node_gone());
+        }
         let id = self.next;
         let line = encode(&Numbered { id, request: compat::request_for(self.level, &request.fields) })?;
         if line.len() > MAX_QUESTION {
@@ -395,27 +398,33 @@ impl Attached {
     }
 
     /// Fails the requests that the node may or may not have carried out before it ended and that must not be repeated.
+    /// A post with a token can be.
     /// If it said good-bye, `bye` is the last request that it took up. Requests that were never written were not
     /// carried out.
     fn give_up_what_is_uncertain(&mut self, bye: Option<Option<u64>>) {
         let unwritten = self.unwritten.front().map(|(id, _)| *id);
         let written = |id: u64| unwritten.is_none_or(|unwritten| id < unwritten);
         let taken_up = |id: u64| written(id) && bye.is_none_or(|last| last.is_some_and(|last| id <= last));
-        let uncertain = self
-            .open
-            .extract_if(.., |id, open| taken_up(*id) && open.request.effect == Effect::Once)
-            .collect::<Vec<_>>();
-        for (_, open) in uncertain {
-            let message = "the node stopped before it confirmed this: check whether it was done, and repeat it if not";
-            // The caller may have given up.
-            let _ = open.reply.send(Err(Problem::new("node-gone", message)));
-        }
+        let is_exact = |request: &Request| compat::knows_tokens(self.level) && request.has_token();
+        let uncertain = self.open.extract_if(.., |id, Order { request, .. }| {
+            request.may_be_done |= taken_up(*id) && request.effect == Effect::Once;
+            request.may_be_done && !is_exact(request)
+        });
+        // A caller may have given up.
+        uncertain.for_each(|(_, order)| _ = order.reply.send(Err(node_gone())));
     }
 
     fn left(self) -> Left {
         let open = self.open.into_values().collect();
         Left { orders: self.orders, open, opened: self.opened, state: self.state.borrow().clone() }
     }
+}
+
+fn node_gone() -> Problem {
+    Problem::new(
+        "node-gone",
+        "the node stopped before it confirmed this: check whether it was done, and repeat it if not",
+    )
 }
 
 /// Takes the result out of an answer. It is null for `"done"`.

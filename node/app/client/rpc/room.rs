@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use distchat_node::{AuthorId, FileStatus, Key, Line, Message, Page, Post, RoomName};
+use distchat_node::{AuthorId, FileStatus, Key, Line, Message, Page, Post, PostToken, RoomName};
 
 use super::client::Client;
 use super::problem::Problem;
@@ -37,12 +37,18 @@ impl Room {
 
     /// Returns the post as a line of the transcript, if it is one.
     pub(crate) async fn post(&self, post: Post) -> Result<Option<Message>, Problem> {
+        // Only another process's node can end between a post and its answer.
+        self.post_once(post, self.client.local_session().is_none().then(PostToken::random)).await
+    }
+
+    /// Like [`Self::post`], with the token of a caller who may try again.
+    pub(crate) async fn post_once(&self, post: Post, token: Option<PostToken>) -> Result<Option<Message>, Problem> {
         if let Post::Edit { to, .. } | Post::Retraction { to } = &post
             && let Err(problem) = Box::pin(self.erase_typed(*to)).await
         {
             tracing::warn!(%problem, "the old text may stay in the chat's input history");
         }
-        self.store_post(post).await
+        self.store_post(post, token).await
     }
 
     /// Erases an own line from the chat's input history. Its text cannot be read any more once it is changed.

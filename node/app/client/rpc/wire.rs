@@ -122,6 +122,8 @@ pub(super) struct Request {
     pub(super) effect: Effect,
     /// An object with the verb and the arguments.
     pub(super) fields: Value,
+    /// Whether an earlier node may have carried it out, so that only its token keeps it from being done twice.
+    pub(super) may_be_done: bool,
 }
 
 /// A request with its number.
@@ -133,8 +135,16 @@ pub(super) struct Numbered<T> {
 }
 
 impl Request {
+    pub(super) fn new(effect: Effect, fields: Value) -> Self {
+        Self { effect, fields, may_be_done: false }
+    }
+
     pub(super) fn watch() -> Self {
-        Self { effect: Effect::Idempotent, fields: json!({"do": "watch"}) }
+        Self::new(Effect::Idempotent, json!({"do": "watch"}))
+    }
+
+    pub(super) fn has_token(&self) -> bool {
+        self.fields.get("token").is_some_and(Value::is_string)
     }
 
     pub(super) fn verb(&self) -> &str {

@@ -155,6 +155,11 @@ impl Room {
     }
 }
 
+/// A released node ignores a post's token.
+pub(super) fn knows_tokens(level: u32) -> bool {
+    level > 0
+}
+
 /// Explains why a node calls a request invalid. A stub makes only valid ones, so the node does not know it yet.
 pub(super) fn or_too_old(problem: Problem) -> Problem {
     if problem.code != "question" {

@@ -71,7 +71,7 @@ async fn introduce(client: &Client, room: RoomName) -> Result<(), Problem> {
         && !room.is_conversation()
         && let Some(nick) = stored(client, None).await?.nick.filter(|nick| nick != client.profile())
     {
-        client.store_post(room, Post::Nick { nick }).await?;
+        client.store_post(room, Post::Nick { nick }, None).await?;
     }
     Ok(())
 }

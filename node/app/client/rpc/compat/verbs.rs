@@ -23,12 +23,12 @@ operations! {
 
     #[operation("say", Once, answer = "message")]
     fn post_line(&self, room: RoomName, #[serde(flatten)] post: Post) -> Option<Message> {
-        self.store_post(room, post).await
+        self.store_post(room, post, None).await
     }
 
     #[operation("react", Once)]
     fn post_other(&self, room: RoomName, #[serde(flatten)] post: Post) {
-        self.store_post(room, post).await.map(drop)
+        self.store_post(room, post, None).await.map(drop)
     }
 
     #[operation("search", Read, answer = "found")]

@@ -1,8 +1,8 @@
 //! The operations on one room. Most correspond to a method of [`distchat_node::Room`].
 
 use distchat_node::{
-    FingerprintInfo, GuestId, Imported, Key, Line, Member, Message, Page, Post, Reaction, Receipt, Revision, RoomName,
-    RoomTopic, Statistics,
+    FingerprintInfo, GuestId, Imported, Key, Line, Member, Message, Page, Post, PostToken, Reaction, Receipt, Revision,
+    RoomName, RoomTopic, Statistics,
 };
 
 use super::ClientSession;
@@ -42,15 +42,19 @@ operations! {
         self.node.forget_room(&room).await?.then_some(()).ok_or(unknown)
     }
 
-    /// Returns the post as a line of the transcript, if it is one.
+    /// Returns the post as a line of the transcript, if it is one. With a token, it can be repeated.
     #[operation("post", Once, answer = "message")]
-    fn store_post(&self, room: RoomName, post: Post) -> Option<Message> {
-        Ok(self.kept_room(room)?.post(&post).await?.line)
+    fn store_post(&self, room: RoomName, post: Post, token: Option<PostToken>) -> Option<Message> {
+        let room = self.kept_room(room)?;
+        Ok(match token {
+            Some(token) => room.post_once(&post, token).await?.line,
+            None => room.post(&post).await?.line,
+        })
     }
 
     #[operation("post-as", Once, answer = "key")]
-    fn post_as(&self, room: RoomName, guest: GuestId, post: Post) -> Key {
-        Ok(self.node.post_as(guest, &self.kept_room(room)?, &post).await?)
+    fn post_as(&self, room: RoomName, guest: GuestId, post: Post, token: Option<PostToken>) -> Key {
+        Ok(self.kept_room(room)?.post_as(guest, &post, token).await?)
     }
 
     /// Returns at most [`PAGE`] lines.

@@ -8,10 +8,7 @@ use super::*;
 use crate::client::rpc::socket::Socket;
 
 fn post(text: String) -> Request {
-    Request {
-        effect: Effect::Once,
-        fields: json!({"do": "post", "room": "general", "post": {"do": "say", "text": text}}),
-    }
+    Request::new(Effect::Once, json!({"do": "post", "room": "general", "post": {"do": "say", "text": text}}))
 }
 
 /// Gives the client a request. Returns where its answer will arrive.
@@ -22,14 +19,14 @@ fn order(remote: &Remote, request: Request) -> oneshot::Receiver<Result<Value, P
 }
 
 /// Attaches to a node whose end of the connection is in the test's hands.
-async fn attach_to_test() -> (Remote, Attached, BufReader<Stream>) {
+async fn attach_to_test(level: u32) -> (Remote, Attached, BufReader<Stream>) {
     let directory = tempfile::tempdir().unwrap();
     let socket = Socket::listen(directory.path()).unwrap();
     let node = async {
         let mut stream = socket.accept().await.unwrap();
         let hello = Hello {
             distchat: VERSION,
-            level: 0,
+            level,
             version: String::new(),
             front_end: FrontEnd::Command,
             pid: 1,
@@ -51,7 +48,7 @@ async fn attach_to_test() -> (Remote, Attached, BufReader<Stream>) {
 #[tokio::test]
 async fn last_answers_arrive_after_the_node_stops_reading() {
     const TAKEN_UP: u64 = 100;
-    let (remote, attached, mut stream) = attach_to_test().await;
+    let (remote, attached, mut stream) = attach_to_test(0).await;
     let running = tokio::spawn(attached.run());
 
     let answers: Vec<_> = (0..TAKEN_UP).map(|n| order(&remote, post(n.to_string()))).collect();
@@ -78,7 +75,7 @@ async fn last_answers_arrive_after_the_node_stops_reading() {
 
 #[tokio::test]
 async fn only_a_valid_bye_ends_the_connection_cleanly() {
-    let (remote, attached, mut stream) = attach_to_test().await;
+    let (remote, attached, mut stream) = attach_to_test(0).await;
     let running = tokio::spawn(attached.run());
     let answer = order(&remote, post("once".to_owned()));
     stream.read_line(&mut String::new()).await.unwrap();
@@ -93,4 +90,28 @@ async fn only_a_valid_bye_ends_the_connection_cleanly() {
     let parse = |line| serde_json::from_str::<FromNode>(line);
     assert!(matches!(parse(r#"{"bye":null}"#), Ok(FromNode::Bye { bye: None })), "it took up nothing");
     assert!(matches!(parse(r#"{"bye":4}"#), Ok(FromNode::Bye { bye: Some(4) })));
+}
+
+#[tokio::test]
+async fn unconfirmed_post_is_repeated_only_between_nodes_that_know_tokens() {
+    for (lost, next, is_repeated) in [(1, 1, true), (0, 1, false), (1, 0, false)] {
+        let mut post = say("once".to_owned());
+        post.fields["token"] = json!(distchat_node::PostToken::random());
+        let (remote, attached, mut stream) = attach_to_test(lost).await;
+        let (running, answer) = (tokio::spawn(attached.run()), order(&remote, post.clone()));
+        stream.read_line(&mut String::new()).await.unwrap();
+        drop(stream);
+
+        let (remote, attached, mut stream) = attach_to_test(next).await;
+        let left = running.await.unwrap().unwrap();
+        left.open.into_iter().for_each(|order| remote.orders.try_send(order).unwrap());
+        let (running, mut line) = (tokio::spawn(attached.run()), String::new());
+        if is_repeated {
+            stream.read_line(&mut line).await.unwrap();
+            assert_eq!(serde_json::from_str::<Value>(&line).unwrap()["token"], post.fields["token"]);
+        } else {
+            assert_eq!(answer.await.unwrap().unwrap_err().code, "node-gone");
+        }
+        running.abort();
+    }
 }
