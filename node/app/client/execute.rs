@@ -3,17 +3,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use distchat_node::{Line, Multiaddr, Page, RoomName, StateChange};
+use distchat_node::{GuestId, Key, Line, Multiaddr, Page, Post, PostToken, RoomName, StateChange};
 
 use super::private::{self, Action, report::Private, secret};
 use super::question::alert;
 use super::question::{addressee, switch};
 use super::report::{COPIES_STAY, Report};
 use super::rpc::{Client, Problem, Room};
-use super::slash::Command;
+use super::slash::{self, Command};
 use super::{counts, files, homes, profile, search};
 
 /// What a command starts from.
+#[derive(Clone)]
 pub(crate) struct Context {
     pub(crate) node: Client,
     /// The room that lines go to.
@@ -22,6 +23,10 @@ pub(crate) struct Context {
     pub(crate) for_people: bool,
     /// Whether a person gives the commands, who is asked in case of doubt. A script is only told.
     pub(crate) asks: bool,
+    /// Who posts, if it is not the user.
+    pub(crate) guest: Option<GuestId>,
+    /// Lets the caller repeat a post.
+    pub(crate) token: Option<PostToken>,
 }
 
 /// The result of a command.
@@ -34,6 +39,8 @@ pub(crate) struct Outcome {
     pub(crate) entered: Option<RoomName>,
     /// The room that was left, or could not be opened.
     pub(crate) closed: Option<RoomName>,
+    /// The line that was posted.
+    pub(crate) posted: Option<Key>,
     /// The conversation in which a direct message was sent.
     pub(crate) written_to: Option<RoomName>,
     /// Why a direct message was not sent.
@@ -86,15 +93,7 @@ async fn try_to(context: &Context, command: Command, outcome: &mut Outcome) -> R
             }
             outcome.closed = Some(name);
         }
-        Command::Post(mut post) => {
-            let room = context.room(None)?;
-            let is_revision = post.is_revision();
-            if let Some(target) = post.target_mut() {
-                *target = if is_revision { own_line(&room, None).await? } else { newest_of_others(&room).await? }.key;
-            }
-            room.post(post).await?;
-            reports.extend(is_revision.then(|| Report::Notice(COPIES_STAY.to_owned())));
-        }
+        Command::Post(new) => post(context, new, outcome).await?,
         Command::Private(Action::Message { to, text }) => {
             message(context, &to, text, outcome).await.inspect_err(|problem| outcome.unsent = Some(problem.clone()))?;
         }
@@ -153,6 +152,11 @@ async fn try_to(context: &Context, command: Command, outcome: &mut Outcome) -> R
 }
 
 impl Context {
+    /// For a person who is asked in case of doubt.
+    pub(crate) fn new(node: Client, current: Option<RoomName>) -> Self {
+        Self { node, current, for_people: true, asks: true, guest: None, token: None }
+    }
+
     /// Whether a person types and reads. Only they join rooms for later runs, and have mutes.
     fn is_person(&self) -> bool {
         self.asks && self.for_people
@@ -166,6 +170,20 @@ impl Context {
         let closed = || Problem::new("room-not-open", format!("the room {name} is not open; /join {name} opens it"));
         self.node.room(name).ok_or_else(closed)
     }
+}
+
+async fn post(context: &Context, mut post: Post, outcome: &mut Outcome) -> Result<(), Problem> {
+    let (room, is_line, is_revision, mut notice) = (context.room(None)?, post.is_line(), post.is_revision(), None);
+    if let Some(target) = slash::open_target(&mut post) {
+        *target = if is_revision { own_line(&room, None).await? } else { newest_of_others(&room).await? }.key;
+        notice = is_revision.then(|| Report::Notice(COPIES_STAY.to_owned()));
+    }
+    outcome.posted = match context.guest {
+        Some(guest) => Some(room.post_as(guest, post, context.token).await?).filter(|_| is_line),
+        None => room.post_once(post, context.token).await?.map(|line| line.key),
+    };
+    outcome.reports.extend(notice);
+    Ok(())
 }
 
 async fn in_private(context: &Context, action: Action, outcome: &mut Outcome) -> Result<(), Problem> {

@@ -182,12 +182,8 @@ impl Outbox {
                         let outcome = Outcome { reports, current: from.clone(), ..Outcome::default() };
                         return self.start_command(from, std::future::ready(outcome));
                     }
-                    let context = Context {
-                        node: self.node.clone(),
-                        current: from.clone(),
-                        for_people: self.for_people,
-                        asks: self.asks,
-                    };
+                    let context = Context::new(self.node.clone(), from.clone());
+                    let context = Context { for_people: self.for_people, asks: self.asks, ..context };
                     self.start_command(from, execute::execute(context, command));
                 }
                 None => return,
@@ -251,9 +247,9 @@ mod tests {
             Finished::Post { result, .. } => result.unwrap(),
             Finished::Command { .. } | Finished::Transfer(_) => None,
         });
-        let stored = node.room(&room).unwrap().messages(4 * WINDOW).await.unwrap();
+        let stored = node.room(&room).unwrap().lines(distchat_node::Page::Newest(4 * WINDOW)).await.unwrap();
         assert!(lines.map(|line| line.key).eq(stored.iter().map(|line| line.key)));
-        assert!(stored.iter().map(|line| line.text.parse::<usize>().unwrap()).eq(0..3 * WINDOW));
+        assert!(stored.iter().map(|line| line.body.text().parse::<usize>().unwrap()).eq(0..3 * WINDOW));
         assert_eq!(stored.iter().position(|line| line.nick == "ann"), Some(301));
         node.shutdown().await;
     }

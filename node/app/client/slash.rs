@@ -344,6 +344,24 @@ pub(crate) fn has_secret(line: &str) -> bool {
     is_accept || secret::find(line).is_some() || secret::has_digits(line)
 }
 
+/// Returns the target of a post, if it has yet to be chosen.
+pub(crate) fn open_target(post: &mut Post) -> Option<&mut Key> {
+    post.target_mut().filter(|target| **target == TARGET)
+}
+
+/// Replaces each `:name:` in a post that was not typed as one line.
+pub(crate) fn with_emoji(mut post: Post) -> Post {
+    if let Post::Text { text }
+    | Post::Action { text }
+    | Post::Reply { text, .. }
+    | Post::Edit { text, .. }
+    | Post::Reaction { emoji: text, .. } = &mut post
+    {
+        *text = emoji::expand(text);
+    }
+    post
+}
+
 /// Returns the line that a user types for a post.
 pub(crate) fn line(post: &Post) -> String {
     match post {

@@ -67,6 +67,10 @@ impl User {
         if let Self::Guest(guest) = self { Some(guest) } else { None }
     }
 
+    pub(super) fn audience(&self) -> Audience {
+        self.guest().map_or(Audience::Owner, |_| Audience::Guests)
+    }
+
     pub(super) fn guest_id(&self) -> Option<GuestId> {
         self.guest().map(|guest| guest.saved.id)
     }
@@ -75,13 +79,9 @@ impl User {
         self.guest().map_or(web.node.author(), |guest| guest.saved.author)
     }
 
-    pub(super) fn sees(&self, room: &RoomName) -> bool {
-        self.guest().is_none_or(|guest| guest.saved.room == *room)
-    }
-
-    /// The only way from a room's name in a request to the room.
+    /// Returns the room that a route names. Calls are checked by their declarations.
     pub(super) fn room(&self, web: &Web, name: &RoomName) -> Result<Room, Problem> {
-        if self.sees(name) { Ok(web.room(name)) } else { Err(forbidden()) }
+        if self.guest().is_none_or(|guest| guest.saved.room == *name) { Ok(web.room(name)) } else { Err(forbidden()) }
     }
 }
 

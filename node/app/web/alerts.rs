@@ -1,29 +1,60 @@
-//! The node's alerts, as the owner's page gets them.
+//! What waits for a decision of the owner: the node's alerts, requests and invitations.
 
-use distchat_node::RoomName;
-use serde_json::{Value, json};
+use distchat_node::{AuthorId, RoomName, Standing};
+use serde::Serialize;
 
-use crate::client::question::{Question, alert};
-use crate::client::rpc::Client;
-use crate::client::slash::Command;
-use crate::process::escape::visible;
+use super::calls::Caller;
+use super::lines::escaped;
+use crate::client::private::report::moved_on;
+use crate::client::question::alert;
+use crate::client::rpc::{Problem, operations};
 
-pub(super) async fn list(node: &Client, current: Option<&RoomName>) -> Value {
-    let encode = |alert: alert::Alert| {
-        let text: Vec<_> = alert.text.lines().map(visible).collect();
-        let answers = alert.answers.iter().map(|(label, line)| json!({"label": visible(label), "line": line}));
-        json!({
-            "room": alert.room, "title": alert.title, "summary": visible(&alert.summary), "text": text,
-            "answers": answers.collect::<Value>(), "is_new": alert.is_new,
-        })
-    };
-    alert::all(node, current).await.into_iter().map(encode).collect()
+#[derive(Serialize)]
+pub(super) struct Alert {
+    room: Option<RoomName>,
+    title: &'static str,
+    summary: String,
+    text: Vec<String>,
+    /// Each label with the line that a user would type for it.
+    answers: Vec<(String, String)>,
+    is_new: bool,
 }
 
-/// Returns the question about a line for a room that others have moved on from.
-pub(super) async fn check(node: &Client, line: &str, command: &Command, room: &RoomName) -> Option<Question> {
-    if !room.is_alias() || room.is_conversation() {
-        return None;
+/// A request for a conversation, or an invitation in one.
+#[derive(Serialize)]
+pub(super) struct Waiting {
+    room: RoomName,
+    author: AuthorId,
+    /// The private room of an invitation.
+    label: Option<String>,
+    /// Who has moved on, if that room is a successor.
+    moved: Option<String>,
+}
+
+operations! {
+    impl Caller, without stubs;
+
+    #[operation("alerts", Read, page = Owner)]
+    fn alerts(&self, room: Option<RoomName>) -> Vec<Alert> {
+        let shown = |alert::Alert { room, title, summary, text, answers, is_new, .. }| {
+            let answers = answers.into_iter().map(|(label, line)| (escaped(&label), line)).collect();
+            Alert { room, title, summary: escaped(&summary), text: text.lines().map(escaped).collect(), answers, is_new }
+        };
+        Ok(alert::all(&self.web.node, room.as_ref()).await.into_iter().map(shown).collect())
     }
-    alert::of_moves(node).await.iter().find_map(|alert| alert.check(line, command, room))
+
+    #[operation("inbox", Read, page = Owner)]
+    fn inbox(&self) -> Vec<Waiting> {
+        let (node, mut waiting) = (&self.web.node, Vec::new());
+        let moves = node.moves().await.unwrap_or_default();
+        for invitation in node.invitations().await? {
+            let moved = moves.iter().find(|moved| moved.invitation == Some(invitation.key));
+            let (label, moved) = (Some(escaped(&invitation.label)), moved.map(|moved| escaped(&moved_on(moved))));
+                        waiting.push(Waiting { room: invitation.via, author: invitation.from.author, label, moved });
+        }
+        for contact in node.contacts().await?.into_iter().filter(|contact| contact.standing == Standing::Request) {
+            waiting.push(Waiting { room: contact.room, author: contact.author, label: None, moved: None });
+        }
+        Ok(waiting)
+    }
 }

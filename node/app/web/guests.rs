@@ -4,14 +4,16 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use distchat_node::{AuthorId, GUEST_MARK, GuestId, Post, RoomName, check_nick};
-use serde_json::{Value, json};
+use distchat_node::{AuthorId, GuestId, Post, RoomName, check_nick};
+use serde::Serialize;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio_util::sync::CancellationToken;
 
+use super::calls::Caller;
+use super::lines::escaped;
 use super::saved::{Saved, SavedGuest, Secret};
 use super::{Web, lock, qr_code};
-use crate::client::rpc::Problem;
+use crate::client::rpc::{Problem, operations};
 
 const MAX_GUESTS: usize = 200;
 /// How many pages a guest may have open.
@@ -27,8 +29,6 @@ const CALLS: (Duration, u32) = (Duration::from_millis(20), 200);
 pub(super) struct Guest {
     pub(super) saved: SavedGuest,
     pub(super) removed: CancellationToken,
-    /// Held while the guest posts: see [`super::calls`].
-    pub(super) posting: tokio::sync::Mutex<()>,
     pages: Arc<Semaphore>,
     /// When the guest's posts, and calls, are paid off.
     posts: Mutex<Instant>,
@@ -38,8 +38,7 @@ pub(super) struct Guest {
 impl Guest {
     fn new(saved: SavedGuest) -> Arc<Self> {
         let (pages, now) = (Semaphore::new(MAX_PAGES).into(), Instant::now());
-        let (removed, posting) = Default::default();
-        Arc::new(Self { saved, removed, posting, pages, posts: now.into(), calls: now.into() })
+        Arc::new(Self { saved, removed: CancellationToken::new(), pages, posts: now.into(), calls: now.into() })
     }
 
     pub(super) fn open_page(&self) -> Result<OwnedSemaphorePermit, Problem> {
@@ -117,23 +116,58 @@ impl Guests {
         let (room, id) = (web.room(&self.room), GuestId(rand::random()));
         let author = web.node.guest_author(id).await?;
         let guest = SavedGuest { id, author, room: self.room.clone(), name: name.to_owned(), cookie: Secret::new() };
-        room.post_as(id, Post::Nick { nick: format!("{name}{GUEST_MARK}") }, None).await?;
+        room.post_as(id, Post::Nick { nick: GuestId::nick(name) }, None).await?;
         web.saved.change(|saved| saved.guests.push(guest.clone())).await?;
         lock(&self.all).push(Guest::new(guest.clone()));
         Ok(guest.cookie)
     }
+}
 
-    pub(super) async fn remove(&self, saved: &Saved, author: AuthorId) -> Result<(), Problem> {
-        saved.change(|saved| saved.guests.retain(|guest| guest.author != author)).await?;
-        lock(&self.all).extract_if(.., |guest| guest.saved.author == author).for_each(|guest| guest.removed.cancel());
+/// What the host sees.
+#[derive(Serialize)]
+pub(super) struct GuestList {
+    room: RoomName,
+    url: String,
+    qr: Vec<Vec<bool>>,
+    guests: Vec<ListedGuest>,
+}
+
+#[derive(Serialize)]
+struct ListedGuest {
+    author: AuthorId,
+    name: String,
+    online: bool,
+}
+
+impl Caller {
+    fn guests(&self) -> Result<&Guests, Problem> {
+        self.web.guests.as_ref().ok_or_else(|| Problem::new("usage", "start with --guests ROOM to admit guests"))
+    }
+}
+
+operations! {
+    impl Caller, without stubs;
+
+    #[operation("guests", Read, page = Owner)]
+    fn list_guests(&self) -> GuestList {
+        let listed = |guest: Arc<Guest>| {
+            ListedGuest { author: guest.saved.author, name: escaped(&guest.saved.name), online: guest.is_online() }
+        };
+        let (host, url) = (self.guests()?, self.guests()?.url(&self.web.saved).await);
+        Ok(GuestList { room: host.room.clone(), qr: qr_code(&url), url, guests: host.all().into_iter().map(listed).collect() })
+    }
+
+    #[operation("remove-guest", Idempotent, page = Owner)]
+    fn remove_guest(&self, author: AuthorId) {
+        let all = &self.guests()?.all;
+        self.web.saved.change(|saved| saved.guests.retain(|guest| guest.author != author)).await?;
+        lock(all).extract_if(.., |guest| guest.saved.author == author).for_each(|guest| guest.removed.cancel());
         Ok(())
     }
 
-    /// Returns what the host sees.
-    pub(super) async fn describe(&self, saved: &Saved) -> Value {
-        let one = |guest: &Arc<Guest>| json!({"author": guest.saved.author, "name": super::lines::plain(&guest.saved.name), "online": guest.is_online()});
-        let (url, guests) = (self.url(saved).await, self.all().iter().map(one).collect::<Value>());
-        json!({"room": self.room, "qr": qr_code(&url), "url": url, "guests": guests})
+    #[operation("renew-code", Once, page = Owner)]
+    fn renew_code(&self) {
+        self.web.saved.change(|saved| saved.code = Secret::new()).await
     }
 }
 

@@ -1,20 +1,22 @@
-//! Turns the node's updates into what pages are sent. A line is rendered once for all of them.
+//! Forwards the node's updates to the pages. A push is encoded once for all owner's pages, and once for all guests.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use axum::extract::ws::Utf8Bytes;
-use distchat_node::{Event, Fingerprint, Key, Message, PeerId, RoomName, Update};
+use distchat_node::{Change, Event, Fingerprint, PeerId, RoomName, Update};
 use futures::FutureExt;
-use serde_json::{Value, json};
+use serde::Serialize;
+use serde_json::json;
 use tokio::sync::broadcast;
 
-use super::lines::{self, HexKey};
+use super::access::Audience;
+use super::lines::{Line, escaped};
+use super::socket::{RoomKind, State};
 use super::{Web, lock};
 use crate::client::report::{self, Report};
-use crate::client::rpc::{Events, Notification, Problem, Room};
-use crate::process::escape::visible;
+use crate::client::rpc::{Events, Notification};
 
 /// How many pushes a page may fall behind before it loads everything again.
 const QUEUE: usize = 256;
@@ -25,15 +27,40 @@ const UPDATES: usize = 16_384;
 /// With more new or changed lines of a room in one batch, pages load it again instead.
 const LINES: usize = 200;
 
-/// A message to pages. Without a room, it is for the owner.
-#[derive(Clone, Debug)]
-pub(super) struct Push {
-    pub(super) room: Option<RoomName>,
-    pub(super) json: Utf8Bytes,
+/// What a page gets without asking.
+#[derive(Serialize)]
+#[serde(tag = "push", rename_all = "snake_case")]
+pub(super) enum Push {
+    State(State),
+    Lines {
+        room: RoomName,
+        /// The first line of a conversation may come before the state that lists it.
+        kind: RoomKind,
+        added: Vec<Line>,
+        changed: Vec<Line>,
+    },
+    /// The page must load this room again, or all rooms.
+    Reload {
+        room: Option<RoomName>,
+    },
+    /// The reading position or the mutes of a room have changed.
+    Position {
+        room: RoomName,
+    },
+    Notice {
+        text: String,
+    },
+    Inbox,
+}
+
+impl Push {
+    pub(super) fn encode(&self) -> Utf8Bytes {
+        json!(self).to_string().into()
+    }
 }
 
 pub(super) struct Hub {
-    pushes: broadcast::Sender<Push>,
+    pushes: broadcast::Sender<(Audience, Utf8Bytes)>,
     /// The fingerprint at which each peer was last found equal, in each room.
     synced: Mutex<BTreeMap<(PeerId, RoomName), Fingerprint>>,
 }
@@ -45,7 +72,7 @@ impl Default for Hub {
 }
 
 impl Hub {
-    pub(super) fn subscribe(&self) -> broadcast::Receiver<Push> {
+    pub(super) fn subscribe(&self) -> broadcast::Receiver<(Audience, Utf8Bytes)> {
         self.pushes.subscribe()
     }
 
@@ -53,68 +80,65 @@ impl Hub {
         lock(&self.synced).get(&(peer, room.clone())).copied()
     }
 
-    fn push(&self, room: Option<&RoomName>, json: Value) {
+    fn push(&self, audience: Audience, push: &Push) {
         // It is no error if no page is open.
-        let _ = self.pushes.send(Push { room: room.cloned(), json: json.to_string().into() });
+        let _ = self.pushes.send((audience, push.encode()));
     }
 
     fn notice(&self, text: &str) {
-        self.push(None, json!({"push": "notice", "text": visible(text)}));
+        self.push(Audience::Owner, &Push::Notice { text: escaped(text) });
     }
-}
-
-/// What has changed in a room.
-#[derive(Default)]
-struct Changes {
-    new: Vec<Arc<Message>>,
-    changed: BTreeSet<Key>,
-    reloads: bool,
 }
 
 /// Runs until the node has ended for good.
 pub(super) async fn run(web: &Web, mut events: Events) {
     while let Some(first) = events.next().await {
         let waiting = std::iter::from_fn(|| tokio::task::unconstrained(events.next()).now_or_never().flatten());
-        let mut rooms = BTreeMap::new();
-        std::iter::once(first)
-            .chain(waiting.take(UPDATES))
-            .for_each(|notification| note(web, &mut rooms, notification));
-        for (name, changes) in rooms.into_iter().filter(|_| web.hub.pushes.receiver_count() > 0) {
-            let push = render(&web.room(&name), changes).await.unwrap_or_else(|problem| {
-                tracing::debug!(%problem, "pages load a room again");
-                None
-            });
-            web.hub.push(Some(&name), push.unwrap_or(json!({"push": "reload", "room": name})));
+        let mut rooms = BTreeMap::<RoomName, Vec<Change>>::new();
+        for notification in std::iter::once(first).chain(waiting.take(UPDATES)) {
+            match notification {
+                Notification::Update(Update::Line { room, change }) => rooms.entry(room).or_default().push(change),
+                Notification::Update(Update::Replaced { room, .. }) => {
+                    rooms.entry(room).or_default().push(Change::Reload)
+                }
+                Notification::Back | Notification::Update(Update::Event(Event::Lagged { .. })) => {
+                    rooms.extend(web.node.rooms().into_iter().map(|info| (info.name, vec![Change::Reload])));
+                }
+                Notification::Gone => web.hub.notice("the node has stopped; waiting for another"),
+                Notification::Update(update) => forward(&web.hub, update),
+            }
+        }
+        for (room, changes) in rooms.iter().filter(|_| web.hub.pushes.receiver_count() > 0) {
+            let has_guests = web.guests.as_ref().is_some_and(|guests| guests.room == *room);
+            for audience in std::iter::once(Audience::Owner).chain(has_guests.then_some(Audience::Guests)) {
+                web.hub.push(audience, &changed_lines(room, changes, audience));
+            }
         }
         tokio::time::sleep(GATHER).await;
     }
 }
 
-fn note(web: &Web, rooms: &mut BTreeMap<RoomName, Changes>, notification: Notification) {
-    let (room, key) = match notification {
-        Notification::Update(Update::Line { room, change: distchat_node::Change::Added(line) }) => {
-            let message = Arc::new(Message::from(&*line));
-            return rooms.entry(room).or_default().new.extend(Some(message).filter(|message| !message.future));
+fn changed_lines(room: &RoomName, changes: &[Change], audience: Audience) -> Push {
+    let (mut added, mut changed) = (Vec::new(), Vec::new());
+    let shown = |line: &Arc<distchat_node::Line>| (!line.future).then(|| Line::new(line, audience));
+    for change in changes {
+        match change {
+            Change::Added(line) if changes.len() <= LINES => added.extend(shown(line)),
+            Change::Changed(line) if changes.len() <= LINES => changed.extend(shown(line)),
+            _ => return Push::Reload { room: Some(room.clone()) },
         }
-        Notification::Update(Update::Event(Event::Reacted { room, reaction })) => (room, reaction.to),
-        Notification::Update(Update::Revised { room, revision }) => (room, revision.to),
-        Notification::Update(Update::Transfer { room, status }) => (room, status.file.key),
-        Notification::Update(Update::Replaced { room, .. }) => return rooms.entry(room).or_default().reloads = true,
-        Notification::Back | Notification::Update(Update::Event(Event::Lagged { .. })) => {
-            return web.node.rooms().into_iter().for_each(|info| rooms.entry(info.name).or_default().reloads = true);
-        }
-        Notification::Gone => return web.hub.notice("the node has stopped; waiting for another"),
-        Notification::Update(update) => return note_other(&web.hub, update),
-    };
-    rooms.entry(room).or_default().changed.insert(key);
+    }
+    Push::Lines { room: room.clone(), kind: RoomKind::of(room), added, changed }
 }
 
-fn note_other(hub: &Hub, update: Update) {
+fn forward(hub: &Hub, update: Update) {
+    if let Update::State(change) = &update
+        && let Some(room) = change.room().cloned()
+    {
+        return hub.push(Audience::Owner, &Push::Position { room });
+    }
     match Report::of(update) {
-        Some(Report::Private(_) | Report::Home(_)) => hub.push(None, json!({"push": "inbox"})),
-        Some(Report::Event(Event::Named { room, author, from, .. })) => {
-            hub.push(Some(&room), json!({"push": "named", "room": room, "author": author, "from": HexKey(from)}));
-        }
+        Some(Report::Private(_) | Report::Home(_)) => hub.push(Audience::Owner, &Push::Inbox),
         Some(Report::Event(Event::Synced { room, peer_id, fingerprint, .. })) => {
             lock(&hub.synced).insert((peer_id, room), fingerprint);
         }
@@ -126,18 +150,4 @@ fn note_other(hub: &Hub, update: Update) {
         Some(Report::Event(Event::Forked { room, author })) => hub.notice(&report::forked(&room, &author.short())),
         _ => {}
     }
-}
-
-/// Returns `None` if pages must load the room again.
-async fn render(room: &Room, Changes { new, changed, reloads }: Changes) -> Result<Option<Value>, Problem> {
-    if reloads || new.len() + changed.len() > LINES {
-        return Ok(None);
-    }
-    let mut current = Vec::new();
-    for key in changed {
-        current.extend(lines::one(room, key).await?);
-    }
-    let new: Vec<Message> = new.into_iter().map(Arc::unwrap_or_clone).collect();
-    let (new, changed) = (lines::render(room, &new).await?, lines::render(room, &current).await?);
-    Ok(Some(json!({"push": "lines", "room": room.name(), "added": new, "changed": changed})))
 }

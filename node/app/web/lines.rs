@@ -1,14 +1,17 @@
 //! The lines of a transcript as the page shows them. Raw messages never reach a browser: they contain the room's id.
 
-use std::collections::BTreeMap;
-
 use data_encoding::HEXLOWER;
-use distchat_node::{AuthorId, FILE_MARK, FileStatus, Form, Key, Message, Reaction};
+use distchat_node::{AuthorId, Delivery, FileError, FileState, FileStatus, Key, Page, Reactions, RoomName};
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
 
-use crate::client::rpc::{Problem, Room};
+use super::access::Audience;
+use super::calls::Caller;
+use super::guests::MAX_UPLOAD;
+use crate::client::rpc::{Problem, operations};
 use crate::process::escape::{visible, visible_start};
+
+/// How many lines are loaded at once.
+pub(super) const PAGE: usize = 100;
 
 /// A key in hex, which sorts like the key. JavaScript's numbers cannot hold its time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -31,7 +34,7 @@ impl TryFrom<String> for HexKey {
 }
 
 /// Makes visible what could reorder or hide text. Line breaks and tabs stay.
-pub(super) fn plain(text: &str) -> String {
+pub(super) fn escaped(text: &str) -> String {
     let part = |part: &str| match part.strip_suffix(['\n', '\t']) {
         Some(start) => format!("{}{}", visible(start), part.get(start.len()..).unwrap_or_default()),
         None => visible(part).into_owned(),
@@ -39,73 +42,155 @@ pub(super) fn plain(text: &str) -> String {
     text.split_inclusive(['\n', '\t']).map(part).collect()
 }
 
-/// Returns a line without what has to be looked up.
-pub(super) fn bare(line: &Message) -> Value {
-    json!({
-        "key": HexKey(line.key), "author": line.author, "nick": visible(&line.nick), "ambiguous": line.nick_shared,
-        "time": line.time.millis(), "text": plain(&line.text), "action": line.form == Form::Action,
-        "delay": line.delay.map(|delay| delay.as_secs()),
-    })
+/// A line as a search finds it.
+#[derive(Serialize)]
+pub(super) struct Excerpt {
+    pub(super) key: HexKey,
+    author: AuthorId,
+    nick: String,
+    /// Whether the nick may be mistaken for another author's.
+    ambiguous: bool,
+    time: u64,
+    text: String,
 }
 
-/// Returns lines with their quotes, reactions and files.
-pub(super) async fn render(room: &Room, lines: &[Message]) -> Result<Vec<Value>, Problem> {
-    if lines.is_empty() {
-        return Ok(Vec::new());
+/// A [`distchat_node::Line`], escaped.
+#[derive(Serialize)]
+pub(super) struct Line {
+    #[serde(flatten)]
+    pub(super) excerpt: Excerpt,
+    action: bool,
+    deleted: bool,
+    edited: bool,
+    muted: bool,
+    /// How many seconds late it has arrived.
+    delay: Option<u64>,
+    reply: Option<Quote>,
+    file: Option<File>,
+    reactions: Vec<Reactions>,
+    pub(super) delivery: Option<Delivery>,
+    /// Whether all further changes are pushed. Otherwise the page has to `refresh` it.
+    settled: bool,
+}
+
+/// Has neither nick nor text if the line is not here.
+#[derive(Serialize)]
+struct Quote {
+    key: HexKey,
+    nick: Option<String>,
+    text: Option<String>,
+}
+
+#[derive(Serialize)]
+struct File {
+    name: String,
+    size: u64,
+    r#type: String,
+    caption: String,
+    status: FileState,
+}
+
+impl Excerpt {
+    fn new(key: Key, author: AuthorId, nick: &str, ambiguous: bool, text: &str) -> Self {
+        Self { key: HexKey(key), author, nick: escaped(nick), ambiguous, time: key.time.millis(), text: escaped(text) }
     }
-    let keys: Vec<Key> = lines.iter().map(|line| line.key).collect();
-    let (edited, reactions) = tokio::try_join!(Box::pin(room.edited(lines)), Box::pin(room.reactions(keys)))?;
-    let may_be_file = |line: &&Message| line.text.starts_with(FILE_MARK) || edited.contains(&line.key);
-    let candidates: Vec<Key> = lines.iter().filter(may_be_file).map(|line| line.key).collect();
-    let files = if candidates.is_empty() { Vec::new() } else { room.files_among(candidates).await? };
-    let mut rendered = Vec::new();
-    for line in lines {
-        let reply = match line.form {
-            Form::Reply(to) => Some(quote(to, one(room, to).await?)),
-            Form::Text | Form::Action => None,
+}
+
+impl Line {
+    /// A guest is not told whom the host has muted, nor who has the host's lines.
+    pub(super) fn new(line: &distchat_node::Line, audience: Audience) -> Self {
+        let text = if line.body.is_deleted() { String::new() } else { line.body.to_string() };
+        let mut reactions = line.reactions.clone();
+        reactions.iter_mut().for_each(|group| group.emoji = visible_start(&group.emoji, 12).into());
+        let quote = |distchat_node::Quote { key, line, .. }: &distchat_node::Quote| {
+            let start = |text: String| visible_start(text.lines().next().unwrap_or_default(), 200).into();
+            let (nick, text) = line.as_ref().map(|line| (escaped(&line.nick), start(line.body.to_string()))).unzip();
+            Quote { key: HexKey(*key), nick, text }
         };
-        let file = files.iter().find(|status| status.file.key == line.key).map(file);
-        let more = [
-            ("edited", json!(edited.contains(&line.key))),
-            ("reactions", grouped(&reactions, line.key)),
-            ("reply", json!(reply)),
-            ("file", json!(file)),
-        ];
-        let mut object = bare(line);
-        object
-            .as_object_mut()
-            .into_iter()
-            .for_each(|object| object.extend(more.clone().map(|(name, value)| (name.into(), value))));
-        rendered.push(object);
+        let file = |FileStatus { file, state, .. }: &FileStatus| {
+            let (name, caption) = (escaped(&file.name), escaped(&file.caption));
+            File { name, size: file.size, r#type: file.media_type.clone(), caption, status: state.clone() }
+        };
+        Self {
+            excerpt: Excerpt::new(line.key, line.author, &line.nick, line.nick_shared, &text),
+            action: line.body.is_action(),
+            deleted: line.body.is_deleted(),
+            edited: line.edited,
+            muted: line.muted && audience == Audience::Owner,
+            delay: line.delay.map(|delay| delay.as_secs()),
+            reply: line.quote.as_ref().map(quote),
+            file: line.body.file().map(file),
+            reactions,
+            delivery: line.delivery.filter(|_| audience == Audience::Owner),
+            settled: line.is_settled(),
+        }
     }
-    Ok(rendered)
 }
 
-/// Returns the line with this key, if it is here.
-pub(super) async fn one(room: &Room, key: Key) -> Result<Option<Message>, Problem> {
-    Ok(room.messages_before(key.next(), 1).await?.pop().filter(|line| line.key == key))
+#[derive(Serialize)]
+pub(super) struct Lines {
+    lines: Vec<Line>,
+    more: bool,
 }
 
-fn quote(key: Key, quoted: Option<Message>) -> Value {
-    let nick = quoted.as_ref().map(|line| visible(&line.nick));
-    let text = quoted.as_ref().map(|line| visible_start(line.text.lines().next().unwrap_or_default(), 200));
-    json!({"key": HexKey(key), "nick": nick, "text": text})
+#[derive(Serialize)]
+pub(super) struct Found {
+    hits: Vec<Hit>,
+    indexing: bool,
 }
 
-fn file(FileStatus { file, state, .. }: &FileStatus) -> Value {
-    json!({"name": visible(&file.name), "size": file.size, "type": file.media_type, "caption": plain(&file.caption), "status": state})
+#[derive(Serialize)]
+struct Hit {
+    room: RoomName,
+    line: Excerpt,
 }
 
-/// Returns the emoji of a line, the oldest first, each with its authors.
-fn grouped(reactions: &[Reaction], to: Key) -> Value {
-    let mut groups = BTreeMap::<&str, (Key, Vec<AuthorId>)>::new();
-    for reaction in reactions.iter().filter(|reaction| reaction.to == to && !reaction.emoji.is_empty()) {
-        groups.entry(&reaction.emoji).or_insert((reaction.key, Vec::new())).1.push(reaction.author);
+impl Caller {
+    async fn read(&self, room: &RoomName, page: Page) -> Result<Vec<Line>, Problem> {
+        let lines = self.web.room(room).lines(page).await?;
+        Ok(lines.iter().filter(|line| !line.future).map(|line| Line::new(line, self.user.audience())).collect())
     }
-    let mut groups: Vec<_> = groups.into_iter().collect();
-    groups.sort_by_key(|(_, (first, _))| *first);
-    groups
-        .into_iter()
-        .map(|(emoji, (_, authors))| json!({"emoji": visible_start(emoji, 12), "authors": authors}))
-        .collect()
+}
+
+operations! {
+    impl Caller, without stubs;
+
+    /// Returns the newest lines, or those before or after a key.
+    #[operation("lines", Read, page = Guests)]
+    fn lines(&self, room: RoomName, before: Option<Key>, after: Option<Key>) -> Lines {
+        let horizon = self.web.node.room_info(&room).map(|info| Key::last_of(info.horizon));
+        let page = match (after, before.or(horizon)) {
+            (Some(after), _) => Page::After(after, PAGE),
+            (None, Some(before)) => Page::Before(before, PAGE),
+            (None, None) => Page::Newest(PAGE),
+        };
+        let lines = self.read(&room, page).await?;
+        Ok(Lines { more: lines.len() == PAGE, lines })
+    }
+
+    /// Returns these lines as they are now.
+    #[operation("refresh", Read, page = Guests)]
+    fn refresh(&self, room: RoomName, keys: Vec<HexKey>) -> Vec<Line> {
+        self.read(&room, Page::These(keys.iter().take(PAGE).map(|key| key.0).collect())).await
+    }
+
+    /// Has the node fetch a file, within a guest's limit.
+    #[operation("fetch", Idempotent, page = Guests)]
+    fn fetch(&self, room: RoomName, key: Key) {
+        let room = self.web.room(&room);
+        let size = room.files_among(vec![key]).await?.pop().ok_or(FileError::Unknown)?.file.size;
+        if self.user.guest().is_some() && size > MAX_UPLOAD {
+            return Err(Problem::new("file-too-large", "the host must fetch a file of this size first"));
+        }
+        room.fetch_file(key).await
+    }
+
+    #[operation("search", Read, page = Owner)]
+    fn search(&self, words: String) -> Found {
+        let found = crate::client::search::run(&self.web.node, &words).await?;
+        let hits = found.hits.into_iter().map(|distchat_node::Hit { room, message: hit }| {
+            Hit { room, line: Excerpt::new(hit.key, hit.author, &hit.nick, hit.nick_shared, &hit.text) }
+        });
+        Ok(Found { hits: hits.collect(), indexing: found.indexing.is_some() })
+    }
 }

@@ -8,6 +8,7 @@ mod access;
 mod alerts;
 mod calls;
 mod code;
+mod compat;
 mod files;
 mod guests;
 mod hub;
@@ -16,7 +17,11 @@ mod listener;
 mod network;
 mod routes;
 mod saved;
+mod sidebar;
 mod socket;
+mod submit;
+#[cfg(test)]
+mod tests;
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -47,8 +52,6 @@ struct Web {
     ticket: Mutex<Option<Secret>>,
     hub: Hub,
     guests: Option<Guests>,
-    /// Held while the owner posts: see [`calls`].
-    posting: tokio::sync::Mutex<()>,
 }
 
 impl Web {
@@ -80,8 +83,7 @@ impl Server {
         }
         let ports = [Some(owner.address.port()), listener.as_ref().map(|guests| guests.address.port()).or(guest_port)];
         saved.change(move |saved| saved.ports = ports).await?;
-        let (ticket, hub, posting) = (Some(Secret::new()).into(), Hub::default(), Default::default());
-        let web = Arc::new(Web { node, saved, ticket, hub, guests, posting });
+        let web = Arc::new(Web { node, saved, ticket: Some(Secret::new()).into(), hub: Hub::default(), guests });
         Ok(Self { web, owner, guests: listener, has_older_code })
     }
 

@@ -3,38 +3,71 @@
 use std::fmt::Write;
 
 use axum::extract::State;
-use distchat_node::{PeerInfo, RoomError, RoomName};
-use serde_json::{Value, json};
+use distchat_node::{Fingerprint, Multiaddr, Page, PeerInfo, RoomError, RoomName, RoomState, Statistics};
+use serde::Serialize;
+use serde_json::json;
 
-use super::Web;
 use super::access::Site;
-use crate::client::rpc::Problem;
-use crate::process::escape::visible;
+use super::calls::Caller;
+use super::lines::escaped;
+use crate::client::rpc::{Problem, operations};
 
 const MEMBERS: usize = 1_000;
 
-pub(super) async fn view(web: &Web, name: &RoomName) -> Result<Value, Problem> {
-    let (room, info) = (web.room(name), web.node.room_info(name).ok_or_else(|| RoomError::Left(name.clone()))?);
-    // A room that has failed names nobody, and is still shown.
-    let members = room.members(MEMBERS).await.unwrap_or_default();
-    // A peer's turn to compare may be minutes away, but a receipt comes at once.
-    let newest: Vec<_> = room.messages(1).await.unwrap_or_default().iter().map(|line| line.key).collect();
-    let receipts = room.receipts(newest).await.unwrap_or_default();
-    let has_newest = |author| receipts.iter().flatten().any(|receipt| receipt.on.contains(&author));
-    let peer = |peer: PeerInfo| {
-        let nick = members.iter().find(|member| Some(member.author) == peer.author).map(|member| visible(&member.nick));
-        let state = match web.hub.synced_at(peer.peer_id, name) {
-            _ if !peer.rooms.contains(name) => "elsewhere",
-            Some(fingerprint) if fingerprint == info.fingerprint => "equal",
-            _ if peer.author.is_some_and(has_newest) => "current",
-            _ => "unconfirmed",
+#[derive(Serialize)]
+pub(super) struct Network {
+    peers: Vec<Peer>,
+    statistics: Statistics,
+    messages: u64,
+    fingerprint: Fingerprint,
+    state: RoomState,
+}
+
+#[derive(Serialize)]
+struct Peer {
+    id: String,
+    nick: Option<String>,
+    address: Multiaddr,
+    state: PeerState,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "snake_case")]
+enum PeerState {
+    Elsewhere,
+    Equal,
+    /// It has at least the newest message.
+    Current,
+    Unconfirmed,
+}
+
+operations! {
+    impl Caller, without stubs;
+
+    #[operation("network", Read, page = Owner)]
+    fn network(&self, room: RoomName) -> Network {
+        let (web, name, room) = (&self.web, &room, self.web.room(&room));
+        let info = web.node.room_info(name).ok_or_else(|| RoomError::Left(name.clone()))?;
+        // A room that has failed names nobody, and is still shown.
+        let members = room.members(MEMBERS).await.unwrap_or_default();
+        // A peer's turn to compare may be minutes away, but a receipt comes at once.
+        let newest = room.lines(Page::Newest(1)).await.unwrap_or_default().iter().map(|line| line.key).collect();
+        let receipts = room.receipts(newest).await.unwrap_or_default();
+        let has_newest = |author| receipts.iter().flatten().any(|receipt| receipt.on.contains(&author));
+        let peer = |peer: PeerInfo| {
+            let member = members.iter().find(|member| Some(member.author) == peer.author);
+            let state = match web.hub.synced_at(peer.peer_id, name) {
+                _ if !peer.rooms.contains(name) => PeerState::Elsewhere,
+                Some(fingerprint) if fingerprint == info.fingerprint => PeerState::Equal,
+                _ if peer.author.is_some_and(has_newest) => PeerState::Current,
+                _ => PeerState::Unconfirmed,
+            };
+            let nick = member.map(|member| escaped(&member.nick));
+            Peer { id: peer.peer_id.to_string(), nick, address: peer.address, state }
         };
-        json!({"id": peer.peer_id.to_string(), "nick": nick, "address": peer.address, "state": state})
-    };
-    Ok(json!({
-        "peers": web.node.peers().into_iter().map(peer).collect::<Value>(), "statistics": room.statistics().await?,
-        "messages": info.messages, "fingerprint": info.fingerprint, "state": info.state,
-    }))
+        let (peers, statistics) = (web.node.peers().into_iter().map(peer).collect(), room.statistics().await?);
+        Ok(Network { peers, statistics, messages: info.messages, fingerprint: info.fingerprint, state: info.state })
+    }
 }
 
 /// Private rooms and conversations are left out: whoever collects metrics need not know them.

@@ -1,6 +1,6 @@
 //! What the routes give to whom.
 
-use distchat_tests::{Machine, skip};
+use distchat_tests::Machine;
 
 use super::*;
 use crate::private::run;
@@ -83,42 +83,6 @@ fn guests_have_limits_with_clear_refusals() {
 
     let private = launch.options(["web", "--no-open", "--guests", "p/team", "--guest-listen", "127.0.0.1:0"]).refused();
     assert!(private.code == Some(2) && private.stderr.concat().contains("only into a public room"), "{private:?}");
-}
-
-#[test]
-fn guest_reaches_no_other_room_or_operation() {
-    if !skip::browser_or_skip() {
-        return;
-    }
-    let machine = Machine::loopback();
-    let launch = machine.chat("ann");
-    let server = Server::on_loopback(launch.clone());
-    run(&launch, &["send", "other", "before"]);
-    let mut cem = Browser::open(&machine, &server.guest_url, PHONE);
-    join(&mut cem, "Cem");
-    let answers = cem.run(
-        "return page.evaluate(async () => {
-            const [socket, key, answers] = [new WebSocket(`ws://${location.host}/socket`), '0'.repeat(80), []];
-            window.heard = [];
-            socket.addEventListener('message', ({data}) => heard.push(data));
-            await new Promise((resolve) => socket.onopen = resolve);
-            const fields = {key, keys: [key], words: 'before', line: '/crash', author: '0'.repeat(64), draft: {kind: 'text', text: 'x'}};
-            const elsewhere = ['lines', 'refresh', 'about', 'post', 'fetch'].map((verb) => [verb, 'other']);
-            const owners = ['cancel', 'receipts', 'unread', 'search', 'command', 'inbox', 'network', 'guests', 'remove-guest', 'renew-code'];
-            for (const [verb, room] of [...elsewhere, ...owners.map((verb) => [verb, 'general'])]) {
-                socket.send(JSON.stringify({id: 1, do: verb, room, ...fields}));
-                answers.push(await new Promise((resolve) => socket.onmessage = ({data}) => JSON.parse(data).id && resolve(JSON.parse(data))));
-            }
-            return answers.map((answer) => answer.problem?.code);
-        })",
-    );
-    assert_eq!(answers, Value::from(vec!["forbidden"; 15]));
-    run(&launch, &["send", "other", "elsewhere"]);
-    run(&launch, &["send", "general", "for guests"]);
-    let heard = cem.run(
-        "await page.waitForFunction(() => heard.join().includes('for guests')); return page.evaluate('heard.join()')",
-    );
-    assert!(!heard.to_string().contains("other"), "{heard}");
 }
 
 #[test]

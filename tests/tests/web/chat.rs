@@ -175,9 +175,9 @@ fn lost_answer_repeats_nothing_and_missed_lines_appear() {
         await page.routeWebSocket(/socket/, (own) => {
             const program = own.connectToServer();
             own.onMessage((call) => {
-                if (isFirst && call.includes('\"post\"')) {
+                if (isFirst && call.includes('\"submit\"')) {
                     isFirst = false;
-                    program.onMessage((answer) => answer.includes('\"answer\":\"') && own.close());
+                    program.onMessage((answer) => answer.includes('\"posted\":\"') && own.close());
                 }
                 program.send(call);
             });
@@ -192,4 +192,45 @@ fn lost_answer_repeats_nothing_and_missed_lines_appear() {
         ann.run("await line('meanwhile').waitFor(); await line('after').waitFor(); return (await texts()).length"),
         3
     );
+}
+
+#[test]
+fn lines_behind_a_switch_are_given_back_and_an_unconfirmed_command_is_not_repeated() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let (_server, bob, mut ann) = scene(&Machine::loopback());
+    // Commands wait for `release`, and the answer to `/msg` is lost.
+    ann.run(
+        "await page.waitForSelector('#text'); let isFirst = true;
+        await page.routeWebSocket(/socket/, (own) => {
+            const program = own.connectToServer();
+            own.onMessage((call) => {
+                if (isFirst && call.includes('/msg')) {
+                    isFirst = false;
+                    program.onMessage((answer) => answer.includes('gives_back') && own.close());
+                }
+                if (/join|private/.test(call)) page.release = () => program.send(call);
+                else program.send(call);
+            });
+        });
+        await page.reload(); await page.locator('#people').getByText('bob').waitFor()",
+    );
+    for (command, room, draft) in
+        [("/join p/none", "general", "/join p/none\nsecret\nhalf"), ("/private team", "p/team", "secret\nhalf")]
+    {
+        ann.run(&format!(
+            "await say('{command}'); await say('secret'); await page.fill('#text', 'half'); page.release();
+            await page.waitForFunction((draft) => text.value === draft, {}); await page.locator('#room-name').getByText('{room}').waitFor()",
+            js(draft)
+        ));
+    }
+    assert_eq!(ann.run("await click('general'); return page.inputValue('#text')"), "");
+    ann.run(
+        "await say('/msg bob once'); await page.getByText('check whether it was done').waitFor(); await say('last')",
+    );
+    bob.wait_text("once");
+    bob.wait_text("last");
+    let count = |text| bob.events().iter().filter(|event| is_message(event, text)).count();
+    assert_eq!([count("secret"), count("once")], [0, 1]);
 }

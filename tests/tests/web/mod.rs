@@ -1,9 +1,11 @@
 //! The web page, with the real program and a real browser.
 
 mod access;
+mod calls;
 mod chat;
 mod guests;
 mod photos;
+mod state;
 
 use std::{
     fs,

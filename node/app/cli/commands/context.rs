@@ -192,7 +192,7 @@ mod tests {
         let failure = verb.run(&mut context).await.unwrap_err();
         assert_eq!(failure.code, UNCONFIRMED, "{failure:?}");
         let room = context.client.open_room(&room_name("general")).await.unwrap();
-        assert_eq!(room.messages(10).await.unwrap().len(), 1);
+        assert_eq!(room.lines(distchat_node::Page::Newest(10)).await.unwrap().len(), 1);
         assert!(!context.printer.stdout.is_pending());
         assert_eq!(context.close().await.unwrap_err().code, 0);
     }

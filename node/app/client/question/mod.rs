@@ -7,6 +7,7 @@ pub(crate) mod typed;
 
 use distchat_node::RoomName;
 
+use super::rpc::Client;
 use super::slash::Command;
 
 /// A question. It can always be cancelled, which does nothing.
@@ -55,6 +56,24 @@ impl Question {
     pub(crate) fn about(self, room: &RoomName) -> Self {
         Self { room: Some(room.clone()), ..self }
     }
+}
+
+/// Returns the question about a line, if it needs one. `command` is what the line would do, unless it is invalid.
+pub(crate) async fn about_line(
+    node: &Client,
+    line: &str,
+    command: Option<&Command>,
+    room: Option<&RoomName>,
+) -> Option<Question> {
+    if let Some(question) = typed::check(line, command, room) {
+        return Some(question);
+    }
+    let command = command?;
+    if matches!(command, Command::Join(_)) {
+        return switch::check_join(line, command, &Vec::from_iter(node.rooms().into_iter().map(|info| info.name)));
+    }
+    let room = room.filter(|room| room.is_private())?;
+    alert::of_moves(node).await.iter().find_map(|alert| alert.check(line, command, room))
 }
 
 /// Names a room, and says who can read it.

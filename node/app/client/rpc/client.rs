@@ -296,7 +296,17 @@ impl Client {
     ) -> Result<T, Problem> {
         let mut fields = serde_json::to_value(arguments).map_err(Problem::invalid_request)?;
         fields.as_object_mut().map(|fields| fields.insert("do".to_owned(), verb.into()));
-        decoded(serde_json::from_value(Box::pin(self.ask(Request::new(effect, fields))).await?))
+        decoded(serde_json::from_value(self.forward(effect, fields).await?))
+    }
+
+    /// Passes on a valid request, which is JSON already.
+    pub(crate) async fn forward(&self, effect: Effect, request: Value) -> Result<Value, Problem> {
+        Box::pin(self.ask(Request::new(effect, request))).await
+    }
+
+    /// Whether a post with a token can be repeated.
+    pub(crate) fn knows_tokens(&self) -> bool {
+        !matches!(&*self.0.behind.borrow(), Behind::There(remote) if !super::compat::knows_tokens(remote.hello.level))
     }
 
     /// Returns the connection to the node, if another process runs it.
@@ -305,7 +315,7 @@ impl Client {
     }
 
     /// Sends a request to the node. Requests take effect in the order in which these futures are first polled.
-    pub(super) async fn ask(&self, request: Request) -> Result<Value, Problem> {
+    async fn ask(&self, request: Request) -> Result<Value, Problem> {
         loop {
             let behind = self.0.behind.borrow().clone();
             match behind {
@@ -386,7 +396,9 @@ impl Client {
 
 /// Carries out a request that was made before the node was in this process.
 async fn perform(session: &ClientSession, request: &Request) -> Result<Value, Problem> {
-    let operation = Operation::find(TABLES, request.verb()).ok_or_else(|| Problem::unknown_verb(request.verb()))?;
+    let operation =
+        Operation::find(TABLES, request.verb()).or_else(|| super::compat::released_operation(&request.fields));
+    let operation = operation.ok_or_else(|| Problem::unknown_verb(request.verb()))?;
     decoded(serde_json::from_str(&operation.call(&request.fields)?.perform(session).await?))
 }
 

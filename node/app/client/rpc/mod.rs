@@ -33,7 +33,7 @@ pub(crate) use base64::{Bytes, listed_len};
 pub(crate) use client::{Client, OpenError, running_node};
 pub(crate) use events::{Events, Notification};
 pub(crate) use operation::{Call, Effect, Operation, PageAccess, encode, operations, verb_of};
-pub(crate) use operations::UPLOAD_PART;
+pub(crate) use operations::{TABLES, UPLOAD_PART};
 pub(crate) use problem::Problem;
 pub(crate) use room::Room;
 pub(crate) use verified::{Judged, Step, Wrong};

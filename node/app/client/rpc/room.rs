@@ -1,14 +1,13 @@
 //! A room of the client's node, with the methods of [`distchat_node::Room`]. Most are stubs of operations; those here
 //! need several.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 
 use distchat_node::{AuthorId, FileStatus, Key, Line, Message, Page, Post, PostToken, RoomName};
 
 use super::client::Client;
 use super::problem::Problem;
-use super::wire::{PAGE, Which};
+use super::wire::PAGE;
 use crate::client::memory::erase::erase;
 
 /// A room that was open when this handle was created.
@@ -37,8 +36,7 @@ impl Room {
 
     /// Returns the post as a line of the transcript, if it is one.
     pub(crate) async fn post(&self, post: Post) -> Result<Option<Message>, Problem> {
-        // Only another process's node can end between a post and its answer.
-        self.post_once(post, self.client.local_session().is_none().then(PostToken::random)).await
+        self.post_once(post, None).await
     }
 
     /// Like [`Self::post`], with the token of a caller who may try again.
@@ -48,6 +46,8 @@ impl Room {
         {
             tracing::warn!(%problem, "the old text may stay in the chat's input history");
         }
+        // Only another process's node can end between a post and its answer.
+        let token = token.or_else(|| self.client.local_session().is_none().then(PostToken::random));
         self.store_post(post, token).await
     }
 
@@ -79,61 +79,6 @@ impl Room {
         }
         pages.sort_by_key(|lines| lines.first().map(|line| line.key));
         Ok(pages.into_iter().flatten().collect())
-    }
-
-    pub(crate) async fn messages(&self, newest: usize) -> Result<Vec<Message>, Problem> {
-        let page = self.message_page(Which::Newest, newest).await?;
-        if page.len() < PAGE || newest == page.len() {
-            return Ok(page);
-        }
-        let Some(first) = page.first().map(|message| message.key) else { return Ok(page) };
-        let mut messages = self.messages_before(first, newest - page.len()).await?;
-        messages.extend(page);
-        Ok(messages)
-    }
-
-    pub(crate) async fn messages_before(&self, mut before: Key, newest: usize) -> Result<Vec<Message>, Problem> {
-        let (mut pages, mut left) = (Vec::new(), newest);
-        while left > 0 {
-            let page = self.message_page(Which::Before(before), left).await?;
-            let (count, first) = (page.len(), page.first().map(|message| message.key));
-            left -= count.min(left);
-            pages.push(page);
-            match first {
-                Some(first) if count == PAGE => before = first,
-                _ => break,
-            }
-        }
-        Ok(pages.into_iter().rev().flatten().collect())
-    }
-
-    pub(crate) async fn messages_after(&self, mut after: Key, oldest: usize) -> Result<Vec<Message>, Problem> {
-        let (mut messages, mut left) = (Vec::new(), oldest);
-        while left > 0 {
-            let page = self.message_page(Which::After(after), left).await?;
-            let (count, last) = (page.len(), page.last().map(|message| message.key));
-            left -= count.min(left);
-            messages.extend(page);
-            match last {
-                Some(last) if count == PAGE => after = last,
-                _ => break,
-            }
-        }
-        Ok(messages)
-    }
-
-    /// Returns which of these lines were edited. A node of release 0.4 knows of none.
-    pub(crate) async fn edited(&self, lines: &[Message]) -> Result<BTreeSet<Key>, Problem> {
-        let mut edited = BTreeSet::new();
-        for page in lines.chunks(PAGE) {
-            let of = page.iter().map(|line| line.key).collect();
-            let revisions = match self.revisions(of).await {
-                Err(problem) if problem.code == "node-too-old" => break,
-                revisions => revisions?,
-            };
-            edited.extend(revisions.iter().filter(|revision| !revision.text.is_empty()).map(|revision| revision.to));
-        }
-        Ok(edited)
     }
 
     /// Returns at most so many files, the newest first.

@@ -9,8 +9,8 @@ import { button, byId, h, update } from "./dom.js";
 
 /** @type {(alert: Alert, command: Command) => Promise<void>} */
 async function decide({ room, title, text, answers }, command) {
-  const label = await choose({ title, text, answers: answers.map(({ label }) => label) });
-  const line = answers.find((answer) => answer.label === label)?.line;
+  const chosen = await choose({ title, text, answers: answers.map(([label]) => label) });
+  const [, line] = answers.find(([label]) => label === chosen) ?? [];
   if (line) await command(line, room ?? undefined);
 }
 
@@ -41,6 +41,6 @@ export async function showAlerts(currentRoom, command) {
  * @type {(room: string) => Promise<string>}
  */
 export async function movesOf(room) {
-  const alerts = room.startsWith("p/") ? await call("alerts", { room }) : [];
+  const alerts = await call("alerts", { room });
   return alerts.flatMap((alert) => (alert.room === room ? alert.text : [])).join(" ");
 }

@@ -3,37 +3,33 @@
 import { showAlerts } from "./alerts.js";
 import { Composer } from "./composer.js";
 import { call, tryLater } from "./connection.js";
-import { choose, confirm, openDialog, pickEmoji } from "./dialogs.js";
-import { Remembered, attempt, byId, h, messageOf, sleep, toast } from "./dom.js";
+import { confirm, openDialog, pickEmoji } from "./dialogs.js";
+import { Remembered, attempt, byId, h, sleep, toast } from "./dom.js";
 import { toggleReaction } from "./line.js";
 import { mentions } from "./markup.js";
-import { Outbox } from "./outbox.js";
-import { Unread, kindOf, showInbox, showMembers, showRooms } from "./sidebar.js";
+import { Outbox, submit } from "./outbox.js";
+import { Positions, showInbox, showMembers, showRooms } from "./sidebar.js";
 import { Transcript } from "./transcript.js";
 
-/** @import { Draft, NewLines, Push, Room, State } from "./types.js" */
+/** @import { Input, Output, Push, Room, State } from "./types.js" */
 /** @import { Reader } from "./line.js" */
-/** @import { Output } from "./outbox.js" */
 
-/** @type {Record<string, string>} */
-const AUDIENCE = { "": "Open to the LAN", p: "Private", dm: "Only the two of you" };
+const AUDIENCE = { public: "Open to the LAN", private: "Private", direct: "Only the two of you" };
 const TICK_MS = 400;
 
 /** @type {(room: Room) => string} */
-function describe({ name, peers, sync, state }) {
+function describe({ kind, peers, sync, state }) {
   const catchingUp = typeof sync === "object" && `catching up: ${sync.catching_up.held} of ${sync.catching_up.of}`;
   const link = peers === 0 ? "no other node" : `${peers} ${peers === 1 ? "peer" : "peers"}`;
   const trouble = ["paused", "failed"].includes(state) && state;
-  return [AUDIENCE[kindOf(name)], link, trouble || catchingUp || (sync === "in_sync" && "in sync")]
-    .filter(Boolean)
-    .join(" · ");
+  return [AUDIENCE[kind], link, trouble || catchingUp || (sync === "in_sync" && "in sync")].filter(Boolean).join(" · ");
 }
 
 export class Chat {
   room = "";
   #state;
   #remembered;
-  #unread;
+  #positions;
   #outbox;
   #composer;
   /** @type {Transcript | null} */
@@ -43,16 +39,17 @@ export class Chat {
   constructor(state) {
     this.#state = state;
     this.#remembered = new Remembered(state.me);
-    this.#unread = new Unread(this.#remembered);
-    this.#outbox = new Outbox(
-      state.me,
-      (room, { kind, text }) => kind !== "react" && this.#composer.giveBack(room, text ?? ""),
-      ({ entered, notices }) => (entered && this.open(entered), notices.forEach((text) => toast(text))),
-    );
+    this.#positions = new Positions(this.#remembered, state.guest);
     this.#composer = new Composer(this.#remembered, {
-      send: (draft) => this.#send(draft),
-      command: (line) => void this.#typed(line),
-      lastOwn: () => this.#transcript?.visible.findLast((line) => line.author === state.me && line.text),
+      send: (input) => this.#outbox.add(this.room, input),
+      lastOwn: () => this.#transcript?.visible.findLast((line) => line.author === state.me && !line.deleted),
+    });
+    this.#outbox = new Outbox(state.me, {
+      giveBack: (room, text) => this.#composer.giveBack(room, text),
+      done: ({ room, input }, output) => {
+        if (output.entered) this.#composer.carryOver(room ?? "", output.entered);
+        this.#show(room ?? "", input, output);
+      },
     });
     byId("to-newest").addEventListener("click", () => this.#transcript?.jump(null));
     const last = state.rooms.find(({ name }) => name === this.#remembered.get("room")) ?? state.rooms[0];
@@ -65,7 +62,7 @@ export class Chat {
     this.room = room;
     this.#remembered.set("room", room);
     this.#transcript?.close();
-    this.#transcript = room ? new Transcript(this.#reader(), this.#unread.readUpTo(room)) : null;
+    this.#transcript = room ? new Transcript(this.reader(), this.#positions.update(room)) : null;
     if (key) this.#transcript?.jump(key);
     if (!room) byId("log").replaceChildren();
     byId("topic").textContent = "";
@@ -81,34 +78,29 @@ export class Chat {
   }
 
   /**
-   * Runs a slash command, and shows its output. Returns false if the user was asked, and has cancelled.
-   * @type {(line: string, room?: string, answer?: string) => Promise<boolean>}
+   * Runs the slash command behind a control, at once.
+   * @type {(line: string, room?: string) => Promise<void>}
    */
-  async command(line, room = this.room, answer) {
-    /** @type {Output} */
-    const { entered, data, notices, question } = await call("command", { room: room || null, line, answer });
-    if (question) {
-      const answer = await choose(question);
-      return answer !== null && this.command(line, room, answer);
-    }
-    if (entered || /^\/(leave|part|close)$/.test(line)) this.open(entered ?? "");
-    else if (line === "/accept" && room !== this.room) this.open(room);
-    const isShort = entered || /^\/(accept|block|unblock)\b/.test(line) || data.length === 0;
-    if (isShort) notices.forEach((text) => toast(text));
-    else
-      openDialog(line.split(" ")[0] ?? "", h("pre", {}, data.join("\n")), ...notices.map((text) => h("p", {}, text)));
-    await this.#showWaiting();
-    return true;
+  command = async (line, room = this.room) => {
+    const output = await submit({ room: room || null, input: { line } });
+    if (output) this.#show(room, { line }, output);
+  };
+
+  /** @type {(room: string, input: Input, output: Output) => void} */
+  #show(room, input, { posted, entered, left, data, notices }) {
+    if (entered || (left && room === this.room)) this.open(entered ?? "");
+    if (posted && room === this.room) this.#transcript?.jump(null);
+    const [title = ""] = "line" in input ? input.line.split(" ") : [];
+    if (data.length) openDialog(title, h("pre", {}, data.join("\n")), ...notices.map((text) => h("p", {}, text)));
+    else notices.forEach((text) => toast(text));
+    if (!posted && !this.#state.guest) void this.#showWaiting().catch(tryLater);
   }
 
   async #showWaiting() {
-    await showInbox(this.#command);
+    await showInbox(this.command, (room) => (this.open(room), this.command("/accept", room)));
     // In a room that others hold this node back from, the answer takes seconds.
-    void showAlerts(() => this.room, this.#command).catch(tryLater);
+    void showAlerts(() => this.room, this.command).catch(tryLater);
   }
-
-  /** @type {(line: string, room?: string) => Promise<void>} */
-  #command = async (line, room) => void (await this.command(line, room));
 
   /** @param {Push} push */
   receive(push) {
@@ -118,9 +110,9 @@ export class Chat {
     } else if (push.push === "lines") this.#receiveLines(push);
     else if (push.push === "notice") toast(push.text, true);
     else if (push.push === "inbox") void this.#showWaiting().catch(tryLater);
-    else if (push.push === "named") void (push.room === this.room && this.#transcript?.renamed(push.author, push.from));
+    else if (push.push === "position") this.#positions.stale.add(push.room);
     else {
-      for (const { name } of push.room ? [{ name: push.room }] : this.#state.rooms) this.#unread.changed(name);
+      for (const { name } of push.room ? [{ name: push.room }] : this.#state.rooms) this.#positions.stale.add(name);
       if ((push.room ?? this.room) === this.room) this.#transcript?.reload();
       if (!push.room && !this.#state.guest) this.receive({ push: "inbox" });
     }
@@ -132,57 +124,36 @@ export class Chat {
   }
 
   /** @returns {Reader} */
-  #reader() {
+  reader() {
     const { room } = this;
     const copiesStay = "Its signed bytes stay on the members' disks, and release 0.4 still shows it.";
     /** @type {Reader} */
     const reader = {
       room,
+      kind: this.#info(room)?.kind,
       me: this.#state.me,
       nick: this.#info(room)?.nick ?? null,
       isGuest: this.#state.guest,
-      post: (draft) => this.#outbox.add(room, draft),
+      post: (post) => this.#outbox.add(room, { post }),
       compose: (kind, line) => this.#composer.begin(kind, line),
       pickEmoji: (line) => pickEmoji((emoji) => toggleReaction(line, emoji, reader)),
       askToDelete: (line) =>
-        confirm("Delete this message?", copiesStay, "Delete", () => reader.post({ kind: "delete", to: line.key })),
+        confirm("Delete this message?", copiesStay, "Delete", () => reader.post({ do: "delete", to: line.key })),
       jump: (key) => this.#transcript?.jump(key),
     };
     return reader;
   }
 
-  /** @param {Draft} draft */
-  #send(draft) {
-    if (!this.room) {
-      this.#composer.giveBack("", draft.text ?? "");
-      return toast("No room is open.", true);
-    }
-    this.#outbox.add(this.room, draft);
-    if (draft.kind !== "edit") this.#transcript?.jump(null);
-  }
-
-  /** @param {string} line */
-  async #typed(line) {
-    const { room } = this;
-    // The next lines are meant for the private room, so they must not go to this one meanwhile.
-    const isSwitch = /^\/((private|accept|join|j)(\s|$)|(msg|dm|query)\s+\S+$|remove\s.*\syes$)/i.test(line);
-    if (isSwitch) this.open("");
-    const isDone = await this.command(line, room).catch((error) => (toast(messageOf(error), true), false));
-    if (isSwitch && !this.room) this.open(room);
-    // What the user types on without looking becomes part of this line, and so is not posted.
-    if (!isDone) this.#composer.giveBack(room, line);
-  }
-
-  /** @param {NewLines} push */
+  /** @param {Push & {push: "lines"}} push */
   #receiveLines(push) {
-    const { room, added } = push;
-    this.#outbox.saw(room, added.at(-1)?.key);
+    const { room, kind, added } = push;
     if (room === this.room) this.#transcript?.receive(push);
-    const news = added.filter((line) => line.author !== this.#state.me && line.key > this.#unread.readUpTo(room));
-    if (news.length) this.#unread.changed(room);
+    const [info, read] = [this.#info(room), this.#positions.known.get(room)?.read ?? ""];
+    const news = added.filter((line) => line.author !== this.#state.me && !line.muted && line.key > read);
+    if (news.length) this.#positions.stale.add(room);
     const last = news.at(-1);
     if (last && room === this.room && news.length < 4) byId("spoken").textContent = `${last.nick}: ${last.text}`;
-    const forMe = news.findLast((line) => kindOf(room) === "dm" || mentions(line.text, this.#info(room)?.nick));
+    const forMe = news.findLast((line) => kind === "direct" || mentions(line.text, info?.nick));
     // Browsers withhold notifications on plain HTTP, except on loopback.
     if (forMe && (room !== this.room || !document.hasFocus()) && window.Notification?.permission === "granted") {
       const notification = new Notification(`${forMe.nick} in ${room}`, { body: forMe.text.slice(0, 200), tag: room });
@@ -195,11 +166,11 @@ export class Chat {
     byId("room-name").textContent = this.room || "No room";
     byId("room-state").textContent = info ? describe(info) : "";
     byId("own-nick").textContent = info?.nick ?? this.#state.me.slice(0, 8);
-    showRooms(this.#state.rooms, this.room, this.#unread, (room) => this.open(room));
+    showRooms(this.#state.rooms, this.room, this.#positions, (room) => this.open(room));
   }
 
   async #showAbout() {
-    const reader = this.#reader();
+    const reader = this.reader();
     const { topic, members } = reader.room ? await call("about", { room: reader.room }) : { topic: null, members: [] };
     if (reader.room !== this.room) return;
     byId("topic").textContent = byId("topic").title = topic ?? "";
@@ -210,28 +181,17 @@ export class Chat {
   /** No push reports the progress of a fetch, or a receipt. */
   async #refreshVisible() {
     const [{ room }, transcript] = [this, this.#transcript];
-    const visible = transcript?.visible ?? [];
-    const keys = visible.filter(({ file }) => file && file.status.state !== "held").map((line) => line.key);
-    if (keys.length)
-      transcript?.receive({ push: "lines", room, added: [], changed: await call("refresh", { room, keys }) });
-    const own = visible.filter((line) => line.author === this.#state.me && !this.#state.guest).map((line) => line.key);
-    for (const { key, on, of, carried } of own.length ? await call("receipts", { room, keys: own }) : []) {
-      if (on > 0) transcript?.showReceipt(key, on < of ? `✓ ${on}/${of}` : "✓", `Stored by ${on} of ${of} others`);
-      else
-        transcript?.showReceipt(
-          key,
-          carried ? "→" : "○",
-          carried ? "Others carry it, sealed" : "Only on this computer so far",
-        );
-    }
+    const keys = (transcript?.visible ?? []).filter((line) => !line.settled).map((line) => line.key);
+    if (keys.length) transcript?.receive({ added: [], changed: await call("refresh", { room, keys }) });
   }
 
   async #keepUpToDate() {
     for (let tick = 1; ; tick++) {
       await sleep(TICK_MS);
       const seen = !document.hidden && this.#transcript?.seenUpTo;
-      if (seen) this.#unread.read(this.room, seen);
-      if (!this.#state.guest) await this.#unread.recount(this.#state.rooms);
+      if (seen && seen > (this.#positions.known.get(this.room)?.read ?? ""))
+        await this.#positions.update(this.room, seen);
+      await this.#positions.recount(this.#state.rooms);
       this.#showState();
       if (tick % 2 === 0 && !document.hidden) await this.#refreshVisible().catch(tryLater);
       if (tick % 6 === 0 && !document.hidden) await this.#showAbout().catch(tryLater);

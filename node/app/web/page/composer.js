@@ -3,7 +3,7 @@
 import { byId, h } from "./dom.js";
 
 /** @import { Remembered } from "./dom.js" */
-/** @import { Draft, Line } from "./types.js" */
+/** @import { Input, Line } from "./types.js" */
 
 /**
  * Whether a text may have an invitation in it. That is a secret, and is not stored.
@@ -17,12 +17,12 @@ export class Composer {
   #room = "";
   /** @type {Map<string, string>} The drafts that are not stored. */
   #secrets = new Map();
-  /** @type {{kind: "text" | "edit", line: Line} | null} */
+  /** @type {{kind: "reply" | "edit", line: Line} | null} */
   #context = null;
 
   /**
    * @param {Remembered} remembered
-   * @param {{send: (draft: Draft) => void, command: (line: string) => void, lastOwn: () => Line | undefined}} actions
+   * @param {{send: (input: Input) => void, lastOwn: () => Line | undefined}} actions
    */
   constructor(remembered, actions) {
     this.#remembered = remembered;
@@ -31,13 +31,13 @@ export class Composer {
       // Safari ends the composition before its Enter arrives, and marks that key only by this code.
       if (event.isComposing || event.keyCode === 229) return;
       const last = event.key === "ArrowUp" && !this.#input.value && actions.lastOwn();
-      if (event.key === "Enter" && !event.shiftKey) this.#submit(actions);
+      if (event.key === "Enter" && !event.shiftKey) this.#submit(actions.send);
       else if (event.key === "Escape") this.#endContext();
       else if (last) this.begin("edit", last);
       else return;
       event.preventDefault();
     });
-    byId("composer").addEventListener("submit", (event) => (event.preventDefault(), this.#submit(actions)));
+    byId("composer").addEventListener("submit", (event) => (event.preventDefault(), this.#submit(actions.send)));
     byId("end-context").addEventListener("click", () => this.#endContext());
   }
 
@@ -49,7 +49,7 @@ export class Composer {
     this.#set(this.#draft(room));
   }
 
-  /** @type {(kind: "text" | "edit", line: Line) => void} */
+  /** @type {(kind: "reply" | "edit", line: Line) => void} */
   begin(kind, line) {
     this.#endContext();
     this.#context = { kind, line };
@@ -61,12 +61,23 @@ export class Composer {
   }
 
   /**
-   * Puts a text that was not sent back into its room's draft.
+   * Puts a text that was not sent before its room's draft. What the user types on without looking becomes part of a failed
+   * command, and so is not posted.
    * @type {(room: string, text: string) => void}
    */
   giveBack(room, text) {
-    this.#keep(room, [this.#draft(room), text].filter(Boolean).join("\n"));
+    this.#keep(room, [text, this.#draft(room)].filter(Boolean).join("\n"));
     if (room === this.#room) this.open(room);
+  }
+
+  /**
+   * Moves what was typed behind a command to the room that the command has entered.
+   * @type {(from: string, to: string) => void}
+   */
+  carryOver(from, to) {
+    const text = this.#draft(from);
+    this.#keep(from, "");
+    this.giveBack(to, text);
   }
 
   /** @type {(room: string) => string} */
@@ -101,16 +112,13 @@ export class Composer {
     if (text) this.#input.style.height = `${this.#input.scrollHeight}px`;
   }
 
-  /** @param {{send: (draft: Draft) => void, command: (line: string) => void}} actions */
-  #submit({ send, command }) {
+  /** @param {(input: Input) => void} send */
+  #submit(send) {
     const [text, context] = [this.#input.value.trimEnd(), this.#context];
     if (!text) return;
     this.#set("");
     this.#endContext();
-    if (context) send({ kind: context.kind, text, to: context.line.key });
-    else if (text.startsWith("/me ")) send({ kind: "action", text: text.slice(4) });
-    else if (/^\/[a-z?]+(\s|$)/i.test(text)) command(text);
-    else send({ kind: "text", text: text.replace(/^\/(\/[^\s/!])/, "$1") });
+    send(context ? { post: { do: context.kind, text, to: context.line.key } } : { line: text });
     this.#input.focus();
   }
 }

@@ -2,7 +2,7 @@
 
 import { sleep } from "./dom.js";
 
-/** @import { Answers, Push } from "./types.js" */
+/** @import { Operations, Push } from "./types.js" */
 
 /** The program sends its state at least every 5 s. */
 const SILENCE_MS = 15_000;
@@ -27,18 +27,20 @@ let socket = null;
 let lastId = 0;
 
 /**
- * @template {keyof Answers} Verb
+ * @template {keyof Operations} Verb
  * @param {Verb} verb
- * @param {object} parameters
- * @returns {Promise<Answers[Verb]>}
+ * @param {Operations[Verb]["takes"]} [parameters]
+ * @returns {Promise<Operations[Verb]["returns"]>}
  */
-export function call(verb, parameters = {}) {
+export function call(verb, parameters) {
   return new Promise((resolve, reject) => {
     if (!socket) throw disconnected();
     open.set(++lastId, { resolve, reject });
     socket.send(JSON.stringify({ id: lastId, do: verb, ...parameters }));
   });
 }
+
+export const isConnected = () => socket !== null;
 
 /**
  * For what is asked again and again, and after each reconnection: a failure only delays it.

@@ -5,6 +5,7 @@ import { attempt, button, byId, h, sleep, svg, update } from "./dom.js";
 import { coloured, nameOf } from "./line.js";
 
 /** @import { Child } from "./dom.js" */
+/** @import { Question } from "./types.js" */
 
 const WHEN = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "short" });
 const EMOJI = ["👍", "👎", "❤️", "😂", "🎉", "🙏", "👀", "🤔", "😮", "😢", "✅", "🔥"];
@@ -78,8 +79,6 @@ export function confirm(title, explanation, label, action) {
     ),
   );
 }
-
-/** @typedef {{title: string, text: string[], answers: string[]}} Question */
 
 /**
  * Asks the program's question, and returns the answer, or null if the user cancels. A user who types on must not answer, so

@@ -4,17 +4,18 @@ import { call } from "./connection.js";
 import { button, byteSize, h } from "./dom.js";
 import { markup, mentions } from "./markup.js";
 
-/** @import { BareLine, Draft, Line, SharedFile } from "./types.js" */
+/** @import { Delivery, File, Line, Post } from "./types.js" */
 
 /**
  * Who reads, and what they can do with a line.
  * @typedef {object} Reader
  * @property {string} room
+ * @property {import("./types.js").RoomKind | undefined} kind
  * @property {string} me
  * @property {string | null} nick
  * @property {boolean} isGuest
- * @property {(draft: Draft) => void} post
- * @property {(kind: "text" | "edit", line: Line) => void} compose
+ * @property {(post: Post) => void} post
+ * @property {(kind: "reply" | "edit", line: Line) => void} compose
  * @property {(line: Line) => void} pickEmoji
  * @property {(line: Line) => void} askToDelete
  * @property {(key: string) => void} jump
@@ -43,7 +44,7 @@ export function coloured(element, author) {
 /** @type {(line: Line, emoji: string, reader: Reader) => void} */
 export function toggleReaction(line, emoji, reader) {
   const isOwn = line.reactions.some((each) => each.emoji === emoji && each.authors.includes(reader.me));
-  reader.post({ kind: "react", to: line.key, text: isOwn ? "" : emoji });
+  reader.post({ do: "react", to: line.key, emoji: isOwn ? "" : emoji });
 }
 
 /** @type {(line: Line, reader: Reader) => HTMLElement} */
@@ -51,20 +52,16 @@ export function renderLine(line, reader) {
   const { key, author, reply, file, reactions } = line;
   const text = file ? file.caption : line.text;
   const isForMe = author !== reader.me && (mentions(text, reader.nick) || (!!reply && reply.nick === reader.nick));
-  const quoted = reply?.nick
-    ? [h("bdi", {}, reply.nick), ": ", h("bdi", {}, reply.text || "(deleted)")]
-    : ["an earlier message"];
+  const quoted = reply?.nick ? [h("bdi", {}, reply.nick), ": ", h("bdi", {}, reply.text)] : ["an earlier message"];
   const reaction = (/** @type {Line["reactions"][0]} */ { emoji, authors }) =>
     button(`${emoji} ${authors.length}`, () => toggleReaction(line, emoji, reader), {
       "aria-pressed": String(authors.includes(reader.me)),
     });
-  const element = h(
-    "article",
-    { class: isForMe ? "line mentions" : "line", tabindex: -1, "data-key": key },
+  const parts = [
     h("span", { class: "avatar", "aria-hidden": "true" }, [...line.nick][0]?.toUpperCase()),
     h("div", { class: "head" }, ...nameOf(line), h("small", {}, CLOCK.format(line.time), lateness(line))),
     reply && h("button", { class: "quote", click: () => reader.jump(reply.key) }, ...quoted),
-    !line.text && h("div", { class: "text deleted dim" }, "This message was deleted."),
+    line.deleted && h("div", { class: "text deleted dim" }, "This message was deleted."),
     !!text &&
       h(
         "div",
@@ -74,19 +71,36 @@ export function renderLine(line, reader) {
       ),
     file && renderFile(file, key, reader),
     reactions.length > 0 && h("div", { class: "reactions buttons" }, ...reactions.map(reaction)),
-  );
-  return coloured(element, author);
+    line.delivery && renderDelivery(line.delivery),
+  ];
+  const content = line.muted ? [renderMuted(line)] : parts;
+  const attributes = { class: isForMe && !line.muted ? "line mentions" : "line", tabindex: -1, "data-key": key };
+  return coloured(h("article", attributes, ...content), author);
 }
 
-/** @type {(line: BareLine) => string} */
-export const lateness = ({ delay }) => (delay && delay >= 60 ? ` · arrived ${Math.round(delay / 60)} min late` : "");
+/** @type {(line: Line) => HTMLElement} */
+const renderMuted = (line) =>
+  h("details", { class: "muted dim" }, h("summary", {}, ...nameOf(line), " is muted"), h("bdi", {}, line.text));
 
-/** @type {(file: SharedFile, key: string, reader: Reader) => HTMLElement} */
+/** @type {(delivery: Delivery) => HTMLElement | null} */
+function renderDelivery(delivery) {
+  /** @type {(mark: string, title: string) => HTMLElement} */
+  const receipt = (mark, title) => h("small", { class: "receipt", role: "img", title, "aria-label": title }, mark);
+  if (typeof delivery === "string") return delivery === "carried" ? receipt("→", "Others carry it, sealed") : null;
+  const { on, of } = delivery.stored;
+  if (on === 0) return receipt("○", "Only on this computer so far");
+  return receipt(on < of ? `✓ ${on}/${of}` : "✓", `Stored by ${on} of ${of} others`);
+}
+
+/** @type {(line: Line) => string} */
+const lateness = ({ delay }) => (delay && delay >= 60 ? ` · arrived ${Math.round(delay / 60)} min late` : "");
+
+/** @type {(file: File, key: string, reader: Reader) => HTMLElement} */
 function renderFile({ name, size, type, status }, key, { room, isGuest }) {
   const href = `file?${new URLSearchParams({ room, key })}`;
   const card = (/** @type {import("./dom.js").Child[]} */ ...more) =>
     h("div", { class: "card file" }, h("div", {}, h("bdi", {}, name), " ", h("small", {}, byteSize(size))), ...more);
-  const cancel = !isGuest && button("Cancel", () => call("cancel", { room, key }));
+  const cancel = !isGuest && button("Cancel", () => call("cancel-fetch", { room, key }));
   switch (status.state) {
     case "held": {
       const download = card(h("a", { href, download: true }, "Download"));
@@ -97,7 +111,7 @@ function renderFile({ name, size, type, status }, key, { room, isGuest }) {
     }
     case "fetching": {
       const pace = status.rate
-        ? `${byteSize(status.rate)}/s, ${Math.ceil((size - (status.done ?? 0)) / status.rate)} s left`
+        ? `${byteSize(status.rate)}/s, ${Math.ceil((size - status.done) / status.rate)} s left`
         : "";
       return card(
         h("progress", { max: size, value: status.done, "aria-label": name }),
@@ -115,7 +129,8 @@ function renderFile({ name, size, type, status }, key, { room, isGuest }) {
         ),
       );
     default: {
-      const why = !!status.message && status.code !== "cancelled" && h("small", { class: "error" }, status.message);
+      const why =
+        status.state === "failed" && status.code !== "cancelled" && h("small", { class: "error" }, status.message);
       return card(
         why,
         h(
@@ -136,7 +151,7 @@ export function renderToolbar(line, reader) {
     { class: "toolbar" },
     button("👍", () => toggleReaction(line, "👍", reader), { "aria-label": "Thumbs up" }),
     button("React", () => reader.pickEmoji(line)),
-    button("Reply", () => reader.compose("text", line)),
+    button("Reply", () => reader.compose("reply", line)),
     isOwn && button("Edit", () => reader.compose("edit", line)),
     isOwn && button("Delete", () => reader.askToDelete(line)),
   );

@@ -69,7 +69,7 @@ function begin(state) {
     );
   });
   ["sidebar", "members"].forEach(makeDrawer);
-  acceptFiles(() => chat.room, state.guest);
+  acceptFiles(() => chat.reader());
   if (matchMedia("(pointer: fine)").matches) byId("text").focus();
   return chat;
 }
@@ -88,7 +88,7 @@ async function main() {
     },
     (isUp) => {
       byId("offline").hidden = isUp;
-      if (isUp) chat?.receive(wasUp ? { push: "reload" } : { push: "inbox" });
+      if (isUp) chat?.receive(wasUp ? { push: "reload", room: null } : { push: "inbox" });
       wasUp ||= isUp;
     },
   );

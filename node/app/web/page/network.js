@@ -69,7 +69,7 @@ export function showNetwork(room) {
       "Fingerprint ",
       h("code", {}, network.fingerprint.slice(0, 16).replace(/(.{4})(?!$)/g, "$1 ")),
     );
-    const act = () => call("command", { room, line: hasFailed ? "/restart" : "/crash" });
+    const act = () => call(hasFailed ? "restart" : "crash", { room });
     const actions = h(
       "div",
       { class: "between" },

@@ -1,108 +1,118 @@
-// Sends drafts in order, each exactly once, also over a lost connection, a restart of the node and a reload.
+// Sends the user's input in order, each post exactly once, also over a lost connection, a restart of the node and a reload.
+//
+// The invariant: no input goes to a room that an earlier one has left, or has failed to leave. The user gets it back.
 
 import { hasSecret } from "./composer.js";
-import { Problem, call } from "./connection.js";
+import { Problem, call, isConnected } from "./connection.js";
 import { choose } from "./dialogs.js";
 import { Remembered, byId, h, messageOf, sleep, toast } from "./dom.js";
-import { FIRST_KEY } from "./transcript.js";
 
-/** @import { Question } from "./dialogs.js" */
-/** @import { Answers, Draft } from "./types.js" */
-/**
- * `again` is set before the first attempt: the room's newest key then. The program looks for the draft after that.
- * @typedef {{room: string, draft: Draft, again?: string, answer?: string}} Item
- */
-/**
- * The result of a command, or a question about it.
- * @typedef {Answers["command"] & {question?: Question, gives_back?: boolean}} Output
- */
+/** @import { Input, Operations, Output, Post } from "./types.js" */
+/** @typedef {Operations["submit"]["takes"]} Item */
 
 const MAX_ITEMS = 100;
-/** After these, it is not known whether the draft was stored. */
+/** After these, it is not known whether the input has arrived. */
 const UNCERTAIN = ["disconnected", "closed", "attach", "node-gone"];
+
+/** @type {(item: Item) => string} */
+const textOf = ({ input }) => ("line" in input ? input.line : "text" in input.post ? input.post.text : "");
+
+/**
+ * Converts an item that a page of the 0.5 preview has stored.
+ * @type {(item: Item & {draft?: {kind: string, text?: string, to?: string}}) => Item}
+ */
+function upgrade({ draft, ...item }) {
+  if (!draft) return item;
+  const verb = { text: draft.to ? "reply" : "say", action: "act" }[draft.kind] ?? draft.kind;
+  const post = /** @type {Post} */ ({ ...draft, do: verb, emoji: draft.text });
+  return { room: item.room, input: { post }, again: Boolean(item.again) };
+}
+
+/**
+ * Has the program carry out an input, and asks its questions. Returns null if the user cancels.
+ * @type {(item: Item, again?: boolean) => Promise<Output | null>}
+ */
+export async function submit(item, again = false) {
+  const output = await call("submit", { ...item, again });
+  if (!output.question) return output;
+  item.answer = await choose(output.question);
+  return item.answer === null ? null : submit(item, again);
+}
 
 export class Outbox {
   #remembered;
-  #giveBack;
-  #show;
+  #chat;
   /** @type {Item[]} */
   #items;
-  /** @type {Map<string, string>} */
-  #newest = new Map();
   #isSending = false;
 
   /**
    * @param {string} me
-   * @param {(room: string, draft: Draft) => void} giveBack Gets a draft that was refused.
-   * @param {(output: Output) => void} show Gets the result of a command that the user chose in place of a draft.
+   * @param {{giveBack: (room: string, text: string) => void, done: (item: Item, output: Output) => void}} chat
    */
-  constructor(me, giveBack, show) {
+  constructor(me, chat) {
     this.#remembered = new Remembered(me, "sessionStorage");
-    this.#giveBack = giveBack;
-    this.#show = show;
-    this.#items = JSON.parse(this.#remembered.get("outbox") || "[]");
+    this.#chat = chat;
+    this.#items = JSON.parse(this.#remembered.get("outbox") || "[]").map(upgrade);
     void this.#send();
   }
 
-  /** @type {(room: string, key: string | null | undefined) => void} */
-  saw(room, key) {
-    if (key && key > (this.#newest.get(room) ?? "")) this.#newest.set(room, key);
-  }
-
-  /** @type {(room: string, draft: Draft) => void} */
-  add(room, draft) {
+  /** @type {(room: string, input: Input) => void} */
+  add(room, input) {
+    const token = [...crypto.getRandomValues(new Uint8Array(16))].map((byte) => byte.toString(16).padStart(2, "0"));
+    const item = { room: room || null, input, token: token.join("") };
     if (this.#items.length >= MAX_ITEMS) {
-      this.#giveBack(room, draft);
+      this.#chat.giveBack(room, textOf(item));
       return toast(`${MAX_ITEMS} messages wait to be sent, which is the limit.`, true);
     }
-    this.#items.push({ room, draft });
+    this.#items.push(item);
     this.#changed();
     void this.#send();
   }
 
   #changed() {
-    this.#remembered.set("outbox", JSON.stringify(this.#items.filter(({ draft }) => !hasSecret(draft.text ?? ""))));
-    const waiting = this.#items.filter(({ draft }) => draft.text).slice(-3);
-    byId("pending").replaceChildren(...waiting.map(({ draft }) => h("p", {}, "Sending: ", h("bdi", {}, draft.text))));
+    // An empty line takes the place of a secret. After a reload it fails, and so holds back what follows.
+    const stored = this.#items.map((item) => (hasSecret(textOf(item)) ? { ...item, input: { line: "" } } : item));
+    this.#remembered.set("outbox", JSON.stringify(stored));
+    const waiting = this.#items.map(textOf).filter(Boolean).slice(-3);
+    byId("pending").replaceChildren(...waiting.map((text) => h("p", {}, "Sending: ", h("bdi", {}, text))));
   }
 
   async #send() {
     if (this.#isSending) return;
     this.#isSending = true;
     for (let item = this.#items[0]; item; item = this.#items[0]) {
-      if (await this.#attempt(item)) this.#items.shift();
-      else await sleep(1000);
-      this.#changed();
+      const output = await this.#attempt(item);
+      if (output === "later") await sleep(1000);
+      else this.#finish(item, output);
     }
     this.#isSending = false;
   }
 
-  /**
-   * Returns whether the item is done with.
-   * @type {(item: Item) => Promise<boolean>}
-   */
+  /** @type {(item: Item) => Promise<Output | null | "later">} */
   async #attempt(item) {
-    const { room, draft, again, answer } = item;
+    const { again } = item;
+    item.again ||= isConnected();
+    this.#changed();
     try {
-      item.again ??= this.#newest.get(room) ?? (await call("lines", { room })).lines.at(-1)?.key ?? FIRST_KEY;
-      this.#changed();
-      const result = /** @type {string | null | Output} */ (await call("post", { room, draft, again, answer }));
-      if (result === null || typeof result === "string") this.saw(room, result);
-      else if (!result.question) {
-        this.#show(result);
-        if (result.gives_back) this.#giveBack(room, draft);
-      } else {
-        const answer = await choose(result.question);
-        if (answer) return this.#attempt(Object.assign(item, { answer, again }));
-        this.#giveBack(room, draft);
-      }
+      return await submit(item, again);
     } catch (error) {
       const code = error instanceof Problem ? error.code : "";
-      if (UNCERTAIN.includes(code)) return false;
-      toast(code === "rate-limit" ? messageOf(error) : `That was not sent: ${messageOf(error)}`, true);
-      if (code === "rate-limit") return false;
-      this.#giveBack(room, draft);
+      if (UNCERTAIN.includes(code)) return "later";
+      toast(messageOf(error), true);
+      item.again = again;
+      return code === "rate-limit" ? "later" : null;
     }
-    return true;
+  }
+
+  /** @type {(item: Item, output: Output | null) => void} */
+  #finish(item, output) {
+    const isDone = output !== null && !output.gives_back;
+    const holdsBack = !isDone || output.entered || output.left;
+    const held = this.#items.filter((each) => (each === item ? !isDone : holdsBack && each.room === item.room));
+    this.#items = this.#items.filter((each) => each !== item && !held.includes(each));
+    this.#changed();
+    if (held.length) this.#chat.giveBack(item.room ?? "", held.map(textOf).filter(Boolean).join("\n"));
+    if (output) this.#chat.done(item, output);
   }
 }

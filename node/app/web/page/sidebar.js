@@ -3,54 +3,48 @@
 import { call, tryLater } from "./connection.js";
 import { ask, confirm } from "./dialogs.js";
 import { button, byId, h, update } from "./dom.js";
-import { mentions } from "./markup.js";
 
 /** @import { Remembered } from "./dom.js" */
-/** @import { Member, Room } from "./types.js" */
+/** @import { Member, Position, Room } from "./types.js" */
 /** @typedef {(line: string, room?: string) => Promise<unknown>} Command */
 
-const GUEST_MARK = " (guest)";
-/** The program counts up to this many. */
-const MAX_UNREAD = 100;
-const SECTIONS = { "": "Rooms", p: "Private rooms", dm: "Conversations" };
+/** Greater counts are not shown in full. */
+const MAX_UNREAD = 99;
+const SECTIONS = { public: "Rooms", private: "Private rooms", direct: "Conversations" };
 
-/** @type {(room: string) => string} */
-export const kindOf = (room) => room.slice(0, Math.max(0, room.indexOf("/")));
-
-/** How far each room was read, and how many lines came after that. */
-export class Unread {
+/** The reading positions and unread counts, which are the node's. A guest's position is kept in the browser. */
+export class Positions {
   #remembered;
-  /** @type {Map<string, {count: number, isForMe: boolean}>} */
-  counts = new Map();
-  /** @type {Set<string>} */
-  #stale = new Set();
+  #isGuest;
+  /** @type {Map<string, Position>} */
+  known = new Map();
+  /** @type {Set<string>} The rooms in which the counts may have changed. */
+  stale = new Set();
 
-  /** @param {Remembered} remembered */
-  constructor(remembered) {
+  /**
+   * @param {Remembered} remembered
+   * @param {boolean} isGuest
+   */
+  constructor(remembered, isGuest) {
     this.#remembered = remembered;
+    this.#isGuest = isGuest;
   }
 
-  /** @type {(room: string) => string} */
-  readUpTo(room) {
-    // What a room held before this browser first saw it is not new, except in a conversation.
-    const start = (kindOf(room) === "dm" ? 0n : BigInt(Date.now()) << 16n)
-      .toString(16)
-      .padStart(16, "0")
-      .padEnd(80, "0");
-    if (!this.#remembered.get(`read ${room}`)) this.#remembered.set(`read ${room}`, start);
-    return this.#remembered.get(`read ${room}`);
-  }
-
-  /** @type {(room: string, key: string) => void} */
-  read(room, key) {
-    if (key > this.readUpTo(room)) this.#remembered.set(`read ${room}`, key);
-    this.counts.set(room, { count: 0, isForMe: false });
-    this.#stale.delete(room);
-  }
-
-  /** @param {string} room */
-  changed(room) {
-    this.#stale.add(room);
+  /**
+   * Notes what the user has `seen`, if anything, and counts again. Returns how far the room is read.
+   * @type {(room: string, seen?: string) => Promise<string>}
+   */
+  async update(room, seen = "") {
+    // The owner has one only from the 0.5 preview. The node takes it over.
+    const stored = this.#remembered.get(`read ${room}`);
+    const upTo = seen > stored ? seen : stored;
+    this.stale.delete(room);
+    const position = this.#isGuest
+      ? { read: upTo, unread: 0, mentions: 0 }
+      : await call("position", { room, up_to: upTo || null }).catch(tryLater);
+    if (position) this.known.set(room, position);
+    if (position) this.#remembered.set(`read ${room}`, this.#isGuest ? upTo : "");
+    return position?.read ?? "";
   }
 
   /**
@@ -58,56 +52,48 @@ export class Unread {
    * @param {Room[]} rooms
    */
   async recount(rooms) {
-    for (const { name, nick } of rooms
-      .filter(({ name }) => this.#stale.has(name) || !this.counts.has(name))
-      .slice(0, 20)) {
-      this.#stale.delete(name);
-      const lines = (await call("unread", { room: name, after: this.readUpTo(name) }).catch(tryLater)) ?? [];
-      this.counts.set(name, {
-        count: lines.length,
-        isForMe: kindOf(name) === "dm" || lines.some((line) => mentions(line.text, nick)),
-      });
-    }
+    const due = rooms.filter(({ name }) => this.stale.has(name) || !this.known.has(name));
+    for (const { name } of due.slice(0, 20)) await this.update(name);
   }
 }
 
-/** @type {(rooms: Room[], current: string, unread: Unread, open: (room: string) => void) => void} */
-export function showRooms(rooms, current, unread, open) {
-  const entries = rooms.map(({ name }) => ({ name, count: 0, isForMe: false, ...unread.counts.get(name) }));
+/** @type {(rooms: Room[], current: string, positions: Positions, open: (room: string) => void) => void} */
+export function showRooms(rooms, current, positions, open) {
+  const entries = rooms.map(({ name, kind }) => ({ name, kind, unread: 0, mentions: 0, ...positions.known.get(name) }));
   entries.sort((a, b) => a.name.localeCompare(b.name));
-  const entry = (/** @type {typeof entries[0]} */ { name, count, isForMe }) => {
+  const entry = (/** @type {typeof entries[0]} */ { name, unread: count, mentions }) => {
     const attributes = {
       class: count ? "entry unread" : "entry",
       "aria-current": name === current && "page",
       click: () => open(name),
     };
-    const number = count >= MAX_UNREAD ? "99+" : String(count);
+    const number = count > MAX_UNREAD ? `${MAX_UNREAD}+` : String(count);
     const badge =
       count > 0 &&
-      h("span", { class: isForMe ? "count mention" : "count" }, number, h("span", { class: "unseen" }, " unread"));
+      h("span", { class: mentions ? "count mention" : "count" }, number, h("span", { class: "unseen" }, " unread"));
     return h("li", {}, h("button", attributes, h("bdi", {}, name), badge));
   };
   update(byId("rooms"), [entries, current], () =>
     Object.entries(SECTIONS).flatMap(([kind, title]) => {
-      const items = entries.filter(({ name }) => kindOf(name) === kind).map(entry);
+      const items = entries.filter((each) => each.kind === kind).map(entry);
       return items.length ? [h("h2", {}, title), h("ul", {}, ...items)] : [];
     }),
   );
-  const total = entries.reduce((sum, { count }) => sum + count, 0);
+  const total = entries.reduce((sum, { unread }) => sum + unread, 0);
   document.title = `${total ? `(${total}) ` : ""}${current && `${current} · `}DistributedChat`;
   byId("show-sidebar").textContent = total ? "☰•" : "☰";
 }
 
-/** @param {Command} command */
-export async function showInbox(command) {
+/** @type {(command: Command, accept: (room: string) => unknown) => Promise<void>} */
+export async function showInbox(command, accept) {
   const waiting = await call("inbox");
   const card = (/** @type {typeof waiting[0]} */ { room, author, label, moved }) => {
     const what = label === null ? ["wants to talk to you."] : ["invites you to ", h("bdi", {}, label), "."];
     const buttons = [
-      button("Accept", () => command("/accept", room), { class: "primary" }),
+      button("Accept", () => accept(room), { class: "primary" }),
       button("Block", () => command(`/block ${author}`)),
     ];
-    const who = [h("bdi", {}, room.slice(3)), " ", h("small", {}, author.slice(0, 8)), " "];
+    const who = [h("bdi", {}, room), " ", h("small", {}, author.slice(0, 8)), " "];
     return h(
       "div",
       { class: "card" },
@@ -119,19 +105,19 @@ export async function showInbox(command) {
 }
 
 /**
- * @param {{room: string, me: string, isGuest: boolean}} reader
+ * @param {import("./line.js").Reader} reader
  * @param {Member[]} members
  * @param {Command} command
  */
-export function showMembers({ room, me, isGuest }, members, command) {
-  const entry = (/** @type {Member} */ { author, nick, ambiguous, online }) => {
+export function showMembers({ room, kind, me, isGuest }, members, command) {
+  const entry = (/** @type {Member} */ { author, nick, ambiguous, online, guest }) => {
     const parts = [
       h("span", { class: online ? "dot online" : "dot" }),
       h("bdi", {}, nick),
       ambiguous && h("small", {}, author.slice(0, 8)),
     ];
     const talk = { class: "entry", title: "Write a direct message", click: () => void command(`/msg ${author}`) };
-    const canTalk = !isGuest && author !== me && !nick.endsWith(GUEST_MARK);
+    const canTalk = !isGuest && author !== me && !guest;
     return h("li", {}, canTalk ? h("button", talk, ...parts) : h("div", { class: "entry" }, ...parts));
   };
   const section = (/** @type {string} */ title, /** @type {boolean} */ online) => {
@@ -144,7 +130,7 @@ export function showMembers({ room, me, isGuest }, members, command) {
     button("Show the invitation instead", () => command("/invite")),
   );
   const tools = [
-    kindOf(room) === "p" &&
+    kind === "private" &&
       button("Invite somebody", () =>
         ask("Invite", "Name or key", { Invite: (who) => command(`/invite ${who}`) }, showInvitation),
       ),

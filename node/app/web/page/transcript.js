@@ -3,14 +3,15 @@
 // The invariant: the window has no gaps, and no change moves the text that is being read.
 
 import { call, tryLater } from "./connection.js";
-import { byId, h } from "./dom.js";
+import { byId } from "./dom.js";
 import { renderLine, renderToolbar } from "./line.js";
 
-/** @import { Line, NewLines } from "./types.js" */
+/** @import { Line } from "./types.js" */
 /** @import { Reader } from "./line.js" */
+/** @typedef {{added: Line[], changed: Line[]}} NewLines */
 /** @typedef {{line: Line, json: string, element: HTMLElement}} Row */
 
-export const FIRST_KEY = "0".repeat(80);
+const FIRST_KEY = "0".repeat(80);
 const MAX_ROWS = 300;
 /** How near to an end of the window more is loaded, in pixels. */
 const NEAR = 900;
@@ -23,7 +24,8 @@ const DAY = new Intl.DateTimeFormat(undefined, { dateStyle: "full" });
 export class Transcript {
   #log = byId("log");
   #reader;
-  #readUpTo;
+  #position;
+  #readUpTo = "";
   /** @type {Row[]} */
   #rows = [];
   /** @type {NewLines[]} */
@@ -41,11 +43,11 @@ export class Transcript {
 
   /**
    * @param {Reader} reader
-   * @param {string} readUpTo The key after which lines are marked as new.
+   * @param {Promise<string>} position The key after which lines are marked as new.
    */
-  constructor(reader, readUpTo) {
+  constructor(reader, position) {
     this.#reader = reader;
-    this.#readUpTo = readUpTo;
+    this.#position = position;
     const options = { signal: this.#closed.signal };
     this.#log.replaceChildren();
     this.#log.dataset.start = "";
@@ -89,27 +91,12 @@ export class Transcript {
     this.#schedule(GATHER_MS);
   }
 
-  /** @type {(author: string, from: string) => void} */
-  renamed(author, from) {
-    if (this.#rows.some(({ line }) => line.author === author && line.key > from)) this.reload();
-  }
-
   /** @param {string | null} key Without one, goes to the newest line. */
   jump(key) {
     this.#target = key;
     this.#isFollowing = key === null;
     if (key === null && this.#hasEnd) this.#keepPlace(() => {});
     else this.reload();
-  }
-
-  /** @type {(key: string, mark: string, meaning: string) => void} */
-  showReceipt(key, mark, meaning) {
-    const element = this.#rows.find((row) => row.line.key === key)?.element;
-    if (!element || element.querySelector(".receipt")?.textContent === mark) return;
-    this.#keepPlace(() => {
-      element.querySelector(".receipt")?.remove();
-      element.append(h("small", { class: "receipt", role: "img", title: meaning, "aria-label": meaning }, mark));
-    });
   }
 
   /** @param {number} delay */
@@ -131,6 +118,7 @@ export class Transcript {
    * @returns {Promise<number>}
    */
   async #step() {
+    this.#readUpTo = await this.#position;
     if (this.#isStale) await this.#loadAnew();
     this.#applyPushes();
     const { scrollTop, scrollHeight, clientHeight } = this.#log;
@@ -182,13 +170,7 @@ export class Transcript {
       for (const line of added) {
         if ((this.#hasStart || line.key >= first) && (this.#hasEnd || line.key <= last)) lines.set(line.key, line);
       }
-      for (const line of changed) {
-        if (lines.has(line.key)) lines.set(line.key, line);
-        // Replaced text must leave the quotes, too.
-        for (const reply of [...lines.values()].filter((each) => each.reply?.key === line.key)) {
-          lines.set(reply.key, { ...reply, reply: { key: line.key, nick: line.nick, text: line.text.slice(0, 200) } });
-        }
-      }
+      for (const line of changed) if (lines.has(line.key)) lines.set(line.key, line);
     }
     this.#show([...lines.values()].sort((a, b) => (a.key < b.key ? -1 : 1)));
   }
@@ -283,7 +265,7 @@ export class Transcript {
   #offerTools(event) {
     const element = /** @type {Element} */ (event.target).closest(".line");
     const row = this.#rows.find((each) => each.element === element);
-    if (row?.line.text && !row.element.querySelector(".toolbar"))
+    if (row && !row.line.deleted && !row.element.querySelector(".toolbar"))
       row.element.append(renderToolbar(row.line, this.#reader));
   }
 }

@@ -1,117 +1,54 @@
-// What the program sends. Keys are hex, and sort as strings.
+// Generated from the declarations in Rust, where they are documented. Keys are hex, and sort as strings.
+// To update it: INSTA_UPDATE=always cargo test --bin distchat web::
 
-export interface BareLine {
-  key: string;
-  author: string;
-  nick: string;
-  ambiguous: boolean;
-  time: number;
-  /** Empty if the line is deleted. */
-  text: string;
-  action: boolean;
-  /** How many seconds late it has arrived. */
-  delay: number | null;
+export interface Operations {
+  "about": { takes: { room: string }; returns: About };
+  "alerts": { takes: { room?: string | null }; returns: Alert[] };
+  "cancel-fetch": { takes: { room: string; key: string }; returns: null };
+  "crash": { takes: { room: string }; returns: null };
+  "fetch": { takes: { room: string; key: string }; returns: null };
+  "guests": { takes: {}; returns: GuestList };
+  "inbox": { takes: {}; returns: Waiting[] };
+  "keep-held": { takes: { room: string }; returns: null };
+  "lines": { takes: { room: string; before?: string | null; after?: string | null }; returns: Lines };
+  "network": { takes: { room: string }; returns: Network };
+  "position": { takes: { room: string; up_to?: string | null }; returns: Position };
+  "refresh": { takes: { room: string; keys: string[] }; returns: Line[] };
+  "remove-guest": { takes: { author: string }; returns: null };
+  "renew-code": { takes: {}; returns: null };
+  "restart": { takes: { room: string }; returns: null };
+  "search": { takes: { words: string }; returns: Found };
+  "submit": { takes: { room?: string | null; input: Input; token?: string | null; again?: boolean; answer?: string | null }; returns: Output };
 }
 
-export interface Line extends BareLine {
-  edited: boolean;
-  reactions: { emoji: string; authors: string[] }[];
-  reply: { key: string; nick: string | null; text: string | null } | null;
-  file: SharedFile | null;
-}
-
-export interface SharedFile {
-  name: string;
-  size: number;
-  type: string;
-  caption: string;
-  status: { state: string; done?: number; rate?: number; code?: string; message?: string };
-}
-
-export interface Room {
-  name: string;
-  peers: number;
-  sync: "alone" | "comparing" | "in_sync" | { catching_up: { held: number; of: number } };
-  state: string;
-  nick: string | null;
-}
-
-export interface Member {
-  author: string;
-  nick: string;
-  ambiguous: boolean;
-  online: boolean;
-}
-
-export interface Alert {
-  /** Null if it is about the whole profile. */
-  room: string | null;
-  title: string;
-  summary: string;
-  text: string[];
-  answers: { label: string; line: string }[];
-  is_new: boolean;
-}
-
-export interface Draft {
-  kind: "text" | "action" | "react" | "edit" | "delete";
-  text?: string;
-  to?: string;
-}
-
-export interface Network {
-  peers: {
-    id: string;
-    nick: string | null;
-    address: string;
-    state: "equal" | "current" | "unconfirmed" | "elsewhere";
-  }[];
-  statistics: { by_gossip: number; by_anti_entropy: number; restarts: number };
-  messages: number;
-  fingerprint: string;
-  state: string;
-}
-
-export interface State {
-  push: "state";
-  me: string;
-  guest: boolean;
-  hosts: boolean;
-  rooms: Room[];
-}
-
-export interface NewLines {
-  push: "lines";
-  room: string;
-  added: Line[];
-  changed: Line[];
-}
-
-export type Push =
-  | State
-  | NewLines
-  | { push: "reload"; room?: string }
-  | { push: "named"; room: string; author: string; from: string }
-  | { push: "notice"; text: string }
-  | { push: "inbox" };
-
-/** The answer to each call. */
-export interface Answers {
-  lines: { lines: Line[]; more: boolean };
-  refresh: Line[];
-  about: { topic: string | null; members: Member[] };
-  post: string | null;
-  fetch: null;
-  cancel: null;
-  receipts: { key: string; on: number; of: number; carried: boolean }[];
-  unread: BareLine[];
-  search: { hits: { room: string; line: BareLine }[]; indexing: boolean };
-  command: { entered: string | null; data: string[]; notices: string[] };
-  inbox: { room: string; author: string; label: string | null; moved?: string | null }[];
-  alerts: Alert[];
-  "keep-held": null;
-  network: Network;
-  guests: { room: string; url: string; qr: boolean[][]; guests: { author: string; name: string; online: boolean }[] };
-  "remove-guest": null;
-  "renew-code": null;
-}
+export type About = { topic: string | null; members: Member[] };
+export type Alert = { room: string | null; title: string; summary: string; text: string[]; answers: [string, string][]; is_new: boolean };
+export type Delivery = "unknown" | "carried" | { stored: { on: number; of: number } };
+export type Excerpt = { key: string; author: string; nick: string; ambiguous: boolean; time: number; text: string };
+export type File = { name: string; size: number; type: string; caption: string; status: FileState };
+export type FileState = { state: "remote" } | { state: "queued" } | { state: "waiting"; done: number } | { state: "fetching"; done: number; rate: number } | { state: "held" } | { state: "failed"; code: string; message: string };
+export type Found = { hits: Hit[]; indexing: boolean };
+export type GuestList = { room: string; url: string; qr: boolean[][]; guests: ListedGuest[] };
+export type Hit = { room: string; line: Excerpt };
+export type Input = { line: string } | { post: Post };
+export type Line = Excerpt & { action: boolean; deleted: boolean; edited: boolean; muted: boolean; delay: number | null; reply: Quote | null; file: File | null; reactions: Reactions[]; delivery: Delivery | null; settled: boolean };
+export type Lines = { lines: Line[]; more: boolean };
+export type ListedGuest = { author: string; name: string; online: boolean };
+export type Member = { author: string; nick: string; ambiguous: boolean; online: boolean; guest: boolean };
+export type Network = { peers: Peer[]; statistics: Statistics; messages: number; fingerprint: string; state: RoomState };
+export type Output = { question: Question | null; gives_back: boolean; posted: string | null; entered: string | null; left: boolean; data: string[]; notices: string[] };
+export type Peer = { id: string; nick: string | null; address: string; state: PeerState };
+export type PeerState = "elsewhere" | "equal" | "current" | "unconfirmed";
+export type Position = { read: string | null; unread: number; mentions: number };
+export type Post = { do: "say"; text: string } | { do: "act"; text: string } | { do: "reply"; to: string; text: string } | { do: "react"; to: string; emoji: string } | { do: "set-topic"; text: string } | { do: "set-nick"; nick: string } | { do: "edit"; to: string; text: string } | { do: "delete"; to: string } | { do: "post-record"; kind: number; body: number[] };
+export type Push = State & { push: "state" } | { push: "lines"; room: string; kind: RoomKind; added: Line[]; changed: Line[] } | { push: "reload"; room: string | null } | { push: "position"; room: string } | { push: "notice"; text: string } | { push: "inbox" };
+export type Question = { title: string; text: string[]; answers: string[] };
+export type Quote = { key: string; nick: string | null; text: string | null };
+export type Reactions = { emoji: string; authors: string[] };
+export type Room = { name: string; kind: RoomKind; peers: number; sync: SyncState; state: RoomState; nick: string | null };
+export type RoomKind = "public" | "private" | "direct";
+export type RoomState = "open" | "restarted" | "paused" | "failed" | "left";
+export type State = { me: string; guest: boolean; hosts: boolean; rooms: Room[] };
+export type Statistics = { by_gossip: number; by_anti_entropy: number; restarts: number };
+export type SyncState = "alone" | "comparing" | { catching_up: { held: number; of: number } } | "in_sync";
+export type Waiting = { room: string; author: string; label: string | null; moved: string | null };

@@ -4,6 +4,8 @@ import { movesOf } from "./alerts.js";
 import { openDialog } from "./dialogs.js";
 import { attempt, button, byId, byteSize, h } from "./dom.js";
 
+/** @import { Reader } from "./line.js" */
+
 /** The program refuses more. Checked here, too, because a browser hides an answer that comes before the upload ends. */
 const MAX_OF_GUEST = 25_000_000;
 
@@ -26,9 +28,9 @@ function upload(file, query, progress, signal) {
 
 /**
  * Asks before sharing, because a file is easily dropped or pasted by mistake.
- * @type {(room: string, files: File[], isGuest: boolean) => void}
+ * @type {(reader: Reader, files: File[]) => void}
  */
-function offer(room, files, isGuest) {
+function offer({ room, kind, isGuest }, files) {
   const large = files.find((file) => isGuest && file.size > MAX_OF_GUEST);
   if (large) throw new Error(`${large.name} is too large: guests can share up to ${byteSize(MAX_OF_GUEST)}.`);
   const caption = h("input", { dir: "auto", autofocus: true });
@@ -42,7 +44,7 @@ function offer(room, files, isGuest) {
   const moves = h("p", { class: "banner", role: "alert", hidden: true });
   /** Returns whether there is something that the user has not seen. */
   const showMoves = async () => {
-    const [before, text] = [moves.textContent, await movesOf(room)];
+    const [before, text] = [moves.textContent, kind !== "public" ? await movesOf(room) : ""];
     [moves.textContent, moves.hidden] = [text, !text];
     return text !== "" && text !== before;
   };
@@ -76,14 +78,14 @@ function offer(room, files, isGuest) {
   const { close, closed } = openDialog(`Share in ${room}`, form);
 }
 
-/** @type {(currentRoom: () => string, isGuest: boolean) => void} */
-export function acceptFiles(currentRoom, isGuest) {
+/** @type {(reader: () => Reader) => void} */
+export function acceptFiles(reader) {
   const [picker, chat] = [/** @type {HTMLInputElement} */ (byId("picker")), byId("chat")];
   /** @type {(event: Event, files: FileList | null | undefined) => void} */
   const take = (event, files) => {
     if (!files?.length) return;
     event.preventDefault();
-    void attempt(() => offer(currentRoom(), [...files], isGuest));
+    void attempt(() => offer(reader(), [...files]));
   };
   byId("attach").addEventListener("click", () => picker.click());
   picker.addEventListener("change", (event) => (take(event, picker.files), (picker.value = "")));

@@ -8,17 +8,17 @@ use crate::client::rpc::{Problem, operations};
 operations! {
     impl ClientSession, with stubs;
 
-    #[operation("profile-state", Read, page = Owner)]
+    #[operation("profile-state", Read)]
     fn profile_state(&self) -> ProfileState {
         Ok(self.node.state())
     }
 
-    #[operation("change-state", Idempotent, page = Owner)]
+    #[operation("change-state", Idempotent)]
     fn change_state(&self, change: StateChange) {
         Ok(self.node.change_state(change)?)
     }
 
-    #[operation("unread", Idempotent, page = Owner)]
+    #[operation("unread", Idempotent)]
     fn unread(&self, room: RoomName) -> Unread {
         Ok(self.node.unread(&room).await?)
     }

@@ -95,7 +95,7 @@ async fn only_a_valid_bye_ends_the_connection_cleanly() {
 #[tokio::test]
 async fn unconfirmed_post_is_repeated_only_between_nodes_that_know_tokens() {
     for (lost, next, is_repeated) in [(1, 1, true), (0, 1, false), (1, 0, false)] {
-        let mut post = say("once".to_owned());
+        let mut post = post("once".to_owned());
         post.fields["token"] = json!(distchat_node::PostToken::random());
         let (remote, attached, mut stream) = attach_to_test(lost).await;
         let (running, answer) = (tokio::spawn(attached.run()), order(&remote, post.clone()));

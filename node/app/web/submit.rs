@@ -1,0 +1,157 @@
+//! What the user enters on the page. It is parsed, checked and carried out as in the other front ends.
+
+use distchat_node::{Post, PostToken, RoomName};
+use serde::{Deserialize, Serialize};
+
+use super::access::forbidden;
+use super::calls::Caller;
+use super::lines::{HexKey, escaped};
+use crate::client::clock::Clock;
+use crate::client::emoji;
+use crate::client::execute::{self, Context};
+use crate::client::private::{Action, secret};
+use crate::client::question::{self, Answer};
+use crate::client::report::{OutputLine, Report};
+use crate::client::rpc::{Problem, operations};
+use crate::client::slash::{self, Command};
+use crate::client::text::TextView;
+
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Input {
+    /// A text or a slash command, as it was typed.
+    Line(String),
+    /// A post about a line that the user has pointed at.
+    Post(Post),
+}
+
+/// What came of an input.
+#[derive(Default, Serialize)]
+pub(super) struct Output {
+    /// Nothing was done yet. The page repeats the call with the label of the user's answer.
+    question: Option<Question>,
+    /// Whether something else was done first, and the user gets the input back.
+    gives_back: bool,
+    /// The line that was posted.
+    pub(super) posted: Option<HexKey>,
+    entered: Option<RoomName>,
+    /// Whether the room of the input was left.
+    left: bool,
+    /// Output that takes a dialog.
+    data: Vec<String>,
+    notices: Vec<String>,
+}
+
+#[derive(Serialize)]
+pub(super) struct Question {
+    title: &'static str,
+    text: Vec<String>,
+    answers: Vec<String>,
+}
+
+operations! {
+    impl Caller, without stubs;
+
+    /// `again` says that an earlier attempt with this token may have arrived.
+    #[operation("submit", Once, page = Guests)]
+    fn submit(
+        &self,
+        room: Option<RoomName>,
+        input: Input,
+        token: Option<PostToken>,
+        #[serde(default)] again: bool,
+        answer: Option<String>,
+    ) -> Output {
+        let (line, read) = match input {
+            Input::Line(line) => (line.clone(), read(emoji::expand(&line))),
+            Input::Post(post) => (slash::line(&post), Ok(Command::Post(slash::with_emoji(post)))),
+        };
+        if self.user.guest().is_some() {
+            // Before any question, which may name the host's private rooms.
+            check_for_guest(read.as_ref().map_err(Problem::clone)?)?;
+        }
+        let (mut command, mut gives_back) = (read, false);
+        if let Some(mut asked) = question::about_line(&self.web.node, &line, command.as_ref().ok(), room.as_ref()).await {
+            asked.answers.retain(|answer| self.user.guest().is_none() || Ok(&answer.command) == command.as_ref());
+            let Some(chosen) = chosen(&asked, answer.as_deref()) else { return Ok(asking(&asked)) };
+            (command, gives_back) = (Ok(chosen.command), chosen.keeps_line);
+        }
+        if again && !(matches!(command, Ok(Command::Post(_))) && token.is_some() && self.web.node.knows_tokens()) {
+            let why = "the connection was lost before this was confirmed: check whether it was done";
+            return Err(Problem::new("unconfirmed", why));
+        }
+        let context = Context { token, ..self.context(room) };
+        Ok(Output { gives_back, ..self.run(context, command?, answer.as_deref()).await? })
+    }
+}
+
+impl Caller {
+    pub(super) fn context(&self, current: Option<RoomName>) -> Context {
+        Context { guest: self.user.guest_id(), ..Context::new(self.web.node.clone(), current) }
+    }
+
+    /// Carries out a command, and returns its output as text.
+    pub(super) async fn run(
+        &self,
+        context: Context,
+        command: Command,
+        answer: Option<&str>,
+    ) -> Result<Output, Problem> {
+        if let Some(guest) = self.user.guest() {
+            check_for_guest(&command).and_then(|()| guest.admit_post())?;
+        }
+        // The page's lists show what these have changed.
+        let is_silent = matches!(command, Command::Private(Action::Accept(_) | Action::Block(_) | Action::Unblock(_)));
+        let outcome = Box::pin(execute::execute(context.clone(), command)).await;
+        let left = outcome.closed.is_some() && outcome.closed == context.current;
+        let mut output =
+            Output { posted: outcome.posted.map(HexKey), entered: outcome.entered, left, ..Output::default() };
+        let mut view = TextView::new(Clock::local());
+        for report in outcome.reports {
+            match report {
+                Report::Error { code, message } => return Err(Problem { code, message }),
+                Report::Question(asked) => {
+                    let Some(chosen) = chosen(&asked, answer) else { return Ok(asking(&asked)) };
+                    return Box::pin(self.run(context, chosen.command, None)).await;
+                }
+                Report::Switched(_) => {}
+                report => view.render(&report).into_iter().for_each(|line| match line {
+                    OutputLine::Data(_) if is_silent || output.entered.is_some() => {}
+                    OutputLine::Data(text) => output.data.push(text),
+                    OutputLine::Notice(text) => output.notices.push(text.trim_start_matches("* ").to_owned()),
+                }),
+            }
+        }
+        Ok(output)
+    }
+}
+
+/// Parses a line. Files have controls of their own on the page.
+pub(super) fn read(line: String) -> Result<Command, Problem> {
+    match slash::read_typed(line).command() {
+        Err(problem) => Err(Problem { message: secret::hide(&problem.message), ..problem }),
+        Ok(None) => Err(Problem::new("empty", "the line is empty, or had an invitation in it and was not kept")),
+        Ok(Some(Command::File(_) | Command::Quit)) => Err(Problem::new("usage", "the page has no such command")),
+        Ok(Some(command)) => Ok(command),
+    }
+}
+
+/// Guests post lines, change them, and react. They choose no target by a command: that would be the host's choice.
+fn check_for_guest(command: &Command) -> Result<(), Problem> {
+    let Command::Post(post) = command else { return Err(forbidden()) };
+    let is_allowed = post.is_line() || post.is_revision() || matches!(post, Post::Reaction { .. });
+    if is_allowed && slash::open_target(&mut post.clone()).is_none() { Ok(()) } else { Err(forbidden()) }
+}
+
+/// Returns the answer with this label.
+fn chosen(question: &question::Question, label: Option<&str>) -> Option<Answer> {
+    question.answers.iter().find(|answer| Some(&*escaped(&answer.label)) == label).cloned()
+}
+
+fn asking(question::Question { title, text, answers, .. }: &question::Question) -> Output {
+    let answers = answers.iter().map(|answer| escaped(&answer.label)).collect();
+    Output {
+        question: Some(Question { title, text: text.lines().map(escaped).collect(), answers }),
+        ..Output::default()
+    }
+}

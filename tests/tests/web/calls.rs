@@ -1,0 +1,128 @@
+//! Calls on the WebSocket, made by hand.
+
+use distchat_tests::{Machine, binary::workspace, skip};
+use serde_json::json;
+
+use super::*;
+use crate::private::run;
+
+/// Opens a second WebSocket of the page. All that arrives on it is in `heard`.
+fn connect(browser: &mut Browser) {
+    browser.run(
+        "await page.waitForSelector('#text'); await page.evaluate(async () => {
+            Object.assign(window, {heard: [], own: new WebSocket(`ws://${location.host}/socket`)});
+            own.addEventListener('message', ({data}) => heard.push(data));
+            await new Promise((resolve) => own.onopen = resolve);
+        })",
+    );
+}
+
+/// Returns the whole answer to a call. Waits while a guest asks too often.
+#[track_caller]
+fn call(browser: &mut Browser, request: Value) -> Value {
+    let script = format!(
+        "return page.evaluate((request) => new Promise((resolve) => {{
+            own.onmessage = ({{data}}) => JSON.parse(data).id && resolve(JSON.parse(data));
+            own.send(JSON.stringify({{id: 1, ...request}}));
+        }}), {request})"
+    );
+    std::iter::repeat_with(|| browser.run(&script)).find(|answer| answer["problem"]["code"] != "rate-limit").unwrap()
+}
+
+/// Returns the verb of each operation of the node and of the page, and whether it is declared for guests.
+fn declared() -> Vec<(String, bool)> {
+    let folders = ["client/rpc/operations", "web"].map(|folder| workspace().join("node/app").join(folder));
+    let files = folders.iter().flat_map(|folder| fs::read_dir(folder).unwrap());
+    let source: String = files.filter_map(|file| fs::read_to_string(file.unwrap().path()).ok()).collect();
+    let attributes = source.lines().filter_map(|line| line.trim().strip_prefix("#[operation(\""));
+    attributes.map(|line| (line.split('"').next().unwrap().to_owned(), line.contains("page = Guests"))).collect()
+}
+
+#[test]
+fn guest_reaches_no_other_room_or_operation() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let launch = machine.chat("ann");
+    let server = Server::on_loopback(launch.clone());
+    run(&launch, &["send", "other", "before"]);
+    run(&launch, &["private", "team"]);
+    run(&launch, &["send", "general", "of the host"]);
+    let mut cem = Browser::open(&machine, &server.guest_url, PHONE);
+    join(&mut cem, "Cem");
+    connect(&mut cem);
+    let (key, operations) = ("0".repeat(80), declared());
+    assert!(operations.len() > 70, "{operations:?}");
+    for (verb, _) in &operations {
+        let is_for_guests = operations.contains(&(verb.clone(), true));
+        let rooms = [json!("other"), json!("p/team"), Value::Null, json!("general")];
+        for room in &rooms[..if is_for_guests { 3 } else { 4 }] {
+            let request = json!({
+                "do": verb, "room": room, "key": key, "keys": [key], "words": "before", "line": "/crash",
+                "author": "0".repeat(64), "draft": {"kind": "text", "text": "x"}, "input": {"line": "x"},
+            });
+            assert_eq!(call(&mut cem, request)["problem"]["code"], "forbidden", "{verb} in {room}");
+        }
+    }
+    let lines =
+        ["/rooms", "/join team", "/invite", "/nick Ann", "/topic x", "/delete", "/edit x", "/msg ann x", "/mute ann"];
+    let posts = [json!({"do": "set-nick", "nick": "Ann"}), json!({"do": "set-topic", "text": "x"})];
+    for input in lines.map(|line| json!({"line": line})).into_iter().chain(posts.map(|post| json!({"post": post}))) {
+        let answer = call(&mut cem, json!({"do": "submit", "room": "general", "input": input}));
+        assert_eq!(answer["problem"]["code"], "forbidden", "{input}");
+    }
+
+    let mut ann = Browser::open(&machine, &server.url, DESKTOP);
+    cem.run("await say('/me waves')");
+    ann.run("await line('waves').waitFor(); await say('/mute Cem (guest)'); await page.locator('.muted').waitFor()");
+    for room in ["other", "p/team"] {
+        run(&launch, &["send", room, "elsewhere"]);
+    }
+    cem.run("await say('from the guest'); await page.waitForFunction(() => heard.join().includes('from the guest'))");
+    let lines = call(&mut cem, json!({"do": "lines", "room": "general"}))["answer"]["lines"].take();
+    let keys: Vec<&Value> = lines.as_array().unwrap().iter().map(|line| &line["key"]).collect();
+    call(&mut cem, json!({"do": "refresh", "room": "general", "keys": keys}));
+    call(&mut cem, json!({"do": "about", "room": "general"}));
+    let heard = cem.run("return page.evaluate('heard.join()')").as_str().unwrap().to_owned();
+    for secret in ["other", "team", "elsewhere", r#""muted":true"#, "stored", parts(&server.url).1] {
+        assert!(!heard.contains(secret), "{secret}: {heard}");
+    }
+}
+
+#[test]
+fn calls_of_the_preview_keep_their_answers() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let (server, bob) = (Server::on_loopback(machine.chat("ann")), machine.chat("bob").room("general").start());
+    let mut ann = Browser::open(&machine, &server.url, DESKTOP);
+    bob.say("lunch?");
+    ann.run("await line('lunch?').waitFor()");
+    connect(&mut ann);
+    let mut ask = |verb: &str, mut request: Value| {
+        (request["do"], request["room"]) = (verb.into(), "general".into());
+        let mut answer = call(&mut ann, request);
+        assert!(answer.get("answer").is_some(), "{verb}: {answer}");
+        answer["answer"].take()
+    };
+    let unread = ask("unread", json!({"after": "0".repeat(80)}));
+    let (lunch, text) = (&unread[0]["key"], &unread[0]["text"]);
+    assert_eq!(text, "lunch?");
+    let draft = json!({"kind": "text", "text": "yes", "to": lunch});
+    let reply = ask("post", json!({"draft": draft}));
+    assert_eq!(ask("post", json!({"draft": draft, "again": lunch})), reply, "the retry finds the first attempt");
+    assert_eq!(ask("post", json!({"draft": {"kind": "react", "text": ":+1:", "to": lunch}})), Value::Null);
+    ask("post", json!({"draft": {"kind": "edit", "text": "no", "to": reply}}));
+    let gone = ask("post", json!({"draft": {"kind": "action", "text": "waves"}}));
+    ask("post", json!({"draft": {"kind": "delete", "to": gone}}));
+    let lines = ask("lines", json!({}))["lines"].take();
+    let shown =
+        ["/0/reactions/0/emoji", "/1/text", "/1/edited", "/1/reply/text", "/1/ambiguous", "/2/text", "/2/action"];
+    assert_eq!(json!(shown.map(|path| lines.pointer(path))), json!(["👍", "no", true, "lunch?", false, "", true]));
+    while ask("receipts", json!({"keys": [reply]})) != json!([{"key": reply, "on": 1, "of": 1, "carried": false}]) {}
+    assert_eq!(ask("search", json!({"words": "lunch"}))["hits"][0]["line"]["key"], *lunch);
+    assert!(ask("command", json!({"line": "/who"}))["data"].to_string().contains("bob"));
+    assert_eq!(ask("command", json!({"line": "/join kitchen"}))["entered"], "kitchen");
+}
