@@ -156,15 +156,6 @@ impl Request {
     }
 }
 
-/// Selects messages of a room.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub(crate) enum Which {
-    Newest,
-    Before(Key),
-    After(Key),
-}
-
 /// A page of a room's messages, in their encoding between nodes.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Exported {

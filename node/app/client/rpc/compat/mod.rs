@@ -3,21 +3,19 @@
 //! Release 0.4 cannot decode an alias, so its clients are told nothing about private rooms and conversations. Later
 //! clients ask for these with flags, which that release ignores.
 
+mod lines;
 pub(super) mod state;
 mod verbs;
 
-use distchat_node::{
-    Change, Event, Line, Multiaddr, Node, Page, PeerInfo, ProfileState, Query, RoomInfo, RoomName, Update,
-};
+use distchat_node::{Multiaddr, Node, PeerInfo, Query, RoomInfo, RoomName, Update};
 use futures::stream::{self, BoxStream, StreamExt};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use self::verbs::Which;
+pub(super) use self::lines::updates_of;
 pub(super) use self::verbs::released_operation;
 use super::operation::verb_of;
 use super::problem::Problem;
-use super::room::Room;
 use super::wire::{FromNode, State};
 
 /// `rooms` and `peers` leave aliases out, and `private` has the whole lists.
@@ -105,54 +103,6 @@ pub(super) fn request_for(level: u32, request: &Value) -> Value {
         fields.extend(changes);
     }
     request
-}
-
-/// Returns a released node's update as today's. Its lines have no reactions, quoted texts or files.
-pub(super) fn updates_of(level: u32, state: &ProfileState, update: Update) -> [Option<Update>; 2] {
-    match update {
-        Update::Event(Event::Message { room, message }) => {
-            let mut line = Line::from(std::sync::Arc::unwrap_or_clone(message));
-            line.muted = state.is_muted(&room, line.author);
-            [Some(Update::Line { room, change: Change::Added(line.into()) }), None]
-        }
-        Update::Revised { room, mut revision } if level == 0 => {
-            revision.deleted = revision.text.is_empty();
-            [
-                Some(Update::Revised { room: room.clone(), revision }),
-                Some(Update::Line { room, change: Change::Reload }),
-            ]
-        }
-        update => [Some(update), None],
-    }
-}
-
-impl Room {
-    /// Reads a page from a released node. Of the keys of [`Page::These`], it reads the first.
-    pub(super) async fn released_lines(&self, page: Page) -> Result<Vec<Line>, Problem> {
-        let (which, count) = match page {
-            Page::Newest(count) => (Which::Newest, count),
-            Page::Before(key, count) => (Which::Before(key), count),
-            Page::After(key, count) => (Which::After(key), count),
-            Page::These(ref keys) if let Some(key) = keys.first() => (Which::Before(key.next()), 1),
-            _ => return Err(or_too_old(Problem::new("question", ""))),
-        };
-        let request = json!({"room": self.name(), "which": which, "count": count});
-        let messages: Vec<distchat_node::Message> =
-            self.client().call("messages", super::Effect::Read, request).await?;
-        let mut lines: Vec<Line> = messages.into_iter().map(Line::from).collect();
-        lines.retain(|line| !matches!(&page, Page::These(keys) if !keys.contains(&line.key)));
-        if let Some(remote) = self.client().remote() {
-            lines.iter_mut().for_each(|line| line.muted = remote.profile.borrow().is_muted(self.name(), line.author));
-        }
-        // Release 0.4 knows no edits.
-        let request = json!({"room": self.name(), "of": lines.iter().map(|line| line.key).collect::<Vec<_>>()});
-        let revisions: Vec<distchat_node::Revision> =
-            self.client().call("revisions", super::Effect::Read, request).await.unwrap_or_default();
-        for line in lines.iter_mut().filter(|line| !line.body.is_deleted()) {
-            line.edited = revisions.iter().any(|revision| revision.to == line.key);
-        }
-        Ok(lines)
-    }
 }
 
 /// A released node ignores a post's token.

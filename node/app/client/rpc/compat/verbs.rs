@@ -4,7 +4,6 @@ use distchat_node::{Found, Message, Post, Query, RoomName, StoredRoom};
 use serde_json::Value;
 
 use crate::client::rpc::operations::{ClientSession, Seen};
-pub(super) use crate::client::rpc::wire::Which;
 use crate::client::rpc::{Judged, Operation, Problem, Step, operations, verb_of};
 
 /// Returns the operation for a request, if it has a released form.
@@ -15,7 +14,7 @@ pub(crate) fn released_operation(request: &Value) -> Option<&'static Operation<C
         "stored-rooms" | "seen-rooms" | "verify-step" if request.get("private") == Some(&true.into()) => return None,
         verb => verb,
     };
-    Operation::find(&[OPERATIONS], verb)
+    Operation::find(&[OPERATIONS, super::lines::OPERATIONS], verb)
 }
 
 operations! {

@@ -54,7 +54,7 @@ impl ClientSession {
     }
 
     /// Returns an open room.
-    fn room(&self, name: RoomName) -> Result<Room, Problem> {
+    pub(super) fn room(&self, name: RoomName) -> Result<Room, Problem> {
         Ok(self.node.room(&name).ok_or(RoomError::Left(name))?)
     }
 

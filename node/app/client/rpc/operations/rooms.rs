@@ -1,13 +1,13 @@
 //! The operations on one room. Most correspond to a method of [`distchat_node::Room`].
 
 use distchat_node::{
-    FingerprintInfo, GuestId, Imported, Key, Line, Member, Message, Page, Post, PostToken, Reaction, Receipt, Revision,
-    RoomName, RoomTopic, Statistics,
+    FingerprintInfo, GuestId, Imported, Key, Line, Member, Message, Page, Post, PostToken, Receipt, RoomName,
+    RoomTopic, Statistics,
 };
 
 use super::ClientSession;
 use crate::client::rpc::base64::Bytes;
-use crate::client::rpc::wire::{EXPORT_PAGE, Exported, PAGE, Which};
+use crate::client::rpc::wire::{EXPORT_PAGE, Exported, PAGE};
 use crate::client::rpc::{Problem, operations};
 
 operations! {
@@ -70,27 +70,6 @@ operations! {
             page => page,
         };
         Ok(self.room(room)?.lines(page).await?)
-    }
-
-    /// Returns at most [`PAGE`] messages.
-    #[operation("messages", Read)]
-    fn message_page(&self, room: RoomName, which: Which, count: usize) -> Vec<Message> {
-        let (room, count) = (self.room(room)?, count.min(PAGE));
-        Ok(match which {
-            Which::Newest => room.messages(count).await?,
-            Which::Before(key) => room.messages_before(key, count).await?,
-            Which::After(key) => room.messages_after(key, count).await?,
-        })
-    }
-
-    #[operation("revisions", Read)]
-    fn revisions(&self, room: RoomName, of: Vec<Key>) -> Vec<Revision> {
-        Ok(self.room(room)?.revisions(&of).await?)
-    }
-
-    #[operation("reactions", Read)]
-    fn reactions(&self, room: RoomName, to: Vec<Key>) -> Vec<Reaction> {
-        Ok(self.room(room)?.reactions(&to).await?)
     }
 
     #[operation("topic", Read)]
