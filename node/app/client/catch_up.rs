@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep};
 use super::rpc::Client;
 
 /// How often the room's state is checked.
-const LOOK: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// For how long a room must be in sync. Peers are found at about the same time, and a later one may hold more.
 const SETTLE: Duration = Duration::from_millis(500);
 /// How long peers may be in the room without a transfer or an agreement.
@@ -34,7 +34,7 @@ pub(crate) async fn wait(node: &Client, name: &RoomName, alone: Duration) -> Res
                 "its peers do not deliver"
             }
             _ => {
-                sleep(LOOK).await;
+                sleep(POLL_INTERVAL).await;
                 continue;
             }
         };

@@ -31,7 +31,7 @@ use crate::{
 /// The most bytes that [`Files::read`] returns at once.
 pub const MAX_READ: usize = 2 * MAX_RANGE as usize;
 /// How often [`Files::fetched`] looks at the fetch.
-const LOOK: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// How long a peer may take to say what it holds.
 const ANSWER: Duration = Duration::from_secs(5);
 
@@ -140,7 +140,7 @@ impl Files {
         self.fetch(key).await?;
         let id = self.id(&self.file(key).await?);
         while lock(&self.service.wants).state(&id).is_some() && !self.room.slot().stop.is_cancelled() {
-            tokio::time::sleep(LOOK).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
         self.file(key).await?;
         self.service.outcome(&id).unwrap_or(Err(FileError::NotHeld))

@@ -163,7 +163,7 @@ impl Node {
     /// Findings about a damaged history are kept until this is called for the first time. If a start fails before that,
     /// or the process is killed, the next start reports them.
     pub fn warnings(&self) -> &[String] {
-        self.0.shared.store.told();
+        self.0.shared.store.clear_reports();
         &self.0.warnings
     }
 

@@ -12,7 +12,7 @@ use super::{
     RoomNo, Store,
     error::StoreError,
     query::{MAX_KEY, is_sound, read_key},
-    repair::doubts::Doubts,
+    repair::suspects::SuspectRooms,
 };
 use crate::model::{
     kinds::{Annotation, KINDS},
@@ -32,7 +32,7 @@ impl Store {
         keys: BTreeSet<Key>,
         horizon: Timestamp,
     ) -> Result<BTreeMap<Key, Vec<Annotation>>, StoreError> {
-        let doubts = self.doubts();
+        let suspects = self.suspects();
         self.on_reader(move |conn| {
             let (mut found, mut next) = (BTreeMap::new(), keys.last());
             // Few lines are targets, so this goes from one target to the next.
@@ -40,7 +40,7 @@ impl Store {
                 && let Some(to) = last_target(conn, room, kind, *at_most)?
             {
                 if keys.contains(&to) {
-                    found.insert(to, read(conn, room, kind, to, horizon, &doubts)?);
+                    found.insert(to, read(conn, room, kind, to, horizon, &suspects)?);
                 }
                 next = keys.range(..to.min(*at_most)).next_back();
             }
@@ -111,7 +111,7 @@ impl Scan {
         &self,
         conn: &Connection,
         room: RoomNo,
-        doubts: &Doubts,
+        suspects: &SuspectRooms,
         mut visit: impl FnMut(Annotation<&[u8]>) -> Result<(), StoreError>,
     ) -> Result<(), StoreError> {
         let mut statement = conn.prepare_cached(&query(self.kind))?;
@@ -120,7 +120,7 @@ impl Scan {
         let limit = self.max_rows.map_or(-1, i64::from);
         let mut rows = statement.query(params![self.max_bytes as i64, room.0, first, last, until, limit])?;
         while let Some(row) = rows.next()? {
-            if is_sound(row, 4, room, doubts)?
+            if is_sound(row, 4, room, suspects)?
                 && let Some((to, text)) = row.get_ref(3)?.as_blob().unwrap_or_default().split_first_chunk()
             {
                 visit(Annotation {
@@ -142,11 +142,11 @@ pub(super) fn read(
     kind: u32,
     to: Key,
     horizon: Timestamp,
-    doubts: &Doubts,
+    suspects: &SuspectRooms,
 ) -> Result<Vec<Annotation>, StoreError> {
     let mut found = Vec::new();
     let scan = Scan { kind, keys: to..=to, horizon, max_bytes: EMOJI_BYTES, max_rows: Some(MAX_ROWS) };
-    scan.run(conn, room, doubts, |Annotation { key, author, to, text }| {
+    scan.run(conn, room, suspects, |Annotation { key, author, to, text }| {
         found.extend(text_start(text, EMOJI_BYTES).map(|text| Annotation { key, author, to, text: text.to_owned() }));
         Ok(())
     })?;

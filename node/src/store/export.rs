@@ -3,7 +3,7 @@
 use distchat_crdt::{KEY_LEN, Key, RoomName};
 use rusqlite::{Connection, params};
 
-use super::{RoomNo, Store, error::StoreError, query::MAX_KEY, repair::doubts::Doubts};
+use super::{RoomNo, Store, error::StoreError, query::MAX_KEY, repair::suspects::SuspectRooms};
 
 impl Store {
     /// Returns the bytes of the newest messages before a key, newest first. Stops before exceeding `max_bytes`, but
@@ -14,8 +14,8 @@ impl Store {
         before: Option<Key>,
         max_bytes: usize,
     ) -> Result<(Vec<Vec<u8>>, Option<Key>), StoreError> {
-        let doubts = self.doubts();
-        self.on_reader(move |conn| page_down(conn, room, before, max_bytes, &doubts)).await
+        let suspects = self.suspects();
+        self.on_reader(move |conn| page_down(conn, room, before, max_bytes, &suspects)).await
     }
 
     /// Returns the rooms on disk, and how many messages each has.
@@ -34,7 +34,7 @@ fn page_down(
     room: RoomNo,
     before: Option<Key>,
     max_bytes: usize,
-    doubts: &Doubts,
+    suspects: &SuspectRooms,
 ) -> Result<(Vec<Vec<u8>>, Option<Key>), StoreError> {
     // No real message has an id of all ones, so everything is "before" this key.
     let before = before.map_or(MAX_KEY, |key| key.min(MAX_KEY));
@@ -49,7 +49,7 @@ fn page_down(
         left = left.saturating_sub(bytes.len());
         let key = super::query::read_key(row)?;
         last = Some(key);
-        messages.extend(doubts.check(room, &key, bytes).map(|message| message.bytes().to_vec()));
+        messages.extend(suspects.check(room, &key, bytes).map(|message| message.bytes().to_vec()));
     }
     Ok((messages, None))
 }

@@ -7,7 +7,7 @@ use super::{
     RoomNo, Store,
     error::StoreError,
     query::{MAX_KEY, read_key, whole},
-    repair::doubts::Doubts,
+    repair::suspects::SuspectRooms,
     revisions,
 };
 use crate::model::file::SharedFile;
@@ -41,8 +41,8 @@ impl Store {
         selection: Selection,
         horizon: Timestamp,
     ) -> Result<Vec<StoredFile>, StoreError> {
-        let doubts = self.doubts();
-        self.on_reader(move |conn| read(conn, room, &selection, horizon, &doubts)).await
+        let suspects = self.suspects();
+        self.on_reader(move |conn| read(conn, room, &selection, horizon, &suspects)).await
     }
 }
 
@@ -51,14 +51,14 @@ fn read(
     room: RoomNo,
     selection: &Selection,
     horizon: Timestamp,
-    doubts: &Doubts,
+    suspects: &SuspectRooms,
 ) -> Result<Vec<StoredFile>, StoreError> {
     let collect = |keys: &mut dyn Iterator<Item = rusqlite::Result<Key>>, mut left: usize| {
         let mut found = Vec::new();
         while left > 0
             && let Some(key) = keys.next()
         {
-            let stored = one(conn, room, key?, horizon, doubts)?;
+            let stored = one(conn, room, key?, horizon, suspects)?;
             left -= usize::from(stored.as_ref().is_some_and(|stored| !stored.is_deleted));
             found.extend(stored);
         }
@@ -83,12 +83,12 @@ fn one(
     room: RoomNo,
     key: Key,
     horizon: Timestamp,
-    doubts: &Doubts,
+    suspects: &SuspectRooms,
 ) -> Result<Option<StoredFile>, StoreError> {
     let place = params![room.0, key.time.0.cast_signed(), key.id.0];
-    let message = conn.prepare_cached(ONE)?.query_row(place, |row| Ok(whole(row, 2, room, doubts))).optional()?;
+    let message = conn.prepare_cached(ONE)?.query_row(place, |row| Ok(whole(row, 2, room, suspects))).optional()?;
     let Some(mut file) = message.flatten().and_then(|(_, message)| SharedFile::of(&message)) else { return Ok(None) };
-    let revision = revisions::read(conn, room, &[key].into(), horizon, doubts)?.remove(&key);
+    let revision = revisions::read(conn, room, &[key].into(), horizon, suspects)?.remove(&key);
     let is_deleted = revision.as_ref().is_some_and(|revision| revision.deleted);
     file.caption = revision.map_or(file.caption, |revision| revision.text);
     Ok(Some(StoredFile { file, is_deleted }))

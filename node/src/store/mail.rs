@@ -108,7 +108,7 @@ impl Store {
     /// Returns the unopened envelopes after a place, at most [`MAX_PAGE`] bytes of them. A damaged one is `None`, and is
     /// queued again when an intact copy arrives.
     pub(crate) async fn unopened(&self, after: Option<Place>) -> Result<Vec<(Place, Option<Message>)>, StoreError> {
-        let (doubts, (room, key)) = (self.doubts(), after.unwrap_or((RoomNo(i64::MIN), Key::MIN)));
+        let (suspects, (room, key)) = (self.suspects(), after.unwrap_or((RoomNo(i64::MIN), Key::MIN)));
         self.on_reader(move |conn| {
             let mut statement = conn.prepare_cached(
                 "SELECT u.time, u.id, bytes, u.room FROM unopened AS u CROSS JOIN message USING (room, time, id)
@@ -118,7 +118,7 @@ impl Store {
             let (mut page, mut bytes) = (Vec::new(), 0);
             while let Some(row) = rows.next()? {
                 let place = (RoomNo(row.get(3)?), read_key(row)?);
-                let envelope = whole(row, 2, place.0, &doubts).map(|(_, message)| message);
+                let envelope = whole(row, 2, place.0, &suspects).map(|(_, message)| message);
                 bytes += envelope.as_ref().map_or(0, |envelope| envelope.bytes().len());
                 if bytes > MAX_PAGE || page.len() == ENVELOPES {
                     break;
@@ -146,7 +146,7 @@ impl Store {
 
     /// Returns the newest messages that meet a condition, of each room that meets one. The kind must be above 5.
     async fn newest(&self, room: &'static str, message: String) -> Result<Vec<(RoomName, Message)>, StoreError> {
-        let doubts = self.doubts();
+        let suspects = self.suspects();
         self.on_reader(move |conn| {
             let mut statement = conn.prepare_cached(&format!(
                 "SELECT time, id, bytes FROM message INDEXED BY message_kind
@@ -156,7 +156,7 @@ impl Store {
             for (room, name) in rooms(conn, room)? {
                 let mut rows = statement.query(params![room.0, NEWEST as i64])?;
                 while let Some(row) = rows.next()? {
-                    found.extend(whole(row, 2, room, &doubts).map(|(_, message)| (name.clone(), message)));
+                    found.extend(whole(row, 2, room, &suspects).map(|(_, message)| (name.clone(), message)));
                 }
             }
             Ok(found)

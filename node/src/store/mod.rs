@@ -142,14 +142,14 @@ struct Inner {
     search: search::Search,
     disk: Arc<disk::Disk>,
     patience: guard::Patience,
-    doubts: repair::doubts::Doubts,
+    suspects: repair::suspects::SuspectRooms,
     /// Rooms that have been scrubbed to the end, or found damaged, since the store was opened. A scrub holds the lock,
     /// so only one runs at a time.
-    looked_through: tokio::sync::Mutex<BTreeSet<RoomNo>>,
+    scrubbed: tokio::sync::Mutex<BTreeSet<RoomNo>>,
     /// The writer's thread first, then the others.
     threads: tokio::sync::Mutex<Vec<JoinHandle<()>>>,
     /// Whether the reports on how the history was found have yet to be delivered.
-    untold: AtomicBool,
+    has_reports: AtomicBool,
     path: Option<PathBuf>,
 }
 
@@ -166,8 +166,8 @@ impl Store {
         let conn = schema::open_writer(path)?;
         let reading = path.map(|path| [(); READERS].map(|()| schema::open_reader(path)));
         let (writer, queue) = mpsc::channel(QUEUE);
-        let (doubts, patience) = (repair::doubts::Doubts::default(), guard::Patience::default());
-        let (search, search_thread) = start_search(path, &writer, pace, doubts.clone(), patience.clone())?;
+        let (suspects, patience) = (repair::suspects::SuspectRooms::default(), guard::Patience::default());
+        let (search, search_thread) = start_search(path, &writer, pace, suspects.clone(), patience.clone())?;
         let disk = Arc::new(disk::Disk::new(None));
         let work = writer::Writer::new(conn, path, disk.clone(), patience.clone(), search.clone());
         threads.push(thread::Builder::new().name("store-writer".into()).spawn(|| work.run(queue)).map_err(failed)?);
@@ -195,23 +195,23 @@ impl Store {
             search,
             disk,
             patience,
-            doubts,
-            looked_through: tokio::sync::Mutex::default(),
+            suspects,
+            scrubbed: tokio::sync::Mutex::default(),
             threads: threads.into(),
-            untold: AtomicBool::new(true),
+            has_reports: AtomicBool::new(true),
             path: path.map(Path::to_owned),
         })))
     }
 
     /// Marks the reports on how the history was found as delivered, so that no later start repeats them. Does not
     /// block.
-    pub(crate) fn told(&self) {
+    pub(crate) fn clear_reports(&self) {
         let Some(path) = self.0.path.clone() else { return };
-        if self.0.untold.swap(false, Ordering::Relaxed) {
-            let forget = Box::new(move |_: &Connection| repair::salvage::told(&path));
+        if self.0.has_reports.swap(false, Ordering::Relaxed) {
+            let forget = Box::new(move |_: &Connection| repair::salvage::clear_reports(&path));
             // If the writer's queue is full, the next delivery removes them, or the next start repeats them.
             let forgotten = self.0.writer.try_send(writer::Task::Run(forget));
-            self.0.untold.store(forgotten.is_err(), Ordering::Relaxed);
+            self.0.has_reports.store(forgotten.is_err(), Ordering::Relaxed);
         }
     }
 
@@ -238,7 +238,7 @@ impl Store {
     pub(crate) async fn load(&self, room: RoomNo, own: AuthorId) -> Result<Loaded, StoreError> {
         // One load at a time: a long history takes a while, and meanwhile the other reader serves everybody else.
         let _loading = self.0.loading.lock().await;
-        let mut loaded = if self.0.doubts.has(room) { None } else { self.try_load(room, own).await? };
+        let mut loaded = if self.0.suspects.contains(room) { None } else { self.try_load(room, own).await? };
         if loaded.as_ref().is_some_and(|loaded| query::misses_own(&loaded.snapshot, own)) {
             self.on_writer(move |conn| query::mark_own(conn, room, own)).await?;
             // If own messages are still missing, they are lost, and the room must be judged.
@@ -256,7 +256,7 @@ impl Store {
         let mended = self.on_writer(move |conn| repair::mend::rewrite(conn, room, own, &judged)).await?;
         // Only now: if the disk fails before the rewrite is done, the room has yet to be judged. Damage that was
         // noticed in the meantime has been judged as well.
-        self.0.doubts.settle(room);
+        self.0.suspects.remove(room);
         let loaded = self.try_load(room, own).await?;
         let mut loaded = loaded.ok_or_else(|| StoreError::damaged("what was just written is missing"))?;
         loaded.mended = (mended != Mended::default()).then_some(mended);
@@ -270,7 +270,7 @@ impl Store {
 
     /// Scrubs the room, and waits until damage is found in it. Returns the error with which the room's task should end,
     /// so that the room is loaded again.
-    pub(crate) async fn doubted(&self, room: RoomNo, own: AuthorId) -> StoreError {
+    pub(crate) async fn wait_for_damage(&self, room: RoomNo, own: AuthorId) -> StoreError {
         let scrub = async {
             if let Err(error) = self.scrub(room, own).await {
                 return error;
@@ -279,7 +279,7 @@ impl Store {
         };
         tokio::select! {
             error = scrub => error,
-            () = self.0.doubts.wait_for(room) => StoreError::row("a message on disk has changed"),
+            () = self.0.suspects.wait_for(room) => StoreError::row("a message on disk has changed"),
         }
     }
 
@@ -288,12 +288,12 @@ impl Store {
         if self.0.path.is_none() {
             return Ok(());
         }
-        let (mut from, mut told) = (Key::MIN, false);
+        let (mut from, mut has_warned) = (Key::MIN, false);
         loop {
             match self.scrub_from(&mut from, room, own).await {
                 // A failed read does not mean that the data is damaged, so the room stays in use.
                 Err(error) if error.is_of_disk() => {
-                    if !std::mem::replace(&mut told, true) {
+                    if !std::mem::replace(&mut has_warned, true) {
                         tracing::warn!(room = room.0, %error, "part of the history cannot be read: trying again");
                     }
                     tokio::time::sleep(repair::scrub::UNREADABLE).await;
@@ -305,8 +305,8 @@ impl Store {
 
     /// Continues a scrub at a key, and moves the key along with the progress.
     async fn scrub_from(&self, from: &mut Key, room: RoomNo, own: AuthorId) -> Result<(), StoreError> {
-        let mut looked_through = self.0.looked_through.lock().await;
-        while !looked_through.contains(&room) {
+        let mut scrubbed = self.0.scrubbed.lock().await;
+        while !scrubbed.contains(&room) {
             let begun = Instant::now();
             let at = *from;
             let step = self.on_reader(move |conn| repair::scrub::step(conn, room, own, at));
@@ -315,11 +315,11 @@ impl Store {
                 .or_else(|error| Ok::<_, StoreError>(error.if_row()?.unwrap_or(repair::scrub::Step::Wrong(None))))?;
             match step {
                 repair::scrub::Step::To(next) => *from = next,
-                repair::scrub::Step::End => _ = looked_through.insert(room),
+                repair::scrub::Step::End => _ = scrubbed.insert(room),
                 repair::scrub::Step::Wrong(key) => {
                     // The whole room will be judged, so there is no need to go on.
-                    looked_through.insert(room);
-                    self.0.doubts.raise(room, key.as_ref());
+                    scrubbed.insert(room);
+                    self.0.suspects.add(room, key.as_ref());
                 }
             }
             tokio::time::sleep(begun.elapsed() * repair::scrub::REST).await;
@@ -327,8 +327,8 @@ impl Store {
         Ok(())
     }
 
-    fn doubts(&self) -> repair::doubts::Doubts {
-        self.0.doubts.clone()
+    fn suspects(&self) -> repair::suspects::SuspectRooms {
+        self.0.suspects.clone()
     }
 
     /// Returns the messages of the room that must not be shown, because showing them crashes the program.
@@ -393,14 +393,14 @@ impl Store {
         keys: Vec<Key>,
         max_bytes: usize,
     ) -> Result<Vec<(Key, Vec<u8>)>, StoreError> {
-        let doubts = self.doubts();
-        self.on_reader(move |conn| query::read(conn, room, &keys, max_bytes, &doubts)).await
+        let suspects = self.suspects();
+        self.on_reader(move |conn| query::read(conn, room, &keys, max_bytes, &suspects)).await
     }
 
     /// Returns lines of the room, in the transcript's order.
     pub(crate) async fn lines(&self, room: RoomNo, page: Page) -> Result<Vec<StoredMessage>, StoreError> {
-        let doubts = self.doubts();
-        self.on_reader(move |conn| query::page(conn, room, &query::IS_LINE, &page, &doubts)).await
+        let suspects = self.suspects();
+        self.on_reader(move |conn| query::page(conn, room, &query::IS_LINE, &page, &suspects)).await
     }
 
     /// Returns the oldest messages of a kind after a key.
@@ -411,20 +411,20 @@ impl Store {
         after: Key,
         oldest: usize,
     ) -> Result<Vec<StoredMessage>, StoreError> {
-        let (doubts, page) = (self.doubts(), Page::After(after, oldest));
-        self.on_reader(move |conn| query::page(conn, room, &format!("+kind = {kind}"), &page, &doubts)).await
+        let (suspects, page) = (self.suspects(), Page::After(after, oldest));
+        self.on_reader(move |conn| query::page(conn, room, &format!("+kind = {kind}"), &page, &suspects)).await
     }
 
     /// Returns the room's topic, as of `horizon`.
     pub(crate) async fn topic(&self, room: RoomNo, horizon: Timestamp) -> Result<Option<RoomTopic>, StoreError> {
-        let doubts = self.doubts();
-        self.on_reader(move |conn| query::topic(conn, room, horizon, &doubts)).await
+        let suspects = self.suspects();
+        self.on_reader(move |conn| query::topic(conn, room, horizon, &suspects)).await
     }
 
     /// Returns the newest names of each author, at most [`MAX_NAMES`], as (author, key, body).
     pub(crate) async fn nicks(&self, room: RoomNo) -> Result<Vec<(AuthorId, Key, Vec<u8>)>, StoreError> {
-        let doubts = self.doubts();
-        self.on_reader(move |conn| query::nicks(conn, room, &doubts)).await
+        let suspects = self.suspects();
+        self.on_reader(move |conn| query::nicks(conn, room, &suspects)).await
     }
 
     /// Finds the newest lines with these words in all rooms, newest first.
@@ -558,7 +558,7 @@ fn start_search(
     path: Option<&Path>,
     writer: &mpsc::Sender<writer::Task>,
     pace: search::Pace,
-    doubts: repair::doubts::Doubts,
+    suspects: repair::suspects::SuspectRooms,
     patience: guard::Patience,
 ) -> Result<(search::Search, io::Result<JoinHandle<()>>), StoreError> {
     let source = match path {
@@ -570,7 +570,7 @@ fn start_search(
         }
         None => search::Source::Writer(writer.downgrade()),
     };
-    let history = search::History { source, doubts, patience, path: path.map(Path::to_owned) };
+    let history = search::History { source, suspects, patience, path: path.map(Path::to_owned) };
     Ok(search::Search::start(path.map(|path| path.with_file_name("search.sqlite3")), history, pace))
 }
 

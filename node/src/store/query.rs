@@ -13,7 +13,7 @@ use super::{
     keys,
     repair::{
         checksums::{self, Change, Checksums},
-        doubts::Doubts,
+        suspects::SuspectRooms,
     },
 };
 use crate::model::{event::RoomTopic, kinds::KINDS, limits::NICK_BYTES, line::Page};
@@ -193,7 +193,7 @@ pub(super) fn read(
     room: RoomNo,
     keys: &[Key],
     max_bytes: usize,
-    doubts: &Doubts,
+    suspects: &SuspectRooms,
 ) -> Result<Vec<(Key, Vec<u8>)>, StoreError> {
     let found = read_as(conn, room, keys, max_bytes, |_, bytes| Some(bytes.to_vec()))?;
     let bytes: Vec<&[u8]> = found.iter().map(|(_, bytes)| &bytes[..]).collect();
@@ -208,7 +208,7 @@ pub(super) fn read(
     found.retain(|(key, _)| {
         let sound = sound.next().unwrap_or(false);
         if !sound {
-            doubts.raise(room, Some(key));
+            suspects.add(room, Some(key));
         }
         sound
     });
@@ -269,7 +269,7 @@ pub(super) fn page(
     room: RoomNo,
     kinds: &str,
     page: &Page,
-    doubts: &Doubts,
+    suspects: &SuspectRooms,
 ) -> Result<Vec<StoredMessage>, StoreError> {
     let mut messages = Vec::new();
     let mut read = |place: &str, key: &Key, count: usize| -> Result<(), StoreError> {
@@ -278,7 +278,7 @@ pub(super) fn page(
         while messages.len() < count
             && let Some(row) = rows.next()?
         {
-            messages.extend(line(row, room, doubts)?);
+            messages.extend(line(row, room, suspects)?);
         }
         Ok(())
     };
@@ -294,8 +294,8 @@ pub(super) fn page(
 }
 
 /// Reads a line from a row (time, id, bytes, arrived, late). Returns `None` if the bytes do not match the key.
-pub(super) fn line(row: &Row<'_>, room: RoomNo, doubts: &Doubts) -> Result<Option<StoredMessage>, StoreError> {
-    let Some((key, message)) = whole(row, 2, room, doubts) else { return Ok(None) };
+pub(super) fn line(row: &Row<'_>, room: RoomNo, suspects: &SuspectRooms) -> Result<Option<StoredMessage>, StoreError> {
+    let Some((key, message)) = whole(row, 2, room, suspects) else { return Ok(None) };
     Ok(Some(StoredMessage {
         key,
         author: message.author(),
@@ -309,21 +309,21 @@ pub(super) fn line(row: &Row<'_>, room: RoomNo, doubts: &Doubts) -> Result<Optio
 
 /// Reads a message from a row that begins with time and id, and has the bytes in column `at`. Returns `None` if the
 /// bytes do not match the key.
-pub(super) fn whole(row: &Row<'_>, at: usize, room: RoomNo, doubts: &Doubts) -> Option<(Key, Message)> {
+pub(super) fn whole(row: &Row<'_>, at: usize, room: RoomNo, suspects: &SuspectRooms) -> Option<(Key, Message)> {
     let key = read_key(row).ok();
     let bytes = row.get_ref(at).ok().and_then(|value| value.as_blob().ok());
     match (key, bytes) {
-        (Some(key), Some(bytes)) => Some((key, doubts.check(room, &key, bytes)?)),
+        (Some(key), Some(bytes)) => Some((key, suspects.check(room, &key, bytes)?)),
         (key, _) => {
-            doubts.raise(room, key.as_ref());
+            suspects.add(room, key.as_ref());
             None
         }
     }
 }
 
 /// Whether the bytes in column `at` match the row's key. Long messages are not read whole (null), and count as sound.
-pub(super) fn is_sound(row: &Row<'_>, at: usize, room: RoomNo, doubts: &Doubts) -> Result<bool, StoreError> {
-    Ok(row.get_ref(at)? == rusqlite::types::ValueRef::Null || whole(row, at, room, doubts).is_some())
+pub(super) fn is_sound(row: &Row<'_>, at: usize, room: RoomNo, suspects: &SuspectRooms) -> Result<bool, StoreError> {
+    Ok(row.get_ref(at)? == rusqlite::types::ValueRef::Null || whole(row, at, room, suspects).is_some())
 }
 
 /// Returns the room's topic, as of `horizon`.
@@ -331,12 +331,12 @@ pub(super) fn topic(
     conn: &Connection,
     room: RoomNo,
     horizon: Timestamp,
-    doubts: &Doubts,
+    suspects: &SuspectRooms,
 ) -> Result<Option<RoomTopic>, StoreError> {
     let mut statement = conn.prepare_cached(TOPICS)?;
     let mut rows = statement.query(params![room.0, horizon.min(Timestamp::MAX).0.cast_signed()])?;
     while let Some(row) = rows.next()? {
-        let Some((key, message)) = whole(row, 2, room, doubts) else { continue };
+        let Some((key, message)) = whole(row, 2, room, suspects) else { continue };
         // Skip a topic that is not valid UTF-8.
         if let Ok(text) = String::from_utf8(message.body().to_vec()) {
             return Ok(Some(RoomTopic { key, author: message.author(), text }));
@@ -349,7 +349,7 @@ pub(super) fn topic(
 pub(super) fn nicks(
     conn: &Connection,
     room: RoomNo,
-    doubts: &Doubts,
+    suspects: &SuspectRooms,
 ) -> Result<Vec<(AuthorId, Key, Vec<u8>)>, StoreError> {
     let mut named = conn.prepare_cached(NAMED)?;
     let (mut nicks, mut last) = (Vec::new(), Vec::new());
@@ -357,11 +357,11 @@ pub(super) fn nicks(
     while let Some(next) = named.query_row(params![room.0, last], read).optional()? {
         if next <= last {
             // The index is damaged. Once the room is repaired, the rest can be read as well.
-            doubts.raise(room, None);
+            suspects.add(room, None);
             break;
         }
         if let Ok(author) = <[u8; 32]>::try_from(&next[..]).map(AuthorId) {
-            let of_author = nicks_of(conn, room, &author, doubts)?.into_iter().rev();
+            let of_author = nicks_of(conn, room, &author, suspects)?.into_iter().rev();
             nicks.extend(of_author.map(|(key, nick)| (author, key, nick)));
         }
         last = next;
@@ -374,13 +374,13 @@ pub(super) fn nicks_of(
     conn: &Connection,
     room: RoomNo,
     author: &AuthorId,
-    doubts: &Doubts,
+    suspects: &SuspectRooms,
 ) -> Result<Vec<(Key, Vec<u8>)>, StoreError> {
     let mut statement = conn.prepare_cached(NICKS)?;
     let mut rows = statement.query(params![room.0, author.0, MAX_NAMES as i64])?;
     let mut nicks = Vec::new();
     while let Some(row) = rows.next()? {
-        if is_sound(row, 3, room, doubts)? {
+        if is_sound(row, 3, room, suspects)? {
             nicks.push((read_key(row)?, row.get(2)?));
         }
     }

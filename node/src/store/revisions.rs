@@ -13,7 +13,7 @@ use super::{
     about::{Scan, key_in},
     error::StoreError,
     query::IS_LINE,
-    repair::doubts::Doubts,
+    repair::suspects::SuspectRooms,
 };
 use crate::model::{kinds::Annotation, post::Revision};
 
@@ -25,8 +25,8 @@ impl Store {
         of: BTreeSet<Key>,
         horizon: Timestamp,
     ) -> Result<BTreeMap<Key, Revision>, StoreError> {
-        let doubts = self.doubts();
-        self.on_reader(move |conn| read(conn, room, &of, horizon, &doubts)).await
+        let suspects = self.suspects();
+        self.on_reader(move |conn| read(conn, room, &of, horizon, &suspects)).await
     }
 }
 
@@ -35,7 +35,7 @@ pub(super) fn read(
     room: RoomNo,
     of: &BTreeSet<Key>,
     horizon: Timestamp,
-    doubts: &Doubts,
+    suspects: &SuspectRooms,
 ) -> Result<BTreeMap<Key, Revision>, StoreError> {
     let mut found = BTreeMap::<Key, Revision>::new();
     let Some((&first, &last)) = of.first().zip(of.last()) else { return Ok(found) };
@@ -45,7 +45,7 @@ pub(super) fn read(
     for (kind, horizon) in [(kind::RETRACTION, Timestamp::MAX), (kind::EDIT, horizon)] {
         // Without a limit on rows, or others could bury an author's retraction.
         let scan = Scan { kind, keys: first..=last, horizon, max_bytes: MAX_BODY, max_rows: None };
-        scan.run(conn, room, doubts, |Annotation { key, author, to, text }| {
+        scan.run(conn, room, suspects, |Annotation { key, author, to, text }| {
             // Rows come newest first. So a retraction replaces the one found before, and an edit replaces nothing.
             let text = match kind {
                 kind::RETRACTION => Some(""),

@@ -143,7 +143,7 @@ impl Store {
         let Some(room) = self.on_writer(move |conn| delete(conn, &name)).await? else { return Ok(false) };
         // The next new room may get this number.
         self.reload(room).await?;
-        self.doubts().settle(room);
+        self.suspects().remove(room);
         self.0.search.reset().await;
         if let Err(error) = self.on_writer_once(shrink).await {
             tracing::warn!(%error, "the room is deleted, but the history's file keeps its size; new messages reuse the space");

@@ -34,11 +34,11 @@ impl Store {
 
     /// Returns the message that was posted with a token, once all commits that were submitted before are done.
     pub(crate) async fn posted_with(&self, room: RoomNo, token: PostToken) -> Result<Option<Message>, StoreError> {
-        let doubts = self.doubts();
+        let suspects = self.suspects();
         self.on_writer(move |conn| {
             let query = "SELECT time, id, bytes FROM post_token CROSS JOIN message USING (room, time, id)
                 WHERE room = ? AND token = ?";
-            let found = conn.query_row(query, params![room.0, token.0], |row| Ok(whole(row, 2, room, &doubts)));
+            let found = conn.query_row(query, params![room.0, token.0], |row| Ok(whole(row, 2, room, &suspects)));
             Ok(found.optional()?.flatten().map(|(_, message)| message))
         })
         .await

@@ -115,11 +115,11 @@ impl Context {
 
     /// Gives a node that was started for this command time to find others.
     pub(super) async fn await_peers(&self) {
-        const LOOK: Duration = Duration::from_millis(50);
+        const POLL_INTERVAL: Duration = Duration::from_millis(50);
         if self.client.attached_to().is_none() {
             let found = async {
                 while self.client.peers().is_empty() {
-                    tokio::time::sleep(LOOK).await;
+                    tokio::time::sleep(POLL_INTERVAL).await;
                 }
                 // Other nodes answer at about the same time.
                 tokio::time::sleep(self.args.linger.min(Duration::from_secs(1))).await;

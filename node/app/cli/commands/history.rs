@@ -42,7 +42,7 @@ impl History {
         let (room, caught_up) = self.catch_up.open(context, &self.target).await?;
         let until = self.until.map(Moment::place);
         match self.since {
-            Some(since) => since_then(context, &room, since.place(), until, |_| true).await?,
+            Some(since) => show_between(context, &room, since.place(), until, |_| true).await?,
             None => {
                 // One more shows whether the default leaves anything out.
                 let count = self.newest.unwrap_or(HISTORY + 1);
@@ -62,7 +62,7 @@ impl History {
 }
 
 /// Prints the messages after one place and before another that `wanted` selects.
-pub(super) async fn since_then(
+pub(super) async fn show_between(
     context: &mut Context,
     room: &Room,
     mut after: Key,

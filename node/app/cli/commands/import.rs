@@ -46,7 +46,7 @@ impl Import {
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
         let mut files: Vec<(Tally, Rooms)> = Vec::new();
         for path in &self.files {
-            files.push(take_in(context, path).await?);
+            files.push(import_file(context, path).await?);
         }
         // A message may be vouched for by one that comes later, perhaps in another file. So try again while that brings
         // anything new.
@@ -57,7 +57,7 @@ impl Import {
                 if path.as_os_str() == "-" || rooms.values().all(|imported| imported.unvouched == 0) {
                     continue;
                 }
-                for (room, more) in take_in(context, path).await?.1 {
+                for (room, more) in import_file(context, path).await?.1 {
                     let imported = rooms.entry(room).or_default();
                     again |= more.new > 0;
                     // The file's other messages are known by now.
@@ -81,7 +81,7 @@ impl Import {
 }
 
 /// Imports a file.
-async fn take_in(context: &mut Context, path: &Path) -> Result<(Tally, Rooms), Failure> {
+async fn import_file(context: &mut Context, path: &Path) -> Result<(Tally, Rooms), Failure> {
     let (pages, mut receiver) = mpsc::channel(QUEUE);
     let reading = path.to_owned();
     let reader = tokio::task::spawn_blocking(move || read(&reading, &pages));

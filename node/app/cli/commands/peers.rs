@@ -13,7 +13,7 @@ use crate::client::report::Report;
 use crate::process::exit::Failure;
 
 /// How often to check whether the peers have proven who they are.
-const LOOK: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// List the connected peers.
 ///
@@ -54,7 +54,7 @@ async fn meet(context: &mut Context) -> Result<(), Failure> {
     let met = |(name, peers): &(_, usize)| client.room_info(name).is_some_and(|info| info.peers >= *peers);
     let meeting = async {
         while !shared.iter().all(met) {
-            tokio::time::sleep(LOOK).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     };
     // Somebody may only pretend to be in a room.

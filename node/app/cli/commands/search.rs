@@ -13,7 +13,7 @@ use crate::client::rpc::MAX_FOUND;
 use crate::process::exit::Failure;
 
 /// How often to check whether the index is complete.
-const LOOK: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// How long to wait for an index that makes no progress: the disk may be full.
 const PATIENCE: Duration = Duration::from_secs(10);
 
@@ -82,7 +82,7 @@ impl Search {
                 return Ok(found);
             }
             progress.get_or_insert_with(|| Progress::new("indexing", indexing.of)).set(done, indexing.of);
-            tokio::time::sleep(LOOK).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 }

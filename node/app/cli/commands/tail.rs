@@ -8,7 +8,7 @@ use distchat_node::{Change, Event, Key, Line, MessageId, Page, RoomName, Timesta
 
 use super::Context;
 use super::catch_up::CatchUp;
-use super::history::{show, since_then};
+use super::history::{show, show_between};
 use crate::client::moment::Moment;
 use crate::client::report::Report;
 use crate::client::rpc::{Notification, Room};
@@ -21,7 +21,7 @@ const BETWEEN: usize = 4096;
 /// a gap.
 const AHEAD: usize = 4096;
 /// How many messages are read at once in search of one that is not dated in the future.
-const LOOK: usize = 256;
+const PAGE: usize = 256;
 const BEFORE_ALL: Key = Key { time: Timestamp(0), id: MessageId([0; 32]) };
 
 /// Print the newest messages of a room, and with -f also new ones as they arrive.
@@ -63,7 +63,7 @@ impl Tail {
         match self.since {
             Some(since) => {
                 printed.last = since.place();
-                since_then(context, &room, since.place(), None, |line| printed.read(line)).await?;
+                show_between(context, &room, since.place(), None, |line| printed.read(line)).await?;
             }
             None => {
                 // Read at least one message, even if none is to be printed: it tells where to continue.
@@ -96,7 +96,7 @@ async fn newest_before_now(room: &Room, newest: &[Line]) -> Result<Key, Failure>
             return Ok(line.key);
         }
         let Some(first) = page.first() else { return Ok(BEFORE_ALL) };
-        older = room.lines(Page::Before(first.key, LOOK)).await?;
+        older = room.lines(Page::Before(first.key, PAGE)).await?;
         page = &older;
     }
 }
@@ -123,16 +123,16 @@ impl Printed {
     /// Notes a message that was read from the room. Returns whether to print it.
     fn read(&mut self, line: &Line) -> bool {
         self.read.insert(line.key.id);
-        self.go_on(line)
+        self.mark_printed(line)
     }
 
     /// Notes a message that an event reports. Returns whether to print it.
     fn is_unprinted(&mut self, line: &Line) -> bool {
-        !self.read.remove(&line.key.id) && self.go_on(line)
+        !self.read.remove(&line.key.id) && self.mark_printed(line)
     }
 
     /// Marks a message as printed. Returns whether it was not printed before.
-    fn go_on(&mut self, line: &Line) -> bool {
+    fn mark_printed(&mut self, line: &Line) -> bool {
         let new = !self.ahead.contains(&line.key);
         if line.future {
             self.ahead.insert(line.key);
@@ -174,7 +174,7 @@ async fn follow(
             // in the history.
             Notification::Back | Notification::Update(Update::Event(Event::Lagged { .. })) => {
                 printed.read.clear();
-                since_then(context, room, printed.last, None, |line| printed.read(line)).await?;
+                show_between(context, room, printed.last, None, |line| printed.read(line)).await?;
                 for line in between.take().into_iter().flatten() {
                     if printed.is_unprinted(&line) {
                         context.say(&Report::Line { room: room.name().clone(), line }).await?;

@@ -12,7 +12,7 @@ use super::{Progress, blocking};
 use crate::client::rpc::{Problem, Room};
 
 /// How often the fetch is looked at.
-const LOOK: Duration = Duration::from_millis(40);
+const POLL_INTERVAL: Duration = Duration::from_millis(40);
 /// After how long without a holder the user is told. A node that has just started has not met its peers yet.
 const NO_HOLDER: Duration = Duration::from_secs(3);
 /// How many numbered names are tried if a name is taken.
@@ -138,7 +138,7 @@ async fn fetch(
                 progress(Progress::Fetching(state))?;
             }
         }
-        sleep(LOOK).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 

@@ -24,35 +24,35 @@ pub(crate) struct Plan {
 
 /// What the user may not expect of a plan.
 #[derive(Debug, Default)]
-pub(super) struct Doubts {
+pub(super) struct Warnings {
     pub(super) lines: Vec<String>,
     has_position: bool,
 }
 
 impl Plan {
     /// Reads the argument of `/share`. Blocks.
-    pub(super) fn read(text: &str) -> Result<(Self, Doubts), Problem> {
+    pub(super) fn read(text: &str) -> Result<(Self, Warnings), Problem> {
         let (paths, caption) = paths::split(text)?;
-        let mut doubts = Doubts::default();
+        let mut warnings = Warnings::default();
         for path in &paths {
             let contents = Source::at(path.clone())?.contents()?;
             let (at, size, photos) = (path.display(), ByteSize(contents.size), contents.with_position);
             if path.is_dir() {
                 let (count, files) = (contents.files.len(), some(contents.files));
                 let unit = if count == 1 { "file" } else { "files" };
-                doubts.lines.push(format!("the folder {at} has {count} {unit}, {size}: {files}"));
-                doubts.lines.extend((photos > 0).then(|| format!("photos in it with a GPS position: {photos}")));
+                warnings.lines.push(format!("the folder {at} has {count} {unit}, {size}: {files}"));
+                warnings.lines.extend((photos > 0).then(|| format!("photos in it with a GPS position: {photos}")));
             } else if photos > 0 {
-                doubts.lines.push(format!("{at} has a GPS position, which tells where the photo was taken"));
+                warnings.lines.push(format!("{at} has a GPS position, which tells where the photo was taken"));
             }
-            doubts.has_position |= photos > 0;
+            warnings.has_position |= photos > 0;
         }
         if paths.len() > 1 && !caption.is_empty() {
             // The caption may have begun with a path.
             let names = paths.iter().map(|path| path.display().to_string()).collect::<Vec<_>>().join(", ");
-            doubts.lines.push(format!("each of these is shared: {names}"));
+            warnings.lines.push(format!("each of these is shared: {names}"));
         }
-        Ok((Self { paths, caption, without_position: false }, doubts))
+        Ok((Self { paths, caption, without_position: false }, warnings))
     }
 
     /// Looks at all paths first, so that a problem with one shares nothing. Blocks.
@@ -61,13 +61,13 @@ impl Plan {
         self.paths.iter().map(source).collect()
     }
 
-    pub(super) async fn question(self, doubts: Doubts, room: &Room) -> Result<Question, Problem> {
+    pub(super) async fn question(self, warnings: Warnings, room: &Room) -> Result<Question, Problem> {
         let others = room.members(MEMBERS).await?.into_iter().filter(|member| !member.own);
         let (readers, now) = (audience(room.name()), some(others.map(|member| member.nick).collect()));
-        let text = format!("{}\n\nIt goes to {readers}.\nOthers there so far: {now}", doubts.lines.join("\n"));
+        let text = format!("{}\n\nIt goes to {readers}.\nOthers there so far: {now}", warnings.lines.join("\n"));
         let (question, share) =
             (Question::new("share", text).about(room.name()), |plan| Command::File(Action::Send(plan)));
-        if !doubts.has_position {
+        if !warnings.has_position {
             return Ok(question.answer("share", share(self)));
         }
         Ok(question

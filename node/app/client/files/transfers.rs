@@ -171,12 +171,12 @@ impl Job {
 
     async fn share(&self, text: String, reports: &mut Vec<Report>) -> Result<(), Problem> {
         let line = format!("/share {text}");
-        let (plan, doubts) = self.read_disk(move || Plan::read(&text)).await?;
-        if self.asks && !doubts.lines.is_empty() {
-            reports.push(Report::Question(plan.question(doubts, &self.room).await?.holding(line).into()));
+        let (plan, warnings) = self.read_disk(move || Plan::read(&text)).await?;
+        if self.asks && !warnings.lines.is_empty() {
+            reports.push(Report::Question(plan.question(warnings, &self.room).await?.holding(line).into()));
             return Ok(());
         }
-        for text in doubts.lines {
+        for text in warnings.lines {
             // The receiver lives as long as this job.
             let _ = self.news.send(Report::Notice(text)).await;
         }

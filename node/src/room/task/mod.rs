@@ -110,8 +110,8 @@ pub(crate) async fn run(slot: Arc<Slot>, shared: Arc<Shared>) -> Result<(), Room
     task.post_waiting().await?;
     task.show_status();
     let store = task.shared.store.clone();
-    let doubted = store.doubted(task.slot.number, task.shared.signer.author());
-    tokio::pin!(doubted);
+    let damaged = store.wait_for_damage(task.slot.number, task.shared.signer.author());
+    tokio::pin!(damaged);
     loop {
         let deadline = task.replica.next_deadline().map(|at| task.shared.instant(at));
         let sleeps_at = task.sleeps_at();
@@ -131,7 +131,7 @@ pub(crate) async fn run(slot: Arc<Slot>, shared: Arc<Shared>) -> Result<(), Room
             () = sleep_until(sleeps_at) => if task.fall_asleep(mailbox) {
                 return Ok(());
             },
-            doubt = &mut doubted => return Err(doubt.into()),
+            error = &mut damaged => return Err(error.into()),
         }
         task.update_pause().await?;
         task.drain(mailbox).await?;

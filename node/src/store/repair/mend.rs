@@ -60,7 +60,7 @@ pub(crate) fn judge(conn: &Connection, room: RoomNo, own: AuthorId) -> Result<Ju
     let name = RoomName::parse(&name).map_err(|_| StoreError::row("a room has an invalid name"))?;
     let verifier: Arc<dyn Verifier> = Arc::new(Zip215::new(rand::random()));
     let mut walk = Walk::begin(&tx, room, name, own, verifier)?;
-    while walk.go_on(&tx)? {}
+    while walk.judge_page(&tx)? {}
     if let Some(error) = walk.broken.take() {
         return Err(error);
     }

@@ -3,8 +3,8 @@
 pub(super) mod audit;
 pub(super) mod check;
 pub(super) mod checksums;
-pub(super) mod doubts;
 pub(super) mod indexes;
 pub(super) mod mend;
 pub(super) mod salvage;
 pub(super) mod scrub;
+pub(super) mod suspects;

@@ -8,7 +8,7 @@ use std::time::Duration;
 use distchat_crdt::{AuthorId, Key, Message};
 use rusqlite::{Connection, params};
 
-use super::{audit::Kept, indexes};
+use super::{audit::StoredRow, indexes};
 use crate::store::{RoomNo, error::StoreError, keys, query::MAX_KEY};
 
 /// How long to pause after a step, as a multiple of the time that the step took.
@@ -42,7 +42,7 @@ pub(crate) fn step(conn: &Connection, room: RoomNo, own: AuthorId, from: Key) ->
     let mut rows = statement.query(params![room.0, time, id, end_time, end_id])?;
     let mut held = Vec::with_capacity(listed.len());
     while let Some(row) = rows.next()? {
-        let Ok(kept) = Kept::read(row) else { return Ok(Step::Wrong(None)) };
+        let Ok(kept) = StoredRow::read(row) else { return Ok(Step::Wrong(None)) };
         held.push((kept, row.get_ref(8)?.as_i64().ok()));
     }
     if !listed.iter().eq(held.iter().map(|(kept, _)| &kept.key)) {

@@ -50,7 +50,7 @@ pub(super) fn find(
             }
             // Entries whose messages are no longer in the history are left out.
             let hit = history.hit(entry.room, entry.key)?;
-            *missed += usize::from(hit.is_none() && history.is_in_doubt(entry.room));
+            *missed += usize::from(hit.is_none() && history.is_suspect(entry.room));
             hits.extend(hit);
         }
     }

@@ -25,7 +25,7 @@ use crate::store::{
     error::Closed,
     guard::Patience,
     keys, query,
-    repair::{doubts::Doubts, salvage},
+    repair::{salvage, suspects::SuspectRooms},
     revisions, writer,
 };
 use crate::util::time::now_ms;
@@ -63,7 +63,7 @@ pub(super) struct Text {
 /// The source of the messages, and where to report damage.
 pub(in crate::store) struct History {
     pub(in crate::store) source: Source,
-    pub(in crate::store) doubts: Doubts,
+    pub(in crate::store) suspects: SuspectRooms,
     pub(in crate::store) patience: Patience,
     /// The history's file, if it is on disk.
     pub(in crate::store) path: Option<PathBuf>,
@@ -108,9 +108,9 @@ impl History {
     ) -> Result<Option<T>, StoreError> {
         match self.read(work) {
             Err(error) if error.is_damage() => {
-                if !self.doubts.has(room) {
+                if !self.suspects.contains(room) {
                     tracing::warn!(room = room.0, %error, "part of a room cannot be searched");
-                    self.doubts.raise(room, None);
+                    self.suspects.add(room, None);
                     if let Some(path) = &self.path {
                         salvage::note(path, &error);
                     }
@@ -122,8 +122,8 @@ impl History {
     }
 
     /// Whether the room is damaged, as far as is known, and has not been repaired.
-    pub(super) fn is_in_doubt(&self, room: RoomNo) -> bool {
-        self.doubts.has(room)
+    pub(super) fn is_suspect(&self, room: RoomNo) -> bool {
+        self.suspects.contains(room)
     }
 
     /// Returns all rooms by their numbers. A name that cannot be read is empty.
@@ -180,10 +180,10 @@ impl History {
         keys: Vec<Key>,
         max_bytes: usize,
     ) -> Result<Option<Vec<Text>>, StoreError> {
-        let doubts = self.doubts.clone();
+        let suspects = self.suspects.clone();
         self.read_room(room, move |conn| {
             let texts = query::read_as(conn, room, &keys, max_bytes, |key, bytes| {
-                let message = doubts.check(room, key, bytes)?;
+                let message = suspects.check(room, key, bytes)?;
                 let (kind, body) = (message.kind(), message.body());
                 let document = searchable_text(kind, body).map(|text| tokens::document(room, &message.author(), &text));
                 let revises = kinds::target(&message).filter(|_| Role::of(kind).is_revision());
@@ -198,17 +198,17 @@ impl History {
         // Revisions are read by ranges of keys, and a revised line may be far from the others.
         let revised = texts.iter().filter_map(|text| Some([text.revises?].into()));
         let groups: BTreeSet<BTreeSet<Key>> = revised.chain([texts.iter().map(|text| text.key).collect()]).collect();
-        let (doubts, horizon) = (self.doubts.clone(), horizon());
+        let (suspects, horizon) = (self.suspects.clone(), horizon());
         let found = self.read_room(room, move |conn| {
-            groups.iter().map(|lines| superseded::read(conn, room, lines, horizon, &doubts)).collect()
+            groups.iter().map(|lines| superseded::read(conn, room, lines, horizon, &suspects)).collect()
         })?;
         Ok(found.into_iter().flat_map(Vec::into_iter).flatten().collect())
     }
 
     /// Returns the line with this key, if it is held and can be read.
     pub(super) fn hit(&self, room: RoomNo, key: Key) -> Result<Option<StoredHit>, StoreError> {
-        let doubts = self.doubts.clone();
-        Ok(self.read_room(room, move |conn| hit(conn, room, key, &doubts))?.flatten())
+        let suspects = self.suspects.clone();
+        Ok(self.read_room(room, move |conn| hit(conn, room, key, &suspects))?.flatten())
     }
 }
 
@@ -230,16 +230,16 @@ fn searchable_text(kind: u32, body: &[u8]) -> Option<Cow<'_, str>> {
 }
 
 /// `found` is a line or an edit. It counts only if it has the line's current text.
-fn hit(conn: &Connection, room: RoomNo, found: Key, doubts: &Doubts) -> Result<Option<StoredHit>, StoreError> {
+fn hit(conn: &Connection, room: RoomNo, found: Key, suspects: &SuspectRooms) -> Result<Option<StoredHit>, StoreError> {
     let key = revisions::edited_by(conn, room, found)?.unwrap_or(found);
-    let revision = revisions::read(conn, room, &[key].into(), horizon(), doubts)?.remove(&key);
+    let revision = revisions::read(conn, room, &[key].into(), horizon(), suspects)?.remove(&key);
     if revision.as_ref().map_or(key, |revision| revision.key) != found {
         return Ok(None);
     }
     let mut statement = conn.prepare_cached(&hit_query())?;
     let mut rows = statement.query(params![room.0, key.time.0.cast_signed(), key.id.0])?;
     let Some(row) = rows.next()? else { return Ok(None) };
-    let Some(mut message) = query::line(row, room, doubts)? else { return Ok(None) };
+    let Some(mut message) = query::line(row, room, suspects)? else { return Ok(None) };
     if let Some(revision) = revision {
         message.kind = if message.kind == kind::FILE { kind::TEXT } else { message.kind };
         message.body.truncate(if message.kind == kind::REPLY { KEY_LEN } else { 0 });
@@ -247,6 +247,6 @@ fn hit(conn: &Connection, room: RoomNo, found: Key, doubts: &Doubts) -> Result<O
     }
     // Skip a room with an invalid name: nobody could open it.
     let Ok(name) = RoomName::parse(row.get_ref(5)?.as_str().unwrap_or_default()) else { return Ok(None) };
-    let nick = query::nicks_of(conn, room, &message.author, doubts)?.into_iter().find(|(nick, _)| *nick < key);
+    let nick = query::nicks_of(conn, room, &message.author, suspects)?.into_iter().find(|(nick, _)| *nick < key);
     Ok(Some(StoredHit { room: name, nick, message }))
 }

@@ -271,7 +271,7 @@ impl Work {
     fn measure_again(&mut self, history: &History) -> Result<(), IndexError> {
         let is_doubtful = |(number, room): &(&RoomNo, &Room)| match &room.walk {
             Some(walk) => walk.marked || room.taken_in.count >= walk.enough,
-            None => room.unreadable && !history.is_in_doubt(**number),
+            None => room.unreadable && !history.is_suspect(**number),
         };
         let doubtful: Vec<RoomNo> = self.rooms.iter().filter(is_doubtful).map(|(number, _)| *number).collect();
         doubtful.into_iter().try_for_each(|number| self.measure(history, number))
@@ -294,7 +294,7 @@ impl Work {
         tracing::warn!(room = number.0, absent = walked.absent, "the history lists messages that it does not contain");
         room.walk = None;
         // If they only could not be read, the room will be repaired, or has been.
-        room.unreadable = unreadable || history.is_in_doubt(number);
+        room.unreadable = unreadable || history.is_suspect(number);
         Ok(())
     }
 

@@ -56,7 +56,7 @@ async fn write(store: &Store, commits: &[Commit]) -> RoomNo {
 /// Opens the history like a node that delivers the reports to its user.
 pub(super) fn open(path: &Path, own: AuthorId) -> Result<(Store, Vec<String>), StoreError> {
     let opened = salvage::open(path, own)?;
-    opened.0.told();
+    opened.0.clear_reports();
     Ok(opened)
 }
 
@@ -172,7 +172,7 @@ async fn any_alteration_of_a_room_is_repaired() {
         assert!(store.size(room).await.is_ok(), "{what}");
         if !at_once {
             assert_eq!(loaded.mended, None, "{what}");
-            store.doubted(room, own).await;
+            store.wait_for_damage(room, own).await;
             loaded = store.load(room, own).await.unwrap();
             assert!(loaded.mended.is_some(), "{what}");
         }

@@ -35,7 +35,7 @@ async fn repaired(store: &Store) -> Result<Loaded, StoreError> {
     if loaded.mended.is_some() {
         return Ok(loaded);
     }
-    store.doubted(room, own).await;
+    store.wait_for_damage(room, own).await;
     store.load(room, own).await
 }
 

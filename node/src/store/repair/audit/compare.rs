@@ -23,7 +23,7 @@ impl Walk {
         let listed = keys::load(conn, no)?.map(|(index, _)| index).filter(|index| !index.is_empty());
         let differs = listed.as_ref().is_some_and(|index| index.root() != self.room.fingerprint());
         if let Some(index) = listed.as_ref().filter(|_| differs) {
-            self.tell(None, Fault::Fingerprint { listed: index.root(), messages: self.room.fingerprint() });
+            self.report(None, Fault::Fingerprint { listed: index.root(), messages: self.room.fingerprint() });
         }
 
         // The list of keys shows whether a missing message was ever held. Without a list, references to it are the only
@@ -39,7 +39,7 @@ impl Walk {
         let gone: Vec<Key> = gone.filter(|key| held_once(self, key)).collect();
         missing.extend(gone);
         for key in &missing {
-            self.tell(Some(*key), Fault::Missing);
+            self.report(Some(*key), Fault::Missing);
         }
         if let Some(index) = listed.filter(|_| differs) {
             self.compare_keys(&index, &missing);
@@ -52,7 +52,7 @@ impl Walk {
         let frontier = "SELECT frontier FROM room WHERE no = ?";
         let read = conn.query_row(frontier, [no.0], |row| row.get::<_, Option<[u8; KEY_LEN]>>(0));
         if read.is_err() {
-            self.tell(None, Fault::Frontier);
+            self.report(None, Fault::Frontier);
         }
         Ok(())
     }
@@ -61,12 +61,12 @@ impl Walk {
     fn compare_keys(&mut self, listed: &Index, missing: &BTreeSet<Key>) {
         for key in all(listed) {
             if !self.room.index().contains(&key) && !self.bad.contains_key(&key) && !missing.contains(&key) {
-                self.tell(Some(key), Fault::Listed);
+                self.report(Some(key), Fault::Listed);
             }
         }
         let unlisted: Vec<Key> = all(self.room.index()).filter(|key| !listed.contains(key)).collect();
         for key in unlisted {
-            self.tell(Some(key), Fault::Unlisted);
+            self.report(Some(key), Fault::Unlisted);
         }
     }
 
@@ -78,7 +78,7 @@ impl Walk {
         let kept: BTreeSet<Key> = kept.iter().copied().collect();
         let wrong: Vec<Key> = self.room.heads().symmetric_difference(&kept).copied().collect();
         for key in wrong {
-            self.tell(Some(key), Fault::Head);
+            self.report(Some(key), Fault::Head);
         }
     }
 
@@ -87,7 +87,7 @@ impl Walk {
         let holes: BTreeSet<Claim> = self.room.holes().collect();
         for claim in holes.symmetric_difference(kept) {
             if claim.vouched_seq.is_some() || !forgotten {
-                self.tell(Some(claim.key), Fault::Claim);
+                self.report(Some(claim.key), Fault::Claim);
             }
         }
     }
@@ -103,7 +103,7 @@ impl Walk {
         }
         wrong.extend(kept.into_keys());
         for author in wrong {
-            self.tell(None, Fault::Author(author));
+            self.report(None, Fault::Author(author));
         }
         Ok(())
     }

@@ -16,7 +16,7 @@ use crate::{
 pub(super) use compare::all;
 #[cfg(test)]
 pub(in crate::store) use walk::DOWN;
-pub(super) use walk::{Kept, Walk};
+pub(super) use walk::{StoredRow, Walk};
 
 /// A verification in progress.
 pub(crate) struct Audit {
@@ -113,7 +113,7 @@ impl State {
             self.walk = Some(Walk::begin(conn, no, name, self.own, self.verifier.clone())?);
         }
         let Some(walk) = &mut self.walk else { return Ok(None) };
-        if walk.go_on(conn)? {
+        if walk.judge_page(conn)? {
             return Ok(Some(walk.progress()));
         }
         let report = self.walk.take().map(|walk| walk.finish(conn)).transpose()?;
@@ -123,7 +123,7 @@ impl State {
     /// Checks the database as a whole, and lists its rooms.
     fn begin(&mut self, conn: &Connection) -> Result<Verified, StoreError> {
         let mut problems = Vec::new();
-        let mut tell = |fault| problems.push(Problem { at: None, fault });
+        let mut report = |fault| problems.push(Problem { at: None, fault });
         let mut statement = conn.prepare(&format!("PRAGMA integrity_check({MAX_PROBLEMS})"))?;
         let mut rows = statement.query([])?;
         loop {
@@ -131,12 +131,12 @@ impl State {
                 Ok(Some(row)) => {
                     let found: String = row.get(0)?;
                     if found != "ok" {
-                        tell(Fault::Database(found));
+                        report(Fault::Database(found));
                     }
                 }
                 Ok(None) => break,
                 Err(error) => {
-                    tell(Fault::Database(error.to_string()));
+                    report(Fault::Database(error.to_string()));
                     break;
                 }
             }
@@ -151,11 +151,11 @@ impl State {
             let name = row.get_ref(1)?.as_str().ok();
             let name = name.and_then(|text| RoomName::parse(text).ok().filter(|name| name.as_str() == text));
             let Some(name) = name else {
-                tell(Fault::RoomName(no));
+                report(Fault::RoomName(no));
                 continue;
             };
             if row.get_ref(2)?.as_blob().ok() != Some(&RoomId::of(&name).0[..]) {
-                tell(Fault::RoomId(name.clone()));
+                report(Fault::RoomId(name.clone()));
             }
             self.rooms.push_back((RoomNo(no), name));
         }
@@ -166,18 +166,18 @@ impl State {
         loop {
             match statement.query_row([last], |row| row.get::<_, Option<i64>>(0)) {
                 Ok(Some(no)) if !numbers.contains(&no) => {
-                    tell(Fault::NoRoom(no));
+                    report(Fault::NoRoom(no));
                     last = no;
                 }
                 Ok(Some(no)) => last = no,
                 Ok(None) => break,
                 Err(error) => {
-                    tell(Fault::Row(error.to_string()));
+                    report(Fault::Row(error.to_string()));
                     break;
                 }
             }
         }
-        if let Err(error) = put_by(conn, &mut problems) {
+        if let Err(error) = report_hidden(conn, &mut problems) {
             problems.push(Problem { at: None, fault: Fault::Row(error.to_string()) });
         }
         problems.truncate(MAX_PROBLEMS);
@@ -186,7 +186,7 @@ impl State {
 }
 
 /// Reports messages that were set aside and have not come back, and messages that are not shown.
-fn put_by(conn: &Connection, problems: &mut Vec<Problem>) -> Result<(), StoreError> {
+fn report_hidden(conn: &Connection, problems: &mut Vec<Problem>) -> Result<(), StoreError> {
     let mut statement = conn.prepare(
         "SELECT a.time, a.id, a.why, room.name FROM set_aside AS a JOIN room ON room.no = a.room
         WHERE NOT EXISTS (SELECT 1 FROM message AS m WHERE m.room = a.room AND m.time = a.time AND m.id = a.id)

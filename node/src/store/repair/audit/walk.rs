@@ -42,7 +42,7 @@ pub(in crate::store) struct Walk {
 }
 
 /// A message and its columns, as stored.
-pub(in crate::store) struct Kept {
+pub(in crate::store) struct StoredRow {
     pub(in crate::store) key: Key,
     pub(in crate::store) bytes: Vec<u8>,
     columns: [(&'static str, Option<i64>); 5],
@@ -76,7 +76,7 @@ impl Walk {
         })
     }
 
-    pub(super) fn tell(&mut self, at: Option<Key>, fault: Fault) {
+    pub(super) fn report(&mut self, at: Option<Key>, fault: Fault) {
         if self.problems.len() < MAX_PROBLEMS {
             self.problems.push(Problem { at, fault });
         } else {
@@ -89,7 +89,7 @@ impl Walk {
     }
 
     /// Judges more messages. Returns false if there are none left.
-    pub(in crate::store) fn go_on(&mut self, conn: &Connection) -> Result<bool, StoreError> {
+    pub(in crate::store) fn judge_page(&mut self, conn: &Connection) -> Result<bool, StoreError> {
         if self.ended {
             return Ok(false);
         }
@@ -98,7 +98,7 @@ impl Walk {
         Ok(!self.ended || !page.is_empty())
     }
 
-    fn read(&mut self, conn: &Connection) -> Result<Vec<Kept>, StoreError> {
+    fn read(&mut self, conn: &Connection) -> Result<Vec<StoredRow>, StoreError> {
         let mut statement = conn.prepare_cached(DOWN)?;
         let mut rows = statement.query(params![self.no.0, self.below.0, self.below.1])?;
         let (mut page, mut bytes, mut read) = (Vec::new(), 0, 0);
@@ -111,7 +111,7 @@ impl Walk {
                 }
                 Err(error) => {
                     self.ended = true;
-                    self.tell(None, Fault::Database(error.to_string()));
+                    self.report(None, Fault::Database(error.to_string()));
                     self.broken = Some(error.into());
                     break;
                 }
@@ -129,28 +129,28 @@ impl Walk {
             if is_above {
                 self.ended = true;
                 let fault = "its rows are out of order";
-                self.tell(None, Fault::Database(fault.to_owned()));
+                self.report(None, Fault::Database(fault.to_owned()));
                 self.broken = Some(StoreError::damaged(fault));
                 break;
             }
             self.below = at;
             self.done += 1;
             read += 1;
-            match Kept::read(row) {
+            match StoredRow::read(row) {
                 Ok(kept) => {
                     bytes += kept.bytes.len();
                     page.push(kept);
                 }
                 Err(error) => {
                     self.odd.push(self.below.clone());
-                    self.tell(None, Fault::Row(error.to_string()));
+                    self.report(None, Fault::Row(error.to_string()));
                 }
             }
         }
         Ok(page)
     }
 
-    fn judge(&mut self, page: &[Kept]) {
+    fn judge(&mut self, page: &[StoredRow]) {
         let bytes: Vec<&[u8]> = page.iter().map(|kept| &kept.bytes[..]).collect();
         let mut candidates = Vec::with_capacity(page.len());
         let mut rows = Vec::with_capacity(page.len());
@@ -188,7 +188,7 @@ impl Walk {
 
     fn fault(&mut self, key: Key, fault: Fault) {
         self.bad.insert(key, fault.code());
-        self.tell(Some(key), fault);
+        self.report(Some(key), fault);
     }
 
     /// Whether a row with this key was read.
@@ -209,10 +209,10 @@ impl Walk {
     /// Compares the stored derived data, and returns the report. All messages must have been judged.
     pub(super) fn finish(mut self, conn: &Connection) -> Result<RoomReport, StoreError> {
         if self.of > self.done {
-            self.tell(None, Fault::Unread(self.of - self.done));
+            self.report(None, Fault::Unread(self.of - self.done));
         }
         if let Err(error) = self.compare(conn) {
-            self.tell(None, Fault::Row(error.to_string()));
+            self.report(None, Fault::Row(error.to_string()));
         }
         Ok(RoomReport {
             room: self.name,
@@ -225,7 +225,7 @@ impl Walk {
     }
 }
 
-impl Kept {
+impl StoredRow {
     pub(in crate::store) fn read(row: &Row<'_>) -> rusqlite::Result<Self> {
         let time: i64 = row.get(0)?;
         let id: [u8; 32] = row.get(1)?;

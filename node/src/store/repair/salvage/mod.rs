@@ -46,7 +46,7 @@ enum Reason {
 }
 
 /// Opens the history of this author, or creates it. Also returns the reports for the user on how it was found. They are
-/// kept, and returned again by later starts, until [`Store::told`] is called. Blocks.
+/// kept, and returned again by later starts, until [`Store::clear_reports`] is called. Blocks.
 pub(crate) fn open(path: &Path, own: AuthorId) -> Result<(Store, Vec<String>), StoreError> {
     let failed = |error: io::Error| StoreError::io(path, &error);
     exchange::finish(path).map_err(failed)?;
@@ -72,7 +72,7 @@ pub(crate) fn open(path: &Path, own: AuthorId) -> Result<(Store, Vec<String>), S
 }
 
 /// Removes the reports on how the history was found, after they were delivered.
-pub(crate) fn told(path: &Path) {
+pub(crate) fn clear_reports(path: &Path) {
     if let Err(error) = reports::clear(path) {
         tracing::warn!(%error, "notices about the history could not be cleared: the next start shows them again");
     }
@@ -124,11 +124,11 @@ fn salvage(path: &Path, own: AuthorId, why: &Reason) -> Result<(), StoreError> {
         Reason::Damaged(_) => "damaged".to_owned(),
         Reason::Of(author) => format!("of-{}", author.short()),
     };
-    exchange::decide(path, &word, |aside| tell(path, aside, why, &recovered)).map_err(failed)
+    exchange::decide(path, &word, |aside| report(path, aside, why, &recovered)).map_err(failed)
 }
 
 /// Returns the report for the user.
-fn tell(path: &Path, aside: &Path, why: &Reason, recovered: &Recovered) -> String {
+fn report(path: &Path, aside: &Path, why: &Reason, recovered: &Recovered) -> String {
     let (path, aside) = (path.display(), aside.display());
     let what = match why {
         Reason::Damaged(detail) => format!("the history {path} was damaged ({detail})"),

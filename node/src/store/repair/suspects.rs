@@ -1,4 +1,4 @@
-//! The rooms in doubt: those in which a message was read whose bytes do not match its key. The room's task then loads
+//! The suspect rooms: those in which a message was read whose bytes do not match its key. The room's task then loads
 //! the room again, which judges it.
 
 use std::{collections::BTreeSet, sync::Arc};
@@ -9,35 +9,35 @@ use tokio::sync::watch;
 use crate::store::RoomNo;
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Doubts(Arc<watch::Sender<BTreeSet<RoomNo>>>);
+pub(crate) struct SuspectRooms(Arc<watch::Sender<BTreeSet<RoomNo>>>);
 
-impl Doubts {
-    /// Decodes the message of this key. If the bytes do not match the key, returns `None` and puts the room in doubt.
+impl SuspectRooms {
+    /// Decodes the message of this key. If the bytes do not match the key, returns `None` and the room becomes suspect.
     pub(crate) fn check(&self, room: RoomNo, key: &Key, bytes: &[u8]) -> Option<Message> {
         let message = Message::decode(bytes).ok().filter(|message| message.key() == *key);
         if message.is_none() {
-            self.raise(room, Some(key));
+            self.add(room, Some(key));
         }
         message
     }
 
-    pub(crate) fn raise(&self, room: RoomNo, key: Option<&Key>) {
+    pub(crate) fn add(&self, room: RoomNo, key: Option<&Key>) {
         let id = key.map(|key| key.id.short());
         tracing::warn!(room = room.0, id, "a message on disk has changed: the room is being checked");
         self.0.send_if_modified(|rooms| rooms.insert(room));
     }
 
-    /// Whether the room is in doubt.
-    pub(crate) fn has(&self, room: RoomNo) -> bool {
+    /// Whether the room is suspect.
+    pub(crate) fn contains(&self, room: RoomNo) -> bool {
         self.0.borrow().contains(&room)
     }
 
-    /// Clears the doubt, after the room was judged.
-    pub(crate) fn settle(&self, room: RoomNo) {
+    /// Removes a room that was judged.
+    pub(crate) fn remove(&self, room: RoomNo) {
         self.0.send_if_modified(|rooms| rooms.remove(&room));
     }
 
-    /// Waits until the room is in doubt.
+    /// Waits until the room is suspect.
     pub(crate) async fn wait_for(&self, room: RoomNo) {
         // Cannot fail: `self` keeps the sender alive.
         let _ = self.0.subscribe().wait_for(|rooms| rooms.contains(&room)).await;
