@@ -4,6 +4,8 @@ use jiff::Timestamp;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 
+use super::text::count;
+
 /// Returns the milliseconds since 1970 by this computer's clock.
 pub(crate) fn now_millis() -> u64 {
     u64::try_from(Timestamp::now().as_millisecond()).unwrap_or(0)
@@ -39,6 +41,11 @@ impl Clock {
         timestamp(millis).to_zoned(self.0.clone()).strftime("%H:%M").to_string()
     }
 
+    /// The day, hours and minutes.
+    pub(crate) fn date_time(&self, millis: u64) -> String {
+        format!("{} {}", self.date(millis), self.time(millis))
+    }
+
     /// Returns the day, to find out whether two times are on the same one.
     pub(crate) fn date(&self, millis: u64) -> Date {
         timestamp(millis).to_zoned(self.0.clone()).date()
@@ -53,13 +60,12 @@ pub(crate) fn day(date: Date) -> String {
 /// Returns a duration in words, rounded.
 pub(crate) fn about(millis: u64) -> String {
     let seconds = millis / 1000;
-    let plural = |n: u64, unit: &str| if n == 1 { format!("1 {unit}") } else { format!("{n} {unit}s") };
     match seconds {
-        0..120 => plural(seconds, "second"),
-        120..7_200 => plural(seconds / 60, "minute"),
-        7_200..172_800 => plural(seconds / 3_600, "hour"),
-        172_800..63_072_000 => plural(seconds / 86_400, "day"),
-        _ => plural(seconds / 31_536_000, "year"),
+        0..120 => count(seconds, "second"),
+        120..7_200 => count(seconds / 60, "minute"),
+        7_200..172_800 => count(seconds / 3_600, "hour"),
+        172_800..63_072_000 => count(seconds / 86_400, "day"),
+        _ => count(seconds / 31_536_000, "year"),
     }
 }
 

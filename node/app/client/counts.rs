@@ -20,7 +20,7 @@ pub(crate) async fn count_lines(node: &Client, report: &mut Report) {
             of_rooms(node, rooms.iter_mut().map(|room| (&room.name, &mut room.messages)).collect()).await
         }
         Report::Catalogue { rooms } => {
-            of_rooms(node, rooms.iter_mut().filter_map(|row| Some((row.name.as_ref()?, &mut row.messages))).collect())
+            of_rooms(node, rooms.iter_mut().filter_map(|row| Some((row.room.as_ref()?, &mut row.messages))).collect())
                 .await;
         }
         _ => {}

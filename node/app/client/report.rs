@@ -10,6 +10,7 @@ use distchat_node::{
     AuthorId, Change, Counters, Event, FingerprintInfo, Found, Imported, Line, Member, MessageId, Multiaddr, Page,
     PeerInfo, Receipt, Remembered, Revision, RoomInfo, RoomName, RoomState, RoomTopic, Update,
 };
+use serde::Serialize;
 
 use super::clock;
 use super::files::report::FileReport;
@@ -91,18 +92,26 @@ pub(crate) enum Report {
     Error { code: Cow<'static, str>, message: String },
 }
 
-/// A room of a [`Report::Catalogue`].
-#[derive(Clone, Debug)]
+/// A room in a list of rooms.
+#[derive(Clone, Debug, Serialize)]
 pub(crate) struct Row {
     /// `None` if this profile does not know the name.
-    pub(crate) name: Option<RoomName>,
+    pub(crate) room: Option<RoomName>,
     /// The first digits of the room's network name.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) topic: Option<String>,
     pub(crate) messages: u64,
     /// How many connected peers are in it.
     pub(crate) peers: usize,
-    /// `None` if it is not open.
-    pub(crate) state: Option<RoomState>,
+    /// The word for its [`state`], or `closed`.
+    pub(crate) state: &'static str,
+}
+
+impl From<&RoomInfo> for Row {
+    fn from(info: &RoomInfo) -> Self {
+        let RoomInfo { messages, peers, .. } = *info;
+        Self { room: Some(info.name.clone()), topic: None, messages, peers, state: state(&info.state) }
+    }
 }
 
 impl Report {

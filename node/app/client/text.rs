@@ -2,9 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use distchat_node::{
-    AuthorId, Event, Imported, Key, Line, Member, Page, PeerId, PeerInfo, RoomInfo, RoomName, RoomState,
-};
+use distchat_node::{AuthorId, Event, Imported, Key, Line, Member, PeerId, PeerInfo, RoomName, RoomState};
 
 use super::clock::{self, Clock};
 use super::fold::{Future, Shown, name};
@@ -121,11 +119,11 @@ impl TextView {
                     lines.push(error(&format!("{room}: {}", count(judged.untold, "more problem"))));
                 }
             }
-            // The user knows what they have just sent.
             Report::Web { url, guest_url } => {
                 lines.push(OutputLine::Data(format!("your page: {url}")));
                 lines.extend(guest_url.iter().map(|url| OutputLine::Data(format!("for guests: {url}"))));
             }
+            // The user knows what they have just sent.
             Report::Posted { .. } => {}
             Report::OnDisks { receipt, .. } => {
                 let (on, of) = (receipt.on.len(), receipt.of);
@@ -139,20 +137,16 @@ impl TextView {
                 lines.push(OutputLine::Data(format!("directory  {}", visible(&directory))));
                 lines.extend(process.map(|process| OutputLine::Data(format!("process    {process}"))));
             }
-            Report::Lines { room, page, lines: asked } => self.history(room, page, asked, &mut lines),
+            Report::Lines { room, lines: asked, .. } => self.history(room, asked, &mut lines),
             Report::Fingerprint { room, info } => {
-                let full = info.fingerprint.to_string();
-                lines.push(OutputLine::Data(format!(
-                    "{}: {}, {} missing, fingerprint {} ({full})",
-                    visible(room.as_str()),
-                    entries(info.messages),
-                    info.missing,
-                    grouped(&full),
-                )));
+                let (room, held, missing) = (visible(room.as_str()), entries(info.messages), info.missing);
+                let (full, start) = (info.fingerprint, info.fingerprint.grouped());
+                lines
+                    .push(OutputLine::Data(format!("{room}: {held}, {missing} missing, fingerprint {start} ({full})")));
             }
             Report::Peers { peers, nicks, listen } => {
                 nicks.iter().for_each(|(author, nick)| self.remember(*author, nick));
-                lines.extend(peers.iter().map(|peer| OutputLine::Data(self.peer(peer))));
+                lines.extend(peers.iter().map(|peer| data(&self.peer(peer))));
                 if peers.is_empty() {
                     lines.push(notice("nobody is connected"));
                 }
@@ -161,9 +155,7 @@ impl TextView {
             Report::Addresses(addresses) if addresses.is_empty() => lines.push(notice("no address is remembered")),
             Report::Addresses(addresses) => lines.extend(addresses.iter().map(|known| {
                 let (worked, expires) = (self.clock.date(known.worked_ms), self.clock.date(known.expires_ms));
-                OutputLine::Data(
-                    visible(&format!("{}  worked {worked}, expires {expires}", known.address)).into_owned(),
-                )
+                data(&format!("{}  worked {worked}, expires {expires}", known.address))
             })),
             Report::Counters(counters) => {
                 let named = serde_json::to_value(counters).unwrap_or_default();
@@ -177,16 +169,10 @@ impl TextView {
             Report::Found(found) => {
                 // As in the transcript, the newest last.
                 for hit in found.hits.iter().rev() {
-                    let millis = hit.message.time.millis();
-                    let when = format!(
-                        "{} [{} {}]",
-                        visible(hit.room.as_str()),
-                        self.clock.date(millis),
-                        self.clock.time(millis)
-                    );
+                    let (room, when) = (visible(hit.room.as_str()), self.clock.date_time(hit.message.time.millis()));
                     let (nick, key) = (name(&hit.message.nick), hit.message.author.short());
                     let who = if nick == key { format!("<{key}>") } else { format!("<{nick} {key}>") };
-                    lines.push(OutputLine::Data(format!("{when} {who} {}", visible(&hit.message.text))));
+                    lines.push(OutputLine::Data(format!("{room} [{when}] {who} {}", visible(&hit.message.text))));
                 }
                 if let Some(indexing) = found.indexing {
                     let (done, of) = (indexing.done, indexing.of);
@@ -202,9 +188,10 @@ impl TextView {
             }
             Report::Rooms { rooms, .. } if rooms.is_empty() => lines.push(notice("no room is open")),
             Report::Rooms { rooms, current } => {
-                lines.extend(
-                    rooms.iter().map(|info| OutputLine::Data(room(info, current.as_ref() == Some(&info.name)))),
-                );
+                for info in rooms {
+                    let mark = if current.as_ref() == Some(&info.name) { '>' } else { ' ' };
+                    lines.push(OutputLine::Data(format!("{mark} {}", row(&info.into()))));
+                }
             }
             Report::Switched(info) => {
                 lines.push(notice(&format!("what you type now goes to {}", info.name)));
@@ -221,12 +208,8 @@ impl TextView {
                 }
             }
             Report::Help => {
-                lines.extend(
-                    COMMANDS.iter().map(|Slash { usage, help, .. }| OutputLine::Data(format!("  {usage:16} {help}"))),
-                );
-                lines.push(OutputLine::Data(
-                    "  Anything else is a message; // at its start stands for a slash.".to_owned(),
-                ));
+                lines.extend(COMMANDS.iter().map(|Slash { usage, help, .. }| data(&format!("  {usage:16} {help}"))));
+                lines.push(data("  Anything else is a message; // at its start stands for a slash."));
             }
             Report::Question(question) => lines.extend(question.text.lines().map(notice)),
             Report::Notice(text) => lines.push(notice(text)),
@@ -309,7 +292,7 @@ impl TextView {
         }
     }
 
-    fn history(&mut self, room: &RoomName, _page: &Page, asked: &[Line], lines: &mut Vec<OutputLine>) {
+    fn history(&mut self, room: &RoomName, asked: &[Line], lines: &mut Vec<OutputLine>) {
         if asked.is_empty() {
             lines.push(notice(&format!("{room} has no messages yet")));
         }
@@ -346,8 +329,7 @@ impl TextView {
 
     /// Formats a line with its date, for readers who have no other context.
     pub(crate) fn dated(&self, line: &Line) -> String {
-        let millis = line.key.time.millis();
-        format!("[{} {}] {}", self.clock.date(millis), self.clock.time(millis), who_what(line))
+        format!("[{}] {}", self.clock.date_time(line.key.time.millis()), who_what(line))
     }
 
     fn timed(&self, room: &RoomName, line: &Line) -> OutputLine {
@@ -382,7 +364,7 @@ impl TextView {
         let rooms: Vec<&str> = peer.rooms.iter().map(RoomName::as_str).collect();
         let rooms = if rooms.is_empty() { "none of your open rooms".to_owned() } else { rooms.join(", ") };
         let clock = peer.clock_offset_ms.map(|offset| format!(", clock {offset:+} ms")).unwrap_or_default();
-        visible(&format!("{who} at {}, in {rooms}{clock}", peer.address)).into_owned()
+        format!("{who} at {}, in {rooms}{clock}", peer.address)
     }
 }
 
@@ -409,12 +391,16 @@ pub(crate) fn marks(line: &Line) -> String {
     [(line.edited, " (edited)")].into_iter().filter_map(|(is, mark)| is.then_some(mark)).collect()
 }
 
-/// Formats a notice. The text may quote anybody, so it is escaped.
 fn with_notice((data, text): (Vec<String>, Option<String>)) -> impl Iterator<Item = OutputLine> {
     data.into_iter().map(OutputLine::Data).chain(text.map(|text| notice(&text)))
 }
 
-fn notice(text: &str) -> OutputLine {
+/// Formats data. The text may quote anybody, so it is escaped, as in notices and errors.
+fn data(text: &str) -> OutputLine {
+    OutputLine::Data(visible(text).into_owned())
+}
+
+pub(super) fn notice(text: &str) -> OutputLine {
     OutputLine::Notice(format!("* {}", visible(text)))
 }
 
@@ -422,20 +408,13 @@ fn error(text: &str) -> OutputLine {
     OutputLine::Notice(format!("* error: {}", visible(text)))
 }
 
-fn room(info: &RoomInfo, current: bool) -> String {
-    let mark = if current { '>' } else { ' ' };
-    let state = report::state(&info.state);
-    let (messages, peers) = (count(info.messages, "message"), count(info.peers as u64, "peer"));
-    format!("{mark} {}: {messages}, {peers}, {state}", visible(info.name.as_str()))
-}
-
 fn row(row: &Row) -> String {
-    let name = match (&row.name, &row.topic) {
+    let name = match (&row.room, &row.topic) {
         (Some(name), _) => visible(name.as_str()).into_owned(),
         (None, topic) => format!("(unknown room {})", topic.as_deref().unwrap_or_default()),
     };
     let (messages, peers) = (count(row.messages, "message"), count(row.peers as u64, "peer"));
-    format!("{name}: {messages}, {peers}, {}", row.state.as_ref().map_or("closed", report::state))
+    format!("{name}: {messages}, {peers}, {}", row.state)
 }
 
 fn imported(room: &RoomName, imported: &Imported) -> String {
@@ -474,14 +453,8 @@ fn entries(n: u64) -> String {
     if n == 1 { "1 entry".to_owned() } else { format!("{n} entries") }
 }
 
-fn count(n: u64, what: &str) -> String {
+pub(super) fn count(n: u64, what: &str) -> String {
     if n == 1 { format!("1 {what}") } else { format!("{n} {what}s") }
-}
-
-/// Returns the start of a fingerprint in groups that people can read to each other.
-fn grouped(hex: &str) -> String {
-    let groups: Vec<&str> = (0..4).filter_map(|i| hex.get(4 * i..4 * i + 4)).collect();
-    groups.join(" ")
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use clap::Args;
-use distchat_node::{RoomInfo, RoomName};
+use distchat_node::RoomName;
 
 use super::Context;
 use crate::client::counts;
@@ -21,31 +21,22 @@ pub(crate) struct Rooms {}
 impl Rooms {
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
         context.await_peers().await;
-        let open = context.client.rooms();
-        let open: BTreeMap<&RoomName, &RoomInfo> = open.iter().map(|info| (&info.name, info)).collect();
-        let mut rows: Vec<Row> = context
-            .client
-            .stored_rooms()
-            .await?
-            .into_iter()
-            .map(|stored| Row {
-                messages: open.get(&stored.name).map_or(stored.messages, |info| info.messages),
-                state: open.get(&stored.name).map(|info| info.state),
-                name: Some(stored.name),
-                topic: None,
-                peers: 0,
-            })
-            .collect();
+        let open: BTreeMap<RoomName, Row> =
+            context.client.rooms().iter().map(|info| (info.name.clone(), info.into())).collect();
+        let closed = Row { room: None, topic: None, messages: 0, peers: 0, state: "closed" };
+        let mut rows = Vec::new();
+        for stored in context.client.stored_rooms().await? {
+            rows.push(match open.get(&stored.name) {
+                Some(open) => Row { peers: 0, ..open.clone() },
+                None => Row { room: Some(stored.name), messages: stored.messages, ..closed.clone() },
+            });
+        }
         for seen in context.client.seen_rooms(SEEN).await? {
-            match rows.iter_mut().find(|row| row.name.is_some() && row.name == seen.name) {
+            match rows.iter_mut().find(|row| row.room.is_some() && row.room == seen.name) {
                 Some(row) => row.peers = seen.peers,
-                None => rows.push(Row {
-                    name: seen.name,
-                    topic: Some(seen.topic),
-                    messages: 0,
-                    peers: seen.peers,
-                    state: None,
-                }),
+                None => {
+                    rows.push(Row { room: seen.name, topic: Some(seen.topic), peers: seen.peers, ..closed.clone() })
+                }
             }
         }
         let mut report = Report::Catalogue { rooms: rows };

@@ -9,6 +9,7 @@ use super::{Action, paths};
 use crate::client::question::{Question, audience};
 use crate::client::rpc::{Problem, Room};
 use crate::client::slash::Command;
+use crate::client::text::count;
 
 /// How many files of a folder, and how many members, are named.
 const NAMED: usize = 5;
@@ -38,9 +39,8 @@ impl Plan {
             let contents = Source::at(path.clone())?.contents()?;
             let (at, size, photos) = (path.display(), ByteSize(contents.size), contents.with_position);
             if path.is_dir() {
-                let (count, files) = (contents.files.len(), some(contents.files));
-                let unit = if count == 1 { "file" } else { "files" };
-                warnings.lines.push(format!("the folder {at} has {count} {unit}, {size}: {files}"));
+                let (count, files) = (count(contents.files.len() as u64, "file"), some(contents.files));
+                warnings.lines.push(format!("the folder {at} has {count}, {size}: {files}"));
                 warnings.lines.extend((photos > 0).then(|| format!("photos in it with a GPS position: {photos}")));
             } else if photos > 0 {
                 warnings.lines.push(format!("{at} has a GPS position, which tells where the photo was taken"));

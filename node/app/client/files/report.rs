@@ -111,7 +111,7 @@ fn row(FileStatus { file, state, .. }: &FileStatus, nick: Option<&String>, clock
     let (id, size, at) = (file.key.id.short(), ByteSize(file.size), file.key.time.millis());
     let who = nick.map_or_else(|| file.author.short(), |nick| name(nick));
     let what = format!("{} <{who}> {}", visible(&file.name), visible_start(&file.caption, 200));
-    format!("{id}  {} {}  {size:>6}  {state:<7}  {}", clock.date(at), clock.time(at), what.trim_end())
+    format!("{id}  {}  {size:>6}  {state:<7}  {}", clock.date_time(at), what.trim_end())
 }
 
 pub(crate) fn percent(done: u64, of: u64) -> u64 {

@@ -63,67 +63,69 @@ pub(crate) enum Private {
 impl Private {
     /// Returns the lines of data, escaped, and a notice, which is not. `run` is what stands before a command's name.
     pub(crate) fn text(&self, run: &str) -> (Vec<String>, Option<String>) {
-        let (data, notice) = match self {
-            Self::Joined(room) => {
-                (vec![room.to_string()], format!("you are in the private room {room}; `{run}invite` lets others in"))
+        (self.rows().iter().map(|row| visible(row).into_owned()).collect(), self.notice(run))
+    }
+
+    fn rows(&self) -> Vec<String> {
+        match self {
+            Self::Joined(room) => vec![room.to_string()],
+            Self::Invitation { full_name, .. } => vec![full_name.as_str().to_owned()],
+            Self::Contact(contact) => vec![row(contact)],
+            Self::Code { contact, code } => {
+                let groups: Vec<&str> = code.split(' ').collect();
+                [row(contact)].into_iter().chain(groups.chunks(4).map(|groups| groups.join(" "))).collect()
             }
-            Self::Invitation { room, full_name } => (
-                vec![full_name.as_str().to_owned()],
-                format!("whoever has this can read all of {room}, for good; they join with `{run}accept`"),
-            ),
-            Self::InvitationSent { room, to } => (vec![], format!("{} is invited to {room}", who(to))),
+            Self::Contacts { contacts, invitations } => {
+                contacts.iter().map(row).chain(invitations.iter().map(invited)).collect()
+            }
+            Self::Remaining { room, members } => {
+                let rows = members.iter().map(|member| format!("{}  {}", member.author.short(), name(&member.nick)));
+                [format!("who moves on from {room} with you: {}", members.len())].into_iter().chain(rows).collect()
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    fn notice(&self, run: &str) -> Option<String> {
+        Some(match self {
+            Self::Joined(room) => format!("you are in the private room {room}; `{run}invite` lets others in"),
+            Self::Invitation { room, .. } => {
+                format!("whoever has this can read all of {room}, for good; they join with `{run}accept`")
+            }
+            Self::InvitationSent { room, to } => format!("{} is invited to {room}", who(to)),
             Self::Invited(invitation) => {
-                (vec![], format!("{}; `{run}accept {}` joins", invited(invitation), word(&invitation.via)))
+                format!("{}; `{run}accept {}` joins", invited(invitation), word(&invitation.via))
             }
             Self::Request(contact) => {
                 let (word, doubt) = (word(&contact.room), namesakes(contact));
                 let choices = format!("answer there, `{run}accept {word}` or `{run}block {word}`");
-                (vec![], format!("{} writes to you for the first time{doubt}: {choices}", who(contact)))
+                format!("{} writes to you for the first time{doubt}: {choices}", who(contact))
             }
-            Self::Contact(contact) => return (vec![visible(&row(contact)).into_owned()], None),
             Self::Doubt(contact) => {
-                (vec![], format!("this goes to {}, {}{}", who(contact), trust(contact.trust), namesakes(contact)))
+                format!("this goes to {}, {}{}", who(contact), trust(contact.trust), namesakes(contact))
             }
-            Self::Code { contact, code } => {
-                let groups: Vec<&str> = code.split(' ').collect();
-                let mut lines = vec![row(contact)];
-                lines.extend(groups.chunks(4).map(|groups| groups.join(" ")));
-                let word = word(&contact.room);
-                (
-                    lines,
-                    format!(
-                        "compare this in person with their screen; then `{run}verify {word} yes`, or `{run}verify {word} no`"
-                    ),
-                )
+            Self::Code { contact, .. } => {
+                let verify = format!("{run}verify {}", word(&contact.room));
+                format!("compare this in person with their screen; then `{verify} yes`, or `{verify} no`")
             }
             Self::Contacts { contacts, invitations } if contacts.is_empty() && invitations.is_empty() => {
-                (vec![], "there are no conversations yet".to_owned())
+                "there are no conversations yet".to_owned()
             }
-            Self::Contacts { contacts, invitations } => {
-                let lines = contacts.iter().map(row).chain(invitations.iter().map(invited));
-                return (lines.map(|line| visible(&line).into_owned()).collect(), None);
-            }
-            Self::Remaining { room, members } => {
-                let mut lines = vec![format!("who moves on from {room} with you: {}", members.len())];
-                lines.extend(members.iter().map(|member| format!("{}  {}", member.author.short(), name(&member.nick))));
-                (lines, "check that the removed person has no second key in this list".to_owned())
-            }
-            Self::Moved { room, members } if members.is_empty() => (vec![], format!("you are alone in the new {room}")),
+            Self::Contact(_) | Self::Contacts { .. } => return None,
+            Self::Remaining { .. } => "check that the removed person has no second key in this list".to_owned(),
+            Self::Moved { room, members } if members.is_empty() => format!("you are alone in the new {room}"),
             Self::Moved { room, members } => {
                 let names = list(members.iter().map(|member| named(member.author, Some(&member.nick))));
-                (vec![], format!("invited to the new {room}: {names}; they use the old room until they accept"))
+                format!("invited to the new {room}: {names}; they use the old room until they accept")
             }
-            Self::MovedOn(moved) => (vec![], format!("{}; {}", moved_on(moved), after_move(moved, run))),
-            Self::Dismissed(room) => (vec![], format!("you stay in {room}, with everybody who has been in it")),
-            Self::Replaced { room, old } => (vec![], format!("{room} is a new room now; the old one is {old}")),
-            Self::Carried { room, .. } => {
-                (vec![], format!("{room} is out of reach: others carry your message, sealed"))
-            }
+            Self::MovedOn(moved) => format!("{}; {}", moved_on(moved), after_move(moved, run)),
+            Self::Dismissed(room) => format!("you stay in {room}, with everybody who has been in it"),
+            Self::Replaced { room, old } => format!("{room} is a new room now; the old one is {old}"),
+            Self::Carried { room, .. } => format!("{room} is out of reach: others carry your message, sealed"),
             Self::Undelivered(room) => {
-                (vec![], format!("{room} is out of reach: the message waits here, and is sent while this profile runs"))
+                format!("{room} is out of reach: the message waits here, and is sent while this profile runs")
             }
-        };
-        (data.iter().map(|line| visible(line).into_owned()).collect(), Some(notice))
+        })
     }
 
     pub(crate) fn json(&self) -> Value {

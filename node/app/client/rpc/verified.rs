@@ -1,6 +1,6 @@
 //! A verification's reports as the socket and `--json` have them: each problem is a code and a text.
 
-use distchat_node::{Fingerprint, MessageId, RoomName, Verified};
+use distchat_node::{Fingerprint, MessageId, RoomName, RoomReport, Verified};
 use serde::{Deserialize, Serialize};
 
 /// A step in verifying a history.
@@ -57,14 +57,9 @@ impl From<Verified> for Step {
         match verified {
             Verified::Store { problems } => Self::Store { problems: wrong(problems) },
             Verified::Progress { room, done, of } => Self::Progress { room, done, of },
-            Verified::Room(report) => Self::Room(Judged {
-                room: report.room,
-                messages: report.messages,
-                fine: report.fine,
-                fingerprint: report.fingerprint,
-                problems: wrong(report.problems),
-                untold: report.untold,
-            }),
+            Verified::Room(RoomReport { room, messages, fine, fingerprint, problems, untold }) => {
+                Self::Room(Judged { room, messages, fine, fingerprint, problems: wrong(problems), untold })
+            }
         }
     }
 }
