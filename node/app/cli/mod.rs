@@ -96,13 +96,8 @@ pub(crate) fn main() -> ExitCode {
 
 /// Prints a text that the user asked for instead of a chat.
 fn answer(text: &str) -> ExitCode {
-    let mut stdout = std::io::stdout().lock();
-    match stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush()) {
-        Ok(()) => ExitCode::SUCCESS,
-        // The reader has closed the pipe, as `head` does. That is no error.
-        Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe => ExitCode::SUCCESS,
-        Err(error) => complain(&format!("cannot write to stdout: {error}"), UNEXPECTED),
-    }
+    crate::process::output::print(text)
+        .map_or_else(|failure| complain(&failure.message, failure.code), |()| ExitCode::SUCCESS)
 }
 
 /// Prints in one line why the program ends. `eprintln!` would panic if stderr were closed.

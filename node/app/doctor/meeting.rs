@@ -1,14 +1,14 @@
 //! Tests that need a peer's help. Each node is dialled at all its addresses and, if one works, asked for help.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     net::{IpAddr, Ipv4Addr, SocketAddr},
     time::{Duration, Instant},
 };
 
 use distchat_node::{
     Config, DEFAULT_PORT, Multiaddr, PeerId,
-    probe::{Answer, AskError, Link, Met, Outcome, PERIOD, Prober, Request, Unmet, Via, Who, call, nonce_of, packet},
+    probe::{Answer, AskError, Link, Met, PERIOD, Prober, Request, Unmet, Via, Who, call, nonce_of, packet},
 };
 use futures::StreamExt;
 use libp2p::multiaddr::Protocol;
@@ -72,15 +72,8 @@ pub(super) async fn observe(
     let meetings = candidates.into_iter().take(MAX_PEERS).map(|peer| meet(links, peer, ports));
     let mut peers: Vec<Peer> = futures::stream::iter(meetings).buffered(AT_ONCE).collect().await;
     // A node may have been found by one address and given by another.
-    let mut known = Vec::new();
-    peers.retain(|peer| match peer.met() {
-        Some(met) if known.contains(&met.peer) => false,
-        Some(met) => {
-            known.push(met.peer);
-            true
-        }
-        None => true,
-    });
+    let mut known = BTreeSet::new();
+    peers.retain(|peer| peer.met().is_none_or(|met| known.insert(met.peer)));
     peers
 }
 
@@ -109,14 +102,8 @@ fn candidates(mut found: BTreeMap<PeerId, Found>, given: &[Multiaddr]) -> Vec<Pe
         let known = found.iter().find(is_it).map(|(id, _)| *id);
         let known = known.and_then(|id| found.remove(&id));
         let mut addresses = vec![address.clone()];
-        let on = match known {
-            Some(found) => {
-                addresses.extend(found.addresses.into_iter().filter(|other| !is_there(other)));
-                Some(found.interface)
-            }
-            None => None,
-        };
-        candidates.push(candidate(ip, on, addresses));
+        addresses.extend(known.iter().flat_map(|found| &found.addresses).filter(|other| !is_there(other)).cloned());
+        candidates.push(candidate(ip, known.map(|found| found.interface), addresses));
     }
     candidates.extend(found.into_values().map(|found| candidate(found.ip, Some(found.interface), found.addresses)));
     candidates
@@ -132,17 +119,9 @@ async fn meet(links: &[Link], mut peer: Peer, ports: Ports) -> Peer {
     let link = links.iter().find(|link| Some(&link.name) == peer.here.as_ref() && link.holds(peer.ip));
     peer.on_link = link.is_some();
     let dials = peer.dials.iter().map(|(address, _)| dial(address.clone()));
-    let mut helper = None;
-    let results = futures::future::join_all(dials).await;
-    peer.dials = results
-        .into_iter()
-        .map(|(address, prober, result)| {
-            if result.is_ok() && helper.is_none() {
-                helper = prober;
-            }
-            (address, result)
-        })
-        .collect();
+    let mut results = futures::future::join_all(dials).await;
+    let helper = results.iter_mut().find(|(_, _, met)| met.is_ok()).and_then(|(_, prober, _)| prober.take());
+    peer.dials = results.into_iter().map(|(address, _, met)| (address, met)).collect();
     if let Some(mut helper) = helper
         && peer.met().is_some_and(|met| met.helps)
     {
@@ -283,14 +262,8 @@ async fn back_tcp(helper: &mut Prober, own: Ipv4Addr, port: u16) -> Option<DialB
         Some(timeout(CAME, listener.accept()).await.is_ok_and(|came| came.is_ok()))
     };
     let (answer, came) = futures::join!(answer(helper, Request::Dial(via, port, 0)), came);
-    Some(DialBack { via, port, outcome: dialled(answer.ok()?)?, came })
-}
-
-fn dialled(answer: Answer) -> Option<Outcome> {
-    match answer {
-        Answer::Dial(outcome) => Some(outcome),
-        _ => None,
-    }
+    let Ok(Answer::Dial(outcome)) = answer else { return None };
+    Some(DialBack { via, port, outcome, came })
 }
 
 /// Asks the helper to send datagrams to a port of this machine. Returns `None` if it does not.
@@ -314,7 +287,8 @@ async fn back_udp(helper: &mut Prober, own: Ipv4Addr, port: u16) -> Option<DialB
     };
     let asking = answer(helper, Request::Dial(via, port, nonce));
     let (answer, came) = futures::join!(asking, timeout(CAME, came));
-    Some(DialBack { via, port, outcome: dialled(answer.ok()?)?, came: Some(came.is_ok()) })
+    let Ok(Answer::Dial(outcome)) = answer else { return None };
+    Some(DialBack { via, port, outcome, came: Some(came.is_ok()) })
 }
 
 /// Whether `ip` is an address of this machine.

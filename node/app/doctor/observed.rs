@@ -185,13 +185,6 @@ impl Observed {
     }
 }
 
-impl Interface {
-    /// Whether other machines can be behind it.
-    pub(crate) fn is_outside(&self) -> bool {
-        self.kind != Kind::Loopback
-    }
-}
-
 impl Kind {
     /// Returns a description, with an article.
     pub(crate) fn words(self) -> &'static str {

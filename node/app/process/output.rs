@@ -7,6 +7,8 @@ use std::io::{ErrorKind, Write};
 
 use tokio::sync::{mpsc, oneshot};
 
+use super::exit::Failure;
+
 /// How many pieces of text may wait for the thread that writes to stdout.
 const QUEUE: usize = 16;
 
@@ -22,6 +24,24 @@ pub(crate) enum Closed {
 impl From<std::io::Error> for Closed {
     fn from(error: std::io::Error) -> Self {
         if error.kind() == ErrorKind::BrokenPipe { Self::ByReader } else { Self::Failed(error) }
+    }
+}
+
+impl From<Closed> for Failure {
+    fn from(closed: Closed) -> Self {
+        match closed {
+            Closed::ByReader => Self::unread(),
+            Closed::Failed(error) => Self::unexpected(format!("cannot write to stdout: {error}")),
+        }
+    }
+}
+
+/// Writes a text to stdout at once. It is no error if the reader has closed the pipe, as `head` does. Blocks.
+pub(crate) fn print(text: &str) -> Result<(), Failure> {
+    let mut stdout = std::io::stdout().lock();
+    match stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush()).map_err(Closed::from) {
+        Ok(()) | Err(Closed::ByReader) => Ok(()),
+        Err(closed) => Err(closed.into()),
     }
 }
 

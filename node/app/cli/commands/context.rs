@@ -29,7 +29,7 @@ impl Context {
     /// Tells the user something, and waits until the text is on its way. So a command never runs ahead of a slow
     /// reader.
     pub(super) async fn say(&mut self, report: &Report) -> Result<(), Failure> {
-        self.tell(report).await.map_err(ended_by)
+        self.tell(report).await.map_err(Failure::from)
     }
 
     /// Like [`Self::say`], for commands that do more than print: they continue even if nobody reads their output.
@@ -40,7 +40,7 @@ impl Context {
                 self.printer.stdout.forget();
                 Ok(())
             }
-            told => told.map_err(ended_by),
+            told => told.map_err(Failure::from),
         }
     }
 
@@ -67,9 +67,7 @@ impl Context {
     /// Asks a question, and fails with the text `otherwise` unless the answer is yes.
     pub(super) async fn confirm(&mut self, question: &str, otherwise: &str) -> Result<(), Failure> {
         self.notice(format!("{question} [y/N]")).await?;
-        let mut stdin =
-            Stdin::start(LONGEST).map_err(|error| Failure::unexpected(format!("stdin cannot be read: {error}")))?;
-        match stdin.next().await {
+        match stdin(LONGEST)?.next().await {
             Some(Input::Line(answer)) if matches!(&*answer.trim().to_lowercase(), "y" | "yes") => Ok(()),
             _ => Err(Failure::usage(format!("{otherwise}: answer y, or give --yes"))),
         }
@@ -131,16 +129,13 @@ impl Context {
     /// Stops the node if it runs in this process, and waits until all output has been written.
     pub(crate) async fn close(mut self) -> Result<(), Failure> {
         self.client.shutdown().await;
-        self.printer.stdout.finish().await.map_err(ended_by)
+        self.printer.stdout.finish().await.map_err(Failure::from)
     }
 }
 
-/// Returns what the end of the output means for a command.
-fn ended_by(closed: Closed) -> Failure {
-    match closed {
-        Closed::ByReader => Failure::unread(),
-        Closed::Failed(error) => Failure::unexpected(format!("cannot write to stdout: {error}")),
-    }
+/// Starts reading stdin, up to a line of more than `limit` bytes.
+pub(super) fn stdin(limit: usize) -> Result<Stdin, Failure> {
+    Stdin::start(limit).map_err(|error| Failure::unexpected(format!("stdin cannot be read: {error}")))
 }
 
 #[cfg(test)]

@@ -7,8 +7,8 @@ use distchat_node::{Config, Multiaddr};
 
 use crate::client::address;
 use crate::doctor::{self, worst};
-use crate::process::escape;
 use crate::process::exit::Failure;
+use crate::process::{escape, output};
 
 /// Find out why nodes do not connect, and what to do.
 ///
@@ -40,16 +40,10 @@ impl Doctor {
         } else {
             doctor::text(&findings)
         };
-        let mut stdout = std::io::stdout().lock();
-        match stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush()) {
-            Err(error) if error.kind() != std::io::ErrorKind::BrokenPipe => {
-                Err(Failure::unexpected(format!("cannot write to stdout: {error}")))
-            }
-            // The exit code is useful even if the reader has closed the pipe.
-            _ => match worst(&findings).exit_code() {
-                0 => Ok(()),
-                code => Err(Failure { message: String::new(), code }),
-            },
+        output::print(&text)?;
+        match worst(&findings).exit_code() {
+            0 => Ok(()),
+            code => Err(Failure { message: String::new(), code }),
         }
     }
 }

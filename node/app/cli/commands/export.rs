@@ -13,6 +13,7 @@ use super::progress::Progress;
 use crate::client::report::Report;
 use crate::client::rpc::Room;
 use crate::process::exit::Failure;
+use crate::process::output::Closed;
 
 /// Write a room to a file, for example to carry it on a USB stick.
 ///
@@ -113,13 +114,8 @@ impl Export {
         if is_private {
             context.notice(format!("an export is not encrypted, and has the secret of {}", self.target)).await?;
         }
-        let failed = |error: std::io::Error| match (&self.output, error.kind()) {
-            (None, std::io::ErrorKind::BrokenPipe) => Failure::unread(),
-            (None, _) => Failure::unexpected(format!("cannot write to stdout: {error}")),
-            (Some(path), _) => Failure::unexpected(format!("{} cannot be written: {error}", path.display())),
-        };
-        let to = blocking(move || To::open(path.as_deref(), is_private)).await.map_err(failed)?;
-        let messages = self.write(&room, full_name, to).await?.map_err(failed)?;
+        let to = self.blocking(move || To::open(path.as_deref(), is_private)).await?;
+        let messages = self.write(&room, full_name, to).await?;
         // In JSON this report would go to stdout, where the bundle is.
         let file = self.output.as_ref().map(|path| path.display().to_string());
         if file.is_some() || !context.args.json {
@@ -129,34 +125,37 @@ impl Export {
     }
 
     /// Writes all pages, and returns the number of messages.
-    async fn write(&self, room: &Room, full_name: RoomName, to: To) -> Result<std::io::Result<u64>, Failure> {
+    async fn write(&self, room: &Room, full_name: RoomName, to: To) -> Result<u64, Failure> {
         let of = room.fingerprint().await?.messages;
         let progress = Progress::new(self.target.as_str(), of);
         let (mut writer, mut before) = (Writer::new(to, full_name), None);
         loop {
             let page = room.export(before).await?;
-            let written = blocking(move || {
+            let written = self.blocking(move || {
                 for message in &page.messages {
                     writer.push(&message.0)?;
                 }
                 Ok(writer)
             });
-            writer = match written.await {
-                Ok(writer) => writer,
-                Err(error) => return Ok(Err(error)),
-            };
+            writer = written.await?;
             progress.set(writer.messages(), of.max(writer.messages()));
             before = page.next;
             if before.is_none() {
                 let messages = writer.messages();
-                let finished = blocking(move || writer.finish()?.finish().map(|()| messages)).await;
-                return Ok(finished);
+                return self.blocking(move || writer.finish()?.finish().map(|()| messages)).await;
             }
         }
     }
-}
 
-/// Does blocking I/O without holding up other tasks.
-async fn blocking<T: Send + 'static>(work: impl FnOnce() -> std::io::Result<T> + Send + 'static) -> std::io::Result<T> {
-    tokio::task::spawn_blocking(work).await.unwrap_or_else(|error| Err(std::io::Error::other(error)))
+    /// Writes to the output without holding up other tasks.
+    async fn blocking<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> std::io::Result<T> + Send + 'static,
+    ) -> Result<T, Failure> {
+        let done = tokio::task::spawn_blocking(work).await.unwrap_or_else(|error| Err(std::io::Error::other(error)));
+        done.map_err(|error| match &self.output {
+            None => Closed::from(error).into(),
+            Some(path) => Failure::unexpected(format!("{} cannot be written: {error}", path.display())),
+        })
+    }
 }

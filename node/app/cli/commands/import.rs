@@ -33,11 +33,10 @@ pub(crate) struct Import {
     files: Vec<PathBuf>,
 }
 
-/// Something that was read from a file.
-enum Next {
-    Page { room: RoomName, messages: Vec<Vec<u8>> },
-    End(Tally),
-    Failed(std::io::Error),
+/// Messages of one room.
+struct Page {
+    room: RoomName,
+    messages: Vec<Vec<u8>>,
 }
 
 type Rooms = BTreeMap<RoomName, Imported>;
@@ -87,53 +86,40 @@ async fn import_file(context: &mut Context, path: &Path) -> Result<(Tally, Rooms
     let reader = tokio::task::spawn_blocking(move || read(&reading, &pages));
     let progress = Progress::new(&path.display().to_string(), 0);
     let (mut rooms, mut opened, mut done) = (Rooms::new(), BTreeMap::<RoomName, Room>::new(), 0);
-    let mut end = None;
-    while let Some(next) = receiver.recv().await {
-        match next {
-            Next::Page { room: name, messages } => {
-                let room = match opened.get(&name) {
-                    Some(room) => room.clone(),
-                    None => {
-                        // The other author of a conversation may be known only from its messages.
-                        let authors: BTreeSet<_> =
-                            messages.iter().filter(|_| name.is_secret()).filter_map(|bytes| author_of(bytes)).collect();
-                        let alias = context.client.resolve(&name, Vec::from_iter(authors)).await?;
-                        let room = context.client.open_room(&alias).await?;
-                        opened.insert(name, room.clone());
-                        room
-                    }
-                };
-                done += messages.len() as u64;
-                *rooms.entry(room.name().clone()).or_default() +=
-                    room.import(messages.into_iter().map(Bytes).collect()).await?;
-                progress.set(done, done);
+    while let Some(Page { room: name, messages }) = receiver.recv().await {
+        let room = match opened.get(&name) {
+            Some(room) => room.clone(),
+            None => {
+                // The other author of a conversation may be known only from its messages.
+                let authors: BTreeSet<_> =
+                    messages.iter().filter(|_| name.is_secret()).filter_map(|bytes| author_of(bytes)).collect();
+                let alias = context.client.resolve(&name, Vec::from_iter(authors)).await?;
+                let room = context.client.open_room(&alias).await?;
+                opened.insert(name, room.clone());
+                room
             }
-            Next::End(tally) => end = Some(tally),
-            Next::Failed(error) if error.kind() == ErrorKind::FileTooLarge => {
-                return Err(Failure::usage(format!("{} is not an exported room: {error}", path.display())));
-            }
-            Next::Failed(error) => {
-                return Err(Failure::unexpected(format!("{} cannot be read: {error}", path.display())));
-            }
-        }
+        };
+        done += messages.len() as u64;
+        *rooms.entry(room.name().clone()).or_default() +=
+            room.import(messages.into_iter().map(Bytes).collect()).await?;
+        progress.set(done, done);
     }
-    reader.await.map_err(|error| Failure::unexpected(format!("reading failed: {error}; this is a bug in distchat")))?;
-    let tally = end.ok_or_else(|| Failure::unexpected(format!("{} was not read completely", path.display())))?;
-    Ok((tally, rooms))
+    match reader.await {
+        Ok(Ok(tally)) => Ok((tally, rooms)),
+        Ok(Err(error)) if error.kind() == ErrorKind::FileTooLarge => {
+            Err(Failure::usage(format!("{} is not an exported room: {error}", path.display())))
+        }
+        Ok(Err(error)) => Err(Failure::unexpected(format!("{} cannot be read: {error}", path.display()))),
+        Err(error) => Err(Failure::unexpected(format!("reading failed: {error}; this is a bug in distchat"))),
+    }
 }
 
 /// Reads a file, in pages of one room each. Blocks.
-fn read(path: &Path, pages: &mpsc::Sender<Next>) {
-    let file: std::io::Result<Box<dyn Read>> = if path.as_os_str() == "-" {
-        Ok(Box::new(std::io::stdin()))
-    } else {
-        File::open(path).map(|file| Box::new(file) as Box<dyn Read>)
-    };
+fn read(path: &Path, pages: &mpsc::Sender<Page>) -> std::io::Result<Tally> {
+    let file: Box<dyn Read> =
+        if path.as_os_str() == "-" { Box::new(std::io::stdin()) } else { Box::new(File::open(path)?) };
     let max_gap = if path.is_file() { u64::MAX } else { MAX_GAP };
-    let last =
-        file.and_then(|file| read_pages(BufReader::new(file), max_gap, pages)).map_or_else(Next::Failed, Next::End);
-    // If the import has failed, nobody waits for this.
-    let _ = pages.blocking_send(last);
+    read_pages(BufReader::new(file), max_gap, pages)
 }
 
 /// A source that fails once `left` is used up.
@@ -152,7 +138,7 @@ impl<R: Read> Read for Limited<'_, R> {
     }
 }
 
-fn read_pages(source: impl Read, max_gap: u64, pages: &mpsc::Sender<Next>) -> std::io::Result<Tally> {
+fn read_pages(source: impl Read, max_gap: u64, pages: &mpsc::Sender<Page>) -> std::io::Result<Tally> {
     let left = Cell::new(max_gap);
     let mut reader = Reader::new(Limited { source, left: &left });
     let (mut page, mut of, mut size) = (Vec::new(), None::<RoomName>, 0);
@@ -160,7 +146,7 @@ fn read_pages(source: impl Read, max_gap: u64, pages: &mpsc::Sender<Next>) -> st
         let messages = std::mem::take(page);
         match of {
             Some(room) if !messages.is_empty() => {
-                let sent = pages.blocking_send(Next::Page { room: room.clone(), messages });
+                let sent = pages.blocking_send(Page { room: room.clone(), messages });
                 sent.map_err(|_| std::io::Error::other("nobody takes it in"))
             }
             _ => Ok(()),
@@ -202,8 +188,7 @@ mod tests {
             let (pages, mut receiver) = mpsc::channel(QUEUE);
             let reader = std::thread::spawn(move || read_pages(&*bundle, MAX_GAP, &pages).unwrap());
             let (mut read, mut lengths) = (0, Vec::new());
-            while let Some(next) = receiver.blocking_recv() {
-                let Next::Page { messages, .. } = next else { panic!("nothing else is read") };
+            while let Some(Page { messages, .. }) = receiver.blocking_recv() {
                 read += messages.len();
                 let texts: Vec<String> = messages.iter().map(|message| data_encoding::BASE64.encode(message)).collect();
                 lengths.push(serde_json::to_string(&texts).unwrap().len());

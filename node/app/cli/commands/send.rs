@@ -5,17 +5,17 @@ use std::time::Duration;
 use clap::Args;
 use distchat_node::{Key, MAX_BODY, Message, Page, Post, RoomName};
 
-use super::Context;
-use super::private::warnings;
+use super::context::{Context, stdin};
+use super::private::{destination, warnings};
 use crate::cli::args;
 use crate::client::nearby::SEEN;
 use crate::client::outbox::{Finished, Outbox};
-use crate::client::private::{self, report::Private};
+use crate::client::private::report::Private;
 use crate::client::report::Report;
 use crate::client::rpc::Room;
 use crate::client::{nearby, profile, session};
 use crate::process::exit::Failure;
-use crate::process::input::{ENDLESS, Input, LONGEST, Stdin};
+use crate::process::input::{ENDLESS, Input, LONGEST};
 
 /// How many messages are searched for the name under which the user wrote last.
 const LOOK_BACK: usize = 200;
@@ -49,12 +49,7 @@ pub(crate) struct Send {
 
 impl Send {
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
-        if !self.target.is_conversation() {
-            return self.send(context).await;
-        }
-        let mut doubts = Vec::new();
-        let target = private::addressee(&context.client, self.target.as_str(), &mut doubts).await?.room;
-        super::private::tell(context, doubts).await?;
+        let target = destination(context, &self.target).await?;
         Self { target, ..self.clone() }.send(context).await
     }
 
@@ -111,13 +106,8 @@ impl Send {
         }
         let (room, keys) = (self.target.clone(), context.client.carried(self.target.clone()).await?);
         let is_carried = last.is_some_and(|last| keys.contains(&last));
-        context
-            .mention(&Report::Private(if is_carried {
-                Private::Carried { room, keys }
-            } else {
-                Private::Undelivered(room)
-            }))
-            .await
+        let report = if is_carried { Private::Carried { room, keys } } else { Private::Undelivered(room) };
+        context.mention(&Report::Private(report)).await
     }
 
     /// Says that a new room is empty: its name may be a typo.
@@ -146,27 +136,30 @@ impl Send {
         loop {
             tokio::select! {
                 biased;
-                input = stdin.next(), if reading && !outbox.is_full() => match input {
-                    None => reading = false,
-                    Some(input) => {
-                        number += u64::from(input != Input::Replaced);
-                        match line(context, input).await {
-                            Ok(Some(line)) if !line.is_empty() => {
-                                warnings::of_text(context, &self.target, &line).await?;
-                                outbox.post(number, self.target.clone(), Post::text(line));
-                            }
-                            Ok(_) => {}
-                            Err(NoLine::TooLong(length)) => {
-                                *skipped += 1;
-                                let message = format!("line {number} was not sent: it has {length} bytes, and the limit is {MAX_BODY}");
-                                context.mention(&Report::Error { code: "too-long".into(), message }).await?;
-                            }
-                            Err(NoLine::Endless(limit)) => {
-                                let why = format!("line {number} has more than {limit} bytes, so the rest of the input is not read");
-                                (reading, failure) = (false, Some(Failure::usage(why)));
-                            }
-                            Err(NoLine::Failed(error)) => (reading, failure) = (false, Some(error)),
+                input = stdin.next(), if reading && !outbox.is_full() => {
+                    number += u64::from(input != Some(Input::Replaced));
+                    match input.map(within_limit) {
+                        None => reading = false,
+                        Some(Input::Line(line)) if line.is_empty() => {}
+                        Some(Input::Line(line)) => {
+                            warnings::of_text(context, &self.target, &line).await?;
+                            outbox.post(number, self.target.clone(), Post::text(line));
                         }
+                        Some(Input::Replaced) => {
+                            if let Err(error) = warn_of_replaced(context).await {
+                                (reading, failure) = (false, Some(error));
+                            }
+                        }
+                        Some(Input::TooLong(length)) => {
+                            *skipped += 1;
+                            let message = format!("line {number} was not sent: it has {length} bytes, and the limit is {MAX_BODY}");
+                            context.mention(&Report::Error { code: "too-long".into(), message }).await?;
+                        }
+                        Some(Input::Endless(limit)) => {
+                            let why = format!("line {number} has more than {limit} bytes, so the rest of the input is not read");
+                            (reading, failure) = (false, Some(Failure::usage(why)));
+                        }
+                        Some(Input::Broken(why)) => (reading, failure) = (false, Some(Failure::unexpected(why))),
                     }
                 },
                 Some(Finished::Post { number, result, .. }) = outbox.next() => match result {
@@ -213,51 +206,32 @@ impl Send {
     }
 }
 
-fn stdin(limit: usize) -> Result<Stdin, Failure> {
-    Stdin::start(limit).map_err(|error| Failure::unexpected(format!("stdin cannot be read: {error}")))
-}
-
-/// Why an input cannot be sent.
-enum NoLine {
-    TooLong(usize),
-    Endless(usize),
-    Failed(Failure),
-}
-
-/// Returns the line that an input is, if it is one.
-async fn line(context: &mut Context, input: Input) -> Result<Option<String>, NoLine> {
+/// Stdin lets lines pass that are a little longer than a message.
+fn within_limit(input: Input) -> Input {
     match input {
-        Input::Line(line) if line.len() > MAX_BODY => Err(NoLine::TooLong(line.len())),
-        Input::Line(line) => Ok(Some(line)),
-        Input::Replaced => {
-            let message = "the input is not valid UTF-8: invalid bytes were replaced by \u{fffd}".to_owned();
-            context
-                .mention(&Report::Error { code: "not-utf8".into(), message })
-                .await
-                .map(|()| None)
-                .map_err(NoLine::Failed)
-        }
-        Input::TooLong(length) => Err(NoLine::TooLong(length)),
-        Input::Endless(limit) => Err(NoLine::Endless(limit)),
-        Input::Broken(message) => Err(NoLine::Failed(Failure::unexpected(message))),
+        Input::Line(line) if line.len() > MAX_BODY => Input::TooLong(line.len()),
+        input => input,
     }
+}
+
+async fn warn_of_replaced(context: &mut Context) -> Result<(), Failure> {
+    let message = "the input is not valid UTF-8: invalid bytes were replaced by \u{fffd}".to_owned();
+    context.mention(&Report::Error { code: "not-utf8".into(), message }).await
 }
 
 /// Reads all of stdin as one message.
 async fn read_all(context: &mut Context) -> Result<String, Failure> {
     let (mut stdin, mut text) = (stdin(LONGEST)?, String::new());
     while let Some(input) = stdin.next().await {
-        let line = match line(context, input).await {
-            Ok(Some(line)) => line,
-            Ok(None) => continue,
-            Err(NoLine::TooLong(length) | NoLine::Endless(length)) => return Err(too_long(length, "")),
-            Err(NoLine::Failed(failure)) => return Err(failure),
-        };
-        if text.len() + line.len() > MAX_BODY {
-            return Err(too_long(text.len() + line.len(), ", or use --lines"));
+        match within_limit(input) {
+            Input::Line(line) if text.len() + line.len() > MAX_BODY => {
+                return Err(too_long(text.len() + line.len(), ", or use --lines"));
+            }
+            Input::Line(line) => text.extend([&line, "\n"]),
+            Input::Replaced => warn_of_replaced(context).await?,
+            Input::TooLong(length) | Input::Endless(length) => return Err(too_long(length, "")),
+            Input::Broken(why) => return Err(Failure::unexpected(why)),
         }
-        text.push_str(&line);
-        text.push('\n');
     }
     Ok(text.trim_end_matches('\n').to_owned())
 }

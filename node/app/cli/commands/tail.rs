@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 
 use clap::Args;
-use distchat_node::{Change, Event, Key, Line, MessageId, Page, RoomName, Timestamp, Update};
+use distchat_node::{Change, Event, Key, Line, MessageId, Page, RoomName, Update};
 
 use super::Context;
 use super::catch_up::CatchUp;
@@ -22,7 +22,6 @@ const BETWEEN: usize = 4096;
 const AHEAD: usize = 4096;
 /// How many messages are read at once in search of one that is not dated in the future.
 const PAGE: usize = 256;
-const BEFORE_ALL: Key = Key { time: Timestamp(0), id: MessageId([0; 32]) };
 
 /// Print the newest messages of a room, and with -f also new ones as they arrive.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
@@ -95,7 +94,7 @@ async fn newest_before_now(room: &Room, newest: &[Line]) -> Result<Key, Failure>
         if let Some(line) = page.iter().rfind(|line| !line.future) {
             return Ok(line.key);
         }
-        let Some(first) = page.first() else { return Ok(BEFORE_ALL) };
+        let Some(first) = page.first() else { return Ok(Key::MIN) };
         older = room.lines(Page::Before(first.key, PAGE)).await?;
         page = &older;
     }
@@ -115,7 +114,7 @@ struct Printed {
 
 impl Default for Printed {
     fn default() -> Self {
-        Self { last: BEFORE_ALL, ahead: BTreeSet::new(), read: HashSet::new() }
+        Self { last: Key::MIN, ahead: BTreeSet::new(), read: HashSet::new() }
     }
 }
 
@@ -200,6 +199,8 @@ async fn follow(
 
 #[cfg(test)]
 mod tests {
+    use distchat_node::Timestamp;
+
     use distchat_node::Config;
 
     use super::*;
@@ -254,7 +255,7 @@ mod tests {
         let config = Config { memory: true, offline: true, ..Config::default() };
         let client = Client::start(config, FrontEnd::Command).await.unwrap();
         let room = client.open_room(&RoomName::parse("general").unwrap()).await.unwrap();
-        assert_eq!(newest_before_now(&room, &[]).await.unwrap(), BEFORE_ALL);
+        assert_eq!(newest_before_now(&room, &[]).await.unwrap(), Key::MIN);
         let said = Line::from(room.post(distchat_node::Post::text("now")).await.unwrap().unwrap());
         assert_eq!(newest_before_now(&room, std::slice::from_ref(&said)).await.unwrap(), said.key);
         let mut ahead = future(1);

@@ -14,7 +14,7 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
     let is_far = |ahead: i64| ahead.unsigned_abs() > TOLERATED.unsigned_abs();
     let far: Vec<&(&Peer, i64)> = clocks.iter().filter(|(_, ahead)| is_far(*ahead)).collect();
     let farthest = clocks.iter().map(|(_, ahead)| *ahead).max_by_key(|ahead| ahead.unsigned_abs());
-    let (Some(farthest), Some((_, median))) = (farthest, median(&clocks)) else { return Vec::new() };
+    let (Some(farthest), Some(median)) = (farthest, median(&clocks)) else { return Vec::new() };
     if far.is_empty() {
         return vec![Finding::ok(
             "clock",
@@ -59,9 +59,9 @@ fn names(clocks: &[(&Peer, i64)]) -> String {
     }
 }
 
-fn median<'a>(clocks: &[(&'a Peer, i64)]) -> Option<(&'a Peer, i64)> {
-    let mut sorted = clocks.to_vec();
-    sorted.sort_by_key(|(_, ahead)| *ahead);
+fn median(clocks: &[(&Peer, i64)]) -> Option<i64> {
+    let mut sorted: Vec<i64> = clocks.iter().map(|(_, ahead)| *ahead).collect();
+    sorted.sort_unstable();
     sorted.get(sorted.len().saturating_sub(1) / 2).copied()
 }
 

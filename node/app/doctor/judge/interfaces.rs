@@ -25,12 +25,12 @@ fn none(seen: &Observed) -> Option<Finding> {
     if has_lan || seen.peers.iter().any(|peer| peer.by_fallback) {
         return None;
     }
-    let outside: Vec<&Interface> =
-        seen.interfaces.iter().filter(|interface| interface.is_outside() && !interface.links.is_empty()).collect();
+    let is_other =
+        |interface: &&Interface| !matches!(interface.kind, Kind::Loopback | Kind::Lan) && !interface.links.is_empty();
     let finding = Finding::apart("no-network", "this machine is not on a local network");
     let unplugged =
         seen.interfaces.iter().find(|interface| interface.kind == Kind::Lan && interface.carrier == Some(false));
-    Some(match (unplugged, outside.iter().find(|interface| interface.kind != Kind::Lan)) {
+    Some(match (unplugged, seen.interfaces.iter().find(is_other)) {
         (Some(interface), _) => finding
             .cause(format!("{} has no cable or Wi-Fi connection, or is switched off", interface.name))
             .fix(format!("plug in the cable or join a Wi-Fi network; `ip link set {} up` turns it on", interface.name))

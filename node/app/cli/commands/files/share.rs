@@ -10,12 +10,12 @@ use tokio_util::sync::CancellationToken;
 
 use super::{Bars, mention};
 use crate::cli::args;
-use crate::cli::commands::{Context, private as private_commands};
+use crate::cli::commands::{Context, private};
 use crate::client::files::report::FileReport;
 use crate::client::files::source::Source;
 use crate::client::files::{Progress, blocking, share};
+use crate::client::profile;
 use crate::client::rpc::{Problem, Room};
-use crate::client::{private, profile};
 use crate::process::exit::Failure;
 
 /// Share files in a room.
@@ -56,12 +56,8 @@ impl Share {
     pub(in crate::cli::commands) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
         let command = self.clone();
         let sources = blocking(move || command.checked_sources()).await?;
-        let (mut target, mut doubts) = (self.target.clone(), Vec::new());
-        if target.is_conversation() {
-            target = private::addressee(&context.client, target.as_str(), &mut doubts).await?.room;
-        }
-        private_commands::tell(context, doubts).await?;
-        private_commands::warnings::of_text(context, &target, &self.caption).await?;
+        let target = private::destination(context, &self.target).await?;
+        private::warnings::of_text(context, &target, &self.caption).await?;
         let nick = context.args.session(&context.client).nick;
         let (room, mut files) = (profile::open_as(&context.client, &target, nick.as_deref()).await?, Vec::new());
         for (source, warning) in sources {

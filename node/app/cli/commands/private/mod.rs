@@ -7,11 +7,11 @@ use std::io::IsTerminal;
 use clap::Subcommand;
 use distchat_node::RoomName;
 
-use super::Context;
+use super::context::{Context, stdin};
 use crate::client::private::{self, Action, report::Private};
 use crate::client::report::Report;
 use crate::process::exit::Failure;
-use crate::process::input::{Input, LONGEST, Stdin};
+use crate::process::input::{Input, LONGEST};
 
 /// How many bytes of stdin are read for an invitation, with all spaces.
 const INVITATION: usize = 4096;
@@ -107,7 +107,17 @@ pub(super) async fn act(context: &mut Context, room: Option<&RoomName>, action: 
     }
 }
 
-pub(super) async fn tell(context: &mut Context, reports: Vec<Private>) -> Result<(), Failure> {
+/// Returns the room to post in. For a conversation, warns if the user may mean somebody else.
+pub(super) async fn destination(context: &mut Context, target: &RoomName) -> Result<RoomName, Failure> {
+    if !target.is_conversation() {
+        return Ok(target.clone());
+    }
+    let mut doubts = Vec::new();
+    let contact = private::addressee(&context.client, target.as_str(), &mut doubts).await?;
+    tell(context, doubts).await.map(|()| contact.room)
+}
+
+async fn tell(context: &mut Context, reports: Vec<Private>) -> Result<(), Failure> {
     for report in reports {
         context.mention(&Report::Private(report)).await?;
     }
@@ -136,9 +146,7 @@ async fn read_invitation(context: &mut Context) -> Result<Option<String>, Failur
     if is_typed {
         context.notice("paste the invitation, or press Enter to accept one that was sent to you".to_owned()).await?;
     }
-    let mut stdin =
-        Stdin::start(LONGEST).map_err(|error| Failure::unexpected(format!("stdin cannot be read: {error}")))?;
-    let (mut text, mut read) = (String::new(), 0);
+    let (mut stdin, mut text, mut read) = (stdin(LONGEST)?, String::new(), 0);
     while let Some(input) = stdin.next().await {
         match input {
             Input::Line(line) if read + line.len() < INVITATION => {
