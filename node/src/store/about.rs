@@ -11,8 +11,8 @@ use rusqlite::{Connection, OptionalExtension, params};
 use super::{
     RoomNo, Store,
     error::StoreError,
-    query::{MAX_KEY, is_sound, read_key},
-    repair::suspects::SuspectRooms,
+    query::MAX_KEY,
+    rows::{RoomReader, read_key},
 };
 use crate::model::{
     kinds::{Annotation, KINDS},
@@ -32,15 +32,14 @@ impl Store {
         keys: BTreeSet<Key>,
         horizon: Timestamp,
     ) -> Result<BTreeMap<Key, Vec<Annotation>>, StoreError> {
-        let suspects = self.suspects();
-        self.on_reader(move |conn| {
+        self.read_room(room, move |reader| {
             let (mut found, mut next) = (BTreeMap::new(), keys.last());
             // Few lines are targets, so this goes from one target to the next.
             while let Some(at_most) = next
-                && let Some(to) = last_target(conn, room, kind, *at_most)?
+                && let Some(to) = last_target(reader.conn, room, kind, *at_most)?
             {
                 if keys.contains(&to) {
-                    found.insert(to, read(conn, room, kind, to, horizon, &suspects)?);
+                    found.insert(to, read(reader, kind, to, horizon)?);
                 }
                 next = keys.range(..to.min(*at_most)).next_back();
             }
@@ -109,18 +108,16 @@ impl Scan {
     /// Visits the intact messages, by key and then newest first. The text is what follows the key in the body.
     pub(super) fn run(
         &self,
-        conn: &Connection,
-        room: RoomNo,
-        suspects: &SuspectRooms,
+        reader: &RoomReader<'_>,
         mut visit: impl FnMut(Annotation<&[u8]>) -> Result<(), StoreError>,
     ) -> Result<(), StoreError> {
-        let mut statement = conn.prepare_cached(&query(self.kind))?;
+        let mut statement = reader.conn.prepare_cached(&query(self.kind))?;
         let (first, last) = (self.keys.start().to_bytes(), self.keys.end().to_bytes());
         let until = self.horizon.min(Timestamp::MAX).0.cast_signed();
         let limit = self.max_rows.map_or(-1, i64::from);
-        let mut rows = statement.query(params![self.max_bytes as i64, room.0, first, last, until, limit])?;
+        let mut rows = statement.query(params![self.max_bytes as i64, reader.room.0, first, last, until, limit])?;
         while let Some(row) = rows.next()? {
-            if is_sound(row, 4, room, suspects)?
+            if reader.is_sound(row, 4)?
                 && let Some((to, text)) = row.get_ref(3)?.as_blob().unwrap_or_default().split_first_chunk()
             {
                 visit(Annotation {
@@ -136,17 +133,10 @@ impl Scan {
 }
 
 /// Returns the readable messages of a kind about one key, in the transcript's order.
-pub(super) fn read(
-    conn: &Connection,
-    room: RoomNo,
-    kind: u32,
-    to: Key,
-    horizon: Timestamp,
-    suspects: &SuspectRooms,
-) -> Result<Vec<Annotation>, StoreError> {
+fn read(reader: &RoomReader<'_>, kind: u32, to: Key, horizon: Timestamp) -> Result<Vec<Annotation>, StoreError> {
     let mut found = Vec::new();
     let scan = Scan { kind, keys: to..=to, horizon, max_bytes: EMOJI_BYTES, max_rows: Some(MAX_ROWS) };
-    scan.run(conn, room, suspects, |Annotation { key, author, to, text }| {
+    scan.run(reader, |Annotation { key, author, to, text }| {
         found.extend(text_start(text, EMOJI_BYTES).map(|text| Annotation { key, author, to, text: text.to_owned() }));
         Ok(())
     })?;

@@ -3,28 +3,38 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use distchat_crdt::{AuthorId, AuthorLog, Claim, Key, Message, kind};
-use rusqlite::{Connection, params};
+use rusqlite::{Connection, Statement, params};
 
 use super::{
     CommitJob, Frontier, RoomNo, authors,
     error::StoreError,
     keys, mail,
     repair::checksums::{self, Change, Checksums},
+    rows::at,
     size, tokens,
 };
 
-/// A message, with its room and what its job says about it.
-struct Row<'a> {
-    room: RoomNo,
-    message: &'a Message,
-    own: bool,
-    arrived_ms: u64,
-    late: bool,
-    is_outgoing: bool,
+/// A message, with its room and how it has arrived.
+pub(super) struct Row<'a> {
+    pub(super) room: RoomNo,
+    pub(super) message: &'a Message,
+    pub(super) own: bool,
+    pub(super) arrived_ms: u64,
+    pub(super) late: bool,
+    pub(super) is_outgoing: bool,
 }
 
-/// A claim without its key: who makes it, and for which sequence number.
-type Word = (AuthorId, Option<u64>);
+impl Row<'_> {
+    pub(super) const INSERT: &'static str = "INSERT OR IGNORE INTO message VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
+
+    /// Runs [`Self::INSERT`], which the caller prepares once for all rows. Returns whether the message is new.
+    pub(super) fn insert(&self, statement: &mut Statement<'_>) -> Result<bool, StoreError> {
+        let Self { room, message, own, arrived_ms, late, .. } = *self;
+        let (room, time, id) = at(room, &message.key());
+        let (seq, body_at, arrived) = (message.seq().cast_signed(), message.body_at() as i64, arrived_ms.cast_signed());
+        Ok(statement.execute((room, time, id, message.kind(), seq, body_at, own, arrived, message.bytes(), late))? > 0)
+    }
+}
 
 /// Several commits merged into one. Rows that come and go between them are never written, and rows are inserted in the
 /// tables' order, because inserting in descending order takes twice the space.
@@ -34,7 +44,7 @@ struct Merged<'a> {
     /// Whether the key is a head after all commits.
     heads: BTreeMap<(RoomNo, Key), bool>,
     filled: BTreeSet<(RoomNo, Key)>,
-    claims: BTreeMap<(RoomNo, Key), BTreeSet<Word>>,
+    claims: BTreeMap<(RoomNo, Key), BTreeSet<Claim>>,
     authors: BTreeMap<(RoomNo, AuthorId), &'a AuthorLog>,
     frontiers: BTreeMap<RoomNo, Frontier>,
 }
@@ -57,7 +67,7 @@ impl<'a> Merged<'a> {
         self.heads.extend(commit.heads_added.iter().map(|key| ((room, *key), true)));
         self.heads.extend(commit.heads_removed.iter().map(|key| ((room, *key), false)));
         for claim in &commit.claims_added {
-            self.claims.entry((room, claim.key)).or_default().insert((claim.author, claim.vouched_seq));
+            self.claims.entry((room, claim.key)).or_default().insert(*claim);
         }
         for key in &commit.holes_filled {
             self.claims.remove(&(room, *key));
@@ -92,31 +102,19 @@ pub(super) fn apply<'a>(conn: &Connection, jobs: impl Iterator<Item = &'a Commit
     merged.rows.sort_by_key(|row| (row.room, row.message.key()));
     let mut changes: BTreeMap<RoomNo, Checksums> = BTreeMap::new();
 
-    let mut insert = conn.prepare_cached("INSERT OR IGNORE INTO message VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)")?;
+    let mut insert = conn.prepare_cached(Row::INSERT)?;
     let mut grown: BTreeMap<(RoomNo, AuthorId), usize> = BTreeMap::new();
-    for Row { room, message, own, arrived_ms, late, is_outgoing } in &merged.rows {
-        let Key { time, id } = message.key();
-        let new = insert.execute(params![
-            room.0,
-            time.0.cast_signed(),
-            id.0,
-            message.kind(),
-            message.seq().cast_signed(),
-            message.body_at() as i64,
-            own,
-            arrived_ms.cast_signed(),
-            message.bytes(),
-            late,
-        ])?;
-        if new > 0 {
-            changes.entry(*room).or_default().message(&message.key());
-            if *is_outgoing {
-                mail::enqueue(conn, "outbox", (*room, message.key()))?;
+    for row in &merged.rows {
+        let Row { room, message, own, is_outgoing, .. } = *row;
+        if row.insert(&mut insert)? {
+            changes.entry(room).or_default().message(&message.key());
+            *grown.entry((room, message.author())).or_default() += message.bytes().len();
+            if is_outgoing {
+                mail::enqueue(conn, "outbox", (room, message.key()))?;
             } else if message.kind() == kind::ENVELOPE && !own {
-                mail::enqueue(conn, "unopened", (*room, message.key()))?;
+                mail::enqueue(conn, "unopened", (room, message.key()))?;
             }
         }
-        *grown.entry((*room, message.author())).or_default() += new * message.bytes().len();
     }
 
     for rows in merged.rows.chunk_by(|a, b| a.room == b.room) {
@@ -135,7 +133,7 @@ pub(super) fn apply<'a>(conn: &Connection, jobs: impl Iterator<Item = &'a Commit
     let mut delete = conn.prepare_cached("DELETE FROM head WHERE room = ? AND time = ? AND id = ?")?;
     for ((room, key), is_head) in &merged.heads {
         let (statement, change) = if *is_head { (&mut insert, Change::Added) } else { (&mut delete, Change::Removed) };
-        if statement.execute(params![room.0, key.time.0.cast_signed(), key.id.0])? > 0 {
+        if statement.execute(at(*room, key))? > 0 {
             changes.entry(*room).or_default().head(change, key);
         }
     }
@@ -143,7 +141,7 @@ pub(super) fn apply<'a>(conn: &Connection, jobs: impl Iterator<Item = &'a Commit
     let mut delete =
         conn.prepare_cached("DELETE FROM claim WHERE room = ? AND time = ? AND id = ? RETURNING author, vouched_seq")?;
     for (room, key) in &merged.filled {
-        let mut rows = delete.query(params![room.0, key.time.0.cast_signed(), key.id.0])?;
+        let mut rows = delete.query(at(*room, key))?;
         while let Some(row) = rows.next()? {
             let vouched_seq = u64::try_from(row.get::<_, i64>(1)?).ok();
             let claim = Claim { key: *key, author: AuthorId(row.get(0)?), vouched_seq };
@@ -152,11 +150,10 @@ pub(super) fn apply<'a>(conn: &Connection, jobs: impl Iterator<Item = &'a Commit
     }
     let mut insert = conn.prepare_cached("INSERT OR IGNORE INTO claim VALUES (?, ?, ?, ?, ?)")?;
     for ((room, key), claims) in &merged.claims {
-        for (author, vouched_seq) in claims {
-            let seq = vouched_seq.map_or(-1, u64::cast_signed);
-            if insert.execute(params![room.0, key.time.0.cast_signed(), key.id.0, author.0, seq])? > 0 {
-                let claim = Claim { key: *key, author: *author, vouched_seq: *vouched_seq };
-                changes.entry(*room).or_default().claim(Change::Added, &claim);
+        for claim in claims {
+            let seq = claim.vouched_seq.map_or(-1, u64::cast_signed);
+            if insert.execute(params![room.0, key.time.0.cast_signed(), key.id.0, claim.author.0, seq])? > 0 {
+                changes.entry(*room).or_default().claim(Change::Added, claim);
             }
         }
     }

@@ -1,14 +1,14 @@
 //! Reading the manifests of shared files.
 
 use distchat_crdt::{Key, Timestamp, file::ContentId};
-use rusqlite::{Connection, OptionalExtension, params};
+use rusqlite::{OptionalExtension, params};
 
 use super::{
     RoomNo, Store,
     error::StoreError,
-    query::{MAX_KEY, read_key, whole},
-    repair::suspects::SuspectRooms,
+    query::MAX_KEY,
     revisions,
+    rows::{RoomReader, at, read_key},
 };
 use crate::model::file::SharedFile;
 
@@ -41,24 +41,17 @@ impl Store {
         selection: Selection,
         horizon: Timestamp,
     ) -> Result<Vec<StoredFile>, StoreError> {
-        let suspects = self.suspects();
-        self.on_reader(move |conn| read(conn, room, &selection, horizon, &suspects)).await
+        self.read_room(room, move |reader| read(reader, &selection, horizon)).await
     }
 }
 
-fn read(
-    conn: &Connection,
-    room: RoomNo,
-    selection: &Selection,
-    horizon: Timestamp,
-    suspects: &SuspectRooms,
-) -> Result<Vec<StoredFile>, StoreError> {
+fn read(reader: &RoomReader<'_>, selection: &Selection, horizon: Timestamp) -> Result<Vec<StoredFile>, StoreError> {
     let collect = |keys: &mut dyn Iterator<Item = rusqlite::Result<Key>>, mut left: usize| {
         let mut found = Vec::new();
         while left > 0
             && let Some(key) = keys.next()
         {
-            let stored = one(conn, room, key?, horizon, suspects)?;
+            let stored = one(reader, key?, horizon)?;
             left -= usize::from(stored.as_ref().is_some_and(|stored| !stored.is_deleted));
             found.extend(stored);
         }
@@ -67,28 +60,20 @@ fn read(
     match selection {
         Selection::Keys(keys) => collect(&mut keys.iter().copied().map(Ok), usize::MAX),
         Selection::Before(key, count) => {
-            let (Key { time, id }, mut statement) =
-                (key.map_or(MAX_KEY, |key| key.min(MAX_KEY)), conn.prepare_cached(BEFORE)?);
-            collect(&mut statement.query_map(params![room.0, time.0.cast_signed(), id.0], read_key)?, *count)
+            let before = at(reader.room, &key.map_or(MAX_KEY, |key| key.min(MAX_KEY)));
+            collect(&mut reader.conn.prepare_cached(BEFORE)?.query_map(before, read_key)?, *count)
         }
         Selection::Content(content) => {
-            let mut statement = conn.prepare_cached(WITH_CONTENT)?;
-            collect(&mut statement.query_map(params![room.0, content.to_bytes()], read_key)?, usize::MAX)
+            let mut statement = reader.conn.prepare_cached(WITH_CONTENT)?;
+            collect(&mut statement.query_map(params![reader.room.0, content.to_bytes()], read_key)?, usize::MAX)
         }
     }
 }
 
-fn one(
-    conn: &Connection,
-    room: RoomNo,
-    key: Key,
-    horizon: Timestamp,
-    suspects: &SuspectRooms,
-) -> Result<Option<StoredFile>, StoreError> {
-    let place = params![room.0, key.time.0.cast_signed(), key.id.0];
-    let message = conn.prepare_cached(ONE)?.query_row(place, |row| Ok(whole(row, 2, room, suspects))).optional()?;
-    let Some(mut file) = message.flatten().and_then(|(_, message)| SharedFile::of(&message)) else { return Ok(None) };
-    let revision = revisions::read(conn, room, &[key].into(), horizon, suspects)?.remove(&key);
+fn one(reader: &RoomReader<'_>, key: Key, horizon: Timestamp) -> Result<Option<StoredFile>, StoreError> {
+    let message = reader.conn.prepare_cached(ONE)?.query_row(at(reader.room, &key), |row| Ok(reader.message(row, 2)));
+    let Some(mut file) = message.optional()?.flatten().as_ref().and_then(SharedFile::of) else { return Ok(None) };
+    let revision = revisions::read(reader, &[key].into(), horizon)?.remove(&key);
     let is_deleted = revision.as_ref().is_some_and(|revision| revision.deleted);
     file.caption = revision.map_or(file.caption, |revision| revision.text);
     Ok(Some(StoredFile { file, is_deleted }))

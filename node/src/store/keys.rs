@@ -4,10 +4,15 @@
 //! of the next page. A room's first page begins at the least possible key. Pages are written in the same transaction as
 //! the messages, and can be rebuilt from them. If a user deletes messages by hand, a trigger discards the room's pages.
 
-use distchat_crdt::{KEY_LEN, Key, MessageId, Timestamp, index::Index};
-use rusqlite::{Connection, OptionalExtension, Row, params};
+use distchat_crdt::{KEY_LEN, Key, Timestamp, index::Index};
+use rusqlite::{Connection, OptionalExtension, params};
 
-use super::{RoomNo, error::StoreError, repair::checksums::Checksums};
+use super::{
+    RoomNo,
+    error::StoreError,
+    repair::checksums::Checksums,
+    rows::{at, collect, read_key},
+};
 
 /// How many keys a page holds at most. Four such rows fill a database page, and none needs an overflow page.
 const MAX_KEYS: usize = 48;
@@ -26,18 +31,15 @@ pub(super) const BEHIND: &str = "SELECT time, id FROM key_page
 
 /// Adds the keys of messages that have just been written. They must ascend.
 pub(super) fn insert(conn: &Connection, room: RoomNo, mut new: &[Key]) -> Result<(), StoreError> {
-    let mut at = conn.prepare_cached(AT)?;
-    let mut behind = conn.prepare_cached(BEHIND)?;
+    let (mut page_at, mut behind) = (conn.prepare_cached(AT)?, conn.prepare_cached(BEHIND)?);
     while let Some(first) = new.first() {
-        let position = params![room.0, first.time.0.cast_signed(), first.id.0];
-        let found = at.query_row(position, |row| Ok((begin(row)?, row.get::<_, Vec<u8>>(2)?))).optional()?;
-        let Some((start, bytes)) = found else {
+        let found = page_at.query_row(at(room, first), |row| Ok((read_key(row)?, row.get::<_, Vec<u8>>(2)?)));
+        let Some((begin, bytes)) = found.optional()? else {
             // These are the room's first messages, or a user has deleted some.
             return rebuild(conn, room).map(drop);
         };
-        let page = Page { begin: start, keys: decode(&bytes)?.collect() };
-        let position = params![room.0, start.time.0.cast_signed(), start.id.0];
-        let end = behind.query_row(position, begin).optional()?;
+        let page = Page { begin, keys: decode(&bytes)?.collect() };
+        let end = behind.query_row(at(room, &begin), read_key).optional()?;
         let (here, beyond) = new.split_at(end.map_or(new.len(), |end| new.partition_point(|key| *key < end)));
         add(conn, room, page, here)?;
         new = beyond;
@@ -53,7 +55,7 @@ pub(super) fn rebuild(conn: &Connection, room: RoomNo) -> Result<Checksums, Stor
     let mut page = Page { begin: Key::MIN, keys: Vec::with_capacity(MAX_KEYS) };
     let mut sums = Checksums::default();
     while let Some(row) = rows.next()? {
-        let key = begin(row)?;
+        let key = read_key(row)?;
         sums.message(&key);
         if page.keys.len() == MAX_KEYS {
             write(conn, room, &page)?;
@@ -97,9 +99,7 @@ fn add_run(index: &mut Index, run: &mut Vec<Key>) {
         index.insert_ascending(run);
     } else {
         // Not in order: another program has written these pages.
-        run.iter().for_each(|key| {
-            index.insert(*key);
-        });
+        run.iter().for_each(|key| _ = index.insert(*key));
     }
     run.clear();
 }
@@ -117,7 +117,7 @@ pub(super) fn each(conn: &Connection, room: RoomNo, mut take: impl FnMut(Key)) -
         let mut statement = conn.prepare_cached("SELECT time, id FROM message WHERE room = ?")?;
         let mut rows = statement.query([room.0])?;
         while let Some(row) = rows.next()? {
-            take(begin(row)?);
+            take(read_key(row)?);
         }
     }
     Ok(())
@@ -141,15 +141,13 @@ pub(super) fn below(conn: &Connection, room: RoomNo, from: Key) -> Result<(Vec<K
     let mut statement = conn.prepare_cached(BELOW)?;
     let mut rows = statement.query(params![room.0, time, id, DOWN_PAGES as i64])?;
     while let Some(row) = rows.next()? {
-        next = begin(row)?;
+        next = read_key(row)?;
         let page = keys.len();
         keys.extend(decode(row.get_ref(2)?.as_blob().map_err(rusqlite::Error::from)?)?);
         keys.get_mut(page..).unwrap_or_default().reverse();
     }
     if keys.is_empty() {
-        let mut statement = conn.prepare_cached(BELOW_UNPAGED)?;
-        let limit = (DOWN_PAGES * MAX_KEYS) as i64;
-        keys = statement.query_map(params![room.0, time, id, limit], begin)?.collect::<Result<_, _>>()?;
+        keys = collect(conn, BELOW_UNPAGED, params![room.0, time, id, (DOWN_PAGES * MAX_KEYS) as i64], read_key)?;
         next = keys.last().copied().unwrap_or(from);
     }
     Ok((keys, next))
@@ -167,7 +165,7 @@ pub(super) fn from(conn: &Connection, room: RoomNo, from: Key) -> Result<(Vec<Ke
     let (mut keys, mut pages) = (Vec::new(), 0);
     while let Some(row) = rows.next()? {
         if pages == DOWN_PAGES {
-            return Ok((keys, Some(begin(row)?)));
+            return Ok((keys, Some(read_key(row)?)));
         }
         pages += 1;
         keys.extend(decode(row.get_ref(2)?.as_blob().map_err(rusqlite::Error::from)?)?);
@@ -217,10 +215,6 @@ fn write(conn: &Connection, room: RoomNo, page: &Page) -> Result<(), StoreError>
     Ok(())
 }
 
-fn begin(row: &Row<'_>) -> rusqlite::Result<Key> {
-    Ok(Key { time: Timestamp(row.get::<_, i64>(0)?.cast_unsigned()), id: MessageId(row.get(1)?) })
-}
-
 fn decode(bytes: &[u8]) -> Result<impl Iterator<Item = Key>, StoreError> {
     let (keys, rest) = bytes.as_chunks::<KEY_LEN>();
     if rest.is_empty() {
@@ -232,6 +226,8 @@ fn decode(bytes: &[u8]) -> Result<impl Iterator<Item = Key>, StoreError> {
 
 #[cfg(test)]
 mod tests {
+    use distchat_crdt::MessageId;
+
     use std::collections::BTreeSet;
 
     use proptest::prelude::*;

@@ -12,8 +12,8 @@ use rusqlite::{Connection, ToSql, params};
 use super::{
     RoomNo, Store,
     error::StoreError,
-    query::{read_key, whole},
     rooms::name_in,
+    rows::{RoomReader, at, collect, read_key},
 };
 
 /// Where a message is stored.
@@ -44,9 +44,8 @@ pub(crate) struct Letter {
 }
 
 pub(super) fn enqueue(conn: &Connection, table: &str, (room, key): Place) -> Result<(), StoreError> {
-    let mut insert =
-        conn.prepare_cached(&format!("INSERT OR IGNORE INTO {table} (room, time, id) VALUES (?, ?, ?)"))?;
-    insert.execute(params![room.0, key.time.0.cast_signed(), key.id.0])?;
+    let insert = format!("INSERT OR IGNORE INTO {table} (room, time, id) VALUES (?, ?, ?)");
+    conn.prepare_cached(&insert)?.execute(at(room, &key))?;
     Ok(())
 }
 
@@ -79,15 +78,12 @@ impl Store {
     ) -> Result<Vec<Letter>, StoreError> {
         let (from, to, limit) = (*stages.start() as u8, *stages.end() as u8, i64::try_from(at_most).unwrap_or(-1));
         self.on_reader(move |conn| {
-            let mut statement = conn.prepare_cached(
-                "SELECT time, outbox.id, name, envelope FROM outbox LEFT JOIN room ON no = carrier
-                WHERE outbox.room = ? AND stage BETWEEN ? AND ? ORDER BY time, outbox.id LIMIT ?",
-            )?;
-            let letters = statement.query_map(params![room.0, from, to, limit], |row| {
+            let query = "SELECT time, outbox.id, name, envelope FROM outbox LEFT JOIN room ON no = carrier
+                WHERE outbox.room = ? AND stage BETWEEN ? AND ? ORDER BY time, outbox.id LIMIT ?";
+            collect(conn, query, params![room.0, from, to, limit], |row| {
                 let envelope = name_in(row, 2).zip(row.get(3).ok().map(|bytes| Key::from_bytes(&bytes)));
                 Ok(Letter { key: read_key(row)?, envelope })
-            })?;
-            Ok(letters.collect::<Result<_, _>>()?)
+            })
         })
         .await
     }
@@ -108,17 +104,17 @@ impl Store {
     /// Returns the unopened envelopes after a place, at most [`MAX_PAGE`] bytes of them. A damaged one is `None`, and is
     /// queued again when an intact copy arrives.
     pub(crate) async fn unopened(&self, after: Option<Place>) -> Result<Vec<(Place, Option<Message>)>, StoreError> {
-        let (suspects, (room, key)) = (self.suspects(), after.unwrap_or((RoomNo(i64::MIN), Key::MIN)));
+        let (suspects, (room, key)) = (self.0.suspects.clone(), after.unwrap_or((RoomNo(i64::MIN), Key::MIN)));
         self.on_reader(move |conn| {
             let mut statement = conn.prepare_cached(
                 "SELECT u.time, u.id, bytes, u.room FROM unopened AS u CROSS JOIN message USING (room, time, id)
                 WHERE (u.room, u.time, u.id) > (?, ?, ?) ORDER BY u.room, u.time, u.id",
             )?;
-            let mut rows = statement.query(params![room.0, key.time.0.cast_signed(), key.id.0])?;
+            let mut rows = statement.query(at(room, &key))?;
             let (mut page, mut bytes) = (Vec::new(), 0);
             while let Some(row) = rows.next()? {
                 let place = (RoomNo(row.get(3)?), read_key(row)?);
-                let envelope = whole(row, 2, place.0, &suspects).map(|(_, message)| message);
+                let envelope = RoomReader { conn, room: place.0, suspects: &suspects }.message(row, 2);
                 bytes += envelope.as_ref().map_or(0, |envelope| envelope.bytes().len());
                 if bytes > MAX_PAGE || page.len() == ENVELOPES {
                     break;
@@ -146,7 +142,7 @@ impl Store {
 
     /// Returns the newest messages that meet a condition, of each room that meets one. The kind must be above 5.
     async fn newest(&self, room: &'static str, message: String) -> Result<Vec<(RoomName, Message)>, StoreError> {
-        let suspects = self.suspects();
+        let suspects = self.0.suspects.clone();
         self.on_reader(move |conn| {
             let mut statement = conn.prepare_cached(&format!(
                 "SELECT time, id, bytes FROM message INDEXED BY message_kind
@@ -154,9 +150,10 @@ impl Store {
             ))?;
             let mut found = Vec::new();
             for (room, name) in rooms(conn, room)? {
+                let reader = RoomReader { conn, room, suspects: &suspects };
                 let mut rows = statement.query(params![room.0, NEWEST as i64])?;
                 while let Some(row) = rows.next()? {
-                    found.extend(whole(row, 2, room, &suspects).map(|(_, message)| (name.clone(), message)));
+                    found.extend(reader.message(row, 2).map(|message| (name.clone(), message)));
                 }
             }
             Ok(found)

@@ -8,7 +8,6 @@ mod apply;
 mod authors;
 mod disk;
 mod error;
-mod export;
 mod files;
 mod guard;
 mod keys;
@@ -19,6 +18,7 @@ mod reader;
 mod repair;
 mod revisions;
 mod rooms;
+mod rows;
 mod schema;
 mod search;
 mod size;
@@ -39,12 +39,14 @@ use std::{
     time::Instant,
 };
 
-use distchat_crdt::{AuthorId, Commit, Key, RoomName, Snapshot, Timestamp, index::Index};
+use distchat_crdt::{AuthorId, Commit, Key, RoomName, Snapshot, index::Index};
 use rusqlite::Connection;
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 
 pub(crate) use self::files::{Selection, StoredFile};
-use crate::model::{error::SearchError, event::RoomTopic, line::Page, post::PostToken};
+use self::repair::{scrub::Step, suspects::SuspectRooms};
+use self::rows::RoomReader;
+use crate::model::{error::SearchError, post::PostToken};
 pub(crate) use error::{Closed, StoreError};
 pub(crate) use mail::{Place, Stage};
 pub(crate) use query::MAX_NAMES;
@@ -142,7 +144,7 @@ struct Inner {
     search: search::Search,
     disk: Arc<disk::Disk>,
     patience: guard::Patience,
-    suspects: repair::suspects::SuspectRooms,
+    suspects: SuspectRooms,
     /// Rooms that have been scrubbed to the end, or found damaged, since the store was opened. A scrub holds the lock,
     /// so only one runs at a time.
     scrubbed: tokio::sync::Mutex<BTreeSet<RoomNo>>,
@@ -166,7 +168,7 @@ impl Store {
         let conn = schema::open_writer(path)?;
         let reading = path.map(|path| [(); READERS].map(|()| schema::open_reader(path)));
         let (writer, queue) = mpsc::channel(QUEUE);
-        let (suspects, patience) = (repair::suspects::SuspectRooms::default(), guard::Patience::default());
+        let (suspects, patience) = (SuspectRooms::default(), guard::Patience::default());
         let (search, search_thread) = start_search(path, &writer, pace, suspects.clone(), patience.clone())?;
         let disk = Arc::new(disk::Disk::new(None));
         let work = writer::Writer::new(conn, path, disk.clone(), patience.clone(), search.clone());
@@ -309,14 +311,11 @@ impl Store {
         while !scrubbed.contains(&room) {
             let begun = Instant::now();
             let at = *from;
-            let step = self.on_reader(move |conn| repair::scrub::step(conn, room, own, at));
-            let step = step
-                .await
-                .or_else(|error| Ok::<_, StoreError>(error.if_row()?.unwrap_or(repair::scrub::Step::Wrong(None))))?;
-            match step {
-                repair::scrub::Step::To(next) => *from = next,
-                repair::scrub::Step::End => _ = scrubbed.insert(room),
-                repair::scrub::Step::Wrong(key) => {
+            let step = self.on_reader(move |conn| repair::scrub::step(conn, room, own, at)).await;
+            match step.map(Some).or_else(StoreError::if_row)?.unwrap_or(Step::Wrong(None)) {
+                Step::To(next) => *from = next,
+                Step::End => _ = scrubbed.insert(room),
+                Step::Wrong(key) => {
                     // The whole room will be judged, so there is no need to go on.
                     scrubbed.insert(room);
                     self.0.suspects.add(room, key.as_ref());
@@ -325,20 +324,6 @@ impl Store {
             tokio::time::sleep(begun.elapsed() * repair::scrub::REST).await;
         }
         Ok(())
-    }
-
-    fn suspects(&self) -> repair::suspects::SuspectRooms {
-        self.0.suspects.clone()
-    }
-
-    /// Returns the messages of the room that must not be shown, because showing them crashes the program.
-    pub(crate) async fn withheld(&self, room: RoomNo) -> Result<BTreeSet<Key>, StoreError> {
-        self.on_reader(move |conn| query::withheld(conn, room)).await
-    }
-
-    /// Excludes a message from being shown from now on.
-    pub(crate) async fn withhold(&self, room: RoomNo, key: Key) -> Result<(), StoreError> {
-        self.on_writer(move |conn| query::withhold(conn, room, key)).await
     }
 
     /// Returns how many bytes of messages the room holds.
@@ -383,48 +368,6 @@ impl Store {
         let place = Arc::clone(&self.0.places).acquire_many_owned(places).await.map_err(|_| Closed)?;
         let queued = writer::Queued { job, weight, _place: place };
         self.0.writer.send(writer::Task::Commit(queued)).await.map_err(|_| Closed)
-    }
-
-    /// Returns the bytes of those of these messages that are held, newest first. Stops before exceeding `max_bytes`,
-    /// but returns at least one message if any is held. The keys must be in descending order.
-    pub(crate) async fn read(
-        &self,
-        room: RoomNo,
-        keys: Vec<Key>,
-        max_bytes: usize,
-    ) -> Result<Vec<(Key, Vec<u8>)>, StoreError> {
-        let suspects = self.suspects();
-        self.on_reader(move |conn| query::read(conn, room, &keys, max_bytes, &suspects)).await
-    }
-
-    /// Returns lines of the room, in the transcript's order.
-    pub(crate) async fn lines(&self, room: RoomNo, page: Page) -> Result<Vec<StoredMessage>, StoreError> {
-        let suspects = self.suspects();
-        self.on_reader(move |conn| query::page(conn, room, &query::IS_LINE, &page, &suspects)).await
-    }
-
-    /// Returns the oldest messages of a kind after a key.
-    pub(crate) async fn of_kind(
-        &self,
-        room: RoomNo,
-        kind: u32,
-        after: Key,
-        oldest: usize,
-    ) -> Result<Vec<StoredMessage>, StoreError> {
-        let (suspects, page) = (self.suspects(), Page::After(after, oldest));
-        self.on_reader(move |conn| query::page(conn, room, &format!("+kind = {kind}"), &page, &suspects)).await
-    }
-
-    /// Returns the room's topic, as of `horizon`.
-    pub(crate) async fn topic(&self, room: RoomNo, horizon: Timestamp) -> Result<Option<RoomTopic>, StoreError> {
-        let suspects = self.suspects();
-        self.on_reader(move |conn| query::topic(conn, room, horizon, &suspects)).await
-    }
-
-    /// Returns the newest names of each author, at most [`MAX_NAMES`], as (author, key, body).
-    pub(crate) async fn nicks(&self, room: RoomNo) -> Result<Vec<(AuthorId, Key, Vec<u8>)>, StoreError> {
-        let suspects = self.suspects();
-        self.on_reader(move |conn| query::nicks(conn, room, &suspects)).await
     }
 
     /// Finds the newest lines with these words in all rooms, newest first.
@@ -533,6 +476,16 @@ impl Store {
         answer.await.map_err(|_| Closed)?
     }
 
+    /// Runs a query that reads messages of a room.
+    async fn read_room<T: Send + 'static>(
+        &self,
+        room: RoomNo,
+        work: impl Fn(&RoomReader<'_>) -> Result<T, StoreError> + Send + 'static,
+    ) -> Result<T, StoreError> {
+        let suspects = self.0.suspects.clone();
+        self.on_reader(move |conn| work(&RoomReader { conn, room, suspects: &suspects })).await
+    }
+
     fn job<T: Send + 'static>(
         &self,
         work: impl FnOnce(&Connection) -> Result<T, StoreError> + Send + 'static,
@@ -558,7 +511,7 @@ fn start_search(
     path: Option<&Path>,
     writer: &mpsc::Sender<writer::Task>,
     pace: search::Pace,
-    suspects: repair::suspects::SuspectRooms,
+    suspects: SuspectRooms,
     patience: guard::Patience,
 ) -> Result<(search::Search, io::Result<JoinHandle<()>>), StoreError> {
     let source = match path {

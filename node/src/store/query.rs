@@ -8,13 +8,11 @@ use distchat_crdt::{
 use rusqlite::{Connection, OptionalExtension, Row, params};
 
 use super::{
-    Loaded, RoomNo, StoredMessage, authors,
+    Loaded, RoomNo, Store, StoredMessage, authors,
     error::StoreError,
     keys,
-    repair::{
-        checksums::{self, Change, Checksums},
-        suspects::SuspectRooms,
-    },
+    repair::checksums::{self, Change, Checksums},
+    rows::{RoomReader, at, collect, read_key, read_tip},
 };
 use crate::model::{event::RoomTopic, kinds::KINDS, limits::NICK_BYTES, line::Page};
 
@@ -35,6 +33,9 @@ pub(super) const OWN: &str = "SELECT time, id, seq FROM message INDEXED BY messa
 /// All messages from a key downwards.
 pub(super) const DOWN: &str = "SELECT time, id, bytes FROM message
     WHERE room = ? AND (time, id) <= (?, ?) ORDER BY time DESC, id DESC";
+/// All messages below a key, descending.
+pub(super) const BELOW: &str = "SELECT time, id, bytes FROM message
+    WHERE room = ? AND (time, id) < (?, ?) ORDER BY time DESC, id DESC";
 /// How many of an author's names are known: the newest ones. Anybody can change their name any number of times. Lines
 /// from before these names are shown without a name, rather than with one that the author chose later.
 pub(crate) const MAX_NAMES: usize = 32;
@@ -64,8 +65,84 @@ pub(super) const TOPICS: &str =
     "SELECT time, id, bytes FROM message INDEXED BY message_topic WHERE room = ? AND kind = 5 AND time <= ?
     ORDER BY time DESC, id DESC LIMIT 100";
 
-pub(super) fn read_key(row: &Row<'_>) -> rusqlite::Result<Key> {
-    Ok(Key { time: Timestamp(row.get::<_, i64>(0)?.cast_unsigned()), id: MessageId(row.get(1)?) })
+impl Store {
+    /// Returns the messages of the room that must not be shown, because showing them crashes the program.
+    pub(crate) async fn withheld(&self, room: RoomNo) -> Result<BTreeSet<Key>, StoreError> {
+        self.on_reader(move |conn| collect(conn, "SELECT time, id FROM withheld WHERE room = ?", [room.0], read_key))
+            .await
+    }
+
+    /// Excludes a message from being shown from now on.
+    pub(crate) async fn withhold(&self, room: RoomNo, key: Key) -> Result<(), StoreError> {
+        let insert = "INSERT OR IGNORE INTO withheld VALUES (?, ?, ?, 'crash')";
+        self.on_writer(move |conn| Ok(conn.execute(insert, at(room, &key)).map(drop)?)).await
+    }
+
+    /// Returns the bytes of those of these messages that are held, newest first. Stops before exceeding `max_bytes`,
+    /// but returns at least one message if any is held. The keys must be in descending order.
+    pub(crate) async fn read(
+        &self,
+        room: RoomNo,
+        keys: Vec<Key>,
+        max_bytes: usize,
+    ) -> Result<Vec<(Key, Vec<u8>)>, StoreError> {
+        self.read_room(room, move |reader| read(reader, &keys, max_bytes)).await
+    }
+
+    /// Returns the bytes of the newest messages before a key, newest first. Stops before exceeding `max_bytes`, but
+    /// returns at least one. If there are older messages, also returns the last one's key, to continue from.
+    pub(crate) async fn page_down(
+        &self,
+        room: RoomNo,
+        before: Option<Key>,
+        max_bytes: usize,
+    ) -> Result<(Vec<Vec<u8>>, Option<Key>), StoreError> {
+        // No real message has an id of all ones, so everything is "before" this key.
+        let before = before.map_or(MAX_KEY, |key| key.min(MAX_KEY));
+        self.read_room(room, move |reader| {
+            let mut statement = reader.conn.prepare_cached(BELOW)?;
+            let mut rows = statement.query(at(room, &before))?;
+            let (mut messages, mut left, mut last) = (Vec::new(), max_bytes, None);
+            while let Some(row) = rows.next()? {
+                let bytes = row.get_ref(2)?.as_blob().map_err(rusqlite::Error::from)?;
+                if bytes.len() > left && !messages.is_empty() {
+                    return Ok((messages, last));
+                }
+                left = left.saturating_sub(bytes.len());
+                let key = read_key(row)?;
+                last = Some(key);
+                messages.extend(reader.decode(&key, bytes).map(|message| message.bytes().to_vec()));
+            }
+            Ok((messages, None))
+        })
+        .await
+    }
+
+    /// Returns lines of the room, in the transcript's order.
+    pub(crate) async fn lines(&self, room: RoomNo, which: Page) -> Result<Vec<StoredMessage>, StoreError> {
+        self.read_room(room, move |reader| page(reader, &IS_LINE, &which)).await
+    }
+
+    /// Returns the oldest messages of a kind after a key.
+    pub(crate) async fn of_kind(
+        &self,
+        room: RoomNo,
+        kind: u32,
+        after: Key,
+        oldest: usize,
+    ) -> Result<Vec<StoredMessage>, StoreError> {
+        self.read_room(room, move |reader| page(reader, &format!("+kind = {kind}"), &Page::After(after, oldest))).await
+    }
+
+    /// Returns the room's topic, as of `horizon`.
+    pub(crate) async fn topic(&self, room: RoomNo, horizon: Timestamp) -> Result<Option<RoomTopic>, StoreError> {
+        self.read_room(room, move |reader| topic(reader, horizon)).await
+    }
+
+    /// Returns the newest names of each author, at most [`MAX_NAMES`], as (author, key, body).
+    pub(crate) async fn nicks(&self, room: RoomNo) -> Result<Vec<(AuthorId, Key, Vec<u8>)>, StoreError> {
+        self.read_room(room, nicks).await
+    }
 }
 
 /// Returns the room's number. Adds the room if it is new. If a damaged row has lost its name or its id, the room is
@@ -118,11 +195,7 @@ pub(super) fn load(conn: &Connection, room: RoomNo, own: AuthorId) -> Result<Opt
         return Ok(None);
     }
 
-    let mut statement = tx.prepare_cached(OWN)?;
-    let tips = statement.query_map(params![room.0, own.0, MAX_OWN_TIPS as i64], |row| {
-        Ok((read_key(row)?, row.get::<_, i64>(2)?.cast_unsigned()))
-    })?;
-    snapshot.own = tips.collect::<Result<_, _>>()?;
+    snapshot.own = collect(&tx, OWN, params![room.0, own.0, MAX_OWN_TIPS as i64], read_tip)?;
     // The node's next own message builds on these, so they must be intact.
     for (key, seq) in &snapshot.own {
         let is_it = |message: Message| message.key() == *key && message.seq() == *seq && message.author() == own;
@@ -135,40 +208,23 @@ pub(super) fn load(conn: &Connection, room: RoomNo, own: AuthorId) -> Result<Opt
     Ok(Some(Loaded { index, snapshot, frontier: frontier.map(|key| Key::from_bytes(&key)), mended: None }))
 }
 
-/// Returns the messages that must not be shown.
-pub(super) fn withheld(conn: &Connection, room: RoomNo) -> Result<BTreeSet<Key>, StoreError> {
-    let mut statement = conn.prepare_cached("SELECT time, id FROM withheld WHERE room = ?")?;
-    Ok(statement.query_map([room.0], read_key)?.collect::<Result<_, _>>()?)
-}
-
-/// Excludes a message from being shown from now on.
-pub(super) fn withhold(conn: &Connection, room: RoomNo, key: Key) -> Result<(), StoreError> {
-    let Key { time, id } = key;
-    let insert = "INSERT OR IGNORE INTO withheld VALUES (?, ?, ?, 'crash')";
-    conn.execute(insert, params![room.0, time.0.cast_signed(), id.0])?;
-    Ok(())
-}
-
 /// Returns the bytes of one message.
-fn bytes(conn: &Connection, room: RoomNo, key: &Key) -> Result<Option<Vec<u8>>, StoreError> {
+pub(super) fn bytes(conn: &Connection, room: RoomNo, key: &Key) -> Result<Option<Vec<u8>>, StoreError> {
     let mut statement = conn.prepare_cached("SELECT bytes FROM message WHERE room = ? AND time = ? AND id = ?")?;
     Ok(statement.query_row(params![room.0, key.time.0.cast_signed(), key.id.0], |row| row.get(0)).optional()?)
 }
 
 /// Returns the heads: the messages that no other message refers to.
 pub(super) fn heads(conn: &Connection, room: RoomNo) -> Result<Vec<Key>, StoreError> {
-    let mut statement = conn.prepare_cached("SELECT time, id FROM head WHERE room = ?")?;
-    Ok(statement.query_map([room.0], read_key)?.collect::<Result<_, _>>()?)
+    collect(conn, "SELECT time, id FROM head WHERE room = ?", [room.0], read_key)
 }
 
 /// Returns the claims: who refers to messages that are not held.
 pub(super) fn claims(conn: &Connection, room: RoomNo) -> Result<Vec<Claim>, StoreError> {
-    let mut statement = conn.prepare_cached("SELECT time, id, author, vouched_seq FROM claim WHERE room = ?")?;
-    let claims = statement.query_map([room.0], |row| {
+    collect(conn, "SELECT time, id, author, vouched_seq FROM claim WHERE room = ?", [room.0], |row| {
         let vouched_seq = u64::try_from(row.get::<_, i64>(3)?).ok();
         Ok(Claim { key: read_key(row)?, author: AuthorId(row.get(2)?), vouched_seq })
-    })?;
-    Ok(claims.collect::<Result<_, _>>()?)
+    })
 }
 
 /// Whether the room has messages of `own` that are not marked as the node's own. That happens if they were written
@@ -188,50 +244,37 @@ pub(super) fn mark_own(conn: &Connection, room: RoomNo, own: AuthorId) -> Result
 
 /// Returns the bytes of those of these messages that are held. Stops before exceeding `max_bytes`, but returns at least
 /// one. The keys must descend, and so does the result. Messages whose bytes do not match their key are left out.
-pub(super) fn read(
-    conn: &Connection,
-    room: RoomNo,
-    keys: &[Key],
-    max_bytes: usize,
-    suspects: &SuspectRooms,
-) -> Result<Vec<(Key, Vec<u8>)>, StoreError> {
-    let found = read_as(conn, room, keys, max_bytes, |_, bytes| Some(bytes.to_vec()))?;
+fn read(reader: &RoomReader<'_>, keys: &[Key], max_bytes: usize) -> Result<Vec<(Key, Vec<u8>)>, StoreError> {
+    let found = read_as(reader, keys, max_bytes, |_, bytes| Some(bytes.to_vec()))?;
     let bytes: Vec<&[u8]> = found.iter().map(|(_, bytes)| &bytes[..]).collect();
     // Decoded together, because hashing many messages at once is cheaper.
-    let sound: Vec<bool> = Message::decode_each(&bytes)
-        .into_iter()
-        .zip(&found)
-        .map(|(message, (key, _))| message.is_ok_and(|message| message.key() == *key))
-        .collect();
-    let mut sound = sound.into_iter();
-    let mut found = found;
-    found.retain(|(key, _)| {
-        let sound = sound.next().unwrap_or(false);
-        if !sound {
-            suspects.add(room, Some(key));
+    let decoded = Message::decode_each(&bytes);
+    let mut sound = Vec::with_capacity(found.len());
+    for ((key, bytes), message) in found.into_iter().zip(decoded) {
+        if message.is_ok_and(|message| message.key() == key) {
+            sound.push((key, bytes));
+        } else {
+            reader.suspects.add(reader.room, Some(&key));
         }
-        sound
-    });
-    Ok(found)
+    }
+    Ok(sound)
 }
 
 /// Like [`read`], but returns what `of` makes of the bytes, and skips a message for which it returns `None`. The bytes
 /// are not checked.
 pub(super) fn read_as<T>(
-    conn: &Connection,
-    room: RoomNo,
+    reader: &RoomReader<'_>,
     keys: &[Key],
     max_bytes: usize,
     of: impl Fn(&Key, &[u8]) -> Option<T>,
 ) -> Result<Vec<(Key, T)>, StoreError> {
-    let mut statement = conn.prepare_cached(DOWN)?;
+    let mut statement = reader.conn.prepare_cached(DOWN)?;
     let mut found = Vec::new();
     let mut bytes_left = max_bytes;
     let mut wanted = keys.iter().copied().peekable();
     // Walk down the table alongside the wanted keys, and start a new lookup if the next one is far below.
     'lookup: while let Some(start) = wanted.peek() {
-        let start = MAX_KEY.min(*start);
-        let mut rows = statement.query(params![room.0, start.time.0.cast_signed(), start.id.0])?;
+        let mut rows = statement.query(at(reader.room, &MAX_KEY.min(*start)))?;
         let mut steps = 0;
         while let Some(row) = rows.next()? {
             let held = read_key(row)?;
@@ -264,21 +307,15 @@ pub(super) fn select(kinds: &str, place: &str) -> String {
 }
 
 /// Returns a page of the messages that meet a condition on their kind, in the transcript's order.
-pub(super) fn page(
-    conn: &Connection,
-    room: RoomNo,
-    kinds: &str,
-    page: &Page,
-    suspects: &SuspectRooms,
-) -> Result<Vec<StoredMessage>, StoreError> {
+fn page(reader: &RoomReader<'_>, kinds: &str, page: &Page) -> Result<Vec<StoredMessage>, StoreError> {
     let mut messages = Vec::new();
     let mut read = |place: &str, key: &Key, count: usize| -> Result<(), StoreError> {
-        let (Key { time, id }, mut statement) = (MAX_KEY.min(*key), conn.prepare_cached(&select(kinds, place))?);
-        let mut rows = statement.query(params![room.0, time.0.cast_signed(), id.0])?;
+        let mut statement = reader.conn.prepare_cached(&select(kinds, place))?;
+        let mut rows = statement.query(at(reader.room, &MAX_KEY.min(*key)))?;
         while messages.len() < count
             && let Some(row) = rows.next()?
         {
-            messages.extend(line(row, room, suspects)?);
+            messages.extend(line(reader, row)?);
         }
         Ok(())
     };
@@ -294,10 +331,10 @@ pub(super) fn page(
 }
 
 /// Reads a line from a row (time, id, bytes, arrived, late). Returns `None` if the bytes do not match the key.
-pub(super) fn line(row: &Row<'_>, room: RoomNo, suspects: &SuspectRooms) -> Result<Option<StoredMessage>, StoreError> {
-    let Some((key, message)) = whole(row, 2, room, suspects) else { return Ok(None) };
+pub(super) fn line(reader: &RoomReader<'_>, row: &Row<'_>) -> Result<Option<StoredMessage>, StoreError> {
+    let Some(message) = reader.message(row, 2) else { return Ok(None) };
     Ok(Some(StoredMessage {
-        key,
+        key: message.key(),
         author: message.author(),
         seq: message.seq(),
         kind: message.kind(),
@@ -307,61 +344,32 @@ pub(super) fn line(row: &Row<'_>, room: RoomNo, suspects: &SuspectRooms) -> Resu
     }))
 }
 
-/// Reads a message from a row that begins with time and id, and has the bytes in column `at`. Returns `None` if the
-/// bytes do not match the key.
-pub(super) fn whole(row: &Row<'_>, at: usize, room: RoomNo, suspects: &SuspectRooms) -> Option<(Key, Message)> {
-    let key = read_key(row).ok();
-    let bytes = row.get_ref(at).ok().and_then(|value| value.as_blob().ok());
-    match (key, bytes) {
-        (Some(key), Some(bytes)) => Some((key, suspects.check(room, &key, bytes)?)),
-        (key, _) => {
-            suspects.add(room, key.as_ref());
-            None
-        }
-    }
-}
-
-/// Whether the bytes in column `at` match the row's key. Long messages are not read whole (null), and count as sound.
-pub(super) fn is_sound(row: &Row<'_>, at: usize, room: RoomNo, suspects: &SuspectRooms) -> Result<bool, StoreError> {
-    Ok(row.get_ref(at)? == rusqlite::types::ValueRef::Null || whole(row, at, room, suspects).is_some())
-}
-
-/// Returns the room's topic, as of `horizon`.
-pub(super) fn topic(
-    conn: &Connection,
-    room: RoomNo,
-    horizon: Timestamp,
-    suspects: &SuspectRooms,
-) -> Result<Option<RoomTopic>, StoreError> {
-    let mut statement = conn.prepare_cached(TOPICS)?;
-    let mut rows = statement.query(params![room.0, horizon.min(Timestamp::MAX).0.cast_signed()])?;
+fn topic(reader: &RoomReader<'_>, horizon: Timestamp) -> Result<Option<RoomTopic>, StoreError> {
+    let mut statement = reader.conn.prepare_cached(TOPICS)?;
+    let mut rows = statement.query(params![reader.room.0, horizon.min(Timestamp::MAX).0.cast_signed()])?;
     while let Some(row) = rows.next()? {
-        let Some((key, message)) = whole(row, 2, room, suspects) else { continue };
+        let Some(message) = reader.message(row, 2) else { continue };
         // Skip a topic that is not valid UTF-8.
         if let Ok(text) = String::from_utf8(message.body().to_vec()) {
-            return Ok(Some(RoomTopic { key, author: message.author(), text }));
+            return Ok(Some(RoomTopic { key: message.key(), author: message.author(), text }));
         }
     }
     Ok(None)
 }
 
 /// Returns the newest names of each author, by author and then in the transcript's order, see [`nicks_of`].
-pub(super) fn nicks(
-    conn: &Connection,
-    room: RoomNo,
-    suspects: &SuspectRooms,
-) -> Result<Vec<(AuthorId, Key, Vec<u8>)>, StoreError> {
-    let mut named = conn.prepare_cached(NAMED)?;
+fn nicks(reader: &RoomReader<'_>) -> Result<Vec<(AuthorId, Key, Vec<u8>)>, StoreError> {
+    let mut named = reader.conn.prepare_cached(NAMED)?;
     let (mut nicks, mut last) = (Vec::new(), Vec::new());
     let read = |row: &Row<'_>| Ok(row.get_ref(0)?.as_blob().unwrap_or_default().to_vec());
-    while let Some(next) = named.query_row(params![room.0, last], read).optional()? {
+    while let Some(next) = named.query_row(params![reader.room.0, last], read).optional()? {
         if next <= last {
             // The index is damaged. Once the room is repaired, the rest can be read as well.
-            suspects.add(room, None);
+            reader.suspects.add(reader.room, None);
             break;
         }
         if let Ok(author) = <[u8; 32]>::try_from(&next[..]).map(AuthorId) {
-            let of_author = nicks_of(conn, room, &author, suspects)?.into_iter().rev();
+            let of_author = nicks_of(reader, &author)?.into_iter().rev();
             nicks.extend(of_author.map(|(key, nick)| (author, key, nick)));
         }
         last = next;
@@ -370,17 +378,12 @@ pub(super) fn nicks(
 }
 
 /// Returns the newest [`MAX_NAMES`] names of an author, newest first, each with the key of the message that sets it.
-pub(super) fn nicks_of(
-    conn: &Connection,
-    room: RoomNo,
-    author: &AuthorId,
-    suspects: &SuspectRooms,
-) -> Result<Vec<(Key, Vec<u8>)>, StoreError> {
-    let mut statement = conn.prepare_cached(NICKS)?;
-    let mut rows = statement.query(params![room.0, author.0, MAX_NAMES as i64])?;
+pub(super) fn nicks_of(reader: &RoomReader<'_>, author: &AuthorId) -> Result<Vec<(Key, Vec<u8>)>, StoreError> {
+    let mut statement = reader.conn.prepare_cached(NICKS)?;
+    let mut rows = statement.query(params![reader.room.0, author.0, MAX_NAMES as i64])?;
     let mut nicks = Vec::new();
     while let Some(row) = rows.next()? {
-        if is_sound(row, 3, room, suspects)? {
+        if reader.is_sound(row, 3)? {
             nicks.push((read_key(row)?, row.get(2)?));
         }
     }

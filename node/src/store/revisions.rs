@@ -6,14 +6,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use distchat_crdt::{Key, MAX_BODY, Timestamp, kind};
-use rusqlite::{Connection, OptionalExtension, params};
+use rusqlite::OptionalExtension;
 
 use super::{
     RoomNo, Store,
     about::{Scan, key_in},
     error::StoreError,
     query::IS_LINE,
-    repair::suspects::SuspectRooms,
+    rows::{RoomReader, at},
 };
 use crate::model::{kinds::Annotation, post::Revision};
 
@@ -25,37 +25,34 @@ impl Store {
         of: BTreeSet<Key>,
         horizon: Timestamp,
     ) -> Result<BTreeMap<Key, Revision>, StoreError> {
-        let suspects = self.suspects();
-        self.on_reader(move |conn| read(conn, room, &of, horizon, &suspects)).await
+        self.read_room(room, move |reader| read(reader, &of, horizon)).await
     }
 }
 
 pub(super) fn read(
-    conn: &Connection,
-    room: RoomNo,
+    reader: &RoomReader<'_>,
     of: &BTreeSet<Key>,
     horizon: Timestamp,
-    suspects: &SuspectRooms,
 ) -> Result<BTreeMap<Key, Revision>, StoreError> {
     let mut found = BTreeMap::<Key, Revision>::new();
     let Some((&first, &last)) = of.first().zip(of.last()) else { return Ok(found) };
     let of_line =
         format!("SELECT substr(bytes, 39, 32) FROM message WHERE room = ? AND time = ? AND id = ? AND {}", *IS_LINE);
-    let mut author_of = conn.prepare_cached(&of_line)?;
+    let mut author_of = reader.conn.prepare_cached(&of_line)?;
     for (kind, horizon) in [(kind::RETRACTION, Timestamp::MAX), (kind::EDIT, horizon)] {
         // Without a limit on rows, or others could bury an author's retraction.
         let scan = Scan { kind, keys: first..=last, horizon, max_bytes: MAX_BODY, max_rows: None };
-        scan.run(conn, room, suspects, |Annotation { key, author, to, text }| {
+        scan.run(reader, |Annotation { key, author, to, text }| {
             // Rows come newest first. So a retraction replaces the one found before, and an edit replaces nothing.
             let text = match kind {
                 kind::RETRACTION => Some(""),
                 _ => std::str::from_utf8(text).ok().filter(|text| !text.is_empty() && !found.contains_key(&to)),
             };
             let Some(text) = text.filter(|_| of.contains(&to)) else { return Ok(()) };
-            let place = params![room.0, to.time.0.cast_signed(), to.id.0];
-            if author_of.query_row(place, |row| Ok(row.get(0).ok())).optional()?.flatten() == Some(author.0) {
-                found
-                    .insert(to, Revision { key, to, author, text: text.to_owned(), deleted: kind == kind::RETRACTION });
+            let written_by = author_of.query_row(at(reader.room, &to), |row| Ok(row.get(0).ok())).optional()?;
+            if written_by.flatten() == Some(author.0) {
+                let (text, deleted) = (text.to_owned(), kind == kind::RETRACTION);
+                found.insert(to, Revision { key, to, author, text, deleted });
             }
             Ok(())
         })?;
@@ -64,10 +61,9 @@ pub(super) fn read(
 }
 
 /// Returns the line that a message edits, if it is an edit.
-pub(super) fn edited_by(conn: &Connection, room: RoomNo, key: Key) -> Result<Option<Key>, StoreError> {
-    let mut statement = conn.prepare_cached(
+pub(super) fn edited_by(reader: &RoomReader<'_>, key: Key) -> Result<Option<Key>, StoreError> {
+    let mut statement = reader.conn.prepare_cached(
         "SELECT substr(bytes, body_at + 1, 40) FROM message WHERE room = ? AND time = ? AND id = ? AND kind = 6",
     )?;
-    let place = params![room.0, key.time.0.cast_signed(), key.id.0];
-    Ok(statement.query_row(place, |row| Ok(key_in(row))).optional()?.flatten())
+    Ok(statement.query_row(at(reader.room, &key), |row| Ok(key_in(row))).optional()?.flatten())
 }

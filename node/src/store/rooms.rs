@@ -1,12 +1,13 @@
 //! Whole rooms: their lines and authors, and deleting them.
 
-use distchat_crdt::{AuthorId, Key, RoomName};
+use distchat_crdt::{AuthorId, KEY_LEN, Key, RoomName};
 use rusqlite::{Connection, OptionalExtension, Row, Transaction, TransactionBehavior, params};
 
 use super::{
     RoomNo, Store,
     error::StoreError,
-    query::{IS_LINE, read_key},
+    query::IS_LINE,
+    rows::{collect, read_key, read_tip},
 };
 
 /// The tables with rows of a room. `message` is last, so that its triggers find nothing to do.
@@ -25,6 +26,13 @@ const TABLES: [&str; 12] = [
     "message",
 ];
 
+/// A room without checksums has to be counted. The key pages are much shorter than the messages.
+const SIZES: &str = "SELECT name, coalesce(
+        (SELECT messages FROM sums WHERE sums.room = no),
+        (SELECT sum(length(keys)) / ?1 FROM key_page WHERE key_page.room = no),
+        (SELECT count(*) FROM message WHERE message.room = no))
+    FROM room ORDER BY name";
+
 /// All kinds but texts, actions and replies have indexes, so subtracting them spares reading all messages.
 const LINES: &str = "WITH chosen AS (SELECT no FROM room WHERE ?1 IS NULL OR name = ?1)
     SELECT name, author, sum(count) FROM (
@@ -42,6 +50,22 @@ const AUTHORS: &str = "SELECT name, a.author, (
     ) FROM room CROSS JOIN author AS a ON a.room = no";
 
 impl Store {
+    /// Returns all rooms by name, with the number of their messages. Rooms with an invalid name are left out; `verify`
+    /// reports them.
+    pub(crate) async fn rooms(&self) -> Result<Vec<(RoomName, u64)>, StoreError> {
+        self.on_reader(|conn| {
+            let mut statement = conn.prepare_cached(SIZES)?;
+            let (mut rows, mut rooms) = (statement.query([KEY_LEN as i64])?, Vec::new());
+            while let Some(row) = rows.next()? {
+                if let Some(name) = name_in(row, 0) {
+                    rooms.push((name, row.get::<_, i64>(1)?.cast_unsigned()));
+                }
+            }
+            Ok(rooms)
+        })
+        .await
+    }
+
     /// Returns who has written in which room, and under which name last: all authors, or only one.
     pub(crate) async fn authors(
         &self,
@@ -100,24 +124,20 @@ impl Store {
     /// Returns the key and sequence number of an author's last message. It reads all messages after that.
     pub(crate) async fn tip(&self, room: RoomNo, author: AuthorId) -> Result<Option<(Key, u64)>, StoreError> {
         self.on_reader(move |conn| {
-            let whose = params![room.0, author.0];
             if !has_author(conn, room, author)? {
                 return Ok(None);
             }
             let last = "SELECT time, id, seq FROM message WHERE room = ? AND substr(bytes, 39, 32) = ? ORDER BY time DESC LIMIT 1";
-            Ok(conn.query_row(last, whose, |row| Ok((read_key(row)?, row.get::<_, i64>(2)?.cast_unsigned()))).optional()?)
+            Ok(conn.query_row(last, params![room.0, author.0], read_tip).optional()?)
         })
         .await
     }
 
     /// Returns the full names of the private rooms and conversations.
     pub(crate) async fn secret_rooms(&self) -> Result<Vec<RoomName>, StoreError> {
-        self.on_reader(|conn| {
-            let mut statement = conn.prepare("SELECT name FROM room WHERE name GLOB '*~*' ORDER BY no")?;
-            let names: Vec<_> = statement.query_map([], |row| Ok(name_in(row, 0)))?.collect::<Result<_, _>>()?;
-            Ok(names.into_iter().flatten().filter(RoomName::is_secret).collect())
-        })
-        .await
+        let query = "SELECT name FROM room WHERE name GLOB '*~*' ORDER BY no";
+        let names: Vec<_> = self.on_reader(|conn| collect(conn, query, [], |row| Ok(name_in(row, 0)))).await?;
+        Ok(names.into_iter().flatten().filter(RoomName::is_secret).collect())
     }
 
     /// Returns how many lines each author has written in a room, or in each room.
@@ -143,7 +163,7 @@ impl Store {
         let Some(room) = self.on_writer(move |conn| delete(conn, &name)).await? else { return Ok(false) };
         // The next new room may get this number.
         self.reload(room).await?;
-        self.suspects().remove(room);
+        self.0.suspects.remove(room);
         self.0.search.reset().await;
         if let Err(error) = self.on_writer_once(shrink).await {
             tracing::warn!(%error, "the room is deleted, but the history's file keeps its size; new messages reuse the space");

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use distchat_crdt::{Key, Message};
 use rusqlite::{Connection, OptionalExtension, params};
 
-use super::{RoomNo, Store, error::StoreError, query::whole};
+use super::{RoomNo, Store, error::StoreError, rows::RoomReader};
 use crate::model::post::{MAX_TOKENS, PostToken};
 
 pub(super) fn add(conn: &Connection, room: RoomNo, tokens: &[(PostToken, Key)]) -> Result<(), StoreError> {
@@ -34,12 +34,12 @@ impl Store {
 
     /// Returns the message that was posted with a token, once all commits that were submitted before are done.
     pub(crate) async fn posted_with(&self, room: RoomNo, token: PostToken) -> Result<Option<Message>, StoreError> {
-        let suspects = self.suspects();
+        let suspects = self.0.suspects.clone();
         self.on_writer(move |conn| {
             let query = "SELECT time, id, bytes FROM post_token CROSS JOIN message USING (room, time, id)
                 WHERE room = ? AND token = ?";
-            let found = conn.query_row(query, params![room.0, token.0], |row| Ok(whole(row, 2, room, &suspects)));
-            Ok(found.optional()?.flatten().map(|(_, message)| message))
+            let reader = RoomReader { conn, room, suspects: &suspects };
+            Ok(conn.query_row(query, params![room.0, token.0], |row| Ok(reader.message(row, 2))).optional()?.flatten())
         })
         .await
     }

@@ -7,43 +7,36 @@
 //! are in the order of its key, so `REINDEX message` would write all messages of all rooms anew, and would leave out those
 //! that SQLite cannot reach because of other damage.
 
+use std::sync::LazyLock;
+
 use distchat_crdt::Key;
 use rusqlite::{Connection, params, types::Value};
 
 use crate::store::{RoomNo, error::StoreError};
 
-const NAMES: [&str; 6] =
-    ["message_own", "message_nick", "message_reaction", "message_topic", "message_kind", "message_reply"];
+const SAME_AUTHOR: &str = "substr(i.bytes, 39, 32) = substr(m.bytes, 39, 32)";
+const SAME_TARGET: &str = "substr(i.bytes, i.body_at + 1, 40) = substr(m.bytes, m.body_at + 1, 40)";
+
+/// Each index: its name, the rows that it covers, and what an entry `i` shares with its row `m` besides the room and the key.
+const INDEXES: [(&str, &str, &[&str]); 6] = [
+    ("message_own", "own = 1", &[SAME_AUTHOR, "i.seq = m.seq"]),
+    ("message_nick", "kind = 1", &[SAME_AUTHOR]),
+    ("message_reaction", "kind = 4", &[SAME_TARGET]),
+    ("message_topic", "kind = 5", &[]),
+    ("message_kind", "kind > 5", &["i.kind = m.kind", SAME_TARGET]),
+    ("message_reply", "kind = 3", &[SAME_TARGET]),
+];
 
 /// Whether each of the indexes lacks one of a room's rows from one key up to another, which is excluded.
-pub(in crate::store) const LACKING: &str = "SELECT
-        max(CASE WHEN own = 1 THEN NOT EXISTS (
-            SELECT 1 FROM message AS i INDEXED BY message_own
-            WHERE i.room = m.room AND i.own = 1 AND substr(i.bytes, 39, 32) = substr(m.bytes, 39, 32)
-                AND i.time = m.time AND i.id = m.id AND i.seq = m.seq) END),
-        max(CASE WHEN kind = 1 THEN NOT EXISTS (
-            SELECT 1 FROM message AS i INDEXED BY message_nick
-            WHERE i.room = m.room AND i.kind = 1 AND substr(i.bytes, 39, 32) = substr(m.bytes, 39, 32)
-                AND i.time = m.time AND i.id = m.id) END),
-        max(CASE WHEN kind = 4 THEN NOT EXISTS (
-            SELECT 1 FROM message AS i INDEXED BY message_reaction
-            WHERE i.room = m.room AND i.kind = 4
-                AND substr(i.bytes, i.body_at + 1, 40) = substr(m.bytes, m.body_at + 1, 40)
-                AND i.time = m.time AND i.id = m.id) END),
-        max(CASE WHEN kind = 5 THEN NOT EXISTS (
-            SELECT 1 FROM message AS i INDEXED BY message_topic
-            WHERE i.room = m.room AND i.kind = 5 AND i.time = m.time AND i.id = m.id) END),
-        max(CASE WHEN kind > 5 THEN NOT EXISTS (
-            SELECT 1 FROM message AS i INDEXED BY message_kind
-            WHERE i.room = m.room AND i.kind > 5 AND i.kind = m.kind
-                AND substr(i.bytes, i.body_at + 1, 40) = substr(m.bytes, m.body_at + 1, 40)
-                AND i.time = m.time AND i.id = m.id) END),
-        max(CASE WHEN kind = 3 THEN NOT EXISTS (
-            SELECT 1 FROM message AS i INDEXED BY message_reply
-            WHERE i.room = m.room AND i.kind = 3
-                AND substr(i.bytes, i.body_at + 1, 40) = substr(m.bytes, m.body_at + 1, 40)
-                AND i.time = m.time AND i.id = m.id) END)
-    FROM message AS m WHERE room = ? AND (time, id) >= (?, ?) AND (time, id) < (?, ?)";
+pub(in crate::store) static LACKING: LazyLock<String> = LazyLock::new(|| {
+    let columns = INDEXES.map(|(index, covers, shared)| {
+        let same = [&["i.room = m.room"], shared, &["i.time = m.time", "i.id = m.id"]].concat().join(" AND ");
+        let entry = format!("SELECT 1 FROM message AS i INDEXED BY {index} WHERE i.{covers} AND {same}");
+        format!("max(CASE WHEN {covers} THEN NOT EXISTS ({entry}) END)")
+    });
+    let rows = "room = ? AND (time, id) >= (?, ?) AND (time, id) < (?, ?)";
+    format!("SELECT {} FROM message AS m WHERE {rows}", columns.join(", "))
+});
 
 /// Returns the indexes that lack one of a room's rows: those from one key up to another, which is excluded, or all.
 pub(crate) fn lacking(
@@ -56,11 +49,11 @@ pub(crate) fn lacking(
     let all =
         || ((Value::Integer(i64::MIN), Value::Blob(Vec::new())), (Value::Blob(Vec::new()), Value::Blob(Vec::new())));
     let (from, to) = between.map_or_else(all, |(from, to)| (bounds(from), bounds(to)));
-    let mut statement = conn.prepare_cached(LACKING)?;
-    let lacks: [Option<bool>; 6] = statement.query_row(params![room.0, from.0, from.1, to.0, to.1], |row| {
-        Ok([row.get(0)?, row.get(1)?, row.get(2)?, row.get(3)?, row.get(4)?, row.get(5)?])
+    let mut statement = conn.prepare_cached(&LACKING)?;
+    let lacks: Vec<Option<bool>> = statement.query_row(params![room.0, from.0, from.1, to.0, to.1], |row| {
+        (0..INDEXES.len()).map(|column| row.get(column)).collect()
     })?;
-    Ok(NAMES.into_iter().zip(lacks).filter(|(_, lacks)| *lacks == Some(true)).map(|(name, _)| name).collect())
+    Ok(INDEXES.into_iter().zip(lacks).filter(|(_, lacks)| *lacks == Some(true)).map(|((name, ..), _)| name).collect())
 }
 
 /// Rebuilds an index. This takes 0.3 s for a million messages, of all rooms together.

@@ -10,13 +10,10 @@
 //! what counts is the key that follows from the message. Before rows can be changed, the indexes must be sound (see
 //! [`indexes`](super::indexes)).
 
-use std::{
-    sync::Arc,
-    time::{SystemTime, UNIX_EPOCH},
-};
+use std::sync::Arc;
 
-use distchat_crdt::{AuthorId, Message, MessageId, RoomName, Verifier, Zip215};
-use rusqlite::{Connection, OptionalExtension, params};
+use distchat_crdt::{AuthorId, Key, Message, MessageId, RoomName, Verifier, Zip215};
+use rusqlite::{Connection, params};
 
 use super::{
     audit::{Walk, all},
@@ -26,9 +23,11 @@ use crate::store::{
     RoomNo, authors,
     error::StoreError,
     keys,
-    query::{BAD_COLUMN, mark_own},
+    query::{self, BAD_COLUMN, mark_own},
+    rows::at,
     size,
 };
+use crate::util::time::now_ms;
 
 /// How many of the messages that were set aside are named.
 const NAMED: usize = 3;
@@ -85,14 +84,14 @@ pub(crate) fn rewrite(conn: &Connection, room: RoomNo, own: AuthorId, judged: &J
     let Judged { walk, kept } = judged;
     let tx = conn.unchecked_transaction()?;
     let mut mended = Mended::default();
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs().cast_signed();
+    let now = (now_ms() / 1000).cast_signed();
     let aside = "INSERT INTO set_aside SELECT room, time, id, bytes, ?, ? FROM message
         WHERE room = ? AND time IS ? AND id IS ?";
     let delete = "DELETE FROM message WHERE room = ? AND time IS ? AND id IS ?";
     for (key, why) in &walk.bad {
         let (time, id) = (key.time.0.cast_signed(), key.id.0);
         if *why == BAD_COLUMN {
-            correct(&tx, room, time, &id)?;
+            correct(&tx, room, key)?;
             mended.differed = true;
         } else {
             tx.execute(aside, params![why, now, room.0, time, id])?;
@@ -121,12 +120,11 @@ pub(crate) fn rewrite(conn: &Connection, room: RoomNo, own: AuthorId, judged: &J
     Ok(mended)
 }
 
-/// Corrects the columns of the row with this time and id from the message in it. If there is another row with the same
+/// Corrects the columns of the row with this key from the message in it. If there is another row with the same
 /// message, one of them remains.
-fn correct(conn: &Connection, room: RoomNo, time: i64, id: &[u8; 32]) -> Result<(), StoreError> {
-    let find = "SELECT bytes FROM message WHERE room = ? AND time = ? AND id = ?";
-    let bytes: Option<Vec<u8>> = conn.query_row(find, params![room.0, time, id], |row| row.get(0)).optional()?;
-    let message = bytes.and_then(|bytes| Message::decode(&bytes).ok());
+fn correct(conn: &Connection, room: RoomNo, row: &Key) -> Result<(), StoreError> {
+    let (time, id) = (row.time.0.cast_signed(), row.id.0);
+    let message = query::bytes(conn, room, row)?.and_then(|bytes| Message::decode(&bytes).ok());
     let message = message.ok_or_else(|| StoreError::damaged("a message that was read cannot be found again"))?;
     let (key, seq, body_at) = (message.key(), message.seq().cast_signed(), message.body_at() as i64);
     conn.execute(
@@ -146,7 +144,7 @@ fn derive(conn: &Connection, room: RoomNo, walk: &Walk) -> Result<Checksums, Sto
     let mut sums = keys::rebuild(conn, room)?;
     let mut insert = conn.prepare_cached("INSERT INTO head VALUES (?, ?, ?)")?;
     for key in walk.room.heads() {
-        insert.execute(params![room.0, key.time.0.cast_signed(), key.id.0])?;
+        insert.execute(at(room, key))?;
         sums.head(Change::Added, key);
     }
     let mut insert = conn.prepare_cached("INSERT INTO claim VALUES (?, ?, ?, ?, ?)")?;

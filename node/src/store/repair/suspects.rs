@@ -3,7 +3,7 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use distchat_crdt::{Key, Message};
+use distchat_crdt::Key;
 use tokio::sync::watch;
 
 use crate::store::RoomNo;
@@ -12,15 +12,6 @@ use crate::store::RoomNo;
 pub(crate) struct SuspectRooms(Arc<watch::Sender<BTreeSet<RoomNo>>>);
 
 impl SuspectRooms {
-    /// Decodes the message of this key. If the bytes do not match the key, returns `None` and the room becomes suspect.
-    pub(crate) fn check(&self, room: RoomNo, key: &Key, bytes: &[u8]) -> Option<Message> {
-        let message = Message::decode(bytes).ok().filter(|message| message.key() == *key);
-        if message.is_none() {
-            self.add(room, Some(key));
-        }
-        message
-    }
-
     pub(crate) fn add(&self, room: RoomNo, key: Option<&Key>) {
         let id = key.map(|key| key.id.short());
         tracing::warn!(room = room.0, id, "a message on disk has changed: the room is being checked");

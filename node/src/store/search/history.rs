@@ -12,7 +12,7 @@ use std::{
 use distchat_crdt::{
     AuthorId, Content, KEY_LEN, Key, RoomName, Timestamp, clock::FUTURE_LIMIT_MS, file::Manifest, kind,
 };
-use rusqlite::{Connection, params};
+use rusqlite::Connection;
 use tokio::sync::{mpsc, oneshot};
 
 use super::{index::Tally, superseded, tokens};
@@ -26,7 +26,9 @@ use crate::store::{
     guard::Patience,
     keys, query,
     repair::{salvage, suspects::SuspectRooms},
-    revisions, writer,
+    revisions,
+    rows::{RoomReader, at, collect},
+    writer,
 };
 use crate::util::time::now_ms;
 
@@ -104,9 +106,10 @@ impl History {
     fn read_room<T: Send + 'static>(
         &self,
         room: RoomNo,
-        work: impl Fn(&Connection) -> Result<T, StoreError> + Send + 'static,
+        work: impl Fn(&RoomReader<'_>) -> Result<T, StoreError> + Send + 'static,
     ) -> Result<Option<T>, StoreError> {
-        match self.read(work) {
+        let suspects = self.suspects.clone();
+        match self.read(move |conn| work(&RoomReader { conn, room, suspects: &suspects })) {
             Err(error) if error.is_damage() => {
                 if !self.suspects.contains(room) {
                     tracing::warn!(room = room.0, %error, "part of a room cannot be searched");
@@ -129,12 +132,10 @@ impl History {
     /// Returns all rooms by their numbers. A name that cannot be read is empty.
     pub(super) fn rooms(&self) -> Result<BTreeMap<RoomNo, String>, StoreError> {
         self.read(|conn| {
-            let mut statement = conn.prepare_cached("SELECT no, name FROM room")?;
-            let rows = statement.query_map([], |row| {
+            collect(conn, "SELECT no, name FROM room", [], |row| {
                 let name = row.get_ref(1)?.as_str().unwrap_or_default();
                 Ok((RoomNo(row.get(0)?), name.to_owned()))
-            })?;
-            Ok(rows.collect::<Result<_, _>>()?)
+            })
         })
     }
 
@@ -160,16 +161,16 @@ impl History {
 
     /// Returns the tally of the messages that a room holds, or `None` if they cannot be counted.
     pub(super) fn tally(&self, room: RoomNo) -> Result<Option<Tally>, StoreError> {
-        self.read_room(room, move |conn| {
+        self.read_room(room, move |reader| {
             let mut tally = Tally::default();
-            keys::each(conn, room, |key| tally.add(&key.id))?;
+            keys::each(reader.conn, room, |key| tally.add(&key.id))?;
             Ok(tally)
         })
     }
 
     /// Returns some of a room's keys, see [`keys::below`], or `None` if they cannot be read.
     pub(super) fn keys_below(&self, room: RoomNo, from: Key) -> Result<Option<(Vec<Key>, Key)>, StoreError> {
-        self.read_room(room, move |conn| keys::below(conn, room, from))
+        self.read_room(room, move |reader| keys::below(reader.conn, room, from))
     }
 
     /// Returns the texts of these messages, or `None` if they cannot be read. Stops before exceeding `max_bytes`, but
@@ -180,10 +181,9 @@ impl History {
         keys: Vec<Key>,
         max_bytes: usize,
     ) -> Result<Option<Vec<Text>>, StoreError> {
-        let suspects = self.suspects.clone();
-        self.read_room(room, move |conn| {
-            let texts = query::read_as(conn, room, &keys, max_bytes, |key, bytes| {
-                let message = suspects.check(room, key, bytes)?;
+        self.read_room(room, move |reader| {
+            let texts = query::read_as(reader, &keys, max_bytes, |key, bytes| {
+                let message = reader.decode(key, bytes)?;
                 let (kind, body) = (message.kind(), message.body());
                 let document = searchable_text(kind, body).map(|text| tokens::document(room, &message.author(), &text));
                 let revises = kinds::target(&message).filter(|_| Role::of(kind).is_revision());
@@ -198,17 +198,16 @@ impl History {
         // Revisions are read by ranges of keys, and a revised line may be far from the others.
         let revised = texts.iter().filter_map(|text| Some([text.revises?].into()));
         let groups: BTreeSet<BTreeSet<Key>> = revised.chain([texts.iter().map(|text| text.key).collect()]).collect();
-        let (suspects, horizon) = (self.suspects.clone(), horizon());
-        let found = self.read_room(room, move |conn| {
-            groups.iter().map(|lines| superseded::read(conn, room, lines, horizon, &suspects)).collect()
+        let horizon = horizon();
+        let found = self.read_room(room, move |reader| {
+            groups.iter().map(|lines| superseded::read(reader, lines, horizon)).collect()
         })?;
         Ok(found.into_iter().flat_map(Vec::into_iter).flatten().collect())
     }
 
     /// Returns the line with this key, if it is held and can be read.
     pub(super) fn hit(&self, room: RoomNo, key: Key) -> Result<Option<StoredHit>, StoreError> {
-        let suspects = self.suspects.clone();
-        Ok(self.read_room(room, move |conn| hit(conn, room, key, &suspects))?.flatten())
+        Ok(self.read_room(room, move |reader| hit(reader, key))?.flatten())
     }
 }
 
@@ -230,16 +229,16 @@ fn searchable_text(kind: u32, body: &[u8]) -> Option<Cow<'_, str>> {
 }
 
 /// `found` is a line or an edit. It counts only if it has the line's current text.
-fn hit(conn: &Connection, room: RoomNo, found: Key, suspects: &SuspectRooms) -> Result<Option<StoredHit>, StoreError> {
-    let key = revisions::edited_by(conn, room, found)?.unwrap_or(found);
-    let revision = revisions::read(conn, room, &[key].into(), horizon(), suspects)?.remove(&key);
+fn hit(reader: &RoomReader<'_>, found: Key) -> Result<Option<StoredHit>, StoreError> {
+    let key = revisions::edited_by(reader, found)?.unwrap_or(found);
+    let revision = revisions::read(reader, &[key].into(), horizon())?.remove(&key);
     if revision.as_ref().map_or(key, |revision| revision.key) != found {
         return Ok(None);
     }
-    let mut statement = conn.prepare_cached(&hit_query())?;
-    let mut rows = statement.query(params![room.0, key.time.0.cast_signed(), key.id.0])?;
+    let mut statement = reader.conn.prepare_cached(&hit_query())?;
+    let mut rows = statement.query(at(reader.room, &key))?;
     let Some(row) = rows.next()? else { return Ok(None) };
-    let Some(mut message) = query::line(row, room, suspects)? else { return Ok(None) };
+    let Some(mut message) = query::line(reader, row)? else { return Ok(None) };
     if let Some(revision) = revision {
         message.kind = if message.kind == kind::FILE { kind::TEXT } else { message.kind };
         message.body.truncate(if message.kind == kind::REPLY { KEY_LEN } else { 0 });
@@ -247,6 +246,6 @@ fn hit(conn: &Connection, room: RoomNo, found: Key, suspects: &SuspectRooms) -> 
     }
     // Skip a room with an invalid name: nobody could open it.
     let Ok(name) = RoomName::parse(row.get_ref(5)?.as_str().unwrap_or_default()) else { return Ok(None) };
-    let nick = query::nicks_of(conn, room, &message.author, suspects)?.into_iter().find(|(nick, _)| *nick < key);
+    let nick = query::nicks_of(reader, &message.author)?.into_iter().find(|(nick, _)| *nick < key);
     Ok(Some(StoredHit { room: name, nick, message }))
 }

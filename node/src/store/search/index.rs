@@ -9,7 +9,7 @@
 use std::{fs, io, path::Path, time::Duration};
 
 use distchat_crdt::{Key, MessageId, Timestamp};
-use rusqlite::{Connection, ErrorCode, OpenFlags, OptionalExtension, Transaction, TransactionBehavior, params};
+use rusqlite::{Connection, ErrorCode, OpenFlags, OptionalExtension, Row, Transaction, TransactionBehavior, params};
 
 use super::{history::Text, places::Runs, tokens};
 use crate::store::{RoomNo, schema};
@@ -61,6 +61,11 @@ pub(super) struct Tally {
 }
 
 impl Tally {
+    /// Reads a row that begins with count and sum.
+    fn read(row: &Row<'_>) -> rusqlite::Result<Self> {
+        Ok(Self { count: row.get::<_, i64>(0)?.cast_unsigned(), sum: row.get::<_, i64>(1)?.cast_unsigned() })
+    }
+
     pub(super) fn add(&mut self, id: &MessageId) {
         self.count += 1;
         let part = id.0.first_chunk().map_or(0, |part| u64::from_le_bytes(*part));
@@ -116,12 +121,8 @@ impl Index {
 
     /// Returns the number, the name and the tally of each room in the index.
     pub(super) fn rooms(&self) -> rusqlite::Result<Vec<(RoomNo, String, Tally)>> {
-        let mut statement = self.conn.prepare_cached("SELECT no, name, count, sum FROM room")?;
-        let rows = statement.query_map([], |row| {
-            let tally = Tally { count: unsigned(row.get(2)?), sum: unsigned(row.get(3)?) };
-            Ok((RoomNo(row.get(0)?), row.get(1)?, tally))
-        })?;
-        rows.collect()
+        let mut statement = self.conn.prepare_cached("SELECT count, sum, no, name FROM room")?;
+        statement.query_map([], |row| Ok((RoomNo(row.get(2)?), row.get(3)?, Tally::read(row)?)))?.collect()
     }
 
     /// Returns those of the keys that have not been taken in, in the same order.
@@ -153,13 +154,8 @@ impl Index {
     /// tally.
     pub(super) fn take_in(&mut self, room: RoomNo, name: &str, messages: &[Text]) -> rusqlite::Result<Tally> {
         let tx = Transaction::new_unchecked(&self.conn, TransactionBehavior::Immediate)?;
-        let mut tally = Tally::default();
         let read = "SELECT count, sum FROM room WHERE no = ?";
-        if let Some((count, sum)) =
-            tx.prepare_cached(read)?.query_row([room.0], |row| Ok((row.get(0)?, row.get(1)?))).optional()?
-        {
-            tally = Tally { count: unsigned(count), sum: unsigned(sum) };
-        }
+        let mut tally = tx.prepare_cached(read)?.query_row([room.0], Tally::read).optional()?.unwrap_or_default();
 
         let mut lines = Vec::with_capacity(messages.len());
         let mut here = tx.prepare_cached("INSERT OR IGNORE INTO entry VALUES (?, ?, NULL, ?)")?;
@@ -218,15 +214,11 @@ impl Index {
         let mut statement = self.conn.prepare_cached(if terms.is_empty() { ALL } else { FIND })?;
         let limit = i64::try_from(limit).unwrap_or(i64::MAX);
         let rows = statement.query_map(params![terms, first, last, limit], |row| {
-            let key = Key { time: Timestamp(unsigned(row.get(2)?)), id: MessageId(row.get(3)?) };
+            let key = Key { time: Timestamp(row.get::<_, i64>(2)?.cast_unsigned()), id: MessageId(row.get(3)?) };
             Ok(Entry { place: row.get(0)?, room: RoomNo(row.get(1)?), key })
         })?;
         rows.collect()
     }
-}
-
-fn unsigned(number: i64) -> u64 {
-    number.cast_unsigned()
 }
 
 /// Deletes the index's files. If one cannot be deleted, opening the index again will show it.

@@ -4,25 +4,22 @@
 use std::collections::BTreeSet;
 
 use distchat_crdt::{Key, Timestamp, kind};
-use rusqlite::Connection;
 
-use crate::store::{RoomNo, StoreError, about::Scan, repair::suspects::SuspectRooms, revisions};
+use crate::store::{StoreError, about::Scan, revisions, rows::RoomReader};
 
 /// Returns those of the lines that are revised, and their edits that will never hold again.
 pub(super) fn read(
-    conn: &Connection,
-    room: RoomNo,
+    reader: &RoomReader<'_>,
     lines: &BTreeSet<Key>,
     horizon: Timestamp,
-    suspects: &SuspectRooms,
 ) -> Result<BTreeSet<Key>, StoreError> {
     let mut superseded = BTreeSet::new();
-    for (line, holds) in revisions::read(conn, room, lines, horizon, suspects)? {
+    for (line, holds) in revisions::read(reader, lines, horizon)? {
         superseded.insert(line);
         // An edit that is dated in the future holds once its time has come, unless the line is retracted.
         let horizon = if holds.deleted { Timestamp::MAX } else { horizon };
         let edits = Scan { kind: kind::EDIT, keys: line..=line, horizon, max_bytes: 0, max_rows: None };
-        edits.run(conn, room, suspects, |edit| {
+        edits.run(reader, |edit| {
             superseded.extend((edit.key != holds.key).then_some(edit.key));
             Ok(())
         })?;

@@ -387,16 +387,16 @@ fn the_indexes_are_used() {
         (keys::AT, "USING PRIMARY KEY (room=? AND (time,id)<(?,?))"),
         (keys::BEHIND, "USING PRIMARY KEY (room=? AND (time,id)>(?,?))"),
         (query::DOWN, "USING PRIMARY KEY (room=? AND (time,id)<(?,?))"),
-        (export::BEFORE, "USING PRIMARY KEY (room=? AND (time,id)<(?,?))"),
+        (query::BELOW, "USING PRIMARY KEY (room=? AND (time,id)<(?,?))"),
         (audit::DOWN, "USING PRIMARY KEY (room=? AND (time,id)<(?,?))"),
-        (indexes::LACKING, "SEARCH m USING PRIMARY KEY (room=? AND (time,id)>(?,?) AND (time,id)<(?,?))"),
+        (indexes::LACKING.as_str(), "SEARCH m USING PRIMARY KEY (room=? AND (time,id)>(?,?) AND (time,id)<(?,?))"),
         (
-            indexes::LACKING,
+            indexes::LACKING.as_str(),
             "USING COVERING INDEX message_own (room=? AND own=? AND <expr>=? AND time=? AND id=? AND seq=?)",
         ),
-        (indexes::LACKING, "USING INDEX message_nick (room=? AND <expr>=? AND time=? AND id=?)"),
-        (indexes::LACKING, "USING INDEX message_reaction (room=? AND <expr>=? AND time=? AND id=?)"),
-        (indexes::LACKING, "USING COVERING INDEX message_topic (room=? AND time=? AND id=?)"),
+        (indexes::LACKING.as_str(), "USING INDEX message_nick (room=? AND <expr>=? AND time=? AND id=?)"),
+        (indexes::LACKING.as_str(), "USING INDEX message_reaction (room=? AND <expr>=? AND time=? AND id=?)"),
+        (indexes::LACKING.as_str(), "USING COVERING INDEX message_topic (room=? AND time=? AND id=?)"),
         (&query::select(&query::IS_LINE, query::BEFORE), "USING PRIMARY KEY (room=? AND (time,id)<(?,?))"),
         (&query::select(&query::IS_LINE, query::AT), "USING PRIMARY KEY (room=? AND time=? AND id=?)"),
         (&about::query(distchat_crdt::kind::REPLY), "USING INDEX message_reply (room=? AND <expr>>? AND <expr><?)"),
@@ -409,7 +409,10 @@ fn the_indexes_are_used() {
             &about::query(distchat_crdt::kind::EDIT),
             "USING INDEX message_kind (room=? AND kind=? AND <expr>>? AND <expr><?)",
         ),
-        (indexes::LACKING, "USING COVERING INDEX message_kind (room=? AND kind=? AND <expr>=? AND time=? AND id=?)"),
+        (
+            indexes::LACKING.as_str(),
+            "USING COVERING INDEX message_kind (room=? AND kind=? AND <expr>=? AND time=? AND id=?)",
+        ),
         (query::TOPICS, "USING INDEX message_topic (room=? AND time<?)"),
         (keys::BELOW, "USING PRIMARY KEY (room=? AND (time,id)<(?,?))"),
         (keys::BELOW_UNPAGED, "USING PRIMARY KEY (room=? AND (time,id)<(?,?))"),
@@ -431,7 +434,7 @@ fn the_indexes_are_used() {
 #[test]
 fn plans_are_made_once() {
     let conn = schema::open_writer(None).unwrap();
-    for query in [keys::AT, keys::BEHIND, query::DOWN, export::BEFORE, audit::DOWN] {
+    for query in [keys::AT, keys::BEHIND, query::DOWN, query::BELOW, audit::DOWN] {
         let mut statement = conn.prepare(query).unwrap();
         for time in 0..5 {
             let mut rows = statement.query(params![1, time, [time as u8; 32]]).unwrap();

@@ -23,6 +23,7 @@ use distchat_crdt::{
 use tokio::sync::oneshot;
 
 use super::*;
+use crate::model::line::Page;
 
 /// Nothing was shown before.
 const FRONTIER: Frontier = Frontier { key: Key::MIN, unfinished: false };

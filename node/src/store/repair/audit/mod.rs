@@ -11,7 +11,7 @@ use rusqlite::Connection;
 
 use crate::{
     model::verify::{Fault, MAX_PROBLEMS, Problem, Verified, VerifyError},
-    store::{RoomNo, Store, error::StoreError, query::read_key, schema},
+    store::{RoomNo, Store, error::StoreError, rows::read_key, schema},
 };
 pub(super) use compare::all;
 #[cfg(test)]

@@ -2,12 +2,12 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use distchat_crdt::{AuthorId, Key, Message, MessageId, Room, RoomId, RoomName, Timestamp, Verifier, sync::MAX_PAGE};
+use distchat_crdt::{AuthorId, Key, Message, Room, RoomId, RoomName, Timestamp, Verifier, sync::MAX_PAGE};
 use rusqlite::{Connection, Row, params, types::Value};
 
 use crate::{
     model::verify::{Fault, MAX_PROBLEMS, Problem, RoomReport, Verified},
-    store::{RoomNo, error::StoreError, query::BAD_COLUMN},
+    store::{RoomNo, error::StoreError, query::BAD_COLUMN, rows::read_key},
 };
 
 /// How many rows are judged at once at most.
@@ -168,14 +168,10 @@ impl Walk {
         // wrong, and nobody vouches for it.
         let all_authentic = self.room.merge(candidates).unauthentic == 0;
         for (row, key, wrong_column) in rows {
+            let is_refused = !all_authentic && !self.room.index().contains(&key);
             let fault = match wrong_column {
-                _ if !all_authentic && !self.room.index().contains(&key) => {
-                    if row == key {
-                        Fault::Unauthentic
-                    } else {
-                        Fault::Changed
-                    }
-                }
+                _ if is_refused && row == key => Fault::Unauthentic,
+                _ if is_refused => Fault::Changed,
                 Some(column) => {
                     self.misplaced += 1;
                     Fault::Column(column)
@@ -227,11 +223,9 @@ impl Walk {
 
 impl StoredRow {
     pub(in crate::store) fn read(row: &Row<'_>) -> rusqlite::Result<Self> {
-        let time: i64 = row.get(0)?;
-        let id: [u8; 32] = row.get(1)?;
         let column = |at: usize| row.get_ref(at).ok().and_then(|value| value.as_i64().ok());
         Ok(Self {
-            key: Key { time: Timestamp(time.cast_unsigned()), id: MessageId(id) },
+            key: read_key(row)?,
             // A text or a number in their place is judged like any other bytes that are no message.
             bytes: row.get_ref(2)?.as_blob().unwrap_or_default().to_vec(),
             columns: [

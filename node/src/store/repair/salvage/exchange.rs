@@ -57,9 +57,12 @@ impl Moving {
         path.with_extension("moving")
     }
 
-    fn write(&self, path: &Path) -> io::Result<()> {
-        let name = self.aside.file_name().unwrap_or_default().to_string_lossy();
-        durable::write(&Self::note(path), format!("{name}\n{}", self.report).as_bytes())
+    /// Chooses an unused name with this word in it, and records that with the report, which is given the name.
+    fn record(path: &Path, word: &str, report: impl FnOnce(&Path) -> String) -> io::Result<Self> {
+        let aside = free(path, word)?;
+        let (name, report) = (aside.file_name().unwrap_or_default().to_string_lossy(), report(&aside));
+        durable::write(&Self::note(path), format!("{name}\n{report}").as_bytes())?;
+        Ok(Self { aside, report })
     }
 
     /// Reads the note. If the disk cannot read it, this is an error and nothing is moved, because some of the files may
@@ -97,8 +100,7 @@ pub(super) fn clear(path: &Path) -> io::Result<()> {
 /// Commits to the new history, which is complete. `word` is the reason, and becomes part of the old one's new name.
 /// `tell` writes the report, given that name.
 pub(super) fn decide(path: &Path, word: &str, tell: impl FnOnce(&Path) -> String) -> io::Result<()> {
-    let aside = free(path, word)?;
-    Moving { report: tell(&aside), aside }.write(path)?;
+    Moving::record(path, word, tell)?;
     fs::rename(part(path), salvaged(path))
 }
 
@@ -147,31 +149,27 @@ fn came_since(path: &Path, aside: &Path) -> io::Result<bool> {
 
 /// Chooses another name for everything that is there now, and records it with a report.
 fn another(path: &Path, first: &Path) -> io::Result<Moving> {
-    let aside = free(path, "other")?;
-    let report = format!(
-        "another file appeared as the history {} while the old one was being moved to {}: it was moved to {}, and \
+    Moving::record(path, "other", |aside| {
+        format!(
+            "another file appeared as the history {} while the old one was being moved to {}: it was moved to {}, and \
          nothing was recovered from it; to use it instead, stop the program and move it back",
-        path.display(),
-        first.display(),
-        aside.display()
-    );
-    let moving = Moving { aside, report };
-    moving.write(path)?;
-    Ok(moving)
+            path.display(),
+            first.display(),
+            aside.display()
+        )
+    })
 }
 
 /// Like [`another`], for a new history without a note, as older programs left it.
 fn undecided(path: &Path) -> io::Result<Moving> {
-    let aside = free(path, "damaged")?;
-    let report = format!(
-        "the history {} could not be used: it was moved to {}, and an earlier, interrupted start of the program \
+    Moving::record(path, "damaged", |aside| {
+        format!(
+            "the history {} could not be used: it was moved to {}, and an earlier, interrupted start of the program \
          recovered what could be read; missing messages are fetched from nodes that have them",
-        path.display(),
-        aside.display()
-    );
-    let moving = Moving { aside, report };
-    moving.write(path)?;
-    Ok(moving)
+            path.display(),
+            aside.display()
+        )
+    })
 }
 
 /// Returns an unused name for the old history that says why and when it was moved. No file that belongs to a history of

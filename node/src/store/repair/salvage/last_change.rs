@@ -27,7 +27,7 @@ use super::{
     is_absent,
 };
 use crate::{
-    store::{error::StoreError, query, schema},
+    store::{error::StoreError, query, rows::read_tip, schema},
     util::durable,
 };
 
@@ -82,10 +82,7 @@ pub(super) fn restore(path: &Path, own: AuthorId) -> Result<(), StoreError> {
 
 /// Returns the key and the sequence number of the newest own message.
 fn newest_own(conn: &Connection, room: RoomNo, own: AuthorId) -> Result<Option<(Key, u64)>, StoreError> {
-    let newest = conn.query_row(query::OWN, params![room.0, own.0, 1], |row| {
-        Ok((query::read_key(row)?, row.get::<_, i64>(2)?.cast_unsigned()))
-    });
-    Ok(newest.optional()?)
+    Ok(conn.query_row(query::OWN, params![room.0, own.0, 1], read_tip).optional()?)
 }
 
 fn read(path: &Path) -> Vec<Message> {

@@ -22,7 +22,6 @@ use std::{
     fs::{self, File, OpenOptions},
     io::{self, Write},
     path::{Path, PathBuf},
-    time::{SystemTime, UNIX_EPOCH},
 };
 
 use distchat_crdt::{AuthorId, Key, Message, RoomId, RoomName};
@@ -30,8 +29,8 @@ use rusqlite::{Connection, OptionalExtension, params};
 
 use super::mend;
 use crate::{
-    store::{RoomNo, Store, error::StoreError, keys, query, schema},
-    util::private,
+    store::{RoomNo, Store, apply::Row, error::StoreError, keys, mail, query, rows::collect, schema},
+    util::{private, time::now_ms},
 };
 use carve::{Found, carve};
 
@@ -189,12 +188,10 @@ fn recover(path: &Path, new: &Path, own: AuthorId) -> Result<Recovered, StoreErr
 
 /// Returns all rooms, and whether each has a name that it can be opened with.
 fn rooms(conn: &Connection) -> Result<Vec<(RoomNo, bool)>, StoreError> {
-    let mut statement = conn.prepare("SELECT no, name FROM room")?;
-    let rooms = statement.query_map([], |row| {
+    collect(conn, "SELECT no, name FROM room", [], |row| {
         let name = row.get_ref(1)?.as_str().ok().map(RoomName::parse);
         Ok((RoomNo(row.get(0)?), name.is_some_and(|name| name.is_ok())))
-    })?;
-    Ok(rooms.collect::<Result<_, _>>()?)
+    })
 }
 
 /// When a message arrived, and whether it was late. `None` if its row could not be read.
@@ -245,30 +242,17 @@ impl<'a> Importer<'a> {
         self.bytes = 0;
         // Of several copies, prefer one whose row could be read.
         batch.sort_by_key(|(room, message, row)| (*room, message.key(), row.is_none()));
-        let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
-        let now = i64::try_from(now).unwrap_or(0);
+        let now = now_ms().cast_signed();
         let tx = self.conn.unchecked_transaction()?;
-        let mut insert = tx.prepare_cached("INSERT OR IGNORE INTO message VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)")?;
+        let mut insert = tx.prepare_cached(Row::INSERT)?;
         let mut new: BTreeMap<RoomNo, BTreeSet<Key>> = BTreeMap::new();
-        for (room, message, row) in &batch {
-            let key = message.key();
-            let (arrived, late) = row.unwrap_or((now, false));
-            let is_new = insert.execute(params![
-                room.0,
-                key.time.0.cast_signed(),
-                key.id.0,
-                message.kind(),
-                message.seq().cast_signed(),
-                message.body_at() as i64,
-                message.author() == self.own,
-                arrived,
-                message.bytes(),
-                late,
-            ])?;
-            if is_new > 0 {
-                new.entry(*room).or_default().insert(key);
+        for &(room, ref message, arrival) in &batch {
+            let (own, (arrived, late)) = (message.author() == self.own, arrival.unwrap_or((now, false)));
+            let row = Row { room, message, own, arrived_ms: arrived.cast_unsigned(), late, is_outgoing: false };
+            if row.insert(&mut insert)? {
+                new.entry(room).or_default().insert(message.key());
                 if message.kind() == distchat_crdt::kind::ENVELOPE {
-                    crate::store::mail::enqueue(&tx, "unopened", (*room, key))?;
+                    mail::enqueue(&tx, "unopened", (room, message.key()))?;
                 }
             }
         }
