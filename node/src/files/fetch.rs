@@ -10,7 +10,7 @@ use std::{
 use distchat_crdt::file::wire::{Request, Response};
 use futures::{StreamExt, stream::FuturesUnordered};
 use libp2p::PeerId;
-use tokio::{sync::Semaphore, time::MissedTickBehavior};
+use tokio::sync::Semaphore;
 
 use super::{
     Service,
@@ -26,6 +26,7 @@ use crate::{
         file::{FileError, FileState},
     },
     net::{Network, REQUESTS_PER_PEER},
+    util::time::ticker,
 };
 
 const TICK: Duration = Duration::from_millis(100);
@@ -96,8 +97,7 @@ pub(super) async fn attempt(service: &Arc<Service>, job: &Job) -> Result<End, Fi
     let (mut open, mut syncing) = (FuturesUnordered::new(), FuturesUnordered::new());
     let (mut copy, mut synced, mut supplied) = (None::<Arc<FileCopy>>, plan.done(), Instant::now());
     let mut meter = Meter { at: supplied, done: plan.done(), rate: None };
-    let mut ticks = tokio::time::interval(TICK);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut ticks = ticker(TICK);
     while !plan.is_complete() {
         tokio::select! {
             biased;

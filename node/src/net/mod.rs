@@ -253,16 +253,19 @@ impl Network {
     }
 
     async fn want(&self, address: Multiaddr, reason: Reason) -> Result<(), ConnectError> {
+        self.ask(|done| Command::Connect { address, reason, done }).await.ok_or(ConnectError::Closed)?
+    }
+
+    /// Sends a command, and waits for its result. Returns `None` if the task has ended, or has dropped the command.
+    async fn ask<T>(&self, command: impl FnOnce(oneshot::Sender<T>) -> Command) -> Option<T> {
         let (done, result) = oneshot::channel();
-        self.commands.send(Command::Connect { address, reason, done }).await.map_err(|_| ConnectError::Closed)?;
-        result.await.map_err(|_| ConnectError::Closed)?
+        self.commands.send(command(done)).await.ok()?;
+        result.await.ok()
     }
 
     /// Stops dialling an address, and removes it from the address book. Returns whether it was known.
     pub(crate) async fn forget(&self, address: Multiaddr) -> Result<bool, ConnectError> {
-        let (done, known) = oneshot::channel();
-        self.commands.send(Command::Forget { address, done }).await.map_err(|_| ConnectError::Closed)?;
-        known.await.map_err(|_| ConnectError::Closed)
+        self.ask(|done| Command::Forget { address, done }).await.ok_or(ConnectError::Closed)
     }
 
     /// Sets what this node's member record says in the room with this (own) handle.
@@ -344,9 +347,7 @@ impl Network {
         peer: PeerId,
         request: file::wire::Request,
     ) -> Option<file::wire::Response> {
-        let (reply, response) = oneshot::channel();
-        self.commands.send(Command::File { peer, request, reply }).await.ok()?;
-        response.await.ok()
+        self.ask(|reply| Command::File { peer, request, reply }).await
     }
 
     /// Publishes a frame to all reachable members of the room, as soon as they would accept it. The frame is encrypted here,
@@ -411,9 +412,7 @@ impl Network {
     /// # Errors
     /// If the network task has ended.
     pub(crate) async fn subscribers(&self) -> Result<Vec<(Topic, Vec<PeerId>)>, Closed> {
-        let (done, subscribers) = oneshot::channel();
-        self.commands.send(Command::Subscribers { done }).await.map_err(|_| Closed)?;
-        subscribers.await.map_err(|_| Closed)
+        self.ask(|done| Command::Subscribers { done }).await.ok_or(Closed)
     }
 
     /// Makes the task panic.

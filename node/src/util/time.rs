@@ -4,11 +4,19 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 #[cfg(any(target_os = "linux", target_vendor = "apple"))]
 use rustix::time::{ClockId, clock_gettime};
+use tokio::time::{Interval, MissedTickBehavior};
 
 /// This computer's clock, in milliseconds since 1970.
 pub(crate) fn now_ms() -> u64 {
     let wall = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(wall.as_millis()).unwrap_or(u64::MAX)
+}
+
+/// Returns an interval that does not make up for missed ticks.
+pub(crate) fn ticker(period: Duration) -> Interval {
+    let mut ticks = tokio::time::interval(period);
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    ticks
 }
 
 /// How long ago this computer was started, including the time asleep, which [`std::time::Instant`] does not count on Linux and

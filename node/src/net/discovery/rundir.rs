@@ -16,12 +16,12 @@ use libp2p::{Multiaddr, PeerId};
 use tokio::{
     sync::{mpsc, watch},
     task,
-    time::{MissedTickBehavior, interval, sleep},
+    time::sleep,
 };
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, warn};
 
-use crate::util::private;
+use crate::util::{private, time::ticker};
 
 /// How often the directory is read.
 const POLL: Duration = Duration::from_millis(500);
@@ -84,8 +84,7 @@ async fn watch_dir(
     let mut last: Option<(Neighbours, Instant)> = None;
     // Why the directory cannot be used.
     let mut unusable: Option<String> = None;
-    let mut poll = interval(POLL);
-    poll.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut poll = ticker(POLL);
     loop {
         tokio::select! {
             () = shutdown.cancelled() => break,

@@ -36,6 +36,8 @@ pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 const SHORT_TIMEOUT: Duration = Duration::from_secs(15);
 /// How many requests may be open on a connection, in both directions together.
 const MAX_REQUESTS: usize = 64;
+/// The same for the protocols with short frames.
+const SHORT_REQUESTS: usize = 4;
 /// How long a ping may take. [`crate::net::transport`] ends connections that give no sign of life for longer.
 const PING_TIMEOUT: Duration = Duration::from_secs(6);
 /// How long a connection may be idle: practically for ever, since a quiet room is no reason to disconnect.
@@ -73,40 +75,30 @@ impl Behaviour {
             // too long, and others would take it for a node that does not identify itself.
             .with_hide_listen_addrs(true)
             .with_cache_size(0);
-        let sync = request_response::Config::default()
-            .with_request_timeout(REQUEST_TIMEOUT)
-            .with_max_concurrent_streams(MAX_REQUESTS);
         // Both directions count, and so do the requests of a fetch that has just ended.
-        let files = sync.clone().with_max_concurrent_streams(2 * REQUESTS_PER_PEER + 8);
+        let file_streams = 2 * REQUESTS_PER_PEER + 8;
         Ok(Self {
             refused: allow_block_list::Behaviour::default(),
             limits: Limits::new(Arc::clone(&counting)),
             admission: Admission::new(entered, counting, rand::random()),
             gossip: Gossip::new(gate)?,
-            sync: request_response::Behaviour::with_codec(
-                Codec::default(),
-                [(codec::protocol(), ProtocolSupport::Full)],
-                sync,
-            ),
-            probe: short_requests(probe::protocol()),
-            echo: short_requests(ECHO_PROTOCOL),
-            members: short_requests(StreamProtocol::new(members::PROTOCOL)),
-            away: short_requests(away::PROTOCOL),
-            files: request_response::Behaviour::new(
-                [(StreamProtocol::new(FILE_PROTOCOL), ProtocolSupport::Full)],
-                files,
-            ),
+            sync: requests(codec::protocol(), REQUEST_TIMEOUT, MAX_REQUESTS),
+            probe: requests(probe::protocol(), SHORT_TIMEOUT, SHORT_REQUESTS),
+            echo: requests(ECHO_PROTOCOL, SHORT_TIMEOUT, SHORT_REQUESTS),
+            members: requests(StreamProtocol::new(members::PROTOCOL), SHORT_TIMEOUT, SHORT_REQUESTS),
+            away: requests(away::PROTOCOL, SHORT_TIMEOUT, SHORT_REQUESTS),
+            files: requests(StreamProtocol::new(FILE_PROTOCOL), REQUEST_TIMEOUT, file_streams),
             identify: identify::Behaviour::new(identify),
             ping: ping::Behaviour::new(ping::Config::new().with_interval(PING_INTERVAL).with_timeout(PING_TIMEOUT)),
         })
     }
 }
 
-fn short_requests<C>(protocol: StreamProtocol) -> request_response::Behaviour<C>
+fn requests<C>(protocol: StreamProtocol, timeout: Duration, streams: usize) -> request_response::Behaviour<C>
 where
     C: request_response::Codec<Protocol = StreamProtocol> + Default + Clone + Send + 'static,
 {
-    let config = request_response::Config::default().with_request_timeout(SHORT_TIMEOUT).with_max_concurrent_streams(4);
+    let config = request_response::Config::default().with_request_timeout(timeout).with_max_concurrent_streams(streams);
     request_response::Behaviour::new([(protocol, ProtocolSupport::Full)], config)
 }
 

@@ -60,11 +60,10 @@ impl Task {
 
     pub(super) fn dial_due(&mut self) {
         while let Some(dial) = self.dialer.next(Instant::now()) {
-            if name(&dial.address).is_some() {
-                let address = dial.address.clone();
+            let address = dial.address.clone();
+            if name(&address).is_some() {
                 self.dials.resolving.push(async move { (dial, resolve(&address).await) }.boxed());
             } else {
-                let address = dial.address.clone();
                 self.dial(dial, vec![address], DialError::NoAddresses);
             }
         }

@@ -27,7 +27,7 @@ use futures::{StreamExt, future::BoxFuture, stream::FuturesUnordered};
 use libp2p::{Multiaddr, PeerId, Swarm, gossipsub::PublishError, request_response::OutboundRequestId};
 use tokio::{
     sync::{mpsc, watch},
-    time::{MissedTickBehavior, interval, sleep_until},
+    time::sleep_until,
 };
 use tokio_util::sync::CancellationToken;
 use tracing::debug;
@@ -52,6 +52,7 @@ use super::{
     sync::{inbound::Inbound, outbound::Outbound, routing::Rooms},
     transport::teardown::Teardown,
 };
+use crate::util::time::ticker;
 
 /// How many commands are taken from a queue at a time.
 const BATCH: usize = 256;
@@ -144,16 +145,12 @@ impl Task {
     async fn run(mut self, inputs: &mut Inputs) {
         let mut commands = Vec::with_capacity(BATCH);
         let mut judged = Vec::with_capacity(BATCH);
-        let mut tick = interval(TICK);
-        tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut tick = ticker(TICK);
         let mut ticks = 0_u64;
         let mut logged = Counters::default();
-        let mut retry = interval(RETRY);
-        retry.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let mut wake = interval(WAKE);
-        wake.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let mut member_updates = interval(MEMBER_UPDATES);
-        member_updates.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut retry = ticker(RETRY);
+        let mut wake = ticker(WAKE);
+        let mut member_updates = ticker(MEMBER_UPDATES);
         loop {
             self.dial_due();
             let has_member_updates = self.supervised.members().is_busy();
@@ -322,12 +319,15 @@ impl Task {
         debug!(%peer, %offence, "charged");
         self.out.counting.charged.add();
         if self.offences.charge(Instant::now(), peer) {
-            self.out.counting.refused.add();
-            let message =
-                format!("peer {peer} is refused for {} minutes: it keeps sending {offence}", REFUSED.as_secs() / 60);
-            self.out.warn("peer-refused", message);
-            self.refuse(peer);
+            self.refuse_because(peer, &format!("it keeps sending {offence}"));
         }
+    }
+
+    /// Refuses a peer for its offences, and tells the user.
+    fn refuse_because(&mut self, peer: PeerId, why: &str) {
+        self.out.counting.refused.add();
+        self.out.warn("peer-refused", format!("peer {peer} is refused for {} minutes: {why}", REFUSED.as_secs() / 60));
+        self.refuse(peer);
     }
 
     /// Closes all connections with a peer, and refuses new ones for a while.
@@ -387,13 +387,9 @@ impl Task {
         }
         let flooding = self.swarm.behaviour().gossip.flooding(now);
         for peer in flooding {
-            self.out.counting.refused.add();
             // What a member has written until now is not lost: others have it, and anti-entropy fetches it from them.
             let how = if self.rooms.entered.any(&peer) { "with messages" } else { "without having entered a room" };
-            let message =
-                format!("peer {peer} is refused for {} minutes: it floods this node {how}", REFUSED.as_secs() / 60);
-            self.out.warn("peer-refused", message);
-            self.refuse(peer);
+            self.refuse_because(peer, &format!("it floods this node {how}"));
         }
         let received = self.swarm.behaviour().gossip.take_received();
         self.out.counting.gossip_received.add_all(received);
@@ -416,9 +412,7 @@ impl Task {
             let _ = self.swarm.disconnect_peer_id(peer);
         }
         self.dialer.forget(now);
-        for _ in 0..self.dialer.take_dropped() {
-            self.out.counting.known_dropped.add();
-        }
+        self.out.counting.known_dropped.add_all(self.dialer.take_dropped());
     }
 }
 

@@ -15,7 +15,7 @@ use tokio::{
     net::UdpSocket,
     sync::{mpsc, watch},
     task::spawn_blocking,
-    time::{MissedTickBehavior, interval, sleep_until},
+    time::sleep_until,
 };
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, error};
@@ -35,7 +35,10 @@ use crate::{
         address::{dialable, ip},
         counters::Counting,
     },
-    util::restart::{Decision, Intensity},
+    util::{
+        restart::{Decision, Intensity},
+        time::ticker,
+    },
 };
 
 /// How often the machine's interfaces are checked.
@@ -133,8 +136,7 @@ impl Driver {
     }
 
     async fn run(mut self) {
-        let mut poll = interval(INTERFACE_POLL);
-        poll.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut poll = ticker(INTERFACE_POLL);
         let shutdown = self.around.shutdown.clone();
         let mut buffer = vec![0; MAX_PACKET];
         self.note_peers();
