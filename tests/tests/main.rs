@@ -13,6 +13,7 @@
 //! | `project` | layering, and documents that name code |
 //! | `release` | compatibility with release 0.4 and with other builds |
 //! | `slips` | mistakes of an honest user, which must not reach other people |
+//! | `state` | the name, rooms, reading positions and mutes that all front ends share |
 //! | `tui` | the full-screen chat on a pseudo-terminal |
 //! | `web` | the web page in Chromium, and its routes |
 //!
@@ -48,6 +49,8 @@ mod random;
 mod release;
 #[cfg(target_os = "linux")]
 mod slips;
+#[cfg(target_os = "linux")]
+mod state;
 #[cfg(unix)]
 mod tui;
 #[cfg(target_os = "linux")]
@@ -56,4 +59,4 @@ mod web;
 #[cfg(not(unix))]
 skipped!("skipped: needs the signals, terminals or sockets of Unix": tui);
 #[cfg(not(target_os = "linux"))]
-skipped!("skipped: needs /proc or LD_PRELOAD of Linux": files, hostile, private, slips, web);
+skipped!("skipped: needs /proc or LD_PRELOAD of Linux": files, hostile, private, slips, state, web);

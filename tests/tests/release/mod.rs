@@ -8,6 +8,8 @@ mod other_build;
 mod files;
 #[cfg(unix)]
 mod preview;
+#[cfg(unix)]
+mod state;
 
 #[cfg(not(unix))]
-skipped!("skipped: needs the signals, terminals or sockets of Unix": files, other_build, preview);
+skipped!("skipped: needs the signals, terminals or sockets of Unix": files, other_build, preview, state);

@@ -6,6 +6,8 @@ use distchat_tests::{
     is_room, skip,
 };
 
+use crate::tui::{SIZE, enter, sit, stop, wait_company, wait_gone, wait_room};
+
 fn other(launch: Launch) -> Launch {
     launch.program(std::env::var_os("DISTCHAT_OTHER_BIN").expect("DISTCHAT_OTHER_BIN names a program"))
 }
@@ -112,4 +114,40 @@ fn shares_a_private_room_a_conversation_and_a_file() {
         assert_eq!(shared.code, Some(0), "{shared:?}");
         assert_eq!(succeeds(to.clone().plain(), &["get", "p/team", &name, "-o", "-"]), "content");
     }
+}
+
+#[test]
+#[ignore = "`.ci/full` runs it with a release"]
+fn chat_keeps_the_state_beside_a_released_node() {
+    let machine = Machine::loopback();
+    let launch = machine.chat("ann").options(["--linger", "0"]);
+    let bob = machine.chat("bob").room("rust").start();
+    let mut released = sit(other(launch.clone()).room("general").room("rust"), SIZE);
+    stop(&mut released);
+    let mut daemon = other(launch.clone()).options(["daemon"]).room("general").start();
+
+    let mut ann = sit(launch.clone(), SIZE);
+    ann.key(distchat_tests::Key::Alt('2'));
+    wait_company(&ann);
+    bob.say("buy this");
+    ann.wait_text("buy this");
+    enter(&ann, "/mute bob");
+    wait_gone(&ann, "buy this");
+    bob.say("buy that");
+    bob.send("/topic sales");
+    assert!(!ann.wait_text("sales").contains("buy that"));
+    for line in ["/nick Anna", "/leave general", "/join attic", "up here"] {
+        enter(&ann, line);
+    }
+    ann.wait("her line", |screen| screen.rows().iter().any(|row| row.contains("Anna·") && row.contains("up here")));
+    stop(&mut ann);
+    daemon.stop();
+
+    let ann = sit(launch.clone(), SIZE);
+    wait_room(&ann, "attic");
+    assert!(!ann.wait_text("1 rust").contains("general"));
+    ann.key(distchat_tests::Key::Alt('1'));
+    enter(&ann, "/mute");
+    ann.wait_text("muted here: bob");
+    assert!(succeeds(launch, &["send", "new", "hello"]).contains("Anna"));
 }

@@ -1,0 +1,80 @@
+//! Profiles of both releases keep their names, rooms, mutes, drafts and positions.
+
+use std::{fs, thread, time::Duration};
+
+use ciborium::Value;
+use distchat_node::{AuthorId, Key, Node, ProfileState, RoomName};
+use distchat_tests::{Chat, Launch, binary::workspace};
+
+use super::files::{copy_of, output};
+use crate::{
+    random::Random,
+    tui::{SIZE, enter, sit, stop, wait_gone, wait_typed},
+};
+
+fn field<'a>(value: &'a mut Value, name: &str) -> &'a mut Value {
+    &mut value.as_map_mut().unwrap().iter_mut().find(|(key, _)| key.as_text() == Some(name)).unwrap().1
+}
+
+/// Returns a copy of a released profile, with Bob muted in `general`, and the position that the release left there.
+fn profile(release: &str) -> (Launch, AuthorId, Key) {
+    let released = workspace().join("tests/data").join(release).join("profile");
+    let history = output(&copy_of(&released), &["history", "general"]);
+    let bob = history.as_array().unwrap().iter().find(|line| line["nick"] == "bob").unwrap();
+    let bob = AuthorId::from_hex(bob["author"].as_str().unwrap()).unwrap();
+
+    let launch = copy_of(&released);
+    let path = launch.profile_dir().join("chat.cbor");
+    let mut chat: Value = ciborium::from_reader(&*fs::read(&path).unwrap()).unwrap();
+    let general = field(field(&mut chat, "rooms"), "general");
+    *field(general, "muted") = Value::serialized(&[bob]).unwrap();
+    let read = field(general, "read").deserialized().unwrap();
+    ciborium::into_writer(&chat, fs::File::create(path).unwrap()).unwrap();
+    (launch, bob, read)
+}
+
+fn state(launch: &Launch) -> ProfileState {
+    let builder = Node::builder().data_dir(launch.profile_dir().parent().unwrap()).profile("ann").offline(true);
+    tokio::runtime::Runtime::new().unwrap().block_on(async {
+        let node = builder.start().await.unwrap();
+        assert_eq!(node.warnings(), [""; 0]);
+        node.shutdown().await;
+        node.state()
+    })
+}
+
+#[test]
+fn takeover_keeps_everything_whenever_it_is_killed() {
+    let (mut random, general) = (Random::new(), "general".parse().unwrap());
+    for (release, nick, rooms) in [
+        ("release-0.4", Some("änn"), &["general"][..]),
+        ("release-0.5-preview", None, &["dm/bob", "general", "lobby", "p/team"]),
+    ] {
+        let (launch, bob, read) = profile(release);
+        for longest_ms in [10, 20, 40, 80, 160, 320] {
+            let mut daemon = Chat::start(launch.clone().options(["daemon"]));
+            thread::sleep(Duration::from_micros(random.below(longest_ms * 1000) as u64));
+            daemon.kill9();
+        }
+        let state = state(&launch);
+        let mut joined: Vec<&str> = state.joined.iter().map(RoomName::as_str).collect();
+        joined.sort_unstable();
+        assert_eq!((state.nick.as_deref(), &joined[..]), (nick, rooms), "{release}");
+        assert_eq!((state.read(&general), state.is_muted(&general, bob)), (Some(read), true), "{release}");
+        wait_typed(&sit(launch, SIZE), "a draft");
+    }
+}
+
+#[test]
+fn taken_over_mute_can_be_undone_for_good() {
+    let (launch, ..) = profile("release-0.4");
+    let mut ann = sit(launch.clone(), SIZE);
+    assert!(!ann.wait_text("typed before").contains("lunch at noon?"));
+    ann.key(distchat_tests::Key::Ctrl('u'));
+    wait_gone(&ann, "a draft");
+    enter(&ann, "/unmute bob");
+    ann.wait_text("shown again");
+    stop(&mut ann);
+    assert_eq!(state(&launch).muted(&"general".parse().unwrap()).count(), 0);
+    assert_eq!(output(&launch, &["send", "new", "hello"])[0]["nick"], "änn");
+}

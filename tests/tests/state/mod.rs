@@ -1,0 +1,125 @@
+//! The profile's state: all front ends share it, and scripts are not affected by it.
+
+use distchat_tests::{Browser, Chat, Key, Launch, Machine, PATIENCE, Terminal, is, skip};
+use serde_json::Value;
+
+use crate::tui::{SIZE, enter, sit, stop, wait_company, wait_gone, wait_room};
+
+#[track_caller]
+fn run(launch: &Launch, command: &[&str]) -> Vec<Value> {
+    let finished = launch.clone().without_rooms().options(["--linger", "0"]).options(command).run(b"");
+    assert_eq!(finished.code, Some(0), "{command:?}: {finished:?}");
+    finished.stdout.iter().map(|line| serde_json::from_str(line).unwrap()).collect()
+}
+
+/// Posts with `send`, and returns the name under which the history shows that.
+#[track_caller]
+fn nick_in(launch: &Launch, room: &str) -> String {
+    run(launch, &["send", room, "who am I?"]);
+    run(launch, &["history", room]).pop().unwrap()["nick"].as_str().unwrap().to_owned()
+}
+
+/// Starts `distchat web` without `--room`, and opens its page.
+fn page(machine: &Machine, launch: Launch) -> (Chat, Browser) {
+    let server = Chat::start(launch.options(["web", "--no-open", "--port", "0"]));
+    let event = server.wait_for("its URL", PATIENCE, |event| is(event, "web"));
+    let mut browser = Browser::open(machine, event["url"].as_str().unwrap(), (1280, 800));
+    browser.run("await page.locator('#rooms .entry').first().waitFor()");
+    (server, browser)
+}
+
+#[test]
+fn page_keeps_its_rooms_and_name_across_a_restart() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let (mut server, mut ann) = page(&machine, machine.chat("default"));
+    ann.run("await say('/nick Ann'); await page.getByText('your name is now Ann').waitFor()");
+    for room in ["rust", "attic"] {
+        ann.run(&format!(
+            "await say('/join {room}'); await page.locator('[aria-current=page]').getByText('{room}').waitFor()"
+        ));
+    }
+    ann.run("await say('hello'); await line('hello').getByText('Ann').waitFor()");
+    ann.run("await say('/leave'); await page.locator('#rooms').getByText('attic').waitFor({state: 'detached'})");
+    drop(ann);
+    server.stop();
+
+    let (_server, mut ann) = page(&machine, machine.chat("default"));
+    assert_eq!(ann.run("return page.locator('#rooms .entry bdi').allTextContents()"), Value::from(["lobby", "rust"]));
+    sit(machine.chat("default"), SIZE).wait_text("2 rust");
+}
+
+#[test]
+fn name_holds_in_rooms_that_are_joined_on_another_day() {
+    let machine = Machine::loopback();
+    let launch = machine.chat("default");
+    let mut ann = sit(launch.clone(), SIZE);
+    enter(&ann, "/nick Ann");
+    ann.wait_text("your name is now Ann");
+    stop(&mut ann);
+    assert_eq!(nick_in(&launch, "new"), "Ann");
+
+    // A script's name stays in its room.
+    assert_eq!(nick_in(&launch.clone().nick("bot"), "alerts"), "bot");
+    assert_eq!([nick_in(&launch, "alerts"), nick_in(&launch, "other")], ["bot", "Ann"]);
+    stop(&mut sit(launch.clone().nick("Anna"), SIZE));
+    assert_eq!([nick_in(&launch, "new"), nick_in(&launch, "newer")], ["Anna"; 2]);
+}
+
+#[test]
+fn mute_holds_for_people_and_not_for_scripts() {
+    let machine = Machine::loopback();
+    let launch = machine.chat("ann").room("general");
+    let (script, bob) = (launch.clone().start(), machine.chat("bob").room("general").start());
+    let chat = sit(launch.clone(), SIZE);
+    let lines = Terminal::start(launch.clone().env("TERM", "dumb"), (200, 50));
+    lines.wait_text("general");
+    wait_company(&chat);
+    bob.say("buy this");
+    chat.wait_text("buy this");
+    enter(&lines, "/mute bob");
+    lines.wait_text("hidden now");
+    wait_gone(&chat, "buy this");
+
+    bob.say("buy that");
+    script.wait_text("buy that");
+    script.say("marker");
+    enter(&lines, "/history");
+    lines.wait("the marker, live and in the history", |screen| screen.to_string().matches("marker").count() == 2);
+    for screen in [chat.wait_text("marker"), lines.screen()] {
+        assert!(!screen.contains("buy that"), "{screen}");
+    }
+    assert_eq!(script.ask("/unmute bob", "error")["code"], "only-on-screen");
+    assert_eq!([script.history().len(), run(&launch, &["history", "general"]).len()], [3; 2]);
+}
+
+#[test]
+fn two_chats_share_their_unread_counts() {
+    let machine = Machine::loopback();
+    let launch = machine.chat("ann").room("general").room("rust");
+    let bob = machine.chat("bob").room("rust").start();
+    let [one, two] = [sit(launch.clone(), SIZE), sit(launch.clone(), SIZE)];
+    one.key(Key::Alt('2'));
+    wait_company(&one);
+    one.key(Key::Alt('1'));
+    wait_room(&one, "general");
+    bob.say("ann: look");
+    one.wait_text("2 rust 1@1");
+    two.wait_text("2 rust 1@1");
+
+    // Scripts neither read nor join.
+    run(&launch, &["send", "rust", "from a script"]);
+    run(&launch, &["tail", "rust"]);
+    machine.chat("ann").room("builds").start().ask("/join logs", "room");
+    bob.say("and this");
+    two.wait_text("2 rust 2@1");
+    one.key(Key::Alt('2'));
+    wait_gone(&two, "2 rust 2");
+    for mut chat in [two, one] {
+        stop(&mut chat);
+    }
+    let screen = sit(machine.chat("ann"), SIZE).wait_text("2 rust");
+    assert!(!screen.contains("builds") && !screen.contains("logs"), "{screen}");
+}
