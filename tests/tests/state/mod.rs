@@ -86,6 +86,7 @@ fn mute_holds_for_people_and_not_for_scripts() {
     bob.say("buy that");
     script.wait_text("buy that");
     script.say("marker");
+    lines.wait_text("marker");
     enter(&lines, "/history");
     lines.wait("the marker, live and in the history", |screen| screen.to_string().matches("marker").count() == 2);
     for screen in [chat.wait_text("marker"), lines.screen()] {
