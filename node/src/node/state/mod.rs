@@ -76,9 +76,9 @@ impl Node {
     /// cannot be saved, it holds all the same, and the warning `state-unsaved` follows.
     ///
     /// # Errors
-    /// If a name is invalid, a private room is not given by its alias, or the state is full.
+    /// If a name is invalid, a private room is not given by its alias, the state is full, or the node has shut down.
     pub fn change_state(&self, change: StateChange) -> Result<(), RoomError> {
-        self.0.change_state(change)
+        if self.0.stop.is_cancelled() { Err(RoomError::Closed) } else { self.0.change_state(change) }
     }
 
     /// Whether the user has muted an author in a room. This is cheap.

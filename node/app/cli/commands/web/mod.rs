@@ -59,7 +59,9 @@ impl Web {
         for report in outcome.reports.iter().filter(|report| matches!(report, Report::Error { .. })) {
             context.mention(report).await?;
         }
-        outcome.failure.map_or(Ok(()), |failure| Err(Failure::unexpected(failure)))?;
+        // Rooms that are only remembered must not keep the page from starting.
+        let failure = outcome.failure.filter(|_| chat.rooms_are_given || state.joined.is_empty());
+        failure.map_or(Ok(()), |failure| Err(Failure::unexpected(failure)))?;
         let guests = self.guests.clone().map(|room| (room, self.guest_listen));
         let server = Server::bind(context.client.clone(), Options { port: self.port, guests }).await?;
         if server.has_older_code() {
