@@ -81,7 +81,7 @@ pub(crate) fn main() -> ExitCode {
     }
     let runtime = match builder.enable_all().build() {
         Ok(runtime) => runtime,
-        Err(error) => return complain(&format!("the program cannot start its threads: {error}"), UNEXPECTED),
+        Err(error) => return complain(&no_threads(error).message, UNEXPECTED),
     };
     let result = runtime.block_on(Box::pin(run(args)));
     // Do not wait for threads that are still blocked, for example by a DNS lookup.
@@ -107,10 +107,14 @@ fn complain(message: &str, code: u8) -> ExitCode {
     ExitCode::from(code)
 }
 
+fn no_threads(error: std::io::Error) -> Failure {
+    Failure::unexpected(format!("the program cannot start its threads: {error}"))
+}
+
 async fn run(args: Args) -> Result<(), Failure> {
     let mode = Mode::of(&args);
-    let (diagnostics, logs) = Diagnostics::start(&args.log, mode == Mode::Terminal, tui::terminal::screen::restore)
-        .map_err(|error| Failure::unexpected(format!("the program cannot start its threads: {error}")))?;
+    let (diagnostics, logs) =
+        Diagnostics::start(&args.log, mode == Mode::Terminal, tui::terminal::screen::restore).map_err(no_threads)?;
     let result = start(&args, mode, diagnostics.clone(), logs).await;
     diagnostics.finish().await;
     result
@@ -139,26 +143,14 @@ async fn start(
         () = signals.recv() => return args.verb.as_ref().map_or(Ok(()), Verb::interrupted),
     };
     let failure = match client {
+        Ok(Ok((client, args))) if mode == Mode::Terminal => {
+            let (session, theme, mouse, notify) = (args.session(&client), args.theme, !args.no_mouse, args.notify);
+            return Box::pin(tui::run(client, &tui::Options { session, theme, mouse, notify }, signals, logs)).await;
+        }
         Ok(Ok((client, args))) => {
-            let args = &args;
-            return match mode {
-                Mode::Terminal => {
-                    let options = tui::Options {
-                        session: args.session(&client),
-                        theme: args.theme,
-                        mouse: !args.no_mouse,
-                        notify: args.notify,
-                    };
-                    Box::pin(tui::run(client, &options, signals, logs)).await
-                }
-                Mode::Json => {
-                    Box::pin(serve(client, args, View::Json { all_events: args.all_events }, signals, diagnostics))
-                        .await
-                }
-                Mode::Lines => {
-                    Box::pin(serve(client, args, View::text(args.verb.is_none()), signals, diagnostics)).await
-                }
-            };
+            let view =
+                if args.json { View::Json { all_events: args.all_events } } else { View::text(args.verb.is_none()) };
+            return Box::pin(serve(client, &args, view, signals, diagnostics)).await;
         }
         Ok(Err(failure)) => failure,
         Err(error) => Failure::unexpected(format!("starting failed: {error}; this is a bug in distchat")),
@@ -208,12 +200,11 @@ async fn serve(
     mut signals: Signals,
     diagnostics: Diagnostics,
 ) -> Result<(), Failure> {
-    let threads = |error| Failure::unexpected(format!("the program cannot start its threads: {error}"));
     let printer = match Printer::open(view, diagnostics.clone()) {
         Ok(printer) => printer,
         Err(error) => {
             client.shutdown().await;
-            return Err(threads(error));
+            return Err(no_threads(error));
         }
     };
     let Some(verb) = args.verb.clone() else {
@@ -221,7 +212,7 @@ async fn serve(
             Ok(stdin) => stdin,
             Err(error) => {
                 client.shutdown().await;
-                return Err(threads(error));
+                return Err(no_threads(error));
             }
         };
         let options = args.session(&client);

@@ -34,9 +34,7 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-use self::{
-    config::Config, error::StartError, homes::HomeNetworks, private::Private, profile::Profile, supervisor::Order,
-};
+use self::{config::Config, error::StartError, homes::HomeNetworks, private::Private, profile::Profile};
 use crate::{
     files::{self, Files},
     model::{
@@ -75,7 +73,7 @@ struct Inner {
     /// Held while a room is opened or left. So two calls cannot open the same room twice, and no room is opened once
     /// the node has begun to shut down. Only the node's own tasks wait for it: see [`Inner::in_turn`].
     opening: Arc<tokio::sync::Mutex<()>>,
-    starts: mpsc::Sender<Order>,
+    starts: mpsc::Sender<Arc<Slot>>,
     restarts: mpsc::Sender<Arc<Slot>>,
     stop: CancellationToken,
     stop_network: CancellationToken,
@@ -449,7 +447,7 @@ impl Inner {
         };
         if !sleeps {
             slot.start();
-            if self.starts.send(Order::Start(slot.clone())).await.is_err() {
+            if self.starts.send(slot.clone()).await.is_err() {
                 self.shared.network.leave(slot.handle()).await;
                 return Err(RoomError::Closed);
             }

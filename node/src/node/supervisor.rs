@@ -20,12 +20,6 @@ use crate::{
     util::restart::Decision,
 };
 
-/// A command to the supervisor.
-pub(crate) enum Order {
-    /// Start the task of this room.
-    Start(Arc<Slot>),
-}
-
 /// What to do before a room's task starts.
 enum Before {
     Nothing,
@@ -52,14 +46,14 @@ impl Supervisor {
     /// are cancelled with it.
     pub(crate) async fn run(
         mut self,
-        mut starts: mpsc::Receiver<Order>,
+        mut starts: mpsc::Receiver<Arc<Slot>>,
         mut restarts: mpsc::Receiver<Arc<Slot>>,
         stop: CancellationToken,
     ) {
         loop {
             tokio::select! {
                 Some(ended) = self.tasks.join_next_with_id() => self.ended(ended).await,
-                Some(Order::Start(slot)) = starts.recv() => self.start(slot, Before::Nothing),
+                Some(slot) = starts.recv() => self.start(slot, Before::Nothing),
                 Some(slot) = restarts.recv() => self.restart_failed(slot).await,
                 () = self.shared.wakes.heard() => self.wake(),
                 () = stop.cancelled() => break,
@@ -97,13 +91,15 @@ impl Supervisor {
         self.shared.wakes.set_awake(self.children.len());
     }
 
+    fn remove(&mut self, task: Id) -> Option<Arc<Slot>> {
+        let slot = self.children.remove(&task);
+        self.shared.wakes.set_awake(self.children.len());
+        slot
+    }
+
     async fn ended(&mut self, ended: Ended) {
         let (id, failure, panicked, beyond_help) = match ended {
-            Ok((id, Ok(()))) => {
-                self.children.remove(&id);
-                self.shared.wakes.set_awake(self.children.len());
-                return;
-            }
+            Ok((id, Ok(()))) => return drop(self.remove(id)),
             // Data that a failing disk returns may look damaged when it is not.
             Ok((id, Err(failure))) if failure.is_of_disk() || self.disk_fails() => {
                 return self.failed_by_disk(id, failure);
@@ -111,8 +107,7 @@ impl Supervisor {
             Ok((id, Err(failure))) => (id, failure.to_string(), false, failure.is_beyond_help()),
             Err(error) => (error.id(), error.to_string(), error.is_panic(), false),
         };
-        let Some(slot) = self.children.remove(&id) else { return };
-        self.shared.wakes.set_awake(self.children.len());
+        let Some(slot) = self.remove(id) else { return };
         if slot.stop.is_cancelled() {
             tracing::error!(room = %slot.name, failure, "the room crashed while stopping");
             return;
@@ -157,8 +152,7 @@ impl Supervisor {
     /// Reloads a room that has failed because of the disk. This does not count as a crash. The room is paused until the
     /// disk works again.
     fn failed_by_disk(&mut self, id: Id, failure: RoomFailure) {
-        let Some(slot) = self.children.remove(&id) else { return };
-        self.shared.wakes.set_awake(self.children.len());
+        let Some(slot) = self.remove(id) else { return };
         tracing::warn!(room = %slot.name, %failure, "a disk error stopped the room");
         if slot.stop.is_cancelled() {
             return;
