@@ -23,7 +23,6 @@ pub(crate) mod session;
 pub(crate) mod address;
 pub(crate) mod clock;
 pub(crate) mod files;
-mod fold;
 pub(crate) mod slash;
 #[cfg(test)]
 pub(crate) mod testing;

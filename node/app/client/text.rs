@@ -1,11 +1,13 @@
 //! Formats reports as plain lines for people: for a program behind a pipe, and for commands in the chat.
 
+pub(super) mod fold;
+
 use std::collections::{BTreeSet, HashMap};
 
 use distchat_node::{AuthorId, Event, Imported, Key, Line, Member, PeerId, PeerInfo, RoomName, RoomState};
 
+use self::fold::{Future, Shown, name};
 use super::clock::{self, Clock};
-use super::fold::{Future, Shown, name};
 use super::report::{self, OutputLine, Report, Row};
 use super::slash::{COMMANDS, Slash};
 use crate::process::escape::visible;

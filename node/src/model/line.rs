@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     file::{ByteSize, FileState, FileStatus},
-    mention::mentioned,
     serial::{is_default, shared},
+    text::mention::mentioned,
 };
 
 /// A text, an action or a file, with everything that later messages have added to it. Names and texts are raw: the

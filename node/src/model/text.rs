@@ -1,5 +1,8 @@
 //! Comparing text as people do, in every script.
 
+pub(crate) mod links;
+pub(crate) mod mention;
+
 use icu_properties::props::{
     BinaryProperty, CanonicalCombiningClass, DefaultIgnorableCodePoint, EnumeratedProperty, LineBreak, Script,
 };

@@ -7,7 +7,7 @@ use distchat_node::{AuthorId, ByteSize, FileState, FileStatus, RoomName, SharedF
 use serde_json::{Value, json};
 
 use crate::client::clock::{self, Clock};
-use crate::client::fold::name;
+use crate::client::text::fold::name;
 use crate::process::escape::{visible, visible_start};
 
 #[derive(Clone, Debug)]

@@ -3,7 +3,7 @@
 use distchat_node::{AuthorId, Contact, Invitation, Key, Member, Move, Person, RoomName, Standing, Trust};
 use serde_json::{Value, json};
 
-use crate::client::fold::name;
+use crate::client::text::fold::name;
 use crate::process::escape::visible;
 
 /// How many invited members a notice names.

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use unicode_properties::{GeneralCategoryGroup, UnicodeGeneralCategory};
 
-use super::{links::links, text::is_unspaced};
+use super::{is_unspaced, links::links};
 
 /// Whether a character continues the name beside it, whose outermost character is `edge`. Scripts without spaces have no
 /// such rule, except that one character alone is too common to be a name there.
