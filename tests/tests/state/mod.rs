@@ -124,3 +124,30 @@ fn two_chats_share_their_unread_counts() {
     let screen = sit(machine.chat("ann"), SIZE).wait_text("2 rust");
     assert!(!screen.contains("builds") && !screen.contains("logs"), "{screen}");
 }
+
+#[test]
+fn page_and_chat_share_mutes_and_unread_counts() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let launch = machine.chat("ann").room("general").room("rust");
+    let bob = machine.chat("bob").room("rust").start();
+    let (_server, mut page) = page(&machine, launch.clone());
+    let chat = sit(launch, SIZE);
+    chat.key(Key::Alt('2'));
+    wait_company(&chat);
+    chat.key(Key::Alt('1'));
+    wait_room(&chat, "general");
+    bob.say("buy this");
+    chat.wait_text("2 rust 1");
+    page.run("await page.locator('.entry', {hasText: 'rust'}).getByText('1 unread').click()");
+    wait_gone(&chat, "2 rust 1");
+
+    chat.key(Key::Alt('2'));
+    chat.wait_text("buy this");
+    page.run("await say('/mute bob'); await page.getByText('is muted').waitFor()");
+    wait_gone(&chat, "buy this");
+    enter(&chat, "/unmute bob");
+    page.run("await page.getByText('is muted').waitFor({state: 'detached'}); await line('buy this').waitFor()");
+}
