@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use distchat_node::{GuestId, Key, Line, Multiaddr, Page, Post, PostToken, RoomName, StateChange};
+use distchat_node::{GuestId, Key, Line, Multiaddr, Page, Post, PostToken, RoomName, RoomRef, StateChange};
 
 use super::private::{self, Action, report::Private, secret};
 use super::question::alert;
@@ -237,13 +237,11 @@ async fn message(context: &Context, to: &RoomName, text: String, outcome: &mut O
 
 /// Returns the room that a user means.
 async fn resolve(context: &Context, typed: RoomName, outcome: &mut Outcome) -> Result<RoomName, Problem> {
-    if !typed.is_alias() {
-        return secret::check_room(&context.node, &typed).await.map(|()| typed);
-    }
     let mut doubts = Vec::new();
-    let name = match typed.is_conversation() {
-        true => private::addressee(&context.node, typed.as_str(), &mut doubts).await?.room,
-        false => context.node.resolve(&typed, Vec::new()).await?,
+    let name = match typed.to_ref() {
+        RoomRef::Public(_) | RoomRef::Secret => secret::check_room(&context.node, &typed).await.map(|()| typed)?,
+        RoomRef::Private(_) => context.node.resolve(&typed, Vec::new()).await?,
+        RoomRef::Direct(_) => private::addressee(&context.node, typed.as_str(), &mut doubts).await?.room,
     };
     outcome.reports.extend(doubts.into_iter().map(Report::Private));
     Ok(name)

@@ -35,7 +35,11 @@ const TARGET: Key = Key::MIN;
 pub(crate) const COMMANDS: &[Slash] = &[
     slash("/join ROOM", "open a room, or switch to it if it is open", |arg| {
         let name = room(arg.given("the name of a room")?)?;
-        Ok(if name.is_secret() { Command::Private(Action::Accept(Some(arg.text.into()))) } else { Command::Join(name) })
+        Ok(if name.is_secret() {
+            Command::Private(Action::Accept(Some(arg.text.to_owned().into())))
+        } else {
+            Command::Join(name)
+        })
     }),
     slash("/leave [ROOM]", "leave a room; its history is kept", |arg| {
         arg.optional().map(room).transpose().map(Command::Leave)
@@ -57,7 +61,7 @@ pub(crate) const COMMANDS: &[Slash] = &[
     }),
     slash("/msg WHO [TEXT]", "write to one person, by name or key", |arg| {
         let (who, text) = arg.given("a name or a key")?.split_once(char::is_whitespace).unwrap_or((arg.text, ""));
-        let to = room(&format!("dm/{}", who.trim_start_matches('@').trim_start_matches("dm/")))?;
+        let to = RoomName::direct(who).map_err(|error| error.to_string())?;
         let text = text.trim_start().to_owned();
         Ok(if text.is_empty() { Command::Join(to) } else { Command::Private(Action::Message { to, text }) })
     }),
@@ -92,7 +96,7 @@ pub(crate) const COMMANDS: &[Slash] = &[
         Ok(Command::Private(Action::Invite(arg.optional().map(Into::into))))
     }),
     slash("/accept [WHO]", "accept an invitation or a request; or paste one", |arg| {
-        Ok(Command::Private(Action::Accept(arg.optional().map(Into::into))))
+        Ok(Command::Private(Action::Accept(arg.optional().map(|text| text.to_owned().into()))))
     }),
     slash("/remove WHO", "list who moves on without WHO; add `yes` to do it", |arg| {
         let mut who: Vec<String> = arg.given("a name or a key")?.split_whitespace().map(Into::into).collect();

@@ -13,7 +13,7 @@ use distchat_node::{AuthorId, GuestId, RoomName};
 use super::Web;
 use super::guests::Guest;
 use super::listener::Local;
-use super::saved::Secret;
+use super::saved::Credential;
 use crate::client::rpc::{Problem, Room};
 
 /// Set on every response that has none of its own.
@@ -49,9 +49,9 @@ impl Site {
         format!("distchat-{:?}-{}", self.audience, self.web.node.author().short())
     }
 
-    pub(super) fn logged_in(&self, secret: &Secret) -> Response {
+    pub(super) fn logged_in(&self, secret: &Credential) -> Response {
         let cookie =
-            format!("{}={}; Max-Age=31536000; Path=/; HttpOnly; SameSite=Strict", self.cookie_name(), secret.as_str());
+            format!("{}={}; Max-Age=31536000; Path=/; HttpOnly; SameSite=Strict", self.cookie_name(), secret.expose());
         (StatusCode::NO_CONTENT, [(header::SET_COOKIE, cookie)]).into_response()
     }
 }

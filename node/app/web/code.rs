@@ -2,7 +2,7 @@
 
 use distchat_node::RoomName;
 
-use super::saved::{Content, Secret};
+use super::saved::{Content, Credential};
 
 /// Makes the room's code the current one. Returns whether that may have been shown for another room.
 pub(super) fn select(saved: &mut Content, room: &RoomName) -> bool {
@@ -15,6 +15,6 @@ pub(super) fn select(saved: &mut Content, room: &RoomName) -> bool {
         return guest_port.is_some();
     }
     saved.other_codes.extend(before.map(|before| (before, saved.code.clone())));
-    saved.code = saved.other_codes.remove(room).unwrap_or_else(Secret::new);
+    saved.code = saved.other_codes.remove(room).unwrap_or_else(Credential::new);
     false
 }

@@ -11,7 +11,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::calls::Caller;
 use super::lines::escaped;
-use super::saved::{Saved, SavedGuest, Secret};
+use super::saved::{Credential, Saved, SavedGuest};
 use super::{Web, lock, qr_code};
 use crate::client::rpc::{Problem, operations};
 
@@ -98,11 +98,11 @@ impl Guests {
             address
                 .set_ip(tokio::task::spawn_blocking(lan_address).await.ok().flatten().unwrap_or([127, 0, 0, 1].into()));
         }
-        format!("http://{address}/?code={}", saved.read(|saved| saved.code.clone()).as_str())
+        format!("http://{address}/?code={}", saved.read(|saved| saved.code.clone()).expose())
     }
 
     /// Admits a guest, and returns their cookie.
-    pub(super) async fn join(&self, web: &Web, code: &str, name: &str) -> Result<Secret, Problem> {
+    pub(super) async fn join(&self, web: &Web, code: &str, name: &str) -> Result<Credential, Problem> {
         if !web.saved.read(|saved| saved.code.is(code)) {
             return Err(Problem::new("unauthorized", "this code is no longer valid: ask the host for the current one"));
         }
@@ -115,7 +115,8 @@ impl Guests {
         }
         let (room, id) = (web.room(&self.room), GuestId(rand::random()));
         let author = web.node.guest_author(id).await?;
-        let guest = SavedGuest { id, author, room: self.room.clone(), name: name.to_owned(), cookie: Secret::new() };
+        let guest =
+            SavedGuest { id, author, room: self.room.clone(), name: name.to_owned(), cookie: Credential::new() };
         room.post_as(id, Post::Nick { nick: GuestId::nick(name) }, None).await?;
         web.saved.change(|saved| saved.guests.push(guest.clone())).await?;
         lock(&self.all).push(Guest::new(guest.clone()));
@@ -167,7 +168,7 @@ operations! {
 
     #[operation("renew-code", Once, page = Owner)]
     fn renew_code(&self) {
-        self.web.saved.change(|saved| saved.code = Secret::new()).await
+        self.web.saved.change(|saved| saved.code = Credential::new()).await
     }
 }
 

@@ -31,7 +31,7 @@ use distchat_node::RoomName;
 use self::guests::Guests;
 use self::hub::Hub;
 use self::listener::Listener;
-use self::saved::{Saved, Secret};
+use self::saved::{Credential, Saved};
 use crate::client::rpc::{Client, Events, Problem, Room};
 
 const OWNER_PORT: u16 = 7660;
@@ -49,7 +49,7 @@ struct Web {
     node: Client,
     saved: Saved,
     /// Lets the browser that the program opens log in once. Other users can see its command line.
-    ticket: Mutex<Option<Secret>>,
+    ticket: Mutex<Option<Credential>>,
     hub: Hub,
     guests: Option<Guests>,
 }
@@ -83,7 +83,7 @@ impl Server {
         }
         let ports = [Some(owner.address.port()), listener.as_ref().map(|guests| guests.address.port()).or(guest_port)];
         saved.change(move |saved| saved.ports = ports).await?;
-        let web = Arc::new(Web { node, saved, ticket: Some(Secret::new()).into(), hub: Hub::default(), guests });
+        let web = Arc::new(Web { node, saved, ticket: Some(Credential::new()).into(), hub: Hub::default(), guests });
         Ok(Self { web, owner, guests: listener, has_older_code })
     }
 
@@ -122,8 +122,8 @@ impl Server {
     }
 }
 
-fn owner_url(port: u16, token: &Secret) -> String {
-    format!("http://{}:{port}/?token={}", Ipv4Addr::LOCALHOST, token.as_str())
+fn owner_url(port: u16, token: &Credential) -> String {
+    format!("http://{}:{port}/?token={}", Ipv4Addr::LOCALHOST, token.expose())
 }
 
 /// Returns the rows of a text's QR code; `true` is dark.

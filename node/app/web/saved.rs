@@ -6,7 +6,7 @@ use std::io::{ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
-use distchat_node::{AuthorId, GuestId, RoomName};
+use distchat_node::{AuthorId, GuestId, RoomName, Secret};
 use serde::{Deserialize, Serialize};
 
 use super::{lock, owner_url};
@@ -19,20 +19,21 @@ const LOCK: &str = "web.lock";
 
 /// 128 random bits in hex.
 #[derive(Clone, Serialize, Deserialize)]
-pub(super) struct Secret(String);
+pub(super) struct Credential(Secret<String>);
 
-impl Secret {
+impl Credential {
     pub(super) fn new() -> Self {
-        Self(format!("{:032x}", rand::random::<u128>()))
+        Self(format!("{:032x}", rand::random::<u128>()).into())
     }
 
-    pub(super) fn as_str(&self) -> &str {
-        &self.0
+    pub(super) fn expose(&self) -> &str {
+        self.0.expose()
     }
 
     /// Takes the same time wherever the two differ.
     pub(super) fn is(&self, given: &str) -> bool {
-        self.0.len() == given.len() && self.0.bytes().zip(given.bytes()).fold(0, |differ, (a, b)| differ | (a ^ b)) == 0
+        let own = self.expose();
+        own.len() == given.len() && own.bytes().zip(given.bytes()).fold(0, |differ, (a, b)| differ | (a ^ b)) == 0
     }
 }
 
@@ -42,19 +43,19 @@ pub(super) struct SavedGuest {
     pub(super) author: AuthorId,
     pub(super) room: RoomName,
     pub(super) name: String,
-    pub(super) cookie: Secret,
+    pub(super) cookie: Credential,
 }
 
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct Content {
     /// The owner's token.
-    pub(super) token: Secret,
+    pub(super) token: Credential,
     /// What guests need to join `code_room`.
-    pub(super) code: Secret,
+    pub(super) code: Credential,
     pub(super) code_room: Option<RoomName>,
     /// The codes of the rooms that had guests before.
     #[serde(default)]
-    pub(super) other_codes: BTreeMap<RoomName, Secret>,
+    pub(super) other_codes: BTreeMap<RoomName, Credential>,
     /// The owner's and the guests'.
     pub(super) ports: [Option<u16>; 2],
     pub(super) guests: Vec<SavedGuest>,
@@ -75,8 +76,8 @@ impl Saved {
         let from = path.clone();
         let (lock, read) = blocking(move || from.map(|path| open(&path)).transpose()).await?.unzip();
         let new = || Content {
-            token: Secret::new(),
-            code: Secret::new(),
+            token: Credential::new(),
+            code: Credential::new(),
             code_room: None,
             other_codes: BTreeMap::new(),
             ports: [None; 2],

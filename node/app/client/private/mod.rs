@@ -6,7 +6,7 @@ pub(crate) mod secret;
 use std::time::Duration;
 
 use distchat_node::{
-    AuthorId, Contact, Invitation, Member, Person, Post, PrivateError, RoomName, Standing, Trust, safety_code,
+    AuthorId, Contact, Invitation, Member, Person, Post, PrivateError, RoomName, Secret, Standing, Trust, safety_code,
 };
 
 use self::report::Private;
@@ -24,7 +24,7 @@ pub(crate) enum Action {
     /// Send somebody the invitation to the room, or else show it.
     Invite(Option<String>),
     /// Accept an invitation that is given whole, or the invitation or request that a name or label selects.
-    Accept(Option<String>),
+    Accept(Option<Secret<String>>),
     Remove {
         who: Vec<String>,
         confirmed: bool,
@@ -62,12 +62,12 @@ pub(crate) async fn run(node: &Client, current: Option<&RoomName>, action: Actio
             node.invite(room.clone(), to.author).await?;
             Private::InvitationSent { room, to }
         }
-        Action::Accept(Some(invitation)) if invitation.contains('~') => {
-            let found = secret::find(&invitation).and_then(|found| found.room);
-            let invitation = found.map_or(invitation, |room| room.as_str().to_owned());
+        Action::Accept(Some(invitation)) if invitation.expose().contains('~') => {
+            let found = secret::find(invitation.expose()).and_then(|found| found.room);
+            let invitation = found.map_or(invitation, |room| room.as_str().to_owned().into());
             Private::Joined(node.accept(invitation).await?)
         }
-        Action::Accept(which) => accept(node, current, which.as_deref()).await?,
+        Action::Accept(which) => accept(node, current, which.as_ref().map(|which| &**which.expose())).await?,
         Action::Remove { who, confirmed } => {
             let (room, members) = (room()?.clone(), remaining(node, room()?, &who).await?);
             if !confirmed {

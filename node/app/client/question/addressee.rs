@@ -18,13 +18,12 @@ const WORDS: usize = 16;
 
 /// Returns the question who is meant, if a name goes on into the text of a direct message.
 pub(crate) async fn check(node: &Client, current: Option<&RoomName>, to: &RoomName, text: &str) -> Option<Question> {
-    let (people, first) = (people(node, current).await, to.as_str().trim_start_matches("dm/"));
+    let (people, first) = (people(node, current).await, to.label());
     let (mut question, mut meanings) = (Question::new("direct message", ""), Vec::new());
     let (mut name, mut rest, mut is_longer) = (first.to_owned(), text, false);
     for _ in 0..WORDS {
         for (author, shown) in people.get(&name).into_iter().flatten() {
-            let (to, who) =
-                (RoomName::parse_local(&format!("dm/{author}")).ok()?, format!("{shown} ({})", author.short()));
+            let (to, who) = (RoomName::direct(&author.to_string()).ok()?, format!("{shown} ({})", author.short()));
             question = match rest {
                 "" => question.answer(format!("go to the conversation with {who}"), Command::Join(to)),
                 text => {
@@ -60,7 +59,7 @@ async fn people(node: &Client, current: Option<&RoomName>) -> BTreeMap<String, B
         }
     }
     for contact in node.contacts().await.unwrap_or_default() {
-        let name = contact.room.as_str().trim_start_matches("dm/");
+        let name = contact.room.label();
         people.entry(name.to_owned()).or_default().entry(contact.author).or_insert_with(|| name.to_owned());
     }
     people

@@ -5,7 +5,7 @@ pub(crate) mod alert;
 pub(crate) mod switch;
 pub(crate) mod typed;
 
-use distchat_node::RoomName;
+use distchat_node::{RoomName, RoomRef};
 
 use super::rpc::Client;
 use super::slash::Command;
@@ -78,11 +78,9 @@ pub(crate) async fn about_line(
 
 /// Names a room, and says who can read it.
 pub(crate) fn audience(room: &RoomName) -> String {
-    if room.is_conversation() {
-        format!("{room}, which the two of you can read")
-    } else if room.is_alias() {
-        format!("{room}, which all who are ever invited can read")
-    } else {
-        format!("{room}, which is open to the LAN")
+    match room.to_ref() {
+        RoomRef::Public(_) => format!("{room}, which is open to the LAN"),
+        RoomRef::Private(_) | RoomRef::Secret => format!("{room}, which all who are ever invited can read"),
+        RoomRef::Direct(_) => format!("{room}, which the two of you can read"),
     }
 }

@@ -50,7 +50,7 @@ fn invitation(line: &str, command: Option<&Command>) -> Option<Question> {
         "This is the invitation to {room}. Whoever has it can read all of that room, for good.\n\
          /accept joins by it, and /invite WHO gives it to one person."
     );
-    let accept = Command::Private(Action::Accept(Some(room.as_str().to_owned())));
+    let accept = Command::Private(Action::Accept(Some(room.as_str().to_owned().into())));
     Some(Question::new("invitation", text).answer(format!("accept it, and join {room}"), accept))
 }
 

@@ -1,6 +1,6 @@
 //! The status bar.
 
-use distchat_node::{RoomState, Standing, SyncState, Trust};
+use distchat_node::{RoomRef, RoomState, Standing, SyncState, Trust};
 use ratatui::text::{Line, Span};
 
 use super::App;
@@ -51,14 +51,14 @@ pub(super) fn line(app: &App, narrow: bool, with_audience: bool) -> Line<'static
 pub(super) fn audience(app: &App, room: &RoomView) -> (&'static str, String, ratatui::style::Style) {
     let (theme, plain) = (&app.theme, ratatui::style::Style::new());
     let contact = app.contacts.iter().find(|contact| contact.room == room.name);
-    match contact {
-        _ if !room.name.is_alias() => ("public", "open to the LAN".to_owned(), plain),
-        _ if !room.name.is_conversation() => ("private", "private".to_owned(), theme.good),
-        None => ("direct", "conversation".to_owned(), theme.good),
-        Some(with) if with.standing == Standing::Request => {
+    match (room.name.to_ref(), contact) {
+        (RoomRef::Public(_), _) => ("public", "open to the LAN".to_owned(), plain),
+        (RoomRef::Private(_) | RoomRef::Secret, _) => ("private", "private".to_owned(), theme.good),
+        (RoomRef::Direct(_), None) => ("direct", "conversation".to_owned(), theme.good),
+        (RoomRef::Direct(_), Some(with)) if with.standing == Standing::Request => {
             ("request", "request: /accept or /block".to_owned(), theme.warning)
         }
-        Some(with) => {
+        (RoomRef::Direct(_), Some(with)) => {
             let style = if with.trust == Trust::Mismatch { theme.error } else { theme.good };
             ("direct", format!("conversation with {}, {}", with.author.short(), trust(with.trust)), style)
         }

@@ -120,7 +120,7 @@ impl App {
 
     /// Goes to the conversation with an author.
     pub(super) fn talk_to(&mut self, author: AuthorId) {
-        if let Ok(name) = RoomName::parse_local(&format!("dm/{author}"))
+        if let Ok(name) = RoomName::direct(&author.to_string())
             && author != self.own
         {
             self.command(Command::Join(name));

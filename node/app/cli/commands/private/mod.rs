@@ -84,7 +84,7 @@ impl Verb {
                     Some(who) => Some(who),
                     None => read_invitation(context).await?,
                 };
-                act(context, None, Action::Accept(which)).await?;
+                act(context, None, Action::Accept(which.map(Into::into))).await?;
                 context.linger().await;
                 Ok(())
             }

@@ -1,6 +1,6 @@
 //! The operations on private rooms and conversations. Most correspond to a method of [`distchat_node::Node`].
 
-use distchat_node::{AuthorId, Contact, Invitation, Key, Move, Person, RoomName, Trust};
+use distchat_node::{AuthorId, Contact, Invitation, Key, Move, Person, RoomName, Secret, Trust};
 
 use super::ClientSession;
 use crate::client::rpc::{Problem, operations};
@@ -29,8 +29,8 @@ operations! {
     }
 
     #[operation("accept", Idempotent, answer = "room")]
-    fn accept(&self, invitation: String) -> RoomName {
-        Ok(self.node.accept(&invitation).await?.name().clone())
+    fn accept(&self, invitation: Secret<String>) -> RoomName {
+        Ok(self.node.accept(invitation.expose()).await?.name().clone())
     }
 
     #[operation("invitations", Idempotent)]
