@@ -97,11 +97,12 @@ impl Generator {
             Type::Path(path) => path.path.segments.last().unwrap(),
             _ => panic!("this generator does not know a type of this form"),
         };
-        let inner = match &last.arguments {
-            PathArguments::AngleBracketed(list) if let GenericArgument::Type(inner) = &list.args[0] => {
-                self.type_of(inner)
-            }
-            _ => String::new(),
+        let inner = if let PathArguments::AngleBracketed(list) = &last.arguments
+            && let GenericArgument::Type(inner) = &list.args[0]
+        {
+            self.type_of(inner)
+        } else {
+            String::new()
         };
         match &*last.ident.to_string() {
             "Option" => format!("{inner} | null"),

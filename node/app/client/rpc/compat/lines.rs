@@ -74,7 +74,7 @@ impl Room {
             Page::Newest(count) => (Which::Newest, count),
             Page::Before(key, count) => (Which::Before(key), count),
             Page::After(key, count) => (Which::After(key), count),
-            Page::These(ref keys) if let Some(key) = keys.first() => (Which::Before(key.next()), 1),
+            Page::These(ref keys) => (Which::Before(keys.first().map_or(Key::MIN, |key| key.next())), 1),
             _ => return Err(super::or_too_old(Problem::new("question", ""))),
         };
         let mut lines: Vec<Line> = self.message_page(which, count).await?.into_iter().map(Line::from).collect();

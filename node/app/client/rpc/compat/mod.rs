@@ -93,8 +93,8 @@ pub(super) fn request_for(level: u32, request: &Value) -> Value {
         "watch" => json!({"updates": true, "alerts": true, "lines": true}),
         "stored-rooms" | "seen-rooms" | "verify-step" => json!({"private": true}),
         "post" if is_released => request.get("post").cloned().unwrap_or_default(),
-        "find" if is_released && let Some(query) = query() => {
-            json!({"do": "search", "words": query.words, "private": true})
+        "find" if is_released => {
+            query().map(|query| json!({"do": "search", "words": query.words, "private": true})).into()
         }
         _ => Value::Null,
     };

@@ -1,7 +1,7 @@
 //! A released node keeps no state of the profile, so its clients do that in its place. Only the client that makes a change
 //! learns of it at once.
 
-use distchat_node::{Key, Page, Post, ProfileState, RoomName, StateChange, Unread, Update};
+use distchat_node::{Key, Page, Post, ProfileState, RoomError, RoomName, StateChange, Unread, Update};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use serde::Deserialize;
@@ -27,7 +27,8 @@ pub(in crate::client::rpc) fn complete<'a>(
                 let change = StateChange::deserialize(&request["change"]).map_err(Problem::invalid_request)?;
                 return stored(client, Some(change)).await.map(|_| Value::Null);
             }
-            "unread" if is_unknown && let Some(info) = client.room_info(&room()?) => {
+            "unread" if is_unknown => {
+                let info = client.room_info(&room()?).ok_or(RoomError::Left(room()?))?;
                 let read = stored(client, None).await?.read(&info.name);
                 let room = Room::new(client.clone(), info.name.clone());
                 let lines = room.lines(Page::Before(Key::last_of(info.horizon), COUNTED)).await?;
