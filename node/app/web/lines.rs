@@ -111,6 +111,7 @@ impl Line {
             let (name, caption) = (escaped(&file.name), escaped(&file.caption));
             File { name, size: file.size, r#type: file.media_type.clone(), caption, status: state.clone() }
         };
+        let has_content = line.body.file().is_none_or(|status| status.state == FileState::Held);
         Self {
             excerpt: Excerpt::new(line.key, line.author, &line.nick, line.nick_shared, &text),
             action: line.body.is_action(),
@@ -122,7 +123,7 @@ impl Line {
             file: line.body.file().map(file),
             reactions,
             delivery: line.delivery.filter(|_| audience == Audience::Owner),
-            settled: line.is_settled(),
+            settled: if audience == Audience::Owner { line.is_settled() } else { has_content },
         }
     }
 }

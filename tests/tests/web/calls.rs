@@ -85,7 +85,9 @@ fn guest_reaches_no_other_room_or_operation() {
     call(&mut cem, json!({"do": "refresh", "room": "general", "keys": keys}));
     call(&mut cem, json!({"do": "about", "room": "general"}));
     let heard = cem.run("return page.evaluate('heard.join()')").as_str().unwrap().to_owned();
-    for secret in ["other", "team", "elsewhere", r#""muted":true"#, "stored", parts(&server.url).1] {
+    for secret in
+        ["other", "team", "elsewhere", r#""muted":true"#, "stored", r#""settled":false"#, parts(&server.url).1]
+    {
         assert!(!heard.contains(secret), "{secret}: {heard}");
     }
 }
