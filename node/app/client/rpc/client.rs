@@ -67,33 +67,13 @@ pub(super) enum Behind {
 }
 
 /// Why no node can be used.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
+#[error(transparent)]
 pub(crate) enum OpenError {
     /// The node could not be started.
-    Start(StartError),
+    Start(#[from] StartError),
     /// A node is running but cannot be used.
-    Attach(Problem),
-}
-
-impl From<StartError> for OpenError {
-    fn from(error: StartError) -> Self {
-        Self::Start(error)
-    }
-}
-
-impl From<Problem> for OpenError {
-    fn from(problem: Problem) -> Self {
-        Self::Attach(problem)
-    }
-}
-
-impl std::fmt::Display for OpenError {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            Self::Start(error) => error.fmt(f),
-            Self::Attach(problem) => problem.fmt(f),
-        }
-    }
+    Attach(#[from] Problem),
 }
 
 /// The node that was found or started.
@@ -475,10 +455,7 @@ async fn pass_on(client: Client, left: Left) {
     let Left { mut orders, open, .. } = left;
     // New requests find the next node by themselves.
     orders.close();
-    let mut asking = FuturesUnordered::new();
-    for order in open {
-        asking.push(pass(&client, order));
-    }
+    let mut asking: FuturesUnordered<_> = open.into_iter().map(|order| pass(&client, order)).collect();
     while let Some(order) = orders.recv().await {
         asking.push(pass(&client, order));
     }

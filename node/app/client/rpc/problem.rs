@@ -7,7 +7,8 @@ use distchat_node::{ConnectError, FileError, HomeError, PrivateError, RoomError,
 use serde::{Deserialize, Serialize};
 
 /// Why a request failed.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+#[error("{message}")]
 pub(crate) struct Problem {
     /// A code for programs.
     pub(crate) code: Cow<'static, str>,
@@ -28,14 +29,6 @@ impl Problem {
         Self::invalid_request(format_args!("there is no operation `{verb}`"))
     }
 }
-
-impl fmt::Display for Problem {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.message)
-    }
-}
-
-impl std::error::Error for Problem {}
 
 macro_rules! problem_from {
     ($($error:ty),+) => {$(
