@@ -101,9 +101,9 @@ impl Line {
     pub(super) fn new(line: &distchat_node::Line, audience: Audience) -> Self {
         let text = if line.body.is_deleted() { String::new() } else { line.body.to_string() };
         let mut reactions = line.reactions.clone();
-        reactions.iter_mut().for_each(|group| group.emoji = visible_start(&group.emoji, 12).into());
+        reactions.iter_mut().for_each(|group| group.emoji = visible_start(&group.emoji, 12));
         let quote = |distchat_node::Quote { key, line, .. }: &distchat_node::Quote| {
-            let start = |text: String| visible_start(text.lines().next().unwrap_or_default(), 200).into();
+            let start = |text: String| visible_start(text.lines().next().unwrap_or_default(), 200);
             let (nick, text) = line.as_ref().map(|line| (escaped(&line.nick), start(line.body.to_string()))).unzip();
             Quote { key: HexKey(*key), nick, text }
         };

@@ -82,7 +82,7 @@ operations! {
     /// With `remember`, later runs dial the address, too, once it has worked.
     #[operation("connect", Idempotent)]
     fn connect(&self, address: Multiaddr, #[serde(default)] remember: bool) {
-        Ok(if remember { self.node.remember(address).await? } else { self.node.connect(address).await? })
+        Ok(if remember { self.node.remember(address).await } else { self.node.connect(address).await }?)
     }
 
     #[operation("addresses", Read)]
