@@ -10,7 +10,7 @@ use super::question::alert;
 use super::question::{addressee, switch};
 use super::report::{COPIES_STAY, Report};
 use super::rpc::{Client, Problem, Room};
-use super::slash::{self, Command};
+use super::slash::{self, Command, DefaultTarget};
 use super::{counts, files, homes, profile, search};
 
 /// What a command starts from.
@@ -127,7 +127,7 @@ async fn try_to(context: &Context, command: Command, outcome: &mut Outcome) -> R
         Command::Lines(page) => {
             let room = context.room(None)?;
             let mut lines = room.lines(page.clone()).await?;
-            lines.retain(|line| !(line.muted && context.is_person()));
+            lines.retain(|line| !(line.muted && context.is_person() && context.guest.is_none()));
             reports.push(Report::Lines { room: room.name().clone(), page, lines });
         }
         Command::Fingerprint => {
@@ -173,10 +173,11 @@ impl Context {
 }
 
 async fn post(context: &Context, mut post: Post, outcome: &mut Outcome) -> Result<(), Problem> {
-    let (room, is_line, is_revision, mut notice) = (context.room(None)?, post.is_line(), post.is_revision(), None);
-    if let Some(target) = slash::open_target(&mut post) {
-        *target = if is_revision { own_line(&room, None).await? } else { newest_of_others(&room).await? }.key;
-        notice = is_revision.then(|| Report::Notice(COPIES_STAY.to_owned()));
+    let (room, is_line, mut notice) = (context.room(None)?, post.is_line(), None);
+    if slash::open_target(&mut post).is_some() {
+        let line = find_target(&room, &post, None).await?;
+        post.target_mut().into_iter().for_each(|target| *target = line.key);
+        notice = confirmation(&post, &line).map(Report::Notice);
     }
     outcome.posted = match context.guest {
         Some(guest) => Some(room.post_as(guest, post, context.token).await?).filter(|_| is_line),
@@ -295,34 +296,32 @@ const FIND_PEERS: Duration = Duration::from_secs(3);
 const MEMBERS: usize = 1_000;
 /// In how many rooms the name of a peer is looked for. There may be thousands, and each has to be loaded for that.
 const NAMED: usize = 16;
-/// How many messages are searched for one by another author.
-const LOOK_BACK: usize = 200;
 
-/// Returns the message to answer or react to, where the user cannot select one.
-async fn newest_of_others(room: &Room) -> Result<Line, Problem> {
-    let messages = room.lines(Page::Newest(LOOK_BACK)).await?;
-    let of_others = messages.into_iter().rfind(|message| !message.own && !message.future);
-    let message = || format!("there are no recent messages from others in {}", room.name());
-    of_others.ok_or_else(|| Problem::new("nothing-to-answer", message()))
+/// Returns the line that a post is about: the one whose id begins with these digits, or else its [`DefaultTarget`].
+pub(crate) async fn find_target(room: &Room, post: &Post, id: Option<&str>) -> Result<Line, Problem> {
+    let DefaultTarget { among, looks_further, fits, missing: (what, code), .. } = DefaultTarget::of(post);
+    let is_it = |line: &&Line| fits(line) && id.is_none_or(|id| line.key.id.to_string().starts_with(id));
+    let mut page = room.lines(among).await?;
+    loop {
+        match (page.iter().rfind(is_it), page.first().filter(|_| looks_further)) {
+            (Some(line), _) => return Ok(line.clone()),
+            (None, Some(first)) => page = room.lines(Page::Before(first.key, slash::LOOK_BACK)).await?,
+            (None, None) => break,
+        }
+    }
+    let which = id.map(|id| format!(" and has the id {id}")).unwrap_or_default();
+    Err(Problem::new(code, format!("{} has no {what}{which}", room.name())))
 }
 
-/// Returns the user's line whose id begins with these digits, or else their newest one that is not deleted.
-pub(crate) async fn own_line(room: &Room, id: Option<&str>) -> Result<Line, Problem> {
-    let is_it = |line: &&Line| {
-        line.own && !line.body.is_deleted() && id.is_none_or(|id| line.key.id.to_string().starts_with(id))
-    };
-    let mut page = room.lines(Page::Newest(LOOK_BACK)).await?;
-    while let Some(first) = page.first() {
-        if let Some(line) = page.iter().rfind(is_it) {
-            return Ok(line.clone());
-        }
-        page = room.lines(Page::Before(first.key, LOOK_BACK)).await?;
-    }
-    let which = id.map(|id| format!(" with the id {id}")).unwrap_or_default();
-    Err(Problem::new(
-        "nothing-to-change",
-        format!("{} has no message of yours{which} that is not deleted", room.name()),
-    ))
+/// Says what a post has done to its target.
+pub(crate) fn confirmation(post: &Post, target: &Line) -> Option<String> {
+    let (id, done) = (target.key.id.short(), DefaultTarget::of(post).done?);
+    Some(if post.is_revision() {
+        format!("message {id} is {done}; {COPIES_STAY}")
+    } else {
+        let start: String = target.body.to_string().chars().take(40).collect();
+        format!("message {id} is {done}: <{}> {start}", target.nick)
+    })
 }
 
 /// Stops dialling an address, and forgets it.

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use distchat_node::{Key, Multiaddr, Page, Post, RoomName, Trust};
+use distchat_node::{Key, Line, Multiaddr, Page, Post, RoomName, Trust};
 
 use super::{
     address, emoji, files, homes,
@@ -14,6 +14,9 @@ use super::{
 pub(crate) const HISTORY: usize = 50;
 /// The most messages that `/history` shows: they are all held in memory.
 const MAX_HISTORY: usize = 1_000_000;
+
+/// How many lines are searched at once for the target of a post.
+pub(crate) const LOOK_BACK: usize = 200;
 
 /// A command: how it is typed, what it does, and how its argument is parsed.
 pub(crate) struct Slash {
@@ -351,6 +354,40 @@ pub(crate) fn has_secret(line: &str) -> bool {
 /// Returns the target of a post, if it has yet to be chosen.
 pub(crate) fn open_target(post: &mut Post) -> Option<&mut Key> {
     post.target_mut().filter(|target| **target == TARGET)
+}
+
+/// Which line a post is about, if the user has selected none: the newest that fits.
+pub(crate) struct DefaultTarget {
+    pub(crate) among: Page,
+    /// Whether older lines are searched, too.
+    pub(crate) looks_further: bool,
+    pub(crate) fits: fn(&Line) -> bool,
+    /// What such a line is, and the error's code if there is none.
+    pub(crate) missing: (&'static str, &'static str),
+    /// What the user is told of that line afterwards, if the post has no line of its own to show it.
+    pub(crate) done: Option<&'static str>,
+}
+
+impl DefaultTarget {
+    pub(crate) fn of(post: &Post) -> Self {
+        let answer = Self {
+            among: Page::Newest(LOOK_BACK),
+            looks_further: false,
+            fits: |line| !line.own && !line.future,
+            missing: ("recent message by others", "nothing-to-answer"),
+            done: None,
+        };
+        match post {
+            Post::Edit { .. } | Post::Retraction { .. } => Self {
+                looks_further: true,
+                fits: |line| line.own && !line.body.is_deleted(),
+                missing: ("message of yours that is not deleted", "nothing-to-change"),
+                done: Some("changed"),
+                ..answer
+            },
+            _ => answer,
+        }
+    }
 }
 
 /// Replaces each `:name:` in a post that was not typed as one line.

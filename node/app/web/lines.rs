@@ -91,15 +91,16 @@ struct File {
 }
 
 impl Excerpt {
-    fn new(key: Key, author: AuthorId, nick: &str, ambiguous: bool, text: &str) -> Self {
-        Self { key: HexKey(key), author, nick: escaped(nick), ambiguous, time: key.time.millis(), text: escaped(text) }
+    fn new(line: &distchat_node::Line) -> Self {
+        let distchat_node::Line { key, author, nick_shared: ambiguous, .. } = *line;
+        let text = if line.body.is_deleted() { String::new() } else { escaped(&line.body.to_string()) };
+        Self { key: HexKey(key), author, nick: escaped(&line.nick), ambiguous, time: key.time.millis(), text }
     }
 }
 
 impl Line {
     /// A guest is not told whom the host has muted, nor who has the host's lines.
     pub(super) fn new(line: &distchat_node::Line, audience: Audience) -> Self {
-        let text = if line.body.is_deleted() { String::new() } else { line.body.to_string() };
         let mut reactions = line.reactions.clone();
         reactions.iter_mut().for_each(|group| group.emoji = visible_start(&group.emoji, 12));
         let quote = |distchat_node::Quote { key, line, .. }: &distchat_node::Quote| {
@@ -113,7 +114,7 @@ impl Line {
         };
         let has_content = line.body.file().is_none_or(|status| status.state == FileState::Held);
         Self {
-            excerpt: Excerpt::new(line.key, line.author, &line.nick, line.nick_shared, &text),
+            excerpt: Excerpt::new(line),
             action: line.body.is_action(),
             deleted: line.body.is_deleted(),
             edited: line.edited,
@@ -141,9 +142,15 @@ pub(super) struct Found {
 }
 
 #[derive(Serialize)]
-struct Hit {
+pub(super) struct Hit {
     room: RoomName,
     line: Excerpt,
+}
+
+impl Hit {
+    pub(super) fn new(room: &RoomName, line: &distchat_node::Line) -> Self {
+        Self { room: room.clone(), line: Excerpt::new(line) }
+    }
 }
 
 impl Caller {
@@ -189,9 +196,7 @@ operations! {
     #[operation("search", Read, page = Owner)]
     fn search(&self, words: String) -> Found {
         let found = crate::client::search::run(&self.web.node, &words).await?;
-        let hits = found.hits.into_iter().map(|distchat_node::Hit { room, message: hit }| {
-            Hit { room, line: Excerpt::new(hit.key, hit.author, &hit.nick, hit.nick_shared, &hit.text) }
-        });
+        let hits = found.hits.into_iter().map(|hit| Hit::new(&hit.room, &hit.message.into()));
         Ok(Found { hits: hits.collect(), indexing: found.indexing.is_some() })
     }
 }

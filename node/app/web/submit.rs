@@ -1,11 +1,11 @@
 //! What the user enters on the page. It is parsed, checked and carried out as in the other front ends.
 
-use distchat_node::{Post, PostToken, RoomName};
+use distchat_node::{Page, Post, PostToken, RoomName};
 use serde::{Deserialize, Serialize};
 
 use super::access::forbidden;
 use super::calls::Caller;
-use super::lines::{HexKey, escaped};
+use super::lines::{HexKey, Hit, PAGE, escaped};
 use crate::client::clock::Clock;
 use crate::client::emoji;
 use crate::client::execute::{self, Context};
@@ -39,6 +39,8 @@ pub(super) struct Output {
     left: bool,
     /// Output that takes a dialog.
     data: Vec<String>,
+    /// Lines that the user can go to.
+    hits: Vec<Hit>,
     notices: Vec<String>,
 }
 
@@ -115,6 +117,9 @@ impl Caller {
                     return Box::pin(self.run(context, chosen.command, None)).await;
                 }
                 Report::Switched(_) => {}
+                Report::Lines { room, lines, .. } if !lines.is_empty() => {
+                    output.hits = lines.iter().filter(|line| !line.future).map(|line| Hit::new(&room, line)).collect();
+                }
                 report => view.render(&report).into_iter().for_each(|line| match line {
                     OutputLine::Data(_) if is_silent || output.entered.is_some() => {}
                     OutputLine::Data(text) => output.data.push(text),
@@ -132,15 +137,22 @@ pub(super) fn read(line: String) -> Result<Command, Problem> {
         Err(problem) => Err(Problem { message: secret::hide(&problem.message), ..problem }),
         Ok(None) => Err(Problem::new("empty", "the line is empty, or had an invitation in it and was not kept")),
         Ok(Some(Command::File(_) | Command::Quit)) => Err(Problem::new("usage", "the page has no such command")),
+        Ok(Some(Command::Lines(Page::Newest(count)))) => Ok(Command::Lines(Page::Newest(count.min(PAGE)))),
         Ok(Some(command)) => Ok(command),
     }
 }
 
-/// Guests post lines, change them, and react. They choose no target by a command: that would be the host's choice.
+/// Guests read lines, post lines, and post about lines. They choose no target by a command: that would be the host's choice.
 fn check_for_guest(command: &Command) -> Result<(), Problem> {
-    let Command::Post(post) = command else { return Err(forbidden()) };
-    let is_allowed = post.is_line() || post.is_revision() || matches!(post, Post::Reaction { .. });
-    if is_allowed && slash::open_target(&mut post.clone()).is_none() { Ok(()) } else { Err(forbidden()) }
+    let mut post = match command {
+        Command::Lines(_) => return Ok(()),
+        Command::Post(post) => post.clone(),
+        _ => return Err(forbidden()),
+    };
+    if slash::open_target(&mut post).is_some() {
+        return Err(Problem::new("forbidden", "guests do that with the buttons of a message"));
+    }
+    if post.is_line() || post.target_mut().is_some() { Ok(()) } else { Err(forbidden()) }
 }
 
 /// Returns the answer with this label.

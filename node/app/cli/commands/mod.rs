@@ -15,10 +15,10 @@ mod history;
 mod homes;
 mod id;
 mod import;
+mod line;
 mod peers;
 mod private;
 mod progress;
-mod revise;
 mod rooms;
 mod search;
 mod send;
@@ -39,8 +39,8 @@ pub(crate) enum Verb {
     Tail(tail::Tail),
     History(history::History),
     Search(search::Search),
-    Edit(revise::Edit),
-    Delete(revise::Delete),
+    #[command(flatten)]
+    Line(line::Verb),
     Share(files::Share),
     Files(files::List),
     Get(files::Get),
@@ -83,6 +83,7 @@ impl Verb {
             Self::Send(send) if send.target.is_conversation() => None,
             Self::Share(share) if share.target.is_conversation() => None,
             Self::Here(here) => here.target.as_mut(),
+            Self::Line(verb) => Some(verb.room_mut()),
             Self::Send(send::Send { target, .. })
             | Self::Tail(tail::Tail { target, .. })
             | Self::History(history::History { target, .. })
@@ -91,8 +92,6 @@ impl Verb {
             | Self::Share(files::Share { target, .. })
             | Self::Files(files::List { target, .. })
             | Self::Get(files::Get { target, .. })
-            | Self::Edit(revise::Edit { line: revise::Line { target, .. }, .. })
-            | Self::Delete(revise::Delete { line: revise::Line { target, .. } })
             | Self::Private(
                 private::Verb::Invite { target, .. }
                 | private::Verb::Remove { target, .. }
@@ -150,8 +149,7 @@ impl Verb {
             Self::Import(import) => import.run(context).await,
             Self::Forget(forget) => forget.run(context).await,
             Self::Verify(verify) => verify.run(context).await,
-            Self::Edit(edit) => edit.run(context).await,
-            Self::Delete(delete) => delete.run(context).await,
+            Self::Line(verb) => verb.run(context).await,
             Self::Share(share) => share.run(context).await,
             Self::Files(list) => list.run(context).await,
             Self::Get(get) => get.run(context).await,

@@ -83,7 +83,7 @@ pub(crate) enum Done {
 }
 
 /// Returns a note that there may be more to find, since messages are still being indexed.
-pub(crate) fn indexing(indexing: Indexing) -> String {
+fn indexing(indexing: Indexing) -> String {
     format!(" (still being indexed: {} of {})", thousands(indexing.done), thousands(indexing.of))
 }
 
@@ -157,14 +157,15 @@ impl App {
                 problems.iter().for_each(|problem| self.notice(problem, true));
             }
             Done::Failed(problem) => self.notice(&problem, true),
-            Done::Found { words, result } => match result {
-                Ok(found) if found.hits.is_empty() => {
-                    let so_far = found.indexing.map(indexing).unwrap_or_default();
-                    self.notice(&format!("nothing was found for {words}{so_far}"), false);
+            Done::Found { result: Err(problem), .. } => self.notice(&problem, true),
+            Done::Found { words, result: Ok(found) } => {
+                let so_far = found.indexing.map(indexing).unwrap_or_default();
+                if found.hits.is_empty() {
+                    return self.notice(&format!("nothing was found for {words}{so_far}"), false);
                 }
-                Ok(found) => self.popup = Some(Popup::Found { words, found, at: 0 }),
-                Err(problem) => self.notice(&problem, true),
-            },
+                let hits = found.hits.into_iter().map(|hit| (hit.room, hit.message.into())).collect();
+                self.popup = Some(Popup::Found { title: format!("found: {}{so_far}", visible(&words)), hits, at: 0 });
+            }
         }
     }
 
@@ -193,13 +194,17 @@ impl App {
         self.notice(&format!("that was not sent: {why}"), true);
     }
 
-    /// Shows lines that the user has asked for in a popup, at its end.
+    /// Shows lines that the user has asked for in a popup: the newest to read, and others to go to.
     fn show_lines(&mut self, room: &RoomName, page: &Page, lines: &[Line]) {
-        let shown = lines.iter().filter(|line| !line.muted && (line.own || !line.future));
-        let rows: Vec<String> = shown.map(|line| self.text.dated(line)).collect();
-        let which =
-            if matches!(page, Page::Newest(_)) { format!(": the newest {}", rows.len()) } else { String::new() };
-        let mut popup = Popup::text(&format!("{}{which}", visible(room.as_str())), rows);
+        let (shown, name) =
+            (lines.iter().filter(|line| !line.muted && (line.own || !line.future)), visible(room.as_str()));
+        let mut popup = if let Page::Newest(_) = page {
+            let rows: Vec<String> = shown.map(|line| self.text.dated(line)).collect();
+            Popup::text(&format!("{name}: the newest {}", rows.len()), rows)
+        } else {
+            let hits = shown.map(|line| (room.clone(), line.clone())).collect();
+            Popup::Found { title: format!("{name}: Enter goes to the message"), hits, at: 0 }
+        };
         popup.scroll(isize::MAX);
         self.popup = Some(popup);
     }

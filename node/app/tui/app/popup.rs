@@ -1,6 +1,6 @@
 //! Popups over the chat: help, lists, search results, and questions.
 
-use distchat_node::{Found, Hit, Key, RoomName};
+use distchat_node::{Key, RoomName};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
@@ -8,7 +8,6 @@ use ratatui::text::{Line, Span};
 use ratatui::widgets::{Clear, Widget};
 
 use super::App;
-use super::done::indexing;
 use super::draw::Target;
 use super::question::Asked;
 use crate::process::escape::{visible, visible_start};
@@ -33,10 +32,10 @@ pub(crate) enum Popup {
     Paste {
         text: String,
     },
-    /// Search results, and the index of the selected one.
+    /// Lines that the user can go to, such as search results, and the index of the selected one.
     Found {
-        words: String,
-        found: Found,
+        title: String,
+        hits: Vec<(RoomName, distchat_node::Line)>,
         at: usize,
     },
     Question(Asked),
@@ -55,9 +54,7 @@ impl Popup {
         match self {
             // The next frame finds out where the last row is.
             Self::Text { top, .. } => *top = top.saturating_add_signed(step),
-            Self::Found { found, at, .. } => {
-                *at = at.saturating_add_signed(step).min(found.hits.len().saturating_sub(1))
-            }
+            Self::Found { hits, at, .. } => *at = at.saturating_add_signed(step).min(hits.len().saturating_sub(1)),
             Self::Paste { .. } | Self::Question(_) => {}
         }
     }
@@ -72,7 +69,7 @@ impl Popup {
     /// Returns the selected search result.
     pub(super) fn hit(&self) -> Option<(RoomName, Key)> {
         match self {
-            Self::Found { found, at, .. } => found.hits.get(*at).map(|hit| (hit.room.clone(), hit.message.key)),
+            Self::Found { hits, at, .. } => hits.get(*at).map(|(room, line)| (room.clone(), line.key)),
             _ => None,
         }
     }
@@ -100,12 +97,11 @@ impl Popup {
                 rows.extend(wrapped("\nEnter pastes them, Esc cancels."));
                 ("paste".to_owned(), rows)
             }
-            Self::Found { words, found, .. } => {
-                let hits = found.hits.iter().enumerate();
+            Self::Found { title, hits, .. } => {
+                let hits = hits.iter().enumerate();
                 let rows =
                     hits.flat_map(|(at, hit)| result(hit, app, width).into_iter().map(move |row| (row, Some(at))));
-                let so_far = found.indexing.map(indexing).unwrap_or_default();
-                (format!("found: {}{so_far}", visible(words)), rows.collect())
+                (title.clone(), rows.collect())
             }
             Self::Question(Asked { question, at, .. }) => {
                 let text = question.text.lines().chain([""]);
@@ -186,13 +182,13 @@ fn squeezed(line: &str) -> String {
 }
 
 /// Returns the rows of a search result.
-fn result(Hit { room, message }: &Hit, app: &App, width: usize) -> Vec<Line<'static>> {
-    let millis = message.time.millis();
+fn result((room, message): &(RoomName, distchat_node::Line), app: &App, width: usize) -> Vec<Line<'static>> {
+    let millis = message.key.time.millis();
     let (day, time) = (app.clock.date(millis), app.clock.time(millis));
     let place = Span::styled(format!("{day} {time} {} ", visible(room.as_str())), app.theme.dim);
     let who = fit(&named(message.author, &message.nick), width.saturating_sub(place.width()));
     let mut head = Line::from(vec![place, Span::styled(who, app.theme.nick(message.author))]);
-    let text = visible_start(message.text.lines().next().unwrap_or_default(), 300);
+    let text = visible_start(message.body.to_string().lines().next().unwrap_or_default(), 300);
     if head.width() + BESIDE > width {
         return vec![head, Line::raw(format!("  {text}"))];
     }

@@ -1,13 +1,13 @@
 //! Handles the lines that are typed.
 
-use distchat_node::{AuthorId, Key, Line, Page, Post, RoomName};
+use distchat_node::{AuthorId, Key, Page, Post, RoomName};
 
 use super::{App, Effect, status};
 use crate::client::emoji;
 use crate::client::private::{Action, secret};
 use crate::client::question::{switch, typed};
 use crate::client::report::COPIES_STAY;
-use crate::client::slash::{self, Command};
+use crate::client::slash::{self, Command, DefaultTarget};
 
 const NO_ROOM: &str = "no room is open; /join ROOM opens one";
 /// How many messages `/history` shows at most. The transcript has all.
@@ -62,12 +62,12 @@ impl App {
     /// Writes into the current room. If it is not clear which message the post is about, gives the line back.
     fn post(&mut self, mut post: Post) {
         let is_revision = post.is_revision();
-        if let Some(target) = post.target_mut() {
-            match if is_revision { self.own_subject() } else { self.subject() } {
-                Ok(subject) => *target = subject,
+        if post.target_mut().is_some() {
+            match self.target(&post) {
+                Ok(key) => post.target_mut().into_iter().for_each(|target| *target = key),
                 Err(why) => {
                     self.editor.insert(&slash::line(&post));
-                    return self.notice(why, true);
+                    return self.notice(&why, true);
                 }
             }
         }
@@ -98,24 +98,6 @@ impl App {
         room.selected = Some(to);
         let text = room.transcript.entries().get(&to).map(|entry| entry.body.text().to_owned()).unwrap_or_default();
         self.editor.insert(&slash::line(&Post::Edit { to, text }));
-    }
-
-    /// Returns the message that an edit or a retraction refers to: the selected one, or else the user's newest.
-    fn own_subject(&self) -> Result<Key, &'static str> {
-        let room = self.room().ok_or(NO_ROOM)?;
-        let entries = room.transcript.entries();
-        let can_change = |line: &&std::sync::Arc<Line>| line.own && !line.body.is_deleted();
-        let (entry, otherwise) = match room.selected {
-            Some(selected) => (
-                entries.get(&selected).filter(can_change),
-                "you can change only your own messages, unless they are deleted",
-            ),
-            None if room.transcript.is_up_to_date() => {
-                (entries.values().rfind(can_change), "you have no recent message here")
-            }
-            None => (None, "no message is selected: select one with Ctrl-Up"),
-        };
-        entry.map(|entry| entry.key).ok_or(otherwise)
     }
 
     /// Goes to the conversation with an author.
@@ -184,21 +166,27 @@ impl App {
         }
     }
 
-    /// Returns the message that a reply or a reaction refers to: the selected one, or else the newest by others.
-    /// Everybody sees the answer, so the user must have seen to what.
-    fn subject(&mut self) -> Result<Key, &'static str> {
-        let Some(room) = self.room_mut() else { return Err(NO_ROOM) };
+    /// Returns the line that a post is about: the selected one, or else its [`DefaultTarget`]. Everybody sees the post, so the
+    /// user must have seen to what.
+    fn target(&mut self, post: &Post) -> Result<Key, String> {
+        let room = self.room_mut().ok_or(NO_ROOM)?;
+        let (DefaultTarget { fits, missing: (what, _), .. }, entries) =
+            (DefaultTarget::of(post), room.transcript.entries());
         match room.selected {
+            Some(selected) if post.is_revision() => {
+                let line = entries.get(&selected).filter(|line| fits(line));
+                Ok(line.ok_or("you can change only your own messages, unless they are deleted")?.key)
+            }
             Some(selected) if room.transcript.shows(selected) => Ok(selected),
             Some(selected) => {
                 room.transcript.jump(selected);
-                Err("this is the selected message: Enter answers it, Esc deselects it")
+                Err("this is the selected message: Enter goes ahead, Esc deselects it".into())
             }
             None if room.transcript.is_up_to_date() => {
-                let newest = room.transcript.entries().values().rfind(|entry| !entry.own);
-                newest.map(|entry| entry.key).ok_or("there are no recent messages by others here")
+                let newest = entries.values().rfind(|line| fits(line));
+                newest.map(|line| line.key).ok_or_else(|| format!("the newest lines have no {what}"))
             }
-            None => Err("no message is selected: select one with Ctrl-Up"),
+            None => Err("no message is selected: select one with Ctrl-Up".into()),
         }
     }
 }

@@ -3,7 +3,7 @@
 import { showAlerts } from "./alerts.js";
 import { Composer } from "./composer.js";
 import { call, tryLater } from "./connection.js";
-import { confirm, openDialog, pickEmoji } from "./dialogs.js";
+import { confirm, openDialog, pickEmoji, showHits } from "./dialogs.js";
 import { Remembered, attempt, byId, h, sleep, toast } from "./dom.js";
 import { toggleReaction } from "./line.js";
 import { mentions } from "./markup.js";
@@ -87,11 +87,12 @@ export class Chat {
   };
 
   /** @type {(room: string, input: Input, output: Output) => void} */
-  #show(room, input, { posted, entered, left, data, notices }) {
+  #show(room, input, { posted, entered, left, data, hits, notices }) {
     if (entered || (left && room === this.room)) this.open(entered ?? "");
     if (posted && room === this.room) this.#transcript?.jump(null);
     const [title = ""] = "line" in input ? input.line.split(" ") : [];
-    if (data.length) openDialog(title, h("pre", {}, data.join("\n")), ...notices.map((text) => h("p", {}, text)));
+    if (hits.length) showHits(title, hits, (room, key) => this.open(room, key));
+    else if (data.length) openDialog(title, h("pre", {}, data.join("\n")), ...notices.map((text) => h("p", {}, text)));
     else notices.forEach((text) => toast(text));
     if (!posted && !this.#state.guest) void this.#showWaiting().catch(tryLater);
   }

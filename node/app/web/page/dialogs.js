@@ -5,7 +5,7 @@ import { attempt, button, byId, h, sleep, svg, update } from "./dom.js";
 import { coloured, nameOf } from "./line.js";
 
 /** @import { Child } from "./dom.js" */
-/** @import { Question } from "./types.js" */
+/** @import { Hit, Question } from "./types.js" */
 
 const WHEN = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "short" });
 const EMOJI = ["👍", "👎", "❤️", "😂", "🎉", "🙏", "👀", "🤔", "😮", "😢", "✅", "🔥"];
@@ -107,6 +107,12 @@ export function pickEmoji(picked) {
 /** @type {(words: string, jump: (room: string, key: string) => unknown) => Promise<void>} */
 export async function search(words, jump) {
   const { hits, indexing } = await call("search", { words });
+  const note = indexing ? "Older messages are still being indexed." : hits.length === 0 && "Nothing was found.";
+  showHits(`Search: ${words}`, hits, jump, note && h("p", {}, note));
+}
+
+/** @type {(title: string, hits: Hit[], jump: (room: string, key: string) => unknown, note?: Child) => void} */
+export function showHits(title, hits, jump, note) {
   const rows = hits.map(({ room, line }) => {
     const head = h(
       "span",
@@ -120,8 +126,7 @@ export async function search(words, jump) {
       line.author,
     );
   });
-  const note = indexing ? "Older messages are still being indexed." : hits.length === 0 && "Nothing was found.";
-  const { close } = openDialog(`Search: ${words}`, note && h("p", {}, note), h("div", {}, ...rows));
+  const { close } = openDialog(title, note, h("div", {}, ...rows));
 }
 
 /** @type {(rows: boolean[][]) => SVGElement} */
