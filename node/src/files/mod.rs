@@ -102,7 +102,7 @@ impl Service {
     fn supervise<F: Future<Output = ()> + Send + 'static>(self: &Arc<Self>, task: fn(Arc<Self>) -> F) {
         let service = self.clone();
         self.tasks.spawn(self.stop.clone().run_until_cancelled_owned(async move {
-            if !restart::keep(|| task(service.clone())).await {
+            if !restart::keep("a task for files", || task(service.clone())).await {
                 service.warn("files-stopped", "file transfers keep crashing: restart the node; nothing is lost".into());
             }
         }));

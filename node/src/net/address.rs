@@ -14,34 +14,15 @@ pub(super) struct Dialable {
 /// Takes an address apart. Returns `None` unless it is an IP address with either a TCP port or a UDP port and QUIC,
 /// optionally followed by a peer id. Addresses from the network may contain anything, so no other kind is accepted.
 pub(super) fn dialable(address: &Multiaddr) -> Option<Dialable> {
-    let mut parts = address.iter();
-    let host = parts.next()?;
-    let ip = match host {
-        Protocol::Ip4(ip) => IpAddr::V4(ip),
-        Protocol::Ip6(ip) => IpAddr::V6(ip),
-        _ => return None,
+    ip(address).filter(|ip| !ip.is_unspecified() && !ip.is_multicast())?;
+    // One part more than the longest valid address has.
+    let parts: Vec<Protocol<'_>> = address.iter().take(5).collect();
+    let (bare, peer) = match parts.as_slice() {
+        [bare @ .., Protocol::P2p(peer)] => (bare, Some(*peer)),
+        bare => (bare, None),
     };
-    if ip.is_unspecified() || ip.is_multicast() {
-        return None;
-    }
-    let mut bare = Multiaddr::empty().with(host);
-    match parts.next()? {
-        Protocol::Tcp(port) if port != 0 => bare.push(Protocol::Tcp(port)),
-        Protocol::Udp(port) if port != 0 => {
-            if parts.next()? != Protocol::QuicV1 {
-                return None;
-            }
-            bare.push(Protocol::Udp(port));
-            bare.push(Protocol::QuicV1);
-        }
-        _ => return None,
-    }
-    let peer = match parts.next() {
-        None => None,
-        Some(Protocol::P2p(peer)) => Some(peer),
-        Some(_) => return None,
-    };
-    parts.next().is_none().then_some(Dialable { address: bare, peer })
+    let is_supported = matches!(bare, [_, Protocol::Tcp(1..)] | [_, Protocol::Udp(1..), Protocol::QuicV1]);
+    is_supported.then(|| Dialable { address: bare.iter().cloned().collect(), peer })
 }
 
 /// Like [`dialable`], but the host may also be a name. Only the user can give such an address.

@@ -113,14 +113,9 @@ pub(super) fn io_cause(error: &io::Error) -> String {
 
 /// Returns the kind of the innermost I/O error, because transports wrap the system's error.
 fn root_kind(error: &io::Error) -> io::ErrorKind {
-    let mut source = error.get_ref().map(|inner| inner as &(dyn std::error::Error + 'static));
-    while let Some(inner) = source {
-        if let Some(inner) = inner.downcast_ref::<io::Error>() {
-            return root_kind(inner);
-        }
-        source = inner.source();
-    }
-    error.kind()
+    let inner = error.get_ref().map(|inner| inner as &(dyn std::error::Error + 'static));
+    let mut sources = std::iter::successors(inner, |inner| inner.source());
+    sources.find_map(|source| source.downcast_ref()).map_or(error.kind(), root_kind)
 }
 
 #[cfg(test)]

@@ -149,8 +149,6 @@ pub(crate) enum NetEvent {
         /// What is wrong and what to do about it, for people.
         message: String,
     },
-    /// [`Network::listeners`] has changed.
-    ListenersChanged,
 }
 
 /// A command to the network task.
@@ -413,12 +411,6 @@ impl Network {
     /// If the network task has ended.
     pub(crate) async fn subscribers(&self) -> Result<Vec<(Topic, Vec<PeerId>)>, Closed> {
         self.ask(|done| Command::Subscribers { done }).await.ok_or(Closed)
-    }
-
-    /// Makes the task panic.
-    #[cfg(test)]
-    pub(crate) async fn crash(&self) {
-        self.commands.send(Command::Crash).await.unwrap();
     }
 
     /// What was dropped, refused or wrong so far. Each minute with changes is also logged.

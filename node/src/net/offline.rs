@@ -43,21 +43,8 @@ pub(crate) fn offline(book: AddressBook, shutdown: CancellationToken) -> (Networ
             }
         }
     });
-    (
-        Network {
-            me,
-            commands,
-            judged,
-            publisher,
-            listeners,
-            peers,
-            counting,
-            entered: Entered::default(),
-            members,
-            gate: None,
-        },
-        task,
-    )
+    let entered = Entered::default();
+    (Network { me, commands, judged, publisher, listeners, peers, counting, entered, members, gate: None }, task)
 }
 
 fn take(command: Command, last: &mut u32, book: &AddressBook, members: &Members) {

@@ -106,15 +106,10 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
     let (starts, start_receiver) = mpsc::channel(QUEUE);
     let (restarts, restart_receiver) = mpsc::channel(QUEUE);
     let supervisor = Supervisor::new(shared.clone()).run(start_receiver, restart_receiver, stop.clone());
+    let watcher = watch_network(network_task, net_event_receiver, shared.clone(), rooms.clone(), stop_network.clone());
     let tasks = Tasks {
         supervisor: tokio::spawn(supervisor),
-        network: tokio::spawn(watch_network(
-            network_task,
-            net_event_receiver,
-            shared.clone(),
-            rooms.clone(),
-            stop_network.clone(),
-        )),
+        network: tokio::spawn(watcher),
         disk: tokio::spawn(watch_disk(shared.clone(), rooms.clone(), stop.clone())),
         saver: tokio::spawn(save(shared.clone(), book.clone(), homes.clone(), stop_network.clone())),
     };
@@ -215,7 +210,6 @@ async fn watch_network(
                 shared.events.emit(Event::Peer { peer_id: peer, author, connected: false, address });
             }
             NetEvent::Warning { code, message } => shared.events.emit(Event::Warning { code: code.into(), message }),
-            NetEvent::ListenersChanged => {}
         }
     }
 }

@@ -35,7 +35,7 @@ use super::{
     read_limit::{COST, ReadLimit, Strangers, USELESS},
     room_topic, topics,
 };
-use crate::net::Gate;
+use crate::net::{Gate, counters::Counting};
 
 /// How many more times a frame is charged if its sender is also its author, and says more than any node publishes.
 const OVER_ITS_SHARE: u64 = 4;
@@ -79,15 +79,13 @@ pub(in crate::net) struct Gossip {
     links: BTreeSet<PeerId>,
     control: Control,
     gated: Option<Gated>,
-    /// How many control messages were dropped since they were last asked for.
-    stripped: u64,
 }
 
 impl Gossip {
     /// # Errors
     /// If gossipsub rejects its settings.
-    pub(in crate::net) fn new(gate: Option<Gate>) -> Result<Self, String> {
-        let own = topics::Own::default();
+    pub(in crate::net) fn new(gate: Option<Gate>, counting: Arc<Counting>) -> Result<Self, String> {
+        let own = topics::Own::new(counting);
         let noted = topics::SubscriptionFilter::new(own.clone());
         Ok(Self {
             inner: gossipsub(own.clone(), noted.clone())?,
@@ -102,7 +100,6 @@ impl Gossip {
             links: BTreeSet::new(),
             control: Control::new(Instant::now()),
             gated: gate.map(Gated::new),
-            stripped: 0,
         })
     }
 
@@ -278,21 +275,6 @@ impl Gossip {
         self.paces.iter().filter(|(_, (_, pace))| pace.has_ended()).map(|(connection, _)| *connection).collect()
     }
 
-    /// Returns how many messages arrived in this node's topics since the last call, including duplicates.
-    pub(in crate::net) fn take_received(&self) -> u64 {
-        self.own.take_received()
-    }
-
-    /// Returns how many messages in foreign topics were dropped since the last call.
-    pub(in crate::net) fn take_foreign(&self) -> u64 {
-        self.own.take_foreign()
-    }
-
-    /// Returns how many control messages were dropped since the last call.
-    pub(in crate::net) fn take_stripped(&mut self) -> u64 {
-        std::mem::take(&mut self.stripped)
-    }
-
     fn paced(&mut self, connection: ConnectionId, peer: PeerId, inner: Handler) -> PacedHandler {
         let now = Instant::now();
         let pace = Arc::new(ReadLimit::new(now, self.strangers.clone()));
@@ -313,15 +295,6 @@ impl NetworkBehaviour for Gossip {
     type ConnectionHandler = PacedHandler;
     type ToSwarm = gossipsub::Event;
 
-    fn handle_pending_inbound_connection(
-        &mut self,
-        id: ConnectionId,
-        local: &Multiaddr,
-        remote: &Multiaddr,
-    ) -> Result<(), ConnectionDenied> {
-        self.inner.handle_pending_inbound_connection(id, local, remote)
-    }
-
     fn handle_established_inbound_connection(
         &mut self,
         id: ConnectionId,
@@ -331,16 +304,6 @@ impl NetworkBehaviour for Gossip {
     ) -> Result<PacedHandler, ConnectionDenied> {
         let handler = self.inner.handle_established_inbound_connection(id, peer, local, remote)?;
         Ok(self.paced(id, peer, handler))
-    }
-
-    fn handle_pending_outbound_connection(
-        &mut self,
-        id: ConnectionId,
-        peer: Option<PeerId>,
-        addresses: &[Multiaddr],
-        role: Endpoint,
-    ) -> Result<Vec<Multiaddr>, ConnectionDenied> {
-        self.inner.handle_pending_outbound_connection(id, peer, addresses, role)
     }
 
     fn handle_established_outbound_connection(
@@ -378,16 +341,17 @@ impl NetworkBehaviour for Gossip {
         let mut bytes = 0;
         if let FromHandler::Message { rpc, .. } = &mut event {
             bytes = size(rpc);
-            self.stripped += self.control.strip(Instant::now(), &mut rpc.control_msgs) as u64;
+            let stripped = self.control.strip(Instant::now(), &mut rpc.control_msgs);
             // A node subscribes to no more.
-            self.stripped += rpc.subscriptions.len().saturating_sub(MAX_TOPICS) as u64;
+            let excess = rpc.subscriptions.len().saturating_sub(MAX_TOPICS);
+            self.own.counting.gossip_controls_dropped.add_all((stripped + excess) as u64);
             rpc.subscriptions.truncate(MAX_TOPICS);
         }
         if let Some((_, pace)) = self.paces.get(&id) {
             pace.spend(Instant::now(), bytes);
         }
         if let Some(gated) = &mut self.gated {
-            self.own.add_foreign(gated.filter(peer, &mut event, &mut self.noted));
+            self.own.counting.gossip_foreign.add_all(gated.filter(peer, &mut event, &mut self.noted) as u64);
         }
         self.pass_on(peer, id, event);
     }
@@ -419,10 +383,10 @@ impl ConnectionHandler for PacedHandler {
     type ToBehaviour = <Handler as ConnectionHandler>::ToBehaviour;
     type InboundProtocol = <Handler as ConnectionHandler>::InboundProtocol;
     type OutboundProtocol = <Handler as ConnectionHandler>::OutboundProtocol;
-    type InboundOpenInfo = <Handler as ConnectionHandler>::InboundOpenInfo;
-    type OutboundOpenInfo = <Handler as ConnectionHandler>::OutboundOpenInfo;
+    type InboundOpenInfo = ();
+    type OutboundOpenInfo = ();
 
-    fn listen_protocol(&self) -> SubstreamProtocol<Self::InboundProtocol, Self::InboundOpenInfo> {
+    fn listen_protocol(&self) -> SubstreamProtocol<Self::InboundProtocol> {
         self.inner.listen_protocol()
     }
 
@@ -433,7 +397,7 @@ impl ConnectionHandler for PacedHandler {
     fn poll(
         &mut self,
         cx: &mut Context<'_>,
-    ) -> Poll<ConnectionHandlerEvent<Self::OutboundProtocol, Self::OutboundOpenInfo, Self::ToBehaviour>> {
+    ) -> Poll<ConnectionHandlerEvent<Self::OutboundProtocol, (), Self::ToBehaviour>> {
         while let Some(wait) = self.pace.wait(Instant::now()) {
             let waiting = self.waiting.get_or_insert_with(|| Box::pin(sleep(wait)));
             ready!(waiting.as_mut().poll(cx));
@@ -451,16 +415,7 @@ impl ConnectionHandler for PacedHandler {
         self.inner.on_behaviour_event(event);
     }
 
-    fn on_connection_event(
-        &mut self,
-        event: ConnectionEvent<
-            '_,
-            Self::InboundProtocol,
-            Self::OutboundProtocol,
-            Self::InboundOpenInfo,
-            Self::OutboundOpenInfo,
-        >,
-    ) {
+    fn on_connection_event(&mut self, event: ConnectionEvent<'_, Self::InboundProtocol, Self::OutboundProtocol>) {
         self.streams.0 += usize::from(event.is_inbound());
         self.streams.1 += usize::from(event.is_outbound());
         if self.streams.0.max(self.streams.1) >= MAX_STREAMS {

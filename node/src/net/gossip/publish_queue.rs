@@ -3,10 +3,7 @@
 use std::sync::Arc;
 
 use distchat_crdt::Topic;
-use tokio::sync::{
-    OwnedSemaphorePermit, Semaphore,
-    mpsc::{self, error::TryRecvError},
-};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
 /// How many bytes of frames may wait. Frames that would wait longer are useless, because anti-entropy is faster.
 const MOST_BYTES: usize = 4 * 1024 * 1024;
@@ -30,12 +27,11 @@ pub(crate) struct Publisher {
 }
 
 /// The receiving end of the queue.
-#[derive(Debug)]
-pub(crate) struct Publications(mpsc::Receiver<Publication>);
+pub(crate) type Publications = mpsc::Receiver<Publication>;
 
 pub(crate) fn queue() -> (Publisher, Publications) {
     let (queue, publications) = mpsc::channel(MOST_FRAMES);
-    (Publisher { queue, places: Arc::new(Semaphore::new(MOST_BYTES)) }, Publications(publications))
+    (Publisher { queue, places: Arc::new(Semaphore::new(MOST_BYTES)) }, publications)
 }
 
 impl Publisher {
@@ -44,23 +40,6 @@ impl Publisher {
         let bytes = u32::try_from(sealed.len()).unwrap_or(u32::MAX);
         let place = Arc::clone(&self.places).try_acquire_many_owned(bytes);
         place.is_ok_and(|place| self.queue.try_send(Publication { topic, sealed, _place: place }).is_ok())
-    }
-}
-
-impl Publications {
-    /// Returns the next frame, or `None` if there will be none.
-    pub(crate) async fn recv(&mut self) -> Option<Publication> {
-        self.0.recv().await
-    }
-
-    /// Returns the next frame if there is one already.
-    pub(crate) fn try_recv(&mut self) -> Result<Publication, TryRecvError> {
-        self.0.try_recv()
-    }
-
-    /// Closes the queue, so that no more frames can be added.
-    pub(crate) fn close(&mut self) {
-        self.0.close();
     }
 }
 

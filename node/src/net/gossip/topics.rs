@@ -13,10 +13,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     io,
-    sync::{
-        Arc, Mutex, MutexGuard, PoisonError, RwLock,
-        atomic::{AtomicU64, Ordering},
-    },
+    sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock},
 };
 
 use distchat_crdt::Topic;
@@ -26,57 +23,42 @@ use libp2p::{
 };
 
 use super::{MAX_TOPICS, room_topic};
+use crate::net::counters::Counting;
 
-/// The topics of this node's rooms, and counts of received messages.
+/// The topics of this node's rooms. It counts the received messages.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Own(Arc<Inner>);
-
-#[derive(Debug, Default)]
-struct Inner {
-    topics: RwLock<BTreeSet<Topic>>,
-    /// Messages received in this node's topics, including duplicates.
-    received: AtomicU64,
-    /// Messages received in other topics.
-    foreign: AtomicU64,
+pub(crate) struct Own {
+    topics: Arc<RwLock<BTreeSet<Topic>>>,
+    pub(super) counting: Arc<Counting>,
 }
 
 impl Own {
+    pub(super) fn new(counting: Arc<Counting>) -> Self {
+        Self { topics: Arc::default(), counting }
+    }
+
     pub(super) fn add(&self, topic: Topic) {
-        self.0.topics.write().unwrap_or_else(PoisonError::into_inner).insert(topic);
+        self.topics.write().unwrap_or_else(PoisonError::into_inner).insert(topic);
     }
 
     pub(super) fn remove(&self, topic: &Topic) {
-        self.0.topics.write().unwrap_or_else(PoisonError::into_inner).remove(topic);
-    }
-
-    /// Returns how many messages arrived in this node's topics since the last call.
-    pub(super) fn take_received(&self) -> u64 {
-        self.0.received.swap(0, Ordering::Relaxed)
-    }
-
-    /// Returns how many messages arrived in foreign topics since the last call.
-    pub(super) fn take_foreign(&self) -> u64 {
-        self.0.foreign.swap(0, Ordering::Relaxed)
-    }
-
-    pub(super) fn add_foreign(&self, messages: usize) {
-        self.0.foreign.fetch_add(messages as u64, Ordering::Relaxed);
+        self.topics.write().unwrap_or_else(PoisonError::into_inner).remove(topic);
     }
 
     fn has(&self, hash: &TopicHash) -> bool {
         room_topic(hash)
-            .is_some_and(|topic| self.0.topics.read().unwrap_or_else(PoisonError::into_inner).contains(&topic))
+            .is_some_and(|topic| self.topics.read().unwrap_or_else(PoisonError::into_inner).contains(&topic))
     }
 }
 
 impl DataTransform for Own {
     fn inbound_transform(&self, raw: RawMessage) -> io::Result<Message> {
         if !self.has(&raw.topic) {
-            self.add_foreign(1);
+            self.counting.gossip_foreign.add();
             return Err(io::Error::other("a topic that is no room's here"));
         }
         // gossipsub detects duplicates only after this.
-        self.0.received.fetch_add(1, Ordering::Relaxed);
+        self.counting.gossip_received.add();
         let RawMessage { source, data, sequence_number, topic, .. } = raw;
         Ok(Message { source, data, sequence_number, topic })
     }

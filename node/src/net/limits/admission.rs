@@ -9,28 +9,17 @@
 //! The number of connection attempts from each address is limited before that, because a handshake is work.
 
 use std::{
-    collections::{BTreeMap, BTreeSet, VecDeque},
-    convert::Infallible,
+    collections::{BTreeMap, BTreeSet},
     net::IpAddr,
-    sync::Arc,
-    task::{Context, Poll, Waker},
     time::{Duration, Instant},
 };
 
-use libp2p::{
-    Multiaddr, PeerId,
-    core::{Endpoint, transport::PortUse},
-    multiaddr::Protocol,
-    swarm::{
-        CloseConnection, ConnectionClosed, ConnectionDenied, ConnectionId, FromSwarm, ListenFailure, NetworkBehaviour,
-        THandlerInEvent, THandlerOutEvent, ToSwarm, dummy,
-    },
-};
+use libp2p::{Multiaddr, PeerId, multiaddr::Protocol, swarm::ConnectionId};
 use rand::{RngExt, SeedableRng, rngs::SmallRng};
 use thiserror::Error;
 
 use super::origin::Origin;
-use crate::net::{counters::Counting, entered::Entered};
+use crate::net::entered::Entered;
 use crate::util::token_bucket::{Rate, TokenBucket};
 
 /// How many connections opened by others there may be.
@@ -54,13 +43,17 @@ const MAX_ORIGINS: usize = 1024;
 
 /// Why a connection is refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
-enum Denied {
+pub(super) enum Denied {
     #[error("this address opens too many connections at once")]
     AttemptLimiter,
     #[error("too many connections from this address")]
     OfOne,
     #[error("too many connections")]
     Full,
+    #[error("too many connections with this peer")]
+    WithOne,
+    #[error("too many outgoing connections")]
+    Dialled,
 }
 
 /// Limits the connection attempts of each address with a token bucket.
@@ -91,6 +84,9 @@ struct InboundConnection {
     since: Instant,
 }
 
+/// A connection that makes way for another.
+pub(super) type Evicted = (PeerId, ConnectionId);
+
 /// The incoming connections.
 #[derive(Debug)]
 struct InboundConnections {
@@ -108,7 +104,7 @@ impl InboundConnections {
         id: ConnectionId,
         inbound: InboundConnection,
         entered: impl Fn(&PeerId) -> bool,
-    ) -> Result<Option<(PeerId, ConnectionId)>, Denied> {
+    ) -> Result<Option<Evicted>, Denied> {
         let mut of: BTreeMap<Origin, usize> = BTreeMap::new();
         for inbound in self.connections.values() {
             *of.entry(inbound.origin).or_default() += 1;
@@ -161,114 +157,48 @@ impl InboundConnections {
         let mut members: Vec<_> = self.connections.iter().filter(|(_, inbound)| entered(&inbound.peer)).collect();
         members.sort_by_key(|(_, inbound)| inbound.since);
         let mut origins = BTreeSet::new();
-        members
-            .into_iter()
-            .filter(|(_, inbound)| origins.insert(inbound.origin))
-            .take(KEPT)
-            .map(|(id, _)| *id)
-            .collect()
+        members.retain(|(_, inbound)| origins.insert(inbound.origin));
+        members.into_iter().take(KEPT).map(|(id, _)| *id).collect()
     }
 }
 
-/// The behaviour that admits incoming connections. It must come before the behaviours that record connections, and after
-/// those that may deny them.
-pub(crate) struct Admission {
+/// The limits on incoming connections. [`super::connections::Limits`] enforces them.
+#[derive(Debug)]
+pub(super) struct Admission {
     entered: Entered,
-    counting: Arc<Counting>,
     attempts: AttemptLimiter,
-    connections: InboundConnections,
-    leaving: VecDeque<(PeerId, ConnectionId)>,
-    waker: Option<Waker>,
+    inbound: InboundConnections,
 }
 
 impl Admission {
-    pub(crate) fn new(entered: Entered, counting: Arc<Counting>, seed: u64) -> Self {
-        let rng = SmallRng::seed_from_u64(seed);
-        Self {
-            entered,
-            counting,
-            attempts: AttemptLimiter::default(),
-            connections: InboundConnections { places: MAX_INBOUND, connections: BTreeMap::new(), rotated: None, rng },
-            leaving: VecDeque::new(),
-            waker: None,
-        }
+    pub(super) fn new(entered: Entered) -> Self {
+        let rng = SmallRng::seed_from_u64(rand::random());
+        let inbound = InboundConnections { places: MAX_INBOUND, connections: BTreeMap::new(), rotated: None, rng };
+        Self { entered, attempts: AttemptLimiter::default(), inbound }
     }
 
-    fn deny(&self, why: Denied) -> ConnectionDenied {
-        self.counting.not_admitted.add();
-        ConnectionDenied::new(why)
-    }
-}
-
-impl NetworkBehaviour for Admission {
-    type ConnectionHandler = dummy::ConnectionHandler;
-    type ToSwarm = Infallible;
-
-    fn handle_pending_inbound_connection(
-        &mut self,
-        _: ConnectionId,
-        _: &Multiaddr,
-        remote: &Multiaddr,
-    ) -> Result<(), ConnectionDenied> {
+    /// Counts the beginning of a handshake.
+    pub(super) fn attempt(&mut self, remote: &Multiaddr) -> Result<(), Denied> {
         let may = Origin::of(remote).is_none_or(|origin| self.attempts.may(Instant::now(), origin));
-        if may { Ok(()) } else { Err(self.deny(Denied::AttemptLimiter)) }
+        if may { Ok(()) } else { Err(Denied::AttemptLimiter) }
     }
 
-    fn handle_established_inbound_connection(
+    /// Admits a connection. Returns the connection that must be closed in exchange, if any.
+    pub(super) fn admit(
         &mut self,
         id: ConnectionId,
         peer: PeerId,
-        _: &Multiaddr,
         remote: &Multiaddr,
-    ) -> Result<dummy::ConnectionHandler, ConnectionDenied> {
+    ) -> Result<Option<Evicted>, Denied> {
         // Every transport here has IP addresses, so the fallback is never used.
         let origin = Origin::of(remote).unwrap_or(Origin(IpAddr::from([0, 0, 0, 0])));
         let is_quic = remote.iter().any(|part| part == Protocol::QuicV1);
         let inbound = InboundConnection { peer, origin, is_quic, since: Instant::now() };
-        let entered = self.entered.clone();
-        let leaves = self.connections.admit(id, inbound, |peer| entered.any(peer)).map_err(|why| self.deny(why))?;
-        if let Some(leaves) = leaves {
-            self.counting.evicted.add();
-            self.leaving.push_back(leaves);
-            if let Some(waker) = self.waker.take() {
-                waker.wake();
-            }
-        }
-        Ok(dummy::ConnectionHandler)
+        self.inbound.admit(id, inbound, |peer| self.entered.any(peer))
     }
 
-    fn handle_established_outbound_connection(
-        &mut self,
-        _: ConnectionId,
-        _: PeerId,
-        _: &Multiaddr,
-        _: Endpoint,
-        _: PortUse,
-    ) -> Result<dummy::ConnectionHandler, ConnectionDenied> {
-        Ok(dummy::ConnectionHandler)
-    }
-
-    fn on_swarm_event(&mut self, event: FromSwarm<'_>) {
-        match event {
-            FromSwarm::ConnectionClosed(ConnectionClosed { connection_id, .. })
-            // This never concerns an admitted connection, because no behaviour after this one denies any.
-            | FromSwarm::ListenFailure(ListenFailure { connection_id, .. }) => {
-                self.connections.connections.remove(&connection_id);
-            }
-            _ => {}
-        }
-    }
-
-    fn on_connection_handler_event(&mut self, _: PeerId, _: ConnectionId, event: THandlerOutEvent<Self>) {
-        match event {}
-    }
-
-    fn poll(&mut self, cx: &mut Context<'_>) -> Poll<ToSwarm<Infallible, THandlerInEvent<Self>>> {
-        if let Some((peer_id, connection)) = self.leaving.pop_front() {
-            return Poll::Ready(ToSwarm::CloseConnection { peer_id, connection: CloseConnection::One(connection) });
-        }
-        self.waker = Some(cx.waker().clone());
-        Poll::Pending
+    pub(super) fn closed(&mut self, id: &ConnectionId) {
+        self.inbound.connections.remove(id);
     }
 }
 

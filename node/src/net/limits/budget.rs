@@ -131,12 +131,7 @@ impl Offences {
 
     /// Removes and returns the peers whose refusal is over.
     pub(crate) fn pardon(&mut self, now: Instant) -> Vec<PeerId> {
-        let over: Vec<PeerId> =
-            self.refused.iter().filter(|(_, until)| **until <= now).map(|(peer, _)| *peer).collect();
-        for peer in &over {
-            self.refused.remove(peer);
-        }
-        over
+        self.refused.extract_if(.., |_, until| *until <= now).map(|(peer, _)| peer).collect()
     }
 }
 

@@ -1,26 +1,26 @@
-//! Limits the connections with each peer, and those that a node opens itself.
+//! Limits the connections with each peer and those that a node opens itself, and enforces [`super::admission`].
 //!
 //! libp2p's own behaviour for this (connection-limits 0.7) remembers every peer that was ever connected. So a stranger who
 //! always comes with new keys would slowly fill the memory.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::{BTreeMap, BTreeSet, VecDeque},
     convert::Infallible,
     sync::Arc,
-    task::{Context, Poll},
+    task::{Context, Poll, Waker},
 };
 
 use libp2p::{
     Multiaddr, PeerId,
     core::{Endpoint, transport::PortUse},
     swarm::{
-        ConnectionClosed, ConnectionDenied, ConnectionId, FromSwarm, NetworkBehaviour, THandlerInEvent,
-        THandlerOutEvent, ToSwarm, behaviour::ConnectionEstablished, dummy,
+        CloseConnection, ConnectionClosed, ConnectionDenied, ConnectionId, FromSwarm, NetworkBehaviour,
+        THandlerInEvent, THandlerOutEvent, ToSwarm, behaviour::ConnectionEstablished, dummy,
     },
 };
-use thiserror::Error;
 
-use crate::net::counters::Counting;
+use super::admission::{Admission, Denied, Evicted};
+use crate::net::{counters::Counting, entered::Entered};
 
 /// How many connections to found peers a node opens. With those that others open, 200 nodes form a full mesh.
 pub(crate) const MAX_FOUND_DIALLED: usize = 128;
@@ -30,30 +30,31 @@ const MAX_DIALLED: usize = MAX_FOUND_DIALLED + 16;
 /// How many connections there may be with one peer, whichever side opened them.
 const MAX_WITH_ONE: usize = 4;
 
-/// Why a connection is refused.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
-enum Denied {
-    #[error("too many connections with this peer")]
-    WithOne,
-    #[error("too many outgoing connections")]
-    Dialled,
-}
-
-/// The behaviour that enforces these limits. It must come before the behaviours that record connections.
+/// The behaviour that enforces these limits. It must come before the behaviours that record connections, and after all
+/// others that may deny them.
 #[derive(Debug)]
 pub(crate) struct Limits {
     counting: Arc<Counting>,
     with: BTreeMap<PeerId, usize>,
     dialled: BTreeSet<ConnectionId>,
+    admission: Admission,
+    leaving: VecDeque<Evicted>,
+    waker: Option<Waker>,
 }
 
 impl Limits {
-    pub(crate) fn new(counting: Arc<Counting>) -> Self {
-        Self { counting, with: BTreeMap::new(), dialled: BTreeSet::new() }
+    pub(crate) fn new(entered: Entered, counting: Arc<Counting>) -> Self {
+        let (with, dialled, leaving, waker) = Default::default();
+        Self { counting, with, dialled, admission: Admission::new(entered), leaving, waker }
     }
 
     fn may(&self, peer: &PeerId) -> Result<(), Denied> {
         if self.with.get(peer).is_some_and(|count| *count >= MAX_WITH_ONE) { Err(Denied::WithOne) } else { Ok(()) }
+    }
+
+    fn deny_inbound(&self, why: Denied) -> ConnectionDenied {
+        self.counting.not_admitted.add();
+        ConnectionDenied::new(why)
     }
 }
 
@@ -61,17 +62,31 @@ impl NetworkBehaviour for Limits {
     type ConnectionHandler = dummy::ConnectionHandler;
     type ToSwarm = Infallible;
 
-    fn handle_established_inbound_connection(
+    fn handle_pending_inbound_connection(
         &mut self,
         _: ConnectionId,
+        _: &Multiaddr,
+        remote: &Multiaddr,
+    ) -> Result<(), ConnectionDenied> {
+        self.admission.attempt(remote).map_err(|why| self.deny_inbound(why))
+    }
+
+    fn handle_established_inbound_connection(
+        &mut self,
+        id: ConnectionId,
         peer: PeerId,
         _: &Multiaddr,
-        _: &Multiaddr,
+        remote: &Multiaddr,
     ) -> Result<dummy::ConnectionHandler, ConnectionDenied> {
-        self.may(&peer).map_err(|why| {
-            self.counting.not_admitted.add();
-            ConnectionDenied::new(why)
-        })?;
+        // Admission comes last, because it may close another connection in exchange for the one that it admits.
+        let admitted = self.may(&peer).and_then(|()| self.admission.admit(id, peer, remote));
+        if let Some(evicted) = admitted.map_err(|why| self.deny_inbound(why))? {
+            self.counting.evicted.add();
+            self.leaving.push_back(evicted);
+            if let Some(waker) = self.waker.take() {
+                waker.wake();
+            }
+        }
         Ok(dummy::ConnectionHandler)
     }
 
@@ -100,12 +115,15 @@ impl NetworkBehaviour for Limits {
             }
             FromSwarm::ConnectionClosed(ConnectionClosed { peer_id, connection_id, remaining_established, .. }) => {
                 self.dialled.remove(&connection_id);
+                self.admission.closed(&connection_id);
                 if remaining_established == 0 {
                     self.with.remove(&peer_id);
                 } else {
                     self.with.insert(peer_id, remaining_established);
                 }
             }
+            // This never concerns an admitted connection, because no behaviour after this one denies any.
+            FromSwarm::ListenFailure(failed) => self.admission.closed(&failed.connection_id),
             _ => {}
         }
     }
@@ -114,7 +132,11 @@ impl NetworkBehaviour for Limits {
         match event {}
     }
 
-    fn poll(&mut self, _: &mut Context<'_>) -> Poll<ToSwarm<Infallible, THandlerInEvent<Self>>> {
+    fn poll(&mut self, cx: &mut Context<'_>) -> Poll<ToSwarm<Infallible, THandlerInEvent<Self>>> {
+        if let Some((peer_id, connection)) = self.leaving.pop_front() {
+            return Poll::Ready(ToSwarm::CloseConnection { peer_id, connection: CloseConnection::One(connection) });
+        }
+        self.waker = Some(cx.waker().clone());
         Poll::Pending
     }
 }
@@ -130,7 +152,7 @@ mod tests {
 
     impl House {
         fn empty() -> Self {
-            Self(Limits::new(Arc::default()), 0)
+            Self(Limits::new(Entered::default(), Arc::default()), 0)
         }
 
         /// Opens a connection from one side or the other. Returns its id unless it is refused.

@@ -9,7 +9,7 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-use crate::net::discovery::mdns::{self, Found, MdnsContext};
+use crate::net::discovery::mdns::{self, MdnsContext};
 
 /// How many addresses are returned at most.
 const MAX_FOUND: usize = 256;
@@ -36,7 +36,7 @@ pub async fn browse(time: Duration) -> Vec<(PeerId, Multiaddr)> {
     });
     let collecting = async {
         while let Some(batch) = batches.recv().await {
-            all.extend(batch.into_iter().map(|Found { peer, address }| (peer, address)).take(MAX_FOUND - all.len()));
+            all.extend(batch.into_iter().take(MAX_FOUND - all.len()));
         }
     };
     futures::join!(discovery, async {

@@ -128,8 +128,6 @@ impl From<Heard> for HeardFields {
 
 /// Shortens a text so that it fits into a frame.
 pub(super) fn short(mut text: String) -> String {
-    while text.len() > MAX_TEXT {
-        text.pop();
-    }
+    text.truncate(text.floor_char_boundary(MAX_TEXT));
     text
 }

@@ -21,7 +21,7 @@ use crate::net::{
     files::{FileCodec, REQUESTS_PER_PEER},
     gate::Gate,
     gossip::Gossip,
-    limits::{admission::Admission, connections::Limits},
+    limits::connections::Limits,
     probe::{self, ECHO_PROTOCOL, EchoCodec, ProbeCodec},
     sync::codec::{self, Codec},
     transport::PING_INTERVAL,
@@ -44,13 +44,12 @@ const PING_TIMEOUT: Duration = Duration::from_secs(6);
 pub(in crate::net) const IDLE: Duration = Duration::from_secs(365 * 24 * 3600);
 
 /// The node's libp2p behaviours. Their order matters: those that may deny a connection come first, because the later ones
-/// record it at once, and would keep the record of a connection that is then denied. Admission is the last one that may
-/// deny, because it may close another connection in exchange for the one that it admits.
+/// record it at once, and would keep the record of a connection that is then denied. The limits are the last that may
+/// deny, because they may close another connection in exchange for the one that they admit.
 #[derive(NetworkBehaviour)]
 pub(super) struct Behaviour {
     pub(super) refused: allow_block_list::Behaviour<BlockedPeers>,
     limits: Limits,
-    admission: Admission,
     pub(super) gossip: Gossip,
     pub(super) sync: request_response::Behaviour<Codec>,
     pub(super) probe: request_response::Behaviour<ProbeCodec>,
@@ -79,9 +78,8 @@ impl Behaviour {
         let file_streams = 2 * REQUESTS_PER_PEER + 8;
         Ok(Self {
             refused: allow_block_list::Behaviour::default(),
-            limits: Limits::new(Arc::clone(&counting)),
-            admission: Admission::new(entered, counting, rand::random()),
-            gossip: Gossip::new(gate)?,
+            limits: Limits::new(entered, Arc::clone(&counting)),
+            gossip: Gossip::new(gate, counting)?,
             sync: requests(codec::protocol(), REQUEST_TIMEOUT, MAX_REQUESTS),
             probe: requests(probe::protocol(), SHORT_TIMEOUT, SHORT_REQUESTS),
             echo: requests(ECHO_PROTOCOL, SHORT_TIMEOUT, SHORT_REQUESTS),

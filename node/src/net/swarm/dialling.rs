@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, io, time::Instant};
 
-use futures::{FutureExt, StreamExt, future::BoxFuture, stream::FuturesUnordered};
+use futures::{FutureExt, future::BoxFuture, stream::FuturesUnordered};
 use libp2p::{
     Multiaddr, PeerId, TransportError,
     swarm::{
@@ -31,16 +31,9 @@ pub(super) type Resolved = (Dial, io::Result<Vec<Multiaddr>>);
 /// The dials in progress. The dialler limits their number.
 #[derive(Default)]
 pub(super) struct Dials {
-    resolving: FuturesUnordered<BoxFuture<'static, Resolved>>,
+    pub(super) resolving: FuturesUnordered<BoxFuture<'static, Resolved>>,
     /// Each with the addresses to try if this one fails.
     connecting: BTreeMap<ConnectionId, (Dial, Vec<Multiaddr>)>,
-}
-
-impl Dials {
-    /// Waits until a name is resolved. Returns `None` if none is being resolved.
-    pub(super) async fn resolved(&mut self) -> Option<Resolved> {
-        self.resolving.next().await
-    }
 }
 
 impl Task {
@@ -118,7 +111,7 @@ impl Task {
 
     /// Whether discovery finds this peer without help.
     pub(super) fn is_nearby(&self, peer: &PeerId, address: &Multiaddr) -> bool {
-        self.dialer.has_found(peer) || ip(address).is_some_and(|ip| self.supervised.subnets().borrow().hold(ip))
+        self.dialer.has_found(peer) || ip(address).is_some_and(|ip| self.supervised.subnets.borrow().hold(ip))
     }
 
     /// Enters the addresses that work into the address book, and drops those that have expired.
@@ -137,22 +130,18 @@ impl Task {
     }
 
     fn dial_failed(&mut self, dial: Dial, error: &DialError) {
-        debug!(target = %dial.target, address = %dial.address, %error, "a dial failed");
+        debug!(target = ?dial.target, address = %dial.address, %error, "a dial failed");
         let failure = dial_failure(&dial, error);
-        let tell = self.dialer.failed(Instant::now(), &dial.target, &dial.address, failure);
-        if !tell {
+        if !self.dialer.failed(Instant::now(), &dial.target, &dial.address, failure) {
             return;
         }
         let address = &dial.address;
-        match failure {
-            Failure::Myself => self
-                .out
-                .warn("address-own", format!("{address} leads to this node itself; trying again in case that changes")),
-            _ => {
-                let why = dial_cause(error);
-                self.out
-                    .warn("unreachable", format!("cannot connect to {address} ({why}); trying again until it works"));
-            }
+        if failure == Failure::Myself {
+            let message = format!("{address} leads to this node itself; trying again in case that changes");
+            self.out.warn("address-own", message);
+        } else {
+            let why = dial_cause(error);
+            self.out.warn("unreachable", format!("cannot connect to {address} ({why}); trying again until it works"));
         }
     }
 }
@@ -193,18 +182,15 @@ fn dial_failure(dial: &Dial, error: &DialError) -> Failure {
 /// Says briefly why a dial failed.
 fn dial_cause(error: &DialError) -> String {
     let DialError::Transport(errors) = error else { return error.to_string() };
-    let innermost = errors.iter().map(|(_, error)| match error {
-        TransportError::Other(error) => innermost(error),
-        TransportError::MultiaddrNotSupported(_) => "not an address to dial".to_owned(),
-    });
-    innermost.last().unwrap_or_else(|| error.to_string())
+    match errors.last() {
+        Some((_, TransportError::Other(error))) => innermost(error),
+        Some((_, TransportError::MultiaddrNotSupported(_))) => "not an address to dial".to_owned(),
+        None => error.to_string(),
+    }
 }
 
 fn innermost(error: &io::Error) -> String {
-    let mut source: &dyn std::error::Error = error;
-    if let Some(inner) = error.get_ref() {
-        source = inner;
-    }
+    let mut source: &dyn std::error::Error = error.get_ref().map_or(error, |inner| inner);
     while let Some(inner) = source.source() {
         source = inner;
     }

@@ -111,9 +111,6 @@ impl Task {
                     debug!(%peer, %error, "no answer to a ping");
                 }
             }
-            BehaviourEvent::Admission(never) | BehaviourEvent::Limits(never) | BehaviourEvent::Refused(never) => {
-                match never {}
-            }
         }
     }
 
@@ -203,15 +200,12 @@ impl Task {
         self.review_gate();
     }
 
-    fn listeners_changed(&mut self) {
+    fn listeners_changed(&self) {
         let me = *self.swarm.local_peer_id();
         self.supervised.members().listening(now_ms(), self.listeners.addresses());
         let addresses = self.listeners.addresses().cloned();
         self.out.listeners.send_replace(addresses.filter_map(|address| address.with_p2p(me).ok()).collect());
         self.review_gate();
-        if self.started {
-            self.out.event(NetEvent::ListenersChanged);
-        }
     }
 
     fn on_gossip(&mut self, topic: &Topic, ticket: GossipTicket, frame: Vec<u8>) {

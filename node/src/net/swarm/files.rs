@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use distchat_crdt::file::wire::{Request, Response};
-use futures::{FutureExt, StreamExt, future::BoxFuture, stream::FuturesUnordered};
+use futures::{FutureExt, future::BoxFuture, stream::FuturesUnordered};
 use libp2p::{
     PeerId,
     request_response::{Event, Message, OutboundRequestId, ResponseChannel},
@@ -17,21 +17,14 @@ use crate::net::{FileReply, FileRequest};
 /// How many requests of peers may wait for the file service.
 const MAX_SERVING: usize = 1024;
 
-type Served = (ResponseChannel<FileReply>, FileReply);
+pub(super) type Served = (ResponseChannel<FileReply>, FileReply);
 
 /// The open requests in both directions.
 #[derive(Default)]
 pub(super) struct FileRequests {
     /// The file service bounds their number.
     outbound: HashMap<OutboundRequestId, oneshot::Sender<Response>>,
-    serving: FuturesUnordered<BoxFuture<'static, Served>>,
-}
-
-impl FileRequests {
-    /// Waits for the next answer of the file service. Returns `None` if none is due.
-    pub(super) async fn next(&mut self) -> Option<Served> {
-        self.serving.next().await
-    }
+    pub(super) serving: FuturesUnordered<BoxFuture<'static, Served>>,
 }
 
 impl Task {
@@ -65,7 +58,7 @@ impl Task {
 
     fn serve_file(&mut self, peer: PeerId, request: Request, channel: ResponseChannel<FileReply>) {
         let is_member = self.rooms.of_topic(&request.topic).is_some_and(|room| self.rooms.entered.has(&peer, room));
-        let Some(service) = self.supervised.files().filter(|_| is_member) else {
+        let Some(service) = self.supervised.config.files.as_ref().filter(|_| is_member) else {
             return self.answer_file((channel, Response::Absent.into()));
         };
         let (reply, answer) = oneshot::channel();

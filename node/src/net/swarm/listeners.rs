@@ -86,7 +86,7 @@ impl Listeners {
                 }
                 Err(error) if asked_for || self.slots.is_empty() => return Err(error),
                 Err(error) if is_ipv6(&address) => debug!(%error, "no IPv6"),
-                Err(error) => self.supervised.out().warn("listen-failed", error.to_string()),
+                Err(error) => self.supervised.out.warn("listen-failed", error.to_string()),
             }
             self.slots.push(Slot { address, listener, retry });
             drop(reservation.take());
@@ -115,7 +115,7 @@ impl Listeners {
                     (slot.listener, slot.retry) = (Some(listener), None);
                 }
                 Err(error) if late && !replace(&mut retry.warned, true) => {
-                    self.supervised.out().warn("listen-failed", format!("{error}; trying again every second"));
+                    self.supervised.out.warn("listen-failed", format!("{error}; trying again every second"));
                 }
                 Err(_) => {}
             }
@@ -165,11 +165,11 @@ fn listen_on(swarm: &mut Swarm<Behaviour>, address: &Multiaddr, check: bool) -> 
 fn probe(address: &Multiaddr) -> Result<(), NetError> {
     let Some(ip) = ip(address) else { return Ok(()) };
     let bound = match address.iter().nth(1) {
-        Some(Protocol::Tcp(port)) if port != 0 => port::bind((ip, port).into(), Type::STREAM).map(drop),
-        Some(Protocol::Udp(port)) if port != 0 => port::bind((ip, port).into(), Type::DGRAM).map(drop),
-        _ => Ok(()),
+        Some(Protocol::Tcp(port @ 1..)) => port::bind((ip, port).into(), Type::STREAM),
+        Some(Protocol::Udp(port @ 1..)) => port::bind((ip, port).into(), Type::DGRAM),
+        _ => return Ok(()),
     };
-    bound.map_err(|error| NetError::Listen { address: address.clone(), cause: io_cause(&error) })
+    bound.map(drop).map_err(|error| NetError::Listen { address: address.clone(), cause: io_cause(&error) })
 }
 
 fn port(address: &Multiaddr) -> Option<u16> {

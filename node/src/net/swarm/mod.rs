@@ -40,7 +40,7 @@ use super::{
     Command, Judged, NetEvent,
     counters::{Counters, Counting},
     discovery::{
-        dial::{Dialer, Source, Target},
+        dial::{Dialer, Source},
         mdns::Found,
         rundir::RunDirEvent,
     },
@@ -94,8 +94,6 @@ struct Task {
     notices: Notices,
     listeners: Listeners,
     ends: Teardown,
-    /// The first listening addresses are known. From now on, changes are reported as events.
-    started: bool,
     /// When this node last published a frame.
     published: Option<Instant>,
     supervised: Arc<Supervised>,
@@ -174,15 +172,15 @@ impl Task {
                     self.publish_due(&mut inputs.publications).await;
                 }
                 Some(answer) = self.answers.next(), if !self.answers.is_empty() => self.send_answer(answer),
-                Some(done) = self.probed.next() => self.answer_probe(done),
-                Some(served) = self.files.next() => self.answer_file(served),
+                Some(done) = self.probed.working.next() => self.answer_probe(done),
+                Some(served) = self.files.serving.next() => self.answer_file(served),
                 _ = retry.tick(), if self.rooms.waiting() => self.rooms.flush(),
                 _ = wake.tick(), if self.rooms.are_due() => self.rooms.wake_due(),
                 _ = member_updates.tick(), if has_member_updates => self.send_member_updates(),
-                Some(resolved) = self.dials.resolved() => self.on_resolved(resolved),
+                Some(resolved) = self.dials.resolving.next() => self.on_resolved(resolved),
                 Some(event) = inputs.run_dir_events.recv() => self.on_run_dir(event),
                 Some(found) = inputs.found.recv() => {
-                    for Found { peer, address } in found {
+                    for (peer, address) in found {
                         self.dialer.seen(Instant::now(), Source::Network, peer, &address);
                     }
                 }
@@ -391,14 +389,7 @@ impl Task {
             let how = if self.rooms.entered.any(&peer) { "with messages" } else { "without having entered a room" };
             self.refuse_because(peer, &format!("it floods this node {how}"));
         }
-        let received = self.swarm.behaviour().gossip.take_received();
-        self.out.counting.gossip_received.add_all(received);
-        let foreign = self.swarm.behaviour().gossip.take_foreign();
-        self.out.counting.gossip_foreign.add_all(foreign);
-        let stripped = self.swarm.behaviour_mut().gossip.take_stripped();
-        self.out.counting.gossip_controls_dropped.add_all(stripped);
-        let displaced = self.rooms.take_displaced();
-        self.out.counting.gossip_dropped.add_all(displaced);
+        self.out.counting.gossip_dropped.add_all(self.rooms.take_displaced());
         for peer in self.offences.pardon(now) {
             self.swarm.behaviour_mut().refused.unblock_peer(peer);
         }
@@ -418,13 +409,4 @@ impl Task {
 
 fn is_loopback(address: &Multiaddr) -> bool {
     super::address::ip(address).is_some_and(|ip| ip.is_loopback())
-}
-
-impl std::fmt::Display for Target {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            Self::Found(peer) => peer.fmt(f),
-            Self::Wanted(address) => address.fmt(f),
-        }
-    }
 }

@@ -21,7 +21,7 @@ const SETTLED: Duration = Duration::from_secs(3);
 pub(super) struct Peers(BTreeMap<PeerId, Peer>);
 
 /// A connected peer.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Peer {
     connections: BTreeMap<ConnectionId, Connection>,
     /// The peer has shown that it speaks the protocol.
@@ -80,9 +80,7 @@ impl Peers {
     /// Records a new connection. Returns true if it is the peer's first.
     pub(super) fn opened(&mut self, now: Instant, id: PeerId, connection: ConnectionId, address: Multiaddr) -> bool {
         let first = !self.0.contains_key(&id);
-        let peer =
-            self.0.entry(id).or_insert_with(|| Peer { connections: BTreeMap::new(), ready: false, prober: false });
-        peer.connections.insert(connection, Connection { address, since: now });
+        self.0.entry(id).or_default().connections.insert(connection, Connection { address, since: now });
         first
     }
 
@@ -90,10 +88,10 @@ impl Peers {
     /// one connection at once. So if one opens another later, and from another host, the old connection leads nowhere any
     /// more.
     pub(super) fn left(&self, now: Instant, id: &PeerId, address: &Multiaddr) -> impl Iterator<Item = Multiaddr> {
-        let settled = |connection: &&Connection| now.saturating_duration_since(connection.since) >= SETTLED;
+        let settled = move |connection: &&Connection| now.saturating_duration_since(connection.since) >= SETTLED;
         let connections = self.0.get(id).into_iter().flat_map(|peer| peer.connections.values());
-        let left = connections.filter(settled).filter(|connection| ip(&connection.address) != ip(address));
-        left.map(|connection| connection.address.clone()).collect::<Vec<_>>().into_iter()
+        let left = connections.filter(settled).filter(move |connection| ip(&connection.address) != ip(address));
+        left.map(|connection| connection.address.clone())
     }
 
     /// Removes a connection that has ended.

@@ -3,7 +3,7 @@
 
 use std::{net::IpAddr, time::Instant};
 
-use futures::{FutureExt, StreamExt, future::BoxFuture, stream::FuturesUnordered};
+use futures::{FutureExt, future::BoxFuture, stream::FuturesUnordered};
 use libp2p::{
     PeerId, identify,
     request_response::{Event, Message, ResponseChannel},
@@ -27,14 +27,7 @@ pub(super) type Done = (ResponseChannel<Answer>, Answer);
 #[derive(Default)]
 pub(super) struct Probes {
     rates: Rates,
-    working: FuturesUnordered<BoxFuture<'static, Done>>,
-}
-
-impl Probes {
-    /// Waits for the next answer. Returns `None` if no request is being processed.
-    pub(super) async fn next(&mut self) -> Option<Done> {
-        self.working.next().await
-    }
+    pub(super) working: FuturesUnordered<BoxFuture<'static, Done>>,
 }
 
 /// Whether a peer is a prober, which only wants to test the network. A node of another version also supports these
@@ -72,7 +65,7 @@ impl Task {
             return self.answer_probe((channel, Answer::Refused(Refusal::Often)));
         }
         debug!(%peer, %asker, ?request, "asked about the network");
-        let helping = helper::help(request, asker, self.supervised.mdns()).map(|answer| (channel, answer));
+        let helping = helper::help(request, asker, self.supervised.config.mdns).map(|answer| (channel, answer));
         self.probed.working.push(helping.boxed());
     }
 

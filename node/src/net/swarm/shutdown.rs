@@ -78,18 +78,15 @@ impl Task {
         if self.published.is_none_or(|at| at.elapsed() > LATELY) {
             return Vec::new();
         }
-        let peers: Vec<PeerId> =
-            self.peers.ready().map(|(peer, _)| peer).filter(|peer| !except.contains(peer)).collect();
-        peers
-            .into_iter()
-            .map(|peer| {
-                // No room has this handle, so the question costs the peer nothing.
-                let nothing = Request::Have(Have { handle: 0, keys: List::default() });
-                let id = self.swarm.behaviour_mut().sync.send_request(&peer, Ok(nothing));
-                self.outbound.sent(id, peer, Vec::new());
-                id
-            })
-            .collect()
+        let mut asked = Vec::new();
+        for (peer, _) in self.peers.ready().filter(|(peer, _)| !except.contains(peer)) {
+            // No room has this handle, so the question costs the peer nothing.
+            let nothing = Request::Have(Have { handle: 0, keys: List::default() });
+            let id = self.swarm.behaviour_mut().sync.send_request(&peer, Ok(nothing));
+            self.outbound.sent(id, peer, Vec::new());
+            asked.push(id);
+        }
+        asked
     }
 
     /// Waits until `count` of these questions have been answered or have failed.
@@ -103,10 +100,9 @@ impl Task {
     /// Closes all connections, and waits a moment until the peers know.
     pub(super) async fn disconnect_all(mut self) {
         // There is no need to leave the topics first, since the end of a connection implies it.
-        let peers: Vec<PeerId> = self.peers.all().copied().collect();
-        for peer in peers {
+        for peer in self.peers.all() {
             // This fails if the peer has disconnected by itself.
-            let _ = self.swarm.disconnect_peer_id(peer);
+            let _ = self.swarm.disconnect_peer_id(*peer);
         }
         // Peers that take longer notice by themselves that this node has gone.
         let _ = timeout(FAREWELL, async {

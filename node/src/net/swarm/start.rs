@@ -83,43 +83,31 @@ pub(crate) async fn start(
     }
     info!(peer = %me, listeners = ?listeners.borrow(), "listening");
 
-    let (commands_in, commands) = mpsc::channel(COMMANDS);
-    let (judged_in, judged) = mpsc::channel(JUDGED);
+    let (commands, command_queue) = mpsc::channel(COMMANDS);
+    let (judged, verdicts) = mpsc::channel(JUDGED);
     let (publisher, publications) = publish_queue::queue();
     let (run_dir_in, run_dir_events) = mpsc::channel(LISTINGS);
     let (found_in, found) = mpsc::channel(FINDS);
     let dir = run_dir.map(|dir| rundir::run(dir, me, listeners.clone(), run_dir_in, shutdown.clone()));
-    let mdns = supervised.mdns().then(|| {
+    let mdns = supervised.config.mdns.then(|| {
         mdns::run(mdns::MdnsContext {
             me,
             listeners: listeners.clone(),
             peers: peers.clone(),
             found: found_in,
-            subnets: supervised.subnets().clone(),
-            events: supervised.out().events.clone(),
+            subnets: supervised.subnets.clone(),
+            events: supervised.out.events.clone(),
             counting: Arc::clone(&counting),
             shutdown: shutdown.clone(),
         })
     });
-    let running =
-        supervision::keep(supervised, task, Inputs { commands, judged, publications, run_dir_events, found, shutdown });
+    let inputs = Inputs { commands: command_queue, judged: verdicts, publications, run_dir_events, found, shutdown };
+    let running = supervision::keep(supervised, task, inputs);
     let beside = join_all(dir.map(tokio::spawn).into_iter().chain(mdns.map(tokio::spawn)));
     // These run in one task with the swarm. So whoever awaits its end knows that the run directory is clean and nothing
     // listens.
     let handle = tokio::spawn(async move { futures::join!(running, beside).0 });
-    let network = Network {
-        me,
-        commands: commands_in,
-        judged: judged_in,
-        publisher,
-        listeners,
-        peers,
-        counting,
-        entered,
-        members,
-        gate,
-    };
-    Ok((network, handle))
+    Ok((Network { me, commands, judged, publisher, listeners, peers, counting, entered, members, gate }, handle))
 }
 
 /// Creates a task that listens and is in all rooms joined so far.
@@ -131,15 +119,13 @@ pub(super) async fn task(
     addresses: Vec<Multiaddr>,
     start: Start,
 ) -> Result<Box<Task>, NetError> {
-    let keypair = supervised.keypair();
+    let Supervised { keypair, entered, out, .. } = &**supervised;
     let ends = Teardown::default();
     let me = keypair.public().to_peer_id();
-    let transport =
-        transport::build(keypair, ends.clone(), supervised.out().counting.clone()).map_err(NetError::Setup)?;
-    let transport = Handshakes::new(transport, supervised.out().counting.clone()).boxed();
-    let behaviour =
-        Behaviour::new(keypair, supervised.entered(), supervised.gate().cloned(), supervised.out().counting.clone())
-            .map_err(NetError::Setup)?;
+    let transport = transport::build(keypair, ends.clone(), out.counting.clone()).map_err(NetError::Setup)?;
+    let transport = Handshakes::new(transport, out.counting.clone()).boxed();
+    let gate = supervised.gate().cloned();
+    let behaviour = Behaviour::new(keypair, entered.clone(), gate, out.counting.clone()).map_err(NetError::Setup)?;
     let settings = libp2p::swarm::Config::with_tokio_executor()
         .with_idle_connection_timeout(IDLE)
         // A request follows the name of its protocol at once, which saves a round trip.
@@ -148,7 +134,7 @@ pub(super) async fn task(
         .with_max_negotiating_inbound_streams(transport::MAX_STREAMS);
     let mut task = Box::new(Task {
         swarm: Swarm::new(transport, behaviour, me, settings),
-        rooms: Rooms::new(supervised.entered()),
+        rooms: Rooms::new(entered.clone()),
         peers: Peers::default(),
         dialer: Dialer::new(me, rand::random()),
         dials: Dials::default(),
@@ -162,10 +148,9 @@ pub(super) async fn task(
         notices: Notices::default(),
         listeners: Listeners::new(supervised.clone()),
         ends,
-        started: false,
         published: None,
         supervised: supervised.clone(),
-        out: supervised.out().clone(),
+        out: out.clone(),
     });
     supervised.restore(&mut task)?;
     task.listeners.start(&mut task.swarm, addresses, start)?;
@@ -193,5 +178,4 @@ async fn first_addresses(task: &mut Task) {
     if more.await.is_err() {
         debug!("so much happens that the own addresses may not all be known");
     }
-    task.started = true;
 }

@@ -9,13 +9,13 @@ use std::{
 
 use distchat_crdt::{Topic, sync::GossipKey};
 use libp2p::{Multiaddr, identity::Keypair};
-use tokio::sync::{mpsc, watch};
+use tokio::sync::watch;
 use tracing::{debug, error};
 
 use super::{Inputs, Outputs, Task, listeners::Start, start};
 use crate::{
     net::{
-        FileRequest, Gate, NetConfig, NetError, NetEvent, NetInput,
+        Gate, NetConfig, NetError, NetEvent, NetInput,
         address::dialable_or_named,
         discovery::{
             address_book::AddressBook,
@@ -32,16 +32,17 @@ use crate::{
 
 /// The state of the network that does not depend on the task.
 pub(super) struct Supervised {
-    keypair: Keypair,
-    config: NetConfig,
-    out: Outputs,
-    entered: Entered,
+    pub(super) keypair: Keypair,
+    pub(super) config: NetConfig,
+    pub(super) out: Outputs,
+    /// Which peers have entered which rooms.
+    pub(super) entered: Entered,
     members: Members,
-    subnets: watch::Sender<Subnets>,
+    pub(super) subnets: watch::Sender<Subnets>,
     state: Mutex<MutableState>,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct MutableState {
     rooms: BTreeMap<u32, (Topic, Option<GossipKey>, Inbox)>,
     topics: BTreeMap<Topic, u32>,
@@ -64,38 +65,12 @@ impl Supervised {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(super) fn keypair(&self) -> &Keypair {
-        &self.keypair
-    }
-
-    pub(super) fn mdns(&self) -> bool {
-        self.config.mdns
-    }
-
-    /// The queue to the file service.
-    pub(super) fn files(&self) -> Option<&mpsc::Sender<FileRequest>> {
-        self.config.files.as_ref()
-    }
-
     pub(super) fn gate(&self) -> Option<&Gate> {
         self.config.gate.as_ref()
     }
 
-    pub(super) fn out(&self) -> &Outputs {
-        &self.out
-    }
-
-    /// Which peers have entered which rooms.
-    pub(super) fn entered(&self) -> Entered {
-        self.entered.clone()
-    }
-
     pub(super) fn members(&self) -> MutexGuard<'_, Roster> {
         self.members.roster()
-    }
-
-    pub(super) fn subnets(&self) -> &watch::Sender<Subnets> {
-        &self.subnets
     }
 
     pub(super) fn book(&self) -> &AddressBook {
@@ -109,10 +84,7 @@ impl Supervised {
 
     /// The configured addresses to listen on, or else those at which the system chooses the ports.
     pub(super) fn listen_first(&self) -> Vec<Multiaddr> {
-        if self.asked_for() {
-            return self.config.listen.clone();
-        }
-        port::addresses(0)
+        if self.asked_for() { self.config.listen.clone() } else { port::addresses(0) }
     }
 
     /// Records a room that has joined.
@@ -164,10 +136,7 @@ impl Supervised {
 
     /// Gives a new task the rooms and addresses of the previous one.
     pub(super) fn restore(&self, task: &mut Task) -> Result<(), NetError> {
-        let (rooms, wanted) = {
-            let state = self.state();
-            (state.rooms.clone(), state.wanted.clone())
-        };
+        let MutableState { rooms, wanted, .. } = self.state().clone();
         for (address, reason) in &wanted {
             task.dialer.want(Instant::now(), address, *reason)?;
         }

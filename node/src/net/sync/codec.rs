@@ -63,6 +63,13 @@ pub(crate) enum Malformed {
     TooSlow,
 }
 
+/// Reading ends with such an error, so that `?` passes it on like any other.
+impl From<Malformed> for io::Error {
+    fn from(malformed: Malformed) -> Self {
+        Self::new(io::ErrorKind::InvalidData, malformed)
+    }
+}
+
 /// A received request: decoded, or the reason why it cannot be.
 pub(crate) type Incoming = Result<Request, Malformed>;
 
@@ -107,17 +114,18 @@ pub(crate) fn encode<T: Serialize>(value: &T) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-async fn read_length<T: AsyncRead + Unpin>(io: &mut T) -> io::Result<Result<usize, Malformed>> {
+/// Reads the length of a frame, which may have at most `max` bytes.
+pub(crate) async fn read_length<T: AsyncRead + Unpin>(io: &mut T, max: usize) -> io::Result<usize> {
     let mut length = [0; 4];
     io.read_exact(&mut length).await?;
     let length = usize::try_from(u32::from_be_bytes(length)).unwrap_or(usize::MAX);
-    Ok(if length > MAX_FRAME { Err(Malformed::TooLong(length)) } else { Ok(length) })
+    if length > max { Err(Malformed::TooLong(length).into()) } else { Ok(length) }
 }
 
 /// Waits until the asker has closed its direction. Any further data is an error.
-pub(crate) async fn end<T: AsyncRead + Unpin>(io: &mut T) -> io::Result<Result<(), Malformed>> {
+pub(crate) async fn end<T: AsyncRead + Unpin>(io: &mut T) -> io::Result<()> {
     let more = io.read(&mut [0]).await?;
-    Ok(if more == 0 { Ok(()) } else { Err(Malformed::Behind) })
+    if more == 0 { Ok(()) } else { Err(Malformed::Behind.into()) }
 }
 
 /// Reads the next piece of a frame. Memory is allocated for what arrives, not for what was announced.
@@ -130,10 +138,11 @@ async fn read_piece<T: AsyncRead + Unpin>(io: &mut T, missing: usize) -> io::Res
 impl Codec {
     /// Runs one step of reading a request.
     async fn in_time<T>(&self, step: impl Future<Output = io::Result<T>>) -> io::Result<T> {
-        timeout(self.grace * PIECE_GRACES, step).await.map_err(|_| io::Error::other(Malformed::TooSlow))?
+        timeout(self.grace * PIECE_GRACES, step).await.map_err(|_| Malformed::TooSlow)?
     }
 
-    async fn read_body<T: AsyncRead + Unpin>(&self, io: &mut T, length: usize) -> io::Result<Incoming> {
+    async fn read_frame<T: AsyncRead + Unpin>(&self, io: &mut T) -> io::Result<Request> {
+        let length = timeout(self.grace, read_length(io, MAX_FRAME)).await.map_err(|_| Malformed::TooSlow)??;
         let mut read = self.long_reads.begin();
         let put_off = read.put_off();
         tokio::select! {
@@ -147,12 +156,12 @@ impl Codec {
         io: &mut T,
         length: usize,
         read: &mut LongRead<'_>,
-    ) -> io::Result<Incoming> {
+    ) -> io::Result<Request> {
         let mut pieces = Buffer::default();
         if length > MAX_QUESTION {
             let start = self.in_time(read_piece(io, OFFER.len())).await?;
             if start != OFFER {
-                return Ok(Err(Malformed::TooLong(length)));
+                return Err(Malformed::TooLong(length).into());
             }
             pieces.push(start);
         }
@@ -162,10 +171,8 @@ impl Codec {
             pieces.push(piece);
         }
         // The decoded value is not part of the shared limit. So it is created only when nothing is awaited any more.
-        if let Err(behind) = self.in_time(end(io)).await? {
-            return Ok(Err(behind));
-        }
-        Ok(decode(pieces))
+        self.in_time(end(io)).await?;
+        Ok(decode(pieces)?)
     }
 }
 
@@ -178,14 +185,7 @@ impl request_response::Codec for Codec {
     where
         T: AsyncRead + Unpin + Send,
     {
-        let length = match timeout(self.grace, read_length(io)).await {
-            Err(_) => return Ok(Err(Malformed::TooSlow)),
-            Ok(length) => match length? {
-                Ok(length) => length,
-                Err(malformed) => return Ok(Err(malformed)),
-            },
-        };
-        let read = self.read_body(io, length).await.or_else(|error| error.downcast().map(Err))?;
+        let read = self.read_frame(io).await.map(Ok).or_else(|error| error.downcast().map(Err))?;
         if read == Err(Malformed::Crowded) {
             // The asker reads the answer only after it has sent its whole request.
             let _ = timeout(self.grace, copy(io, &mut sink())).await;
@@ -197,13 +197,12 @@ impl request_response::Codec for Codec {
     where
         T: AsyncRead + Unpin + Send,
     {
-        let invalid = |malformed| io::Error::new(io::ErrorKind::InvalidData, malformed);
-        let length = read_length(io).await?.map_err(invalid)?;
+        let length = read_length(io, MAX_FRAME).await?;
         let mut pieces = Buffer::default();
         while pieces.arrived() < length {
             pieces.push(read_piece(io, length - pieces.arrived()).await?);
         }
-        decode(pieces).map_err(invalid)
+        Ok(decode(pieces)?)
     }
 
     async fn write_request<T>(&mut self, _: &StreamProtocol, io: &mut T, request: Incoming) -> io::Result<()>

@@ -21,7 +21,7 @@ use tokio::sync::mpsc::{
     error::{TryRecvError, TrySendError},
 };
 
-use crate::{net::NetInput, util::boxed};
+use crate::net::NetInput;
 
 /// The number of bytes of messages at which an inbox is full.
 const FULL: usize = 16 * 1024;
@@ -38,7 +38,8 @@ pub(crate) trait Doorbell: Debug + Send + Sync {
     fn answer(&self, asker: &PeerId, request: &Request) -> Option<Response>;
 }
 
-/// An input, and how many bytes of messages it carries.
+/// An input, and how many bytes of messages it carries. It is queued in a box, because even an empty channel of tokio has
+/// space for 32 values.
 #[derive(Debug)]
 struct SizedInput {
     input: NetInput,
@@ -56,13 +57,13 @@ pub(crate) struct InputSender {
 /// The receiving end of an inbox.
 #[derive(Debug)]
 pub(crate) struct Inputs {
-    receiver: boxed::Receiver<SizedInput>,
+    receiver: mpsc::Receiver<Box<SizedInput>>,
     held: Arc<AtomicUsize>,
 }
 
 /// Creates both ends of an inbox with this many places.
 pub(crate) fn inputs(places: usize) -> (InputSender, Inputs) {
-    let (sender, receiver) = boxed::channel(places);
+    let (sender, receiver) = mpsc::channel(places);
     let held = Arc::new(AtomicUsize::new(0));
     (InputSender { sender, held: Arc::clone(&held) }, Inputs { receiver, held })
 }
@@ -70,14 +71,12 @@ pub(crate) fn inputs(places: usize) -> (InputSender, Inputs) {
 impl Inputs {
     /// Returns the next input, or `None` if there will be none.
     pub(crate) async fn recv(&mut self) -> Option<NetInput> {
-        let weighed = self.receiver.recv().await?;
-        Some(self.open(weighed))
+        self.receiver.recv().await.map(|sized| self.open(*sized))
     }
 
     /// Returns the next input if there is one already.
     pub(crate) fn try_recv(&mut self) -> Result<NetInput, TryRecvError> {
-        let weighed = self.receiver.try_recv()?;
-        Ok(self.open(weighed))
+        self.receiver.try_recv().map(|sized| self.open(*sized))
     }
 
     /// Whether no input is waiting.
@@ -144,7 +143,7 @@ impl Place<'_> {
 
 impl NetInput {
     /// How many bytes of messages the input carries, if there can be many.
-    fn message_bytes(&self) -> usize {
+    pub(crate) fn message_bytes(&self) -> usize {
         match self {
             Self::Gossip { frame, .. } => frame.len(),
             Self::Request { request: Request::Offer(offer), .. } => offer.messages.len(),

@@ -88,19 +88,9 @@ impl LongReads {
     }
 
     fn begin_at(&self, began: Instant) -> LongRead<'_> {
-        let progress = Progress {
-            began,
-            bytes: AtomicU64::new(0),
-            waited: AtomicU64::new(0),
-            waits: AtomicBool::new(false),
-            put_off: Notify::new(),
-        };
-        LongRead {
-            all: self,
-            number: self.last.fetch_add(1, Ordering::Relaxed),
-            progress: Arc::new(progress),
-            held: None,
-        }
+        let (bytes, waited, waits, put_off) = Default::default();
+        let progress = Arc::new(Progress { began, bytes, waited, waits, put_off });
+        LongRead { all: self, number: self.last.fetch_add(1, Ordering::Relaxed), progress, held: None }
     }
 
     /// Nothing can panic while the lock is held.
@@ -112,21 +102,13 @@ impl LongReads {
     fn put_off_a_slower_one(&self, than: &Progress) {
         let now = Instant::now();
         let mut holding = self.holding();
-        let slowest = holding
-            .iter()
-            .filter(|(_, other)| other.yields(now))
-            .map(|(number, other)| (other.rate(now), *number))
-            .min();
-        let put_off =
-            slowest.filter(|(rate, _)| *rate < than.rate(now)).and_then(|(_, number)| holding.remove(&number));
-        if let Some(put_off) = put_off {
-            put_off.put_off.notify_one();
+        let yielding = holding.iter().filter(|(_, other)| other.yields(now));
+        if let Some((rate, number)) = yielding.map(|(number, other)| (other.rate(now), *number)).min()
+            && rate < than.rate(now)
+            && let Some(slowest) = holding.remove(&number)
+        {
+            slowest.put_off.notify_one();
         }
-    }
-
-    #[cfg(test)]
-    pub(super) fn free(&self) -> usize {
-        self.memory.available_permits()
     }
 }
 
@@ -169,14 +151,14 @@ impl<'a> LongRead<'a> {
     }
 
     async fn wait(&self, kib: u32) -> io::Result<SemaphorePermit<'a>> {
-        let _place = self.all.waiting.try_acquire().map_err(|_| crowded())?;
+        let _place = self.all.waiting.try_acquire().map_err(|_| Malformed::Crowded)?;
         let (progress, since) = (&self.progress, Instant::now());
         progress.waits.store(true, Ordering::Relaxed);
         let more = timeout(PATIENCE, self.all.memory.acquire_many(kib)).await;
         progress.waits.store(false, Ordering::Relaxed);
         progress.waited.fetch_add(since.elapsed().as_millis() as u64, Ordering::Relaxed);
         // The semaphore is never closed.
-        more.map_err(|_| crowded())?.map_err(|_| crowded())
+        more.ok().and_then(Result::ok).ok_or_else(|| Malformed::Crowded.into())
     }
 
     /// Waits until the request is put off in favour of another. Returns the error to end with.
@@ -184,7 +166,7 @@ impl<'a> LongRead<'a> {
         let progress = Arc::clone(&self.progress);
         async move {
             progress.put_off.notified().await;
-            crowded()
+            Malformed::Crowded.into()
         }
     }
 }
@@ -197,15 +179,17 @@ impl Drop for LongRead<'_> {
     }
 }
 
-fn crowded() -> io::Error {
-    io::Error::other(Malformed::Crowded)
-}
-
 #[cfg(test)]
 mod tests {
     use futures::future::join_all;
 
     use super::*;
+
+    impl LongReads {
+        pub(in crate::net::sync) fn free(&self) -> usize {
+            self.memory.available_permits()
+        }
+    }
 
     const MIB: usize = 1024 * 1024;
 

@@ -79,8 +79,7 @@ impl Rooms {
                 break;
             }
         }
-        self.topics.insert(topic, self.last);
-        self.rooms.insert(self.last, Room { topic, inbox, backlog: VecDeque::new(), fair: FairQueue::default() });
+        self.rejoin(self.last, topic, inbox);
         for peer in peers {
             self.deliver(self.last, NetInput::PeerUp { peer });
         }
@@ -240,30 +239,26 @@ impl Rooms {
 
     /// Passes a request to the room or rooms that it concerns. `room_for` is roughly how many bytes the response may have.
     pub(crate) fn ask(&mut self, peer: PeerId, request: Request, room_for: usize) -> Asked {
-        let handle = match &request {
-            Request::Hello(_) => None,
-            Request::Enter(enter) => self.of_topic(&enter.topic).or_else(|| self.of_topic(&RECEPTION)),
-            Request::Nodes(nodes) => Some(nodes.handle),
-            Request::Fetch(fetch) => Some(fetch.handle),
-            Request::Offer(offer) => Some(offer.handle),
-            Request::Have(have) => Some(have.handle),
-        };
-        match request {
-            Request::Hello(hello) => {
-                let clock = hello.clock;
-                let rooms = hello.rooms.into_inner();
+        let handle = match request {
+            Request::Hello(Hello { clock, rooms }) => {
                 let room_for = room_for / rooms.len().max(1);
                 let part = |room: RoomHello| {
                     let handle = room.handle;
                     let request = Request::Hello(Hello { clock, rooms: List::cut(vec![room]) });
                     self.ask_one(handle, peer, request, room_for)
                 };
-                Asked::Several(rooms.into_iter().map(part).collect())
+                return Asked::Several(rooms.into_inner().into_iter().map(part).collect());
             }
-            request => Asked::One(
-                handle.map_or(Slot::Refused(Refusal::Unknown), |handle| self.ask_one(handle, peer, request, room_for)),
-            ),
-        }
+            Request::Enter(ref enter) => match self.of_topic(&enter.topic) {
+                Some(handle) => handle,
+                None => return self.ask_reception(peer, request, room_for),
+            },
+            Request::Nodes(ref nodes) => nodes.handle,
+            Request::Fetch(ref fetch) => fetch.handle,
+            Request::Offer(ref offer) => offer.handle,
+            Request::Have(ref have) => have.handle,
+        };
+        Asked::One(self.ask_one(handle, peer, request, room_for))
     }
 
     /// Answers an enter as if its room were not open.
@@ -275,11 +270,8 @@ impl Rooms {
     fn ask_one(&mut self, handle: u32, peer: PeerId, request: Request, room_for: usize) -> Slot {
         // For a peer that has not entered it, the room does not exist.
         let may = matches!(request, Request::Enter(_)) || self.entered.has(&peer, handle);
-        if !may || !self.rooms.contains_key(&handle) {
-            return Slot::Refused(Refusal::Unknown);
-        }
-        let answered = self.rooms.get(&handle).and_then(|room| room.inbox.bell().answer(&peer, &request));
-        if let Some(response) = answered {
+        let Some(room) = self.rooms.get(&handle).filter(|_| may) else { return Slot::Refused(Refusal::Unknown) };
+        if let Some(response) = room.inbox.bell().answer(&peer, &request) {
             return Slot::Answered(response);
         }
         let (reply, answer) = oneshot::channel();
@@ -362,15 +354,9 @@ impl Asked {
         let mut answers: FuturesOrdered<_> = slots.into_iter().map(|slot| slot.answer(until)).collect();
         while let Some(response) = answers.next().await {
             rooms.push(match response {
-                Response::Hello(greeting) => {
-                    let mut greetings = greeting.rooms.into_inner().into_iter();
-                    match (greetings.next(), greetings.next()) {
-                        (Some(room), None) => {
-                            clock.get_or_insert(greeting.clock);
-                            room
-                        }
-                        _ => RoomGreeting::Refused(Refusal::Busy),
-                    }
+                Response::Hello(greeting) if greeting.rooms.len() == 1 => {
+                    clock.get_or_insert(greeting.clock);
+                    greeting.rooms.into_inner().swap_remove(0)
                 }
                 Response::Refused(refusal) => RoomGreeting::Refused(refusal),
                 _ => RoomGreeting::Refused(Refusal::Busy),
@@ -455,10 +441,9 @@ pub(crate) fn split(parts: Vec<Part>, response: Response) -> Result<Vec<Share>, 
             };
             Ok(parts.into_iter().map(share).collect())
         }
-        response => match <[Part; 1]>::try_from(parts) {
-            Ok([part]) if part.rooms == 0 => Ok(vec![(part, Ok(response))]),
-            Ok([part]) => Err(vec![part]),
-            Err(parts) => Err(parts),
+        response => match parts[..] {
+            [part] if part.rooms == 0 => Ok(vec![(part, Ok(response))]),
+            _ => Err(parts),
         },
     }
 }

@@ -7,7 +7,7 @@ use futures::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use libp2p::{StreamProtocol, request_response};
 use serde::{Serialize, de::DeserializeOwned};
 
-use super::codec::{decode, encode, end};
+use super::codec::{decode, encode, end, read_length};
 
 /// Reads and writes requests `Q` and responses `A` of at most `MAX` bytes.
 #[derive(Debug)]
@@ -26,16 +26,9 @@ impl<Q, A, const MAX: usize> Clone for ShortFrames<Q, A, MAX> {
 }
 
 async fn read<T: DeserializeOwned, S: AsyncRead + Unpin>(io: &mut S, max: usize) -> io::Result<T> {
-    let invalid = |what: String| io::Error::new(io::ErrorKind::InvalidData, what);
-    let mut length = [0; 4];
-    io.read_exact(&mut length).await?;
-    let length = usize::try_from(u32::from_be_bytes(length)).unwrap_or(usize::MAX);
-    if length > max {
-        return Err(invalid(format!("a frame of {length} bytes")));
-    }
-    let mut bytes = vec![0; length];
+    let mut bytes = vec![0; read_length(io, max).await?];
     io.read_exact(&mut bytes).await?;
-    decode(bytes.as_slice()).map_err(|malformed| invalid(malformed.to_string()))
+    Ok(decode(bytes.as_slice())?)
 }
 
 impl<Q, A, const MAX: usize> request_response::Codec for ShortFrames<Q, A, MAX>
@@ -52,7 +45,7 @@ where
         T: AsyncRead + Unpin + Send,
     {
         let request = read(io, MAX).await?;
-        end(io).await?.map_err(|malformed| io::Error::new(io::ErrorKind::InvalidData, malformed))?;
+        end(io).await?;
         Ok(request)
     }
 

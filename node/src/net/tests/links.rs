@@ -13,6 +13,13 @@ use crate::{
     util::restart::MAX_RESTARTS,
 };
 
+impl crate::net::Network {
+    /// Makes the task panic.
+    pub(crate) async fn crash(&self) {
+        self.commands.send(crate::net::Command::Crash).await.unwrap();
+    }
+}
+
 #[tokio::test]
 async fn nodes_of_one_machine_meet_in_the_run_directory() {
     let temp = tempfile::tempdir().unwrap();

@@ -99,11 +99,6 @@ pub(super) struct Muxer<S> {
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> Muxer<S> {
-    #[cfg(test)]
-    pub(super) fn unread(&self) -> &Unread {
-        &self.unread
-    }
-
     /// Drives all streams until the other side has opened another one.
     fn advance(&mut self, cx: &mut Context<'_>) -> Poll<Result<Stream, ConnectionError>> {
         let next = ready!(self.connection.poll_next_inbound(cx)).unwrap_or(Err(ConnectionError::Closed));

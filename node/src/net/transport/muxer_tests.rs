@@ -13,6 +13,12 @@ use tokio::{
 use super::*;
 use crate::net::tests::help::soon;
 
+impl<S> Muxer<S> {
+    pub(in crate::net::transport) fn unread(&self) -> &Unread {
+        &self.unread
+    }
+}
+
 const DATA: u8 = 0;
 const WINDOW_UPDATE: u8 = 1;
 const PING: u8 = 2;

@@ -15,7 +15,7 @@ use std::{
 };
 
 use futures::{AsyncRead, AsyncWrite, task::AtomicWaker};
-use libp2p::core::muxing::{StreamMuxer, StreamMuxerEvent};
+use libp2p::core::muxing::{StreamMuxer, StreamMuxerEvent, StreamMuxerExt};
 use tokio::time::{Sleep, sleep};
 
 use crate::net::counters::Counting;
@@ -42,22 +42,9 @@ impl<M> Watched<M> {
     pub(super) fn new(inner: M, counting: Arc<Counting>) -> Self {
         Self { inner, stalled: Arc::default(), patience: PATIENCE, counting }
     }
-}
 
-impl<M: StreamMuxer + Unpin> Watched<M> {
-    fn stream(&self, inner: M::Substream) -> Stream<M::Substream> {
+    fn stream<S>(&self, inner: S) -> Stream<S> {
         Stream { inner, stalled: Arc::clone(&self.stalled), patience: self.patience, stall: None }
-    }
-
-    /// Polls the inner connection.
-    fn with<T>(
-        mut self: Pin<&mut Self>,
-        poll: impl FnOnce(Pin<&mut M>) -> Poll<Result<T, M::Error>>,
-    ) -> Poll<io::Result<T>>
-    where
-        M::Error: Send + Sync + 'static,
-    {
-        poll(Pin::new(&mut self.inner)).map_err(io::Error::other)
     }
 }
 
@@ -70,26 +57,26 @@ where
     type Error = io::Error;
 
     fn poll_inbound(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<Self::Substream>> {
-        let stream = ready!(self.as_mut().with(|inner| inner.poll_inbound(cx)))?;
+        let stream = ready!(self.inner.poll_inbound_unpin(cx)).map_err(io::Error::other)?;
         Poll::Ready(Ok(self.stream(stream)))
     }
 
     fn poll_outbound(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<Self::Substream>> {
-        let stream = ready!(self.as_mut().with(|inner| inner.poll_outbound(cx)))?;
+        let stream = ready!(self.inner.poll_outbound_unpin(cx)).map_err(io::Error::other)?;
         Poll::Ready(Ok(self.stream(stream)))
     }
 
-    fn poll_close(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        self.with(|inner| inner.poll_close(cx))
+    fn poll_close(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.inner.poll_close_unpin(cx).map_err(io::Error::other)
     }
 
-    fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<StreamMuxerEvent>> {
+    fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<StreamMuxerEvent>> {
         self.stalled.connection.register(cx.waker());
         if self.stalled.flag.load(Ordering::Acquire) {
             self.counting.stalled.add();
             return Poll::Ready(Err(io::Error::new(io::ErrorKind::TimedOut, "the peer does not read a stream")));
         }
-        self.with(|inner| inner.poll(cx))
+        self.inner.poll_unpin(cx).map_err(io::Error::other)
     }
 }
 

@@ -160,7 +160,7 @@ impl Node {
     pub(super) fn supervise<F: Future<Output = ()> + Send + 'static>(&self, name: &'static str, task: fn(Node) -> F) {
         let (node, stop) = (self.clone(), self.0.private.stop.clone());
         self.0.private.tasks.spawn(stop.run_until_cancelled_owned(async move {
-            if !restart::keep(|| task(node.clone())).await {
+            if !restart::keep(name, || task(node.clone())).await {
                 let message = format!("the {name} keeps crashing: restart the node; nothing is lost");
                 node.warn("conversations-stopped", message);
             }

@@ -12,12 +12,13 @@ use distchat_crdt::{
     sync::{Enter, Peer, Proof, Refusal, Request, Response, sign_peer, verify_peer},
 };
 use libp2p::PeerId;
-use tokio::{sync::oneshot, time::MissedTickBehavior};
+use tokio::sync::oneshot;
 
 use crate::{
     model::private::PrivateError,
     net::{self, Inbox, NetInput, Pin, RECEPTION, RequestError},
     node::Node,
+    util::time::ticker,
 };
 
 /// How many inputs may wait here. Further ones wait in the network, in one queue for each peer.
@@ -47,8 +48,7 @@ pub(super) async fn run(node: Node) {
     };
     let signature = sign_peer(&*shared.signer, &Peer::new(&shared.network.peer_id().to_bytes()));
     let mut reception = Reception { node, handle, signature, again: BTreeMap::new(), told_full: false };
-    let mut retry = tokio::time::interval(PAUSE);
-    retry.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut retry = ticker(PAUSE);
     loop {
         tokio::select! {
             input = inputs.recv() => match input {

@@ -7,11 +7,11 @@ use std::{
     time::{Duration, Instant},
 };
 
-use libp2p::{Multiaddr, PeerId, multiaddr::Protocol};
+use libp2p::{Multiaddr, PeerId};
 use rand::{RngExt, rngs::StdRng};
 
 use super::{Dial, Failure, Source, Target, jittered, penalty::Penalties};
-use crate::net::address::ip;
+use crate::net::address::{ip, tcp};
 
 /// How many found peers are remembered, and how many unconnected ones on one host.
 pub(super) const MAX_KNOWN: usize = 256;
@@ -157,9 +157,7 @@ impl FoundPeers {
     }
 
     pub(super) fn connected(&mut self, now: Instant, peer: &PeerId, address: &Multiaddr) {
-        if let Some(ip) = ip(address) {
-            self.penalties.host_answered(&ip);
-        }
+        self.penalties.host_answered(address);
         if let Some(found) = self.peers.get_mut(peer) {
             found.seen = now;
             found.met = Some(now);
@@ -192,9 +190,7 @@ impl FoundPeers {
         let Some(found) = self.peers.get_mut(peer) else { return };
         found.dialing = false;
         // The address that worked is tried first the next time.
-        if let Some(at) = found.position(address)
-            && let Some(address) = found.addresses.remove(at)
-        {
+        if let Some(address) = found.take(address) {
             found.addresses.push_front(Address { reached: true, ..address });
         }
     }
@@ -219,9 +215,7 @@ impl FoundPeers {
             Failure::OtherPeer | Failure::Myself => found.addresses.retain(|known| known.address != *address),
             // Moved to the end, so that the next address is tried first.
             Failure::Unreachable => {
-                if let Some(at) = found.position(address)
-                    && let Some(address) = found.addresses.remove(at)
-                {
+                if let Some(address) = found.take(address) {
                     found.addresses.push_back(address);
                 }
             }
@@ -304,7 +298,7 @@ impl FoundPeers {
     fn make_room(&mut self, source: Source, address: &Multiaddr, connected: &BTreeSet<PeerId>) -> bool {
         let mut on_host: BTreeMap<IpAddr, usize> = BTreeMap::new();
         let announced_host =
-            |found: &Found| found.addresses.front().filter(|first| first.source != Source::Machine)?.ip();
+            |found: &Found| ip(&found.addresses.front().filter(|first| first.source != Source::Machine)?.address);
         let idle = || self.peers.iter().filter(|(peer, found)| found.idle(peer, connected));
         for host in idle().filter_map(|(_, found)| announced_host(found)) {
             *on_host.entry(host).or_default() += 1;
@@ -323,21 +317,6 @@ impl FoundPeers {
         self.dropped += 1;
         evicted.is_some_and(|peer| self.peers.remove(&peer).is_some())
     }
-
-    #[cfg(test)]
-    pub(super) fn addresses(&self, peer: &PeerId) -> Option<Vec<Multiaddr>> {
-        Some(self.peers.get(peer)?.addresses.iter().map(|known| known.address.clone()).collect())
-    }
-
-    #[cfg(test)]
-    pub(super) fn vain(&self, peer: &PeerId) -> Option<u32> {
-        Some(self.peers.get(peer)?.vain)
-    }
-
-    #[cfg(test)]
-    pub(super) fn len(&self) -> usize {
-        self.peers.len()
-    }
 }
 
 impl Found {
@@ -351,8 +330,8 @@ impl Found {
         address.source == Source::Machine || (address.reached && lately)
     }
 
-    fn position(&self, address: &Multiaddr) -> Option<usize> {
-        self.addresses.iter().position(|known| known.address == *address)
+    fn take(&mut self, address: &Multiaddr) -> Option<Address> {
+        self.addresses.remove(self.addresses.iter().position(|known| known.address == *address)?)
     }
 
     /// Makes room for another address. Returns false if all known ones are better.
@@ -367,22 +346,28 @@ impl Found {
     /// Inserts an address behind those that were reached. TCP comes before QUIC, because the kernel does more of the work
     /// for it.
     fn insert(&mut self, new: Address) {
-        let before = |known: &Address| known.reached || (is_tcp(&new.address) && is_tcp(&known.address));
-        let at = if is_tcp(&new.address) {
-            self.addresses.iter().take_while(|a| before(a)).count()
-        } else {
-            self.addresses.len()
-        };
+        let is_before =
+            |known: &&Address| known.reached || tcp(&known.address).is_some() || tcp(&new.address).is_none();
+        let at = self.addresses.iter().take_while(is_before).count();
         self.addresses.insert(at, new);
     }
 }
 
-impl Address {
-    fn ip(&self) -> Option<IpAddr> {
-        ip(&self.address)
-    }
-}
+#[cfg(test)]
+mod tests {
+    use super::*;
 
-fn is_tcp(address: &Multiaddr) -> bool {
-    address.iter().any(|part| matches!(part, Protocol::Tcp(_)))
+    impl FoundPeers {
+        pub(in crate::net::discovery::dial) fn addresses(&self, peer: &PeerId) -> Option<Vec<Multiaddr>> {
+            Some(self.peers.get(peer)?.addresses.iter().map(|known| known.address.clone()).collect())
+        }
+
+        pub(in crate::net::discovery::dial) fn vain(&self, peer: &PeerId) -> Option<u32> {
+            Some(self.peers.get(peer)?.vain)
+        }
+
+        pub(in crate::net::discovery::dial) fn len(&self) -> usize {
+            self.peers.len()
+        }
+    }
 }

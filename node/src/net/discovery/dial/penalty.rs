@@ -73,14 +73,14 @@ impl Penalties {
     /// Notes that the expected peer answered at this address.
     pub(super) fn answered(&mut self, address: &Multiaddr) {
         self.ports.remove(address);
+        self.host_answered(address);
+    }
+
+    /// Notes that a peer on this address's host is connected.
+    pub(super) fn host_answered(&mut self, address: &Multiaddr) {
         if let Some(ip) = ip(address) {
             self.hosts.remove(&ip);
         }
-    }
-
-    /// Notes that a peer on this host is connected.
-    pub(super) fn host_answered(&mut self, host: &IpAddr) {
-        self.hosts.remove(host);
     }
 
     /// Forgets failures whose pause has been over for long.

@@ -124,19 +124,15 @@ impl AnnouncementCache {
 
     /// When [`Self::next`] may have a result.
     pub(super) fn deadline(&self, now: Instant) -> Option<Instant> {
-        let wait = self
-            .passed_on
-            .clone()
-            .wait(now)
-            .map_or(Duration::ZERO, |_| Duration::from_secs(1).div_f64(PASSED_ON.per_second as f64));
+        let is_spent = self.passed_on.clone().wait(now).is_some();
+        let wait = if is_spent { Duration::from_secs(1).div_f64(PASSED_ON.per_second as f64) } else { Duration::ZERO };
         (!self.turns.is_empty()).then(|| now + wait)
     }
 
     /// Makes sure that known peers are reported again when they are next announced. The earlier report was lost, or its
     /// receiver has forgotten it.
     pub(super) fn forget_passed_on(&mut self) {
-        for host in self.hosts.values_mut() {
-            let Host { known, new, .. } = host;
+        for Host { known, new, .. } in self.hosts.values_mut() {
             known.retain(|record, _| new.contains(record));
         }
     }

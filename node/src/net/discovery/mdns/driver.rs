@@ -18,7 +18,7 @@ use tokio::{
     time::sleep_until,
 };
 use tokio_util::sync::CancellationToken;
-use tracing::{debug, error};
+use tracing::debug;
 
 use super::{
     Found,
@@ -35,10 +35,7 @@ use crate::{
         address::{dialable, ip},
         counters::Counting,
     },
-    util::{
-        restart::{Decision, Intensity},
-        time::ticker,
-    },
+    util::{restart, time::ticker},
 };
 
 /// How often the machine's interfaces are checked.
@@ -63,22 +60,8 @@ pub(crate) struct MdnsContext {
 
 /// Runs mDNS until cancelled. After a panic, it is restarted.
 pub(crate) async fn run(surroundings: MdnsContext) {
-    let mut intensity = Intensity::default();
-    loop {
-        let failure = match tokio::spawn(Driver::new(surroundings.clone()).run()).await {
-            Ok(()) => return,
-            Err(failure) => failure,
-        };
-        match intensity.crashed(tokio::time::Instant::now()) {
-            Decision::Restart(pause) => {
-                error!(%failure, ?pause, "mDNS crashed and is being restarted");
-                tokio::time::sleep(pause).await;
-            }
-            Decision::GiveUp => {
-                surroundings.warn("mDNS crashed too often");
-                return;
-            }
-        }
+    if !restart::keep("mDNS", || Driver::new(surroundings.clone()).run()).await {
+        surroundings.warn("mDNS crashed too often");
     }
 }
 
@@ -145,18 +128,14 @@ impl Driver {
             tokio::select! {
                 () = shutdown.cancelled() => return,
                 _ = poll.tick() => self.refresh_links().await,
-                changed = self.around.listeners.changed() => {
-                    if changed.is_err() {
-                        return;
-                    }
-                    self.refresh_links().await;
-                }
-                changed = self.around.peers.changed() => {
-                    if changed.is_err() {
-                        return;
-                    }
-                    self.note_peers();
-                }
+                changed = self.around.listeners.changed() => match changed {
+                    Ok(()) => self.refresh_links().await,
+                    Err(_) => return,
+                },
+                changed = self.around.peers.changed() => match changed {
+                    Ok(()) => self.note_peers(),
+                    Err(_) => return,
+                },
                 (port, received) = receive(&self.ports, &mut self.turn, &mut buffer) => self.on_received(port, received, &mut buffer),
                 () = sleep_until(deadline.unwrap_or_else(Instant::now).into()), if deadline.is_some() => {}
             }
@@ -264,7 +243,7 @@ impl Driver {
         while let Some(output) = self.core.next(Instant::now()) {
             match output {
                 Output::Send(link, packet) => self.send(&link, &packet),
-                Output::Found(peer, address) => found.push(Found { peer, address }),
+                Output::Found(peer, address) => found.push((peer, address)),
             }
         }
         let count = found.len() as u64;

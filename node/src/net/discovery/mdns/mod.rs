@@ -30,8 +30,4 @@ pub(crate) use driver::{MdnsContext, run};
 pub(crate) use link::Subnets;
 
 /// A claim that this peer is at this address.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Found {
-    pub(crate) peer: PeerId,
-    pub(crate) address: Multiaddr,
-}
+pub(crate) type Found = (PeerId, Multiaddr);
