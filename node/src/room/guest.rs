@@ -11,7 +11,7 @@ use std::{
 use distchat_crdt::{AuthorId, Key, Keypair, Message, Signer};
 use ring::digest::{SHA256, digest};
 
-use super::{Command, Room, Shared};
+use super::{Command, Room, Shared, slot::Poster};
 use crate::model::{
     error::RoomError,
     guest::GuestId,
@@ -84,7 +84,10 @@ impl Room {
                 self.shared.store.tip(self.slot.number, signer.author()).await?
             }
         };
-        let post = |reply| Command::PostAs { signer: signer.clone(), prev, kind, body: body.clone(), token, reply };
+        let post = |reply| {
+            let poster = Poster { token, reply };
+            Command::PostAs { signer: signer.clone(), prev, kind, body: body.clone(), poster }
+        };
         let message = self.call(post).await?;
         // A repeated token returns an earlier message.
         *known = Some(prev.max(Some((message.key(), message.seq()))));

@@ -44,6 +44,7 @@ pub(crate) use own_posts::OwnPosts;
 pub(crate) use pausing::stand_in;
 pub(crate) use shared::Shared;
 pub(crate) use sleep::Wakes;
+use slot::Poster;
 pub(crate) use slot::{Command, Slot};
 pub(crate) use task::run;
 
@@ -174,7 +175,8 @@ impl Room {
         token: Option<PostToken>,
     ) -> Result<distchat_crdt::Message, RoomError> {
         self.check_length(&body)?;
-        let message = self.call(|reply| Command::Post { kind, body: body.clone(), token, reply }).await?;
+        let message =
+            self.call(|reply| Command::Post { kind, body: body.clone(), poster: Poster { token, reply } }).await?;
         if matches!(Role::of(kind), Role::Name) {
             // After this, the room's status has the new name, which the next line is returned with. If this fails, the
             // name was changed all the same.

@@ -64,7 +64,7 @@ pub(super) async fn open(
     let loaded = loop {
         tokio::select! {
             loaded = &mut load => break loaded?,
-            Some(command) = mailbox.commands.recv(), if aside.len() < ASIDE => match command {
+            Some(command) = mailbox.commands.recv(), if aside.len() < ASIDE => match *command {
                 Command::Lines { page, detail, reply } => {
                     let horizon = Clocks::default().read(shared.now()).horizon;
                     let lines = Box::pin(Reader { slot: &slot, shared: &shared, horizon }.page(&view, page, detail)).await;

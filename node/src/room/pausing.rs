@@ -59,7 +59,7 @@ impl Command {
     /// Tells the caller why the command is refused.
     pub(super) fn refuse(self, why: RoomError) {
         match self {
-            Self::Post { reply, .. } | Self::PostAs { reply, .. } => refuse(reply, why),
+            Self::Post { poster, .. } | Self::PostAs { poster, .. } => refuse(poster.reply, why),
             Self::Lines { reply, .. } => refuse(reply, why),
             Self::Members { reply, .. } => refuse(reply, why),
             Self::Fingerprint { reply } => refuse(reply, why),

@@ -254,18 +254,6 @@ impl Wakes {
     pub(crate) fn are_too_many_awake(&self) -> bool {
         self.awake.load(Ordering::Relaxed) >= CROWD
     }
-
-    /// Puts rooms to sleep as soon as possible, however few are awake.
-    #[cfg(test)]
-    pub(crate) fn let_all_sleep(&self) {
-        self.kept_awake.store(0, Ordering::Relaxed);
-    }
-
-    /// How often rooms were woken so far.
-    #[cfg(test)]
-    pub(crate) fn count(&self) -> usize {
-        self.count.load(Ordering::Relaxed)
-    }
 }
 
 #[cfg(test)]
@@ -284,6 +272,18 @@ mod tests {
         room::OwnPosts,
         store::{RoomNo, Store},
     };
+
+    impl Wakes {
+        /// Puts rooms to sleep as soon as possible, however few are awake.
+        pub(crate) fn let_all_sleep(&self) {
+            self.kept_awake.store(0, Ordering::Relaxed);
+        }
+
+        /// How often rooms were woken so far.
+        pub(crate) fn count(&self) -> usize {
+            self.count.load(Ordering::Relaxed)
+        }
+    }
 
     async fn slot(wakes: &Arc<Wakes>) -> (PeerId, Arc<Slot>) {
         let (me, name) = (PeerId::random(), RoomName::parse("general").unwrap());

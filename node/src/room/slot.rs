@@ -3,7 +3,7 @@
 use std::{
     collections::VecDeque,
     sync::{
-        Arc, Mutex, MutexGuard, PoisonError, Weak,
+        Arc, Mutex, MutexGuard, PoisonError,
         atomic::{AtomicBool, AtomicU32, Ordering},
     },
     time::Duration,
@@ -37,7 +37,6 @@ use crate::{
     store::{Frontier, RoomNo},
     util::{
         backoff::Backoff,
-        boxed,
         restart::{Decision, Intensity},
         time::now_ms,
     },
@@ -94,7 +93,8 @@ pub(crate) struct Slot {
 }
 
 pub(crate) struct Mailbox {
-    pub(crate) commands: boxed::Receiver<Command>,
+    /// Boxed, because even an empty channel of tokio has space for 32 values.
+    pub(crate) commands: mpsc::Receiver<Box<Command>>,
     pub(crate) inputs: Inputs,
 }
 
@@ -143,53 +143,25 @@ pub(crate) struct RoomPeer {
 /// Where the answer to a command goes.
 pub(super) type Reply<T> = oneshot::Sender<Result<T, RoomError>>;
 
+/// The caller that waits for a message to be on disk.
+pub(crate) struct Poster {
+    pub(super) token: Option<PostToken>,
+    pub(super) reply: Reply<Message>,
+}
+
 /// A request from the room's users to its task.
 pub(crate) enum Command {
-    Post {
-        kind: u32,
-        body: Vec<u8>,
-        token: Option<PostToken>,
-        reply: Reply<Message>,
-    },
-    PostAs {
-        signer: Arc<Keypair>,
-        prev: Tip,
-        kind: u32,
-        body: Vec<u8>,
-        token: Option<PostToken>,
-        reply: Reply<Message>,
-    },
-    Lines {
-        page: Page,
-        detail: Detail,
-        reply: Reply<Vec<Line>>,
-    },
+    Post { kind: u32, body: Vec<u8>, poster: Poster },
+    PostAs { signer: Arc<Keypair>, prev: Tip, kind: u32, body: Vec<u8>, poster: Poster },
+    Lines { page: Page, detail: Detail, reply: Reply<Vec<Line>> },
     Changed(Key),
-    Members {
-        at_most: usize,
-        reply: Reply<Vec<event::Member>>,
-    },
-    Fingerprint {
-        reply: Reply<FingerprintInfo>,
-    },
-    Delivered {
-        reply: Reply<bool>,
-    },
-    Receipts {
-        of: Vec<Key>,
-        reply: Reply<Vec<Option<event::Receipt>>>,
-    },
-    Import {
-        messages: Arc<Vec<Vec<u8>>>,
-        reply: Reply<Imported>,
-    },
-    Greet {
-        asked: bool,
-        reply: Reply<()>,
-    },
-    CatchUp {
-        reply: Reply<()>,
-    },
+    Members { at_most: usize, reply: Reply<Vec<event::Member>> },
+    Fingerprint { reply: Reply<FingerprintInfo> },
+    Delivered { reply: Reply<bool> },
+    Receipts { of: Vec<Key>, reply: Reply<Vec<Option<event::Receipt>>> },
+    Import { messages: Arc<Vec<Vec<u8>>>, reply: Reply<Imported> },
+    Greet { asked: bool, reply: Reply<()> },
+    CatchUp { reply: Reply<()> },
     Crash,
 }
 
@@ -210,19 +182,7 @@ impl Slot {
         wakes: Arc<Wakes>,
         own_posts: OwnPosts,
     ) -> Arc<Self> {
-        Arc::new_cyclic(|slot| Self::ringing(access, number, stop, me, wakes, own_posts, slot.clone()))
-    }
-
-    fn ringing(
-        access: Access,
-        number: RoomNo,
-        stop: CancellationToken,
-        me: &PeerId,
-        wakes: Arc<Wakes>,
-        own_posts: OwnPosts,
-        slot: Weak<Self>,
-    ) -> Self {
-        let (commands, command_receiver) = boxed::channel(COMMANDS);
+        let (commands, command_receiver) = mpsc::channel(COMMANDS);
         let (inputs, input_receiver) = net::inputs(INPUTS);
         let status = Status {
             messages: 0,
@@ -234,9 +194,9 @@ impl Slot {
             peers: Vec::new(),
         };
         let id = RoomId::of(access.full_name.expose());
-        Self {
+        Arc::new_cyclic(|slot| Self {
             id,
-            sleep_state: Arc::new(SleepState::new(me, id, slot, wakes)),
+            sleep_state: Arc::new(SleepState::new(me, id, slot.clone(), wakes)),
             name: access.name.clone(),
             access,
             number,
@@ -258,7 +218,7 @@ impl Slot {
             suspect: AtomicBool::new(false),
             pardoned: AtomicBool::new(false),
             kept: Mutex::new(Kept { unannounced: VecDeque::new(), newest_shown: None, own_posts }),
-        }
+        })
     }
 
     /// Puts a command into the mailbox, in the order in which callers are first polled.

@@ -1,7 +1,6 @@
 //! Small tools that know nothing of chat.
 
 pub(crate) mod backoff;
-pub(crate) mod boxed;
 pub(crate) mod durable;
 pub(crate) mod private;
 pub mod restart;

@@ -7,7 +7,7 @@ use distchat_crdt::{
     sync::{Imported, Input},
 };
 
-use super::{Task, perform::Poster, tickets::Waiter};
+use super::{Task, tickets::Waiter};
 use crate::{
     model::{
         error::RoomError,
@@ -17,7 +17,7 @@ use crate::{
     },
     room::{
         RoomFailure,
-        slot::{Command, Reply},
+        slot::{Command, Poster, Reply},
     },
 };
 
@@ -25,11 +25,12 @@ impl Task {
     pub(super) async fn command(&mut self, command: Command) -> Result<(), RoomFailure> {
         self.activity.heard();
         self.update_pause().await?;
-        if let Command::Post { token: Some(token), .. } | Command::PostAs { token: Some(token), .. } = command
+        if let Command::Post { poster, .. } | Command::PostAs { poster, .. } = &command
+            && let Some(token) = poster.token
             && let Some(message) = self.posted_with(token).await?
         {
-            if let Command::Post { reply, .. } | Command::PostAs { reply, .. } = command {
-                reply.send(Ok(message)).ok();
+            if let Command::Post { poster, .. } | Command::PostAs { poster, .. } = command {
+                poster.reply.send(Ok(message)).ok();
             }
             return Ok(());
         }
@@ -39,23 +40,23 @@ impl Task {
             command.refuse(why);
             return Ok(());
         }
-        if let Command::Post { kind, body, token, reply } = command {
+        if let Command::Post { kind, body, poster } = command {
             let named_ms = Some(self.shared.state.read().named_ms);
             if std::mem::replace(&mut self.introduced, named_ms) != named_ms && !matches!(Role::of(kind), Role::Name) {
                 self.introduce();
             }
-            self.to_post.push(((kind, body), Some(Poster { token, reply })));
+            self.to_post.push(((kind, body), Some(poster)));
             return Ok(());
         }
         // A caller that has written something before must see it in the answer.
         self.post_waiting().await?;
         match command {
             Command::Post { .. } => {}
-            Command::PostAs { signer, prev, kind, body, token, reply } => {
+            Command::PostAs { signer, prev, kind, body, poster } => {
                 let clock = self.replica.clock(self.shared.now());
                 match self.replica.room().sign_after(prev, &*signer, &clock, kind, body) {
-                    Ok(message) => self.take_from_guest(&message, Poster { token, reply }).await?,
-                    Err(_) => drop(reply.send(Err(RoomError::Clock))),
+                    Ok(message) => self.take_from_guest(&message, poster).await?,
+                    Err(_) => drop(poster.reply.send(Err(RoomError::Clock))),
                 }
             }
             Command::Lines { page, detail, reply } => {

@@ -17,7 +17,7 @@ use std::{
 
 use distchat_crdt::{
     AuthorId, Fingerprint, Key, Room,
-    sync::{Imported, Input, Peer, Replica, ReplicaConfig, Request, Response, RoomGreeting},
+    sync::{Imported, Input, Peer, Replica, ReplicaConfig, Request, Response},
 };
 use futures::{StreamExt, future::BoxFuture, stream::FuturesUnordered};
 use tokio::{sync::watch, time::Instant};
@@ -25,7 +25,7 @@ use tokio::{sync::watch, time::Instant};
 use self::{
     activity::Activity,
     commits::{Commits, Written},
-    perform::Waiting,
+    perform::{Waiting, peer_id},
     tickets::{Tickets, Waiter},
 };
 use super::{
@@ -34,7 +34,7 @@ use super::{
     opening,
     own_posts::OwnPosts,
     sleep::{Asleep, Resumed},
-    slot::{Mailbox, Reply, RoomPeer, Slot},
+    slot::{Mailbox, Reply, RoomPeer, Slot, Status},
 };
 use crate::{
     model::post::PostToken,
@@ -125,7 +125,7 @@ pub(crate) async fn run(slot: Arc<Slot>, shared: Arc<Shared>) -> Result<(), Room
             }
             _ = task.disk.changed() => {}
             Some(read) = task.reads.next() => task.handle(read).await?,
-            Some(command) = mailbox.commands.recv() => task.command(command).await?,
+            Some(command) = mailbox.commands.recv() => task.command(*command).await?,
             Some(input) = mailbox.inputs.recv(), if !task.replica.is_behind() => task.input(input).await?,
             () = sleep_until(deadline) => task.handle(Input::Tick).await?,
             () = sleep_until(sleeps_at) => if task.fall_asleep(mailbox) {
@@ -235,7 +235,7 @@ impl Task {
     async fn drain(&mut self, mailbox: &mut Mailbox) -> Result<(), RoomFailure> {
         for _ in 0..AT_ONCE {
             if let Ok(command) = mailbox.commands.try_recv() {
-                self.command(command).await?;
+                self.command(*command).await?;
             } else if !self.replica.is_behind()
                 && let Ok(input) = mailbox.inputs.try_recv()
             {
@@ -254,7 +254,7 @@ impl Task {
         written: &mut watch::Receiver<Written>,
     ) -> Result<(), RoomFailure> {
         while let Ok(command) = mailbox.commands.try_recv() {
-            self.command(command).await?;
+            self.command(*command).await?;
         }
         self.post_waiting().await?;
         let last = self.commits.last();
@@ -287,6 +287,7 @@ impl Task {
     async fn input(&mut self, input: NetInput) -> Result<(), RoomFailure> {
         self.activity.heard();
         self.update_pause().await?;
+        let brings_messages = input.message_bytes() > 0;
         let input = match input {
             NetInput::PeerUp { peer } => return self.peer_up(&peer).await,
             NetInput::PeerAdmitted { peer } => {
@@ -324,7 +325,8 @@ impl Task {
                 self.gone(&peer)
             }
             NetInput::Response { peer, id, response } => {
-                self.frontier.unfinished |= brings_messages(&response) && !self.paused;
+                // Peers have had the messages in a response for a while.
+                self.frontier.unfinished |= brings_messages && !self.paused;
                 Input::Answered { peer: peer_of(&peer), id, response: response.ok() }
             }
         };
@@ -342,17 +344,11 @@ impl Task {
     fn show_status(&mut self) {
         let now = self.shared.now();
         let room = self.replica.room();
-        let root = room.fingerprint();
-        let peers: Vec<RoomPeer> = self
-            .replica
-            .peers()
-            .filter_map(|(peer, author)| {
-                let clock_offset_ms = self.replica.clock_offset_ms(now, peer);
-                let peer = libp2p::PeerId::from_bytes(peer.as_bytes()).ok()?;
-                Some(RoomPeer { peer, author, clock_offset_ms })
-            })
-            .collect();
-        let messages = room.index().len();
+        let (messages, fingerprint) = (room.index().len(), room.fingerprint());
+        let peers = self.replica.peers().filter_map(|(peer, author)| {
+            Some(RoomPeer { peer: peer_id(peer)?, author, clock_offset_ms: self.replica.clock_offset_ms(now, peer) })
+        });
+        let peers = peers.collect();
         let own_nick = self.own_nick();
         if self.announced_nick.as_ref() != Some(&own_nick) && self.slot.access.partner().is_none() {
             let nick = self.announced_nick.insert(own_nick.clone()).as_deref().unwrap_or_default();
@@ -361,27 +357,7 @@ impl Task {
         let (sync, missing) = (self.replica.sync_state(), room.missing());
         let horizon = self.replica.clock(now).horizon.millis();
         let horizon_ms = i64::try_from(i128::from(horizon) - i128::from(now.wall_ms)).unwrap_or(0);
-        self.slot.status.send_modify(|status| {
-            status.messages = messages;
-            status.fingerprint = root;
-            status.sync = sync;
-            status.missing = missing;
-            status.horizon_ms = horizon_ms;
-            status.peers = peers;
-            status.own_nick = own_nick;
-        });
+        self.slot.status.send_replace(Status { messages, fingerprint, sync, missing, horizon_ms, own_nick, peers });
         self.tell_clock(now);
-    }
-}
-
-/// Whether a response contains messages that peers have had for a while.
-fn brings_messages(response: &Result<Response, impl Sized>) -> bool {
-    match response {
-        Ok(Response::Page(page)) => !page.messages.is_empty(),
-        Ok(Response::Hello(greeting)) => greeting.rooms.iter().any(|room| match room {
-            RoomGreeting::Differs(difference) => difference.tail.as_ref().is_some_and(|tail| !tail.messages.is_empty()),
-            _ => false,
-        }),
-        _ => false,
     }
 }

@@ -3,7 +3,7 @@
 use std::sync::{Arc, PoisonError, atomic::Ordering};
 
 use distchat_crdt::{
-    Commit, Message,
+    Commit,
     clock::Now,
     sync::{Imported, Input, Output, Peer, Ticket},
 };
@@ -11,19 +11,14 @@ use libp2p::PeerId;
 
 use super::{Task, commits::Written, tickets::Waiter};
 use crate::{
-    model::{error::RoomError, event::Event, kinds::Role, post::PostToken},
+    model::{error::RoomError, event::Event, kinds::Role},
     net::Offence,
-    room::{RoomFailure, slot::Reply},
+    room::{RoomFailure, slot::Poster},
     store::{CommitJob, Frontier},
 };
 
 /// The caller that waits for a message to be on disk, if any.
 pub(super) type Waiting = Option<Poster>;
-
-pub(super) struct Poster {
-    pub(super) token: Option<PostToken>,
-    pub(super) reply: Reply<Message>,
-}
 
 impl Task {
     /// Carries out the replica's outputs. `waiting` has one entry for each message that was just written here.
@@ -125,36 +120,25 @@ impl Task {
             if durable && is_own {
                 slot.add_own_posts(&posted.messages);
             }
+            let result = result.map_err(|error| slot.refused(error));
+            // The callers may have stopped waiting.
             if let Some((imported, reply)) = imported {
-                // The caller may have stopped waiting.
-                reply.send(result.clone().map(|()| imported).map_err(|error| slot.refused(error))).ok();
+                reply.send(result.clone().map(|()| imported)).ok();
             }
             for (waiting, message) in waiting.into_iter().zip(&posted.messages) {
                 if let Some(waiting) = waiting {
-                    waiting
-                        .reply
-                        .send(result.clone().map(|()| message.clone()).map_err(|error| slot.refused(error)))
-                        .ok();
+                    waiting.reply.send(result.clone().map(|()| message.clone())).ok();
                 }
             }
         };
-        let own_author = self.shared.signer.author();
+        let own = self.shared.signer.author();
         let room = self.slot.number;
         let arrived_ms = now.wall_ms;
         // A new name alone is not worth an envelope.
         let is_outgoing = is_own
             && self.slot.access.partner().is_some()
             && commit.messages.iter().any(|message| !matches!(Role::of(message.kind()), Role::Name));
-        let job = CommitJob {
-            room,
-            own: own_author,
-            commit,
-            arrived_ms,
-            frontier,
-            is_outgoing,
-            tokens,
-            done: Box::new(done),
-        };
+        let job = CommitJob { room, own, commit, arrived_ms, frontier, is_outgoing, tokens, done: Box::new(done) };
         self.shared.store.submit(job).await.map_err(|closed| RoomFailure::Store(closed.into()))
     }
 
@@ -188,13 +172,10 @@ impl Task {
         let store = self.shared.store.clone();
         let (room, name) = (self.slot.number, self.slot.name.clone());
         self.reads.push(Box::pin(async move {
-            let bodies = match store.read(room, keys, max_bytes).await {
-                Ok(messages) => messages,
-                Err(error) => {
-                    tracing::warn!(room = %name, %error, "messages for a peer could not be read");
-                    Vec::new()
-                }
-            };
+            let bodies = store.read(room, keys, max_bytes).await.unwrap_or_else(|error| {
+                tracing::warn!(room = %name, %error, "messages for a peer could not be read");
+                Vec::new()
+            });
             Input::Read { id, bodies }
         }));
     }
