@@ -4,13 +4,14 @@
 //! `history.sqlite3`. Only this user can access the directory and its contents: see [`private`].
 
 use std::{
-    env, fmt,
+    env,
     fs::{self, File, OpenOptions, TryLockError},
     io::{self, ErrorKind, Read, Seek, Write},
     path::{Path, PathBuf},
     sync::Arc,
 };
 
+use distchat_crdt::AuthorId;
 use rand::{TryRng, rngs::SysRng};
 use thiserror::Error;
 
@@ -45,7 +46,7 @@ pub(crate) enum ProfileError {
         /// The profile.
         name: String,
         /// The process that holds it.
-        holder: Holder,
+        holder: String,
     },
     /// The key file exists but cannot be read, or no key could be created.
     #[error("the key {} cannot be read or created ({error}): check that the file and its directory belong to you, or \
@@ -88,19 +89,6 @@ impl From<Refused> for ProfileError {
     }
 }
 
-/// The process that holds a profile.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Holder(Option<u32>);
-
-impl fmt::Display for Holder {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.0 {
-            Some(pid) => write!(f, "process {pid}"),
-            None => f.write_str("another process"),
-        }
-    }
-}
-
 /// A profile in use. Dropping it releases it for other processes.
 #[derive(Debug)]
 pub(crate) struct Profile {
@@ -128,8 +116,9 @@ impl Profile {
         let Some(lock) = hold(&lock_path).map_err(|error| io(&lock_path, error))? else {
             // Nobody gets them from a start that fails.
             warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
-            let pid = fs::read_to_string(&lock_path).ok().and_then(|text| text.trim().parse().ok());
-            return Err(ProfileError::InUse { name: name.to_owned(), holder: Holder(pid) });
+            let pid = fs::read_to_string(&lock_path).ok().and_then(|text| text.trim().parse::<u32>().ok());
+            let holder = pid.map_or("another process".to_owned(), |pid| format!("process {pid}"));
+            return Err(ProfileError::InUse { name: name.to_owned(), holder });
         };
         let history_exists = dir.join("history.sqlite3").exists();
         let key = load_key(&dir, history_exists, &mut warnings)?;
@@ -270,18 +259,9 @@ fn new_seed() -> io::Result<[u8; 32]> {
     Ok(seed)
 }
 
+/// A seed has the same hex form as an id.
 fn parse_seed(text: &[u8]) -> Option<[u8; 32]> {
-    let digits = text.trim_ascii_end();
-    if digits.len() != 64 {
-        return None;
-    }
-    let mut seed = [0; 32];
-    for (byte, pair) in seed.iter_mut().zip(digits.chunks_exact(2)) {
-        let high = char::from(*pair.first()?).to_digit(16)?;
-        let low = char::from(*pair.last()?).to_digit(16)?;
-        *byte = u8::try_from(high << 4 | low).ok()?;
-    }
-    Some(seed)
+    AuthorId::from_hex(str::from_utf8(text.trim_ascii_end()).ok()?).map(|AuthorId(bytes)| bytes)
 }
 
 /// Makes the names of a directory and of all its parents durable. Nobody knows which of them are new, because an
