@@ -6,13 +6,14 @@
 //!
 //! Erased words are overwritten: FTS5 takes them out of its pages, SQLite zeroes free space, and the log is emptied.
 
-use std::{fs, io, path::Path, time::Duration};
+use std::{path::Path, time::Duration};
 
 use distchat_crdt::{Key, MessageId, Timestamp};
 use rusqlite::{Connection, ErrorCode, OpenFlags, OptionalExtension, Row, Transaction, TransactionBehavior, params};
 
 use super::{history::Text, places::Runs, tokens};
 use crate::store::{RoomNo, schema};
+use crate::util::durable;
 
 /// Marks the file as an index of this program ("DChs").
 const APPLICATION: i64 = 0x4443_6873;
@@ -99,24 +100,16 @@ impl Index {
                 prepare(&conn)?;
                 conn
             }
-            Some(path) => match open_file(path) {
-                Ok(conn) => conn,
-                Err(error) => {
-                    if error.sqlite_error_code() != Some(ErrorCode::SchemaChanged) {
-                        tracing::warn!(path = %path.display(), %error, "the search index cannot be used: rebuilding it");
-                    }
-                    remove(path);
-                    open_file(path)?
+            Some(path) => open_file(path).or_else(|error| {
+                if error.sqlite_error_code() != Some(ErrorCode::SchemaChanged) {
+                    tracing::warn!(path = %path.display(), %error, "the search index cannot be used: rebuilding it");
                 }
-            },
+                remove(path);
+                open_file(path)
+            })?,
         };
         // The last run may have been killed after it had erased words.
         Ok(Self { conn, runs: Runs::default(), is_log_stale: true })
-    }
-
-    #[cfg(test)]
-    pub(super) fn sql(&self, script: &str) {
-        self.conn.execute_batch(script).unwrap();
     }
 
     /// Returns the number, the name and the tally of each room in the index.
@@ -226,9 +219,7 @@ pub(super) fn remove(path: &Path) {
     for end in ["", "-wal", "-shm"] {
         let mut file = path.as_os_str().to_owned();
         file.push(end);
-        if let Err(error) = fs::remove_file(&file)
-            && error.kind() != io::ErrorKind::NotFound
-        {
+        if let Err(error) = durable::remove(file.as_ref()) {
             tracing::warn!(?file, %error, "a file of the search index cannot be removed");
         }
     }
@@ -279,6 +270,12 @@ fn failure(code: i32, detail: &str) -> rusqlite::Error {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    impl Index {
+        pub(in crate::store::search) fn sql(&self, script: &str) {
+            self.conn.execute_batch(script).unwrap();
+        }
+    }
 
     /// A word in every line is found as quickly as a rare one.
     #[test]

@@ -172,25 +172,29 @@ impl Search {
         // Fails only if the thread has ended already.
         let _ = self.queue.send(Task::Close).await;
     }
+}
 
-    /// Makes the indexer do a number of steps now.
-    #[cfg(test)]
-    pub(super) async fn steps(&self, steps: usize) {
-        let (sender, done) = oneshot::channel();
-        self.queue.send(Task::Steps(steps, sender)).await.ok();
-        done.await.unwrap();
-    }
+#[cfg(test)]
+mod tests {
+    use super::*;
 
-    #[cfg(test)]
-    pub(super) async fn sql(&self, script: &'static str) {
-        let (sender, done) = oneshot::channel();
-        self.queue.send(Task::Sql(script, sender)).await.ok();
-        done.await.unwrap();
-    }
+    impl Search {
+        /// Makes the indexer do a number of steps now.
+        pub(in crate::store) async fn steps(&self, steps: usize) {
+            let (sender, done) = oneshot::channel();
+            self.queue.send(Task::Steps(steps, sender)).await.ok();
+            done.await.unwrap();
+        }
 
-    #[cfg(test)]
-    pub(super) async fn panic(&self) {
-        self.queue.send(Task::Panic).await.ok();
-        self.queue.closed().await;
+        pub(in crate::store) async fn sql(&self, script: &'static str) {
+            let (sender, done) = oneshot::channel();
+            self.queue.send(Task::Sql(script, sender)).await.ok();
+            done.await.unwrap();
+        }
+
+        pub(in crate::store) async fn panic(&self) {
+            self.queue.send(Task::Panic).await.ok();
+            self.queue.closed().await;
+        }
     }
 }

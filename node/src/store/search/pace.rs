@@ -16,12 +16,6 @@ impl Default for Pace {
 }
 
 impl Pace {
-    /// Works only when asked to.
-    #[cfg(test)]
-    pub(in crate::store) fn when_asked() -> Self {
-        Self { quiet: Duration::from_secs(100_000) }
-    }
-
     /// Returns when to take in newly committed messages, the first of which came at `since`. Taking in many at once is
     /// cheaper, and nobody has to wait for it, because a search takes them in first.
     pub(super) fn live(self, last_commit: Instant, since: Instant) -> Instant {
@@ -40,6 +34,13 @@ impl Pace {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    impl Pace {
+        /// Works only when asked to.
+        pub(in crate::store) fn when_asked() -> Self {
+            Self { quiet: Duration::from_secs(100_000) }
+        }
+    }
 
     #[test]
     fn indexer_yields_to_commits() {

@@ -52,11 +52,6 @@ impl Question {
         Ok(Self { phrases, rooms: query.rooms.clone(), author: query.author.clone(), places })
     }
 
-    #[cfg(test)]
-    pub(crate) fn parse(words: &str) -> Result<Self, SearchError> {
-        Self::new(&Query::new(words))
-    }
-
     pub(super) fn has_prefix(&self) -> bool {
         self.phrases.iter().any(|phrase| phrase.is_prefix)
     }
@@ -99,6 +94,12 @@ impl Phrase {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    impl Question {
+        pub(crate) fn parse(words: &str) -> Result<Self, SearchError> {
+            Self::new(&Query::new(words))
+        }
+    }
 
     #[test]
     fn words_become_strings() {

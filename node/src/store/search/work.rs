@@ -124,11 +124,6 @@ impl Work {
         if indexed.is_empty() { Ok(work) } else { Err(IndexError::Misfit) }
     }
 
-    #[cfg(test)]
-    pub(super) fn sql(&self, script: &str) {
-        self.index.sql(script);
-    }
-
     /// Handles a room with commits that the indexer was not told of.
     pub(super) fn mark(&mut self, history: &History, number: RoomNo) -> Result<(), IndexError> {
         match self.room(history, number)?.walk.as_mut() {
@@ -326,5 +321,16 @@ impl Work {
         self.index.clear_log()?;
         let read = keys.partition_point(|key| *key >= last);
         Ok((keys.get(read..).unwrap_or_default().to_vec(), texts.len()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    impl Work {
+        pub(in crate::store::search) fn sql(&self, script: &str) {
+            self.index.sql(script);
+        }
     }
 }

@@ -55,15 +55,14 @@ pub(super) enum Found {
     Damaged,
 }
 
+/// Takes what is found. An error ends the search.
+type Take<'a, E> = dyn FnMut(Found) -> Result<(), E> + 'a;
+
 /// Searches all pages of a database's file and of its log, except for those that the disk does not return.
 ///
 /// # Errors
 /// If more than half of the pages cannot be read, or the file cannot be opened.
-pub(super) fn carve<E: From<io::Error>>(
-    path: &Path,
-    log: &Path,
-    take: &mut dyn FnMut(Found) -> Result<(), E>,
-) -> Result<(), E> {
+pub(super) fn carve<E: From<io::Error>>(path: &Path, log: &Path, take: &mut Take<'_, E>) -> Result<(), E> {
     let mut pages = Pages::open(path, log)?;
     for no in 0..pages.count {
         let page = pages.at(no * PAGE as u64);
@@ -90,7 +89,7 @@ pub(super) fn carve_log<E: From<io::Error>>(
     path: &Path,
     log: &Path,
     skipped: u64,
-    take: &mut dyn FnMut(Found) -> Result<(), E>,
+    take: &mut Take<'_, E>,
 ) -> Result<(), E> {
     scan_log(&mut Pages::open(path, log)?, skipped, take).map(drop)
 }
@@ -192,11 +191,7 @@ impl Pages {
 }
 
 /// Searches the pages of the log after the first `skipped` ones. Returns how many pages the log has.
-fn scan_log<E: From<io::Error>>(
-    pages: &mut Pages,
-    skipped: u64,
-    take: &mut dyn FnMut(Found) -> Result<(), E>,
-) -> Result<u64, E> {
+fn scan_log<E>(pages: &mut Pages, skipped: u64, take: &mut Take<'_, E>) -> Result<u64, E> {
     let frames = pages.log.as_ref().map_or(0, |log| log.frames);
     for frame in skipped..frames {
         let Some((no, page)) = pages.log.as_mut().map(|log| log.frame(frame)) else { break };
@@ -205,12 +200,7 @@ fn scan_log<E: From<io::Error>>(
     Ok(frames)
 }
 
-fn scan<E: From<io::Error>>(
-    pages: &mut Pages,
-    page: &[u8],
-    first: bool,
-    take: &mut dyn FnMut(Found) -> Result<(), E>,
-) -> Result<(), E> {
+fn scan<E>(pages: &mut Pages, page: &[u8], first: bool, take: &mut Take<'_, E>) -> Result<(), E> {
     let head = if first { 100 } else { 0 };
     if page.get(head) == Some(&TABLE_LEAF) {
         return cells(page, head).filter_map(|at| room(page.get(at..)?)).try_for_each(|name| take(Found::Room(name)));

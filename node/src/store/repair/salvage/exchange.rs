@@ -24,7 +24,7 @@ use std::{
     time::{SystemTime, UNIX_EPOCH},
 };
 
-use super::{beside, is_absent, noted, reports};
+use super::{beside, is_absent, noted, read_note, reports};
 use crate::util::durable::{self, remove};
 
 /// The files of a history, in the order in which they are moved: their suffixes before and after.
@@ -69,15 +69,9 @@ impl Moving {
     /// already have the name in the note.
     fn read(path: &Path) -> io::Result<Option<Self>> {
         let note = Self::note(path);
-        // A disk may fail just once.
-        let bytes = match fs::read(&note).or_else(|_| fs::read(&note)) {
-            Ok(bytes) => bytes,
-            Err(error) if is_absent(&error) => return Ok(None),
-            Err(error) => {
-                let what = "says where to move the old history; if it stays unreadable, delete it";
-                return Err(io::Error::new(error.kind(), format!("{} {what}: {error}", note.display())));
-            }
-        };
+        let what = "says where to move the old history; if it stays unreadable, delete it";
+        let explain = |error: io::Error| io::Error::new(error.kind(), format!("{} {what}: {error}", note.display()));
+        let Some(bytes) = read_note(&note).map_err(explain)? else { return Ok(None) };
         let text = String::from_utf8_lossy(&bytes);
         let Some((name, report)) = text.split_once('\n') else { return Ok(None) };
         let is_name = Path::new(name).file_name().is_some_and(|only| only == name);
@@ -112,10 +106,7 @@ pub(super) fn finish(path: &Path) -> io::Result<()> {
     }
     // Otherwise a power failure could undo the rename, but not the steps that follow from it.
     durable::sync_dir(dir(path))?;
-    let mut moving = match Moving::read(path)? {
-        Some(moving) => moving,
-        None => undecided(path)?,
-    };
+    let mut moving = Moving::read(path)?.map_or_else(|| undecided(path), Ok)?;
     reports::add(path, &moving.report)?;
     if came_since(path, &moving.aside)? {
         moving = another(path, &moving.aside)?;

@@ -14,7 +14,7 @@
 
 use std::{
     collections::{BTreeMap, btree_map::Entry},
-    fs, io,
+    io,
     path::{Path, PathBuf},
 };
 
@@ -24,7 +24,7 @@ use rusqlite::{Connection, OptionalExtension, params};
 use super::{
     Importer, RoomNo,
     carve::{Found, carve_log},
-    is_absent,
+    read_note,
 };
 use crate::{
     store::{error::StoreError, query, rows::read_tip, schema},
@@ -87,15 +87,9 @@ fn newest_own(conn: &Connection, room: RoomNo, own: AuthorId) -> Result<Option<(
 
 fn read(path: &Path) -> Vec<Message> {
     let file = file(path);
-    // A disk may fail just once.
-    let bytes = match fs::read(&file).or_else(|_| fs::read(&file)) {
-        Ok(bytes) => bytes,
-        Err(error) if is_absent(&error) => return Vec::new(),
-        Err(error) => {
-            tracing::warn!(?file, %error, "messages of the history's last change cannot be read");
-            return Vec::new();
-        }
-    };
+    let warn =
+        |error: &io::Error| tracing::warn!(?file, %error, "messages of the history's last change cannot be read");
+    let Ok(Some(bytes)) = read_note(&file).inspect_err(warn) else { return Vec::new() };
     let (mut rest, mut messages) = (&bytes[..], Vec::new());
     while let Ok((message, after)) = Message::decode_first(rest) {
         messages.push(message);

@@ -148,8 +148,7 @@ impl Checksums {
     }
 
     fn add(&self, [mut first, mut second]: [u32; 2], bytes: &[u8]) -> [u32; 2] {
-        for pair in bytes.chunks_exact(8) {
-            let [a, b, c, d, e, f, g, h] = pair else { continue };
+        for [a, b, c, d, e, f, g, h] in bytes.as_chunks().0 {
             first = first.wrapping_add((self.word)([*a, *b, *c, *d])).wrapping_add(second);
             second = second.wrapping_add((self.word)([*e, *f, *g, *h])).wrapping_add(first);
         }

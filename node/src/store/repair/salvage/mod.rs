@@ -108,6 +108,14 @@ fn length(path: &Path) -> io::Result<u64> {
     }
 }
 
+/// Returns a small file's content, or `None` if it does not exist. It is tried twice, because a disk may fail just once.
+fn read_note(path: &Path) -> io::Result<Option<Vec<u8>>> {
+    match fs::read(path).or_else(|_| fs::read(path)) {
+        Err(error) if is_absent(&error) => Ok(None),
+        read => read.map(Some),
+    }
+}
+
 fn is_absent(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory)
 }

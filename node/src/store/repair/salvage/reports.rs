@@ -6,11 +6,11 @@
 //! The file has one sentence per line, without duplicates.
 
 use std::{
-    fs, io,
+    io,
     path::{Path, PathBuf},
 };
 
-use super::is_absent;
+use super::read_note;
 use crate::util::durable;
 
 fn note(path: &Path) -> PathBuf {
@@ -30,11 +30,8 @@ pub(super) fn add(path: &Path, sentence: &str) -> io::Result<()> {
 
 /// Returns all reports.
 pub(super) fn read(path: &Path) -> Vec<String> {
-    let note = note(path);
-    // A disk may fail just once.
-    match fs::read(&note).or_else(|_| fs::read(&note)) {
-        Ok(bytes) => String::from_utf8_lossy(&bytes).lines().map(str::to_owned).collect(),
-        Err(error) if is_absent(&error) => Vec::new(),
+    match read_note(&note(path)) {
+        Ok(bytes) => String::from_utf8_lossy(&bytes.unwrap_or_default()).lines().map(str::to_owned).collect(),
         Err(error) => vec![format!(
             "an earlier notice about the history {} cannot be read ({error}): any file moved aside is next to it",
             path.display()
