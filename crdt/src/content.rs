@@ -4,7 +4,7 @@
 
 use crate::{KEY_LEN, Key};
 
-/// The kinds of messages. Messages of other kinds are kept and passed on, but not shown.
+/// The kinds of messages that this crate and its callers refer to. PROTOCOL.md lists all. A replica keeps and passes on any kind.
 pub mod kind {
     /// The body is UTF-8 text.
     pub const TEXT: u32 = 0;
