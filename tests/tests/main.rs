@@ -9,6 +9,7 @@
 //! | `hostile` | peers that break the rules |
 //! | `lan` | nodes on a virtual LAN: how they meet, and what they do when the network fails |
 //! | `library` | what programs that embed the library can rely on |
+//! | `pins` | pinned lines in every front end |
 //! | `private` | private rooms, direct messages and edits |
 //! | `project` | layering, and documents that name code |
 //! | `release` | compatibility with release 0.4 and with other builds |
@@ -43,6 +44,7 @@ mod hostile;
 mod lan;
 mod library;
 #[cfg(target_os = "linux")]
+mod pins;
 mod private;
 mod project;
 mod random;

@@ -2,7 +2,7 @@
 
 use distchat_node::{
     AuthorId, Counters, Event, Fingerprint, FingerprintInfo, Form, Imported, Key, Line, Member, Message, MessageId,
-    Multiaddr, PeerInfo, Reaction, Remembered, Revision, RoomInfo, RoomName, RoomState, RoomTopic,
+    Multiaddr, Page, PeerInfo, Reaction, Remembered, Revision, RoomInfo, RoomName, RoomState, RoomTopic,
 };
 use serde::Serialize;
 
@@ -122,6 +122,10 @@ enum Object<'a> {
         room: &'a RoomName,
         messages: Vec<MessageObject<'a>>,
     },
+    Pins {
+        room: &'a RoomName,
+        messages: Vec<MessageObject<'a>>,
+    },
     Fingerprint {
         room: &'a RoomName,
         #[serde(flatten)]
@@ -181,6 +185,8 @@ struct MessageObject<'a> {
     edited: bool,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     deleted: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pinned: bool,
 }
 
 #[derive(Serialize)]
@@ -233,6 +239,7 @@ fn message<'a>(room: &'a RoomName, line: &Line) -> MessageObject<'a> {
         delay_ms: message.delay.map(|delay| u64::try_from(delay.as_millis()).unwrap_or(u64::MAX)),
         edited: line.edited,
         deleted: line.body.is_deleted(),
+        pinned: line.pinned,
     }
 }
 
@@ -309,6 +316,9 @@ pub(crate) fn render(report: &Report) -> Vec<OutputLine> {
         }
         Report::Damaged { problems } => Object::Store { problems },
         Report::Judged(judged) => Object::Verified(judged),
+        Report::Lines { room, page: Page::Pinned, lines } => {
+            Object::Pins { room, messages: lines.iter().map(|line| message(room, line)).collect() }
+        }
         Report::Lines { room, lines, .. } => {
             Object::History { room, messages: lines.iter().map(|line| message(room, line)).collect() }
         }

@@ -62,6 +62,13 @@ pub(crate) const COMMANDS: &[Slash] = &[
     slash("/delete", "take back the selected message, or your latest", |arg| {
         arg.none(Command::Post(Post::Retraction { to: TARGET }))
     }),
+    slash("/pin", "pin the selected message, or the latest, for everybody", |arg| {
+        arg.none(Command::Post(Post::Pin { to: TARGET, pinned: true }))
+    }),
+    slash("/unpin", "unpin the selected message, or the latest pinned one", |arg| {
+        arg.none(Command::Post(Post::Pin { to: TARGET, pinned: false }))
+    }),
+    slash("/pins", "list the pinned messages of the room", |arg| arg.none(Command::Lines(Page::Pinned))),
     slash("/msg WHO [TEXT]", "write to one person, by name or key", |arg| {
         let (who, text) = arg.given("a name or a key")?.split_once(char::is_whitespace).unwrap_or((arg.text, ""));
         let to = RoomName::direct(who).map_err(|error| error.to_string())?;
@@ -385,6 +392,20 @@ impl DefaultTarget {
                 done: Some("changed"),
                 ..answer
             },
+            Post::Pin { pinned: true, .. } => Self {
+                looks_further: true,
+                fits: |line| !line.body.is_deleted() && !line.future && !line.muted,
+                missing: ("message that can be pinned", "nothing-to-change"),
+                done: Some("pinned"),
+                ..answer
+            },
+            Post::Pin { pinned: false, .. } => Self {
+                among: Page::Pinned,
+                fits: |line| line.pinned,
+                missing: ("message that is pinned", "nothing-to-change"),
+                done: Some("unpinned"),
+                ..answer
+            },
             _ => answer,
         }
     }
@@ -415,6 +436,7 @@ pub(crate) fn line(post: &Post) -> String {
         Post::Reaction { emoji, .. } => format!("/react {emoji}"),
         Post::Edit { text, .. } => format!("/edit {text}"),
         Post::Retraction { .. } => "/delete".to_owned(),
+        Post::Pin { pinned, .. } => if *pinned { "/pin" } else { "/unpin" }.to_owned(),
         Post::Topic { text } => format!("/topic {}", if text.is_empty() { "-" } else { text }),
         _ => String::new(),
     }

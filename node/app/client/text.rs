@@ -4,7 +4,7 @@ pub(super) mod fold;
 
 use std::collections::{BTreeSet, HashMap};
 
-use distchat_node::{AuthorId, Event, Imported, Key, Line, Member, PeerId, PeerInfo, RoomName, RoomState};
+use distchat_node::{AuthorId, Event, Imported, Key, Line, Member, Page, PeerId, PeerInfo, RoomName, RoomState};
 
 use self::fold::{Future, Shown, name};
 use super::clock::{self, Clock};
@@ -138,6 +138,13 @@ impl TextView {
                 let directory = directory.unwrap_or_else(|| "none, everything is in memory".to_owned());
                 lines.push(OutputLine::Data(format!("directory  {}", visible(&directory))));
                 lines.extend(process.map(|process| OutputLine::Data(format!("process    {process}"))));
+            }
+            Report::Lines { room, page: Page::Pinned, lines: pinned } => {
+                lines.extend(pinned.is_empty().then(|| notice(&format!("{room} has no pinned messages"))));
+                // `unpin --id` takes these digits.
+                lines.extend(
+                    pinned.iter().map(|line| OutputLine::Data(format!("{} {}", line.key.id.short(), self.dated(line)))),
+                );
             }
             Report::Lines { room, lines: asked, .. } => self.history(room, asked, &mut lines),
             Report::Fingerprint { room, info } => {
@@ -390,7 +397,10 @@ fn who_what(line: &Line) -> String {
 
 /// Returns what stands behind the text of a line.
 pub(crate) fn marks(line: &Line) -> String {
-    [(line.edited, " (edited)")].into_iter().filter_map(|(is, mark)| is.then_some(mark)).collect()
+    [(line.edited, " (edited)"), (line.pinned, " (pinned)")]
+        .into_iter()
+        .filter_map(|(is, mark)| is.then_some(mark))
+        .collect()
 }
 
 fn with_notice((data, text): (Vec<String>, Option<String>)) -> impl Iterator<Item = OutputLine> {

@@ -62,6 +62,7 @@ pub(super) struct Line {
     action: bool,
     deleted: bool,
     edited: bool,
+    pinned: bool,
     muted: bool,
     /// How many seconds late it has arrived.
     delay: Option<u64>,
@@ -118,6 +119,7 @@ impl Line {
             action: line.body.is_action(),
             deleted: line.body.is_deleted(),
             edited: line.edited,
+            pinned: line.pinned,
             muted: line.muted && audience == Audience::Owner,
             delay: line.delay.map(|delay| delay.as_secs()),
             reply: line.quote.as_ref().map(quote),

@@ -16,6 +16,10 @@ use super::{
 /// The kind of the [records](Post::Record) of kind 0. No kind of the chat is this high.
 const FIRST_RECORD: u32 = 1 << 16;
 
+/// The body is the key of a line, followed by [`PINNED`] if it is pinned from here on.
+pub(crate) const PIN: u32 = 12;
+pub(crate) const PINNED: &str = "1";
+
 pub(crate) const KINDS: &[(u32, Role)] = &[
     (kind::TEXT, Role::Line(|_, _, body| text(body).map(Body::Text))),
     (kind::NICK, Role::Name),
@@ -29,6 +33,7 @@ pub(crate) const KINDS: &[(u32, Role)] = &[
     (kind::INVITATION, Role::Mail),
     (kind::FILE, Role::Line(file)),
     (kind::MOVED, Role::Mail),
+    (PIN, Role::Annotation(fold_pins)),
 ];
 
 /// What the messages of a kind are for.
@@ -106,6 +111,7 @@ pub(crate) fn encode(post: &Post) -> Result<(u32, Vec<u8>), RoomError> {
         Post::Topic { text } => (kind::TOPIC, text.as_bytes().into()),
         Post::Edit { to, text } => (kind::EDIT, about(to, &filled(text)?)),
         Post::Retraction { to } => (kind::RETRACTION, about(to, b"")),
+        Post::Pin { to, pinned } => (PIN, about(to, if *pinned { PINNED } else { "0" }.as_bytes())),
         Post::Record { kind, body } => (record(*kind), body.clone()),
     })
 }
@@ -145,6 +151,11 @@ pub(crate) fn fold_revision(line: &mut Line, Revision { text, deleted, .. }: &Re
 pub(crate) fn current_reactions(all: &[Annotation]) -> impl Iterator<Item = &Annotation> {
     let last: BTreeMap<AuthorId, Key> = all.iter().map(|reaction| (reaction.author, reaction.key)).collect();
     all.iter().filter(move |reaction| last.get(&reaction.author) == Some(&reaction.key) && !reaction.text.is_empty())
+}
+
+/// The last pin holds, whoever its author is.
+fn fold_pins(line: &mut Line, all: &[Annotation]) {
+    line.pinned = all.last().is_some_and(|pin| pin.text == PINNED) && !line.body.is_deleted();
 }
 
 fn fold_reactions(line: &mut Line, all: &[Annotation]) {

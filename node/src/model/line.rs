@@ -32,6 +32,9 @@ pub struct Line {
     /// Whether its author has changed its text.
     #[serde(default, skip_serializing_if = "is_default")]
     pub edited: bool,
+    /// Whether a member has pinned it. A deleted line is not pinned.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub pinned: bool,
     /// The line that it replies to.
     #[serde(default, skip_serializing_if = "is_default")]
     pub quote: Option<Quote>,
@@ -62,7 +65,8 @@ pub struct Line {
 impl Line {
     /// A line to which nothing has been added.
     pub(crate) fn new(key: Key, author: AuthorId, nick: String, seq: u64, body: Body) -> Self {
-        let (nick_shared, edited, quote, reactions, delivery, own, muted, late, delay, future) = Default::default();
+        let (nick_shared, edited, pinned, quote, reactions, delivery, own, muted, late, delay, future) =
+            Default::default();
         Self {
             key,
             author,
@@ -71,6 +75,7 @@ impl Line {
             seq,
             body,
             edited,
+            pinned,
             quote,
             reactions,
             delivery,
@@ -220,6 +225,8 @@ pub enum Page {
     After(Key, usize),
     /// The lines with these keys, as far as they are here, with their [`Delivery`].
     These(Vec<Key>),
+    /// The pinned lines, at most the newest 256.
+    Pinned,
 }
 
 /// How the lines of a room have changed.

@@ -69,6 +69,14 @@ pub enum Post {
         /// The line.
         to: Key,
     },
+    /// Pins anybody's line for all members, or unpins it. The last of these in the room's order holds.
+    #[serde(rename = "pin")]
+    Pin {
+        /// The line.
+        to: Key,
+        /// Whether it is pinned from now on.
+        pinned: bool,
+    },
     /// An application's own data. It is replicated and ordered like every message, and no chat shows it: see
     /// [`crate::Room::records`].
     #[serde(rename = "post-record")]
@@ -99,9 +107,11 @@ impl Post {
     /// The key of the message that this is about, if it is about one.
     pub fn target_mut(&mut self) -> Option<&mut Key> {
         match self {
-            Self::Reply { to, .. } | Self::Reaction { to, .. } | Self::Edit { to, .. } | Self::Retraction { to } => {
-                Some(to)
-            }
+            Self::Reply { to, .. }
+            | Self::Reaction { to, .. }
+            | Self::Edit { to, .. }
+            | Self::Retraction { to }
+            | Self::Pin { to, .. } => Some(to),
             _ => None,
         }
     }

@@ -8,17 +8,24 @@ use distchat_crdt::{
 use rusqlite::{Connection, OptionalExtension, Row, params};
 
 use super::{
-    Loaded, RoomNo, Store, StoredMessage, authors,
+    Loaded, RoomNo, Store, StoredMessage, about, authors,
     error::StoreError,
     keys,
     repair::checksums::{self, Change, Checksums},
     rows::{RoomReader, at, collect, read_key, read_tip},
 };
-use crate::model::{event::RoomTopic, kinds::KINDS, limits::NICK_BYTES, line::Page};
+use crate::model::{
+    event::RoomTopic,
+    kinds::{self, KINDS},
+    limits::{EMOJI_BYTES, NICK_BYTES, text_start},
+    line::Page,
+};
 
 /// How many unwanted rows to step over before looking up the next key instead. Measured: a step costs 0.6 us, a lookup
 /// 3 to 9 us.
 const MAX_STEPS: usize = 8;
+/// How many pinned lines are listed.
+const MAX_PINNED: usize = 256;
 /// The fault code of a message with only a wrong column. Such a message is corrected, not set aside.
 pub(super) const BAD_COLUMN: &str = "column";
 
@@ -118,9 +125,14 @@ impl Store {
         .await
     }
 
-    /// Returns lines of the room, in the transcript's order.
-    pub(crate) async fn lines(&self, room: RoomNo, which: Page) -> Result<Vec<StoredMessage>, StoreError> {
-        self.read_room(room, move |reader| page(reader, &IS_LINE, &which)).await
+    /// Returns lines of the room, in the transcript's order. Pins that are dated later than `horizon` do not count.
+    pub(crate) async fn lines(
+        &self,
+        room: RoomNo,
+        which: Page,
+        horizon: Timestamp,
+    ) -> Result<Vec<StoredMessage>, StoreError> {
+        self.read_room(room, move |reader| page(reader, &IS_LINE, &which, horizon)).await
     }
 
     /// Returns the oldest messages of a kind after a key.
@@ -131,7 +143,10 @@ impl Store {
         after: Key,
         oldest: usize,
     ) -> Result<Vec<StoredMessage>, StoreError> {
-        self.read_room(room, move |reader| page(reader, &format!("+kind = {kind}"), &Page::After(after, oldest))).await
+        self.read_room(room, move |reader| {
+            page(reader, &format!("+kind = {kind}"), &Page::After(after, oldest), Timestamp::MAX)
+        })
+        .await
     }
 
     /// Returns the room's topic, as of `horizon`.
@@ -307,7 +322,12 @@ pub(super) fn select(kinds: &str, place: &str) -> String {
 }
 
 /// Returns a page of the messages that meet a condition on their kind, in the transcript's order.
-fn page(reader: &RoomReader<'_>, kinds: &str, page: &Page) -> Result<Vec<StoredMessage>, StoreError> {
+fn page(
+    reader: &RoomReader<'_>,
+    kinds: &str,
+    page: &Page,
+    horizon: Timestamp,
+) -> Result<Vec<StoredMessage>, StoreError> {
     let mut messages = Vec::new();
     let mut read = |place: &str, key: &Key, count: usize| -> Result<(), StoreError> {
         let mut statement = reader.conn.prepare_cached(&select(kinds, place))?;
@@ -325,9 +345,26 @@ fn page(reader: &RoomReader<'_>, kinds: &str, page: &Page) -> Result<Vec<StoredM
         Page::Before(key, count) => read(BEFORE, key, *count)?,
         Page::After(key, count) => read(AFTER, key, *count)?,
         Page::These(keys) => BTreeSet::from_iter(keys).into_iter().try_for_each(|key| read(AT, key, usize::MAX))?,
+        Page::Pinned => pinned(reader, horizon)?.iter().try_for_each(|key| read(AT, key, usize::MAX))?,
     }
     messages.sort_by_key(|message| message.key);
     Ok(messages)
+}
+
+/// Returns the newest keys that are pinned.
+fn pinned(reader: &RoomReader<'_>, horizon: Timestamp) -> Result<Vec<Key>, StoreError> {
+    let (mut keys, mut decided) = (Vec::new(), None);
+    let all =
+        about::Scan { kind: kinds::PIN, keys: Key::MIN..=MAX_KEY, horizon, max_bytes: EMOJI_BYTES, max_rows: None };
+    all.run(reader, |pin| {
+        // Of each key's pins, the last in the order comes first.
+        let holds = text_start(pin.text, EMOJI_BYTES).filter(|_| decided.replace(pin.to) != Some(pin.to));
+        if holds == Some(kinds::PINNED) && keys.len() < MAX_PINNED {
+            keys.push(pin.to);
+        }
+        Ok(())
+    })?;
+    Ok(keys)
 }
 
 /// Reads a line from a row (time, id, bytes, arrived, late). Returns `None` if the bytes do not match the key.

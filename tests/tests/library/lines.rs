@@ -170,3 +170,28 @@ async fn repeated_token_posts_once_also_at_once_and_after_a_restart() {
     }
     assert!(keys[0] == keys[1] && keys[0][0] == keys[0][1], "{keys:?}");
 }
+
+#[tokio::test]
+async fn last_pin_in_the_order_holds_whoever_posts_it() {
+    let ((alice, at_alice), (bob, at_bob)) = (open("alice").await, open("bob").await);
+    let mut lines = Vec::new();
+    for (text, ends_pinned) in [("rota", true), ("wifi", false)] {
+        let to = post(&at_alice, Post::text(text)).await;
+        // The two have not met, and Bob does not even have the line.
+        let first = post(&at_alice, Post::Pin { to, pinned: !ends_pinned }).await;
+        while post(&at_bob, Post::Pin { to, pinned: ends_pinned }).await < first {}
+        lines.push((to, ends_pinned));
+    }
+    let mut updates = bob.subscribe();
+    alice.connect(bob.listeners().remove(0)).await.unwrap();
+    while at_alice.fingerprint().await.unwrap() != at_bob.fingerprint().await.unwrap() {
+        tokio::time::timeout(PATIENCE, updates.next()).await.unwrap();
+    }
+    for room in [at_alice, at_bob] {
+        let read =
+            async |page| Vec::from_iter(room.lines(page).await.unwrap().iter().map(|line| (line.key, line.pinned)));
+        assert_eq!(read(Page::Newest(9)).await, lines);
+        assert_eq!(read(Page::Pinned).await, lines[..1]);
+    }
+    tokio::join!(alice.shutdown(), bob.shutdown());
+}

@@ -1,11 +1,13 @@
-//! The commands that post about one line, such as `distchat edit`.
+//! The commands for single lines: editing, deleting and pinning.
 
 use clap::{Args, Subcommand};
-use distchat_node::{Key, Post, RoomName};
+use distchat_node::{Key, Page, Post, RoomName};
 
 use super::Context;
+use super::catch_up::CatchUp;
 use super::private::warnings;
 use crate::client::execute;
+use crate::client::report::Report;
 use crate::process::exit::Failure;
 
 #[derive(Clone, Debug, PartialEq, Eq, Subcommand)]
@@ -20,6 +22,12 @@ pub(crate) enum Verb {
     },
     /// Take back your latest message in a room
     Delete(Selector),
+    /// Pin the latest message of a room, for everybody
+    Pin(Selector),
+    /// Unpin the latest pinned message of a room
+    Unpin(Selector),
+    /// Print the pinned messages of a room, with their ids
+    Pins(Pins),
 }
 
 /// Selects a line.
@@ -34,10 +42,21 @@ pub(crate) struct Selector {
     id: Option<String>,
 }
 
+#[derive(Args, Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Pins {
+    /// The room to read
+    #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
+    target: RoomName,
+
+    #[command(flatten)]
+    catch_up: CatchUp,
+}
+
 impl Verb {
     pub(super) fn room_mut(&mut self) -> &mut RoomName {
         match self {
-            Self::Edit { line, .. } | Self::Delete(line) => &mut line.target,
+            Self::Edit { line, .. } | Self::Delete(line) | Self::Pin(line) | Self::Unpin(line) => &mut line.target,
+            Self::Pins(pins) => &mut pins.target,
         }
     }
 
@@ -49,6 +68,14 @@ impl Verb {
                 line.post(context, |to| Post::Edit { to, text: text.clone() }).await
             }
             Self::Delete(line) => line.post(context, |to| Post::Retraction { to }).await,
+            Self::Pin(line) => line.post(context, |to| Post::Pin { to, pinned: true }).await,
+            Self::Unpin(line) => line.post(context, |to| Post::Pin { to, pinned: false }).await,
+            Self::Pins(Pins { target, catch_up }) => {
+                let (room, caught_up) = catch_up.open(context, target).await?;
+                let lines = room.lines(Page::Pinned).await?;
+                context.say(&Report::Lines { room: room.name().clone(), page: Page::Pinned, lines }).await?;
+                caught_up
+            }
         }
     }
 }

@@ -60,6 +60,7 @@ export function renderLine(line, reader) {
   const parts = [
     h("span", { class: "avatar", "aria-hidden": "true" }, [...line.nick][0]?.toUpperCase()),
     h("div", { class: "head" }, ...nameOf(line), h("small", {}, CLOCK.format(line.time), lateness(line))),
+    line.pinned && h("div", {}, h("small", {}, "📌 Pinned")),
     reply && h("button", { class: "quote", click: () => reader.jump(reply.key) }, ...quoted),
     line.deleted && h("div", { class: "text deleted dim" }, "This message was deleted."),
     !!text &&
@@ -152,6 +153,7 @@ export function renderToolbar(line, reader) {
     button("👍", () => toggleReaction(line, "👍", reader), { "aria-label": "Thumbs up" }),
     button("React", () => reader.pickEmoji(line)),
     button("Reply", () => reader.compose("reply", line)),
+    button(line.pinned ? "Unpin" : "Pin", () => reader.post({ do: "pin", to: line.key, pinned: !line.pinned })),
     isOwn && button("Edit", () => reader.compose("edit", line)),
     isOwn && button("Delete", () => reader.askToDelete(line)),
   );

@@ -25,16 +25,18 @@ pub(in crate::room) struct Reader<'a> {
 
 impl Reader<'_> {
     pub(in crate::room) async fn page(&self, view: &View, page: Page, detail: Detail) -> Result<Vec<Line>, StoreError> {
+        let only_pinned = page == Page::Pinned;
         let mut lines = self.bare(view, page).await?;
         if detail == Detail::Full {
             let keys = lines.iter().map(|line| line.key).collect();
             self.complete(view, &mut lines, &keys).await?;
         }
+        lines.retain(|line| line.pinned || !only_pinned);
         Ok(lines)
     }
 
     async fn bare(&self, view: &View, page: Page) -> Result<Vec<Line>, StoreError> {
-        let mut stored = self.shared.store.lines(self.slot.number, page).await?;
+        let mut stored = self.shared.store.lines(self.slot.number, page, self.horizon).await?;
         stored.retain(|line| self.slot.access.admits(&line.author));
         let mut lines: Vec<Line> = stored.iter().map(|line| view.stored(line, self.horizon)).collect();
         self.revise(&mut lines, stored.iter().map(|line| line.key).collect()).await?;

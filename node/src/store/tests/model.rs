@@ -170,7 +170,7 @@ async fn check(store: &Store, room: RoomNo, model: &Model, pool: &[Message]) -> 
             .iter()
             .map(|message| (message.key(), message.author(), message.seq(), message.kind(), message.body().to_vec()))
             .collect();
-        let found = store.lines(room, lines.clone()).await.unwrap();
+        let found = store.lines(room, lines.clone(), distchat_crdt::Timestamp::MAX).await.unwrap();
         prop_assert!(found.iter().all(|message| message.arrived_ms == 1234 && !message.late));
         let found: Vec<_> = found
             .into_iter()

@@ -192,7 +192,7 @@ async fn a_crash_of_the_indexer_leaves_the_rest_as_it_is() {
     assert_eq!(error, SearchError::Stopped);
     assert!(error.to_string().contains("restart the node"));
     save(&store, room, vec![text(0, 10, "word")]).await.unwrap();
-    assert_eq!(store.lines(room, Page::Newest(9)).await.unwrap().len(), 1);
+    assert_eq!(store.lines(room, Page::Newest(9), distchat_crdt::Timestamp::MAX).await.unwrap().len(), 1);
     store.close().await;
     assert_eq!(store.find(question, 9).await, Err(SearchError::Closed));
 }

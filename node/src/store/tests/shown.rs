@@ -145,7 +145,13 @@ async fn late_flag_is_stored() {
     store.close().await;
 
     let store = Store::open(Some(&path)).unwrap();
-    let late: Vec<bool> = store.lines(room, Page::Newest(9)).await.unwrap().iter().map(|line| line.late).collect();
+    let late: Vec<bool> = store
+        .lines(room, Page::Newest(9), distchat_crdt::Timestamp::MAX)
+        .await
+        .unwrap()
+        .iter()
+        .map(|line| line.late)
+        .collect();
     assert_eq!(late, [true, false, false]);
     assert_eq!(store.load(room, own).await.unwrap().frontier, Some(messages[1].key()));
     save(&store, room, vec![messages[3].clone()]).await.unwrap();

@@ -1,0 +1,110 @@
+//! Pins, in every front end.
+
+use distchat_tests::{Browser, Key, Launch, Machine, Modifier, skip};
+use serde_json::{Value, json};
+
+use crate::private::run;
+use crate::tui::{SIZE, enter, sit, wait_company, wait_gone};
+use crate::web::Server;
+
+fn texts(pins: &Value) -> Vec<&str> {
+    pins["messages"].as_array().unwrap().iter().map(|message| message["text"].as_str().unwrap()).collect()
+}
+
+fn command(launch: &Launch, words: &[&str]) -> Vec<Value> {
+    run(&launch.clone().options(["--linger", "0"]), words)
+}
+
+#[test]
+fn commands_pin_any_line_and_list_them() {
+    let machine = Machine::loopback();
+    let ann = machine.chat("ann");
+    for text in ["wifi", "lunch", "rota"] {
+        command(&ann, &["send", "general", text]);
+    }
+    let pins = || command(&ann, &["pins", "general"]).pop().unwrap();
+    let unpin = || ann.clone().options(["--linger", "0", "unpin", "general"]).run(b"");
+    assert_eq!(pins(), json!({"event": "pins", "room": "general", "messages": []}));
+    assert_eq!(unpin().code, Some(8));
+
+    let history = command(&ann, &["history", "general"]);
+    command(&ann, &["pin", "general"]);
+    command(&ann, &["pin", "general", "--id", &history[0]["id"].as_str().unwrap()[..8]]);
+    assert_eq!(texts(&pins()), ["wifi", "rota"]);
+    let marks: Vec<Value> = command(&ann, &["history", "general"]).iter().map(|line| line["pinned"].clone()).collect();
+    assert_eq!(marks, [json!(true), Value::Null, json!(true)]);
+
+    command(&ann, &["edit", "general", "new rota"]);
+    assert_eq!(texts(&pins()), ["wifi", "new rota"]);
+    command(&ann, &["delete", "general"]);
+    assert_eq!(texts(&pins()), ["wifi"]);
+    assert_eq!(unpin().code, Some(0));
+    assert_eq!(texts(&pins()), [""; 0]);
+}
+
+#[test]
+fn chat_pins_and_another_member_unpins() {
+    let machine = Machine::loopback();
+    let (ann, bob) = (sit(machine.chat("ann").room("general"), SIZE), machine.chat("bob").room("general").start());
+    wait_company(&ann);
+    bob.say("the rota");
+    bob.say("small talk");
+    ann.wait_text("small talk");
+    for _ in 0..2 {
+        ann.key(Key::With(Modifier::Ctrl, &Key::Up));
+    }
+    enter(&ann, "/pin");
+    ann.wait_text("the rota (pinned)");
+    ann.type_text("marker");
+    ann.key(Key::Enter);
+    bob.wait_text("marker");
+    assert_eq!(texts(&bob.ask("/pins", "pins")), ["the rota"]);
+
+    bob.send("/unpin");
+    wait_gone(&ann, "(pinned)");
+    enter(&ann, "/pins");
+    ann.wait_text("general has no pinned messages");
+    bob.send("/pin");
+    ann.wait_text("marker (pinned)");
+
+    // The list selects a line.
+    bob.say("more talk");
+    ann.wait_text("more talk");
+    enter(&ann, "/pins");
+    ann.wait_text("Enter goes to the message");
+    ann.key(Key::Enter);
+    wait_gone(&ann, "Enter goes to the message");
+    enter(&ann, "/react :+1:");
+    ann.wait("the reaction below the pinned line", |screen| {
+        let screen = screen.to_string();
+        screen.find("👍").is_some_and(|at| screen.find("marker") < Some(at) && Some(at) < screen.find("more talk"))
+    });
+}
+
+#[test]
+fn page_and_guest_pin_and_list() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let server = Server::with_guests(machine.chat("ann"), "general");
+    let mut ann = Browser::open(&machine, &server.url, (1280, 800));
+    let mut cem = Browser::open(&machine, &server.guest_url, (1280, 800));
+    cem.run("await page.fill('#name', 'Cem'); await click('Join'); await page.waitForSelector('#text')");
+    ann.run("await say('the rota'); await line('the rota').waitFor(); await say('/pin')");
+    cem.run("await line('the rota').getByText('Pinned').waitFor(); await say('my slides')");
+    cem.run("await line('my slides').hover(); await click('Pin')");
+
+    for page in [&mut ann, &mut cem] {
+        page.run("await line('my slides').getByText('Pinned').waitFor(); await say('/pins')");
+        let listed = page.run(
+            "await page.locator('.hit').nth(1).waitFor(); return page.locator('.hit > span > bdi').allTextContents()",
+        );
+        assert_eq!(listed, json!(["the rota", "my slides"]));
+        assert_eq!(page.run("return violations()"), json!([]));
+        page.run("await page.locator('.hit').first().click()");
+    }
+    cem.run("await line('the rota').hover(); await line('the rota').getByRole('button', {name: 'Unpin'}).click()");
+    ann.run("await line('the rota').getByText('Pinned').waitFor({state: 'detached'}); await say('/unpin')");
+    cem.run("await page.locator('#log').getByText('Pinned').waitFor({state: 'detached'})");
+}
