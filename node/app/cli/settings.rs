@@ -109,21 +109,18 @@ pub(crate) fn load(
         }
     }
     // Insert them before everything that was typed: after a `--` they would not be taken for flags.
-    let printer = line.len().min(1);
-    line.splice(printer..printer, added);
+    let first = line.len().min(1);
+    line.splice(first..first, added);
     let matches = args::parse(&line)?;
     let setting = |(key, arg): (&str, &Arg)| {
         let id = arg.get_id().as_str();
         let values: Vec<OsString> = matches.get_raw(id).into_iter().flatten().map(OsStr::to_owned).collect();
         let kind = Kind::of(arg);
+        let otherwise = if values.is_empty() { Source::Unset } else { Source::Default };
         Setting {
             key: key.to_owned(),
             help: arg.get_help().map(ToString::to_string).unwrap_or_default(),
-            source: sources.get(key).cloned().unwrap_or(if values.is_empty() {
-                Source::Unset
-            } else {
-                Source::Default
-            }),
+            source: sources.get(key).cloned().unwrap_or(otherwise),
             values: match matches.try_get_one::<bool>(id) {
                 // Normalize the value: there are many ways to write it, and a bare flag has no text at all.
                 Ok(Some(value)) if kind == Kind::Bool => vec![value.to_string().into()],

@@ -58,13 +58,6 @@ impl Diagnostics {
         Ok((diagnostics, lines))
     }
 
-    /// Creates diagnostics without a log, which send their lines to the returned receiver.
-    #[cfg(test)]
-    pub(crate) fn kept(size: usize) -> (Self, mpsc::Receiver<String>) {
-        let (sender, lines) = mpsc::channel(size);
-        (Self(Arc::new(Inner { way: Sink::Chat(sender), dropped: AtomicU64::new(0) })), lines)
-    }
-
     /// Writes a line, which must already be escaped.
     pub(crate) fn say(&self, line: &str) {
         let dropped = self.0.dropped.swap(0, Ordering::Relaxed);
@@ -95,9 +88,7 @@ impl Diagnostics {
 /// Reports a panic in one line, since Rust's usual output would garble the screen. The crash of a task is also an
 /// event.
 fn panicked(info: &std::panic::PanicHookInfo<'_>, restore: fn()) {
-    let payload = info.payload();
-    let text = payload.downcast_ref::<&str>().copied().or(payload.downcast_ref::<String>().map(String::as_str));
-    let text = text.unwrap_or("of unknown kind");
+    let text = info.payload_as_str().unwrap_or("of unknown kind");
     let place = info.location().map(ToString::to_string).unwrap_or_default();
     let thread = std::thread::current();
     if thread.name() == Some("main") {
@@ -148,6 +139,14 @@ impl Drop for LogLine {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    impl Diagnostics {
+        /// Creates diagnostics without a log, which send their lines to the returned receiver.
+        pub(crate) fn kept(size: usize) -> (Self, mpsc::Receiver<String>) {
+            let (sender, lines) = mpsc::channel(size);
+            (Self(Arc::new(Inner { way: Sink::Chat(sender), dropped: AtomicU64::new(0) })), lines)
+        }
+    }
 
     #[test]
     fn log_lines_are_escaped() {

@@ -7,43 +7,32 @@ pub(crate) use windows::Signals;
 
 #[cfg(unix)]
 mod unix {
+    use std::task::Poll;
+
     use tokio::signal::unix::{Signal, SignalKind, signal};
 
     /// The signals that end the program.
-    pub(crate) struct Signals {
-        interrupt: Signal,
-        terminate: Signal,
-        hangup: Option<Signal>,
-        quit: Option<Signal>,
-    }
+    pub(crate) struct Signals(Vec<Signal>);
 
     impl Signals {
         /// Replaces the system's default reaction. The loss of the terminal counts only for a chat in one: a program
         /// started with `nohup` is meant to survive it.
         pub(crate) fn listen(terminal: bool) -> std::io::Result<Self> {
-            Ok(Self {
-                interrupt: signal(SignalKind::interrupt())?,
-                terminate: signal(SignalKind::terminate())?,
-                hangup: if terminal { Some(signal(SignalKind::hangup())?) } else { None },
+            let mut signals = vec![signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?];
+            if terminal {
                 // The default reaction would not restore the terminal.
-                quit: if terminal { Some(signal(SignalKind::quit())?) } else { None },
-            })
+                signals.extend([signal(SignalKind::hangup())?, signal(SignalKind::quit())?]);
+            }
+            Ok(Self(signals))
         }
 
         /// Waits for the next signal.
         pub(crate) async fn recv(&mut self) {
-            async fn recv_if_set(signal: &mut Option<Signal>) -> Option<()> {
-                match signal {
-                    Some(signal) => signal.recv().await,
-                    None => std::future::pending().await,
-                }
-            }
-            tokio::select! {
-                _ = self.interrupt.recv() => {}
-                _ = self.terminate.recv() => {}
-                _ = recv_if_set(&mut self.hangup) => {}
-                _ = recv_if_set(&mut self.quit) => {}
-            }
+            std::future::poll_fn(|context| {
+                let has_come = self.0.iter_mut().any(|signal| signal.poll_recv(context).is_ready());
+                if has_come { Poll::Ready(()) } else { Poll::Pending }
+            })
+            .await;
         }
     }
 }

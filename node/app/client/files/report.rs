@@ -13,38 +13,19 @@ use crate::process::escape::{visible, visible_start};
 #[derive(Clone, Debug)]
 pub(crate) enum FileReport {
     /// A file has become part of a room.
-    Arrived {
-        room: RoomName,
-        file: SharedFile,
-    },
-    Transfer {
-        room: RoomName,
-        status: FileStatus,
-    },
+    Arrived { room: RoomName, file: SharedFile },
+    /// The state of a fetch has changed.
+    Transfer { room: RoomName, status: FileStatus },
     /// The user has shared a file.
-    Shared {
-        room: RoomName,
-        file: SharedFile,
-    },
-    Holders {
-        room: RoomName,
-        file: SharedFile,
-        holders: Vec<AuthorId>,
-    },
-    NoHolder {
-        room: RoomName,
-        file: SharedFile,
-    },
-    Saved {
-        room: RoomName,
-        file: SharedFile,
-        path: PathBuf,
-    },
-    List {
-        room: RoomName,
-        files: Vec<FileStatus>,
-        nicks: BTreeMap<AuthorId, String>,
-    },
+    Shared { room: RoomName, file: SharedFile },
+    /// The others who hold a file.
+    Holders { room: RoomName, file: SharedFile, holders: Vec<AuthorId> },
+    /// A fetch waits, since nobody who holds the file is online.
+    NoHolder { room: RoomName, file: SharedFile },
+    /// The user has saved a file.
+    Saved { room: RoomName, file: SharedFile, path: PathBuf },
+    /// The files of a room, and the names of their senders.
+    List { room: RoomName, files: Vec<FileStatus>, nicks: BTreeMap<AuthorId, String> },
 }
 
 impl FileReport {

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, VecDeque};
 use std::path::PathBuf;
 
 use distchat_node::{AUTO_FETCH, ByteSize, FileError, FileState, RoomName, SharedFile};
+use futures::StreamExt;
 use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
-use futures::{FutureExt, StreamExt};
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
@@ -39,7 +39,7 @@ pub(crate) struct Transfers {
     shared: VecDeque<(RoomName, SharedFile)>,
     /// `None` for the usual folder.
     pub(crate) download_dir: Option<PathBuf>,
-    /// Whether the user confirms a doubtful share.
+    /// Whether the user confirms a doubtful share. Otherwise they are only told.
     pub(crate) asks: bool,
 }
 
@@ -106,26 +106,20 @@ impl Transfers {
             self.stops.clear();
         }
         let job = self.job(node, room, &action);
-        self.running.push(
-            async move {
-                let mut reports = Vec::new();
-                let done = async { job?.run(action, &mut reports).await }.await;
-                // `/cancel` and `/delete` have their own answers.
-                reports
-                    .extend(done.err().filter(|problem| problem.code != FileError::Cancelled.code()).map(Report::from));
-                reports
-            }
-            .boxed(),
-        );
+        self.running.push(Box::pin(async move {
+            let mut reports = Vec::new();
+            let done = async { job?.run(action, &mut reports).await }.await;
+            // `/cancel` and `/delete` have their own answers.
+            reports.extend(done.err().filter(|problem| problem.code != FileError::Cancelled.code()).map(Report::from));
+            reports
+        }));
     }
 
     fn job(&mut self, node: &Client, room: Option<RoomName>, action: &Action) -> Result<Job, Problem> {
         let room = room.ok_or_else(no_room)?;
         if self.running.len() >= MOST && !matches!(action, Action::Cancel(_)) {
-            return Err(Problem::new(
-                "too-many-transfers",
-                format!("{MOST} transfers run, which is the limit: /cancel stops them"),
-            ));
+            let why = format!("{MOST} transfers run, which is the limit: /cancel stops them");
+            return Err(Problem::new("too-many-transfers", why));
         }
         if *action == Action::Cancel(None) {
             self.stops.remove(&room).inspect(|stop| stop.cancel());
