@@ -3,6 +3,7 @@
 use std::fs::File;
 use std::io::{BufWriter, ErrorKind, IsTerminal, Write};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use clap::Args;
 use distchat_node::RoomName;
@@ -29,31 +30,15 @@ pub(crate) struct Export {
     output: Option<PathBuf>,
 }
 
-/// Where the bundle is written: to a temporary file beside the final one, or to stdout.
-enum To {
-    File { file: BufWriter<File>, path: PathBuf, part: PathBuf },
-    Stdout(BufWriter<std::io::Stdout>),
+/// The temporary file beside the final one, to which the bundle is written.
+struct PartFile {
+    file: Arc<File>,
+    path: PathBuf,
+    part: PathBuf,
 }
 
-impl Write for To {
-    fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
-        match self {
-            Self::File { file, .. } => file.write(bytes),
-            Self::Stdout(stdout) => stdout.write(bytes),
-        }
-    }
-
-    fn flush(&mut self) -> std::io::Result<()> {
-        match self {
-            Self::File { file, .. } => file.flush(),
-            Self::Stdout(stdout) => stdout.flush(),
-        }
-    }
-}
-
-impl To {
-    fn open(path: Option<&Path>, is_private: bool) -> std::io::Result<Self> {
-        let Some(path) = path else { return Ok(Self::Stdout(BufWriter::new(std::io::stdout()))) };
+impl PartFile {
+    fn create(path: PathBuf, is_private: bool) -> std::io::Result<Self> {
         let mut part = path.as_os_str().to_owned();
         part.push(".part");
         let part = PathBuf::from(part);
@@ -66,19 +51,15 @@ impl To {
             let _ = std::fs::remove_file(&part);
             options.create_new(true);
         }
-        Ok(Self::File { file: BufWriter::new(options.open(&part)?), path: path.to_owned(), part })
+        Ok(Self { file: Arc::new(options.open(&part)?), path, part })
     }
 
     /// Moves the file into place once it is on disk. When this returns, its name is on disk as well.
     fn finish(self) -> std::io::Result<()> {
-        match self {
-            Self::File { file, path, part } => {
-                file.into_inner().map_err(std::io::IntoInnerError::into_error)?.sync_all()?;
-                std::fs::rename(part, &path)?;
-                sync_name(&path)
-            }
-            Self::Stdout(mut stdout) => stdout.flush(),
-        }
+        self.file.sync_all()?;
+        drop(self.file);
+        std::fs::rename(self.part, &self.path)?;
+        sync_name(&self.path)
     }
 }
 
@@ -89,13 +70,9 @@ fn sync_name(path: &Path) -> std::io::Result<()> {
         return Ok(());
     }
     let directory = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let impossible = [ErrorKind::InvalidInput, ErrorKind::Unsupported, ErrorKind::PermissionDenied];
     match File::open(directory).and_then(|directory| directory.sync_all()) {
-        Err(error)
-            if matches!(
-                error.kind(),
-                ErrorKind::InvalidInput | ErrorKind::Unsupported | ErrorKind::PermissionDenied
-            ) =>
-        {
+        Err(error) if impossible.contains(&error.kind()) => {
             tracing::debug!(directory = %directory.display(), %error, "a directory cannot be synced");
             Ok(())
         }
@@ -114,8 +91,13 @@ impl Export {
         if is_private {
             context.notice(format!("an export is not encrypted, and has the secret of {}", self.target)).await?;
         }
-        let to = self.blocking(move || To::open(path.as_deref(), is_private)).await?;
+        let part = self.blocking(move || path.map(|path| PartFile::create(path, is_private)).transpose()).await?;
+        let to: Box<dyn Write + Send> = match &part {
+            Some(part) => Box::new(Arc::clone(&part.file)),
+            None => Box::new(std::io::stdout()),
+        };
         let messages = self.write(&room, full_name, to).await?;
+        self.blocking(move || part.map_or(Ok(()), PartFile::finish)).await?;
         // In JSON this report would go to stdout, where the bundle is.
         let file = self.output.as_ref().map(|path| path.display().to_string());
         if file.is_some() || !context.args.json {
@@ -125,10 +107,10 @@ impl Export {
     }
 
     /// Writes all pages, and returns the number of messages.
-    async fn write(&self, room: &Room, full_name: RoomName, to: To) -> Result<u64, Failure> {
+    async fn write(&self, room: &Room, full_name: RoomName, to: Box<dyn Write + Send>) -> Result<u64, Failure> {
         let of = room.fingerprint().await?.messages;
         let progress = Progress::new(self.target.as_str(), of);
-        let (mut writer, mut before) = (Writer::new(to, full_name), None);
+        let (mut writer, mut before) = (Writer::new(BufWriter::new(to), full_name), None);
         loop {
             let page = room.export(before).await?;
             let written = self.blocking(move || {
@@ -142,7 +124,7 @@ impl Export {
             before = page.next;
             if before.is_none() {
                 let messages = writer.messages();
-                return self.blocking(move || writer.finish()?.finish().map(|()| messages)).await;
+                return self.blocking(move || writer.finish()?.flush().map(|()| messages)).await;
             }
         }
     }
