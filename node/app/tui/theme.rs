@@ -17,7 +17,7 @@ pub(crate) enum Ground {
 /// The styles of everything on the screen.
 #[derive(Clone, Debug)]
 pub(super) struct Theme {
-    nicks: &'static [Color],
+    nicks: &'static [u8],
     /// For secondary things: times, tags, separators.
     pub(super) dim: Style,
     pub(super) day: Style,
@@ -35,41 +35,14 @@ pub(super) struct Theme {
 
 /// The colours of names. They are from the 256-colour palette, because users adapt the first 16 colours to their taste.
 /// Each has a contrast of at least 4.5 to 1 with a black or a white background.
-const ON_DARK: [Color; 12] = [
-    Color::Indexed(203),
-    Color::Indexed(114),
-    Color::Indexed(179),
-    Color::Indexed(75),
-    Color::Indexed(176),
-    Color::Indexed(80),
-    Color::Indexed(215),
-    Color::Indexed(149),
-    Color::Indexed(111),
-    Color::Indexed(211),
-    Color::Indexed(147),
-    Color::Indexed(186),
-];
-const ON_LIGHT: [Color; 12] = [
-    Color::Indexed(124),
-    Color::Indexed(22),
-    Color::Indexed(94),
-    Color::Indexed(25),
-    Color::Indexed(90),
-    Color::Indexed(23),
-    Color::Indexed(130),
-    Color::Indexed(58),
-    Color::Indexed(55),
-    Color::Indexed(161),
-    Color::Indexed(18),
-    Color::Indexed(52),
-];
+const ON_DARK: [u8; 12] = [203, 114, 179, 75, 176, 80, 215, 149, 111, 211, 147, 186];
+const ON_LIGHT: [u8; 12] = [124, 22, 94, 25, 90, 23, 130, 58, 55, 161, 18, 52];
 
 impl Theme {
     pub(super) fn new(ground: Ground) -> Self {
         let plain = Style::new();
-        let coloured = |dark, light| {
-            Style::new().fg(if ground == Ground::Dark { Color::Indexed(dark) } else { Color::Indexed(light) })
-        };
+        let colour = |dark, light| Color::Indexed(if ground == Ground::Dark { dark } else { light });
+        let coloured = |dark, light| plain.fg(colour(dark, light));
         let none = Self {
             nicks: &[],
             dim: plain.add_modifier(Modifier::DIM),
@@ -87,10 +60,6 @@ impl Theme {
         if ground == Ground::None {
             return none;
         }
-        let (bar, selected) = match ground {
-            Ground::Dark => (plain.fg(Color::Indexed(252)).bg(Color::Indexed(236)), plain.bg(Color::Indexed(237))),
-            _ => (plain.fg(Color::Indexed(236)).bg(Color::Indexed(252)), plain.bg(Color::Indexed(253))),
-        };
         Self {
             nicks: if ground == Ground::Dark { &ON_DARK } else { &ON_LIGHT },
             dim: coloured(245, 242),
@@ -100,8 +69,8 @@ impl Theme {
             warning: coloured(215, 130),
             error: coloured(203, 160),
             good: coloured(114, 28),
-            selected,
-            bar,
+            selected: plain.bg(colour(237, 253)),
+            bar: coloured(252, 236).bg(colour(236, 252)),
             ..none
         }
     }
@@ -109,9 +78,7 @@ impl Theme {
     /// Returns the colour of an author's name, which is always the same.
     pub(super) fn nick(&self, author: AuthorId) -> Style {
         let number = author.0.iter().take(4).fold(0_usize, |number, byte| number << 8 | usize::from(*byte));
-        match self.nicks.get(number.checked_rem(self.nicks.len()).unwrap_or(0)) {
-            Some(colour) => Style::new().fg(*colour),
-            None => Style::new(),
-        }
+        let colour = self.nicks.get(number.checked_rem(self.nicks.len()).unwrap_or(0));
+        colour.map_or(Style::new(), |colour| Style::new().fg(Color::Indexed(*colour)))
     }
 }

@@ -22,10 +22,8 @@ pub(crate) struct Known<'a> {
 impl Completion {
     /// Completes the word at the end of the text. Returns `None` if nothing fits.
     pub(crate) fn start(before: &str, known: &Known<'_>) -> Option<Self> {
-        let at = before
-            .rfind(char::is_whitespace)
-            .map_or(0, |at| at + before.get(at..).and_then(|rest| rest.chars().next()).map_or(1, char::len_utf8));
-        let (head, word) = before.split_at_checked(at)?;
+        let word = before.rsplit(char::is_whitespace).next()?;
+        let head = before.strip_suffix(word)?;
         let command = head.split_whitespace().next().filter(|word| word.starts_with('/'));
         let fitting = |all: Vec<String>| -> Vec<String> {
             let word = word.to_lowercase();

@@ -7,10 +7,8 @@ use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 use ratatui_textarea::{CursorMove, TextArea};
 use unicode_segmentation::UnicodeSegmentation;
 
-use crate::{
-    process::escape::visible,
-    tui::wrap::{cells, columns},
-};
+use crate::process::escape::visible;
+use crate::tui::wrap::{cells, columns};
 
 /// How many changes can be undone.
 const UNDO: usize = 1_000;
@@ -76,15 +74,13 @@ impl Editor {
 
     /// Returns the part of the current line before the cursor.
     pub(crate) fn before_cursor(&self) -> &str {
-        let (row, column) = self.place();
-        let line = self.area.lines().get(row).map_or("", String::as_str);
-        line.char_indices().nth(column).and_then(|(end, _)| line.get(..end)).unwrap_or(line)
+        self.around_cursor().0
     }
 
-    fn after_cursor(&self) -> &str {
+    fn around_cursor(&self) -> (&str, &str) {
         let (row, column) = self.place();
         let line = self.area.lines().get(row).map_or("", String::as_str);
-        line.char_indices().nth(column).and_then(|(end, _)| line.get(end..)).unwrap_or_default()
+        line.split_at(line.char_indices().nth(column).map_or(line.len(), |(at, _)| at))
     }
 
     /// Replaces the last `bytes` bytes before the cursor.
@@ -120,7 +116,7 @@ impl Editor {
     }
 
     fn chars_after(&self) -> usize {
-        self.after_cursor().graphemes(true).next().map_or(1, |grapheme| grapheme.chars().count())
+        self.around_cursor().1.graphemes(true).next().map_or(1, |grapheme| grapheme.chars().count())
     }
 
     /// Handles a key. Returns whether it has a meaning here.
