@@ -22,8 +22,10 @@ use crate::client::private::secret;
 use crate::client::rpc::{Client, Events, FrontEnd, Notification};
 use crate::lines::Session;
 use crate::process::diagnostics::Diagnostics;
-use crate::process::exit::{Failure, UNEXPECTED, USAGE};
+use crate::process::escape::visible;
+use crate::process::exit::Failure;
 use crate::process::input::{ENDLESS, Stdin};
+use crate::process::output::{self, Output};
 use crate::process::signals::Signals;
 use crate::tui;
 
@@ -56,55 +58,42 @@ impl Mode {
 
 /// Runs the program.
 pub(crate) fn main() -> ExitCode {
+    let Err(failure) = try_main() else { return ExitCode::SUCCESS };
+    // Without a message, the reason has already been reported.
+    if !failure.message.is_empty() {
+        // `eprintln!` would panic if stderr were closed.
+        let line = format!("distchat: {}\n", visible(&secret::hide(&failure.message)));
+        let _ = std::io::stderr().lock().write_all(line.as_bytes());
+    }
+    ExitCode::from(failure.code)
+}
+
+fn try_main() -> Result<(), Failure> {
     let settings = match settings::load(std::env::args_os(), &|name| std::env::var_os(name), settings::read) {
         Ok(settings) => settings,
-        Err(args::Refusal::Asked(text)) => return answer(&text),
-        Err(args::Refusal::Wrong(reason)) => return complain(&reason, USAGE),
+        Err(args::Refusal::Asked(text)) => return output::print(&text),
+        Err(args::Refusal::Wrong(reason)) => return Err(Failure::usage(reason)),
     };
-    match &settings.args.verb {
-        Some(Verb::Config) => return answer(&settings.show()),
-        Some(verb) => {
-            if let Some(text) = verb.answer() {
-                return answer(&text);
-            }
-        }
-        None => {}
+    if settings.args.verb == Some(Verb::Config) {
+        return output::print(&settings.show());
+    }
+    if let Some(text) = settings.args.verb.as_ref().and_then(Verb::answer) {
+        return output::print(&text);
     }
     let mut args = settings.args;
     if let Some(notice) = home::expand_all(&mut args) {
-        let _ = writeln!(std::io::stderr(), "* {}", crate::process::escape::visible(&notice));
+        let _ = writeln!(std::io::stderr(), "* {}", visible(&notice));
     }
     let mut builder = tokio::runtime::Builder::new_multi_thread();
     if Mode::of(&args) == Mode::Terminal {
         // The chat itself runs on this thread, the node on those of the runtime.
         crate::process::priority::give_way(&mut builder);
     }
-    let runtime = match builder.enable_all().build() {
-        Ok(runtime) => runtime,
-        Err(error) => return complain(&no_threads(error).message, UNEXPECTED),
-    };
+    let runtime = builder.enable_all().build().map_err(no_threads)?;
     let result = runtime.block_on(Box::pin(run(args)));
     // Do not wait for threads that are still blocked, for example by a DNS lookup.
     runtime.shutdown_background();
-    match result {
-        Ok(()) => ExitCode::SUCCESS,
-        // The reason has already been reported.
-        Err(failure) if failure.message.is_empty() => ExitCode::from(failure.code),
-        Err(failure) => complain(&failure.message, failure.code),
-    }
-}
-
-/// Prints a text that the user asked for instead of a chat.
-fn answer(text: &str) -> ExitCode {
-    crate::process::output::print(text)
-        .map_or_else(|failure| complain(&failure.message, failure.code), |()| ExitCode::SUCCESS)
-}
-
-/// Prints in one line why the program ends. `eprintln!` would panic if stderr were closed.
-fn complain(message: &str, code: u8) -> ExitCode {
-    let line = format!("distchat: {}\n", crate::process::escape::visible(&secret::hide(message)));
-    let _ = std::io::stderr().lock().write_all(line.as_bytes());
-    ExitCode::from(code)
+    result
 }
 
 fn no_threads(error: std::io::Error) -> Failure {
@@ -145,7 +134,7 @@ async fn start(
     let failure = match client {
         Ok(Ok((client, args))) if mode == Mode::Terminal => {
             let (session, theme, mouse, notify) = (args.session(&client), args.theme, !args.no_mouse, args.notify);
-            return Box::pin(tui::run(client, &tui::Options { session, theme, mouse, notify }, signals, logs)).await;
+            return Box::pin(tui::run(client, tui::Options { session, theme, mouse, notify }, signals, logs)).await;
         }
         Ok(Ok((client, args))) => {
             let view =
@@ -192,6 +181,14 @@ async fn open(mut args: Args, front_end: FrontEnd) -> Result<(Client, Args), Fai
     Ok((client, args))
 }
 
+/// Returns a stream whose thread has started, or else stops the node.
+async fn started<T>(client: &Client, stream: std::io::Result<T>) -> Result<T, Failure> {
+    if stream.is_err() {
+        client.shutdown().await;
+    }
+    stream.map_err(no_threads)
+}
+
 /// Runs a command, or else a chat in lines or JSON.
 async fn serve(
     client: Client,
@@ -200,21 +197,9 @@ async fn serve(
     mut signals: Signals,
     diagnostics: Diagnostics,
 ) -> Result<(), Failure> {
-    let printer = match Printer::open(view, diagnostics.clone()) {
-        Ok(printer) => printer,
-        Err(error) => {
-            client.shutdown().await;
-            return Err(no_threads(error));
-        }
-    };
+    let printer = Printer::to(started(&client, Output::start()).await?, view, diagnostics.clone());
     let Some(verb) = args.verb.clone() else {
-        let stdin = match Stdin::start(ENDLESS) {
-            Ok(stdin) => stdin,
-            Err(error) => {
-                client.shutdown().await;
-                return Err(no_threads(error));
-            }
-        };
+        let stdin = started(&client, Stdin::start(ENDLESS)).await?;
         let options = args.session(&client);
         return Session::new(client, stdin, printer, signals, options, args.stay).await.run().await;
     };
@@ -243,7 +228,7 @@ async fn show_warnings(events: Option<Events>, diagnostics: &Diagnostics) -> Inf
     if let Some(mut events) = events {
         while let Some(notification) = events.next().await {
             if let Notification::Update(Update::Event(Event::Warning { message, .. })) = notification {
-                diagnostics.say(&format!("* {}", crate::process::escape::visible(&message)));
+                diagnostics.say(&format!("* {}", visible(&message)));
             }
         }
     }

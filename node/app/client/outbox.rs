@@ -5,7 +5,6 @@
 //! of a file only begins in its turn.
 
 use std::collections::VecDeque;
-use std::path::PathBuf;
 use std::time::Duration;
 
 use distchat_node::{Message, Post, RoomName};
@@ -41,12 +40,13 @@ enum Turn {
 
 pub(crate) struct Outbox {
     node: Client,
-    /// Whether a post opens its room if that is not open.
-    opens_rooms: bool,
-    /// Whether people read the results of commands.
-    for_people: bool,
-    /// Whether a person types, who is asked in case of doubt.
-    asks: bool,
+    /// Whether a post opens its room if that is not open. A node that was restarted has only those open that this program
+    /// has opened, and a chat also shows those of other programs.
+    pub(crate) opens_rooms: bool,
+    /// Whether people read the results of commands, or a program.
+    pub(crate) for_people: bool,
+    /// Whether a person types, or a script. A doubtful command then ends with a question.
+    pub(crate) asks: bool,
     waiting: VecDeque<Turn>,
     /// Either posts, or one command.
     running: FuturesOrdered<BoxFuture<'static, Finished>>,
@@ -72,34 +72,6 @@ impl Outbox {
             revision_runs: false,
             transfers: Transfers::default(),
         }
-    }
-
-    /// Lets posts open their rooms. A node that was restarted has only those open that this program has opened, and a chat
-    /// also shows those of other programs.
-    pub(crate) fn opening_rooms(self) -> Self {
-        Self { opens_rooms: true, ..self }
-    }
-
-    /// Sets whether people read the results of commands, or a program.
-    pub(crate) fn for_people(self, for_people: bool) -> Self {
-        Self { for_people, ..self }
-    }
-
-    /// Sets whether a person types, or a script. A doubtful command then ends with a question.
-    pub(crate) fn asking(self, asks: bool) -> Self {
-        Self { asks, ..self }
-    }
-
-    /// Has a doubtful `/share` end with a question, too. Without that, the user is only told.
-    pub(crate) fn confirming_shares(mut self) -> Self {
-        self.transfers.asks = true;
-        self
-    }
-
-    /// Sets the folder into which files are saved, if it is not the usual one.
-    pub(crate) fn saving_to(mut self, folder: Option<PathBuf>) -> Self {
-        self.transfers.download_dir = folder;
-        self
     }
 
     /// Runs the opening of the first rooms like a command, before anything else.

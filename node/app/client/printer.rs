@@ -29,13 +29,7 @@ pub(crate) struct Printer {
 }
 
 impl Printer {
-    /// Writes to stdout.
-    pub(crate) fn open(view: View, diagnostics: Diagnostics) -> std::io::Result<Self> {
-        Ok(Self { stdout: Output::start()?, view, diagnostics })
-    }
-
-    /// Writes to another stream.
-    #[cfg(test)]
+    /// Writes data to `stdout`, and notices to `diagnostics`.
     pub(crate) fn to(stdout: Output, view: View, diagnostics: Diagnostics) -> Self {
         Self { stdout, view, diagnostics }
     }

@@ -71,8 +71,13 @@ pub(crate) async fn open(node: Client, rooms: Vec<RoomName>, nick: Option<String
 
 /// Gives other nodes this long to get all messages that were written here.
 pub(crate) async fn linger(node: Client, time: Duration) {
+    let delivered = async {
+        while !is_delivered(&node).await {
+            tokio::time::sleep(DELIVERY).await;
+        }
+    };
     // Either way, the messages are on disk, and are sent when this profile runs again.
-    let _ = tokio::time::timeout(time, handing_over(&node, time, delivered(node.clone()))).await;
+    let _ = tokio::time::timeout(time, handing_over(&node, time, delivered)).await;
 }
 
 /// Waits for something that takes at most `time`. If the node ends with this program, direct messages that are not
@@ -101,18 +106,12 @@ pub(crate) async fn begin(node: Client, rooms: Vec<RoomName>, nick: Option<Strin
     outcome
 }
 
-async fn delivered(node: Client) {
-    loop {
-        let mut all = true;
-        for info in node.rooms() {
-            if let Some(room) = node.room(&info.name) {
-                // A room that cannot answer now may come back.
-                all &= room.delivered().await.unwrap_or(false);
-            }
-        }
-        if all {
-            return;
-        }
-        tokio::time::sleep(DELIVERY).await;
+/// Whether others have the messages that were written here. Has all rooms request receipts from their peers.
+pub(crate) async fn is_delivered(node: &Client) -> bool {
+    let mut all = true;
+    for room in node.rooms().iter().filter_map(|info| node.room(&info.name)) {
+        // A room that cannot answer now may come back.
+        all &= room.delivered().await.unwrap_or(false);
     }
+    all
 }

@@ -22,20 +22,14 @@ const READER: Duration = Duration::from_secs(3);
 impl Session {
     /// Stops the node, and shows the remaining output.
     pub(super) async fn finish(mut self, stop: Stop) -> Result<(), Failure> {
-        let hurried = matches!(stop, Stop::Asked);
-        let mut result = Ok(());
-        let mut readable = true;
-        match stop {
+        let (hurried, mut readable) = (matches!(stop, Stop::Asked), !matches!(stop, Stop::Closed(_)));
+        let mut result = match stop {
             // The user has been told why.
-            Stop::Done => result = self.dropped.map_or(Ok(()), |code| Err(Failure { message: String::new(), code })),
-            Stop::Asked => {}
-            Stop::Closed(closed) => {
-                readable = false;
-                result = ended_by(closed);
-            }
-            Stop::Failed(message) => result = Err(Failure::unexpected(message)),
-            Stop::NodeGone => result = Err(Failure::unexpected("the node has stopped unexpectedly".to_owned())),
-        }
+            Stop::Done => self.dropped.map_or(Ok(()), |code| Err(Failure { message: String::new(), code })),
+            Stop::Asked => Ok(()),
+            Stop::Closed(closed) => closed.into_result(),
+            Stop::Failed(message) => Err(Failure::unexpected(message)),
+        };
         // Do not wait for messages that are not yet acknowledged.
         self.outbox = Outbox::new(self.node.clone());
         // The node cannot say any more which conversations are accepted once it has stopped.
@@ -55,14 +49,12 @@ impl Session {
                 () = maybe(&mut shutdown) => {}
                 sent = self.printer.stdout.send(), if pending => if let Err(closed) = sent {
                     readable = false;
-                    result = result.and(ended_by(closed));
+                    result = result.and(closed.into_result());
                 },
                 event = self.events.next(), if events && !pending => match event {
                     // A person who leaves does not need to be told that the rooms are left.
                     Some(Notification::Update(Update::Event(Event::Room { .. }))) if self.printer.is_text() => {}
-                    Some(Notification::Update(update)) if readable => {
-                        self.admit(update).into_iter().for_each(|update| self.say_update(update));
-                    }
+                    Some(Notification::Update(update)) if readable => self.admit(update),
                     Some(_) => {}
                     None => events = false,
                 },
@@ -81,21 +73,11 @@ impl Session {
         }
         if readable {
             tokio::select! {
-                finished = self.printer.stdout.finish() => if let Err(closed) = finished {
-                    result = result.and(ended_by(closed));
-                },
+                finished = self.printer.stdout.finish() => result = result.and(finished.or_else(Closed::into_result)),
                 () = self.signals.recv() => {}
                 () = tokio::time::sleep(READER), if hurried => {}
             }
         }
         result
-    }
-}
-
-/// Returns what the end of the output means for the exit code.
-fn ended_by(closed: Closed) -> Result<(), Failure> {
-    match closed {
-        Closed::ByReader => Ok(()),
-        Closed::Failed(error) => Err(Failure::unexpected(format!("cannot write to stdout: {error}"))),
     }
 }

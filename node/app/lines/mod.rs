@@ -4,7 +4,6 @@
 //! events; the library then drops the oldest events, and reports that.
 
 mod finish;
-mod receipts;
 mod requests;
 
 use std::borrow::Cow;
@@ -36,6 +35,8 @@ use crate::process::signals::Signals;
 
 /// How many events are formatted before anything else gets its turn.
 const BATCH: usize = 256;
+/// How often the rooms are asked for receipts. Each time, they request them from their peers for longer than this.
+const RENEWED: Duration = Duration::from_secs(5);
 
 /// A running chat.
 pub(crate) struct Session {
@@ -91,32 +92,21 @@ enum Stop {
     Closed(Closed),
     /// It makes no sense to continue.
     Failed(String),
-    /// The library has stopped by itself.
-    NodeGone,
-}
-
-/// Something that happened.
-enum Step {
-    Signal,
-    Sent(Result<(), Closed>),
-    Event(Option<Notification>),
-    Finished(Finished),
-    Input(Option<Input>),
-    Report(Option<Report>),
-    Contacts(Vec<Contact>),
-    Tick,
-    TimeToGo,
 }
 
 /// Waits for the future, or for ever if there is none. Removes it when it is done.
 async fn maybe<T>(future: &mut Option<BoxFuture<'static, T>>) -> T {
-    match future {
-        Some(running) => {
-            let result = running.await;
-            *future = None;
-            result
-        }
-        None => std::future::pending().await,
+    let Some(running) = future else { return std::future::pending().await };
+    let result = running.await;
+    *future = None;
+    result
+}
+
+/// Has the rooms request receipts from their peers, for as long as this is polled. The receipts arrive as events.
+async fn request_receipts(node: Client) -> Infallible {
+    loop {
+        session::is_delivered(&node).await;
+        tokio::time::sleep(RENEWED).await;
     }
 }
 
@@ -157,6 +147,9 @@ impl Session {
         let mut ticks = tokio::time::interval(Duration::from_secs(1));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let is_typed = std::io::stdin().is_terminal();
+        let mut outbox = Outbox::new(node.clone());
+        (outbox.for_people, outbox.asks) = (printer.is_text(), is_typed);
+        outbox.transfers.download_dir.clone_from(&options.download_dir);
         let mut requests = Requests::default();
         options.rooms.iter().for_each(|room| requests.want(room));
         Self {
@@ -168,11 +161,8 @@ impl Session {
             requests,
             state: None,
             events: node.events().await,
-            receipts: (!printer.is_text()).then(|| receipts::watch(node.clone()).boxed()),
-            outbox: Outbox::new(node.clone())
-                .for_people(printer.is_text())
-                .asking(is_typed)
-                .saving_to(options.download_dir.clone()),
+            receipts: (!printer.is_text()).then(|| request_receipts(node.clone()).boxed()),
+            outbox,
             node,
             stdin,
             printer,
@@ -214,8 +204,7 @@ impl Session {
         self.outbox.begin(session::begin(self.node.clone(), self.options.rooms.clone(), nick));
         let stop = loop {
             self.leave_if_done();
-            let step = self.wait().await;
-            if let Some(stop) = self.see_to(step) {
+            if let Some(stop) = self.step().await {
                 break stop;
             }
         };
@@ -224,7 +213,7 @@ impl Session {
 
     /// Whether to read more input. After a command, it may be meant for another room.
     fn takes_input(&self) -> bool {
-        !self.outbox.is_full() && !self.outbox.has_command()
+        !self.outbox.is_full() && !self.outbox.has_command() && !self.printer.stdout.is_pending()
     }
 
     fn take_line(&mut self, line: String) {
@@ -241,11 +230,11 @@ impl Session {
         if let Some((command, room)) = command.zip(room.as_ref()) {
             if self.astray && command.acts_here() {
                 let reason = format!("it is meant for a room that was not entered; `/join {room}` goes on here");
-                return self.drop_message(self.not_sent(self.lines, "room-not-open".into(), &reason));
+                return self.not_sent(self.lines, "room-not-open".into(), &reason);
             }
             if let Some(warning) = self.moved.get(room).filter(|_| command.is_for_readers()).cloned() {
                 if self.is_typed {
-                    return self.drop_message(self.not_sent(self.lines, "held-back".into(), &warning));
+                    return self.not_sent(self.lines, "held-back".into(), &warning);
                 }
                 self.moved.remove(room);
                 self.printer.say(&Report::Notice(warning));
@@ -259,7 +248,7 @@ impl Session {
                 self.printer.say(&complaint.into());
             }
             (Ok(Some(Command::Post(Post::Text { text }))), room) => match room {
-                _ if text.len() > MAX_BODY => self.drop_message(self.too_long(self.lines, text.len())),
+                _ if text.len() > MAX_BODY => self.too_long(text.len()),
                 Some(room) if self.node.room(&room).is_some() => self.outbox.post(self.lines, room, Post::text(text)),
                 _ => self.drop_message(execute::no_room()),
             },
@@ -272,7 +261,7 @@ impl Session {
 
     /// Stops a person. The next line cannot be the answer: it may have been typed already.
     fn hold_back(&mut self, question: &Question) {
-        self.drop_message(self.not_sent(self.lines, "held-back".into(), &question.text.replace('\n', " ")));
+        self.not_sent(self.lines, "held-back".into(), &question.text.replace('\n', " "));
     }
 
     /// Reports a message that was not sent, now and in the exit code.
@@ -281,13 +270,13 @@ impl Session {
         self.printer.say(&problem.into());
     }
 
-    fn too_long(&self, number: u64, length: usize) -> Problem {
+    fn too_long(&mut self, length: usize) {
         let reason = format!("it has {length} bytes, and the limit is {MAX_BODY}: send it in parts");
-        self.not_sent(number, "too-long".into(), &reason)
+        self.not_sent(self.lines, "too-long".into(), &reason);
     }
 
-    fn not_sent(&self, number: u64, code: Cow<'static, str>, reason: &str) -> Problem {
-        Problem { code, message: format!("line {number} was not sent: {reason}") }
+    fn not_sent(&mut self, number: u64, code: Cow<'static, str>, reason: &str) {
+        self.drop_message(Problem { code, message: format!("line {number} was not sent: {reason}") });
     }
 
     /// Starts to leave once there is nothing more to do.
@@ -301,42 +290,29 @@ impl Session {
         }
     }
 
-    async fn wait(&mut self) -> Step {
+    /// Waits until something happens, and handles it. Returns why to stop, if it is time.
+    async fn step(&mut self) -> Option<Stop> {
         let ticking = self.printer.needs_tick() || !self.synced.is_empty() || self.requests.is_holding();
-        let pending = self.printer.stdout.is_pending();
-        let takes_input = self.takes_input() && !pending;
+        let (pending, takes_input) = (self.printer.stdout.is_pending(), self.takes_input());
         tokio::select! {
-            () = self.signals.recv() => Step::Signal,
-            sent = self.printer.stdout.send(), if pending => Step::Sent(sent),
-            event = self.events.next(), if !pending && !self.requests.is_full() => Step::Event(event),
-            contacts = maybe(&mut self.requests.contacts) => Step::Contacts(contacts),
-            Some(finished) = self.outbox.next() => Step::Finished(finished),
-            input = self.stdin.next(), if takes_input => Step::Input(input),
-            report = maybe(&mut self.missing) => Step::Report(report),
-            report = maybe(&mut self.hint) => Step::Report(report),
+            () = self.signals.recv() => return Some(Stop::Asked),
+            sent = self.printer.stdout.send(), if pending => return sent.err().map(Stop::Closed),
+            event = self.events.next(), if !pending && !self.requests.is_full() => match event {
+                Some(first) => self.see_to_events(first),
+                None => return Some(Stop::Failed("the node has stopped unexpectedly".to_owned())),
+            },
+            contacts = maybe(&mut self.requests.contacts) => self.release(&contacts),
+            Some(finished) = self.outbox.next() => return self.see_to_finished(finished),
+            input = self.stdin.next(), if takes_input => self.see_to_inputs(input),
+            report = maybe(&mut self.missing) => report.iter().for_each(|report| self.printer.say(report)),
+            report = maybe(&mut self.hint) => report.iter().for_each(|report| self.printer.say(report)),
             never = maybe(&mut self.receipts) => match never {},
-            _ = self.ticks.tick(), if ticking && !pending => Step::Tick,
-            () = maybe(&mut self.leaving) => Step::TimeToGo,
-        }
-    }
-
-    fn see_to(&mut self, step: Step) -> Option<Stop> {
-        match step {
-            Step::Signal => return Some(Stop::Asked),
-            Step::Sent(Ok(())) | Step::Report(None) => {}
-            Step::Sent(Err(closed)) => return Some(Stop::Closed(closed)),
-            Step::Event(None) => return Some(Stop::NodeGone),
-            Step::Event(Some(event)) => self.see_to_events(event),
-            Step::Finished(finished) => return self.see_to_finished(finished),
-            Step::Input(input) => self.see_to_inputs(input),
-            Step::Report(Some(report)) => self.printer.say(&report),
-            Step::Contacts(contacts) => self.release(&contacts),
-            Step::Tick => {
+            _ = self.ticks.tick(), if ticking && !pending => {
                 self.requests.ask(&self.node);
                 self.printer.tick(clock::now_millis());
                 self.count_missing();
             }
-            Step::TimeToGo => return Some(Stop::Done),
+            () = maybe(&mut self.leaving) => return Some(Stop::Done),
         }
         None
     }
@@ -344,24 +320,24 @@ impl Session {
     fn see_to_events(&mut self, first: Notification) {
         self.say_event(first);
         for _ in 1..BATCH {
-            match self.events.next().now_or_never() {
-                Some(Some(event)) => self.say_event(event),
-                // The next call returns the end again.
-                Some(None) | None => break,
-            }
+            // The next call returns the end again.
+            let Some(Some(event)) = self.events.next().now_or_never() else { break };
+            self.say_event(event);
         }
     }
 
     fn say_event(&mut self, notification: Notification) {
         match notification {
-            Notification::Update(update) => self.admit(update).into_iter().for_each(|update| self.say_update(update)),
+            Notification::Update(update) => self.admit(update),
             Notification::Gone => self.printer.say(&Report::Gone),
             Notification::Back => self.printer.say(&Report::Back),
         }
     }
 
-    fn admit(&mut self, update: Update) -> Option<Update> {
-        if self.holds_requests { self.requests.admit(&self.node, update) } else { Some(update) }
+    /// Shows an update, unless it is held back.
+    fn admit(&mut self, update: Update) {
+        let admitted = if self.holds_requests { self.requests.admit(&self.node, update) } else { Some(update) };
+        admitted.into_iter().for_each(|update| self.say_update(update));
     }
 
     fn release(&mut self, contacts: &[Contact]) {
@@ -406,7 +382,7 @@ impl Session {
                 }),
                 Finished::Post { result: Ok(_), .. } => {}
                 Finished::Post { number, result: Err(error), .. } => {
-                    self.drop_message(self.not_sent(number, error.code, &error.message));
+                    self.not_sent(number, error.code, &error.message);
                 }
             }
             finished = self.outbox.next().now_or_never()??;
@@ -456,42 +432,38 @@ impl Session {
     }
 
     fn see_to_inputs(&mut self, first: Option<Input>) {
-        let mut next = Some(first);
-        while let Some(input) = next {
-            match input {
-                Some(input) => self.see_to_input(input),
-                None => self.ended = true,
-            }
-            next = if self.takes_input() && !self.printer.stdout.is_pending() && !self.ended {
-                self.stdin.next().now_or_never()
-            } else {
-                None
-            };
+        self.see_to_input(first);
+        while self.takes_input()
+            && !self.ended
+            && let Some(next) = self.stdin.next().now_or_never()
+        {
+            self.see_to_input(next);
         }
     }
 
-    fn see_to_input(&mut self, input: Input) {
+    fn see_to_input(&mut self, input: Option<Input>) {
         match input {
+            None => self.ended = true,
             // After a request to leave, input is ignored.
-            Input::Line(_) | Input::TooLong(_) if self.ended => {}
-            Input::Line(line) => {
+            Some(Input::Line(_) | Input::TooLong(_)) if self.ended => {}
+            Some(Input::Line(line)) => {
                 self.lines += 1;
                 self.take_line(line);
             }
-            Input::TooLong(length) => {
+            Some(Input::TooLong(length)) => {
                 self.lines += 1;
-                self.drop_message(self.too_long(self.lines, length));
+                self.too_long(length);
             }
-            Input::Endless(limit) => {
+            Some(Input::Endless(limit)) => {
                 let reason = format!("it has more than {limit} bytes, so the rest of the input is not read");
-                self.drop_message(self.not_sent(self.lines + 1, "too-long".into(), &reason));
+                self.not_sent(self.lines + 1, "too-long".into(), &reason);
                 self.ended = true;
             }
-            Input::Replaced => {
+            Some(Input::Replaced) => {
                 let message = "the input is not valid UTF-8: invalid bytes were replaced by \u{fffd}".to_owned();
                 self.printer.say(&Report::Error { code: "not-utf8".into(), message });
             }
-            Input::Broken(message) => {
+            Some(Input::Broken(message)) => {
                 self.printer.say(&Report::Error { code: "input".into(), message });
                 self.ended = true;
             }

@@ -21,6 +21,13 @@ pub(crate) enum Closed {
     Failed(std::io::Error),
 }
 
+impl Closed {
+    /// Returns what the end of the output means for a program that has done its work.
+    pub(crate) fn into_result(self) -> Result<(), Failure> {
+        if matches!(self, Self::ByReader) { Ok(()) } else { Err(self.into()) }
+    }
+}
+
 impl From<std::io::Error> for Closed {
     fn from(error: std::io::Error) -> Self {
         if error.kind() == ErrorKind::BrokenPipe { Self::ByReader } else { Self::Failed(error) }
@@ -39,10 +46,7 @@ impl From<Closed> for Failure {
 /// Writes a text to stdout at once. It is no error if the reader has closed the pipe, as `head` does. Blocks.
 pub(crate) fn print(text: &str) -> Result<(), Failure> {
     let mut stdout = std::io::stdout().lock();
-    match stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush()).map_err(Closed::from) {
-        Ok(()) | Err(Closed::ByReader) => Ok(()),
-        Err(closed) => Err(closed.into()),
-    }
+    stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush()).or_else(|error| Closed::from(error).into_result())
 }
 
 enum Item {
@@ -82,15 +86,6 @@ impl Pipe {
             Some(failure) => failure.await.map_or(Closed::ByReader, Closed::from),
             None => Closed::ByReader,
         }
-    }
-
-    /// Sends `pending` once there is room in the queue. Cancel safe.
-    async fn send(&mut self, pending: &mut String) -> Result<(), Closed> {
-        if let Ok(room) = self.items.reserve().await {
-            room.send(Item::Text(std::mem::take(pending)));
-            return Ok(());
-        }
-        Err(self.why().await)
     }
 
     /// Waits until everything sent so far has been written. Returns whether it was.
@@ -152,12 +147,6 @@ impl Output {
         Ok(Self { pending: String::new(), pipe: Pipe::start("stdout", QUEUE, stream)? })
     }
 
-    /// Writes to `stream` instead of stdout.
-    #[cfg(test)]
-    pub(crate) fn to(stream: impl Write + Send + 'static) -> Self {
-        Self { pending: String::new(), pipe: Pipe::start("test", QUEUE, stream).unwrap() }
-    }
-
     /// Adds a line to what will be written.
     pub(crate) fn push(&mut self, line: &str) {
         self.pending.push_str(line);
@@ -176,7 +165,11 @@ impl Output {
 
     /// Sends the pending text. Cancel safe: nothing is lost or sent twice.
     pub(crate) async fn send(&mut self) -> Result<(), Closed> {
-        if self.is_pending() { self.pipe.send(&mut self.pending).await } else { Ok(()) }
+        if self.is_pending() {
+            let Ok(room) = self.pipe.items.reserve().await else { return Err(self.pipe.why().await) };
+            room.send(Item::Text(std::mem::take(&mut self.pending)));
+        }
+        Ok(())
     }
 
     /// Sends the pending text, and waits until everything has been written.
@@ -191,6 +184,13 @@ mod tests {
     use std::sync::{Arc, Mutex};
 
     use super::*;
+
+    impl Output {
+        /// Writes to `stream` instead of stdout.
+        pub(crate) fn to(stream: impl Write + Send + 'static) -> Self {
+            Self { pending: String::new(), pipe: Pipe::start("test", QUEUE, stream).unwrap() }
+        }
+    }
 
     /// Stores what is written, or fails.
     #[derive(Clone, Default)]

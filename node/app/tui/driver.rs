@@ -2,17 +2,16 @@
 
 use std::time::Duration;
 
-use futures::FutureExt;
-use futures::StreamExt;
-use futures::future::BoxFuture;
+use crossterm::event::Event;
+use futures::future::{BoxFuture, OptionFuture};
 use futures::stream::FuturesUnordered;
+use futures::{FutureExt, StreamExt};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, MissedTickBehavior};
 
 use super::Options;
 use super::app::done::Done;
-use super::app::draw;
-use super::app::{App, Effect};
+use super::app::{App, Effect, Request, draw};
 use super::effects;
 use super::log::LogFile;
 use super::terminal::keyboard::Keyboard;
@@ -21,8 +20,7 @@ use super::terminal::screen::Screen;
 use crate::client::memory::{Kept, Memory};
 use crate::client::outbox::{Finished, Outbox};
 use crate::client::rpc::{Client, Events, Notification};
-use crate::client::session;
-use crate::client::{clock, nearby};
+use crate::client::{clock, nearby, session};
 use crate::process::signals::Signals;
 
 /// How long events are handled before anything else gets its turn. If more come than the chat can handle, the library
@@ -60,12 +58,11 @@ pub(super) struct Chat {
     /// What was last written to disk.
     memory: Memory,
     kept: Kept,
-    notify: Notify,
+    options: Options,
     desktop: Desktop,
     outbox: Outbox,
     doing: FuturesUnordered<BoxFuture<'static, Option<Done>>>,
     leaving: Option<BoxFuture<'static, ()>>,
-    linger: Duration,
     /// The only thing that the screen shows until a key is pressed.
     bare: Option<Vec<String>>,
     /// When the chat's memory is written to disk again.
@@ -76,55 +73,40 @@ pub(super) struct Chat {
     events_due: Instant,
     frame_due: Option<Instant>,
     drawn: Instant,
-    /// When all rooms were last updated, and how many peers there were.
+    /// When all rooms were last updated.
     looked: Instant,
-    peers: usize,
-}
-
-/// Something that happened.
-enum Step {
-    Signal,
-    Key(Option<std::io::Result<crossterm::event::Event>>),
-    Event(Option<Notification>),
-    Done(Option<Done>),
-    Log(Option<String>),
-    Tick,
-    Frame,
-    Leave,
 }
 
 impl Chat {
-    /// Creates a chat that has not begun.
+    /// Creates a chat that has not begun. The lines of the log come from `logs`, and go to `log`.
     pub(super) async fn new(
         node: Client,
         app: App,
         (screen, keys): (Screen, Keyboard),
         signals: Signals,
-        memory: Memory,
-        options: &Options,
+        (logs, log): (Option<mpsc::Receiver<String>>, Option<LogFile>),
+        options: Options,
     ) -> Self {
         let now = Instant::now();
+        let mut outbox = Outbox::new(node.clone());
+        (outbox.opens_rooms, outbox.asks, outbox.transfers.asks) = (true, true, true);
+        outbox.transfers.download_dir.clone_from(&options.session.download_dir);
         Self {
             events: node.events().await,
-            outbox: Outbox::new(node.clone())
-                .opening_rooms()
-                .asking(true)
-                .confirming_shares()
-                .saving_to(options.session.download_dir.clone()),
+            kept: Kept::new(app.memory.clone()),
+            memory: app.memory.clone(),
+            outbox,
             node,
             app,
             screen,
             keys,
             signals,
-            logs: None,
-            log: None,
-            kept: Kept::new(memory.clone()),
-            memory,
-            notify: options.notify,
+            logs,
+            log,
+            options,
             desktop: Desktop::default(),
             doing: FuturesUnordered::new(),
             leaving: None,
-            linger: options.session.linger,
             bare: None,
             remember_due: now + REMEMBER,
             typed: now,
@@ -133,153 +115,122 @@ impl Chat {
             frame_due: Some(now),
             drawn: now,
             looked: now,
-            peers: 0,
         }
-    }
-
-    /// Sets where the lines of the log come from, and where they go.
-    pub(super) fn log(&mut self, lines: Option<mpsc::Receiver<String>>, file: Option<LogFile>) {
-        (self.logs, self.log) = (lines, file);
     }
 
     /// Opens the rooms, chats, and leaves.
-    pub(super) async fn run(mut self, options: &Options) -> std::io::Result<()> {
+    pub(super) async fn run(mut self) -> std::io::Result<()> {
         for warning in self.node.warnings() {
             self.app.notice(&warning, true);
         }
-        self.app.done(effects::state(self.node.clone()).await);
+        if let Some(state) = self.answer(Request::LoadState).await {
+            self.app.done(state);
+        }
         // The room on the screen is shown before the others are opened: there may be thousands.
-        let first = self.app.begin(&options.session);
-        self.outbox.begin(session::begin(self.node.clone(), first, options.session.nick.clone()).map(effects::listed));
+        let (first, nick) = (self.app.begin(&self.options.session), self.options.session.nick.clone());
+        self.outbox.begin(session::begin(self.node.clone(), first, nick).map(effects::listed));
         let mut ticks = tokio::time::interval(Duration::from_secs(1));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let mut result = Ok(());
-        loop {
-            let step = self.wait(&mut ticks).await;
-            match self.see_to(step) {
-                Ok(true) => {}
-                Ok(false) => break,
-                Err(error) => {
-                    result = Err(error);
-                    break;
-                }
-            }
+        let mut goes_on = Ok(true);
+        while let Ok(true) = goes_on {
+            goes_on = self.step(&mut ticks).await;
         }
         self.finish().await;
-        result
+        goes_on.map(drop)
     }
 
-    async fn wait(&mut self, ticks: &mut tokio::time::Interval) -> Step {
-        let frames = self.screen.frames();
-        let due = self.frame_due;
-        let frame = async {
-            match due {
-                Some(due) => {
-                    // A frame that is already due must not wait for the timer: for that, a worker of the runtime has to
-                    // look at the clock, and it may have a lot to do.
-                    if due > Instant::now() {
-                        tokio::time::sleep_until(due).await;
-                    }
-                    Screen::ready(&frames).await;
-                }
-                None => std::future::pending().await,
+    /// Waits until something happens, and handles it. Returns whether to go on.
+    async fn step(&mut self, ticks: &mut tokio::time::Interval) -> std::io::Result<bool> {
+        let frame = self.frame_due.map(async |due| {
+            // A frame that is already due must not wait for the timer: for that, a worker of the runtime has to look at
+            // the clock, and it may have a lot to do.
+            if due > Instant::now() {
+                tokio::time::sleep_until(due).await;
             }
-        };
+            self.screen.ready().await;
+        });
         let event = async {
             tokio::time::sleep_until(self.events_due).await;
             self.events.next().await
         };
-        let log = async {
-            match &mut self.logs {
-                Some(logs) => logs.recv().await,
-                None => std::future::pending().await,
-            }
-        };
-        let leaving = async {
-            match &mut self.leaving {
-                Some(leaving) => leaving.await,
-                None => std::future::pending().await,
-            }
-        };
+        let log = self.logs.as_mut().map(mpsc::Receiver::recv);
         let takes_keys = !self.app.entering || self.typed.elapsed() >= TYPE_AHEAD;
+        let mut next_frame = Some(self.drawn + FRAME);
         tokio::select! {
             biased;
-            () = self.signals.recv() => Step::Signal,
-            key = self.keys.next(), if takes_keys => Step::Key(key),
-            () = frame => Step::Frame,
-            Some(finished) = self.outbox.next() => Step::Done(done(finished)),
-            Some(done) = self.doing.next(), if !self.doing.is_empty() => Step::Done(done),
-            event = event => Step::Event(event),
-            _ = ticks.tick() => Step::Tick,
-            line = log => Step::Log(line),
-            () = leaving => Step::Leave,
-        }
-    }
-
-    /// Handles what happened. Returns whether to go on.
-    fn see_to(&mut self, step: Step) -> std::io::Result<bool> {
-        let mut urgent = false;
-        match step {
-            Step::Signal | Step::Leave | Step::Event(None) => return Ok(false),
-            Step::Key(None) => return Ok(false),
-            Step::Key(Some(event)) => {
-                urgent = true;
-                if !self.app.entering {
-                    self.typed = Instant::now();
-                }
-                self.input(event?)?;
+            () = self.signals.recv() => return Ok(false),
+            key = self.keys.next(), if takes_keys => {
+                let Some(key) = key else { return Ok(false) };
+                self.input(key?)?;
+                next_frame = Some(Instant::now());
             }
-            Step::Event(Some(event)) => {
-                let begun = Instant::now();
-                self.on_notification(event);
-                loop {
-                    // This is exempt from tokio's cooperative budget, which is used up long before. The next call
-                    // returns the end again.
-                    let next = tokio::task::unconstrained(self.events.next());
-                    let Some(Some(event)) = next.now_or_never() else { break };
-                    self.on_notification(event);
-                    if begun.elapsed() >= BATCH {
-                        break;
-                    }
-                }
-                self.events_due = Instant::now() + GATHER;
+            Some(()) = OptionFuture::from(frame) => {
+                self.draw()?;
+                next_frame = None;
             }
-            Step::Done(done) => done.into_iter().for_each(|done| self.take(done)),
-            Step::Log(Some(line)) => match &mut self.log {
+            Some(finished) = self.outbox.next() => self.take(done(finished)),
+            Some(done) = self.doing.next(), if !self.doing.is_empty() => self.take(done),
+            event = event => match event {
+                Some(first) => self.take_events(first),
+                None => return Ok(false),
+            },
+            _ = ticks.tick() => self.tick(),
+            Some(Some(line)) = OptionFuture::from(log) => match &mut self.log {
                 Some(log) => log.write(&line),
                 None => self.app.notice(line.trim(), true),
             },
-            Step::Log(None) => self.logs = None,
-            Step::Tick => {
-                self.app.sharing &= !self.outbox.is_empty();
-                self.app.tick();
-                self.remember_now_and_then();
-                self.poll_nearby();
-            }
-            Step::Frame => {
-                self.draw()?;
-                self.app.want();
-                return self.perform();
-            }
+            Some(()) = OptionFuture::from(self.leaving.as_mut()) => return Ok(false),
         }
         self.app.want();
         if self.bare.is_none() {
-            let due = if urgent { Instant::now() } else { self.drawn + FRAME };
-            self.frame_due = Some(self.frame_due.map_or(due, |already| already.min(due)));
+            self.frame_due = self.frame_due.into_iter().chain(next_frame).min();
         }
         self.perform()
+    }
+
+    fn tick(&mut self) {
+        self.app.sharing &= !self.outbox.is_empty();
+        self.app.tick();
+        if self.remember_due <= Instant::now()
+            && let Some(remembering) = self.remember()
+        {
+            self.doing.push(remembering);
+        }
+        if self.nearby_due <= Instant::now()
+            && let Some(room) = self.app.room().filter(|room| room.is_alone())
+            && (self.app.peers > 0 || !room.nearby.is_empty())
+        {
+            self.nearby_due = Instant::now() + nearby::INTERVAL;
+            self.app.request(Request::Nearby(room.name.clone()));
+        }
+    }
+
+    fn take_events(&mut self, first: Notification) {
+        let begun = Instant::now();
+        self.on_notification(first);
+        // This is exempt from tokio's cooperative budget, which is used up long before. The next call returns the end again.
+        while let Some(Some(event)) = tokio::task::unconstrained(self.events.next()).now_or_never() {
+            self.on_notification(event);
+            if begun.elapsed() >= BATCH {
+                break;
+            }
+        }
+        self.events_due = Instant::now() + GATHER;
     }
 
     fn on_notification(&mut self, notification: Notification) {
         match notification {
             Notification::Update(update) => self.app.update(update),
-            Notification::Gone => self.app.node_gone(),
+            Notification::Gone => self.app.notice("the node has stopped; waiting for another", true),
             Notification::Back => {
                 let rooms = self.app.rooms.iter().filter(|room| !room.is_leaving);
-                let rooms = rooms.map(|room| room.name.clone()).collect();
-                self.doing.push(effects::open_again(self.node.clone(), rooms).map(Some).boxed());
+                self.app.request(Request::OpenAgain(rooms.map(|room| room.name.clone()).collect()));
             }
         }
+    }
+
+    fn answer(&self, request: Request) -> BoxFuture<'static, Option<Done>> {
+        effects::answer(self.node.clone(), self.app.current.clone(), request).boxed()
     }
 
     fn draw(&mut self) -> std::io::Result<()> {
@@ -298,29 +249,30 @@ impl Chat {
         let now = clock::now_millis();
         if self.app.rooms.len() <= FEW_ROOMS || self.looked.elapsed() >= LOOK {
             self.looked = Instant::now();
-            self.peers = self.node.peers().len();
-            return self.app.set_status(self.node.rooms(), self.peers, now);
+            return self.app.set_status(self.node.rooms(), self.node.peers().len(), now);
         }
         let current = self.app.current.as_ref().and_then(|name| self.node.room_info(name));
-        self.app.set_status(current.into_iter().collect(), self.peers, now);
+        self.app.set_status(current.into_iter().collect(), self.app.peers, now);
     }
 
-    fn take(&mut self, done: Done) {
-        if let Done::Ran { outcome, .. } = &done {
+    fn take(&mut self, done: Option<Done>) {
+        let Some(done) = done else { return };
+        if let Done::Ran { .. } | Done::Erased(_) = done {
             // The room may have changed, and another chat of the profile may be started soon.
             self.remember_due = Instant::now();
-            if !self.outbox.has_command() {
-                self.app.last_command_done(outcome);
-            }
         }
-        if let Done::Erased(_) = &done {
-            self.remember_due = Instant::now();
+        if let Done::Ran { outcome, .. } = &done
+            && !self.outbox.has_command()
+        {
+            self.app.last_command_done(outcome);
         }
         self.app.done(done);
     }
 
-    fn input(&mut self, event: crossterm::event::Event) -> std::io::Result<()> {
-        use crossterm::event::Event;
+    fn input(&mut self, event: Event) -> std::io::Result<()> {
+        if !self.app.entering {
+            self.typed = Instant::now();
+        }
         if self.bare.is_some() && matches!(event, Event::Key(_) | Event::Resize(..)) {
             self.bare = None;
             return self.screen.resume();
@@ -341,34 +293,15 @@ impl Chat {
     /// Carries out the effects that the chat wants. Returns whether to go on.
     fn perform(&mut self) -> std::io::Result<bool> {
         for effect in std::mem::take(&mut self.app.effects) {
-            let node = self.node.clone();
             match effect {
-                Effect::Load { room, number, load, horizon } => {
-                    self.doing.push(effects::load(node, room, number, load, horizon).map(Some).boxed());
-                }
-                Effect::Count { room, read } => self.doing.push(effects::count(node, room, read).map(Some).boxed()),
-                Effect::LoadState => self.doing.push(effects::state(node).map(Some).boxed()),
-                Effect::ChangeState(change) => self.doing.push(effects::change_state(node, change).boxed()),
-                Effect::Open(room) => self.doing.push(effects::open(node, room).map(Some).boxed()),
-                Effect::Members(room) => {
-                    self.doing.extend(room.is_conversation().then(|| effects::contacts(node.clone()).boxed()));
-                    self.doing.push(effects::members(node, room).boxed());
-                }
-                Effect::Unsettled { room, keys } => self.doing.push(effects::unsettled(node, room, keys).boxed()),
-                Effect::CompletePath { before, from } => self.doing.push(effects::complete_path(before, from).boxed()),
-                Effect::TopicAndFuture { room, horizon } => {
-                    self.doing.push(effects::topic_and_future(node, room, horizon).boxed())
-                }
+                Effect::Request(request) => self.doing.push(self.answer(request)),
                 Effect::Post { room, post } if self.outbox.is_full() => {
                     let why = "earlier messages are still being written to disk; try again soon".to_owned();
                     self.app.done(Done::NotPosted { room, post, why });
                 }
                 Effect::Post { room, post } => self.outbox.post(0, room, post),
                 Effect::Command(command) => self.outbox.command(self.app.current.clone(), command),
-                Effect::Alerts => self.doing.push(effects::alerts(node, self.app.current.clone()).map(Some).boxed()),
-                Effect::KeepHeld(room) => self.doing.push(effects::keep_held(node, room).boxed()),
-                Effect::Search(words) => self.doing.push(effects::search(node, words).map(Some).boxed()),
-                Effect::Notify { title, text } => match self.notify {
+                Effect::Notify { title, text } => match self.options.notify {
                     Notify::Off => {}
                     Notify::Bell => self.screen.ring()?,
                     Notify::Desktop => {
@@ -377,7 +310,7 @@ impl Chat {
                     }
                 },
                 Effect::Erased => {
-                    if let Some(directory) = node.directory().map(ToOwned::to_owned) {
+                    if let Some(directory) = self.node.directory().map(ToOwned::to_owned) {
                         let kept = self.kept.clone();
                         let erased = tokio::task::spawn_blocking(move || kept.erased(&directory));
                         self.doing.push(erased.map(|lines| lines.ok().map(Done::Erased)).boxed());
@@ -400,7 +333,7 @@ impl Chat {
             }
         }
         if self.app.leaving && self.leaving.is_none() && self.outbox.is_empty() {
-            self.leaving = Some(self.outbox.linger(self.linger));
+            self.leaving = Some(self.outbox.linger(self.options.session.linger));
         }
         Ok(true)
     }
@@ -437,31 +370,12 @@ impl Chat {
     async fn complete(&mut self) {
         self.outbox.transfers.abandon();
         while !self.outbox.is_empty() {
-            let done = tokio::select! {
-                Some(finished) = self.outbox.next() => done(finished),
-                Some(done) = self.doing.next() => done,
+            tokio::select! {
+                Some(finished) = self.outbox.next() => self.take(done(finished)),
+                Some(done) = self.doing.next() => self.take(done),
                 () = self.signals.recv() => return,
-            };
-            done.into_iter().for_each(|done| self.take(done));
+            }
             self.outbox.transfers.abandon();
-        }
-    }
-
-    fn poll_nearby(&mut self) {
-        if self.nearby_due <= Instant::now()
-            && let Some(room) =
-                self.app.room().filter(|room| room.is_alone() && (self.peers > 0 || !room.nearby.is_empty()))
-        {
-            self.nearby_due = Instant::now() + nearby::INTERVAL;
-            self.doing.push(effects::nearby(self.node.clone(), room.name.clone()).map(Some).boxed());
-        }
-    }
-
-    fn remember_now_and_then(&mut self) {
-        if self.remember_due <= Instant::now()
-            && let Some(remembering) = self.remember()
-        {
-            self.doing.push(remembering);
         }
     }
 

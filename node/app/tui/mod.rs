@@ -18,8 +18,6 @@ pub(crate) mod theme;
 mod transcript;
 mod wrap;
 
-use std::path::Path;
-
 use tokio::sync::mpsc;
 
 use self::app::App;
@@ -47,7 +45,7 @@ pub(crate) struct Options {
 /// Runs the chat until its user leaves.
 pub(crate) async fn run(
     node: Client,
-    options: &Options,
+    options: Options,
     signals: Signals,
     logs: Option<mpsc::Receiver<String>>,
 ) -> Result<(), Failure> {
@@ -61,7 +59,7 @@ pub(crate) async fn run(
     if let Some(text) = &options.session.attached {
         app.notice(text, false);
     }
-    let (memory, log) = remembered(&node, &mut app).await;
+    let log = remember(&node, &mut app).await;
     let terminal = Screen::open(options.mouse).and_then(|screen| Ok((screen, Keyboard::open()?)));
     let terminal = match terminal {
         Ok(terminal) => terminal,
@@ -70,21 +68,18 @@ pub(crate) async fn run(
             return Err(failed(error));
         }
     };
-    let mut chat = Chat::new(node, app, terminal, signals, memory, options).await;
-    chat.log(logs, log);
-    Box::pin(chat.run(options)).await.map_err(failed)
+    let chat = Chat::new(node, app, terminal, signals, (logs, log), options).await;
+    Box::pin(chat.run()).await.map_err(failed)
 }
 
-/// Returns what the previous run remembered, and the log file. Shows a notice if there is a problem with either.
-async fn remembered(node: &Client, app: &mut App) -> (Memory, Option<LogFile>) {
-    let Some(directory) = node.directory().map(Path::to_owned) else { return (Memory::default(), None) };
-    let opened = tokio::task::spawn_blocking(move || (Memory::read(&directory), LogFile::open(&directory))).await;
-    let Ok((memory, log)) = opened else { return (Memory::default(), None) };
-    let memory = memory.unwrap_or_else(|problem| {
-        app.notice(&problem, true);
-        Memory::default()
-    });
-    app.remember(memory.clone());
-    let log = log.map_err(|error| app.notice(&format!("the log file cannot be written: {error}"), true));
-    (memory, log.ok())
+/// Restores what the previous run remembered, and returns the log file. Shows a notice if there is a problem with either.
+async fn remember(node: &Client, app: &mut App) -> Option<LogFile> {
+    let directory = node.directory()?.to_owned();
+    let opening = tokio::task::spawn_blocking(move || (Memory::read(&directory), LogFile::open(&directory)));
+    let (memory, log) = opening.await.ok()?;
+    match memory {
+        Ok(memory) => app.remember(memory),
+        Err(problem) => app.notice(&problem, true),
+    }
+    log.map_err(|error| app.notice(&format!("the log file cannot be written: {error}"), true)).ok()
 }

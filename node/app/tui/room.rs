@@ -15,6 +15,17 @@ use crate::client::memory::Memory;
 /// How many messages dated in the future are kept. Further ones are only counted.
 const FUTURE: usize = 200;
 
+/// Something that the node has told about a room.
+#[derive(Debug)]
+pub(super) enum Fetched {
+    Members(Vec<Member>),
+    /// The rooms that peers are in, while the user is alone in this one.
+    Nearby(Vec<(RoomName, usize)>),
+    /// Lines that were read again, since they change without a report.
+    Unsettled(Vec<Line>),
+    TopicAndFuture(Option<RoomTopic>, Vec<Line>),
+}
+
 /// The chat's state of a room.
 #[derive(Debug)]
 pub(super) struct RoomView {
@@ -57,7 +68,7 @@ impl RoomView {
         Self {
             name,
             info: None,
-            transcript: Transcript::default(),
+            transcript: Transcript::new(),
             names: Names::default(),
             names_stale: true,
             notes: Notes::default(),
@@ -105,12 +116,20 @@ impl RoomView {
         self.notes.add(place.max(self.transcript.newest().unwrap_or(Key::MIN)), note);
     }
 
-    /// Takes the current members, and notes what has changed.
-    pub(super) fn set_members(&mut self, members: Vec<Member>, now: u64) {
-        let before = std::mem::replace(&mut self.names, Names::new(members));
-        if !before.members().is_empty() {
-            for note in Note::changes(&before, &self.names) {
-                self.note(note, now);
+    /// Takes an answer of the node. `now` is in milliseconds since 1970.
+    pub(super) fn take(&mut self, fetched: Fetched, now: u64) {
+        match fetched {
+            Fetched::Members(members) => {
+                let before = std::mem::replace(&mut self.names, Names::new(members));
+                if !before.members().is_empty() {
+                    Note::changes(&before, &self.names).into_iter().for_each(|note| self.note(note, now));
+                }
+            }
+            Fetched::Nearby(rooms) => self.nearby = rooms,
+            Fetched::Unsettled(lines) => lines.into_iter().for_each(|line| self.transcript.settle(line)),
+            Fetched::TopicAndFuture(topic, future) => {
+                self.topic = [self.topic.take(), topic].into_iter().flatten().max_by_key(|topic| topic.key);
+                future.into_iter().for_each(|message| self.hold(Arc::new(message)));
             }
         }
     }
@@ -126,20 +145,14 @@ impl RoomView {
     /// Removes and returns the messages whose time has come.
     pub(super) fn due(&mut self) -> Vec<Arc<Line>> {
         let later = self.future.split_off(&self.horizon());
-        std::mem::replace(&mut self.future, later)
-            .into_values()
-            .map(|mut line| {
-                Arc::make_mut(&mut line).future = false;
-                line
-            })
-            .collect()
+        let mut due: Vec<_> = std::mem::replace(&mut self.future, later).into_values().collect();
+        due.iter_mut().for_each(|line| Arc::make_mut(line).future = false);
+        due
     }
 
     /// Marks everything that has arrived as read.
     pub(super) fn read_all(&mut self) {
-        if let Some(newest) = self.transcript.newest() {
-            self.read = self.read.max(Some(newest));
-        }
+        self.read = self.read.max(self.transcript.newest());
         (self.unread, self.mentions, self.late) = Default::default();
     }
 
@@ -190,19 +203,15 @@ impl RoomView {
 
     /// Finds out what is new since the reader's last visit. In a room seen for the first time, nothing is.
     fn first_look(&mut self, now: u64) {
-        let Some(read) = self.read else {
-            self.read = Some(if self.transcript.is_to_end() {
-                // In an empty room, everything is new from the first message on.
-                self.transcript.newest().unwrap_or(Key::MIN)
-            } else {
-                // The user has gone to an old message, and the newest ones are not loaded.
-                Key::last_of(Timestamp::from_millis(now))
-            });
-            return;
-        };
-        // This is set even if nothing is new yet: what was written in the meantime comes from others, who may not be
-        // connected yet.
-        self.read_line = Some(read);
+        match self.read {
+            // This is set even if nothing is new yet: what was written in the meantime comes from others, who may not be
+            // connected yet.
+            Some(read) => self.read_line = Some(read),
+            // In an empty room, everything is new from the first message on.
+            None if self.transcript.is_to_end() => self.read = Some(self.transcript.newest().unwrap_or(Key::MIN)),
+            // The user has gone to an old message, and the newest ones are not loaded.
+            None => self.read = Some(Key::last_of(Timestamp::from_millis(now))),
+        }
     }
 
     /// Counts a line that has arrived, until the node has counted again.

@@ -2,7 +2,7 @@
 
 use distchat_node::RoomName;
 
-use super::{App, Effect};
+use super::{App, Effect, Request};
 use crate::client::question::Question;
 use crate::client::question::alert::{self, Alert};
 use crate::client::slash::Command;
@@ -33,7 +33,7 @@ impl App {
     pub(super) fn load_alerts(&mut self) {
         self.alerts.is_stale = std::mem::replace(&mut self.alerts.is_loading, true);
         if !self.alerts.is_stale {
-            self.effects.push(Effect::Alerts);
+            self.request(Request::Alerts);
         }
     }
 
@@ -56,7 +56,7 @@ impl App {
         self.questions.retain(|asked| asked.question.title != alert::HOME || is_present(&asked.question));
         let was_asked = |alert: &Alert| before.iter().any(|old| old.is_new && old.room == alert.room);
         for alert in alerts.iter().filter(|alert| alert.is_new && !was_asked(alert)) {
-            self.effects.extend(alert.room.clone().map(Effect::KeepHeld));
+            self.effects.extend(alert.room.clone().map(Request::KeepHeld).map(Effect::Request));
             self.ask(alert.room.clone(), alert.question());
         }
     }

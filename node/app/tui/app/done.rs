@@ -1,12 +1,10 @@
 //! Handles the results of the chat's effects.
 
-use std::sync::Arc;
-
-use distchat_node::{Contact, Found, Indexing, Line, Member, Page, Post, ProfileState, RoomName, RoomTopic, Unread};
+use distchat_node::{Contact, Found, Indexing, Line, Page, Post, ProfileState, RoomName, Unread};
 
 use super::popup::Popup;
 use super::status::thousands;
-use super::{App, Effect};
+use super::{App, Effect, Request};
 use crate::client::execute::Outcome;
 use crate::client::files::report::FileReport;
 use crate::client::private::report::Private;
@@ -15,71 +13,42 @@ use crate::client::report::{OutputLine, Report};
 use crate::client::rpc::Problem;
 use crate::client::slash;
 use crate::process::escape::visible;
+use crate::tui::room::Fetched;
 use crate::tui::transcript::Loaded;
 
 /// The result of an effect.
 #[derive(Debug)]
 pub(crate) enum Done {
-    Loaded {
-        room: RoomName,
-        number: u64,
-        result: Result<Loaded, Problem>,
-    },
-    Counted {
-        room: RoomName,
-        unread: Option<Unread>,
-    },
+    /// The result of [`Request::Load`].
+    Loaded { room: RoomName, number: u64, result: Result<Loaded, Problem> },
+    /// The result of [`Request::Count`]. `None` if it failed.
+    Counted { room: RoomName, unread: Option<Unread> },
+    /// Something else that was asked about a room.
+    Fetched(RoomName, Fetched),
+    /// The profile's state.
     State(ProfileState),
-    Members {
-        room: RoomName,
-        members: Vec<Member>,
-    },
+    /// The people with whom the user has a conversation.
     Contacts(Vec<Contact>),
+    /// What waits for a decision of the user.
     Alerts(Vec<Alert>),
-    /// The rooms that peers are in, while the user is alone in this one.
-    Nearby {
-        room: RoomName,
-        rooms: Vec<(RoomName, usize)>,
-    },
-    Unsettled {
-        room: RoomName,
-        lines: Vec<Line>,
-    },
-    TopicAndFuture {
-        room: RoomName,
-        topic: Option<RoomTopic>,
-        future: Vec<Line>,
-    },
-    NotPosted {
-        room: RoomName,
-        post: Post,
-        why: String,
-    },
+    /// A post has failed.
+    NotPosted { room: RoomName, post: Post, why: String },
     /// A command, given in the room `from`, was carried out.
-    Ran {
-        from: Option<RoomName>,
-        outcome: Outcome,
-    },
-    /// The candidates for [`Effect::CompletePath`].
-    Paths {
-        before: String,
-        from: usize,
-        paths: Vec<String>,
-    },
+    Ran { from: Option<RoomName>, outcome: Outcome },
+    /// The candidates for [`Request::CompletePath`].
+    Paths { before: String, from: usize, paths: Vec<String> },
     /// News of a file that is being shared or saved.
     Transfer(Vec<Report>),
     /// The typed lines that another program has erased.
     Erased(Vec<String>),
-    /// The result of [`Effect::Open`].
+    /// The result of [`Request::Open`].
     Opened(Outcome),
     /// There is a node again, and the rooms are open, except for these problems.
     Back(Vec<String>),
     /// Something went wrong that the user should know about.
     Failed(String),
-    Found {
-        words: String,
-        result: Result<Found, String>,
-    },
+    /// The results of a search.
+    Found { words: String, found: Found },
 }
 
 /// Returns a note that there may be more to find, since messages are still being indexed.
@@ -94,7 +63,7 @@ impl App {
             Done::Loaded { room: name, number, result } => {
                 // A room that is not open any more leaves the screen by itself.
                 let problem = result.as_ref().err().filter(|problem| problem.code != "room-not-open").cloned();
-                let (looking, now) = (self.focused && self.current.as_ref() == Some(&name), self.now());
+                let (looking, now) = (self.focused && self.current.as_ref() == Some(&name), self.now);
                 if let Some(room) = self.room_named(&name) {
                     room.loaded(number, result.ok(), now);
                     if looking && room.transcript.is_following() {
@@ -115,50 +84,34 @@ impl App {
                 self.rooms.iter_mut().for_each(|room| room.follow(&state));
                 self.state = state;
             }
-            Done::Members { room, members } => {
-                let now = self.now();
+            Done::Fetched(room, fetched) => {
+                let now = self.now;
                 if let Some(room) = self.room_named(&room) {
-                    room.set_members(members, now);
+                    room.take(fetched, now);
                 }
             }
             Done::Contacts(contacts) => self.contacts = contacts,
             Done::Alerts(alerts) => self.set_alerts(alerts),
-            Done::Nearby { room, rooms } => {
-                if let Some(room) = self.room_named(&room) {
-                    room.nearby = rooms;
-                }
-            }
-            Done::Unsettled { room, lines } => {
-                if let Some(room) = self.room_named(&room) {
-                    lines.into_iter().for_each(|line| room.transcript.settle(line));
-                }
-            }
-            Done::TopicAndFuture { room, topic, future } => {
-                if let Some(room) = self.room_named(&room) {
-                    room.topic = [room.topic.take(), topic].into_iter().flatten().max_by_key(|topic| topic.key);
-                    future.into_iter().for_each(|message| room.hold(Arc::new(message)));
-                }
-            }
             Done::NotPosted { room, post, why } => self.not_posted(&room, post, &why),
             Done::Ran { from, outcome } => {
                 self.load_alerts();
-                self.effects.extend(self.unopened.pop_front().map(Effect::Open));
+                self.effects.extend(self.unopened.pop_front().map(Request::Open).map(Effect::Request));
                 self.ran(from, outcome);
             }
             Done::Paths { before, from, paths } => self.completed(&before, from, paths),
             Done::Transfer(reports) => self.ran(None, Outcome { reports, ..Outcome::default() }),
             Done::Erased(lines) => self.erase(|line| lines.iter().any(|erased| erased == line)),
             Done::Opened(outcome) => {
-                self.effects.extend(self.unopened.pop_front().map(Effect::Open));
+                self.effects.extend(self.unopened.pop_front().map(Request::Open).map(Effect::Request));
                 self.ran(None, outcome);
             }
             Done::Back(problems) => {
-                self.node_back();
+                self.notice("the node is back", false);
+                self.refresh_rooms();
                 problems.iter().for_each(|problem| self.notice(problem, true));
             }
             Done::Failed(problem) => self.notice(&problem, true),
-            Done::Found { result: Err(problem), .. } => self.notice(&problem, true),
-            Done::Found { words, result: Ok(found) } => {
+            Done::Found { words, found } => {
                 let so_far = found.indexing.map(indexing).unwrap_or_default();
                 if found.hits.is_empty() {
                     return self.notice(&format!("nothing was found for {words}{so_far}"), false);
@@ -182,14 +135,12 @@ impl App {
     fn not_posted(&mut self, name: &RoomName, mut post: Post, why: &str) {
         let (text, to) = (slash::line(&post), post.target_mut().copied());
         let is_current = self.current.as_ref() == Some(name);
-        let Self { rooms, editor, .. } = self;
-        if let Some(room) = rooms.iter_mut().find(|room| room.name == *name) {
-            let is_free = if is_current { editor.is_empty() } else { room.draft.is_empty() };
-            if is_free {
-                // Newer messages may have come, and the text must not answer one of them.
-                room.selected = to.or(room.selected);
-                if is_current { editor.insert(&text) } else { room.draft = text }
-            }
+        if let Some(room) = self.rooms.iter_mut().find(|room| room.name == *name)
+            && if is_current { self.editor.is_empty() } else { room.draft.is_empty() }
+        {
+            // Newer messages may have come, and the text must not answer one of them.
+            room.selected = to.or(room.selected);
+            if is_current { self.editor.insert(&text) } else { room.draft = text }
         }
         self.notice(&format!("that was not sent: {why}"), true);
     }
@@ -198,15 +149,14 @@ impl App {
     fn show_lines(&mut self, room: &RoomName, page: &Page, lines: &[Line]) {
         let (shown, name) =
             (lines.iter().filter(|line| !line.muted && (line.own || !line.future)), visible(room.as_str()));
-        let mut popup = if let Page::Newest(_) = page {
+        let popup = if let Page::Newest(_) = page {
             let rows: Vec<String> = shown.map(|line| self.text.dated(line)).collect();
             Popup::text(&format!("{name}: the newest {}", rows.len()), rows)
         } else {
             let hits = shown.map(|line| (room.clone(), line.clone())).collect();
             Popup::Found { title: format!("{name}: Enter goes to the message"), hits, at: 0 }
         };
-        popup.scroll(isize::MAX);
-        self.popup = Some(popup);
+        self.popup = Some(popup.at_end());
     }
 
     /// Shows a result that needs a form of its own. Returns false for others.
@@ -237,38 +187,33 @@ impl App {
         matches!(report, Report::Private(Private::MovedOn(moved)) if self.current.as_ref() == Some(&moved.room) && !moved.is_rival)
     }
 
+    /// Shows a report that is not shown as its text. Returns false for others.
+    fn show(&mut self, report: &Report, from: Option<&RoomName>) -> bool {
+        match report {
+            // These are visible.
+            Report::Switched(_) => {}
+            _ if self.is_marked(report) => {}
+            Report::Question(question) => self.ask(question.room.as_ref().or(from).cloned(), (**question).clone()),
+            Report::Lines { room, page, lines } if !lines.is_empty() => self.show_lines(room, page, lines),
+            Report::Private(private) => return self.show_private(private),
+            Report::File(file) => {
+                let (FileReport::List { room, .. }, (rows, None)) = (&**file, file.text(&self.clock)) else {
+                    return false;
+                };
+                self.popup = Some(Popup::text(&format!("files of {}", visible(room.as_str())), rows).at_end());
+            }
+            _ => return false,
+        }
+        true
+    }
+
     fn ran(&mut self, from: Option<RoomName>, mut outcome: Outcome) {
         if let Some(conversation) = outcome.written_to.take() {
             (outcome.entered, outcome.current) = (Some(conversation.clone()), Some(conversation));
         }
         let mut data = Vec::new();
         for report in &outcome.reports {
-            if matches!(report, Report::Switched(_)) || self.is_marked(report) {
-                // This is visible.
-                continue;
-            }
-            if let Report::Question(question) = report {
-                self.ask(question.room.clone().or(from.clone()), (**question).clone());
-                continue;
-            }
-            if let Report::Lines { room, page, lines } = report
-                && !lines.is_empty()
-            {
-                self.show_lines(room, page, lines);
-                continue;
-            }
-            if let Report::Private(private) = report
-                && self.show_private(private)
-            {
-                continue;
-            }
-            if let Report::File(file) = report
-                && let FileReport::List { room, .. } = &**file
-                && let (rows, None) = file.text(&self.clock)
-            {
-                let mut popup = Popup::text(&format!("files of {}", visible(room.as_str())), rows);
-                popup.scroll(isize::MAX);
-                self.popup = Some(popup);
+            if self.show(report, from.as_ref()) {
                 continue;
             }
             let error = matches!(report, Report::Error { .. });

@@ -11,10 +11,8 @@ use super::App;
 use super::popup::Popup;
 use super::status;
 use crate::process::escape::visible;
-use crate::tui::transcript::Transcript;
-use crate::tui::transcript::names::Names;
-use crate::tui::transcript::page;
 use crate::tui::transcript::rows::Look;
+use crate::tui::transcript::{Transcript, page};
 use crate::tui::wrap::{cells, columns, fit, wrap};
 
 /// From which width on the list of rooms is shown, and from which that of members.
@@ -55,14 +53,10 @@ pub(crate) struct MouseMap {
     /// The size of the transcript.
     pub(super) width: usize,
     pub(crate) height: usize,
-    targets: Vec<(Rect, Target)>,
+    pub(super) targets: Vec<(Rect, Target)>,
 }
 
 impl MouseMap {
-    pub(super) fn forget_targets(&mut self) {
-        self.targets.clear();
-    }
-
     pub(super) fn at(&self, column: u16, row: u16) -> Option<Target> {
         let here = Position::new(column, row);
         self.targets.iter().rev().find(|(area, _)| area.contains(here)).map(|(_, target)| target.clone())
@@ -94,7 +88,7 @@ pub(crate) fn draw(frame: &mut Frame<'_>, app: &mut App) {
     let shown = app.editor.shown(usize::from(area.width).saturating_sub(columns(PROMPT)));
     let input_rows = shown.rows.len().clamp(1, INPUT);
     let greeting = status::greeting(app).map(|text| (text, false));
-    let notices = app.notices.fresh(app.now()).map(|notice| (notice.text.clone(), notice.error));
+    let notices = app.notices.fresh(app.now).map(|notice| (notice.text.clone(), notice.error));
     let notices: Vec<(String, bool)> = greeting.into_iter().chain(notices).take(NOTICES).collect();
 
     // Divide the screen, from the bottom up.
@@ -146,12 +140,8 @@ pub(crate) fn draw(frame: &mut Frame<'_>, app: &mut App) {
     let first = shown.cursor.0.saturating_sub(input_rows - 1);
     for (number, (row, y)) in shown.rows.iter().skip(first).zip(input.top()..input.bottom()).enumerate() {
         let prompt = if number + first == 0 { PROMPT } else { "  " };
-        buffer.set_line(
-            input.x,
-            y,
-            &Line::from(vec![Span::styled(prompt, app.theme.strong), Span::raw(&**row)]),
-            input.width,
-        );
+        let line = Line::from(vec![Span::styled(prompt, app.theme.strong), Span::raw(&**row)]);
+        buffer.set_line(input.x, y, &line, input.width);
     }
     let (row, column) = (shown.cursor.0 - first, shown.cursor.1 + columns(PROMPT));
     let cursor = (input.x + u16::try_from(column).unwrap_or(0), input.y + u16::try_from(row).unwrap_or(0));
@@ -207,7 +197,8 @@ fn draw_transcript(buffer: &mut Buffer, area: Rect, app: &mut App, targets: &mut
         buffer.set_string(area.x, area.y, text, app.theme.dim);
         return;
     };
-    for (row, y) in page.rows.iter().zip(area.top() + u16::try_from(page.blank).unwrap_or(0)..) {
+    let blank = height.saturating_sub(page.len());
+    for (row, y) in page.iter().zip(area.top() + u16::try_from(blank).unwrap_or(0)..) {
         buffer.set_line(area.x, y, &row.line, area.width);
         let area = Rect { y, height: 1, ..area };
         if row.line.style != Style::default() {
@@ -219,14 +210,14 @@ fn draw_transcript(buffer: &mut Buffer, area: Rect, app: &mut App, targets: &mut
         let mut x = area.x;
         for span in &row.line.spans {
             let width = u16::try_from(cells(&span.content)).unwrap_or(0);
-            targets
-                .extend((span.style == app.theme.link).then_some((Rect { x, width, ..area }, Target::Link(row.key))));
+            let place = Rect { x, width, ..area };
+            targets.extend((span.style == app.theme.link).then_some((place, Target::Link(row.key))));
             let named = author.filter(|author| span.style == app.theme.nick(*author) && span.style != Style::new());
-            targets.extend(named.map(|author| (Rect { x, width, ..area }, Target::Member(author))));
+            targets.extend(named.map(|author| (place, Target::Member(author))));
             x = x.saturating_add(width);
         }
     }
-    if page.rows.is_empty() {
+    if page.is_empty() {
         let loaded = app.room().is_some_and(|room| room.transcript.is_loaded());
         let text = if loaded { "nobody has said anything here yet" } else { "…" };
         let mut rows = vec![Line::styled(fit(text, width), app.theme.dim)];
@@ -307,7 +298,7 @@ fn draw_rooms(buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(Rec
 
 fn draw_members(buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(Rect, Target)>) {
     let Some(names) = app.room().map(|room| &room.names) else { return };
-    let members = Names::members(names);
+    let members = names.members();
     let height = usize::from(area.height);
     let fitting = if members.len() > height { height.saturating_sub(1) } else { members.len() };
     for (member, y) in members.iter().take(fitting).zip(area.top()..area.bottom()) {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use distchat_node::{AuthorId, Change, Event, Line, RoomName, RoomState, Update};
 
-use super::{App, Effect};
+use super::{App, Effect, Request};
 use crate::client::private::report::Private;
 use crate::client::report::{self, Report};
 use crate::process::escape::{visible, visible_start};
@@ -70,7 +70,7 @@ impl App {
             // These are part of lines.
             Event::Message { .. } | Event::Reacted { .. } | Event::Receipt { .. } => {}
             Event::Topic { room, topic } => {
-                let now = self.now();
+                let now = self.now;
                 if let Some(room) = self.room_named(&room)
                     && room.topic.as_ref().is_none_or(|known| known.key <= topic.key)
                     && topic.key < room.horizon()
@@ -101,24 +101,13 @@ impl App {
         }
     }
 
-    fn refresh_rooms(&mut self) {
+    pub(super) fn refresh_rooms(&mut self) {
         for room in &mut self.rooms {
             room.transcript.refresh();
             room.names_stale = true;
             room.count_again();
         }
-        self.effects.push(Effect::LoadState);
-    }
-
-    /// The node, which ran in another process, has ended.
-    pub(crate) fn node_gone(&mut self) {
-        self.notice("the node has stopped; waiting for another", true);
-    }
-
-    /// There is a node again.
-    pub(super) fn node_back(&mut self) {
-        self.notice("the node is back", false);
-        self.refresh_rooms();
+        self.request(Request::LoadState);
     }
 
     fn who(&mut self, room: &RoomName, author: AuthorId) -> String {
@@ -134,17 +123,15 @@ impl App {
             // It is listed once it has something new.
             RoomState::Open if name.is_conversation() && self.room_named(&name).is_none() => {}
             RoomState::Open => {
-                let was_paused = self
-                    .room_named(&name)
-                    .is_some_and(|room| room.info.as_ref().is_some_and(|info| info.state == RoomState::Paused));
-                if was_paused {
+                let info = self.room_named(&name).and_then(|room| room.info.as_ref());
+                if info.is_some_and(|info| info.state == RoomState::Paused) {
                     self.notice(&format!("{name} is no longer paused"), false);
                 }
                 self.open(name);
             }
             RoomState::Restarted => {
                 self.open(name.clone());
-                let now = self.now();
+                let now = self.now;
                 if let Some(room) = self.room_named(&name) {
                     room.note(Note::Restarted, now);
                 }

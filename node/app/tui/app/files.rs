@@ -1,6 +1,6 @@
 //! Files in the chat: the selected one, and paths in the input.
 
-use super::{App, Effect};
+use super::{App, Effect, Request};
 use crate::client::files::{Action, paths};
 use crate::client::slash::{Command, Slash};
 use crate::process::escape::visible;
@@ -43,7 +43,7 @@ impl App {
         let Some((command, typed)) = before.split_once(' ') else { return false };
         let from = before.len() - typed.trim_start().len();
         match Slash::named(command).map(Slash::name) {
-            Some("/share") => self.effects.push(Effect::CompletePath { before, from }),
+            Some("/share") => self.request(Request::CompletePath { before, from }),
             Some("/get" | "/cancel") => {
                 let start = typed.trim_start().to_lowercase();
                 let lines = self.room().into_iter().flat_map(|room| room.transcript.entries().values().rev());

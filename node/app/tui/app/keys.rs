@@ -9,6 +9,7 @@ use super::{App, Effect};
 use crate::client::slash::{COMMANDS, Command};
 use crate::process::escape::{visible, visible_start};
 use crate::tui::input::completion::{Completion, Known};
+use crate::tui::room::RoomView;
 use crate::tui::transcript::page;
 
 /// How many rows the wheel moves.
@@ -68,15 +69,12 @@ impl App {
             (KeyCode::F(2), ..) => self.show_members = !self.show_members,
             (KeyCode::F(3), ..) => {
                 let lines = self.notices.all().map(|notice| notice.text.clone()).collect();
-                let mut popup = Popup::text("notices", lines);
-                // The newest are the last.
-                popup.scroll(isize::MAX);
-                self.popup = Some(popup);
+                self.popup = Some(Popup::text("notices", lines).at_end());
             }
             (KeyCode::F(4), ..) => self.join_nearby(),
             (KeyCode::PageUp, ..) => self.scroll(-self.screenful()),
             (KeyCode::PageDown, ..) => self.scroll(self.screenful()),
-            (KeyCode::Home, true, _) => self.go(|room| room.transcript.jump_to_start()),
+            (KeyCode::Home, true, _) => self.go(|room| room.transcript.jump(Key::MIN)),
             (KeyCode::End, true, _) => self.go(|room| room.transcript.follow()),
             (KeyCode::Up, true, _) => self.select(false),
             (KeyCode::Down, true, _) => self.select(true),
@@ -108,14 +106,9 @@ impl App {
     }
 
     /// Moves the reader to another place.
-    pub(super) fn go(&mut self, to: impl FnOnce(&mut crate::tui::room::RoomView)) {
-        let focused = self.focused;
-        if let Some(room) = self.room_mut() {
-            to(room);
-            if focused && room.transcript.is_up_to_date() {
-                room.read_all();
-            }
-        }
+    pub(super) fn go(&mut self, to: impl FnMut(&mut RoomView)) {
+        self.room_mut().into_iter().for_each(to);
+        self.read_shown();
     }
 
     /// Dismisses the notices and the selection. Without a selection, goes to the newest messages.
@@ -137,7 +130,7 @@ impl App {
     pub(crate) fn scroll(&mut self, step: isize) {
         let (width, height) = (self.mouse_map.width, self.mouse_map.height);
         draw::with_look(self, width, |transcript, look| page::scroll(transcript, look, step, height));
-        self.go(|_| {});
+        self.read_shown();
     }
 
     /// Selects the message after the selected one if `down`, otherwise the one before it. Begins on the screen.
@@ -165,20 +158,18 @@ impl App {
 
     /// Shows the messages on the screen without the layout, so that they can be copied.
     fn bare(&mut self) {
-        let clock = self.clock.clone();
         let Some(room) = self.room() else { return };
         let Some(seen) = room.transcript.seen() else { return };
         let entries = room.transcript.entries().range(seen.first..=seen.last);
         let lines = entries.flat_map(|(_, shown)| {
-            let head = format!("{} {}: ", clock.time(shown.key.time.millis()), visible_start(&shown.nick, 32));
+            let head = format!("{} {}: ", self.clock.time(shown.key.time.millis()), visible_start(&shown.nick, 32));
             let mut rows: Vec<String> = shown.body.to_string().lines().map(|line| visible(line).into_owned()).collect();
             if let Some(first) = rows.first_mut() {
                 first.insert_str(0, &head);
             }
             rows
         });
-        let lines = lines.collect();
-        self.effects.push(Effect::Bare(lines));
+        self.effects.push(Effect::Bare(lines.collect()));
     }
 
     /// Shows the links of a message, or of all on the screen, without the layout. The terminal then wraps them itself, and
@@ -210,31 +201,30 @@ impl App {
     }
 
     fn complete(&mut self, under_way: Option<Completion>, back: bool) {
-        let mut completion = under_way;
-        if completion.is_none() {
-            if self.complete_file() {
-                return;
-            }
-            let room = self.room();
-            // People who wrote last are the most likely to be addressed.
-            let mut nicks: Vec<&str> = Vec::new();
-            let speakers = room.iter().flat_map(|room| room.transcript.entries().values().rev().take(200));
-            let members = room.iter().flat_map(|room| room.names.members());
-            let speakers = speakers.filter(|entry| !entry.own).map(|entry| &*entry.nick);
-            for nick in speakers.chain(members.filter(|member| !member.own).map(|member| &*member.nick)) {
-                // Names that would have to be escaped are not put into a message.
-                if !nicks.contains(&nick) && visible(nick) == nick {
-                    nicks.push(nick);
-                }
-            }
-            let rooms = self.rooms.iter().map(|room| room.name.as_str()).collect();
-            completion = Completion::start(self.editor.before_cursor(), &Known { rooms, nicks });
+        if under_way.is_none() && self.complete_file() {
+            return;
         }
-        if let Some(completion) = &mut completion {
+        self.completion = under_way.or_else(|| Completion::start(self.editor.before_cursor(), &self.known()));
+        if let Some(completion) = &mut self.completion {
             let (erase, candidate) = completion.step(back);
             self.editor.replace_before(erase, &candidate);
         }
-        self.completion = completion;
+    }
+
+    fn known(&self) -> Known<'_> {
+        let room = self.room();
+        // People who wrote last are the most likely to be addressed.
+        let mut nicks: Vec<&str> = Vec::new();
+        let speakers = room.iter().flat_map(|room| room.transcript.entries().values().rev().take(200));
+        let members = room.iter().flat_map(|room| room.names.members());
+        let speakers = speakers.filter(|entry| !entry.own).map(|entry| &*entry.nick);
+        for nick in speakers.chain(members.filter(|member| !member.own).map(|member| &*member.nick)) {
+            // Names that would have to be escaped are not put into a message.
+            if !nicks.contains(&nick) && visible(nick) == nick {
+                nicks.push(nick);
+            }
+        }
+        Known { rooms: self.rooms.iter().map(|room| room.name.as_str()).collect(), nicks }
     }
 
     /// Handles a key while a popup is open. Returns whether the popup took it.
@@ -245,11 +235,10 @@ impl App {
             (_, KeyCode::Esc) => self.popup = None,
             (_, KeyCode::Char('c')) if key.modifiers.contains(KeyModifiers::CONTROL) => self.popup = None,
             (Popup::Paste { text }, KeyCode::Enter | KeyCode::Char('y')) => {
-                let text = std::mem::take(text);
-                self.editor.insert(&text);
+                self.editor.insert(text);
                 self.popup = None;
             }
-            (Popup::Found { .. }, KeyCode::Enter) => self.jump_to_hit(),
+            (&mut Popup::Found { at, .. }, KeyCode::Enter) => self.jump_to_hit(at),
             (Popup::Paste { .. }, KeyCode::Char('n')) => self.popup = None,
             (Popup::Paste { .. }, _) => {}
             (popup, KeyCode::Up) => popup.scroll(-1),
@@ -268,15 +257,17 @@ impl App {
         true
     }
 
-    fn jump_to_hit(&mut self) {
-        let Some((name, key)) = self.popup.take().and_then(|popup| popup.hit()) else { return };
-        if !self.rooms.iter().any(|room| room.name == name) {
+    /// Closes the popup, and goes to the search result with this index.
+    fn jump_to_hit(&mut self, at: usize) {
+        let Some(Popup::Found { hits, .. }) = self.popup.take() else { return };
+        let Some((name, line)) = hits.get(at) else { return };
+        if self.room_named(name).is_none() {
             self.effects.push(Effect::Command(Command::Join(name.clone())));
         }
-        self.switch(&name);
+        self.switch(name);
         if let Some(room) = self.room_mut() {
-            room.selected = Some(key);
-            room.transcript.jump(key);
+            room.selected = Some(line.key);
+            room.transcript.jump(line.key);
         }
     }
 
@@ -296,53 +287,35 @@ impl App {
 
     /// Handles a mouse event.
     pub(crate) fn mouse(&mut self, event: MouseEvent) {
-        match event.kind {
-            MouseEventKind::ScrollUp | MouseEventKind::ScrollDown => {
-                let step = if event.kind == MouseEventKind::ScrollUp { -WHEEL } else { WHEEL };
-                match &mut self.popup {
-                    Some(popup) => popup.scroll(step),
-                    None => self.scroll(step),
-                }
-            }
-            MouseEventKind::Down(MouseButton::Left) => {
-                let target = self.mouse_map.at(event.column, event.row);
-                if !self.questions.is_empty() {
-                    if let Some(Target::Answer(at)) = target {
-                        // The next question has other rows, and must be seen first.
-                        self.mouse_map.forget_targets();
-                        self.answer(at);
-                    }
-                    return;
-                }
-                if let Some(popup) = &mut self.popup {
-                    match target {
-                        Some(Target::Hit(hit)) => {
-                            popup.select(hit);
-                            self.jump_to_hit();
-                        }
-                        _ => self.popup = None,
-                    }
-                    return;
-                }
-                match target {
-                    Some(Target::Room(name)) => self.switch(&name),
-                    Some(Target::Earlier) => self.go_to_earlier(),
-                    Some(Target::Newest) => self.go(|room| room.transcript.follow()),
-                    Some(Target::Message(key)) => {
-                        if let Some(room) = self.room_mut() {
-                            if room.selected == Some(key) {
-                                self.toggle_selected();
-                            } else {
-                                room.selected = Some(key);
-                            }
-                        }
-                    }
-                    Some(Target::Link(key)) => self.show_links(Some(key)),
-                    Some(Target::Member(author)) => self.talk_to(author),
-                    Some(Target::Hit(_) | Target::Answer(_)) | None => {}
-                }
-            }
+        match (event.kind, &mut self.popup) {
+            (MouseEventKind::ScrollUp, Some(popup)) => popup.scroll(-WHEEL),
+            (MouseEventKind::ScrollDown, Some(popup)) => popup.scroll(WHEEL),
+            (MouseEventKind::ScrollUp, None) => self.scroll(-WHEEL),
+            (MouseEventKind::ScrollDown, None) => self.scroll(WHEEL),
+            (MouseEventKind::Down(MouseButton::Left), _) => self.click(self.mouse_map.at(event.column, event.row)),
             _ => {}
+        }
+    }
+
+    fn click(&mut self, target: Option<Target>) {
+        let (is_asking, selected) = (!self.questions.is_empty(), self.room().and_then(|room| room.selected));
+        match target {
+            Some(Target::Answer(at)) if is_asking => {
+                // The next question has other rows, and must be seen first.
+                self.mouse_map.targets.clear();
+                self.answer(at);
+            }
+            _ if is_asking => {}
+            Some(Target::Hit(at)) => self.jump_to_hit(at),
+            _ if self.popup.is_some() => self.popup = None,
+            Some(Target::Room(name)) => self.switch(&name),
+            Some(Target::Earlier) => self.go_to_earlier(),
+            Some(Target::Newest) => self.go(|room| room.transcript.follow()),
+            Some(Target::Message(key)) if selected == Some(key) => self.toggle_selected(),
+            Some(Target::Message(key)) => self.room_mut().into_iter().for_each(|room| room.selected = Some(key)),
+            Some(Target::Link(key)) => self.show_links(Some(key)),
+            Some(Target::Member(author)) => self.talk_to(author),
+            Some(Target::Answer(_)) | None => {}
         }
     }
 }

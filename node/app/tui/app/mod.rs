@@ -41,9 +41,9 @@ const LOOKS: usize = 8;
 /// How many rooms are counted in one round.
 const COUNTS: usize = 16;
 
-/// Something that the chat wants to have done.
+/// Something that the chat wants from the node or the disk. The answer is a [`done::Done`].
 #[derive(Debug, PartialEq)]
-pub(super) enum Effect {
+pub(super) enum Request {
     /// Load a part of a room's transcript.
     Load { room: RoomName, number: u64, load: Load, horizon: Key },
     /// Tell the node how far a room is read, and find out how much is unread.
@@ -54,24 +54,38 @@ pub(super) enum Effect {
     ChangeState(StateChange),
     /// Open a room that is listed since the start.
     Open(RoomName),
+    /// Open the chat's rooms on a new node. By itself, it has only those that this program opened on the previous one, and
+    /// not those that the chat found open.
+    OpenAgain(Vec<RoomName>),
     /// Find out who is in a room.
     Members(RoomName),
+    /// Fetch the people with whom the user has a conversation.
+    Contacts,
+    /// Find out where the peers are, while the user is alone in this room.
+    Nearby(RoomName),
     /// Read these lines again, for their delivery and the state of their files.
     Unsettled { room: RoomName, keys: Vec<Key> },
     /// Find the paths that begin with the text before the cursor, from this byte on.
     CompletePath { before: String, from: usize },
     /// Find out the topic of a room, and which of its messages are dated in the future.
     TopicAndFuture { room: RoomName, horizon: Key },
-    /// Write into a room.
-    Post { room: RoomName, post: Post },
-    /// Carry out a command.
-    Command(Command),
     /// Find out what waits for a decision of the user.
     Alerts,
     /// Note that the user was asked about the peers that are held back from a room.
     KeepHeld(RoomName),
     /// Search all rooms.
     Search(String),
+}
+
+/// Something that the chat wants to have done.
+#[derive(Debug, PartialEq)]
+pub(super) enum Effect {
+    /// Carry out a request, beside everything else.
+    Request(Request),
+    /// Write into a room.
+    Post { room: RoomName, post: Post },
+    /// Carry out a command.
+    Command(Command),
     /// Notify a user who is not looking.
     Notify { title: String, text: String },
     /// Find out which typed lines another program has erased, and write down what is left.
@@ -136,6 +150,7 @@ pub(super) struct App {
     alerts: Alerts,
     /// Whether the user was told what an edit leaves behind.
     pub(super) knows_of_copies: bool,
+    /// The time of the last [`Self::set_status`], in milliseconds since 1970.
     now: u64,
     pub(super) effects: Vec<Effect>,
 }
@@ -220,19 +235,19 @@ impl App {
         if self.current.is_none() {
             self.switch_to(0);
         }
+        self.read_shown();
+    }
+
+    /// Marks the current room as read if its newest message is on the screen, and the user looks.
+    fn read_shown(&mut self) {
         let focused = self.focused;
-        if let Some(room) = self.room_mut()
-            && focused
-            && room.transcript.is_up_to_date()
-        {
-            // The newest message is on the screen.
+        if let Some(room) = self.room_mut().filter(|room| focused && room.transcript.is_up_to_date()) {
             room.read_all();
         }
     }
 
-    /// Returns the time of the last [`Self::look`], in milliseconds since 1970.
-    pub(super) fn now(&self) -> u64 {
-        self.now
+    pub(super) fn request(&mut self, request: Request) {
+        self.effects.push(Effect::Request(request));
     }
 
     /// Shows a notice.
@@ -249,7 +264,6 @@ impl App {
     /// Requests what is missing near the visible part of the current room, the first load of some other rooms, and what
     /// is still to be counted.
     pub(super) fn want(&mut self) {
-        let current = self.current.clone();
         let looking = |room: &&RoomView| !room.transcript.is_loaded() && room.transcript.is_loading();
         let mut looks = LOOKS.saturating_sub(self.rooms.iter().filter(looking).count());
         // Counts come in rounds, so that a busy room does not keep the others waiting.
@@ -260,9 +274,9 @@ impl App {
                 && let Some(read) = room.begin_count()
             {
                 self.counting += 1;
-                self.effects.push(Effect::Count { room: room.name.clone(), read });
+                self.effects.push(Effect::Request(Request::Count { room: room.name.clone(), read }));
             }
-            let (first, is_current) = (!room.transcript.is_loaded(), Some(&room.name) == current.as_ref());
+            let (first, is_current) = (!room.transcript.is_loaded(), Some(&room.name) == self.current.as_ref());
             if !is_current && (!first || looks == 0 || room.transcript.is_loading()) {
                 continue;
             }
@@ -270,9 +284,9 @@ impl App {
             let horizon = room.horizon();
             if let Some((number, load)) = room.transcript.wanted() {
                 if first {
-                    self.effects.push(Effect::TopicAndFuture { room: room.name.clone(), horizon });
+                    self.effects.push(Effect::Request(Request::TopicAndFuture { room: room.name.clone(), horizon }));
                 }
-                self.effects.push(Effect::Load { room: room.name.clone(), number, load, horizon });
+                self.effects.push(Effect::Request(Request::Load { room: room.name.clone(), number, load, horizon }));
             }
         }
     }
@@ -286,10 +300,11 @@ impl App {
         let has_peers = room.info.as_ref().is_some_and(|info| info.peers > 0);
         // No event tells of a member behind a peer, or of the nick of one who has not written.
         if names_stale || has_peers {
-            self.effects.push(Effect::Members(name.clone()));
+            self.effects.extend(name.is_conversation().then_some(Effect::Request(Request::Contacts)));
+            self.request(Request::Members(name.clone()));
         }
         if !keys.is_empty() {
-            self.effects.push(Effect::Unsettled { room: name, keys });
+            self.request(Request::Unsettled { room: name, keys });
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Popups over the chat: help, lists, search results, and questions.
 
-use distchat_node::{Key, RoomName};
+use distchat_node::RoomName;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
@@ -23,21 +23,12 @@ const BESIDE: usize = 30;
 #[derive(Debug)]
 pub(crate) enum Popup {
     /// Lines to read, already escaped, and the number of the first row that is shown.
-    Text {
-        title: String,
-        lines: Vec<String>,
-        top: usize,
-    },
+    Text { title: String, lines: Vec<String>, top: usize },
     /// The question whether to paste a long text.
-    Paste {
-        text: String,
-    },
+    Paste { text: String },
     /// Lines that the user can go to, such as search results, and the index of the selected one.
-    Found {
-        title: String,
-        hits: Vec<(RoomName, distchat_node::Line)>,
-        at: usize,
-    },
+    Found { title: String, hits: Vec<(RoomName, distchat_node::Line)>, at: usize },
+    /// A question that waits for its answer.
     Question(Asked),
 }
 
@@ -59,19 +50,10 @@ impl Popup {
         }
     }
 
-    /// Selects a search result.
-    pub(super) fn select(&mut self, hit: usize) {
-        if let Self::Found { at, .. } = self {
-            *at = hit;
-        }
-    }
-
-    /// Returns the selected search result.
-    pub(super) fn hit(&self) -> Option<(RoomName, Key)> {
-        match self {
-            Self::Found { hits, at, .. } => hits.get(*at).map(|(room, line)| (room.clone(), line.key)),
-            _ => None,
-        }
+    /// Moves to the last rows, which are the newest.
+    pub(super) fn at_end(mut self) -> Self {
+        self.scroll(isize::MAX);
+        self
     }
 
     /// Returns the title and the rows, of at most `width` columns.

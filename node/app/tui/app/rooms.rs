@@ -2,7 +2,7 @@
 
 use distchat_node::{RoomName, StateChange};
 
-use super::{App, Effect};
+use super::{App, Effect, Request};
 use crate::client::memory::Memory;
 use crate::client::session::Options;
 use crate::client::slash::has_secret;
@@ -39,7 +39,7 @@ impl App {
     /// Has a room opened at later starts, too. Another program may have opened it, perhaps only to read it.
     pub(super) fn join(&mut self, name: &RoomName) {
         if !self.state.joined.contains(name) {
-            self.effects.push(Effect::ChangeState(StateChange::Joined(name.clone())));
+            self.request(Request::ChangeState(StateChange::Joined(name.clone())));
         }
     }
 
@@ -57,7 +57,7 @@ impl App {
             room.draft = self.editor.take();
         }
         room.remember(&mut self.memory);
-        self.effects.extend(room.unsaved_position(&self.state).map(Effect::ChangeState));
+        self.effects.extend(room.unsaved_position(&self.state).map(Request::ChangeState).map(Effect::Request));
         if was_current && let Some(room) = self.rooms.last().map(|room| room.name.clone()) {
             self.switch(&room);
         }

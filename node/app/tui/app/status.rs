@@ -1,6 +1,7 @@
 //! The status bar.
 
 use distchat_node::{RoomRef, RoomState, Standing, SyncState, Trust};
+use ratatui::style::Style;
 use ratatui::text::{Line, Span};
 
 use super::App;
@@ -8,6 +9,7 @@ use crate::client::private::report::trust;
 use crate::client::{clock, nearby};
 use crate::process::escape::{visible, visible_start};
 use crate::tui::room::RoomView;
+use crate::tui::theme::Theme;
 
 /// If fewer messages than this are still to come, the bar does not mention them.
 const FEW: u64 = 50;
@@ -22,7 +24,7 @@ pub(super) fn line(app: &App, narrow: bool, with_audience: bool) -> Line<'static
         spans.push(Span::styled(text, style));
     };
     let theme = &app.theme;
-    let plain = ratatui::style::Style::new();
+    let plain = Style::new();
     if let Some((word, _, style)) = app.room().filter(|_| with_audience).map(|room| audience(app, room)) {
         say(word.to_owned(), style);
     }
@@ -48,8 +50,8 @@ pub(super) fn line(app: &App, narrow: bool, with_audience: bool) -> Line<'static
 }
 
 /// Says who can read a room: in a word, and in full.
-pub(super) fn audience(app: &App, room: &RoomView) -> (&'static str, String, ratatui::style::Style) {
-    let (theme, plain) = (&app.theme, ratatui::style::Style::new());
+pub(super) fn audience(app: &App, room: &RoomView) -> (&'static str, String, Style) {
+    let (theme, plain) = (&app.theme, Style::new());
     let contact = app.contacts.iter().find(|contact| contact.room == room.name);
     match (room.name.to_ref(), contact) {
         (RoomRef::Public(_), _) => ("public", "open to the LAN".to_owned(), plain),
@@ -65,8 +67,8 @@ pub(super) fn audience(app: &App, room: &RoomView) -> (&'static str, String, rat
     }
 }
 
-fn room_state(room: &RoomView, theme: &crate::tui::theme::Theme, say: &mut impl FnMut(String, ratatui::style::Style)) {
-    let plain = ratatui::style::Style::new();
+fn room_state(room: &RoomView, theme: &Theme, say: &mut impl FnMut(String, Style)) {
+    let plain = Style::new();
     let Some(info) = &room.info else { return say("opening".to_owned(), plain) };
     if info.state == RoomState::Failed {
         return say("this room has failed: /restart".to_owned(), theme.error);
@@ -139,7 +141,7 @@ pub(super) fn future(app: &App) -> Option<String> {
         from.push(format!("{more} more"));
     }
     let messages = if count == 1 { "1 message".to_owned() } else { format!("{count} messages") };
-    let ahead = first.key.time.millis().saturating_sub(app.now());
+    let ahead = first.key.time.millis().saturating_sub(app.now);
     Some(format!("{messages} dated in the future, from {}: shown in {}", from.join(", "), clock::about(ahead)))
 }
 

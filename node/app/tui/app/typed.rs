@@ -2,7 +2,7 @@
 
 use distchat_node::{AuthorId, Key, Page, Post, RoomName};
 
-use super::{App, Effect, status};
+use super::{App, Effect, Request, status};
 use crate::client::emoji;
 use crate::client::private::{Action, secret};
 use crate::client::question::{switch, typed};
@@ -117,53 +117,42 @@ impl App {
         }
     }
 
-    pub(super) fn command(&mut self, command: Command) {
+    /// Carries out a command, or prepares the chat for it and passes it to the outbox.
+    pub(super) fn command(&mut self, mut command: Command) {
         self.astray &= !command.acts_here();
+        let may_cancel_share = self.sharing && self.room().is_some_and(|room| room.selected.is_none());
         match command {
             // The outbox knows whether a share is still to be cancelled.
-            Command::Post(Post::Retraction { .. })
-                if self.sharing && self.room().is_some_and(|room| room.selected.is_none()) =>
-            {
-                self.effects.push(Effect::Command(command));
-            }
-            Command::Post(post) => self.post(post),
+            Command::Post(Post::Retraction { .. }) if may_cancel_share => {}
+            Command::Post(post) => return self.post(post),
+            Command::File(action) => return self.file_command(action),
+            Command::Help => return self.help(),
+            Command::Search(words) => return self.request(Request::Search(words)),
             // Only the node knows whether there is such a room.
-            Command::Join(name)
-                if (name.is_alias() || name.as_str().contains('~')) && self.room_named(&name).is_none() =>
+            Command::Join(ref name)
+                if (name.is_alias() || name.as_str().contains('~')) && self.room_named(name).is_none() =>
             {
                 self.entering = true;
-                self.effects.push(Effect::Command(Command::Join(name)));
             }
-            Command::Join(name) => {
+            Command::Join(ref name) => {
                 (self.came_from, self.astray) = (self.current.clone(), false);
                 // What is typed from now on is meant for that room.
-                self.effects.push(Effect::Command(Command::Join(name.clone())));
-                self.switch(&name);
+                self.switch(name);
                 self.room_mut().into_iter().for_each(|room| room.is_leaving = false);
             }
-            Command::Leave(named) => {
+            Command::Leave(ref named) => {
                 if let Some(name) = named.clone().or_else(|| self.current.clone()) {
                     self.unopened.retain(|room| *room != name);
                     self.room_named(&name).into_iter().for_each(|room| room.is_leaving = true);
                 }
-                self.effects.push(Effect::Command(Command::Leave(named)));
             }
-            Command::Private(action) => {
-                // The next lines are meant for the successor.
-                let moves = matches!(action, Action::Remove { confirmed: true, .. });
-                self.astray |= moves;
-                self.entering |=
-                    moves || matches!(action, Action::Create(_) | Action::Accept(_) | Action::Message { .. });
-                self.effects.push(Effect::Command(Command::Private(action)));
-            }
-            Command::File(action) => self.file_command(action),
-            Command::Help => self.help(),
-            Command::Lines(Page::Newest(count)) => {
-                self.effects.push(Effect::Command(Command::Lines(Page::Newest(count.min(HISTORY)))))
-            }
-            Command::Search(words) => self.effects.push(Effect::Search(words)),
-            other => self.effects.push(Effect::Command(other)),
+            // The next lines are meant for the successor.
+            Command::Private(Action::Remove { confirmed: true, .. }) => (self.astray, self.entering) = (true, true),
+            Command::Private(Action::Create(_) | Action::Accept(_) | Action::Message { .. }) => self.entering = true,
+            Command::Lines(Page::Newest(ref mut count)) => *count = HISTORY.min(*count),
+            _ => {}
         }
+        self.effects.push(Effect::Command(command));
     }
 
     /// Returns the line that a post is about: the selected one, or else its [`DefaultTarget`]. Everybody sees the post, so the

@@ -106,22 +106,16 @@ impl Screen {
     }
 
     /// Waits until the last frame has been written, for ever if the terminal is gone. Cancel safe.
-    pub(crate) async fn ready(frames: &mpsc::Sender<Vec<u8>>) {
-        match frames.reserve().await {
-            Ok(_) => {}
-            Err(_) => std::future::pending().await,
+    pub(crate) async fn ready(&self) {
+        if self.frames.reserve().await.is_err() {
+            std::future::pending().await
         }
-    }
-
-    /// Returns the channel to pass to [`Self::ready`].
-    pub(crate) fn frames(&self) -> mpsc::Sender<Vec<u8>> {
-        self.frames.clone()
     }
 
     /// Draws a frame, unless the last one has not been written yet. The caller then has to draw again.
     pub(crate) fn draw(&mut self, draw: impl FnOnce(&mut Frame<'_>)) -> std::io::Result<()> {
         let Ok(place) = self.frames.try_reserve() else { return Ok(()) };
-        self.bytes.clone().queue(BeginSynchronizedUpdate)?;
+        self.bytes.queue(BeginSynchronizedUpdate)?;
         if std::mem::take(&mut self.stale) {
             self.terminal.clear()?;
         }
@@ -131,7 +125,7 @@ impl Screen {
             gate::tame(frame.buffer_mut());
             backend::write_doubtful_rows(frame.buffer_mut(), doubtful);
         })?;
-        self.bytes.clone().queue(EndSynchronizedUpdate)?;
+        self.bytes.queue(EndSynchronizedUpdate)?;
         place.send(self.bytes.take());
         Ok(())
     }
@@ -165,7 +159,7 @@ impl Screen {
     /// Continues after [`Screen::show_bare`].
     pub(crate) fn resume(&mut self) -> std::io::Result<()> {
         if self.mouse {
-            self.bytes.clone().queue(EnableMouseCapture)?;
+            self.bytes.queue(EnableMouseCapture)?;
         }
         self.redraw();
         Ok(())

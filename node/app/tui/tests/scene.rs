@@ -20,7 +20,8 @@ use crate::client::slash::Command;
 use crate::client::testing::{NOON, author, fingerprint, room_name};
 use crate::tui::app::done::Done;
 use crate::tui::app::draw;
-use crate::tui::app::{App, Effect};
+use crate::tui::app::{App, Effect, Request};
+use crate::tui::room::Fetched;
 use crate::tui::terminal::gate;
 use crate::tui::theme::{Ground, Theme};
 use crate::tui::transcript::{Load, Loaded};
@@ -275,13 +276,15 @@ impl Scene {
             self.app.want();
             let mut effects = std::mem::take(&mut self.app.effects);
             // The chat repeats these as long as there are no receipts, or there are peers.
-            effects.retain(|effect| !matches!(effect, Effect::Unsettled { .. } | Effect::Alerts));
+            effects.retain(|effect| {
+                !matches!(effect, Effect::Request(Request::Unsettled { .. } | Request::Alerts | Request::Contacts))
+            });
             // And it asks for the members as long as it has peers.
-            let rests = effects.iter().all(|effect| matches!(effect, Effect::Members(_))) && polled;
+            let rests = effects.iter().all(|effect| matches!(effect, Effect::Request(Request::Members(_)))) && polled;
             if effects.is_empty() || rests {
                 return;
             }
-            polled = effects.iter().all(|effect| matches!(effect, Effect::Members(_)));
+            polled = effects.iter().all(|effect| matches!(effect, Effect::Request(Request::Members(_))));
             for effect in effects {
                 self.perform(effect);
             }
@@ -299,9 +302,9 @@ impl Scene {
 
     fn perform(&mut self, effect: Effect) {
         match effect {
-            Effect::Load { .. } if self.slow => self.waiting.push(effect),
-            Effect::Load { .. } => self.load(effect),
-            Effect::Count { room, read } => {
+            Effect::Request(Request::Load { .. }) if self.slow => self.waiting.push(effect),
+            Effect::Request(Request::Load { .. }) => self.load(effect),
+            Effect::Request(Request::Count { room, read }) => {
                 self.change_state(StateChange::Read { room: room.clone(), up_to: read });
                 let info = self.info(&room);
                 let dated = |line: &Line| {
@@ -314,11 +317,13 @@ impl Scene {
                 let unread = unread.map(|lines| Unread::among(&lines, self.state.read(&room), &info));
                 self.app.done(Done::Counted { room, unread });
             }
-            Effect::LoadState => self.app.done(Done::State(self.state.clone())),
-            Effect::ChangeState(change) => self.change_state(change),
-            Effect::Members(room) => self.app.done(Done::Members { room, members: self.members.clone() }),
-            Effect::TopicAndFuture { room, .. } => {
-                self.app.done(Done::TopicAndFuture { room, topic: None, future: Vec::new() })
+            Effect::Request(Request::LoadState) => self.app.done(Done::State(self.state.clone())),
+            Effect::Request(Request::ChangeState(change)) => self.change_state(change),
+            Effect::Request(Request::Members(room)) => {
+                self.app.done(Done::Fetched(room, Fetched::Members(self.members.clone())))
+            }
+            Effect::Request(Request::TopicAndFuture { room, .. }) => {
+                self.app.done(Done::Fetched(room, Fetched::TopicAndFuture(None, Vec::new())))
             }
             effect => {
                 match (&effect, self.app.current.clone()) {
@@ -340,7 +345,7 @@ impl Scene {
 
     /// Loads messages as the library does.
     fn load(&mut self, effect: Effect) {
-        let Effect::Load { room, number, load, horizon } = effect else { return };
+        let Effect::Request(Request::Load { room, number, load, horizon }) = effect else { return };
         let Some(all) = self.history.get(&room) else {
             let result = Err(Problem::new("room-not-open", "the room is not open"));
             return self.app.done(Done::Loaded { room, number, result });

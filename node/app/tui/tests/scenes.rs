@@ -10,8 +10,9 @@ use crate::client::execute::Outcome;
 use crate::client::report::Report;
 use crate::client::slash::Command;
 use crate::client::testing::{NOON, room_name};
-use crate::tui::app::Effect;
 use crate::tui::app::done::Done;
+use crate::tui::app::{Effect, Request};
+use crate::tui::room::Fetched;
 
 const DAY: u64 = 86_400;
 
@@ -65,7 +66,7 @@ fn receipt_marks_follow_own_lines() {
     for (line, (on, of)) in lines.iter_mut().zip([(0, 0), (3, 5), (5, 5), (1, 12)]) {
         line.delivery = Some(Delivery::Stored { on, of });
     }
-    scene.app.done(Done::Unsettled { room: room_name("general"), lines });
+    scene.app.done(Done::Fetched(room_name("general"), Fetched::Unsettled(lines)));
     scene.draw();
     let after = scene.rows();
     let marks: Vec<&str> = after
@@ -425,8 +426,8 @@ fn room_that_is_left_before_its_turn_is_not_opened() {
         scene.app.done(Done::Opened(Outcome::default()));
         scene.settle();
     }
-    scene.effects.retain(|effect| matches!(effect, Effect::Open(_)));
-    assert_eq!(scene.effects, ["a", "c"].map(room_name).map(Effect::Open));
+    scene.effects.retain(|effect| matches!(effect, Effect::Request(Request::Open(_))));
+    assert_eq!(scene.effects, ["a", "c"].map(room_name).map(Request::Open).map(Effect::Request));
 }
 
 #[test]
@@ -580,7 +581,7 @@ fn search_hits_can_be_read_and_clicked() {
             message: message(second, 2, &format!("a needle, number {second}.")),
         });
         let found = Found { hits: hits.collect(), indexing: None };
-        scene.app.done(Done::Found { words: "needle".to_owned(), result: Ok(found) });
+        scene.app.done(Done::Found { words: "needle".to_owned(), found });
         scene.settle();
         scene.press(KeyCode::End);
         let row = scene.rows().iter().position(|row| row.contains("a needle, number 37.")).unwrap();

@@ -39,9 +39,10 @@ const LATE: Duration = Duration::from_secs(2);
 const END: Key = Key { time: Timestamp(u64::MAX), id: MessageId([0xff; 32]) };
 
 /// The reader's position.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Position {
     /// At the newest messages, whatever arrives.
+    #[default]
     Following,
     /// With a fixed row at the top of the screen: the one at the distance `behind` from the first row of the message
     /// `top`.
@@ -81,7 +82,7 @@ pub(super) struct Loaded {
 }
 
 /// The part of a room's transcript that is in memory.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Transcript {
     entries: BTreeMap<Key, Arc<Line>>,
     /// The covered range, with both ends. If it extends to [`END`], new messages belong into it.
@@ -111,33 +112,14 @@ pub(super) fn lateness(line: &Line) -> Option<Duration> {
     line.delay.filter(|delay| *delay >= LATE)
 }
 
-impl Default for Transcript {
-    fn default() -> Self {
-        Self {
-            entries: BTreeMap::new(),
-            covered: None,
-            position: Position::Following,
-            seen: None,
-            held: BTreeMap::new(),
-            held_more: false,
-            earlier: BTreeSet::new(),
-            unseen: 0,
-            loading: None,
-            loads: 0,
-            meanwhile: Vec::new(),
-            stale: true,
-            expanded: BTreeSet::new(),
-        }
-    }
-}
-
 impl Transcript {
+    /// Creates a window that wants its first load.
+    pub(super) fn new() -> Self {
+        Self { stale: true, ..Self::default() }
+    }
+
     pub(super) fn entries(&self) -> &BTreeMap<Key, Arc<Line>> {
         &self.entries
-    }
-
-    pub(super) fn position(&self) -> Position {
-        self.position
     }
 
     pub(super) fn seen(&self) -> Option<Seen> {
@@ -148,14 +130,9 @@ impl Transcript {
         self.position == Position::Following
     }
 
-    /// Returns where the window begins, once something has been loaded.
-    pub(super) fn start(&self) -> Option<Key> {
-        self.covered.map(|(from, _)| from)
-    }
-
     /// Whether the window begins with the first message of the room.
     pub(super) fn is_from_start(&self) -> bool {
-        self.start() == Some(Key::MIN)
+        self.covered.is_some_and(|(from, _)| from == Key::MIN)
     }
 
     /// Whether the window ends with the newest message.
@@ -465,11 +442,6 @@ impl Transcript {
         if !self.covers(to) {
             self.leave_window();
         }
-    }
-
-    /// Moves the reader to the first message of the room.
-    pub(super) fn jump_to_start(&mut self) {
-        self.jump(Key::MIN);
     }
 
     /// Moves the reader to the first late message that they have not seen yet, and returns it.

@@ -9,7 +9,7 @@ use ratatui::text::Span;
 
 use super::names::{self, Names};
 use super::notes::Notes;
-use super::page::{Block, Layout};
+use super::page::Block;
 use super::{Transcript, files, lateness};
 use crate::client::clock::{self, Clock};
 use crate::client::text::marks;
@@ -44,8 +44,9 @@ pub(crate) struct Look<'a> {
     pub(crate) selected: Option<Key>,
 }
 
-impl Layout for Look<'_> {
-    fn block(&self, transcript: &Transcript, before: Option<&Line>, line: &Line) -> Block {
+impl Look<'_> {
+    /// Returns the rows of `line`, which follows `before` in the transcript.
+    pub(super) fn block(&self, transcript: &Transcript, before: Option<&Line>, line: &Line) -> Block {
         let mut rows = self.lead(transcript, before, line);
         let lead = rows.len();
         let (head, indent) = self.head(line, line.concerns(self.own_nick));
@@ -79,19 +80,13 @@ impl Layout for Look<'_> {
         }
         Block { rows, lead }
     }
-}
 
-impl Look<'_> {
     /// Returns the rows between the message and the one before it.
     fn lead(&self, transcript: &Transcript, before: Option<&Line>, line: &Line) -> Vec<Row> {
         let is_first = before.is_none() && transcript.is_from_start();
         let mut rows = if is_first { self.notes(..line.key) } else { Vec::new() };
         let day = self.clock.date(line.key.time.millis());
-        let new_day = match before {
-            Some(before) => self.clock.date(before.key.time.millis()) != day,
-            None => transcript.is_from_start(),
-        };
-        if new_day {
+        if is_first || before.is_some_and(|before| self.clock.date(before.key.time.millis()) != day) {
             rows.push(self.rule(&clock::day(day), self.theme.day));
         }
         if let Some(read) = self.read
