@@ -66,6 +66,11 @@ fn chat_pins_and_another_member_unpins() {
     ann.wait_text("general has no pinned messages");
     bob.send("/pin");
     ann.wait_text("marker (pinned)");
+    enter(&ann, "/unpin");
+    ann.wait_text("is unpinned: <ann> marker");
+    wait_gone(&ann, "(pinned)");
+    enter(&ann, "/pin");
+    ann.wait_text("marker (pinned)");
 
     // The list selects a line.
     bob.say("more talk");

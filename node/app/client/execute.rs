@@ -23,6 +23,8 @@ pub(crate) struct Context {
     pub(crate) for_people: bool,
     /// Whether a person gives the commands, who is asked in case of doubt. A script is only told.
     pub(crate) asks: bool,
+    /// The name that a script has chosen, for the rooms that it opens later. The node keeps a person's.
+    pub(crate) nick: Option<String>,
     /// Who posts, if it is not the user.
     pub(crate) guest: Option<GuestId>,
     /// Lets the caller repeat a post.
@@ -39,6 +41,8 @@ pub(crate) struct Outcome {
     pub(crate) entered: Option<RoomName>,
     /// The room that was left, or could not be opened.
     pub(crate) closed: Option<RoomName>,
+    /// The name that a script has chosen.
+    pub(crate) nick: Option<String>,
     /// The line that was posted.
     pub(crate) posted: Option<Key>,
     /// The conversation in which a direct message was sent.
@@ -136,8 +140,9 @@ async fn try_to(context: &Context, command: Command, outcome: &mut Outcome) -> R
             reports.push(Report::Fingerprint { room: room.name().clone(), info });
         }
         Command::Nick(nick) => {
-            reports.extend(profile::set_nick(&context.node, context.node.rooms(), &nick).await?);
+            reports.extend(profile::set_nick(&context.node, context.node.rooms(), &nick, context.is_person()).await?);
             reports.push(Report::Notice(format!("your name is now {nick}")));
+            outcome.nick = Some(nick).filter(|_| !context.is_person());
         }
         Command::Crash(name) => context.room(name.as_ref())?.crash().await?,
         Command::Restart(name) => context.room(name.as_ref())?.restart().await?,
@@ -154,7 +159,7 @@ async fn try_to(context: &Context, command: Command, outcome: &mut Outcome) -> R
 impl Context {
     /// For a person who is asked in case of doubt.
     pub(crate) fn new(node: Client, current: Option<RoomName>) -> Self {
-        Self { node, current, for_people: true, asks: true, guest: None, token: None }
+        Self { node, current, for_people: true, asks: true, nick: None, guest: None, token: None }
     }
 
     /// Whether a person types and reads. Only they join rooms for later runs, and have mutes.
@@ -175,7 +180,7 @@ impl Context {
 async fn post(context: &Context, mut post: Post, outcome: &mut Outcome) -> Result<(), Problem> {
     let (room, is_line, mut notice) = (context.room(None)?, post.is_line(), None);
     if slash::open_target(&mut post).is_some() {
-        let line = find_target(&room, &post, None).await?;
+        let line = find_target(&room, &post, None, context.is_person()).await?;
         post.target_mut().into_iter().for_each(|target| *target = line.key);
         notice = confirmation(&post, &line).map(Report::Notice);
     }
@@ -203,7 +208,7 @@ async fn in_private(context: &Context, action: Action, outcome: &mut Outcome) ->
     let warning = private::alias_warning(&context.node, &reports).await;
     for report in reports {
         if let Private::Joined(room) = &report {
-            context.node.open_room(room).await?;
+            profile::open_as(&context.node, room, context.nick.as_deref()).await?;
             (outcome.entered, outcome.current) = (Some(room.clone()), Some(room.clone()));
         }
         outcome.reports.push(Report::Private(report));
@@ -252,7 +257,9 @@ async fn join(context: &Context, name: RoomName, outcome: &mut Outcome) -> Resul
     let name = resolve(context, name, outcome).await?;
     // A room that is open already is entered all the same: it may be open only for as long as somebody reads it.
     let open = context.node.room_info(&name);
-    if let Err(problem) = context.node.open_room(&name).await {
+    // Opening a conversation sends nothing, not even a name.
+    let nick = context.nick.as_deref().filter(|_| open.is_none() && !name.is_conversation());
+    if let Err(problem) = profile::open_as(&context.node, &name, nick).await {
         outcome.closed = Some(name).filter(|name| context.node.room(name).is_none());
         return Err(problem);
     }
@@ -298,9 +305,16 @@ const MEMBERS: usize = 1_000;
 const NAMED: usize = 16;
 
 /// Returns the line that a post is about: the one whose id begins with these digits, or else its [`DefaultTarget`].
-pub(crate) async fn find_target(room: &Room, post: &Post, id: Option<&str>) -> Result<Line, Problem> {
+pub(crate) async fn find_target(
+    room: &Room,
+    post: &Post,
+    id: Option<&str>,
+    skips_muted: bool,
+) -> Result<Line, Problem> {
     let DefaultTarget { among, looks_further, fits, missing: (what, code), .. } = DefaultTarget::of(post);
-    let is_it = |line: &&Line| fits(line) && id.is_none_or(|id| line.key.id.to_string().starts_with(id));
+    let is_it = |line: &&Line| {
+        fits(line) && !(skips_muted && line.muted) && id.is_none_or(|id| line.key.id.to_string().starts_with(id))
+    };
     let mut page = room.lines(among).await?;
     loop {
         match (page.iter().rfind(is_it), page.first().filter(|_| looks_further)) {

@@ -47,6 +47,8 @@ pub(crate) struct Outbox {
     pub(crate) for_people: bool,
     /// Whether a person types, or a script. A doubtful command then ends with a question.
     pub(crate) asks: bool,
+    /// The name that a script has chosen.
+    nick: Option<String>,
     waiting: VecDeque<Turn>,
     /// Either posts, or one command.
     running: FuturesOrdered<BoxFuture<'static, Finished>>,
@@ -65,6 +67,7 @@ impl Outbox {
             opens_rooms: false,
             for_people: true,
             asks: false,
+            nick: None,
             waiting,
             running,
             commands: 0,
@@ -131,6 +134,7 @@ impl Outbox {
             if let Some(action) = outcome.transfer.take() {
                 self.transfers.start(&self.node, from.clone(), action);
             }
+            self.nick = outcome.nick.take().or(self.nick.take());
             (self.commands, self.command_runs) = (self.commands - 1, false);
         }
         Some(finished)
@@ -155,7 +159,8 @@ impl Outbox {
                         return self.start_command(from, std::future::ready(outcome));
                     }
                     let context = Context::new(self.node.clone(), from.clone());
-                    let context = Context { for_people: self.for_people, asks: self.asks, ..context };
+                    let context =
+                        Context { for_people: self.for_people, asks: self.asks, nick: self.nick.clone(), ..context };
                     self.start_command(from, execute::execute(context, command));
                 }
                 None => return,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use distchat_node::{AuthorId, Member, Page, Post, RoomInfo, RoomName, Standing, StateChange};
+use distchat_node::{AuthorId, Member, Page, Post, RoomError, RoomInfo, RoomName, Standing, StateChange, check_nick};
 
 use super::report::Report;
 use super::rpc::{Client, Problem, Room};
@@ -11,10 +11,18 @@ use super::rpc::{Client, Problem, Room};
 const MEMBERS: usize = 1_000;
 const LINES: usize = 200;
 
-/// Changes the user's name, and posts it at once in these rooms. All others get it before the user's next post. A room
-/// that has failed is reported, and does not keep the name from the others.
-pub(crate) async fn set_nick(node: &Client, rooms: Vec<RoomInfo>, nick: &str) -> Result<Vec<Report>, Problem> {
-    node.change_state(StateChange::Nick(nick.to_owned())).await?;
+/// Posts a name in these rooms. A person's name also goes to all others, before their next post there; a script's does not.
+/// A room that has failed is reported, and does not keep the name from the others.
+pub(crate) async fn set_nick(
+    node: &Client,
+    rooms: Vec<RoomInfo>,
+    nick: &str,
+    is_person: bool,
+) -> Result<Vec<Report>, Problem> {
+    check_nick(nick).map_err(RoomError::from)?;
+    if is_person {
+        node.change_state(StateChange::Nick(nick.to_owned())).await?;
+    }
     let has_conversation = rooms.iter().any(|info| info.name.is_conversation());
     let contacts = if has_conversation { node.contacts().await? } else { Vec::new() };
     // A name must not begin a conversation, or answer a request.
@@ -29,7 +37,7 @@ pub(crate) async fn set_nick(node: &Client, rooms: Vec<RoomInfo>, nick: &str) ->
     Ok(problems)
 }
 
-/// Opens a room for a command that posts. A `nick` holds only in this room.
+/// Opens a room for a script that posts. A `nick` holds only in this room.
 pub(crate) async fn open_as(node: &Client, name: &RoomName, nick: Option<&str>) -> Result<Room, Problem> {
     let room = node.open_room(name).await?;
     if let Some(nick) = nick {
@@ -112,7 +120,7 @@ mod tests {
             let _ = node.room(&failed).unwrap().crash().await;
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
-        let reports = set_nick(&node, node.rooms(), "ann").await.unwrap();
+        let reports = set_nick(&node, node.rooms(), "ann", true).await.unwrap();
         assert!(
             matches!(&reports[..], [Report::Error { code, message }] if code == "room-failed" && message.contains("`b`"))
         );
@@ -124,8 +132,8 @@ mod tests {
             );
         }
         // At the next start with this name, only the failed room does not have it.
-        assert_eq!(session::open(node.clone(), Vec::new(), Some("ann".to_owned())).await.reports.len(), 1);
-        assert_eq!(set_nick(&node, node.rooms(), "").await.unwrap_err().code, "bad-nick");
+        assert_eq!(session::open(node.clone(), Vec::new(), Some("ann".to_owned()), true).await.reports.len(), 1);
+        assert_eq!(set_nick(&node, node.rooms(), "", true).await.unwrap_err().code, "bad-nick");
         assert_eq!(node.profile_state().await.unwrap().nick.as_deref(), Some("ann"));
         node.shutdown().await;
     }

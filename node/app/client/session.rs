@@ -41,8 +41,8 @@ impl Options {
     }
 }
 
-/// Opens rooms. The first one becomes the current room. `nick` becomes the user's name in all rooms.
-pub(crate) async fn open(node: Client, rooms: Vec<RoomName>, nick: Option<String>) -> Outcome {
+/// Opens rooms. The first one becomes the current room. `nick` is used in all open rooms, and a person's in later ones, too.
+pub(crate) async fn open(node: Client, rooms: Vec<RoomName>, nick: Option<String>, is_person: bool) -> Outcome {
     let mut outcome = Outcome::default();
     for name in rooms {
         // There is no event for a room that another program has already opened.
@@ -64,7 +64,10 @@ pub(crate) async fn open(node: Client, rooms: Vec<RoomName>, nick: Option<String
         let mut rooms = node.rooms();
         // A name is a message that stays in the room for good, so it should not be repeated.
         rooms.retain(|room| room.nick.as_ref() != Some(&nick));
-        outcome.reports.extend(profile::set_nick(&node, rooms, &nick).await.unwrap_or_else(|why| vec![why.into()]));
+        outcome
+            .reports
+            .extend(profile::set_nick(&node, rooms, &nick, is_person).await.unwrap_or_else(|why| vec![why.into()]));
+        outcome.nick = Some(nick).filter(|_| !is_person);
     }
     outcome
 }
@@ -99,8 +102,8 @@ pub(crate) async fn handing_over<T>(node: &Client, time: Duration, waiting: impl
 }
 
 /// Opens the first rooms of a chat, and reports the requests and invitations that wait.
-pub(crate) async fn begin(node: Client, rooms: Vec<RoomName>, nick: Option<String>) -> Outcome {
-    let mut outcome = open(node.clone(), rooms, nick).await;
+pub(crate) async fn begin(node: Client, rooms: Vec<RoomName>, nick: Option<String>, is_person: bool) -> Outcome {
+    let mut outcome = open(node.clone(), rooms, nick, is_person).await;
     outcome.reports.extend(outcome.current.as_ref().and_then(|room| execute::namesake_notice(&node, room)));
     outcome.reports.extend(private::waiting(&node).await.into_iter().map(Report::Private));
     outcome

@@ -394,7 +394,7 @@ impl DefaultTarget {
             },
             Post::Pin { pinned: true, .. } => Self {
                 looks_further: true,
-                fits: |line| !line.body.is_deleted() && !line.future && !line.muted,
+                fits: |line| !line.body.is_deleted() && !line.future,
                 missing: ("message that can be pinned", "nothing-to-change"),
                 done: Some("pinned"),
                 ..answer

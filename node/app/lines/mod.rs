@@ -201,7 +201,7 @@ impl Session {
         }
         // A script's own node has the nick for this run only.
         let nick = self.options.nick.take().filter(|_| is_person || self.node.attached_to().is_some());
-        self.outbox.begin(session::begin(self.node.clone(), self.options.rooms.clone(), nick));
+        self.outbox.begin(session::begin(self.node.clone(), self.options.rooms.clone(), nick, is_person));
         let stop = loop {
             self.leave_if_done();
             if let Some(stop) = self.step().await {

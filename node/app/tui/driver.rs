@@ -128,7 +128,7 @@ impl Chat {
         }
         // The room on the screen is shown before the others are opened: there may be thousands.
         let (first, nick) = (self.app.begin(&self.options.session), self.options.session.nick.clone());
-        self.outbox.begin(session::begin(self.node.clone(), first, nick).map(effects::listed));
+        self.outbox.begin(session::begin(self.node.clone(), first, nick, true).map(effects::listed));
         let mut ticks = tokio::time::interval(Duration::from_secs(1));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut goes_on = Ok(true);

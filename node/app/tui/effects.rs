@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use distchat_node::{Key, Page, RoomError, RoomName, StateChange};
+use futures::future::OptionFuture;
 
 use super::app::Request;
 use super::app::done::Done;
@@ -28,11 +29,11 @@ pub(super) async fn answer(node: Client, current: Option<RoomName>, request: Req
         Request::Load { room, number, load, horizon } => {
             Done::Loaded { result: lines(&node, &room, load, horizon).await, room, number }
         }
-        Request::Count { room, read } => count(&node, room, read).await,
+        Request::Count { room, position } => count(&node, room, position).await,
         Request::LoadState => node.profile_state().await.map_or_else(failed, Done::State),
         Request::ChangeState(change) => node.change_state(change).await.err().map(failed)?,
         Request::KeepHeld(room) => node.keep_held(room).await.err().map(failed)?,
-        Request::Open(room) => Done::Opened(listed(session::open(node, vec![room], None).await)),
+        Request::Open(room) => Done::Opened(listed(session::open(node, vec![room], None, true).await)),
         Request::OpenAgain(rooms) => {
             let mut problems = Vec::new();
             for room in rooms {
@@ -93,9 +94,9 @@ async fn lines(node: &Client, name: &RoomName, load: Load, horizon: Key) -> Resu
 
 /// Moves a room's reading position, and has the node count what is unread. The count is only a convenience, so a
 /// failure is not reported.
-async fn count(node: &Client, room: RoomName, read: Key) -> Done {
+async fn count(node: &Client, room: RoomName, position: Option<StateChange>) -> Done {
     let begun = Instant::now();
-    let moved = node.change_state(StateChange::Read { room: room.clone(), up_to: read }).await;
+    let moved = OptionFuture::from(position.map(|position| node.change_state(position))).await.transpose();
     let unread = moved.and(node.unread(room.clone()).await).ok();
     // While many lines arrive, one count follows the other, and must leave the room most of its time.
     tokio::time::sleep((9 * begun.elapsed().saturating_sub(SLOW_COUNT.0)).min(SLOW_COUNT.1)).await;

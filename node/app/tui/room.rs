@@ -7,6 +7,7 @@ use distchat_node::{
     Key, Line, Member, MessageId, ProfileState, RoomInfo, RoomName, RoomTopic, StateChange, Timestamp, Unread,
 };
 
+use super::app::Request;
 use super::transcript::names::Names;
 use super::transcript::notes::{Note, Notes};
 use super::transcript::{Loaded, Transcript};
@@ -50,8 +51,8 @@ pub(super) struct RoomView {
     seen_line: Option<Key>,
     pub(super) unread: u64,
     pub(super) mentions: u64,
-    /// The unread lines that arrived late, before the reading position. The node does not count these.
-    late: Unread,
+    /// Whether the user has seen lines that arrived late. The node learns that from the same position again.
+    pub(super) has_seen_late: bool,
     /// The reading position at the last count. `None` if something else has changed since.
     counted: Option<Key>,
     /// Messages dated in the future, hidden until their time comes.
@@ -80,7 +81,7 @@ impl RoomView {
             seen_line: None,
             unread: 0,
             mentions: 0,
-            late: Unread::default(),
+            has_seen_late: false,
             counted: None,
             future: BTreeMap::new(),
             more_future: 0,
@@ -153,7 +154,8 @@ impl RoomView {
     /// Marks everything that has arrived as read.
     pub(super) fn read_all(&mut self) {
         self.read = self.read.max(self.transcript.newest());
-        (self.unread, self.mentions, self.late) = Default::default();
+        self.has_seen_late |= self.unread > 0;
+        (self.unread, self.mentions) = (0, 0);
     }
 
     /// Moves the line above new messages to the first unread one, if there is any. A line that the user has not seen
@@ -182,13 +184,11 @@ impl RoomView {
 
     /// Takes the reading position from the profile's state.
     pub(super) fn follow(&mut self, state: &ProfileState) {
-        if state.read(&self.name) > self.read {
-            (self.read, self.late) = (state.read(&self.name), Unread::default());
-        }
+        self.read = self.read.max(state.read(&self.name));
     }
 
     pub(super) fn unsaved_position(&self, state: &ProfileState) -> Option<StateChange> {
-        let up_to = self.read.filter(|_| self.read > state.read(&self.name))?;
+        let up_to = self.read.filter(|_| self.read > state.read(&self.name) || self.has_seen_late)?;
         Some(StateChange::Read { room: self.name.clone(), up_to })
     }
 
@@ -215,13 +215,9 @@ impl RoomView {
     }
 
     /// Counts a line that has arrived, until the node has counted again.
-    pub(super) fn count_new(&mut self, key: Key, is_mention: bool) {
+    pub(super) fn count_new(&mut self, is_mention: bool) {
         self.unread += 1;
         self.mentions += u64::from(is_mention);
-        if Some(key) <= self.read {
-            self.late.lines += 1;
-            self.late.mentions += u64::from(is_mention);
-        }
         self.count_again();
     }
 
@@ -229,15 +225,21 @@ impl RoomView {
         self.counted = None;
     }
 
-    /// Returns the reading position, if the node has to count again.
-    pub(super) fn begin_count(&mut self) -> Option<Key> {
-        self.read.filter(|read| self.counted.replace(*read) != Some(*read))
+    /// Returns the request for a count, if one is due.
+    pub(super) fn begin_count(&mut self, state: &ProfileState) -> Option<Request> {
+        let is_due = std::mem::replace(&mut self.counted, self.read) != self.read || self.has_seen_late;
+        let request = self
+            .read
+            .filter(|_| is_due)
+            .map(|_| Request::Count { room: self.name.clone(), position: self.unsaved_position(state) });
+        self.has_seen_late = false;
+        request
     }
 
     /// Takes the node's count, unless it is outdated.
     pub(super) fn end_count(&mut self, unread: Unread) {
-        if self.counted == self.read {
-            (self.unread, self.mentions) = (unread.lines + self.late.lines, unread.mentions + self.late.mentions);
+        if self.counted == self.read && !self.has_seen_late {
+            (self.unread, self.mentions) = (unread.lines, unread.mentions);
         }
     }
 }

@@ -9,7 +9,7 @@ use super::lines::{HexKey, Line, PAGE};
 use super::submit::{Output, read};
 use crate::client::execute::Context;
 use crate::client::rpc::{Problem, operations};
-use crate::client::slash::{self, Command};
+use crate::client::slash::{self, Command, Typed};
 
 /// How many lines are searched for a post that may have been stored already.
 const LOOK_BACK: usize = 5_000;
@@ -49,11 +49,18 @@ operations! {
                 return Ok(Some(HexKey(stored.key)));
             }
         }
+        if let Some(guest) = self.user.guest() {
+            guest.admit_post()?;
+            return Ok(Some(HexKey(self.web.room(&room).post_as(guest.saved.id, post, None).await?)));
+        }
         Ok(self.run(self.context(Some(room)), Command::Post(post), None).await?.posted)
     }
 
     #[operation("command", Once, page = Owner)]
     fn command(&self, room: Option<RoomName>, line: String) -> Output {
+        if matches!(slash::read_typed(line.clone()), Typed::Text(_) | Typed::Nothing) {
+            return Err(Problem::new("usage", "the page has no such command"));
+        }
         self.run(Context { asks: false, ..self.context(room) }, read(line)?, None).await
     }
 

@@ -1,18 +1,18 @@
 //! Forwards the node's updates to the pages. A push is encoded once for all owner's pages, and once for all guests.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use axum::extract::ws::Utf8Bytes;
-use distchat_node::{Change, Event, Fingerprint, PeerId, RoomName, Update};
+use distchat_node::{AuthorId, Change, Event, Fingerprint, PeerId, RoomName, RoomState, StateChange, Update};
 use futures::FutureExt;
 use serde::Serialize;
 use serde_json::json;
 use tokio::sync::broadcast;
 
 use super::access::Audience;
-use super::lines::{Line, escaped};
+use super::lines::{HexKey, Line, escaped};
 use super::socket::{RoomKind, State};
 use super::{Web, lock};
 use crate::client::report::{self, Report};
@@ -43,14 +43,24 @@ pub(super) enum Push {
     Reload {
         room: Option<RoomName>,
     },
-    /// The reading position or the mutes of a room have changed.
+    /// The reading position of a room has changed.
     Position {
+        room: RoomName,
+    },
+    /// Some front end has left the room.
+    Left {
         room: RoomName,
     },
     Notice {
         text: String,
     },
     Inbox,
+    /// Only a page of the 0.5 preview needs this.
+    Named {
+        room: RoomName,
+        author: AuthorId,
+        from: HexKey,
+    },
 }
 
 impl Push {
@@ -92,16 +102,28 @@ impl Hub {
 
 /// Runs until the node has ended for good.
 pub(super) async fn run(web: &Web, mut events: Events) {
+    // The rooms whose next reload only follows from a mute. Guests must not notice that.
+    let mut muting = BTreeSet::new();
     while let Some(first) = events.next().await {
         let waiting = std::iter::from_fn(|| tokio::task::unconstrained(events.next()).now_or_never().flatten());
         let mut rooms = BTreeMap::<RoomName, Vec<Change>>::new();
         for notification in std::iter::once(first).chain(waiting.take(UPDATES)) {
             match notification {
+                Notification::Update(Update::State(StateChange::Muted { room, .. })) => {
+                    web.hub.push(Audience::Owner, &Push::Reload { room: Some(room.clone()) });
+                    muting.extend(web.node.knows_tokens().then_some(room));
+                }
+                Notification::Update(Update::Line { room, change: Change::Reload }) if muting.remove(&room) => {}
+                Notification::Update(Update::Event(Event::Named { room, author, from, .. })) => {
+                    let named = Push::Named { room: room.clone(), author, from: HexKey(from) };
+                    audiences(web, &room).for_each(|audience| web.hub.push(audience, &named));
+                }
                 Notification::Update(Update::Line { room, change }) => rooms.entry(room).or_default().push(change),
                 Notification::Update(Update::Replaced { room, .. }) => {
                     rooms.entry(room).or_default().push(Change::Reload)
                 }
                 Notification::Back | Notification::Update(Update::Event(Event::Lagged { .. })) => {
+                    muting.clear();
                     rooms.extend(web.node.rooms().into_iter().map(|info| (info.name, vec![Change::Reload])));
                 }
                 Notification::Gone => web.hub.notice("the node has stopped; waiting for another"),
@@ -109,13 +131,15 @@ pub(super) async fn run(web: &Web, mut events: Events) {
             }
         }
         for (room, changes) in rooms.iter().filter(|_| web.hub.pushes.receiver_count() > 0) {
-            let has_guests = web.guests.as_ref().is_some_and(|guests| guests.room == *room);
-            for audience in std::iter::once(Audience::Owner).chain(has_guests.then_some(Audience::Guests)) {
-                web.hub.push(audience, &changed_lines(room, changes, audience));
-            }
+            audiences(web, room).for_each(|audience| web.hub.push(audience, &changed_lines(room, changes, audience)));
         }
         tokio::time::sleep(GATHER).await;
     }
+}
+
+fn audiences(web: &Web, room: &RoomName) -> impl Iterator<Item = Audience> + use<> {
+    let has_guests = web.guests.as_ref().is_some_and(|guests| guests.room == *room);
+    std::iter::once(Audience::Owner).chain(has_guests.then_some(Audience::Guests))
 }
 
 fn changed_lines(room: &RoomName, changes: &[Change], audience: Audience) -> Push {
@@ -139,6 +163,9 @@ fn forward(hub: &Hub, update: Update) {
     }
     match Report::of(update) {
         Some(Report::Private(_) | Report::Home(_)) => hub.push(Audience::Owner, &Push::Inbox),
+        Some(Report::Event(Event::Room { room, state: RoomState::Left, .. })) => {
+            hub.push(Audience::Owner, &Push::Left { room })
+        }
         Some(Report::Event(Event::Synced { room, peer_id, fingerprint, .. })) => {
             lock(&hub.synced).insert((peer_id, room), fingerprint);
         }

@@ -74,7 +74,7 @@ pub(super) struct Line {
     settled: bool,
 }
 
-/// Has neither nick nor text if the line is not here.
+/// Has neither nick nor text if the line is not here, or is muted.
 #[derive(Serialize)]
 struct Quote {
     key: HexKey,
@@ -102,11 +102,16 @@ impl Excerpt {
 impl Line {
     /// A guest is not told whom the host has muted, nor who has the host's lines.
     pub(super) fn new(line: &distchat_node::Line, audience: Audience) -> Self {
+        let is_muted = |line: &distchat_node::Line| line.muted && audience == Audience::Owner;
         let mut reactions = line.reactions.clone();
         reactions.iter_mut().for_each(|group| group.emoji = visible_start(&group.emoji, 12));
         let quote = |distchat_node::Quote { key, line, .. }: &distchat_node::Quote| {
             let start = |text: String| visible_start(text.lines().next().unwrap_or_default(), 200);
-            let (nick, text) = line.as_ref().map(|line| (escaped(&line.nick), start(line.body.to_string()))).unzip();
+            let (nick, text) = line
+                .as_ref()
+                .filter(|line| !is_muted(line))
+                .map(|line| (escaped(&line.nick), start(line.body.to_string())))
+                .unzip();
             Quote { key: HexKey(*key), nick, text }
         };
         let file = |FileStatus { file, state, .. }: &FileStatus| {
@@ -120,7 +125,7 @@ impl Line {
             deleted: line.body.is_deleted(),
             edited: line.edited,
             pinned: line.pinned,
-            muted: line.muted && audience == Audience::Owner,
+            muted: is_muted(line),
             delay: line.delay.map(|delay| delay.as_secs()),
             reply: line.quote.as_ref().map(quote),
             file: line.body.file().map(file),

@@ -43,7 +43,7 @@ operations! {
             Member { author, nick: escaped(&member.nick), ambiguous: member.nick_shared, online, guest: member.is_guest() }
         };
         let members = room.members(MEMBERS).await?.into_iter().map(shown).collect();
-        Ok(About { topic: room.topic().await?.and_then(|topic| topic.current().map(escaped)), members })
+        Ok(About { topic: room.topic().await?.map(|topic| escaped(&topic.text)), members })
     }
 
     /// Moves the reading position forwards to `up_to`, and counts the lines behind it.

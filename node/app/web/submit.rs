@@ -78,7 +78,9 @@ operations! {
             let Some(chosen) = chosen(&asked, answer.as_deref()) else { return Ok(asking(&asked)) };
             (command, gives_back) = (Ok(chosen.command), chosen.keeps_line);
         }
-        if again && !(matches!(command, Ok(Command::Post(_))) && token.is_some() && self.web.node.knows_tokens()) {
+        // A target that is chosen again may be another line.
+        let is_exact = matches!(&command, Ok(Command::Post(post)) if slash::open_target(&mut post.clone()).is_none());
+        if again && !(is_exact && token.is_some() && self.web.node.knows_tokens()) {
             let why = "the connection was lost before this was confirmed: check whether it was done";
             return Err(Problem::new("unconfirmed", why));
         }
@@ -117,7 +119,8 @@ impl Caller {
                     return Box::pin(self.run(context, chosen.command, None)).await;
                 }
                 Report::Switched(_) => {}
-                Report::Lines { room, lines, .. } if !lines.is_empty() => {
+                // A page of the 0.5 preview, which asks nothing, takes them as text.
+                Report::Lines { room, lines, .. } if context.asks && !lines.is_empty() => {
                     output.hits = lines.iter().filter(|line| !line.future).map(|line| Hit::new(&room, line)).collect();
                 }
                 report => view.render(&report).into_iter().for_each(|line| match line {

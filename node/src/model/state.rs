@@ -25,6 +25,8 @@ pub struct ProfileState {
 #[serde(default)]
 pub(crate) struct RoomMarks {
     read: Option<Key>,
+    /// When the user last read up to there, in milliseconds since 1970. Only the node sets this.
+    pub(crate) read_ms: Option<u64>,
     muted: BTreeSet<AuthorId>,
     /// How many messages a conversation had when it was left.
     left_at: u64,
@@ -47,7 +49,8 @@ pub enum StateChange {
         /// How many messages it has: see [`ProfileState::is_hidden`].
         messages: u64,
     },
-    /// The user has read a room. The position only moves forwards.
+    /// The user has read a room. The position only moves forwards. The same position again covers the lines that have
+    /// arrived late since.
     Read {
         /// The room.
         room: RoomName,
@@ -78,11 +81,11 @@ impl StateChange {
     }
 }
 
-/// How much of a room is unread. Own lines, muted ones and those dated in the future do not count.
+/// How much of a room is unread. Own, muted and deleted lines, and those dated in the future, do not count.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Unread {
-    /// The number of lines after the reading position.
+    /// The number of lines after the reading position, and of those before it that have arrived late since.
     pub lines: u64,
     /// How many of them mention or answer the user. In a conversation, all do.
     pub mentions: u64,
@@ -93,7 +96,7 @@ impl Unread {
     pub fn among(lines: &[Line], read: Option<Key>, room: &RoomInfo) -> Self {
         let mut unread = Self::default();
         for line in lines.iter().filter(|line| read.is_some_and(|read| line.key > read)) {
-            if !line.own && !line.future && !line.muted {
+            if !line.own && !line.future && !line.muted && !line.body.is_deleted() {
                 unread.lines += 1;
                 unread.mentions += u64::from(line.is_for(&room.name, room.nick.as_deref().unwrap_or_default()));
             }

@@ -1,7 +1,8 @@
 //! Lines and their changes, records, and posts that are repeated.
 
 use distchat_node::{
-    Body, Change, Delivery, FileState, GuestId, Key, Line, Node, Page, Post, PostToken, Room, Subscription, Update,
+    Body, Change, Delivery, FileState, GuestId, Key, Line, Node, Page, Post, PostToken, Room, StateChange,
+    Subscription, Update,
 };
 use distchat_tests::PATIENCE;
 
@@ -192,6 +193,28 @@ async fn last_pin_in_the_order_holds_whoever_posts_it() {
             async |page| Vec::from_iter(room.lines(page).await.unwrap().iter().map(|line| (line.key, line.pinned)));
         assert_eq!(read(Page::Newest(9)).await, lines);
         assert_eq!(read(Page::Pinned).await, lines[..1]);
+    }
+    tokio::join!(alice.shutdown(), bob.shutdown());
+}
+
+#[tokio::test]
+async fn late_line_is_unread_until_the_position_is_reported_again() {
+    let ((alice, at_alice), (bob, at_bob)) = (open("alice").await, open("bob").await);
+    let early = post(&at_bob, Post::text("alice: late")).await;
+    let mut up_to = early;
+    while up_to <= early {
+        up_to = post(&at_alice, Post::text("read")).await;
+    }
+    let read = || alice.change_state(StateChange::Read { room: at_alice.name().clone(), up_to }).unwrap();
+    let unread = async || alice.unread(at_alice.name()).await.map(|unread| (unread.lines, unread.mentions)).unwrap();
+    read();
+    let mut changes = at_alice.subscribe();
+    alice.connect(bob.listeners().remove(0)).await.unwrap();
+    while !matches!(next(&mut changes).await, Change::Added(line) if line.key == early) {}
+    assert_eq!(unread().await, (1, 1));
+    while unread().await != (0, 0) {
+        // The delay has whole milliseconds, so this may take two.
+        read();
     }
     tokio::join!(alice.shutdown(), bob.shutdown());
 }

@@ -69,6 +69,22 @@ fn name_holds_in_rooms_that_are_joined_on_another_day() {
 }
 
 #[test]
+fn scripts_name_stays_out_of_other_rooms() {
+    let machine = Machine::loopback();
+    let launch = machine.chat("default");
+    let ann = sit(launch.clone().nick("Ann"), SIZE);
+    let mut bot = launch.clone().room("builds").nick("bot").start();
+    bot.ask("/join logs", "room");
+    assert_eq!(bot.say_and_wait("built").nick, "bot");
+    bot.send("/nick robot");
+    bot.ask("/join alerts", "room");
+    assert_eq!(bot.say_and_wait("failed").nick, "robot");
+    bot.stop();
+    assert_eq!(nick_in(&launch, "new"), "Ann");
+    drop(ann);
+}
+
+#[test]
 fn mute_holds_for_people_and_not_for_scripts() {
     let machine = Machine::loopback();
     let launch = machine.chat("ann").room("general");
@@ -94,6 +110,11 @@ fn mute_holds_for_people_and_not_for_scripts() {
     }
     assert_eq!(script.ask("/unmute bob", "error")["code"], "only-on-screen");
     assert_eq!([script.history().len(), run(&launch, &["history", "general"]).len()], [3; 2]);
+
+    bob.say("buy more");
+    script.wait_text("buy more");
+    run(&launch, &["pin", "general"]);
+    assert_eq!(run(&launch, &["pins", "general"])[0]["messages"][0]["text"], "buy more");
 }
 
 #[test]

@@ -152,6 +152,8 @@ fn help_lists_keys_and_commands() {
     ann.key(Key::PageDown);
     ann.wait_text("/search WORDS");
     ann.key(Key::PageDown);
+    ann.wait_text("/contacts");
+    ann.key(Key::PageDown);
     ann.wait_text("/quit");
     ann.key(Key::Escape);
     wait_gone(&ann, "/quit");

@@ -85,9 +85,16 @@ fn guest_reaches_no_other_room_or_operation() {
     call(&mut cem, json!({"do": "refresh", "room": "general", "keys": keys}));
     call(&mut cem, json!({"do": "about", "room": "general"}));
     let heard = cem.run("return page.evaluate('heard.join()')").as_str().unwrap().to_owned();
-    for secret in
-        ["other", "team", "elsewhere", r#""muted":true"#, "stored", r#""settled":false"#, parts(&server.url).1]
-    {
+    for secret in [
+        "reload",
+        "other",
+        "team",
+        "elsewhere",
+        r#""muted":true"#,
+        "stored",
+        r#""settled":false"#,
+        parts(&server.url).1,
+    ] {
         assert!(!heard.contains(secret), "{secret}: {heard}");
     }
 }
@@ -126,5 +133,15 @@ fn calls_of_the_preview_keep_their_answers() {
     while ask("receipts", json!({"keys": [reply]})) != json!([{"key": reply, "on": 1, "of": 1, "carried": false}]) {}
     assert_eq!(ask("search", json!({"words": "lunch"}))["hits"][0]["line"]["key"], *lunch);
     assert!(ask("command", json!({"line": "/who"}))["data"].to_string().contains("bob"));
+    assert!(ask("command", json!({"line": "/history"}))["data"].to_string().contains("lunch?"));
     assert_eq!(ask("command", json!({"line": "/join kitchen"}))["entered"], "kitchen");
+    let text = json!({"do": "command", "room": "general", "line": "no command"});
+    assert_eq!(call(&mut ann, text)["problem"]["code"], "usage");
+    bob.send("/nick Robert");
+    ann.run("await page.waitForFunction(() => heard.join().includes('\"named\"'))");
+
+    // The user's latest line would be another one now.
+    let input = json!({"line": "/delete"});
+    let again = json!({"do": "submit", "room": "general", "input": input, "token": "0".repeat(32), "again": true});
+    assert_eq!(call(&mut ann, again)["problem"]["code"], "unconfirmed");
 }

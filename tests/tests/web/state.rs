@@ -40,6 +40,28 @@ fn reading_in_one_browser_clears_the_count_in_another() {
 }
 
 #[test]
+fn tab_keeps_its_room_until_that_is_left() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let (server, _bob, mut ann) = scene(&machine);
+    let shows = |tab: &str, room: &str| format!("await {tab}.locator('#room-name').getByText('{room}').waitFor()");
+    ann.run(&format!("await {KITCHEN}.click(); {}", shows("page", "kitchen")));
+    ann.run(&format!(
+        "const tab = await page.context().newPage(); await tab.goto({}); {};
+        await tab.locator('#rooms').getByText('general').click(); {}; await page.reload(); {}; await tab.close()",
+        js(&server.url),
+        shows("tab", "kitchen"),
+        shows("tab", "general"),
+        shows("page", "kitchen"),
+    ));
+    let terminal = machine.chat("ann").room("kitchen").start();
+    terminal.send("/leave");
+    ann.run(&format!("{}; await page.getByText('You have left kitchen').waitFor()", shows("page", "No room")));
+}
+
+#[test]
 fn mute_from_the_terminal_folds_lines_and_is_not_counted() {
     if !skip::browser_or_skip() {
         return;

@@ -83,7 +83,7 @@ impl Verb {
 impl Selector {
     async fn post(&self, context: &mut Context, about: impl Fn(Key) -> Post) -> Result<(), Failure> {
         let room = context.open_stored(&self.target).await?;
-        let line = execute::find_target(&room, &about(Key::MIN), self.id.as_deref()).await?;
+        let line = execute::find_target(&room, &about(Key::MIN), self.id.as_deref(), false).await?;
         room.post(about(line.key)).await?;
         if let Some(done) = execute::confirmation(&about(line.key), &line) {
             context.notice(done).await?;

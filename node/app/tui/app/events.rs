@@ -36,7 +36,12 @@ impl App {
             (Change::Changed(line), Some(room)) => match room.future.get_mut(&line.key) {
                 Some(held) => *held = line,
                 None if line.future && !line.own => {}
-                None => room.transcript.changed(line, user),
+                None => {
+                    if line.body.is_deleted() {
+                        room.count_again();
+                    }
+                    room.transcript.changed(line, user);
+                }
             },
             (Change::Removed(key), Some(room)) => room.transcript.removed(key),
             (_, room) => room.into_iter().for_each(|room| room.transcript.refresh()),
@@ -173,6 +178,7 @@ impl App {
         }
         // When more of a room's history arrives, it is not new. A message that was delayed on its way is, even if the user
         // has read later ones. In the room on the screen, it is pointed out there.
+        room.has_seen_late |= message.delay.is_some() && looking;
         let counts_late = message.delay.is_some() && !looking;
         if room.read.is_none_or(|read| message.key <= read && !counts_late) {
             return;
@@ -182,7 +188,7 @@ impl App {
         if looking && room.transcript.is_up_to_date() {
             room.read = Some(message.key);
         } else {
-            room.count_new(message.key, mentioned);
+            room.count_new(mentioned);
         }
         if mentioned && !looking {
             let title = format!("{} in {}", room.names.called(&message), visible(name.as_str()));

@@ -46,8 +46,8 @@ const COUNTS: usize = 16;
 pub(super) enum Request {
     /// Load a part of a room's transcript.
     Load { room: RoomName, number: u64, load: Load, horizon: Key },
-    /// Tell the node how far a room is read, and find out how much is unread.
-    Count { room: RoomName, read: Key },
+    /// Tell the node how far a room is read, if that is new, and find out how much is unread.
+    Count { room: RoomName, position: Option<StateChange> },
     /// Fetch the profile's state.
     LoadState,
     /// Change the profile's state.
@@ -271,10 +271,10 @@ impl App {
         for room in self.rooms.iter_mut().filter(|room| room.is_open()) {
             if may_count
                 && self.counting < COUNTS
-                && let Some(read) = room.begin_count()
+                && let Some(count) = room.begin_count(&self.state)
             {
                 self.counting += 1;
-                self.effects.push(Effect::Request(Request::Count { room: room.name.clone(), read }));
+                self.effects.push(Effect::Request(count));
             }
             let (first, is_current) = (!room.transcript.is_loaded(), Some(&room.name) == self.current.as_ref());
             if !is_current && (!first || looks == 0 || room.transcript.is_loading()) {

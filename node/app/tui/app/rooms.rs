@@ -32,6 +32,8 @@ impl App {
             if matches!(change, StateChange::Muted { .. }) {
                 room.transcript.refresh();
                 room.count_again();
+            } else if room.unread > 0 {
+                room.count_again();
             }
         }
     }

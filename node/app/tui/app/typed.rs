@@ -120,10 +120,15 @@ impl App {
     /// Carries out a command, or prepares the chat for it and passes it to the outbox.
     pub(super) fn command(&mut self, mut command: Command) {
         self.astray &= !command.acts_here();
-        let may_cancel_share = self.sharing && self.room().is_some_and(|room| room.selected.is_none());
+        let unselected = self.room().filter(|room| room.selected.is_none());
+        let may_cancel_share = self.sharing && unselected.is_some();
+        let is_at_newest = unselected.is_some_and(|room| room.transcript.is_up_to_date());
         match command {
             // The outbox knows whether a share is still to be cancelled.
             Command::Post(Post::Retraction { .. }) if may_cancel_share => {}
+            // Its line may be far up. The outbox finds it, and says which it was.
+            Command::Post(ref post)
+                if is_at_newest && !post.is_revision() && DefaultTarget::of(post).done.is_some() => {}
             Command::Post(post) => return self.post(post),
             Command::File(action) => return self.file_command(action),
             Command::Help => return self.help(),

@@ -48,6 +48,7 @@ pub(super) struct Scene {
     /// Whether loads wait for [`Scene::answer`].
     pub(super) slow: bool,
     pub(super) waiting: Vec<Effect>,
+    late_and_read: BTreeMap<RoomName, Vec<Key>>,
     pub(super) now: u64,
 }
 
@@ -116,6 +117,7 @@ impl Scene {
             effects: Vec::new(),
             slow: false,
             waiting: Vec::new(),
+            late_and_read: BTreeMap::new(),
             now: NOON + 3_600_000,
         };
         scene.open("general");
@@ -304,8 +306,14 @@ impl Scene {
         match effect {
             Effect::Request(Request::Load { .. }) if self.slow => self.waiting.push(effect),
             Effect::Request(Request::Load { .. }) => self.load(effect),
-            Effect::Request(Request::Count { room, read }) => {
-                self.change_state(StateChange::Read { room: room.clone(), up_to: read });
+            Effect::Request(Request::Count { room, position }) => {
+                // A node tells these by their time of arrival.
+                let lines = self.history.get(&room).into_iter().flat_map(|lines| lines.values());
+                let late: Vec<Key> = lines.filter(|line| line.delay.is_some()).map(|line| line.key).collect();
+                if position.is_some() || !self.late_and_read.contains_key(&room) {
+                    self.late_and_read.insert(room.clone(), late.clone());
+                }
+                position.into_iter().for_each(|position| self.change_state(position));
                 let info = self.info(&room);
                 let dated = |line: &Line| {
                     let mut line = line.clone();
@@ -314,7 +322,11 @@ impl Scene {
                 };
                 let lines = self.history.get(&room).map(|lines| Vec::from_iter(lines.values().map(dated)));
                 let unread = lines.map(|lines| self.with_mutes(&room, lines));
-                let unread = unread.map(|lines| Unread::among(&lines, self.state.read(&room), &info));
+                let (read, seen) = (self.state.read(&room), &self.late_and_read[&room]);
+                let is_new =
+                    |line: &Line| Some(line.key) > read || late.contains(&line.key) && !seen.contains(&line.key);
+                let unread = unread.map(|lines| Vec::from_iter(lines.into_iter().filter(is_new)));
+                let unread = unread.map(|lines| Unread::among(&lines, read.and(Some(Key::MIN)), &info));
                 self.app.done(Done::Counted { room, unread });
             }
             Effect::Request(Request::LoadState) => self.app.done(Done::State(self.state.clone())),

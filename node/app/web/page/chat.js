@@ -29,6 +29,8 @@ export class Chat {
   room = "";
   #state;
   #remembered;
+  /** What only this tab remembers. */
+  #tab;
   #positions;
   #outbox;
   #composer;
@@ -39,6 +41,7 @@ export class Chat {
   constructor(state) {
     this.#state = state;
     this.#remembered = new Remembered(state.me);
+    this.#tab = new Remembered(state.me, "sessionStorage");
     this.#positions = new Positions(this.#remembered, state.guest);
     this.#composer = new Composer(this.#remembered, {
       send: (input) => this.#outbox.add(this.room, input),
@@ -52,7 +55,8 @@ export class Chat {
       },
     });
     byId("to-newest").addEventListener("click", () => this.#transcript?.jump(null));
-    const last = state.rooms.find(({ name }) => name === this.#remembered.get("room")) ?? state.rooms[0];
+    const wanted = this.#tab.get("room") || this.#remembered.get("room");
+    const last = state.rooms.find(({ name }) => name === wanted) ?? state.rooms[0];
     this.open(last?.name ?? "");
     void this.#keepUpToDate();
   }
@@ -60,7 +64,7 @@ export class Chat {
   /** @type {(room: string, key?: string) => void} */
   open(room, key) {
     this.room = room;
-    this.#remembered.set("room", room);
+    for (const memory of [this.#tab, this.#remembered]) memory.set("room", room);
     this.#transcript?.close();
     this.#transcript = room ? new Transcript(this.reader(), this.#positions.update(room)) : null;
     if (key) this.#transcript?.jump(key);
@@ -112,7 +116,8 @@ export class Chat {
     else if (push.push === "notice") toast(push.text, true);
     else if (push.push === "inbox") void this.#showWaiting().catch(tryLater);
     else if (push.push === "position") this.#positions.stale.add(push.room);
-    else {
+    else if (push.push === "left" && push.room === this.room) (this.open(""), toast(`You have left ${push.room}.`));
+    else if (push.push === "reload") {
       for (const { name } of push.room ? [{ name: push.room }] : this.#state.rooms) this.#positions.stale.add(name);
       if ((push.room ?? this.room) === this.room) this.#transcript?.reload();
       if (!push.room && !this.#state.guest) this.receive({ push: "inbox" });
@@ -150,11 +155,14 @@ export class Chat {
     const { room, kind, added } = push;
     if (room === this.room) this.#transcript?.receive(push);
     const [info, read] = [this.#info(room), this.#positions.known.get(room)?.read ?? ""];
-    const news = added.filter((line) => line.author !== this.#state.me && !line.muted && line.key > read);
-    if (news.length) this.#positions.stale.add(room);
+    const news = added.filter(
+      (line) => line.author !== this.#state.me && !line.muted && (line.key > read || line.delay !== null),
+    );
+    if (push.changed.some((line) => line.deleted)) (this.#positions.stale.add(room), byId("spoken").replaceChildren());
     const last = news.at(-1);
     if (last && room === this.room && news.length < 4) byId("spoken").textContent = `${last.nick}: ${last.text}`;
     const forMe = news.findLast((line) => kind === "direct" || mentions(line.text, info?.nick));
+    if (news.length) this.#positions.arrived(room, !!forMe || news.some((line) => line.reply));
     // Browsers withhold notifications on plain HTTP, except on loopback.
     if (forMe && (room !== this.room || !document.hasFocus()) && window.Notification?.permission === "granted") {
       const notification = new Notification(`${forMe.nick} in ${room}`, { body: forMe.text.slice(0, 200), tag: room });
@@ -190,8 +198,9 @@ export class Chat {
     for (let tick = 1; ; tick++) {
       await sleep(TICK_MS);
       const seen = !document.hidden && this.#transcript?.seenUpTo;
-      if (seen && seen > (this.#positions.known.get(this.room)?.read ?? ""))
-        await this.#positions.update(this.room, seen);
+      const { read, unread } = this.#positions.known.get(this.room) ?? {};
+      // Lines that have arrived late are unread, though they stand before the position.
+      if (seen && (seen > (read ?? "") || (seen === read && unread))) await this.#positions.update(this.room, seen);
       await this.#positions.recount(this.#state.rooms);
       this.#showState();
       if (tick % 2 === 0 && !document.hidden) await this.#refreshVisible().catch(tryLater);

@@ -1,6 +1,6 @@
 // Sends the user's input in order, each post exactly once, also over a lost connection, a restart of the node and a reload.
 //
-// The invariant: no input goes to a room that an earlier one has left, or has failed to leave. The user gets it back.
+// The invariant: no typed line goes to a room that an earlier one has left, or has failed to leave. The user gets it back.
 
 import { hasSecret } from "./composer.js";
 import { Problem, call, isConnected } from "./connection.js";
@@ -109,7 +109,10 @@ export class Outbox {
   #finish(item, output) {
     const isDone = output !== null && !output.gives_back;
     const holdsBack = !isDone || output.entered || output.left;
-    const held = this.#items.filter((each) => (each === item ? !isDone : holdsBack && each.room === item.room));
+    // A post about a line is meant for that line's room, wherever the user goes.
+    const isTyped = (/** @type {Item} */ { input }) => "line" in input || !("to" in input.post);
+    const isBehind = (/** @type {Item} */ each) => holdsBack && each.room === item.room && isTyped(each);
+    const held = this.#items.filter((each) => (each === item ? !isDone : isBehind(each)));
     this.#items = this.#items.filter((each) => each !== item && !held.includes(each));
     this.#changed();
     if (held.length) this.#chat.giveBack(item.room ?? "", held.map(textOf).filter(Boolean).join("\n"));

@@ -48,6 +48,15 @@ export class Positions {
   }
 
   /**
+   * Notes that lines have arrived. A long count is slow, so it is repeated only if the badge may change.
+   * @type {(room: string, hasMention: boolean) => void}
+   */
+  arrived(room, hasMention) {
+    const { unread = 0, mentions = 0 } = this.known.get(room) ?? {};
+    if (unread <= MAX_UNREAD || (hasMention && !mentions)) this.stale.add(room);
+  }
+
+  /**
    * Counts again in a few of the rooms that have changed.
    * @param {Room[]} rooms
    */

@@ -15,8 +15,7 @@ use super::{Inner, Node};
 use crate::{
     model::{
         error::RoomError,
-        line::Change,
-        line::Page,
+        line::{Change, Line, Page},
         post::check_nick,
         state::{ProfileState, StateChange, StoredState, Unread},
         update::Update,
@@ -60,7 +59,18 @@ fn apply(stored: &mut StoredState, change: &StateChange) -> Result<bool, RoomErr
     let refusal = match change.room() {
         Some(room) if room.is_secret() => "a private room's state is kept under its alias: use that".to_owned(),
         _ if entries >= MAX_ENTRIES => format!("a profile remembers {MAX_ENTRIES} rooms or mutes: forget some first"),
-        _ => return Ok(state.apply(change)),
+        _ => {
+            let has_changed = state.apply(change);
+            let StateChange::Read { room, up_to } = change else { return Ok(has_changed) };
+            let is_current = state.read(room) == Some(*up_to);
+            state
+                .rooms
+                .get_mut(room)
+                .filter(|_| is_current)
+                .into_iter()
+                .for_each(|marks| marks.read_ms = Some(now_ms()));
+            return Ok(is_current);
+        }
     };
     Err(RoomError::Store(refusal))
 }
@@ -100,11 +110,16 @@ impl Node {
                 break;
             }
         }
-        if read.is_none() {
-            let up_to = lines.last().map_or(Key::MIN, |newest| newest.key);
+        let read_ms = self.0.shared.state.read().state.rooms.get(room.name()).and_then(|marks| marks.read_ms);
+        if read_ms.is_none() {
+            let up_to = read.or(lines.last().map(|newest| newest.key)).unwrap_or(Key::MIN);
             self.change_state(StateChange::Read { room: room.name().clone(), up_to })?;
         }
-        Ok(Unread::among(&lines, read, &room.info()))
+        let arrived_ms = |line: &Line| Some(u128::from(line.key.time.millis()) + line.delay?.as_millis());
+        lines.retain(|line| {
+            Some(line.key) > read || read_ms.is_some_and(|read_ms| arrived_ms(line) > Some(read_ms.into()))
+        });
+        Ok(Unread::among(&lines, read.and(Some(Key::MIN)), &room.info()))
     }
 }
 

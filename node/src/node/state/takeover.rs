@@ -3,7 +3,11 @@
 //! `chat.cbor` is only read. What was taken from it is noted in the same write as the result, so a kill loses nothing, and
 //! whatever an older chat changes later is taken over at the next start.
 
-use std::{collections::BTreeMap, fs::OpenOptions, path::Path};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs::OpenOptions,
+    path::Path,
+};
 
 use distchat_crdt::RoomName;
 use serde::Deserialize;
@@ -62,8 +66,8 @@ fn changes(room: &RoomName, before: ReleasedRoom, now: &ReleasedRoom) -> Vec<Sta
 }
 
 impl Node {
-    /// Once, makes the name that a person chose last the one for rooms in which they have none. A name from a private room
-    /// is not meant for everybody. A profile that only scripts or the library have used stays as it is.
+    /// Once, makes the name that a person has in their public rooms the one for rooms in which they have none. If those differ,
+    /// one may be a script's, and a name from a private room is not meant for everybody. A profile that only scripts or the library have used stays as it is.
     pub(in crate::node) async fn take_over_nick(&self) -> Result<(), RoomError> {
         let (shared, Some(directory)) = (&self.0.shared, self.directory()) else { return Ok(()) };
         if shared.state.read().is_nick_taken_over {
@@ -71,18 +75,23 @@ impl Node {
         }
         let files = [CHAT_FILE, "web.json"].map(|file| directory.join(file));
         let has_person = tokio::task::spawn_blocking(move || files.iter().any(|file| file.exists())).await;
-        let mut newest = None;
+        let mut names = BTreeSet::new();
         if has_person.unwrap_or(false) {
-            for (room, author, nick) in shared.store.authors(Some(self.author())).await? {
-                let nick = String::from_utf8_lossy(&nick).into_owned();
-                if !room.is_secret() && check_nick(&nick).is_ok() && shared.default_nick.as_ref() != Some(&nick) {
-                    let key = shared.store.last_named(shared.store.room(&room).await?, author).await?;
-                    newest = newest.max(Some((key, nick)));
+            let joined = self.state().joined;
+            for (room, _, nick) in shared.store.authors(Some(self.author())).await? {
+                let (nick, is_used) =
+                    (String::from_utf8_lossy(&nick).into_owned(), joined.is_empty() || joined.contains(&room));
+                if is_used
+                    && room.is_public()
+                    && check_nick(&nick).is_ok()
+                    && shared.default_nick.as_ref() != Some(&nick)
+                {
+                    names.insert(nick);
                 }
             }
         }
         shared.state.edit(|stored| {
-            stored.state.nick = stored.state.nick.take().or(newest.map(|(_, nick)| nick));
+            stored.state.nick = stored.state.nick.take().or(names.pop_first().filter(|_| names.is_empty()));
             !std::mem::replace(&mut stored.is_nick_taken_over, true)
         });
         Ok(())

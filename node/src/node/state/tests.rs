@@ -139,23 +139,21 @@ async fn released_chat_is_taken_over_whenever_it_has_changed_something() {
 }
 
 #[tokio::test]
-async fn only_a_persons_last_public_name_is_taken_over() {
-    for has_chat in [false, true] {
+async fn only_a_persons_one_public_name_is_taken_over() {
+    let (a, b) = (("a", Some(0), false), ("b", Some(1), false));
+    for (chat, is_taken) in [(None, false), (Some(&[a][..]), true), (Some(&[a, b]), false), (Some(&[]), false)] {
         let profile = Profile::new();
         let node = profile.start().await;
         let private = node.create_private(&name("team")).await.unwrap();
-        for (room, nick) in [(open(&node, "b").await, "old"), (open(&node, "a").await, "ann"), (private, "secret")] {
-            next_millisecond().await;
+        for (room, nick) in [(open(&node, "a").await, "ann"), (open(&node, "b").await, "bot"), (private, "secret")] {
             room.post(&Post::Nick { nick: nick.into() }).await.unwrap();
         }
         node.shutdown().await;
         fs::remove_file(profile.file("state.cbor")).unwrap();
-        if has_chat {
-            profile.released_chat(&[]);
-        }
+        chat.into_iter().for_each(|rooms| profile.released_chat(rooms));
         let node = profile.start().await;
-        assert_eq!(nick_in(&node, "new").await, if has_chat { "ann".to_owned() } else { node.author().short() });
-        assert_eq!(nick_in(&node, "b").await, "old");
+        assert_eq!(nick_in(&node, "new").await, if is_taken { "ann".to_owned() } else { node.author().short() });
+        assert_eq!(nick_in(&node, "b").await, "bot");
         node.shutdown().await;
     }
 }

@@ -158,7 +158,7 @@ async fn check(store: &Store, room: RoomNo, model: &Model, pool: &[Message]) -> 
         let all: Vec<_> = shown.collect();
         let at = |key: &Key| all.partition_point(|message| message.key() < *key);
         let expect = match lines {
-            Page::These(_) => unreachable!(),
+            Page::These(_) | Page::Pinned => unreachable!(),
             Page::Newest(count) => &all[all.len().saturating_sub(count)..],
             Page::Before(key, count) => &all[at(&key).saturating_sub(count)..at(&key)],
             Page::After(key, count) => {

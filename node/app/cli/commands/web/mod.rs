@@ -52,7 +52,7 @@ impl Web {
         let has_own = chat.rooms_are_given || !state.joined.is_empty() || self.guests.is_none();
         let mut rooms = if has_own { chat.first_rooms(&state) } else { Vec::new() };
         rooms.splice(..0, self.guests.clone());
-        let outcome = session::open(context.client.clone(), rooms.clone(), chat.nick).await;
+        let outcome = session::open(context.client.clone(), rooms.clone(), chat.nick, true).await;
         for room in rooms.into_iter().filter(|room| !state.joined.contains(room)) {
             context.client.change_state(StateChange::Joined(room)).await?;
         }
