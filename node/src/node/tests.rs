@@ -96,6 +96,9 @@ async fn concurrent_posts_keep_their_order() {
             let room = room.clone();
             async move { room.broadcast(&format!("line {n}")).await.unwrap() }
         });
+        while round > 0 && tokio::task::coop::has_budget_remaining() {
+            tokio::task::consume_budget().await;
+        }
         let said = futures::future::join_all(saying).await;
         let moved = said.windows(2).position(|pair| pair[0].seq >= pair[1].seq);
         assert_eq!(moved.map(|at| (&said[at].text, &said[at + 1].text)), None, "in round {round}");

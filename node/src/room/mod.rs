@@ -16,9 +16,10 @@ mod sleep;
 mod slot;
 mod task;
 
-use std::{sync::Arc, time::Duration};
+use std::{pin::pin, sync::Arc, time::Duration};
 
 use distchat_crdt::{Key, RoomName};
+use futures::future::{Either, select};
 use tokio::sync::{mpsc, oneshot};
 
 use crate::{
@@ -377,10 +378,11 @@ impl Room {
             };
             let mut state = self.slot.state.subscribe();
             let unusable = state.wait_for(|state| matches!(state, RoomState::Failed | RoomState::Left));
-            tokio::select! {
-                biased;
-                answer = answered => if let Some(answer) = answer? { return answer },
-                _ = unusable => {}
+            // `tokio::select!` would turn away a first poll when the caller's cooperative budget is used up.
+            if let Either::Left((answer, _)) = select(pin!(answered), pin!(unusable)).await
+                && let Some(answer) = answer?
+            {
+                return answer;
             }
         }
         self.usable()?;
