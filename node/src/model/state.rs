@@ -25,8 +25,6 @@ pub struct ProfileState {
 #[serde(default)]
 pub(crate) struct RoomMarks {
     read: Option<Key>,
-    /// When the user last read up to there, in milliseconds since 1970. Only the node sets this.
-    pub(crate) read_ms: Option<u64>,
     muted: BTreeSet<AuthorId>,
     /// How many messages a conversation had when it was left.
     left_at: u64,
@@ -174,6 +172,8 @@ impl ProfileState {
 #[serde(default)]
 pub(crate) struct StoredState {
     pub(crate) state: ProfileState,
+    /// When the user last read each room up to its position, in milliseconds since 1970.
+    pub(crate) read_ms: BTreeMap<RoomName, u64>,
     /// When the name was chosen, in milliseconds since 1970. It replaces the names that were posted before.
     pub(crate) named_ms: u64,
     /// The name that the node was started with, until the user chooses another.

@@ -367,6 +367,7 @@ fn older_profile_that_starts_in_a_cafe_warns_and_gets_no_home_there() {
 
     ann.restart();
     assert_eq!(wait_event(&ann, "error")["code"], "new-network");
+    ann.wait_text("cafe chatter");
     ann.ask("/here guard on", "guard");
     eve.stop();
     eve.restart();

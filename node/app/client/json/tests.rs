@@ -91,7 +91,7 @@ fn answers_have_the_documented_fields() {
         json!({"event": "ready", "author": "07".repeat(32), "peer_id": peer_id.to_string(), "name": "n1",
                    "listen": ["/ip4/127.0.0.1/tcp/1"]}),
     );
-    let messages = vec![testing::message(5, "ann", "hello")];
+    let messages = [testing::message(5, "ann", "hello")];
     check(
         Report::Lines {
             room: room.clone(),

@@ -92,7 +92,7 @@ fn future_dated_messages_are_folded_until_due() {
 #[test]
 fn only_requested_history_is_shown_again() {
     let mut view = view();
-    let messages = vec![message(1, "ann", "one"), message(2, "ann", "two")];
+    let messages = [message(1, "ann", "one"), message(2, "ann", "two")];
     let history = || Report::Lines {
         room: room_name("general"),
         page: distchat_node::Page::Newest(50),

@@ -60,16 +60,16 @@ fn apply(stored: &mut StoredState, change: &StateChange) -> Result<bool, RoomErr
         Some(room) if room.is_secret() => "a private room's state is kept under its alias: use that".to_owned(),
         _ if entries >= MAX_ENTRIES => format!("a profile remembers {MAX_ENTRIES} rooms or mutes: forget some first"),
         _ => {
-            let has_changed = state.apply(change);
-            let StateChange::Read { room, up_to } = change else { return Ok(has_changed) };
-            let is_current = state.read(room) == Some(*up_to);
-            state
-                .rooms
-                .get_mut(room)
-                .filter(|_| is_current)
-                .into_iter()
-                .for_each(|marks| marks.read_ms = Some(now_ms()));
-            return Ok(is_current);
+            let mut has_changed = state.apply(change);
+            match change {
+                StateChange::Read { room, up_to } if state.read(room) == Some(*up_to) => {
+                    stored.read_ms.insert(room.clone(), now_ms());
+                    has_changed = true;
+                }
+                StateChange::Forgotten(room) => drop(stored.read_ms.remove(room)),
+                _ => {}
+            }
+            return Ok(has_changed);
         }
     };
     Err(RoomError::Store(refusal))
@@ -110,7 +110,7 @@ impl Node {
                 break;
             }
         }
-        let read_ms = self.0.shared.state.read().state.rooms.get(room.name()).and_then(|marks| marks.read_ms);
+        let read_ms = self.0.shared.state.read().read_ms.get(room.name()).copied();
         if read_ms.is_none() {
             let up_to = read.or(lines.last().map(|newest| newest.key)).unwrap_or(Key::MIN);
             self.change_state(StateChange::Read { room: room.name().clone(), up_to })?;
