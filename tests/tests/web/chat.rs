@@ -151,7 +151,11 @@ fn scrollback_is_bounded_and_late_messages_move_nothing() {
         )
     };
     assert!(ann.run(&scroll_to("'line 480'")).as_u64().unwrap() <= 300);
-    let place = "await page.evaluate(() => new Promise(requestAnimationFrame)); return (await line('line 530').boundingBox()).y";
+    // In one step, because a receipt replaces the line's element.
+    let place = "return page.evaluate(async () => {
+        await new Promise(requestAnimationFrame);
+        return [...log.querySelectorAll('.text')].find((it) => it.textContent === 'line 530').getBoundingClientRect().y
+    })";
     let before = ann.run(&format!("await line('line 530').evaluate((it) => it.scrollIntoView()); {place}"));
     let _bob = launch("bob").start();
     ann.run("await line('late two').waitFor({state: 'attached'})");

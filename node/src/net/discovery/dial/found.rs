@@ -239,7 +239,7 @@ impl FoundPeers {
     }
 
     /// Returns the next dial. Peers that were reached before come first, then those on the host with the lowest
-    /// [rank](Doubts::rank).
+    /// [rank](Penalties::rank).
     pub(super) fn next(&mut self, now: Instant, connected: &BTreeSet<PeerId>) -> Option<Dial> {
         let idle = self.peers.iter().filter(|(peer, found)| found.idle(peer, connected));
         let due = idle.filter_map(|(peer, found)| {

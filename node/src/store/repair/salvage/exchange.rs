@@ -7,7 +7,7 @@
 //! 2. `.part` is renamed to `.salvaged`. This is the commit point. A start that finds no `.salvaged` finds the old
 //!    history unchanged, and begins again. A start that finds it carries out the following steps, from wherever they
 //!    were interrupted.
-//! 3. The rename is made durable, and the report in `.moving` is recorded for the user (see [`mod@report`]).
+//! 3. The rename is made durable, and the report in `.moving` is recorded for the user (see [`reports`]).
 //! 4. The files of the old history are moved, the main file last. So if the main file has been moved already, all have,
 //!    and any files in their place came there since. The same is true of a file whose new name is taken. In that case
 //!    everything that is there now goes to another unused name, which is recorded and reported like the first one.
