@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::access::{User, forbidden};
 use super::lines::HexKey;
 use super::{Web, alerts, compat, guests, lines, network, sidebar, submit};
-use crate::client::rpc::{self, Operation, PageAccess, Problem, encode, verb_of};
+use crate::client::rpc::{self, Operation, PageAccess, Problem, verb_of};
 
 pub(super) const TABLES: &[&[Operation<Caller>]] = &[
     lines::OPERATIONS,
@@ -43,7 +43,7 @@ impl Caller {
         let operation = operation.ok_or_else(|| Problem::unknown_verb(verb_of(&request)))?;
         self.authorize(operation.page, &request)?;
         operation.call(&request)?;
-        encode(&self.web.node.forward(operation.effect, request).await?)
+        self.web.node.forward(operation.effect, &request).await
     }
 
     fn authorize(&self, access: PageAccess, request: &Value) -> Result<(), Problem> {

@@ -108,13 +108,13 @@ pub(crate) async fn running_node(config: &Config) -> Option<(Vec<PeerInfo>, Vec<
     let (remote, attached) = remote::attach(directory).await.ok()??;
     let (reply, answer) = oneshot::channel();
     let asking = async {
-        let request = Request::new(Effect::Read, json!({"do": "held-peers"}));
+        let request = Request::new(Effect::Read, &json!({"do": "held-peers"}));
         remote.order(Order { request, reply }).await;
         tokio::time::timeout(PARTING, answer).await
     };
     // A node of an older release holds nobody back.
     let held = tokio::select! {
-        Ok(Ok(Ok(held))) = asking => serde_json::from_value(held).unwrap_or_default(),
+        Ok(Ok(Ok(held))) = asking => decoded(&held).unwrap_or_default(),
         _ = tokio::time::timeout(PARTING, Box::new(attached).run()) => Vec::new(),
     };
     Some((remote.hello.state.peers.clone(), held))
@@ -270,17 +270,22 @@ impl Client {
     /// What a stub does if the node is not in this process.
     pub(super) async fn call<T: DeserializeOwned>(
         &self,
-        verb: &str,
+        verb: &'static str,
         effect: Effect,
         arguments: impl Serialize,
     ) -> Result<T, Problem> {
-        let mut fields = serde_json::to_value(arguments).map_err(Problem::invalid_request)?;
-        fields.as_object_mut().map(|fields| fields.insert("do".to_owned(), verb.into()));
-        decoded(serde_json::from_value(self.forward(effect, fields).await?))
+        #[derive(Serialize)]
+        struct Fields<T> {
+            r#do: &'static str,
+            #[serde(flatten)]
+            arguments: T,
+        }
+        let json = serde_json::to_string(&Fields { r#do: verb, arguments }).map_err(Problem::invalid_request)?.into();
+        decoded(&Box::pin(self.ask(Request { effect, verb: verb.into(), json, may_be_done: false })).await?)
     }
 
-    /// Passes on a valid request, which is JSON already.
-    pub(crate) async fn forward(&self, effect: Effect, request: Value) -> Result<Value, Problem> {
+    /// Passes on a valid request, and returns its result as JSON.
+    pub(crate) async fn forward(&self, effect: Effect, request: &Value) -> Result<String, Problem> {
         Box::pin(self.ask(Request::new(effect, request))).await
     }
 
@@ -295,7 +300,7 @@ impl Client {
     }
 
     /// Sends a request to the node. Requests take effect in the order in which these futures are first polled.
-    async fn ask(&self, request: Request) -> Result<Value, Problem> {
+    async fn ask(&self, request: Request) -> Result<String, Problem> {
         loop {
             let behind = self.0.behind.borrow().clone();
             match behind {
@@ -308,7 +313,7 @@ impl Client {
                         if remote.hello.level > 0 {
                             return answer;
                         }
-                        return super::compat::state::complete(self, &request.fields, answer).await;
+                        return super::compat::state::complete(self, &request.fields(), answer).await;
                     }
                     self.moved().await;
                 }
@@ -375,14 +380,14 @@ impl Client {
 }
 
 /// Carries out a request that was made before the node was in this process.
-async fn perform(session: &ClientSession, request: &Request) -> Result<Value, Problem> {
-    let operation =
-        Operation::find(TABLES, request.verb()).or_else(|| super::compat::released_operation(&request.fields));
-    let operation = operation.ok_or_else(|| Problem::unknown_verb(request.verb()))?;
-    decoded(serde_json::from_str(&operation.call(&request.fields)?.perform(session).await?))
+async fn perform(session: &ClientSession, request: &Request) -> Result<String, Problem> {
+    let fields = request.fields();
+    let operation = Operation::find(TABLES, &request.verb).or_else(|| super::compat::released_operation(&fields));
+    operation.ok_or_else(|| Problem::unknown_verb(&request.verb))?.call(&fields)?.perform(session).await
 }
 
-fn decoded<T>(result: serde_json::Result<T>) -> Result<T, Problem> {
+fn decoded<T: DeserializeOwned>(result: &str) -> Result<T, Problem> {
+    let result = serde_json::from_str(result);
     result.map_err(|error| Problem::new("attach", format!("the node's answer does not match the request: {error}")))
 }
 

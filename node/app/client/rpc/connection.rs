@@ -19,7 +19,7 @@ use super::problem::Problem;
 use super::requests::{self, Answered, Requests};
 use super::socket::Stream;
 use super::visits::Visits;
-use super::wire::{FromNode, FrontEnd, Hello, LEVEL, MAX_ANSWER, MAX_QUESTION, Numbered, State, VERSION};
+use super::wire::{FromNode, FrontEnd, Hello, LEVEL, MAX_ANSWER, MAX_QUESTION, State, VERSION};
 
 /// How many unanswered requests a program may have.
 const IN_FLIGHT: usize = 256;
@@ -221,7 +221,12 @@ impl Connection<'_> {
     }
 
     fn take_up(&mut self, line: &str) {
-        let Numbered { id, request } = match serde_json::from_str::<Numbered<Value>>(line) {
+        #[derive(Deserialize)]
+        struct Numbered {
+            id: u64,
+        }
+        let numbered = |request: Value| Ok((Numbered::deserialize(&request)?.id, request));
+        let (id, request) = match serde_json::from_str(line).and_then(numbered) {
             Ok(numbered) => numbered,
             Err(error) => return self.send(&FromNode::Problem { id: 0, problem: Problem::invalid_request(error) }),
         };

@@ -7,17 +7,17 @@ use std::time::Duration;
 
 use distchat_node::{Event, ProfileState, RoomName, RoomState, Update};
 use futures::{SinkExt, StreamExt};
-use serde_json::Value;
+use serde_json::json;
 use tokio::sync::{broadcast, mpsc, oneshot, watch};
 use tokio::time::Instant;
 use tokio_util::codec::{Framed, LinesCodec};
 
 use super::compat;
 use super::events::Notification;
-use super::operation::{Effect, encode};
+use super::operation::Effect;
 use super::problem::Problem;
 use super::socket::{self, Stream};
-use super::wire::{AnyHello, FromNode, FrontEnd, Hello, MAX_ANSWER, MAX_QUESTION, Numbered, Request, State, VERSION};
+use super::wire::{AnyHello, FromNode, FrontEnd, Hello, MAX_ANSWER, MAX_QUESTION, RawAnswer, Request, State, VERSION};
 
 /// How many requests may wait to be sent. Callers with further ones wait.
 const QUEUE: usize = 256;
@@ -34,7 +34,7 @@ const PAUSE: Duration = Duration::from_millis(50);
 #[derive(Debug)]
 pub(super) struct Order {
     pub(super) request: Request,
-    pub(super) reply: oneshot::Sender<Result<Value, Problem>>,
+    pub(super) reply: oneshot::Sender<Result<String, Problem>>,
 }
 
 /// A handle to a connection that is restored when it is lost.
@@ -240,7 +240,8 @@ impl Attached {
         self.unwritten.clear();
         let held = std::mem::take(&mut self.open).into_values().collect();
         // `Watch` comes first. Then the state that lists a room arrives before the answer that the room is open.
-        let asking = self.watching.then(Request::watch).into_iter().chain(self.opened.clone()).collect::<Vec<_>>();
+        let watch = self.watching.then(|| Request::new(Effect::Idempotent, &json!({"do": "watch"})));
+        let asking = watch.into_iter().chain(self.opened.clone()).collect::<Vec<_>>();
         let asked = asking.iter().filter_map(|request| match self.number(request) {
             Ok(id) => Some(id),
             Err(problem) => {
@@ -281,7 +282,9 @@ impl Attached {
             return Err(node_gone());
         }
         let id = self.next;
-        let line = encode(&Numbered { id, request: compat::request_for(self.level, &request.fields) })?;
+        let adapted = compat::request_for(self.level, request).map(|fields| fields.to_string());
+        let json = adapted.as_deref().unwrap_or(&request.json);
+        let line = format!(r#"{},"id":{id}}}"#, json.strip_suffix('}').unwrap_or(json));
         if line.len() > MAX_QUESTION {
             let length = line.len();
             let message = format!("the request has {length} bytes, and the limit is {MAX_QUESTION}: do it in parts");
@@ -307,6 +310,10 @@ impl Attached {
                 }
                 line = stream.next() => {
                     let Some(Ok(line)) = line else { return Ended::Lost(bye) };
+                    if let Ok(RawAnswer { id, answer }) = serde_json::from_str(&line) {
+                        self.answered(id, Ok(answer.values().next().map_or(NO_RESULT, |result| result.get()).into()));
+                        continue;
+                    }
                     match serde_json::from_str(&line) {
                         Ok(FromNode::Bye { bye: last }) => bye = Some(last),
                         Ok(frame) => self.receive(frame),
@@ -330,7 +337,7 @@ impl Attached {
 
     /// Notes what the next node must do first.
     fn note(&mut self, request: &Request) {
-        match request.verb() {
+        match &*request.verb {
             "open" if !self.opened.contains(request) => self.opened.push(request.clone()),
             "watch" => self.watching = true,
             _ => {}
@@ -349,10 +356,10 @@ impl Attached {
     }
 
     fn receive(&mut self, frame: FromNode) {
-        let (id, result) = match frame {
-            FromNode::Answer { id, answer } => (id, Ok(result_of(answer))),
-            FromNode::Problem { id, problem } => (id, Err(compat::or_too_old(problem))),
-            FromNode::Event { event } => return self.receive(FromNode::Update { update: event.into() }),
+        match frame {
+            FromNode::Answer { id, .. } => self.answered(id, Ok(NO_RESULT.into())),
+            FromNode::Problem { id, problem } => self.answered(id, Err(compat::or_too_old(problem))),
+            FromNode::Event { event } => self.receive(FromNode::Update { update: event.into() }),
             FromNode::Update { update } => {
                 // Any program may have left the room. When a node ends, it closes its connections before its rooms. An
                 // event may be late: if the room is open again, the state says so already.
@@ -364,17 +371,16 @@ impl Attached {
                 for update in compat::updates_of(self.level, &self.profile.borrow(), update).into_iter().flatten() {
                     let _ = self.happens.send(Notification::Update(update));
                 }
-                return;
             }
-            FromNode::State { state } => {
-                match &mut self.returning {
-                    Some(returning) => returning.state = state,
-                    None => drop(self.state.send_replace(state)),
-                }
-                return;
-            }
-            FromNode::Bye { .. } => return,
-        };
+            FromNode::State { state } => match &mut self.returning {
+                Some(returning) => returning.state = state,
+                None => drop(self.state.send_replace(state)),
+            },
+            FromNode::Bye { .. } => {}
+        }
+    }
+
+    fn answered(&mut self, id: u64, result: Result<String, Problem>) {
         if let Some(returning) = &mut self.returning
             && returning.asked.remove(&id)
         {
@@ -384,7 +390,7 @@ impl Attached {
             return self.go_on_once_back();
         }
         if let Some(open) = self.open.remove(&id) {
-            match (open.request.verb(), &result) {
+            match (&*open.request.verb, &result) {
                 // Not earlier: requests made before this one may still have to be repeated on another node, which needs
                 // the room open.
                 ("leave", Ok(_)) => open.request.room().iter().for_each(|room| self.left_room(room)),
@@ -405,7 +411,7 @@ impl Attached {
         let unwritten = self.unwritten.front().map(|(id, _)| *id);
         let written = |id: u64| unwritten.is_none_or(|unwritten| id < unwritten);
         let taken_up = |id: u64| written(id) && bye.is_none_or(|last| last.is_some_and(|last| id <= last));
-        let is_exact = |request: &Request| compat::knows_tokens(self.level) && request.has_token();
+        let is_exact = |request: &Request| compat::knows_tokens(self.level) && request.fields()["token"].is_string();
         let uncertain = self.open.extract_if(.., |id, Order { request, .. }| {
             request.may_be_done |= taken_up(*id) && request.effect == Effect::Once;
             request.may_be_done && !is_exact(request)
@@ -427,10 +433,8 @@ fn node_gone() -> Problem {
     )
 }
 
-/// Takes the result out of an answer. It is null for `"done"`.
-fn result_of(answer: Value) -> Value {
-    if let Value::Object(named) = answer { named.into_values().next().unwrap_or_default() } else { Value::Null }
-}
+/// The result of an operation that is answered with `"done"`.
+const NO_RESULT: &str = "null";
 
 /// Why [`Attached::attend`] returned.
 enum Ended {

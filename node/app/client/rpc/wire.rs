@@ -14,11 +14,11 @@
 //! < {"id":3,"problem":{"code":"room-not-open","message":"room `rust` is not open: join it first"}}
 //! ```
 
-use std::path::PathBuf;
+use std::{borrow::Cow, collections::BTreeMap, path::PathBuf, sync::Arc};
 
 use distchat_node::{AuthorId, Event, Key, Multiaddr, PeerInfo, RoomInfo, RoomName, Timestamp, Update};
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::{Value, value::RawValue};
 
 use super::base64::Bytes;
 use super::compat::EncodedState;
@@ -120,40 +120,33 @@ impl State {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Request {
     pub(super) effect: Effect,
-    /// An object with the verb and the arguments.
-    pub(super) fields: Value,
+    pub(super) verb: Cow<'static, str>,
+    /// An object with the verb and the arguments. It stays text, because a tree of values would double a post's cost.
+    pub(super) json: Arc<str>,
     /// Whether an earlier node may have carried it out, so that only its token keeps it from being done twice.
     pub(super) may_be_done: bool,
 }
 
-/// A request with its number.
-#[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Numbered<T> {
-    pub(super) id: u64,
-    #[serde(flatten)]
-    pub(super) request: T,
-}
-
 impl Request {
-    pub(super) fn new(effect: Effect, fields: Value) -> Self {
-        Self { effect, fields, may_be_done: false }
+    pub(super) fn new(effect: Effect, fields: &Value) -> Self {
+        Self { effect, verb: verb_of(fields).to_owned().into(), json: fields.to_string().into(), may_be_done: false }
     }
 
-    pub(super) fn watch() -> Self {
-        Self::new(Effect::Idempotent, json!({"do": "watch"}))
-    }
-
-    pub(super) fn has_token(&self) -> bool {
-        self.fields.get("token").is_some_and(Value::is_string)
-    }
-
-    pub(super) fn verb(&self) -> &str {
-        verb_of(&self.fields)
+    pub(super) fn fields(&self) -> Value {
+        serde_json::from_str(&self.json).unwrap_or_default()
     }
 
     pub(super) fn room(&self) -> Option<RoomName> {
-        RoomName::deserialize(self.fields.get("room")?).ok()
+        RoomName::deserialize(&self.fields()["room"]).ok()
     }
+}
+
+/// A [`FromNode::Answer`] whose result is left as text, for the caller to decode.
+#[derive(Debug, Deserialize)]
+pub(super) struct RawAnswer<'a> {
+    pub(super) id: u64,
+    #[serde(borrow)]
+    pub(super) answer: BTreeMap<&'a str, &'a RawValue>,
 }
 
 /// A page of a room's messages, in their encoding between nodes.

@@ -16,7 +16,7 @@ pub(super) use self::lines::updates_of;
 pub(super) use self::verbs::released_operation;
 use super::operation::verb_of;
 use super::problem::Problem;
-use super::wire::{FromNode, State};
+use super::wire::{FromNode, Request, State};
 
 /// `rooms` and `peers` leave aliases out, and `private` has the whole lists.
 #[derive(Serialize, Deserialize)]
@@ -85,24 +85,21 @@ impl Watcher {
     }
 }
 
-/// Returns a request as it is sent to a node of this [`super::wire::LEVEL`].
-pub(super) fn request_for(level: u32, request: &Value) -> Value {
-    let is_released = level == 0;
-    let query = || Query::deserialize(request.get("query")?).ok().filter(|query| !query.has_filter());
-    let changes = match verb_of(request) {
-        "watch" => json!({"updates": true, "alerts": true, "lines": true}),
-        "stored-rooms" | "seen-rooms" | "verify-step" => json!({"private": true}),
-        "post" if is_released => request.get("post").cloned().unwrap_or_default(),
-        "find" if is_released => {
-            query().map(|query| json!({"do": "search", "words": query.words, "private": true})).into()
+/// Returns a request as it is sent to a node of this [`super::wire::LEVEL`], unless it is sent as it is.
+pub(super) fn request_for(level: u32, request: &Request) -> Option<Value> {
+    let changes = match (&*request.verb, level) {
+        ("watch", _) => json!({"updates": true, "alerts": true, "lines": true}),
+        ("stored-rooms" | "seen-rooms" | "verify-step", _) => json!({"private": true}),
+        ("post", 0) => request.fields().get_mut("post")?.take(),
+        ("find", 0) => {
+            let query = Query::deserialize(&request.fields()["query"]).ok().filter(|query| !query.has_filter())?;
+            json!({"do": "search", "words": query.words, "private": true})
         }
-        _ => Value::Null,
+        _ => return None,
     };
-    let mut request = request.clone();
-    if let (Value::Object(fields), Value::Object(changes)) = (&mut request, changes) {
-        fields.extend(changes);
-    }
-    request
+    let mut fields = request.fields();
+    fields.as_object_mut()?.extend(changes.as_object()?.clone());
+    Some(fields)
 }
 
 /// A released node ignores a post's token.
@@ -138,7 +135,9 @@ mod tests {
             (json!({"do": "edit", "to": to, "text": "a"}), Post::Edit { to, text: "a".into() }),
             (json!({"do": "delete", "to": to}), Post::Retraction { to }),
         ] {
-            let request = request_for(0, &json!({"do": "post", "room": "general", "post": post}));
+            let request =
+                Request::new(super::super::Effect::Once, &json!({"do": "post", "room": "general", "post": post}));
+            let request = request_for(0, &request).unwrap();
             assert!(fields.as_object().unwrap().iter().all(|(name, value)| request[name] == *value), "{request}");
             assert_eq!(released_operation(&request).unwrap().effect, crate::client::rpc::Effect::Once);
             assert!(format!("{:?}", requests::parse(&request).unwrap()).contains(&format!("{post:?}")));

@@ -5,9 +5,9 @@ use distchat_node::{Key, Page, Post, ProfileState, RoomError, RoomName, StateCha
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::Value;
 
-use crate::client::rpc::{Client, Notification, Problem, Room};
+use crate::client::rpc::{Client, Notification, Problem, Room, encode};
 
 /// How many of a room's newest lines are searched for unread ones.
 const COUNTED: usize = 1_000;
@@ -16,23 +16,23 @@ const COUNTED: usize = 1_000;
 pub(in crate::client::rpc) fn complete<'a>(
     client: &'a Client,
     request: &'a Value,
-    answer: Result<Value, Problem>,
-) -> BoxFuture<'a, Result<Value, Problem>> {
+    answer: Result<String, Problem>,
+) -> BoxFuture<'a, Result<String, Problem>> {
     let completing = async move {
         let room = || RoomName::deserialize(&request["room"]).map_err(Problem::invalid_request);
         let is_unknown = answer.as_ref().is_err_and(|problem| problem.code == "node-too-old");
         let kept = match super::verb_of(request) {
-            "profile-state" if is_unknown => return Ok(json!(stored(client, None).await?)),
+            "profile-state" if is_unknown => return encode(&stored(client, None).await?),
             "change-state" if is_unknown => {
                 let change = StateChange::deserialize(&request["change"]).map_err(Problem::invalid_request)?;
-                return stored(client, Some(change)).await.map(|_| Value::Null);
+                return stored(client, Some(change)).await.and_then(|_| encode(&()));
             }
             "unread" if is_unknown => {
                 let info = client.room_info(&room()?).ok_or(RoomError::Left(room()?))?;
                 let read = stored(client, None).await?.read(&info.name);
                 let room = Room::new(client.clone(), info.name.clone());
                 let lines = room.lines(Page::Before(Key::last_of(info.horizon), COUNTED)).await?;
-                return Ok(json!(Unread::among(&lines, read, &info)));
+                return encode(&Unread::among(&lines, read, &info));
             }
             "leave" => leave(client, room()?).await,
             "forget-room" if answer.is_ok() => client.change_state(StateChange::Forgotten(room()?)).await,

@@ -39,7 +39,7 @@ fn connect_to(host: &Arc<Host>) -> (Stream, JoinHandle<()>) {
 async fn ask(client: &mut Stream, questions: impl IntoIterator<Item = Value>) {
     let mut lines = String::new();
     for (id, request) in (1..).zip(questions) {
-        lines += &serde_json::to_string(&Numbered { id, request }).unwrap();
+        lines += &numbered(id, request);
         lines.push('\n');
     }
     client.write_all(lines.as_bytes()).await.unwrap();
@@ -149,8 +149,8 @@ async fn requests_take_effect_in_order() {
         let questions =
             (0..100).map(say).chain([json!({"do": "leave", "room": room.clone()}), open]).collect::<Vec<_>>();
         for (id, request) in questions.iter().enumerate() {
-            let asked = Numbered { id: id as u64, request: request.clone() };
-            writer.write_all((serde_json::to_string(&asked).unwrap() + "\n").as_bytes()).await.unwrap();
+            let asked = numbered(id as u64, request.clone());
+            writer.write_all((asked + "\n").as_bytes()).await.unwrap();
         }
         for _ in &questions {
             let line = tokio::time::timeout(LONG, lines.next_line()).await.expect("an answer").unwrap().unwrap();
@@ -210,7 +210,7 @@ async fn an_answer_does_not_wait_for_all_events() {
         serde_json::from_str::<FromNode>(&line)
     };
     let mut ask = async |id, request: Value| {
-        let line = serde_json::to_string(&Numbered { id, request }).unwrap() + "\n";
+        let line = numbered(id, request) + "\n";
         writer.write_all(line.as_bytes()).await.unwrap();
     };
     ask(1, json!({"do": "watch"})).await;
@@ -245,4 +245,9 @@ async fn an_answer_does_not_wait_for_all_events() {
 fn oversized_answer_fails_only_its_request() {
     assert_eq!(limited("x".repeat(200), 200), Ok("x".repeat(200)));
     assert_eq!(limited("x".repeat(201), 200).unwrap_err().code, "answer-too-long");
+}
+
+fn numbered(id: u64, mut request: Value) -> String {
+    request["id"] = id.into();
+    request.to_string()
 }

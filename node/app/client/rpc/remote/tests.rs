@@ -6,13 +6,14 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 
 use super::*;
 use crate::client::rpc::socket::Socket;
+use serde_json::Value;
 
 fn post(text: String) -> Request {
-    Request::new(Effect::Once, json!({"do": "post", "room": "general", "post": {"do": "say", "text": text}}))
+    Request::new(Effect::Once, &json!({"do": "post", "room": "general", "post": {"do": "say", "text": text}}))
 }
 
 /// Gives the client a request. Returns where its answer will arrive.
-fn order(remote: &Remote, request: Request) -> oneshot::Receiver<Result<Value, Problem>> {
+fn order(remote: &Remote, request: Request) -> oneshot::Receiver<Result<String, Problem>> {
     let (reply, answer) = oneshot::channel();
     remote.orders.try_send(Order { request, reply }).unwrap();
     answer
@@ -67,7 +68,7 @@ async fn last_answers_arrive_after_the_node_stops_reading() {
 
     let left = running.await.unwrap().expect("requests for the next node");
     for answer in answers {
-        assert_eq!(answer.await.unwrap(), Ok(Value::Null));
+        assert_eq!(answer.await.unwrap(), Ok(NO_RESULT.to_owned()));
     }
     assert!(left.open.iter().map(|order| &order.request).eq(&later), "what was not taken up can be repeated");
     drop(unanswered);
@@ -95,8 +96,9 @@ async fn only_a_valid_bye_ends_the_connection_cleanly() {
 #[tokio::test]
 async fn unconfirmed_post_is_repeated_only_between_nodes_that_know_tokens() {
     for (lost, next, is_repeated) in [(1, 1, true), (0, 1, false), (1, 0, false)] {
-        let mut post = post("once".to_owned());
-        post.fields["token"] = json!(distchat_node::PostToken::random());
+        let mut fields = post("once".to_owned()).fields();
+        fields["token"] = json!(distchat_node::PostToken::random());
+        let post = Request::new(Effect::Once, &fields);
         let (remote, attached, mut stream) = attach_to_test(lost).await;
         let (running, answer) = (tokio::spawn(attached.run()), order(&remote, post.clone()));
         stream.read_line(&mut String::new()).await.unwrap();
@@ -108,7 +110,7 @@ async fn unconfirmed_post_is_repeated_only_between_nodes_that_know_tokens() {
         let (running, mut line) = (tokio::spawn(attached.run()), String::new());
         if is_repeated {
             stream.read_line(&mut line).await.unwrap();
-            assert_eq!(serde_json::from_str::<Value>(&line).unwrap()["token"], post.fields["token"]);
+            assert_eq!(serde_json::from_str::<Value>(&line).unwrap()["token"], fields["token"]);
         } else {
             assert_eq!(answer.await.unwrap().unwrap_err().code, "node-gone");
         }
