@@ -26,7 +26,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use crate::{Timestamp, plant::Bug, sync::Peer};
+use crate::{Room, Timestamp, plant::Bug, sync::Peer};
 
 /// How far ahead of the clock a message may be dated without counting as future-dated, in milliseconds.
 pub const FUTURE_LIMIT_MS: u64 = 2 * 60 * 1000;
@@ -41,6 +41,10 @@ const OTHERS_MARGIN_MS: u64 = 1000;
 const OWN_MARGIN_MS: u64 = 500;
 /// If the node's own clock is off by more than this, in milliseconds, the user is told.
 pub const CLOCK_OFF_MS: u64 = 30 * 1000;
+/// A clock before this time, the beginning of 2020, was never set.
+const EARLIEST_MS: u64 = 1_577_836_800_000;
+/// How far an own message may be ahead of a clock that no peer confirms, and still be followed.
+const OWN_AHEAD_MS: u64 = 24 * 60 * 60 * 1000;
 /// With this many peers or more, the median of all clocks is trusted.
 const QUORUM: usize = 3;
 
@@ -105,8 +109,9 @@ impl Clocks {
 
     /// Estimates the time.
     ///
-    /// With three peers or more, it is the median of the node's own clock and theirs. A minority of wrong clocks then
-    /// has no effect. Even if half of all clocks are wrong, nodes with right clocks are not affected.
+    /// Clocks that are [plainly wrong](Self::left_out) do not count. With three peers or more, the time is the median
+    /// of the node's own clock and theirs. A minority of wrong clocks then has no effect. Even if half of all clocks
+    /// are wrong, nodes with right clocks are not affected.
     ///
     /// With fewer peers, nobody can tell whose clock is wrong. Messages then get the time of the earliest clock and are
     /// judged by the latest one. So two nodes whose clocks are a year apart can talk in order, and neither treats the
@@ -114,33 +119,81 @@ impl Clocks {
     /// with the slower clock may not follow what the other one wrote before they met, and then its answers come before
     /// that.
     pub fn read(&self, now: Now) -> Clock {
-        let own = now.wall_ms.min(Timestamp::MAX.millis());
-        let mono = mono_ms(now);
-        let mut clocks: Vec<u64> =
-            self.offsets_ms.values().map(|offset| u64::try_from(offset.saturating_add(mono)).unwrap_or(0)).collect();
-        let peers = clocks.len();
-        clocks.push(own);
+        self.estimate(now, |_| None)
+    }
+
+    /// Like [`Clocks::read`], but the author's messages in the room count, too, so that a clock that has fallen back
+    /// does not start a branch.
+    ///
+    /// If no clock is set, the newest of them tells the time. One that is up to a day ahead is followed, unless a peer
+    /// confirms the time.
+    pub fn read_in(&self, now: Now, room: &Room) -> Clock {
+        self.estimate(now, |upper| room.newest_own_to(upper).map(Timestamp::millis))
+    }
+
+    /// Returns the peers whose clocks are plainly wrong: those before 2020, and one of two peers if the other agrees
+    /// with this node.
+    pub fn left_out(&self, now: Now) -> impl Iterator<Item = &Peer> {
+        let is_wrong = self.is_wrong(now);
+        self.of_peers(now).filter(move |(_, clock)| is_wrong(*clock)).map(|(peer, _)| peer)
+    }
+
+    fn is_wrong(&self, now: Now) -> impl Fn(u64) -> bool {
+        let set = || self.of_peers(now).map(|(_, clock)| clock).filter(|clock| *clock >= EARLIEST_MS);
+        let is_outvoted = set().count() == 2 && set().any(|clock| agree(clock, now.wall_ms));
+        move |clock| clock < EARLIEST_MS || (is_outvoted && !agree(clock, now.wall_ms))
+    }
+
+    fn of_peers(&self, now: Now) -> impl Iterator<Item = (&Peer, u64)> {
+        let clock = move |offset: i64| u64::try_from(offset.saturating_add(mono_ms(now))).unwrap_or(0);
+        self.offsets_ms.iter().map(move |(peer, offset)| (peer, clock(*offset)))
+    }
+
+    /// `newest_own` returns the milliseconds of the author's newest message up to a time.
+    fn estimate(&self, now: Now, newest_own: impl Fn(Timestamp) -> Option<u64>) -> Clock {
+        let (system, is_wrong) = (now.wall_ms.min(Timestamp::MAX.millis()), self.is_wrong(now));
+        let mut clocks: Vec<u64> = self.of_peers(now).map(|(_, clock)| clock).collect();
         clocks.sort_unstable();
+        let counted: Vec<u64> = clocks.iter().copied().filter(|clock| !is_wrong(*clock)).collect();
+        let own = match system {
+            EARLIEST_MS.. => system,
+            _ if counted.is_empty() => newest_own(Timestamp::MAX).filter(|time| *time >= EARLIEST_MS).unwrap_or(system),
+            _ => median(&counted, system),
+        };
+        // Where nothing is set, wrong clocks still keep the order.
+        if own >= EARLIEST_MS {
+            clocks = counted;
+        }
+        let has_quorum = clocks.len() >= QUORUM;
+        let is_confirmed = has_quorum || clocks.iter().any(|clock| agree(*clock, own));
+        clocks.insert(clocks.partition_point(|clock| *clock < own), own);
         let (earliest, latest) = (clocks.first().copied().unwrap_or(own), clocks.last().copied().unwrap_or(own));
 
-        let (stamp, judge, follow, reference) = if peers >= QUORUM {
+        let (stamp, judge, follow, reference) = if has_quorum {
             let median = median(&clocks, own);
             (median, median, median, median)
         } else {
-            let farthest = if latest - own > own - earliest { latest } else { earliest };
+            let farthest = if latest.abs_diff(system) > earliest.abs_diff(system) { latest } else { earliest };
             (earliest, latest, own, farthest)
         };
         let follow = if Bug::FollowsFuture.is_planted() { Timestamp::MAX.millis() } else { follow };
         let limit = |margin| Timestamp::end_of_millis(follow.saturating_add(FUTURE_LIMIT_MS - margin));
-        let off = i64::try_from(own).unwrap_or(i64::MAX) - i64::try_from(reference).unwrap_or(i64::MAX);
+        // The limit for others stays. If it moved too, they could drag the node along step by step.
+        let ahead = newest_own(Timestamp::end_of_millis(own + OWN_AHEAD_MS)).filter(|_| !is_confirmed);
+        let ahead = Timestamp::end_of_millis(ahead.map_or(0, |time| time + OWN_MARGIN_MS));
+        let off = i64::try_from(system).unwrap_or(i64::MAX) - i64::try_from(reference).unwrap_or(i64::MAX);
         Clock {
             stamp_ms: stamp,
-            horizon: Timestamp::end_of_millis(judge.saturating_add(FUTURE_LIMIT_MS)),
+            horizon: Timestamp::end_of_millis(judge.saturating_add(FUTURE_LIMIT_MS)).max(ahead),
             follow: limit(OTHERS_MARGIN_MS),
-            follow_own: limit(OWN_MARGIN_MS),
+            follow_own: limit(OWN_MARGIN_MS).max(ahead),
             off_ms: (off.unsigned_abs() > CLOCK_OFF_MS).then_some(off),
         }
     }
+}
+
+fn agree(one: u64, other: u64) -> bool {
+    one.abs_diff(other) <= CLOCK_OFF_MS
 }
 
 /// Returns the median of sorted clocks. If two are in the middle, it is the one nearer to the node's own clock. So a
@@ -214,6 +267,59 @@ mod tests {
         }
         // Three wrong clocks do outvote two right ones.
         assert_eq!(read(5, &[0, year, year, year]).stamp_ms, NOW + YEAR);
+    }
+
+    #[test]
+    fn clocks_before_2020_do_not_count() {
+        let unset = -(NOW as i64);
+        for peers in [&[unset][..], &[0, unset], &[unset; 3], &[0, unset, unset, unset]] {
+            assert_eq!(read(0, peers), read(0, &[]), "{peers:?}");
+        }
+        for peers in [&[0][..], &[0, 0], &[0, unset], &[-(YEAR as i64), 0, YEAR as i64]] {
+            assert_eq!(read(unset, peers), Clock { off_ms: Some(unset), ..read(0, &[]) }, "{peers:?}");
+        }
+    }
+
+    #[test]
+    fn of_two_peers_the_one_that_agrees_decides() {
+        let close = CLOCK_OFF_MS as i64;
+        for wrong in [-close - 1, close + 1, -(YEAR as i64), YEAR as i64] {
+            assert_eq!(read(0, &[wrong, close]), read(0, &[close]));
+            assert_eq!(read(0, &[wrong, wrong]).off_ms, Some(-wrong), "two do not outvote the own clock");
+        }
+    }
+
+    #[test]
+    fn newest_own_message_stands_in_for_unset_clocks() {
+        let (now, mut clocks) = (Now { wall_ms: 5_000, ..Now::default() }, Clocks::default());
+        clocks.heard(now, &Peer::new(b"unset"), 4_000);
+        let clock = clocks.estimate(now, |_| Some(NOW));
+        assert_eq!(clock, Clock { off_ms: Some(5_000 - NOW as i64), ..read(0, &[]) });
+        assert_eq!(clocks.estimate(now, |_| Some(3_000)).stamp_ms, 4_000);
+    }
+
+    #[test]
+    fn own_message_a_day_ahead_is_followed_unless_the_clock_is_confirmed() {
+        let now = Now { wall_ms: NOW, ..Now::default() };
+        let hour = 3_600_000;
+        for (ahead, peers, is_followed) in [
+            (hour, &[][..], true),
+            (OWN_AHEAD_MS, &[], true),
+            (OWN_AHEAD_MS + 1, &[], false),
+            (hour, &[hour], true),
+            (hour, &[hour, hour], true),
+            (hour, &[0], false),
+            (hour, &[0, hour], false),
+            (3 * hour, &[hour, hour, hour], false),
+        ] {
+            let mut clocks = Clocks::default();
+            for (n, offset) in peers.iter().enumerate() {
+                clocks.heard(now, &Peer::new(&[n as u8]), NOW + offset);
+            }
+            let clock = clocks.estimate(now, |upper| Some(NOW + ahead).filter(|time| *time <= upper.millis()));
+            assert_eq!(clock.follow_own.millis() > NOW + ahead, is_followed, "{ahead} among {peers:?}");
+            assert!(clock.follow_own <= clock.horizon && clock.follow == clocks.read(now).follow);
+        }
     }
 
     #[test]

@@ -211,6 +211,11 @@ impl Room {
         self.sign_after(self.own.newest_to(&Key::last_of(clock.follow_own)), signer, clock, kind, body)
     }
 
+    /// Returns the time of the newest message of this node's author, up to a limit.
+    pub(crate) fn newest_own_to(&self, upper: Timestamp) -> Option<Timestamp> {
+        self.own.newest_to(&Key::last_of(upper)).map(|(key, _)| key.time)
+    }
+
     /// Like [`Room::sign`], for any author. `prev` is the key and sequence number of that author's last message.
     ///
     /// # Errors

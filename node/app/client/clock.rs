@@ -1,5 +1,8 @@
 //! Formats times for programs and for people.
 
+use std::sync::{Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
 use jiff::Timestamp;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
@@ -21,24 +24,36 @@ pub(crate) fn rfc3339(millis: u64) -> String {
     format!("{:.3}", timestamp(millis))
 }
 
+/// Returns the time zone that `TZ` names, or else the system's, which changes when a laptop travels.
+fn system_zone() -> TimeZone {
+    static KNOWN: Mutex<Option<(Instant, TimeZone)>> = Mutex::new(None);
+    let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
+    known.take_if(|(since, _)| since.elapsed() >= Duration::from_secs(1));
+    let read = || {
+        // Jiff would keep the old one for five minutes.
+        jiff::tz::reset_system_time_zone_cache();
+        (Instant::now(), TimeZone::system())
+    };
+    known.get_or_insert_with(read).1.clone()
+}
+
 /// Formats times in the user's time zone.
 #[derive(Clone, Debug)]
-pub(crate) struct Clock(TimeZone);
+pub(crate) struct Clock(fn() -> TimeZone);
 
 impl Clock {
-    /// Uses the time zone that `TZ` names, or else the system's.
     pub(crate) fn local() -> Self {
-        Self(TimeZone::system())
+        Self(system_zone)
     }
 
     #[cfg(test)]
     pub(crate) fn utc() -> Self {
-        Self(TimeZone::UTC)
+        Self(|| TimeZone::UTC)
     }
 
     /// Hours and minutes.
     pub(crate) fn time(&self, millis: u64) -> String {
-        timestamp(millis).to_zoned(self.0.clone()).strftime("%H:%M").to_string()
+        timestamp(millis).to_zoned(self.0()).strftime("%H:%M").to_string()
     }
 
     /// The day, hours and minutes.
@@ -48,7 +63,7 @@ impl Clock {
 
     /// Returns the day, to find out whether two times are on the same one.
     pub(crate) fn date(&self, millis: u64) -> Date {
-        timestamp(millis).to_zoned(self.0.clone()).date()
+        timestamp(millis).to_zoned(self.0()).date()
     }
 }
 

@@ -1,12 +1,12 @@
-//! What users are told about this computer's clock.
+//! What users are told about this computer's clock, and those of peers.
 //!
 //! Each room judges the clock by those of its own peers, and these may be wrong in different ways, or come and go. But
 //! this computer has one clock, and a user who has looked at it need not be told the same again. So each offset is
 //! reported once, until somebody sets the clock, or for a day.
 
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
-use distchat_crdt::clock::Now;
+use distchat_crdt::{AuthorId, clock::Now};
 
 /// Offsets that differ by less than this are the same to a user.
 const SAME: Duration = Duration::from_secs(30);
@@ -15,6 +15,8 @@ const MAX_TOLD: usize = 8;
 /// After this time, everything is reported again. Otherwise one peer that tells many times would keep users from ever
 /// hearing that their own clock is wrong.
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
+/// How long the warning about a peer waits for that peer's name.
+const NAME_WAIT: Duration = Duration::from_secs(2);
 
 /// The offsets that were reported since the clock was last set, or for a day.
 #[derive(Debug, Default)]
@@ -26,6 +28,8 @@ pub(crate) struct ClockWarnings {
     /// How far the clock was ahead of monotonic time. This changes when somebody sets the clock, and on systems whose
     /// monotonic time stands still while the computer sleeps.
     ahead: i64,
+    /// The peers whose clocks are left out, with the monotonic time at which that was noticed. `None` once reported.
+    peers: BTreeMap<AuthorId, Option<Duration>>,
 }
 
 impl ClockWarnings {
@@ -33,7 +37,7 @@ impl ClockWarnings {
     pub(super) fn is_news(&mut self, now: Now, off_ms: Option<i64>) -> bool {
         let ahead = millis(now.wall_ms.into()) - millis(now.mono.as_millis());
         if !is_same(self.ahead, ahead) || now.mono >= self.since + DAY {
-            *self = Self { offsets: Vec::new(), since: now.mono, ahead };
+            *self = Self { since: now.mono, ahead, ..Self::default() };
         }
         let Some(off_ms) = off_ms else { return false };
         let news = self.offsets.len() < MAX_TOLD && !self.offsets.iter().any(|told| is_same(*told, off_ms));
@@ -41,6 +45,17 @@ impl ClockWarnings {
             self.offsets.push(off_ms);
         }
         news
+    }
+
+    /// Takes a peer whose clock is left out. Returns the name by which to tell the user of it, if that is due.
+    pub(super) fn peer_news(&mut self, now: Now, author: AuthorId, nick: impl FnOnce() -> String) -> Option<String> {
+        if self.peers.len() < MAX_TOLD {
+            self.peers.entry(author).or_insert(Some(now.mono));
+        }
+        let noticed = self.peers.get_mut(&author).filter(|noticed| noticed.is_some())?;
+        let (nick, key) = (nick(), author.short());
+        noticed.take_if(|since| nick != key || now.mono >= *since + NAME_WAIT)?;
+        Some(if nick == key { key } else { format!("{nick} ({key})") })
     }
 }
 

@@ -1,7 +1,7 @@
 //! A clock that is a year off neither reorders answers nor blocks anybody. Nor does one that is set while people talk.
 
 use distchat_tests::{
-    Chat, Launch, Machine, PATIENCE,
+    Chat, Launch, Machine, PATIENCE, Terminal,
     clock::Clock,
     converge::{converged, reported},
     is_room, skip,
@@ -89,6 +89,52 @@ fn a_laptop_that_woke_in_another_year_chats_normally_once_its_clock_is_set() {
     assert_eq!(history.last(), Some(&premature));
     assert!(history.last().is_some_and(|message| message.future));
     assert_eq!(ann.fingerprint(), laptop.fingerprint());
+}
+
+#[test]
+fn host_that_boots_behind_continues_its_chain() {
+    if !skip::clocks_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let send = |clock: &str, text: &str| {
+        let sent = machine.chat("host").clock(clock).options(["send", "lobby", text, "--linger", "0"]).run(b"");
+        assert_eq!(sent.code, Some(0), "{sent:?}");
+    };
+    send("+0", "before the boot");
+    send("-40m", "alone");
+    let ann = machine.chat("ann").start();
+    send("-23h", "with a peer");
+    let host = machine.chat("host").clock("-40m").start();
+    assert!(!host.say_and_wait("in the chat").future);
+    let history = converged(&[&ann, &host], &reported([&ann, &host]), PATIENCE);
+    assert_eq!(texts(&history), ["before the boot", "alone", "with a peer", "in the chat"]);
+    assert!(history.iter().all(|message| !message.future), "{history:?}");
+    let members = ann.ask("/who", "members");
+    assert!(members["members"].as_array().unwrap().iter().all(|member| member["forked"] == false), "{members}");
+}
+
+#[test]
+fn running_chat_follows_the_time_zone() {
+    let machine = Machine::loopback();
+    let (zone, draft) = (machine.directory().join("localtime"), machine.directory().join("next"));
+    // A TZif file of version 1 with one fixed offset.
+    let travel = |minutes: i32| {
+        let numbers = [0, 0, 0, 0, 1, 4, minutes * 60].map(i32::to_be_bytes).concat();
+        std::fs::write(&draft, [&b"TZif"[..], &[0; 16], &numbers, b"\0\0ABC\0"].concat()).unwrap();
+        std::fs::rename(&draft, &zone).unwrap();
+    };
+    travel(0);
+    let terminal = Terminal::start(machine.chat("ann").env("TZ", &format!(":{}", zone.display())), (100, 30));
+    terminal.wait_text("lobby");
+    let bob = machine.chat("bob").start();
+    let time = bob.say_and_wait("hello").time;
+    let [hour, minute] = [11..13, 14..16].map(|place| time[place].parse::<i32>().unwrap());
+    for offset in [0, 345, -210] {
+        travel(offset);
+        let minutes = (hour * 60 + minute + offset).rem_euclid(24 * 60);
+        terminal.wait_text(&format!("{:02}:{:02}", minutes / 60, minutes % 60));
+    }
 }
 
 #[test]

@@ -1,8 +1,8 @@
 //! Peers whose clocks stand in 1970 and 2100, one, two and three of them, around two users whose clocks are right.
 //!
 //! The two have talked before. The tests demand what PROTOCOL.md, section 5, promises. Up to two wrong clocks do
-//! nothing to them. Three outvote them for as long as they stay: the users are told, all messages still arrive and are
-//! kept, and it passes when they leave.
+//! nothing to them, nor do any number that were never set. Three others outvote them for as long as they stay: the users
+//! are told, all messages still arrive and are kept, and it passes when they leave.
 
 use distchat_tests::{
     Chat, Launch, Machine, Message, PATIENCE,
@@ -13,6 +13,7 @@ use distchat_tests::{
 use crate::common::texts;
 
 const LONG_AGO: &str = "@1970-01-03 00:00:00";
+const YEAR_BEHIND: &str = "-365d";
 const FAR_AHEAD: &str = "@2100-01-01 00:00:00";
 
 /// Ann and Bob, who have said something to each other, and peers with these clocks, which have met them both.
@@ -90,9 +91,7 @@ fn one_or_two_wrong_clocks_do_not_affect_two_right_ones() {
     if !skip::clocks_or_skip() {
         return;
     }
-    for clocks in
-        [&[LONG_AGO][..], &[FAR_AHEAD], &[LONG_AGO, LONG_AGO], &[FAR_AHEAD, FAR_AHEAD], &[LONG_AGO, FAR_AHEAD]]
-    {
+    for clocks in [&[YEAR_BEHIND][..], &[FAR_AHEAD], &[LONG_AGO; 3], &[FAR_AHEAD; 2], &[YEAR_BEHIND, FAR_AHEAD]] {
         let company = Company::of(clocks);
         for liar in &company.liars {
             liar.say_and_wait("what I say is kept, too");
@@ -114,6 +113,32 @@ fn one_or_two_wrong_clocks_do_not_affect_two_right_ones() {
     }
 }
 
+#[test]
+fn unset_clock_is_named_and_dates_nothing() {
+    if !skip::clocks_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let mut pi = machine.chat("pi").clock(LONG_AGO).start();
+    let [ann, bob] = ["ann", "bob"].map(|name| machine.chat(name).start());
+    [&ann, &bob, &pi].into_iter().for_each(|chat| wait_clocks(chat, 2));
+    pi.wait_told("this computer's clock", PATIENCE);
+    converse(&[&ann, &bob, &pi], "together");
+    let this_year = Machine::loopback().chat("apart").start().say_and_wait("now");
+    for chat in [&ann, &bob] {
+        let told = chat.wait_told("is behind, and is ignored", PATIENCE);
+        assert!(told.contains(&pi.author()[..8]), "{told}");
+        assert!(chat.events().iter().all(|event| event["code"] != "clock-off"), "{}", chat.report());
+    }
+    drop((ann, bob));
+    pi.stop();
+    pi.restart();
+    pi.say_and_wait("alone after a restart");
+    let history = pi.history();
+    assert_eq!(texts(&history)[6..], ["alone after a restart"]);
+    assert!(history.iter().all(|message| year(message) == year(&this_year) && !message.future), "{history:?}");
+}
+
 /// Returns a message from before there were any liars.
 fn history_of_before(company: &Company) -> Message {
     company.honest[0].wait_text(&company.before[0])
@@ -124,7 +149,7 @@ fn three_wrong_clocks_outvote_two_while_present_and_lose_nothing() {
     if !skip::clocks_or_skip() {
         return;
     }
-    for clock in [LONG_AGO, FAR_AHEAD] {
+    for clock in [YEAR_BEHIND, FAR_AHEAD] {
         let mut company = Company::of(&[clock; 3]);
         for chat in &company.honest {
             chat.wait_told("clock", PATIENCE);

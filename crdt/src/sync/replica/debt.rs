@@ -109,7 +109,7 @@ impl Replica {
 
     /// Says hello again once all known differences are settled, or backs off from the peer if nothing has come of them.
     pub(super) fn finish_round(&mut self, peer: &Peer) {
-        let horizon = self.clocks.read(self.now).horizon;
+        let horizon = self.clock(self.now).horizon;
         let helped = self.asking.transfer.as_mut().is_some_and(Transfer::was_helped);
         let Some(state) = self.peers.get_mut(peer) else { return };
         let Some(session) = &mut state.session else { return };

@@ -151,7 +151,7 @@ impl Replica {
 
     /// The current time, judged by this node's clock and those of its peers.
     pub fn clock(&self, now: Now) -> Clock {
-        self.clocks.read(now)
+        self.clocks.read_in(now, &self.room)
     }
 
     /// The peers that have entered the room, and their authors.
@@ -221,7 +221,7 @@ impl Replica {
     }
 
     fn post(&mut self, ticket: Ticket, said: Vec<(u32, Vec<u8>)>) {
-        let clock = self.clocks.read(self.now);
+        let clock = self.clock(self.now);
         let (commit, result) = self.room.say(self.signer.as_ref(), &clock, said);
         if commit.messages.is_empty() {
             self.out.push(Output::Said { ticket, messages: Vec::new(), error: result.err() });

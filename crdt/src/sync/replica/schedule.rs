@@ -105,7 +105,7 @@ impl Replica {
 
     pub(super) fn start_session(&mut self, peer: &Peer) {
         let nonce = self.random();
-        let horizon = self.clocks.read(self.now).horizon;
+        let horizon = self.clock(self.now).horizon;
         let Some(state) = self.peers.get_mut(peer) else { return };
         state.meet_at = None;
         state.greeted_at = self.now.mono;

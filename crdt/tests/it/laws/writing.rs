@@ -52,6 +52,7 @@ fn offset() -> impl Strategy<Value = i64> {
     prop_oneof![
         4 => Just(0),
         2 => -3 * MINUTE..3 * MINUTE,
+        1 => -25 * 60 * MINUTE..25 * 60 * MINUTE,
         1 => Just(-YEAR),
         1 => Just(YEAR),
         1 => -40 * YEAR..40 * YEAR,
@@ -107,7 +108,7 @@ impl Desk {
     }
 
     fn clock(&self) -> Clock {
-        self.clocks.read(self.now())
+        self.clocks.read_in(self.now(), &self.room)
     }
 
     fn step(&mut self, step: &Step) {

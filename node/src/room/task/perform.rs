@@ -209,15 +209,31 @@ impl Task {
         }
     }
 
-    /// Tells users when this computer's clock turns out to be off.
+    /// Tells users when this computer's clock turns out to be off, or a peer's.
     pub(super) fn tell_clock(&self, now: Now) {
         let off_ms = self.replica.clock(now).off_ms;
-        let news = self.shared.clock_warnings.lock().unwrap_or_else(PoisonError::into_inner).is_news(now, off_ms);
-        if let Some(offset_ms) = off_ms.filter(|_| news) {
+        let mut warnings = self.shared.clock_warnings.lock().unwrap_or_else(PoisonError::into_inner);
+        if let (true, Some(offset_ms)) = (warnings.is_news(now, off_ms), off_ms) {
             self.shared.events.emit(Event::ClockOff { offset_ms });
+        }
+        for peer in self.replica.clocks().left_out(now).filter(|_| off_ms.is_none()) {
+            let Some((_, author)) = self.replica.peers().find(|(other, _)| *other == peer) else { continue };
+            // Those who are here come first.
+            let members = || self.members(MAX_NAMED).into_iter().find(|member| member.author == author);
+            let nick = || members().map_or_else(|| author.short(), |member| member.nick);
+            if let Some(name) = warnings.peer_news(now, author, nick) {
+                let is_behind = self.replica.clock_offset_ms(now, peer).is_some_and(i64::is_negative);
+                let how = if is_behind { "behind" } else { "ahead" };
+                let message =
+                    format!("the clock of {name} is {how}, and is ignored; it should be set on that computer");
+                self.shared.events.emit(Event::Warning { code: "peer-clock-off".into(), message });
+            }
         }
     }
 }
+
+/// Among how many members the name of a peer with a wrong clock is looked for.
+const MAX_NAMED: usize = 1_000;
 
 pub(super) fn peer_id(peer: &Peer) -> Option<PeerId> {
     PeerId::from_bytes(peer.as_bytes()).ok()
