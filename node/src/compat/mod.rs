@@ -33,7 +33,7 @@ impl From<&Line> for Message {
             None => Form::Text,
         };
         let text = match &line.body {
-            Body::File(_) | Body::Unknown { .. } if !line.edited => line.body.to_string(),
+            Body::File(_) | Body::Unknown { .. } => line.body.to_string(),
             body => body.text().to_owned(),
         };
         let (id, time, nick) = (key.id, key.time, line.nick.clone());

@@ -70,9 +70,14 @@ fn read(reader: &RoomReader<'_>, selection: &Selection, horizon: Timestamp) -> R
     }
 }
 
-fn one(reader: &RoomReader<'_>, key: Key, horizon: Timestamp) -> Result<Option<StoredFile>, StoreError> {
+/// Returns the file with this key, without regard to its revisions.
+pub(super) fn as_shared(reader: &RoomReader<'_>, key: Key) -> Result<Option<SharedFile>, StoreError> {
     let message = reader.conn.prepare_cached(ONE)?.query_row(at(reader.room, &key), |row| Ok(reader.message(row, 2)));
-    let Some(mut file) = message.optional()?.flatten().as_ref().and_then(SharedFile::of) else { return Ok(None) };
+    Ok(message.optional()?.flatten().as_ref().and_then(SharedFile::of))
+}
+
+fn one(reader: &RoomReader<'_>, key: Key, horizon: Timestamp) -> Result<Option<StoredFile>, StoreError> {
+    let Some(mut file) = as_shared(reader, key)? else { return Ok(None) };
     let revision = revisions::read(reader, &[key].into(), horizon)?.remove(&key);
     let is_deleted = revision.as_ref().is_some_and(|revision| revision.deleted);
     file.caption = revision.map_or(file.caption, |revision| revision.text);

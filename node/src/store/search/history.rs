@@ -23,6 +23,7 @@ use crate::model::{
 use crate::store::{
     RoomNo, StoreError, StoredMessage,
     error::Closed,
+    files,
     guard::Patience,
     keys, query,
     repair::{salvage, suspects::SuspectRooms},
@@ -60,6 +61,7 @@ pub(super) struct Text {
     pub(super) document: Option<String>,
     /// The line that it edits or retracts.
     revises: Option<Key>,
+    pub(super) is_file: bool,
 }
 
 /// The source of the messages, and where to report damage.
@@ -187,9 +189,17 @@ impl History {
                 let (kind, body) = (message.kind(), message.body());
                 let document = searchable_text(kind, body).map(|text| tokens::document(room, &message.author(), &text));
                 let revises = kinds::target(&message).filter(|_| Role::of(kind).is_revision());
-                Some(Text { key: *key, document, revises })
+                Some(Text { key: *key, document, revises, is_file: kind == kind::FILE })
             })?;
-            Ok(texts.into_iter().map(|(_, text)| text).collect())
+            let named = |(_, mut text): (Key, Text)| {
+                if let Some(line) = text.revises
+                    && let Some(file) = files::as_shared(reader, line)?
+                {
+                    text.document = text.document.map(|caption| tokens::with_name(caption, &file.name));
+                }
+                Ok(text)
+            };
+            texts.into_iter().map(named).collect()
         })
     }
 
@@ -203,6 +213,13 @@ impl History {
             groups.iter().map(|lines| superseded::read(reader, lines, horizon)).collect()
         })?;
         Ok(found.into_iter().flat_map(Vec::into_iter).flatten().collect())
+    }
+
+    /// Returns the edit or retraction that holds for a line.
+    pub(super) fn revision(&self, room: RoomNo, line: Key) -> Result<Option<Key>, StoreError> {
+        let horizon = horizon();
+        let read = self.read_room(room, move |reader| revisions::read(reader, &[line].into(), horizon))?;
+        Ok(read.and_then(|read| Some(read.get(&line)?.key)))
     }
 
     /// Returns the line with this key, if it is held and can be read.
@@ -240,8 +257,14 @@ fn hit(reader: &RoomReader<'_>, found: Key) -> Result<Option<StoredHit>, StoreEr
     let Some(row) = rows.next()? else { return Ok(None) };
     let Some(mut message) = query::line(reader, row)? else { return Ok(None) };
     if let Some(revision) = revision {
-        message.kind = if message.kind == kind::FILE { kind::TEXT } else { message.kind };
-        message.body.truncate(if message.kind == kind::REPLY { KEY_LEN } else { 0 });
+        let kept = match message.kind {
+            kind::REPLY => KEY_LEN,
+            // The caption is the end of a manifest.
+            kind::FILE => Manifest::read(&message.body).map_or(0, |file| message.body.len() - file.caption.len()),
+            _ => 0,
+        };
+        message.kind = if message.kind == kind::FILE && kept == 0 { kind::TEXT } else { message.kind };
+        message.body.truncate(kept);
         message.body.extend(revision.text.bytes());
     }
     // Skip a room with an invalid name: nobody could open it.

@@ -18,7 +18,7 @@ use crate::util::durable;
 /// Marks the file as an index of this program ("DChs").
 const APPLICATION: i64 = 0x4443_6873;
 /// An index of any other version is built anew.
-pub(super) const VERSION: i64 = 3;
+pub(super) const VERSION: i64 = 4;
 
 /// An entry's time is null if it equals its place, so the index `moved` only has entries that were moved elsewhere. The
 /// texts are in the history, and results are not ranked, so FTS5 stores neither texts nor their lengths. It does store
@@ -51,6 +51,8 @@ pub(super) const FIND: &str = "SELECT entry.place, entry.room, coalesce(entry.ti
 /// The same without any words.
 const ALL: &str = "SELECT place, room, coalesce(time, place), id
     FROM entry WHERE place BETWEEN ?2 AND ?3 ORDER BY place DESC LIMIT ?4";
+const INSERT: &str = "INSERT INTO line (rowid, text) VALUES (?, ?)";
+const DELETE: &str = "INSERT INTO line (line, rowid, text) VALUES ('delete', ?, ?)";
 const AT: &str = "SELECT room, time, id FROM entry WHERE place = ?";
 pub(super) const MOVED: &str = "SELECT place FROM entry INDEXED BY moved WHERE room = ? AND time = ? AND id = ?";
 
@@ -166,7 +168,7 @@ impl Index {
 
         // FTS5 buffers rows in memory as long as they ascend.
         lines.sort_unstable();
-        let mut insert = tx.prepare_cached("INSERT INTO line (rowid, text) VALUES (?, ?)")?;
+        let mut insert = tx.prepare_cached(INSERT)?;
         for (place, text) in lines {
             insert.execute(params![place, text])?;
         }
@@ -189,8 +191,23 @@ impl Index {
     /// Removes the words at a place. FTS5 stores no texts, so it needs the document again. The entry stays.
     pub(super) fn erase(&mut self, place: i64, document: &str) -> rusqlite::Result<()> {
         self.is_log_stale = true;
-        let mut delete = self.conn.prepare_cached("INSERT INTO line (line, rowid, text) VALUES ('delete', ?, ?)")?;
-        delete.execute(params![place, document]).map(drop)
+        let document = self.without_name(place, document)?.unwrap_or(document);
+        self.conn.prepare_cached(DELETE)?.execute(params![place, document]).map(drop)
+    }
+
+    /// Adds the name of a file to its new caption, if that was taken in before the file had arrived.
+    pub(super) fn add_name(&mut self, place: i64, document: &str) -> rusqlite::Result<()> {
+        let Some(caption) = self.without_name(place, document)? else { return Ok(()) };
+        let tx = Transaction::new_unchecked(&self.conn, TransactionBehavior::Immediate)?;
+        tx.execute(DELETE, params![place, caption])?;
+        tx.execute(INSERT, params![place, document])?;
+        tx.commit()
+    }
+
+    /// Returns the document without the name of its file, if the index has it so.
+    fn without_name<'a>(&self, place: i64, document: &'a str) -> rusqlite::Result<Option<&'a str>> {
+        let Some(caption) = tokens::without_name(document) else { return Ok(None) };
+        Ok(self.find(&format!("\"{}\"", tokens::NAME), (place, place), 1)?.is_empty().then_some(caption))
     }
 
     /// Empties the write-ahead log, if it may have words that were erased.

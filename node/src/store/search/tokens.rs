@@ -78,6 +78,19 @@ pub(super) fn document(room: RoomNo, author: &AuthorId, text: &str) -> String {
     document
 }
 
+/// In the document of a file's new caption, this token comes before the file's name.
+pub(super) const NAME: &str = "@n";
+
+/// Adds the name of a file to the document of its new caption.
+pub(super) fn with_name(document: String, name: &str) -> String {
+    tokens(name).into_iter().fold(format!("{document} {NAME}"), |document, (_, token)| document + " " + &token)
+}
+
+/// Returns what [`with_name`] was given, if this is its result.
+pub(super) fn without_name(document: &str) -> Option<&str> {
+    document.split_once(&format!(" {NAME}")).map(|(caption, _)| caption)
+}
+
 /// No text has such a token, because `@` is punctuation.
 pub(super) fn of_room(room: RoomNo) -> String {
     format!("@r{}", room.0)

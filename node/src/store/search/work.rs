@@ -310,11 +310,20 @@ impl Work {
         texts.reverse();
         let superseded = history.superseded(number, &texts)?;
         texts.iter_mut().filter(|text| superseded.contains(&text.key)).for_each(|text| text.document = None);
+        let document = |key| {
+            history.texts(number, vec![key], 0).map(|texts| texts.into_iter().flatten().find_map(|text| text.document))
+        };
         // This comes first: after a crash in between, the revision is still missing, and it is done again.
-        for key in superseded {
+        for &key in &superseded {
             if let Some(place) = self.index.place_of_words(number, key)? {
-                let old = history.texts(number, vec![key], 0)?.into_iter().flatten().find_map(|text| text.document);
-                old.map_or(Ok(()), |document| self.index.erase(place, &document))?;
+                document(key)?.map_or(Ok(()), |old| self.index.erase(place, &old))?;
+            }
+        }
+        for file in texts.iter().filter(|text| text.is_file && superseded.contains(&text.key)) {
+            if let Some(edit) = history.revision(number, file.key)?
+                && let Some(place) = self.index.place_of_words(number, edit)?
+            {
+                document(edit)?.map_or(Ok(()), |named| self.index.add_name(place, &named))?;
             }
         }
         room.taken_in = self.index.take_in(number, &room.name, &texts)?;

@@ -267,3 +267,35 @@ proptest! {
         })?;
     }
 }
+
+#[tokio::test]
+async fn name_is_found_with_the_new_caption_in_any_order_of_arrival() {
+    use distchat_crdt::file::{ContentId, Manifest};
+
+    let content = ContentId { root: distchat_crdt::FileRoot([1; 32]), size: 5 };
+    let manifest = Manifest { content, name: "budget.pdf".into(), media_type: String::new(), caption: "draft".into() };
+    let file = message(0, 0, 10, kind::FILE, &manifest.body().unwrap());
+    let revise =
+        |time, kind, text: &str| message(0, 0, time, kind, &[&file.key().to_bytes(), text.as_bytes()].concat());
+    let all = [file.clone(), revise(20, kind::EDIT, "second"), revise(30, kind::EDIT, "final")];
+    for order in [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]] {
+        let store = Store::open_waiting(None);
+        let room = store.room(&name("general")).await.unwrap();
+        for at in order {
+            save(&store, room, vec![all[at].clone()]).await.unwrap();
+            complete(&store).await;
+        }
+        for (words, count) in [("budget final", 1), ("\"budget\"", 1), ("draft", 0), ("second", 0)] {
+            assert_eq!(lines(&store, words).await.len(), count, "{words} in {order:?}");
+        }
+        save(&store, room, vec![revise(40, kind::RETRACTION, "")]).await.unwrap();
+        complete(&store).await;
+        assert_eq!(lines(&store, "budget").await, [""; 0]);
+        // This fails if a word is left.
+        let check = "CREATE VIRTUAL TABLE temp.words USING fts5vocab(main, line, instance);
+            CREATE TEMP TABLE rest (term CHECK (term IS NULL));
+            INSERT INTO rest SELECT term FROM words;";
+        store.indexer().sql(check).await;
+        store.close().await;
+    }
+}
