@@ -7,6 +7,7 @@ pub(crate) use windows::Signals;
 
 #[cfg(unix)]
 mod unix {
+    use std::io::IsTerminal;
     use std::task::Poll;
 
     use tokio::signal::unix::{Signal, SignalKind, signal};
@@ -15,13 +16,16 @@ mod unix {
     pub(crate) struct Signals(Vec<Signal>);
 
     impl Signals {
-        /// Replaces the system's default reaction. The loss of the terminal counts only for a chat in one: a program
-        /// started with `nohup` is meant to survive it.
+        /// Replaces the system's default reaction. A program started with `nohup` survives the loss of its terminal,
+        /// unless it is a chat in it.
         pub(crate) fn listen(terminal: bool) -> std::io::Result<Self> {
             let mut signals = vec![signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?];
+            // The default reaction would leave unfinished files behind, and would not restore the terminal.
+            if terminal || !ignores_hangup() {
+                signals.push(signal(SignalKind::hangup())?);
+            }
             if terminal {
-                // The default reaction would not restore the terminal.
-                signals.extend([signal(SignalKind::hangup())?, signal(SignalKind::quit())?]);
+                signals.push(signal(SignalKind::quit())?);
             }
             Ok(Self(signals))
         }
@@ -34,6 +38,14 @@ mod unix {
             })
             .await;
         }
+    }
+
+    /// Whether the program was started with SIGHUP ignored. Only Linux tells that to safe code. Elsewhere, `nohup` is
+    /// known by taking the terminal away from stderr.
+    fn ignores_hangup() -> bool {
+        let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+        let mask = status.lines().find_map(|line| u128::from_str_radix(line.strip_prefix("SigIgn:")?.trim(), 16).ok());
+        mask.map_or_else(|| !std::io::stderr().is_terminal(), |mask| mask & 1 == 1)
     }
 }
 
