@@ -148,6 +148,10 @@ impl FileCopy {
     /// Gives the file its full length, with holes where the system has them. Blocks.
     pub(super) fn allocate(&self) -> Result<(), FileError> {
         self.check_space()?;
+        #[cfg(windows)]
+        if let Location::Disk(path) = &*lock(&self.location) {
+            make_sparse(path, self.id.content.size);
+        }
         if let Medium::Disk(file) = self.open(true)?.medium {
             file.set_len(blob::stored_size(self.id.content))?;
         }
@@ -208,5 +212,23 @@ impl FileCopy {
             Location::Disk(path) => durable::remove(&path),
             Location::Memory(_) | Location::Removed => Ok(()),
         }
+    }
+}
+
+/// Lets a large file have holes. Otherwise NTFS fills it with zeros up to the first write, which is at its end. The call
+/// for this is unsafe, so the system's own tool makes it. If that fails, the fetch only starts later. Blocks.
+#[cfg(windows)]
+fn make_sparse(path: &Path, size: u64) {
+    use std::os::windows::process::CommandExt;
+
+    /// Below this size, the zeros take less time than starting a program.
+    const LARGE: u64 = 32 << 20;
+    const CREATE_NO_WINDOW: u32 = 0x0800_0000;
+
+    let Some(system) = std::env::var_os("SystemRoot").filter(|_| size >= LARGE) else { return };
+    let mut tool = std::process::Command::new(Path::new(&system).join(r"System32\fsutil.exe"));
+    let ended = tool.args(["sparse", "setflag"]).arg(path).creation_flags(CREATE_NO_WINDOW).output();
+    if !ended.as_ref().is_ok_and(|ended| ended.status.success()) {
+        tracing::info!(path = %path.display(), ?ended, "a copy cannot be made sparse");
     }
 }
