@@ -1,4 +1,4 @@
-//! A small file system that a test can fill.
+//! Small file systems: one that a test can fill, and one without links.
 
 use std::{
     fs::{self, File},
@@ -9,7 +9,7 @@ use std::{
 
 use tempfile::TempDir;
 
-/// A file system in memory, a few megabytes large. Dropping it unmounts it.
+/// A file system, a few megabytes large. Dropping it unmounts it.
 pub struct SmallDisk {
     place: TempDir,
 }
@@ -28,6 +28,22 @@ impl SmallDisk {
             Ok(output) if output.status.success() => Ok(Self { place }),
             Ok(output) => Err(format!("no disk can be mounted: {}", String::from_utf8_lossy(&output.stderr).trim())),
             Err(error) => Err(format!("no disk can be mounted: {error}")),
+        }
+    }
+
+    /// Mounts exFAT through FUSE, as on a USB stick: it has no links, and ignores case.
+    ///
+    /// # Errors
+    /// If it cannot be mounted. The text says why.
+    pub(crate) fn exfat() -> Result<Self, String> {
+        let place = tempfile::Builder::new().prefix("dct-disk-").tempdir().map_err(|error| error.to_string())?;
+        // The loop device keeps the image until it is unmounted.
+        let image = tempfile::NamedTempFile::new().map_err(|error| error.to_string())?;
+        let script = r#"truncate -s 16M "$0" && mkfs.exfat "$0" && mount -t exfat-fuse -o loop "$0" "$1""#;
+        match Command::new("sh").args(["-c", script]).args([image.path(), place.path()]).output() {
+            Ok(output) if output.status.success() => Ok(Self { place }),
+            Ok(output) => Err(format!("needs exFAT through FUSE: {}", String::from_utf8_lossy(&output.stderr).trim())),
+            Err(error) => Err(format!("needs exFAT through FUSE: {error}")),
         }
     }
 

@@ -27,6 +27,12 @@ pub fn small_disk_or_skip(bytes: u64) -> Option<SmallDisk> {
     allowed(&disk.as_ref().map(|_| ()).map_err(String::clone)).then(|| disk.ok()).flatten()
 }
 
+/// Returns a volume without hard links, or `None` if the test must be skipped.
+pub fn exfat_or_skip() -> Option<SmallDisk> {
+    let disk = SmallDisk::exfat();
+    allowed(&disk.as_ref().map(|_| ()).map_err(String::clone)).then(|| disk.ok()).flatten()
+}
+
 /// Returns a disk for this machine that fails on demand, or `None` if none can be made.
 #[cfg(unix)]
 pub fn faulty_disk_or_skip(machine: &Machine) -> Option<faults::FaultyDisk> {

@@ -1,9 +1,11 @@
 //! Files, with the real program.
 
+mod choosing;
 mod commands;
 mod faults;
 mod liars;
 pub(crate) mod photos;
+mod saving;
 mod screen;
 mod transfers;
 
@@ -35,6 +37,27 @@ fn folder(launch: &Launch, name: &str) -> PathBuf {
     let folder = launch.profile_dir().with_extension(name);
     fs::create_dir_all(&folder).unwrap();
     folder
+}
+
+/// Makes a folder of this user. Each file has its path as its content.
+fn tree(launch: &Launch, name: &str, files: &[&str]) -> PathBuf {
+    let top = folder(launch, "out").join(name);
+    for file in files {
+        fs::create_dir_all(top.join(file).parent().unwrap()).unwrap();
+        fs::write(top.join(file), file).unwrap();
+    }
+    top
+}
+
+/// Starts the program through another one, which replaces itself with it.
+fn wrapped(launch: &Launch, wrapper: &str) -> Launch {
+    let (script, program) = (folder(launch, "bin").join("distchat"), PathBuf::from(launch.command().get_program()));
+    let lines = format!("#!/bin/sh\nexec {wrapper} '{}' \"$@\"\n", program.display());
+    // A file cannot be run while a child of this process has inherited it open for writing.
+    let mut write = std::process::Command::new("sh");
+    write.args(["-c", r#"printf %s "$1" >"$0" && chmod +x "$0""#, text(&script), &lines]);
+    assert!(write.status().unwrap().success());
+    launch.clone().program(script)
 }
 
 fn text(path: &Path) -> &str {

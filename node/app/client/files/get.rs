@@ -1,22 +1,21 @@
-//! Fetches a file, and saves it. It appears under its name only when it is whole, and replaces nothing.
+//! Fetches one file, and saves or unpacks it.
 
-use std::io::{self, ErrorKind, Write};
+use std::io::{self, Cursor, ErrorKind, Read, Write};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use distchat_node::{FileError, FileState, SharedFile};
-use tempfile::NamedTempFile;
+use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep};
 
-use super::{Progress, blocking};
+use super::part::{self, Part};
+use super::{Progress, blocking, extract};
 use crate::client::rpc::{Problem, Room};
 
 /// How often the fetch is looked at.
 const POLL_INTERVAL: Duration = Duration::from_millis(40);
 /// After how long without a holder the user is told. A node that has just started has not met its peers yet.
 const NO_HOLDER: Duration = Duration::from_secs(3);
-/// How many numbered names are tried if a name is taken.
-const NUMBERS: usize = 10_000;
 
 /// Where a file is saved.
 #[derive(Clone, Debug)]
@@ -28,13 +27,16 @@ pub(crate) enum Target {
     Stdout,
 }
 
-impl Target {
-    /// The user's folder for downloads if there is one, or else the current folder. Blocks.
-    pub(crate) fn downloads() -> Self {
-        let usual = std::env::home_dir().map(|home| home.join("Downloads")).filter(|folder| folder.is_dir());
-        Self::Folder(usual.unwrap_or_else(|| ".".into()))
-    }
+/// Where a file has gone.
+#[derive(Debug, Default)]
+pub(super) struct Saved {
+    /// `None` for stdout.
+    pub(super) path: Option<PathBuf>,
+    /// The entries of an archive that were not unpacked.
+    pub(super) left_out: Vec<String>,
+}
 
+impl Target {
     /// What a user means by a path. Blocks.
     pub(crate) fn at(path: PathBuf) -> Result<Self, Problem> {
         match path.to_str() {
@@ -54,67 +56,120 @@ impl Target {
         }
     }
 
-    /// Creates the file that is written first. Blocks.
-    fn begin(&self) -> io::Result<Option<NamedTempFile>> {
-        let folder = match self {
-            Self::Folder(folder) => std::fs::create_dir_all(folder).map(|()| folder.as_path())?,
-            Self::File(path) => path.parent().unwrap_or(path),
-            Self::Stdout => return Ok(None),
-        };
-        // Unlike tempfile's own files, this one gets the usual permissions.
-        let create = |path: &Path| std::fs::File::create_new(path);
-        tempfile::Builder::new().prefix(".distchat-").suffix(".part").make_in(folder, create).map(Some)
+    /// Blocks.
+    fn begin(&self) -> io::Result<Option<Part>> {
+        match self {
+            Self::Folder(folder) => std::fs::create_dir_all(folder).and_then(|()| Part::create(folder)).map(Some),
+            Self::File(path) => Part::create(path.parent().unwrap_or(path)).map(Some),
+            Self::Stdout => Ok(None),
+        }
     }
 
-    /// Gives the file its name. Blocks.
-    fn finish(&self, mut part: NamedTempFile, name: &str) -> io::Result<PathBuf> {
-        part.as_file().sync_all()?;
-        for number in 0..NUMBERS {
-            let path = match self {
-                Self::Folder(folder) => folder.join(numbered(name, number)),
-                _ => self.path().to_owned(),
-            };
-            match part.persist_noclobber(&path) {
-                Ok(_) => return std::path::absolute(path),
-                Err(failed) if failed.error.kind() == ErrorKind::AlreadyExists && matches!(self, Self::Folder(_)) => {
-                    part = failed.file;
-                }
-                Err(failed) => return Err(failed.error),
-            }
-        }
-        Err(ErrorKind::AlreadyExists.into())
+    /// Writes the content into the part, and then gives it its name. Blocks.
+    fn write(&self, part: &part::Writer, mut content: Content, name: &str, extracts: bool) -> io::Result<Saved> {
+        let (whole, name, left_out) = if extracts {
+            let unpacked = extract::unpack(content, name, part)?;
+            (unpacked.folder, unpacked.name, unpacked.left_out)
+        } else {
+            let (path, mut file) = part.file(Path::new("content"), 0o666)?;
+            content.copy_to(&mut file)?;
+            file.sync_all()?;
+            (path, name.to_owned(), Vec::new())
+        };
+        let place = |path: PathBuf| part.move_out(&whole, &path).and_then(|()| std::path::absolute(path));
+        let path = match self {
+            Self::Folder(folder) => part::with_free_name(&name, |name| place(folder.join(name))),
+            _ => place(self.path().to_owned()),
+        };
+        Ok(Saved { path: Some(path?), left_out })
     }
 }
 
-/// Returns where the file is, or `None` if it went to stdout.
-pub(crate) async fn get(
+/// The content of a file, as it comes from the node. Reading blocks, and fails if the content is cut off.
+struct Content {
+    pieces: mpsc::Receiver<Vec<u8>>,
+    piece: Cursor<Vec<u8>>,
+    /// How many bytes are still to come.
+    left: u64,
+}
+
+impl Content {
+    fn next(&mut self) -> io::Result<Option<Vec<u8>>> {
+        if self.left == 0 {
+            return Ok(None);
+        }
+        let piece = self.pieces.blocking_recv().ok_or_else(|| io::Error::other("the transfer has ended"))?;
+        self.left = self.left.saturating_sub(piece.len() as u64);
+        Ok(Some(piece))
+    }
+
+    fn copy_to(&mut self, to: &mut impl Write) -> io::Result<()> {
+        while let Some(piece) = self.next()? {
+            to.write_all(&piece)?;
+        }
+        to.flush()
+    }
+}
+
+impl Read for Content {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        if self.piece.position() == self.piece.get_ref().len() as u64 {
+            self.piece = Cursor::new(self.next()?.unwrap_or_default());
+        }
+        self.piece.read(buffer)
+    }
+}
+
+/// Fetches a file, and saves it. If this is cancelled or fails, nothing of it stays in the target.
+pub(super) async fn get(
     room: &Room,
     file: &SharedFile,
-    target: Target,
+    target: &Target,
+    extracts: bool,
     mut progress: impl FnMut(Progress) -> Result<(), Problem>,
-) -> Result<Option<PathBuf>, Problem> {
+) -> Result<Saved, Problem> {
     // A folder that cannot be written to is an error before the fetch, which may take hours.
-    in_target(&target, |target| target.begin().map(drop)).await?;
+    in_target(target, |target| target.begin().map(drop)).await?;
     fetch(room, file, &mut progress).await?;
-    let mut part = in_target(&target, Target::begin).await?;
-    let (mut done, mut bytes) = (0, Vec::new());
-    while done < file.size || !bytes.is_empty() {
-        let write = move |_: &Target| match &mut part {
-            Some(file) => file.write_all(&bytes).map(|()| part),
-            None => io::stdout().write_all(&bytes).and_then(|()| io::stdout().flush()).map(|()| part),
+    // It stays here, since the program may end without waiting for the thread that writes.
+    let part = in_target(target, Target::begin).await?;
+    let (sender, pieces) = mpsc::channel(1);
+    let (writer, name, to) = (part.as_ref().map(Part::writer), file.name.clone(), target.clone());
+    let mut content = Content { pieces, piece: Cursor::default(), left: file.size };
+    let writing = blocking(move || {
+        let written = match writer {
+            Some(writer) => to.write(&writer, content, &name, extracts),
+            None => content.copy_to(&mut io::stdout()).map(|()| Saved::default()),
         };
-        let (written, read) = tokio::join!(in_target(&target, write), room.read_file(file.key, done));
-        (part, bytes) = match read {
-            Err(problem) if [FileError::Damaged.code(), FileError::NotHeld.code()].contains(&&*problem.code) => {
-                (written?, fetch(room, file, &mut progress).await.map(|()| Vec::new())?)
+        written.map_err(|error| match error.kind() {
+            ErrorKind::InvalidData if extracts => Problem::new(
+                "unreadable",
+                format!("{name} is not unpacked: {error}; without --extract it is saved as it is"),
+            ),
+            _ => unwritable(to.path())(error),
+        })
+    });
+    let reading = async {
+        let mut done = 0;
+        while done < file.size {
+            let piece = match room.read_file(file.key, done).await {
+                Err(problem) if [FileError::Damaged.code(), FileError::NotHeld.code()].contains(&&*problem.code) => {
+                    fetch(room, file, &mut progress).await?;
+                    continue;
+                }
+                read => read?.0,
+            };
+            done += piece.len() as u64;
+            // The writer has failed, or has reached the end of the archive.
+            if sender.send(piece).await.is_err() {
+                break;
             }
-            read => (written?, read?.0),
-        };
-        done += bytes.len() as u64;
-        progress(Progress::Saving(done))?;
-    }
-    let name = file.name.clone();
-    in_target(&target, move |target| part.map(|part| target.finish(part, &name)).transpose()).await
+            progress(Progress::Saving(done))?;
+        }
+        Ok(())
+    };
+    let (saved, ()) = tokio::try_join!(writing, Box::pin(reading))?;
+    Ok(saved)
 }
 
 /// Waits until the node holds the file.
@@ -158,10 +213,4 @@ fn unwritable(path: &Path) -> impl FnOnce(io::Error) -> Problem + '_ {
         ErrorKind::BrokenPipe => Problem::new("unread", "the reader has closed the pipe"),
         _ => Problem::new("unwritable", format!("the file cannot be saved to {}: {error}", path.display())),
     }
-}
-
-/// Puts a number before the extension: `a (1).tar.gz`.
-fn numbered(name: &str, number: usize) -> String {
-    let (stem, extension) = name.split_at(name.rfind(".tar.").or(name.rfind('.')).unwrap_or(name.len()));
-    if number == 0 { name.to_owned() } else { format!("{stem} ({number}){extension}") }
 }

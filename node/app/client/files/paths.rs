@@ -3,36 +3,110 @@
 
 use std::path::{Path, PathBuf};
 
+use super::pattern::{self, fold};
+use super::selection::{self, Filter};
 use crate::client::rpc::Problem;
 
 /// How many names are offered for a completion.
 const COMPLETIONS: usize = 200;
 
-/// Splits the argument of `/share` into paths and a caption. Blocks.
+/// The argument of `/share`.
+#[derive(Debug, Default)]
+pub(super) struct Split {
+    pub(super) paths: Vec<PathBuf>,
+    pub(super) caption: String,
+    pub(super) filter: Filter,
+    /// Whether a path came from a pattern.
+    pub(super) has_pattern: bool,
+    /// The other reading, if the caption begins with names of files: those, and what follows them.
+    pub(super) doubt: Option<(Vec<PathBuf>, String)>,
+}
+
+/// Splits the argument of `/share` into paths, options and a caption. Blocks.
 ///
-/// A path with spaces needs no quotes if it exists. Further paths count only if they are absolute, as dropped ones are.
-/// A folder is never guessed: it is the whole argument, or it stands in quotes.
-pub(crate) fn split(text: &str) -> Result<(Vec<PathBuf>, String), Problem> {
-    let ends = text.match_indices(' ').map(|(at, _)| at).chain([text.len()]).rev();
-    let mut plain = ends.map(|at| text.split_at(at)).map(|(path, rest)| (expand(path), rest));
-    let (first, mut rest) = plain.find(|(path, _)| path.exists()).unwrap_or_else(|| word(text));
-    if first.is_dir() && !rest.trim().is_empty() && !is_quoted(text) {
+/// A path with spaces needs no quotes if it exists. A folder is never guessed: it is the only path and has no caption, or
+/// it stands in quotes. Relative paths after the first count if only options or `--` follow them: otherwise they may be
+/// the first words of the caption.
+pub(super) fn split(text: &str) -> Result<Split, Problem> {
+    let mut split = Split::default();
+    let text = options(text, &mut split.filter)?;
+    if text.is_empty() {
+        return Err(Problem::new("usage", "/share needs a path"));
+    }
+    let literal = prefixes(text).map(|(path, rest)| (expand(path), rest)).find(|(path, _)| path.exists());
+    let matched = || prefixes(text).map(|(path, rest)| (expand(path), rest)).find(|(path, _)| matches_files(path));
+    let (first, rest) = literal.or_else(matched).unwrap_or_else(|| word(text));
+    let mut rest = options(rest, &mut split.filter)?;
+    if first.is_dir() && !rest.is_empty() && !is_quoted(text) {
         let why = format!(
             "there is no file {text}, so nothing was shared; to share the folder {} with a caption, put it in quotes",
             first.display()
         );
         return Err(Problem::new("unreadable", why));
     }
-    let mut paths = vec![first];
-    while let (path, after) = word(rest)
-        && path.is_absolute()
-        && path.exists()
-        && (!path.is_dir() || is_quoted(rest))
-    {
-        paths.push(path);
-        rest = after;
+    split.paths = selection::expand(first.clone())?;
+    split.has_pattern = split.paths != [first];
+    let (mut guessed, mut caption) = (Vec::new(), rest);
+    while let Some((paths, after)) = further(rest) {
+        let is_certain = guessed.is_empty() && paths.iter().all(|path| path.is_absolute());
+        rest = options(after, &mut split.filter)?;
+        guessed.extend(paths);
+        if is_certain {
+            split.paths.append(&mut guessed);
+            caption = rest;
+        }
     }
-    Ok((paths, rest.trim().to_owned()))
+    let is_several = split.has_pattern || !guessed.is_empty();
+    match rest.strip_prefix("-- ").or(rest.is_empty().then_some("")) {
+        Some(after) if is_several || further(after).is_some() => {
+            split.paths.append(&mut guessed);
+            caption = after;
+        }
+        _ if split.has_pattern && word(rest).0.to_string_lossy().contains("*.") => {
+            return Err(selection::no_match(&word(rest).0));
+        }
+        _ => split.doubt = (!guessed.is_empty()).then(|| (guessed, rest.to_owned())),
+    }
+    Ok(Split { caption: caption.trim().to_owned(), ..split })
+}
+
+/// Reads the files that the next word stands for, if there are any.
+fn further(text: &str) -> Option<(Vec<PathBuf>, &str)> {
+    let (path, after) = word(text);
+    if path.exists() {
+        return (!path.is_dir() || path.is_absolute() && is_quoted(text)).then(|| (vec![path], after));
+    }
+    // In a caption, `*this*` is emphasis, and `why?` a question.
+    let is_pattern = path.extension().is_some() || path.components().count() > 1;
+    Some((pattern::files(&path), after)).filter(|(paths, _)| is_pattern && !paths.is_empty())
+}
+
+fn matches_files(path: &Path) -> bool {
+    !pattern::files(path).is_empty()
+}
+
+/// Reads the options with which a text begins, and returns the rest.
+fn options<'a>(mut text: &'a str, filter: &mut Filter) -> Result<&'a str, Problem> {
+    loop {
+        let (option, after) = raw_word(text);
+        text = match option.split_once('=').unwrap_or((&option, "")) {
+            ("--skip-unreadable", "") => {
+                filter.skips_unreadable = true;
+                after
+            }
+            ("--exclude", value) => {
+                let (value, after) = if value.is_empty() { raw_word(after) } else { (value.to_owned(), after) };
+                filter.exclude(&value)?;
+                after
+            }
+            _ => return Ok(text.trim()),
+        };
+    }
+}
+
+/// Returns each way to cut a text at a space or at its end, the longest start first.
+pub(super) fn prefixes(text: &str) -> impl Iterator<Item = (&str, &str)> {
+    text.match_indices(' ').map(|(at, _)| at).chain([text.len()]).rev().map(|at| text.split_at(at))
 }
 
 /// Whether the first word says where it ends.
@@ -53,7 +127,7 @@ pub(crate) fn complete(typed: &str) -> Vec<String> {
     let fitting = entries.into_iter().flatten().flatten().filter_map(|entry| {
         let name = entry.file_name().into_string().ok()?;
         let is_hidden = name.starts_with('.') && start.is_empty();
-        let fits = name.to_lowercase().starts_with(&start.to_lowercase()) && !name.contains(char::is_control);
+        let fits = fold(&name).starts_with(&fold(start)) && !name.contains(char::is_control);
         (fits && !is_hidden).then(|| format!("{folder}{name}{}", if entry.path().is_dir() { "/" } else { "" }))
     });
     let mut paths: Vec<String> = fitting.collect();
@@ -67,8 +141,13 @@ pub(crate) fn in_home(path: &Path) -> Option<PathBuf> {
     Some(std::env::home_dir()?.join(path.strip_prefix("~").ok()?))
 }
 
-/// Reads one word as a shell would, and returns the rest.
-fn word(text: &str) -> (PathBuf, &str) {
+/// Reads one path as a shell would, and returns the rest.
+pub(super) fn word(text: &str) -> (PathBuf, &str) {
+    let (word, rest) = raw_word(text);
+    (expand(&word), rest)
+}
+
+pub(super) fn raw_word(text: &str) -> (String, &str) {
     let (mut chars, mut word, mut quote) = (text.trim_start().chars(), String::new(), None);
     while let Some(c) = chars.next() {
         match (c, quote) {
@@ -79,10 +158,10 @@ fn word(text: &str) -> (PathBuf, &str) {
             _ => word.push(c),
         }
     }
-    (expand(&word), chars.as_str())
+    (word, chars.as_str())
 }
 
-fn expand(word: &str) -> PathBuf {
+pub(super) fn expand(word: &str) -> PathBuf {
     let Some(url) = word.strip_prefix("file://") else { return in_home(word.as_ref()).unwrap_or(word.into()) };
     let mut parts = url.strip_prefix(if cfg!(windows) { "/" } else { "localhost" }).unwrap_or(url).split('%');
     let mut bytes = parts.next().unwrap_or_default().as_bytes().to_vec();
@@ -101,7 +180,8 @@ mod tests {
     use super::*;
 
     fn split(text: &str) -> (Vec<PathBuf>, String) {
-        super::split(text).unwrap()
+        let split = super::split(text).unwrap();
+        (split.paths, split.caption)
     }
 
     #[test]

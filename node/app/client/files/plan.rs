@@ -1,11 +1,15 @@
 //! What `/share` would send, and what the user should know before it goes.
 
-use std::path::PathBuf;
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 
 use distchat_node::ByteSize;
 
+use super::paths::{self, Split};
+use super::pattern::Pattern;
+use super::selection::Filter;
 use super::source::Source;
-use super::{Action, paths};
+use super::{Action, some};
 use crate::client::question::{Question, audience};
 use crate::client::rpc::{Problem, Room};
 use crate::client::slash::Command;
@@ -13,6 +17,8 @@ use crate::client::text::count;
 
 /// How many files of a folder, and how many members, are named.
 const NAMED: usize = 5;
+/// How many of several files are named.
+const LISTED: usize = 20;
 const MEMBERS: usize = 1_000;
 
 /// What is to be shared.
@@ -20,6 +26,7 @@ const MEMBERS: usize = 1_000;
 pub(crate) struct Plan {
     paths: Vec<PathBuf>,
     pub(super) caption: String,
+    filter: Filter,
     without_position: bool,
 }
 
@@ -28,57 +35,97 @@ pub(crate) struct Plan {
 pub(super) struct Warnings {
     pub(super) lines: Vec<String>,
     has_position: bool,
+    has_hidden: bool,
 }
 
 impl Plan {
-    /// Reads the argument of `/share`. Blocks.
-    pub(super) fn read(text: &str) -> Result<(Self, Warnings), Problem> {
-        let (paths, caption) = paths::split(text)?;
+    /// Reads the argument of `/share`. If the user is asked first, the plan may go further than what they have clearly
+    /// said. Blocks.
+    pub(super) fn read(text: &str, asks: bool) -> Result<(Self, Warnings), Problem> {
+        let Split { mut paths, mut caption, mut filter, has_pattern, doubt } = paths::split(text)?;
         let mut warnings = Warnings::default();
-        for path in &paths {
-            let contents = Source::at(path.clone())?.contents()?;
-            let (at, size, photos) = (path.display(), ByteSize(contents.size), contents.with_position);
-            if path.is_dir() {
-                let (count, files) = (count(contents.files.len() as u64, "file"), some(contents.files));
-                warnings.lines.push(format!("the folder {at} has {count}, {size}: {files}"));
-                warnings.lines.extend((photos > 0).then(|| format!("photos in it with a GPS position: {photos}")));
-            } else if photos > 0 {
-                warnings.lines.push(format!("{at} has a GPS position, which tells where the photo was taken"));
+        match doubt {
+            Some((more, rest)) if asks => {
+                paths.extend(more);
+                caption = rest;
             }
-            warnings.has_position |= photos > 0;
+            Some(_) => warnings.lines.push(format!(
+                "this is the caption, though it begins with the name of a file: {caption}; to share several files with a \
+                 caption, put -- before it"
+            )),
+            None => {}
         }
-        if paths.len() > 1 && !caption.is_empty() {
-            // The caption may have begun with a path.
-            let names = paths.iter().map(|path| path.display().to_string()).collect::<Vec<_>>().join(", ");
-            warnings.lines.push(format!("each of these is shared: {names}"));
+        let mut seen = BTreeSet::new();
+        paths.retain(|path| seen.insert(path.clone()));
+        let (sources, notes) =
+            Filter { skips_unreadable: filter.skips_unreadable || asks, ..filter.clone() }.select(&paths)?;
+        filter.skips_unreadable |= !notes.unreadable.is_empty();
+        if paths.len() > 1 || has_pattern {
+            let size = ByteSize(sources.iter().map(|source| source.content_size).sum());
+            let names = some(sources.iter().map(|source| source.name.clone()).collect(), LISTED);
+            warnings.lines.push(format!("{}, {size}: {names}", count(sources.len() as u64, "file")));
+            warnings.lines.extend((!caption.is_empty()).then(|| format!("the caption of each: {caption}")));
         }
-        Ok((Self { paths, caption, without_position: false }, warnings))
+        warnings.look_into(&sources)?;
+        warnings.lines.extend(notes.notices());
+        warnings.has_hidden = !notes.hidden.is_empty();
+        Ok((Self { paths, caption, filter, without_position: false }, warnings))
     }
 
-    /// Looks at all paths first, so that a problem with one shares nothing. Blocks.
+    /// Blocks.
     pub(super) fn sources(&self) -> Result<Vec<Source>, Problem> {
-        let source = |path: &PathBuf| Ok(Source::at(path.clone())?.without_position(self.without_position));
-        self.paths.iter().map(source).collect()
+        let (sources, _) = self.filter.select(&self.paths)?;
+        Ok(sources.into_iter().map(|source| source.without_position(self.without_position)).collect())
     }
 
     pub(super) async fn question(self, warnings: Warnings, room: &Room) -> Result<Question, Problem> {
         let others = room.members(MEMBERS).await?.into_iter().filter(|member| !member.own);
-        let (readers, now) = (audience(room.name()), some(others.map(|member| member.nick).collect()));
+        let (readers, now) = (audience(room.name()), some(others.map(|member| member.nick).collect(), NAMED));
         let text = format!("{}\n\nIt goes to {readers}.\nOthers there so far: {now}", warnings.lines.join("\n"));
-        let (question, share) =
-            (Question::new("share", text).about(room.name()), |plan| Command::File(Action::Send(plan)));
-        if !warnings.has_position {
-            return Ok(question.answer("share", share(self)));
+        let verb = if self.filter.skips_unreadable { "share the rest" } else { "share" };
+        let mut answers = vec![(verb.to_owned(), self.clone())];
+        if warnings.has_position {
+            answers = vec![
+                (format!("{verb} without the position"), Self { without_position: true, ..self.clone() }),
+                (format!("{verb} with the position"), self),
+            ];
         }
-        Ok(question
-            .answer("share without the position", share(Self { without_position: true, ..self.clone() }))
-            .answer("share with the position", share(self)))
+        if warnings.has_hidden {
+            let without = |(label, mut plan): (String, Self)| {
+                plan.filter.excluded.push(Pattern::hidden());
+                (format!("{label}, but no hidden files"), plan)
+            };
+            answers.extend(answers.clone().into_iter().map(without));
+        }
+        let add = |question: Question, (label, plan): (String, Self)| {
+            question.answer(label, Command::File(Action::Send(plan)))
+        };
+        Ok(answers.into_iter().fold(Question::new("share", text).about(room.name()), add))
     }
 }
 
-fn some(mut names: Vec<String>) -> String {
-    let more = names.len().saturating_sub(NAMED);
-    names.truncate(NAMED);
-    names.extend((more > 0).then(|| format!("and {more} more")));
-    if names.is_empty() { "none".to_owned() } else { names.join(", ") }
+impl Warnings {
+    /// Describes the folders, and the photos with a position. Blocks.
+    fn look_into(&mut self, sources: &[Source]) -> Result<(), Problem> {
+        let mut photos = Vec::new();
+        for source in sources {
+            let (at, positions) = (source.path.as_deref().unwrap_or(Path::new("")), source.positions()?);
+            if source.is_folder {
+                let files = source.files.iter().map(|file| file.strip_prefix(at).unwrap_or(file).display().to_string());
+                let (count, size) = (count(source.files.len() as u64, "file"), ByteSize(source.content_size));
+                let files = some(files.collect(), NAMED);
+                self.lines.push(format!("the folder {} has {count}, {size}: {files}", at.display()));
+                self.lines.extend((positions > 0).then(|| format!("photos in it with a GPS position: {positions}")));
+            } else if positions > 0 {
+                photos.push(at.display().to_string());
+            }
+            self.has_position |= positions > 0;
+        }
+        self.lines.extend(match &photos[..] {
+            [] => None,
+            [photo] => Some(format!("{photo} has a GPS position, which tells where the photo was taken")),
+            _ => Some(format!("these have a GPS position, which tells where they were taken: {}", some(photos, NAMED))),
+        });
+        Ok(())
+    }
 }

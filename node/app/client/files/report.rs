@@ -22,8 +22,10 @@ pub(crate) enum FileReport {
     Holders { room: RoomName, file: SharedFile, holders: Vec<AuthorId> },
     /// A fetch waits, since nobody who holds the file is online.
     NoHolder { room: RoomName, file: SharedFile },
-    /// The user has saved a file.
+    /// The user has saved a file, or unpacked it into this folder.
     Saved { room: RoomName, file: SharedFile, path: PathBuf },
+    /// One of several files was not saved again, since the folder has it.
+    Present { room: RoomName, file: SharedFile, path: PathBuf },
     /// The files of a room, and the names of their senders.
     List { room: RoomName, files: Vec<FileStatus>, nicks: BTreeMap<AuthorId, String> },
 }
@@ -42,6 +44,7 @@ impl FileReport {
                 format!("nobody who holds {} is online; the fetch goes on when somebody is", file.name)
             }
             Self::Saved { path, .. } => format!("saved {}", path.display()),
+            Self::Present { path, .. } => format!("{} is there already", path.display()),
             Self::List { room, files, .. } if files.is_empty() => format!("{room} has no files"),
             Self::List { files, nicks, .. } => {
                 return (files.iter().map(|status| row(status, nicks.get(&status.file.author), clock)).collect(), None);
@@ -58,6 +61,9 @@ impl FileReport {
             Self::Holders { room, file, holders } => ("holders", room, object(file), json!({"holders": holders})),
             Self::NoHolder { room, file } => ("no_holder", room, object(file), json!({})),
             Self::Saved { room, file, path } => ("saved", room, object(file), json!({"path": path.to_string_lossy()})),
+            Self::Present { room, file, path } => {
+                ("saved", room, object(file), json!({"path": path.to_string_lossy(), "existed": true}))
+            }
             Self::List { room, files, .. } => {
                 let files: Value =
                     files.iter().map(|status| merge([object(&status.file), json!(status.state)])).collect();

@@ -57,14 +57,15 @@ pub(crate) async fn share(
     Ok(file)
 }
 
-/// Waits until so many others have held a file, or the time is up. Returns them.
+/// Waits until so many others have held a file, or the time is up. Returns them, with those that are known already.
 pub(crate) async fn holders(
     room: &Room,
     file: &SharedFile,
     wanted: usize,
     until: Option<Instant>,
+    known: Vec<AuthorId>,
 ) -> Result<Vec<AuthorId>, Problem> {
-    let (mut holders, mut pause) = (BTreeSet::new(), ASK.0);
+    let (mut holders, mut pause) = (BTreeSet::from_iter(known), ASK.0);
     loop {
         holders.extend(room.file_holders(file.key).await?);
         if holders.len() >= wanted || until.is_some_and(|until| until <= Instant::now()) {

@@ -8,6 +8,7 @@ use std::fs::{self, File, Metadata};
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 
+use super::selection::{Filter, Found, Notes};
 use crate::client::rpc::Problem;
 use crate::photo::{self, PositionFilter};
 
@@ -16,32 +17,29 @@ const PART: u64 = 256 << 10;
 /// A key is 64 digits, and perhaps the end of a line.
 const KEY_SIZES: std::ops::RangeInclusive<u64> = 64..=66;
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Source {
     pub(crate) name: String,
     /// `None` for stdin, a pipe or a disk. For a folder it is an estimate.
     pub(crate) size: Option<u64>,
     /// `None` for stdin.
-    path: Option<PathBuf>,
+    pub(super) path: Option<PathBuf>,
+    /// The file itself, or those in the folder.
+    pub(super) files: Vec<PathBuf>,
+    /// How many bytes these have.
+    pub(super) content_size: u64,
+    pub(super) is_folder: bool,
+    filter: Filter,
     without_position: bool,
-}
-
-/// What a source has in it.
-#[derive(Debug, Default)]
-pub(crate) struct Contents {
-    /// The paths within a folder.
-    pub(super) files: Vec<String>,
-    pub(super) size: u64,
-    /// How many photos have a GPS position.
-    pub(crate) with_position: usize,
 }
 
 impl Source {
     pub(crate) fn stdin(name: String) -> Self {
-        Self { name, size: None, path: None, without_position: false }
+        Self { name, ..Self::default() }
     }
 
-    pub(crate) fn at(path: PathBuf) -> Result<Self, Problem> {
+    /// Looks at a path, and records what is left out of a folder.
+    pub(super) fn at(path: PathBuf, filter: &Filter, notes: &mut Notes) -> Result<Self, Problem> {
         let metadata = fs::metadata(&path).map_err(unreadable(&path))?;
         #[cfg(unix)]
         if std::os::unix::fs::FileTypeExt::is_char_device(&metadata.file_type()) {
@@ -52,17 +50,29 @@ impl Source {
         // `.` has no name of its own.
         let named =
             if path.file_name().is_some() { path.clone() } else { path.canonicalize().map_err(unreadable(&path))? };
-        let mut name = named.file_name().unwrap_or_default().to_string_lossy().into_owned();
-        let mut size = metadata.is_file().then_some(metadata.len());
-        if metadata.is_dir() {
-            name.push_str(".tar");
-            let size = size.insert(0);
-            walk(&path, &mut |_, entry| {
-                *size += 512 + if entry.is_file() { entry.len().next_multiple_of(512) } else { 0 };
+        let name = named.file_name().unwrap_or_default().to_string_lossy().into_owned();
+        let mut source = Self { name, path: Some(path.clone()), filter: filter.clone(), ..Self::default() };
+        if metadata.is_file() {
+            (source.size, source.content_size) = (Some(metadata.len()), metadata.len());
+            source.files.push(path);
+        } else if metadata.is_dir() {
+            source.name.push_str(".tar");
+            source.is_folder = true;
+            let size = source.size.insert(0);
+            filter.walk(&path, &mut |entry, found| {
+                notes.record(&path, entry, &found);
+                if let Found::Entry(metadata) = found {
+                    *size += 512;
+                    if metadata.is_file() {
+                        *size += metadata.len().next_multiple_of(512);
+                        source.content_size += metadata.len();
+                        source.files.push(entry.to_owned());
+                    }
+                }
                 Ok(())
             })?;
         }
-        Ok(Self { name, size, path: Some(path), without_position: false })
+        Ok(source)
     }
 
     pub(crate) fn named(self, name: String) -> Self {
@@ -74,20 +84,9 @@ impl Source {
         Self { without_position, ..self }
     }
 
-    pub(crate) fn contents(&self) -> Result<Contents, Problem> {
-        let mut contents = Contents::default();
-        let Some(path) = &self.path else { return Ok(contents) };
-        let mut count = |entry: &Path, metadata: &Metadata| {
-            if metadata.is_file() {
-                contents.files.push(entry.strip_prefix(path).unwrap_or(entry).display().to_string());
-                contents.size += metadata.len();
-                contents.with_position += usize::from(photo::has_position(entry).map_err(unreadable(entry))?);
-            }
-            Ok(())
-        };
-        let metadata = fs::metadata(path).map_err(unreadable(path))?;
-        if metadata.is_dir() { walk(path, &mut count) } else { count(path, &metadata) }?;
-        Ok(contents)
+    /// Counts the photos that have a GPS position.
+    pub(crate) fn positions(&self) -> Result<usize, Problem> {
+        self.files.iter().map(|file| photo::has_position(file).map(usize::from).map_err(unreadable(file))).sum()
     }
 
     fn open(&self, path: &Path) -> io::Result<Box<dyn Read>> {
@@ -119,7 +118,12 @@ impl Source {
         // Not every tar reads sparse entries.
         archive.sparse(false);
         archive.append_dir(top, path).map_err(unreadable(path))?;
-        walk(path, &mut |entry, before| {
+        self.filter.walk(path, &mut |entry, found| {
+            let before = &match found {
+                Found::Entry(metadata) => metadata,
+                Found::Unreadable(error) if !self.filter.skips_unreadable => return Err(unreadable(entry)(error)),
+                Found::Unreadable(_) | Found::Excluded => return Ok(()),
+            };
             let name = top.join(entry.strip_prefix(path).unwrap_or(entry));
             let appended = if self.without_position && before.is_file() {
                 let mut header = tar::Header::new_gnu();
@@ -171,7 +175,7 @@ pub(crate) fn check_upload(profile: Option<&Path>, name: &str, size: u64) -> Res
     Ok(())
 }
 
-fn check_no_profile(folder: &Path) -> Result<(), Problem> {
+pub(super) fn check_no_profile(folder: &Path) -> Result<(), Problem> {
     let has = |name| folder.join(name).is_file();
     let is_key = |file: Metadata| file.is_file() && KEY_SIZES.contains(&file.len());
     let has_key = || fs::metadata(folder.join("key")).is_ok_and(is_key);
@@ -186,24 +190,6 @@ fn check_no_profile(folder: &Path) -> Result<(), Problem> {
     Err(Problem::new("in-profile", why))
 }
 
-/// Visits the files, folders and links below a folder, by name. Sockets, pipes and devices have no content to share.
-fn walk(folder: &Path, visit: &mut impl FnMut(&Path, &Metadata) -> Result<(), Problem>) -> Result<(), Problem> {
-    check_no_profile(folder)?;
-    let paths = fs::read_dir(folder).and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect());
-    let mut paths: Vec<PathBuf> = paths.map_err(unreadable(folder))?;
-    paths.sort();
-    for path in paths {
-        let metadata = fs::symlink_metadata(&path).map_err(unreadable(&path))?;
-        if metadata.is_file() || metadata.is_dir() || metadata.is_symlink() {
-            visit(&path, &metadata)?;
-        }
-        if metadata.is_dir() {
-            walk(&path, visit)?;
-        }
-    }
-    Ok(())
-}
-
 fn check_unchanged(path: &Path, before: &Metadata) -> Result<(), Problem> {
     let version = |metadata: &Metadata| (metadata.len(), metadata.modified().ok());
     if !before.is_file() || fs::metadata(path).is_ok_and(|after| version(&after) == version(before)) {
@@ -214,6 +200,6 @@ fn check_unchanged(path: &Path, before: &Metadata) -> Result<(), Problem> {
     Err(Problem::new("source-changed", why))
 }
 
-fn unreadable(path: &Path) -> impl FnOnce(io::Error) -> Problem + '_ {
+pub(super) fn unreadable(path: &Path) -> impl FnOnce(io::Error) -> Problem + '_ {
     move |error| Problem::new("unreadable", format!("{} cannot be read: {error}", path.display()))
 }

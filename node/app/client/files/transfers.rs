@@ -10,10 +10,11 @@ use futures::stream::FuturesUnordered;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
-use super::get::{self, Target};
+use super::batch::Batch;
+use super::get::Target;
 use super::plan::Plan;
 use super::report::FileReport;
-use super::{Action, Progress, blocking, share};
+use super::{Action, Progress, blocking, downloads, find, share};
 use crate::client::execute::no_room;
 use crate::client::report::Report;
 use crate::client::rpc::{Client, Problem, Room};
@@ -75,7 +76,10 @@ impl Transfers {
         let reports = tokio::select! {
             biased;
             Some(report) = self.news.1.recv() => vec![report],
-            reports = self.running.next() => reports?,
+            reports = self.running.next() => {
+                // A transfer may have sent news just before its end.
+                std::iter::from_fn(|| self.news.1.try_recv().ok()).chain(reports?).collect()
+            }
         };
         for report in &reports {
             if let Report::File(report) = report
@@ -96,7 +100,7 @@ impl Transfers {
         async move {
             for (room, file) in shared {
                 // This fails if the file was deleted, or the room was left.
-                let _ = share::holders(&room, &file, 1, None).await;
+                let _ = share::holders(&room, &file, 1, None, Vec::new()).await;
             }
         }
     }
@@ -155,7 +159,7 @@ impl Job {
         let report = match action {
             Action::Share(text) => return self.share(text, reports).await,
             Action::Send(plan) => return self.send(plan, reports).await,
-            Action::Get(which) => self.get(which).await?,
+            Action::Get(text) => return self.get(text.unwrap_or_default()).await,
             Action::Cancel(which) => self.cancel(which).await?,
             Action::List => Report::File(super::list(&self.room, LISTED).await?.into()),
         };
@@ -165,8 +169,9 @@ impl Job {
 
     async fn share(&self, text: String, reports: &mut Vec<Report>) -> Result<(), Problem> {
         let line = format!("/share {text}");
-        let (plan, warnings) = self.read_disk(move || Plan::read(&text)).await?;
-        if self.asks && !warnings.lines.is_empty() {
+        let asks = self.asks;
+        let (plan, warnings) = self.read_disk(move || Plan::read(&text, asks)).await?;
+        if asks && !warnings.lines.is_empty() {
             reports.push(Report::Question(plan.question(warnings, &self.room).await?.holding(line).into()));
             return Ok(());
         }
@@ -200,11 +205,23 @@ impl Job {
         Ok(())
     }
 
-    async fn get(&self, which: Option<String>) -> Result<Report, Problem> {
-        let (room, file) = (self.room.name().clone(), super::find(&self.room, which.as_deref()).await?);
-        let folder = self.download_dir.clone();
-        let target = blocking(move || Ok(folder.map_or_else(Target::downloads, Target::Folder))).await?;
-        let mut untold = Some(Report::File(FileReport::NoHolder { room: room.clone(), file: file.clone() }.into()));
+    async fn get(&self, text: String) -> Result<(), Problem> {
+        let typed = find::among(&self.room, move |files| files.read(&text)).await?;
+        let folder = typed.folder.or_else(|| self.download_dir.clone());
+        let folder = blocking(move || Ok(folder.unwrap_or_else(downloads::folder))).await?;
+        let mut batch = Batch::new(typed.wanted, Target::Folder(folder), typed.extracts)?;
+        while let Some(file) = batch.next_file() {
+            for report in self.save(&mut batch, file).await? {
+                // The receiver lives as long as this job.
+                let _ = self.news.send(report).await;
+            }
+        }
+        batch.finish()
+    }
+
+    async fn save(&self, batch: &mut Batch, file: SharedFile) -> Result<Vec<Report>, Problem> {
+        let room = self.room.name().clone();
+        let mut untold = Some(Report::File(FileReport::NoHolder { room, file: file.clone() }.into()));
         let progress = |progress| match progress {
             Progress::NoHolder if self.leaving.is_cancelled() => {
                 let why = format!("nobody who holds {} is online, so it is not saved; /get it later", file.name);
@@ -217,15 +234,16 @@ impl Job {
             }
             _ => Ok(()),
         };
-        let Some(path) = self.stop.run_until_cancelled(get::get(&self.room, &file, target, progress)).await else {
+        let Some(reports) = self.stop.run_until_cancelled(Box::pin(batch.save(&self.room, &file, progress))).await
+        else {
             return self.room.cancel_fetch(file.key).await.and(Err(FileError::Cancelled.into()));
         };
-        Ok(Report::File(FileReport::Saved { room, file, path: path?.unwrap_or_default() }.into()))
+        reports
     }
 
     async fn cancel(&self, which: Option<String>) -> Result<Report, Problem> {
-        if which.is_some() {
-            let file = super::find(&self.room, which.as_deref()).await?;
+        if let Some(which) = which {
+            let file = find::among(&self.room, move |files| files.one(&which)).await?;
             self.room.cancel_fetch(file.key).await?;
             return Ok(Report::Notice(format!("{} is not being fetched any more", file.name)));
         }

@@ -1,6 +1,7 @@
 //! Files in the chat: the selected one, and paths in the input.
 
 use super::{App, Effect, Request};
+use crate::client::files::pattern::fold;
 use crate::client::files::{Action, paths};
 use crate::client::slash::{Command, Slash};
 use crate::process::escape::visible;
@@ -9,13 +10,15 @@ use crate::tui::input::completion::Completion;
 impl App {
     /// Carries out a command, for the selected line if it names no file.
     pub(super) fn file_command(&mut self, mut action: Action) {
-        if let (Action::Get(which @ None) | Action::Cancel(which @ None), Some(room)) = (&mut action, self.room_mut())
+        if let (Action::Get(which) | Action::Cancel(which), Some(room)) = (&mut action, self.room_mut())
+            && matches!(which.as_deref(), None | Some("--extract"))
             && let Some(selected) = room.selected.take()
         {
             if room.transcript.entries().get(&selected).and_then(|line| line.body.file()).is_none() {
                 return self.notice("the selected message is not a file", true);
             }
-            *which = Some(selected.id.to_string());
+            let options = which.iter().flat_map(|options| [" ", options.as_str()]);
+            *which = Some(selected.id.to_string() + &options.collect::<String>());
         }
         if let (Action::Share(_) | Action::Send(_), Some(room)) = (&action, self.room_mut()) {
             room.transcript.follow();
@@ -45,11 +48,10 @@ impl App {
         match Slash::named(command).map(Slash::name) {
             Some("/share") => self.request(Request::CompletePath { before, from }),
             Some("/get" | "/cancel") => {
-                let start = typed.trim_start().to_lowercase();
+                let start = fold(typed.trim_start());
                 let lines = self.room().into_iter().flat_map(|room| room.transcript.entries().values().rev());
                 let names = lines.filter_map(|line| Some(line.body.file()?.file.name.clone()));
-                let names =
-                    names.filter(|name| name.to_lowercase().starts_with(&start) && visible(name) == *name).collect();
+                let names = names.filter(|name| fold(name).starts_with(&start) && visible(name) == *name).collect();
                 self.completed(&before, from, names);
             }
             _ => return false,

@@ -1,4 +1,4 @@
-//! `distchat get`: fetches a file, and saves it.
+//! `distchat get`: fetches files, and saves them.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -10,27 +10,37 @@ use tokio::sync::Notify;
 use super::{Bars, mention};
 use crate::cli::args;
 use crate::cli::commands::{Context, catch_up};
-use crate::client::files::get::{self, Target};
+use crate::client::files::batch::Batch;
+use crate::client::files::find::{self, Wanted};
+use crate::client::files::get::Target;
 use crate::client::files::report::FileReport;
-use crate::client::files::{self, Progress, blocking};
+use crate::client::files::{Progress, blocking};
 use crate::client::rpc::Room;
 use crate::process::exit::Failure;
 
-/// Fetch a file of a room, and save it.
+/// Fetch files of a room, and save them.
 ///
-/// It comes from all members who hold it, and is verified. If none is online, the command waits. An interrupted fetch goes
+/// A file comes from all members who hold it, and is verified. If none is online, the command waits. An interrupted fetch goes
 /// on where it was. No file is ever replaced.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Get {
-    /// The room with the file
+    /// The room with the files
     #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
     pub(in crate::cli::commands) target: RoomName,
 
-    /// The file's name, or at least 8 digits of its id; without it, the newest file
+    /// A file's name, a pattern such as '*.jpg', or at least 8 digits of an id; without any, the newest file
     #[arg(value_name = "NAME-OR-ID")]
-    which: Option<String>,
+    which: Vec<String>,
 
-    /// The file or folder to save it to, or `-` for stdout
+    /// Save all files of the room
+    #[arg(long, conflicts_with = "which")]
+    all: bool,
+
+    /// Unpack a .tar archive, such as a shared folder, into a new folder
+    #[arg(long)]
+    extract: bool,
+
+    /// The folder to save to, the new name of one file, or `-` for stdout
     #[arg(short, long, value_name = "PATH", default_value = ".")]
     output: PathBuf,
 
@@ -51,7 +61,24 @@ impl Get {
         let output = self.output.clone();
         let target = blocking(move || Target::at(output)).await?;
         let room = context.client.visit_room(&self.target).await?;
-        let (file, no_holder) = (self.find(context, &room).await?, Notify::new());
+        // The file itself may be on stdout.
+        let is_quiet = matches!(target, Target::Stdout) && context.args.json;
+        let mut batch = Batch::new(self.find(context, &room).await?, target, self.extract)?;
+        while let Some(file) = batch.next_file() {
+            self.save(context, &room, &mut batch, file, is_quiet).await?;
+        }
+        Ok(batch.finish()?)
+    }
+
+    async fn save(
+        &self,
+        context: &mut Context,
+        room: &Room,
+        batch: &mut Batch,
+        file: SharedFile,
+        is_quiet: bool,
+    ) -> Result<(), Failure> {
+        let no_holder = Notify::new();
         let (mut bars, mut is_told) = (Bars::new(&file.name, Some(file.size)), false);
         let show = |progress| {
             match progress {
@@ -65,9 +92,7 @@ impl Get {
             }
             Ok(())
         };
-        // The file itself may be on stdout.
-        let is_quiet = matches!(target, Target::Stdout) && context.args.json;
-        let mut getting = Box::pin(get::get(&room, &file, target, show));
+        let mut getting = Box::pin(batch.save(room, &file, show));
         let saved = loop {
             tokio::select! {
                 saved = &mut getting => break saved,
@@ -79,24 +104,31 @@ impl Get {
         };
         drop(getting);
         drop(bars);
-        match saved {
-            Err(problem) if problem.code == "unread" => Err(Failure::unread()),
-            Ok(Some(path)) => mention(context, FileReport::Saved { room: self.target.clone(), file, path }).await,
-            saved => Ok(saved.map(drop)?),
+        let reports =
+            saved.map_err(|problem| if problem.code == "unread" { Failure::unread() } else { problem.into() })?;
+        for report in reports {
+            context.mention(&report).await?;
         }
+        Ok(())
     }
 
-    /// Catches up first, unless that cannot change which file is meant.
-    async fn find(&self, context: &Context, room: &Room) -> Result<SharedFile, Failure> {
-        let which = self.which.as_deref();
-        if let Ok(file) = files::find(room, which).await
-            && (context.client.attached_to().is_some()
-                || which.is_some_and(|id| file.key.id.to_string().starts_with(id)))
+    /// Catches up first, unless that cannot change which files are meant.
+    async fn find(&self, context: &Context, room: &Room) -> Result<Wanted, Failure> {
+        let look = || {
+            let (words, all) = (self.which.clone(), self.all);
+            find::among(room, move |files| files.wanted(&words, all))
+        };
+        let are_ids = |wanted: &Wanted| {
+            let is_id = |id: &String| wanted.files.iter().any(|status| status.file.key.id.to_string().starts_with(id));
+            !self.which.is_empty() && self.which.iter().all(is_id)
+        };
+        if let Ok(wanted) = look().await
+            && (context.client.attached_to().is_some() || are_ids(&wanted))
         {
-            return Ok(file);
+            return Ok(wanted);
         }
         let caught_up = catch_up::wait(context, &self.target).await;
-        files::find(room, which).await.map_err(|problem| {
+        look().await.map_err(|problem| {
             let Failure { message, code } = problem.into();
             let why = caught_up.err().map(|failure| format!("; {}", failure.message)).unwrap_or_default();
             Failure { message: message + &why, code }

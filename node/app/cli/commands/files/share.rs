@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use distchat_node::{AUTO_FETCH, RoomName, SharedFile};
+use distchat_node::{AUTO_FETCH, AuthorId, ByteSize, RoomName, SharedFile};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
@@ -12,11 +12,15 @@ use super::{Bars, mention};
 use crate::cli::args;
 use crate::cli::commands::{Context, private};
 use crate::client::files::report::FileReport;
+use crate::client::files::selection::{self, Filter, Notes};
 use crate::client::files::source::Source;
 use crate::client::files::{Progress, blocking, share};
 use crate::client::profile;
 use crate::client::rpc::{Problem, Room};
 use crate::process::exit::Failure;
+
+/// After how long `--wait` says why it waits for a small file.
+const PATIENCE: Duration = Duration::from_secs(5);
 
 /// Share files in a room.
 ///
@@ -39,6 +43,14 @@ pub(crate) struct Share {
     #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
     caption: String,
 
+    /// Leave out the files and folders with this name or pattern, such as .git or '*.log'; may be repeated
+    #[arg(long, value_name = "PATTERN")]
+    exclude: Vec<String>,
+
+    /// Leave out what cannot be read, instead of sharing nothing
+    #[arg(long)]
+    skip_unreadable: bool,
+
     /// Share JPEG photos without their GPS position, also those in a folder
     #[arg(long)]
     remove_position: bool,
@@ -55,15 +67,15 @@ pub(crate) struct Share {
 impl Share {
     pub(in crate::cli::commands) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
         let command = self.clone();
-        let sources = blocking(move || command.checked_sources()).await?;
+        let (sources, warnings) = blocking(move || command.checked_sources()).await?;
         let target = private::destination(context, &self.target).await?;
         private::warnings::of_text(context, &target, &self.caption).await?;
         let nick = context.args.session(&context.client).nick;
         let (room, mut files) = (profile::open_as(&context.client, &target, nick.as_deref()).await?, Vec::new());
-        for (source, warning) in sources {
-            if let Some(warning) = warning {
-                context.notice(warning).await?;
-            }
+        for warning in warnings {
+            context.notice(warning).await?;
+        }
+        for source in sources {
             let mut bars = Bars::new(&source.name, source.size);
             let show = move |progress| match progress {
                 Progress::Reading(done) => bars.show("reading", Some(done)),
@@ -76,39 +88,71 @@ impl Share {
         if self.wait > 0 { self.wait(context, &room, files).await } else { linger(context, &room, files).await }
     }
 
-    /// Returns each source with the warning about its photos, if it needs one. Blocks.
-    fn checked_sources(self) -> Result<Vec<(Source, Option<String>)>, Problem> {
-        let removes = self.remove_position;
-        let check = |source: Source| {
-            let has_position = !removes && source.contents()?.with_position > 0;
-            let hint = "which tells where a photo was taken; --remove-position shares photos without it";
-            let warning = has_position.then(|| format!("{} has a GPS position, {hint}", source.name));
-            Ok((source.without_position(removes), warning))
-        };
-        self.sources()?.into_iter().map(check).collect()
+    /// Returns the sources, and what the user should know about them. Blocks.
+    fn checked_sources(self) -> Result<(Vec<Source>, Vec<String>), Problem> {
+        let (sources, notes) = self.sources()?;
+        let mut warnings = notes.notices();
+        for source in &sources {
+            if !self.remove_position && source.positions()? > 0 {
+                let hint = "which tells where a photo was taken; --remove-position shares photos without it";
+                warnings.push(format!("{} has a GPS position, {hint}", source.name));
+            }
+        }
+        Ok((sources.into_iter().map(|source| source.without_position(self.remove_position)).collect(), warnings))
     }
 
     /// Looks at all paths first, so that a typo shares nothing. Blocks.
-    fn sources(self) -> Result<Vec<Source>, Problem> {
+    fn sources(&self) -> Result<(Vec<Source>, Notes), Problem> {
+        let mut filter = Filter { excluded: Vec::new(), skips_unreadable: self.skip_unreadable };
+        self.exclude.iter().try_for_each(|pattern| filter.exclude(pattern))?;
+        // The shells of Windows leave patterns to the program.
+        let paths = self.paths.iter().cloned().map(selection::expand).collect::<Result<Vec<_>, _>>()?.concat();
         let is_stdin = |path: &PathBuf| path.as_os_str() == "-";
-        match (self.file_name, &self.paths[..]) {
-            (Some(name), [path]) if !is_stdin(path) => Ok(vec![Source::at(path.clone())?.named(name)]),
-            (Some(name), [] | [_]) => Ok(vec![Source::stdin(name)]),
+        match (&self.file_name, &paths[..]) {
+            (Some(name), [path]) if !is_stdin(path) => {
+                let (sources, notes) = filter.select(&paths)?;
+                Ok((sources.into_iter().map(|source| source.named(name.clone())).collect(), notes))
+            }
+            (Some(name), [] | [_]) => Ok((vec![Source::stdin(name.clone())], Notes::default())),
             (Some(_), _) => Err(Problem::new("usage", "--as names one file, and several are given")),
             (None, paths) if paths.iter().any(is_stdin) => {
                 Err(Problem::new("usage", "stdin needs a name: give --as NAME"))
             }
-            (None, paths) => paths.iter().cloned().map(Source::at).collect(),
+            (None, paths) => filter.select(paths),
         }
+    }
+
+    /// Waits for the holders of a file. Says why, if that depends on a person or takes long.
+    async fn holders(
+        &self,
+        context: &mut Context,
+        room: &Room,
+        file: &SharedFile,
+        until: Option<Instant>,
+    ) -> Result<Vec<AuthorId>, Failure> {
+        let (name, size, is_large) = (&file.name, ByteSize(file.size), file.size > AUTO_FETCH);
+        let soon = Instant::now() + if is_large { Duration::ZERO } else { PATIENCE };
+        let holders =
+            share::holders(room, file, self.wait, Some(until.map_or(soon, |until| until.min(soon))), Vec::new())
+                .await?;
+        if holders.len() >= self.wait {
+            return Ok(holders);
+        }
+        let why = if is_large {
+            format!("{name} ({size}) is too large to be fetched unasked: somebody must fetch it")
+        } else {
+            format!("too few others hold {name} yet: somebody must come online in the room, or fetch it")
+        };
+        context.notice(format!("{why}, with /get or `distchat get`")).await?;
+        let mut bars = Bars::new(name, None);
+        bars.show("waiting for others to fetch", None);
+        Ok(share::holders(room, file, self.wait, until, holders).await?)
     }
 
     async fn wait(&self, context: &mut Context, room: &Room, files: Vec<SharedFile>) -> Result<(), Failure> {
         let until = self.timeout.map(|timeout| Instant::now() + timeout);
         for file in files {
-            let mut bars = Bars::new(&file.name, None);
-            bars.show("waiting for others to fetch", None);
-            let holders = share::holders(room, &file, self.wait, until).await?;
-            drop(bars);
+            let holders = self.holders(context, room, &file, until).await?;
             if holders.len() < self.wait {
                 let (held, wanted, name) = (holders.len(), self.wait, file.name);
                 return Err(Failure::unconfirmed(format!(
@@ -131,7 +175,7 @@ async fn linger(context: &mut Context, room: &Room, files: Vec<SharedFile>) -> R
     let until = Instant::now() + time;
     for file in files {
         let until = if file.size <= AUTO_FETCH { until } else { Instant::now() };
-        if share::holders(room, &file, 1, Some(until)).await?.is_empty() {
+        if share::holders(room, &file, 1, Some(until), Vec::new()).await?.is_empty() {
             let hint =
                 "it is served while a chat or daemon of this profile is in the room; --wait 1 waits for a holder";
             context.notice(format!("nobody else holds {} yet: {hint}", file.name)).await?;

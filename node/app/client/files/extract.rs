@@ -1,0 +1,139 @@
+//! Unpacks a tar archive into one new folder. Everything here blocks.
+//!
+//! The invariant: nothing outside of that folder is written, and no link in it leads out. Paths have only plain names, and
+//! links are made last, in real folders, so nothing is written through one.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::io::{self, ErrorKind, Read};
+use std::path::{Component, Path, PathBuf};
+use std::time::{Duration, UNIX_EPOCH};
+
+use distchat_crdt::file::safe_name;
+use tar::{Archive, Entry, EntryType};
+
+use super::part::{self, Writer};
+
+/// The folder within the part.
+const ROOT: &str = "content";
+/// How many links, or other entries without content, an archive may have. They are kept in memory.
+const MAX_LINKS: usize = 100_000;
+
+pub(super) struct Unpacked {
+    pub(super) folder: PathBuf,
+    /// The name of the archive's only folder, or else that of the archive.
+    pub(super) name: String,
+    pub(super) left_out: Vec<String>,
+}
+
+/// Returns the name of an archive without its extension, or `None` if it is no archive.
+pub(super) fn stem(name: &str) -> Option<&str> {
+    name.rsplit_once('.').filter(|(_, extension)| extension.eq_ignore_ascii_case("tar")).map(|(stem, _)| stem)
+}
+
+/// Fails with [`ErrorKind::InvalidData`] if the archive is at fault.
+pub(super) fn unpack(content: impl Read, name: &str, part: &Writer) -> io::Result<Unpacked> {
+    let root = part.with(|part| fs::create_dir(part.join(ROOT)).map(|()| part.join(ROOT)))?;
+    let (mut archive, mut tops, mut later) = (Archive::new(content), BTreeSet::new(), Vec::new());
+    for entry in archive.entries().map_err(malformed)? {
+        let mut entry = entry.map_err(malformed)?;
+        let (kind, raw) = (entry.header().entry_type(), entry.path().map_err(malformed)?.into_owned());
+        let path = inside(&raw).ok_or_else(|| invalid(format!("its entry {} leads out of it", raw.display())))?;
+        let Some(top) = path.iter().next().filter(|_| kind != EntryType::XGlobalHeader) else { continue };
+        // Only whether there is more than one matters.
+        if tops.len() < 2 {
+            tops.insert(top.to_owned());
+        }
+        let folder = if kind.is_dir() { &path } else { path.parent().unwrap_or(&path) };
+        part.with(|_| fs::create_dir_all(root.join(folder))).map_err(|error| match error.kind() {
+            ErrorKind::AlreadyExists | ErrorKind::NotADirectory => {
+                invalid(format!("it has a file and a folder named {}", folder.display()))
+            }
+            _ => error,
+        })?;
+        match kind {
+            EntryType::Directory => {}
+            EntryType::Regular | EntryType::Continuous => write(&mut entry, &path, part)?,
+            _ if later.len() == MAX_LINKS => return Err(invalid(format!("it has more than {MAX_LINKS} links"))),
+            _ => later.push((kind, path, entry.link_name().map_err(malformed)?.unwrap_or_default().into_owned())),
+        }
+    }
+    let only = tops.first().filter(|top| tops.len() == 1 && root.join(top).is_dir());
+    // A hard link must not reach its file through a symbolic one.
+    later.sort_by_key(|(kind, ..)| kind.is_symlink());
+    let mut left_out = Vec::new();
+    for (kind, path, to) in later {
+        let depth = path.iter().count().saturating_sub(1 + usize::from(only.is_some()));
+        let is_made = part.with(|_| {
+            Ok(match (kind, inside(&to)) {
+                (EntryType::Link, Some(to)) => fs::hard_link(root.join(to), root.join(&path)).is_ok(),
+                (EntryType::Symlink, _) => stays_inside(&to, depth) && symlink(&to, &root.join(&path)).is_ok(),
+                _ => false,
+            })
+        })?;
+        left_out.extend((!is_made).then(|| path.display().to_string()));
+    }
+    let (folder, name) = match only {
+        Some(top) => (root.join(top), safe_name(&top.to_string_lossy())),
+        None => (root, safe_name(stem(name).unwrap_or(name))),
+    };
+    Ok(Unpacked { folder, name, left_out })
+}
+
+/// Writes a file. It gets a number if the volume takes two names for the same.
+fn write(entry: &mut Entry<'_, impl Read>, path: &Path, part: &Writer) -> io::Result<()> {
+    let (mode, time, path) =
+        (entry.header().mode().unwrap_or(0o666), entry.header().mtime(), Path::new(ROOT).join(path));
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    let (_, mut file) = part.file(&path, mode).or_else(|error| match error.kind() {
+        ErrorKind::AlreadyExists => part::with_free_name(&name, |name| part.file(&path.with_file_name(name), mode)),
+        _ => Err(error),
+    })?;
+    if io::copy(entry, &mut file)? < entry.size() {
+        return Err(invalid("it is cut off".to_owned()));
+    }
+    if let Some(time) = time.ok().and_then(|seconds| UNIX_EPOCH.checked_add(Duration::from_secs(seconds))) {
+        // Not every volume can store every time, and the content matters more.
+        let _ = file.set_modified(time);
+    }
+    Ok(())
+}
+
+/// Returns a path as plain names, unless it is absolute or goes up.
+fn inside(path: &Path) -> Option<PathBuf> {
+    let plain = |component| match component {
+        // There, `a:b` is a stream of `a`, and `CON` a device.
+        Component::Normal(name) if cfg!(windows) => {
+            let name = name.to_string_lossy();
+            let bare = name.trim_start_matches(['.', '-', '~']);
+            Some(PathBuf::from(if safe_name(bare) == bare { name.to_string() } else { safe_name(&name) }))
+        }
+        Component::Normal(name) => Some(name.into()),
+        _ => None,
+    };
+    path.components().filter(|component| *component != Component::CurDir).map(plain).collect()
+}
+
+/// Whether a link, so many folders deep, leads to something inside. After a name, `..` might follow another link.
+fn stays_inside(to: &Path, depth: usize) -> bool {
+    let ups = to.components().take_while(|component| *component == Component::ParentDir).count();
+    ups <= depth
+        && to.components().skip(ups).all(|component| matches!(component, Component::Normal(_) | Component::CurDir))
+}
+
+#[cfg(unix)]
+use std::os::unix::fs::symlink;
+
+/// Links need a privilege there.
+#[cfg(not(unix))]
+fn symlink(_to: &Path, _path: &Path) -> io::Result<()> {
+    Err(ErrorKind::Unsupported.into())
+}
+
+fn malformed(_: io::Error) -> io::Error {
+    invalid("it is no tar archive, or is cut off".to_owned())
+}
+
+fn invalid(why: String) -> io::Error {
+    io::Error::new(ErrorKind::InvalidData, why)
+}

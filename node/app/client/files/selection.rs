@@ -1,0 +1,161 @@
+//! Which of the user's files are shared, and which are left out. Everything here blocks.
+
+use std::fs::{self, File, Metadata};
+use std::io;
+use std::path::{Path, PathBuf};
+
+use super::pattern::{self, Pattern};
+use super::some;
+use super::source::{Source, check_no_profile, unreadable};
+use crate::client::rpc::Problem;
+
+/// How many files are named in a notice.
+const NAMED: usize = 8;
+
+/// What is left out.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Filter {
+    pub(crate) excluded: Vec<Pattern>,
+    pub(crate) skips_unreadable: bool,
+}
+
+/// What a walk finds at a path.
+pub(super) enum Found {
+    Entry(Metadata),
+    Excluded,
+    Unreadable(io::Error),
+}
+
+/// The paths that the user may not expect to go, or to stay.
+#[derive(Debug, Default)]
+pub(crate) struct Notes {
+    /// These do go.
+    pub(super) hidden: Vec<String>,
+    excluded: Vec<String>,
+    pub(super) unreadable: Vec<String>,
+}
+
+impl Filter {
+    pub(crate) fn exclude(&mut self, pattern: &str) -> Result<(), Problem> {
+        let pattern = if cfg!(windows) { pattern.replace('\\', "/") } else { pattern.to_owned() };
+        match pattern.trim_start_matches("./").trim_end_matches('/') {
+            "" => return Err(Problem::new("usage", "--exclude needs a name or a pattern")),
+            pattern => self.excluded.push(Pattern::new(pattern)?),
+        }
+        Ok(())
+    }
+
+    /// Whether a pattern matches the end of a path: its name, or that with folders before it.
+    fn excludes(&self, path: &Path) -> bool {
+        let path = path.to_string_lossy().replace(std::path::MAIN_SEPARATOR, "/");
+        let mut ends = path.match_indices('/').map(|(at, _)| path.split_at(at + 1).1).chain([&*path]);
+        ends.any(|end| self.excluded.iter().any(|pattern| pattern.matches(end)))
+    }
+
+    /// Looks at all paths before any is shared, so that a problem with one shares nothing.
+    pub(crate) fn select(&self, paths: &[PathBuf]) -> Result<(Vec<Source>, Notes), Problem> {
+        let (mut sources, mut notes) = (Vec::new(), Notes::default());
+        for path in paths {
+            if path.is_file() && self.excludes(path) {
+                notes.excluded.push(path.display().to_string());
+            } else if let Some(error) = path.is_file().then(|| File::open(path).err()).flatten() {
+                if paths.len() == 1 {
+                    return Err(unreadable(path)(error));
+                }
+                notes.record(path, path, &Found::Unreadable(error));
+            } else {
+                sources.push(Source::at(path.clone(), self, &mut notes)?);
+            }
+        }
+        if sources.is_empty() {
+            return Err(Problem::new(
+                "unreadable",
+                "nothing was shared: all of these files are excluded or unreadable",
+            ));
+        }
+        if !self.skips_unreadable && !notes.unreadable.is_empty() {
+            let files = some(notes.unreadable, NAMED);
+            let why =
+                format!("nothing was shared, since this cannot be read: {files}; --skip-unreadable shares the rest");
+            return Err(Problem::new("unreadable", why));
+        }
+        Ok((sources, notes))
+    }
+
+    /// Visits the files, folders and links below a folder, by name. Sockets, pipes and devices have no content to share.
+    pub(super) fn walk(
+        &self,
+        folder: &Path,
+        visit: &mut impl FnMut(&Path, Found) -> Result<(), Problem>,
+    ) -> Result<(), Problem> {
+        check_no_profile(folder)?;
+        let paths = fs::read_dir(folder).and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect());
+        let mut paths: Vec<PathBuf> = paths.map_err(unreadable(folder))?;
+        paths.sort();
+        for path in paths {
+            if self.excludes(&path) {
+                visit(&path, Found::Excluded)?;
+                continue;
+            }
+            match readable(&path) {
+                Err(error) => visit(&path, Found::Unreadable(error))?,
+                Ok(metadata) if metadata.is_dir() => {
+                    visit(&path, Found::Entry(metadata))?;
+                    self.walk(&path, visit)?;
+                }
+                Ok(metadata) if metadata.is_file() || metadata.is_symlink() => visit(&path, Found::Entry(metadata))?,
+                Ok(_) => {}
+            }
+        }
+        Ok(())
+    }
+}
+
+fn readable(path: &Path) -> io::Result<Metadata> {
+    let metadata = fs::symlink_metadata(path)?;
+    if metadata.is_dir() {
+        fs::read_dir(path)?;
+    } else if metadata.is_file() {
+        File::open(path)?;
+    }
+    Ok(metadata)
+}
+
+impl Notes {
+    /// Records an entry of a folder, if it is worth a word.
+    pub(super) fn record(&mut self, folder: &Path, path: &Path, found: &Found) {
+        let within = path.strip_prefix(folder).unwrap_or(path);
+        let is_hidden = |name: &std::ffi::OsStr| name.as_encoded_bytes().starts_with(b".");
+        match found {
+            Found::Excluded => self.excluded.push(within.display().to_string()),
+            Found::Unreadable(error) => self.unreadable.push(format!("{} ({})", path.display(), error.kind())),
+            // A hidden folder stands for all that is in it.
+            Found::Entry(_) if within.iter().position(is_hidden).is_some_and(|at| at + 1 == within.iter().count()) => {
+                self.hidden.push(within.display().to_string());
+            }
+            Found::Entry(_) => {}
+        }
+    }
+
+    pub(crate) fn notices(&self) -> Vec<String> {
+        let lists = [
+            ("hidden files are included", &self.hidden, "; --exclude '.*' leaves them out"),
+            ("excluded", &self.excluded, ""),
+            ("left out, since it cannot be read", &self.unreadable, ""),
+        ];
+        let filled = lists.into_iter().filter(|(_, paths, _)| !paths.is_empty());
+        filled.map(|(what, paths, hint)| format!("{what}: {}{hint}", some(paths.clone(), NAMED))).collect()
+    }
+}
+
+/// Returns a path that exists or has no wildcard, or else the files that it matches.
+pub(crate) fn expand(path: PathBuf) -> Result<Vec<PathBuf>, Problem> {
+    if path.exists() || Pattern::in_word(&path.to_string_lossy()).is_none() {
+        return Ok(vec![path]);
+    }
+    Some(pattern::files(&path)).filter(|files| !files.is_empty()).ok_or_else(|| no_match(&path))
+}
+
+pub(super) fn no_match(pattern: &Path) -> Problem {
+    Problem::new("unreadable", format!("no file matches {}, so nothing was shared", pattern.display()))
+}

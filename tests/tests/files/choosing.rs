@@ -1,0 +1,159 @@
+//! Which of the user's files are shared, and what they are told.
+
+use std::{io::Write, os::unix::fs::PermissionsExt, process::Command};
+
+use distchat_tests::{Key, Machine, Terminal, skip};
+
+use super::*;
+use crate::{
+    common::pair,
+    private::wait_event,
+    tui::{enter, sit},
+};
+
+/// Returns the name and caption of each file, the oldest first.
+fn shared(launch: &Launch) -> Vec<String> {
+    let listed = run(launch, &["files", "general"]).remove(0);
+    let row = |file: &Value| format!("{}:{}", file["name"].as_str().unwrap(), file["caption"].as_str().unwrap());
+    listed["files"].as_array().unwrap().iter().map(row).collect()
+}
+
+/// Returns the files in the newest archive.
+fn archived(launch: &Launch) -> Vec<String> {
+    let saved = run(launch, &["get", "general", "-o", text(&folder(launch, "in"))]).remove(0);
+    let listed = Command::new("tar").args(["tf", saved["path"].as_str().unwrap()]).output().unwrap().stdout;
+    let paths = String::from_utf8(listed).unwrap();
+    paths.lines().filter_map(|path| Some(path.split_once('/')?.1.to_owned())).filter(|path| !path.is_empty()).collect()
+}
+
+/// Wide enough for a notice in one row.
+const WIDE: (u16, u16) = (200, 30);
+
+/// Selects the answer in this row below "cancel".
+fn answer(terminal: &Terminal, row: usize, label: &str) {
+    terminal.wait_text(label);
+    (0..row).for_each(|_| terminal.key(Key::Down));
+    terminal.key(Key::Enter);
+}
+
+const FILES: [&str; 6] = ["a.txt", "b.txt", ".hidden.txt", "notes", "My Pictures/c.JPG", "folder.txt/d"];
+
+#[test]
+fn line_mode_shares_several_files_and_keeps_captions() {
+    let machine = Machine::loopback();
+    let here = tree(&machine.chat("user"), "here", &FILES);
+    for (at, (line, expected, told)) in [
+        ("a.txt b.txt", &["a.txt:", "b.txt:"][..], "2 files, 10 B: a.txt, b.txt"),
+        ("*.txt", &["a.txt:", "b.txt:"], "2 files"),
+        ("*.txt a.txt --exclude b.*", &["a.txt:"], "excluded: b.txt"),
+        ("My Pictures/*.jpg day one", &["c.JPG:day one"], "1 file"),
+        ("notes *.txt -- all of it", &["notes:all of it", "a.txt:all of it", "b.txt:all of it"], "3 files"),
+        ("a.txt notes for Friday", &["a.txt:notes for Friday"], "put -- before it"),
+        ("a.txt -- b.txt", &["a.txt:b.txt"], ""),
+        ("a.txt -- see page 2", &["a.txt:-- see page 2"], ""),
+        ("a.txt *note*", &["a.txt:*note*"], ""),
+        ("a.txt 'My Pictures'", &["a.txt:'My Pictures'"], ""),
+        ("*.png", &[], "no file matches *.png"),
+        ("*.txt *.png", &[], "no file matches *.png"),
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        let ann = machine.chat(&format!("ann{at}")).room("general").options(["--linger", "0"]);
+        let mut chat = ann.command().current_dir(&here).spawn().unwrap();
+        writeln!(chat.stdin.take().unwrap(), "/share {line}").unwrap();
+        let output = chat.wait_with_output().unwrap();
+        assert!(String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).contains(told), "{line}");
+        assert_eq!(shared(&ann), expected, "{line}");
+    }
+}
+
+#[test]
+fn chat_lists_several_files_for_confirmation() {
+    let launch = Machine::loopback().chat("ann").room("general");
+    let here = tree(&launch, "here", &FILES);
+    let ann = sit(wrapped(&launch, &format!("env -C '{}'", here.display())), WIDE);
+    enter(&ann, "/share notes *.txt for Friday");
+    ann.wait_text("3 files, 15 B: notes, a.txt, b.txt");
+    ann.wait_text("the caption of each: for Friday");
+    assert_eq!(shared(&launch), [""; 0]);
+    answer(&ann, 1, "Esc cancels");
+    ann.wait_text("[file] b.txt");
+    assert_eq!(shared(&launch), ["notes:for Friday", "a.txt:for Friday", "b.txt:for Friday"]);
+}
+
+const PROJECT: [&str; 5] = [".env", ".git/config", "a.log", "src/a.log", "src/main.rs"];
+
+#[test]
+fn hidden_files_are_mentioned_and_patterns_exclude() {
+    let ann = Machine::loopback().chat("ann").room("general").start();
+    let (launch, proj) = (ann.launch(), tree(ann.launch(), "proj", &PROJECT));
+    let share = |words: &[&str]| command(launch, &[&["share", "general", text(&proj)], words].concat()).run(b"");
+    assert_fails(&share(&[]), 0, "hidden files are included: .env, .git;");
+    assert_eq!(archived(launch).len(), 7);
+    assert_fails(&share(&["--exclude", ".git/", "--exclude", "*.log"]), 0, "excluded: .git, a.log, src/a.log");
+    assert_eq!(archived(launch), [".env", "src", "src/main.rs"]);
+    assert_fails(&share(&["--exclude", "[a"]), 2, "no pattern");
+    ann.ask(&format!("/share {} --exclude .* --exclude=src/*.log", proj.display()), "shared");
+    assert_eq!(archived(launch), ["a.log", "src", "src/main.rs"]);
+}
+
+#[test]
+fn skipping_unreadable_files_is_offered() {
+    if !skip::root_or_skip() || !skip::program_or_skip("setpriv") {
+        return;
+    }
+    let launch = Machine::loopback().chat("ann").room("general").options(["--linger", "0"]);
+    let launch = wrapped(&launch, "setpriv --bounding-set=-dac_override,-dac_read_search");
+    let proj = tree(&launch, "proj", &PROJECT);
+    for name in ["a.log", "src"] {
+        fs::set_permissions(proj.join(name), fs::Permissions::from_mode(0o000)).unwrap();
+    }
+    let share = command(&launch, &["share", "general", text(&proj)]);
+    assert_fails(&share.clone().run(b""), 2, "src (permission denied); --skip-unreadable shares the rest");
+    assert_fails(&share.options(["--skip-unreadable"]).run(b""), 0, "left out, since it cannot be read");
+    assert_eq!(archived(&launch), [".env", ".git", ".git/config"]);
+
+    fs::write(proj.join("new"), "").unwrap();
+    let ann = sit(launch.clone(), WIDE);
+    enter(&ann, &format!("/share {} ", proj.display()));
+    ann.wait_text("a.log (permission denied)");
+    answer(&ann, 2, "share the rest, but no hidden files");
+    eventually("it is shared", || shared(&launch).len() == 2);
+    assert_eq!(archived(&launch), ["new"]);
+}
+
+#[test]
+fn waiting_says_that_somebody_must_fetch() {
+    let machine = Machine::loopback();
+    let (ann, bob) = pair(&machine, &["general"]);
+    let path = folder(ann.launch(), "out").join("image.iso");
+    fs::write(&path, content(LARGE)).unwrap();
+    let sharing = Chat::start(command(ann.launch(), &["share", "general", text(&path), "--wait", "1"]));
+    sharing.wait_told("image.iso (6.0 MB) is too large to be fetched unasked: somebody must fetch it", PATIENCE);
+    wait_file(&bob, "image.iso");
+    get(bob.launch(), "general", "image.iso", LARGE);
+    wait_event(&sharing, "holders");
+}
+
+#[test]
+fn edited_caption_keeps_the_name_in_history_and_search() {
+    let machine = Machine::loopback();
+    let (ann, bob) = pair(&machine, &["general"]);
+    let path = tree(ann.launch(), "out", &["budget.pdf"]).join("budget.pdf");
+    ann.ask(&format!("/share {} draft", path.display()), "shared");
+    let found = |words: &str| -> Vec<Value> {
+        let found = bob.ask(&format!("/search {words}"), "found");
+        found["messages"].as_array().unwrap().iter().map(|message| message["text"].clone()).collect()
+    };
+    eventually("it is found", || found("budget draft").len() == 1);
+    for (old, new) in [("draft", "second"), ("second", "final")] {
+        ann.send(&format!("/edit {new}"));
+        let line = format!("[file] budget.pdf (10 B) {new}");
+        eventually("the new caption is found", || found(&format!("budget {new}")) == [&*line]);
+        assert_eq!((found("budget").len(), found(old).len()), (1, 0));
+        assert_eq!(run(bob.launch(), &["history", "general"])[0]["text"], line);
+    }
+    ann.send("/delete");
+    eventually("it is gone", || found("budget").is_empty());
+}
