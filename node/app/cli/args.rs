@@ -130,7 +130,7 @@ pub(crate) struct Args {
     #[arg(long)]
     pub(crate) keep_files: bool,
 
-    /// Where /get saves files, instead of ~/Downloads
+    /// Where /get saves files, instead of your folder for downloads
     #[arg(long, value_name = "DIR")]
     pub(crate) download_dir: Option<PathBuf>,
 

@@ -75,10 +75,10 @@ pub(crate) const COMMANDS: &[Slash] = &[
         let text = text.trim_start().to_owned();
         Ok(if text.is_empty() { Command::Join(to) } else { Command::Private(Action::Message { to, text }) })
     }),
-    slash("/share PATH", "share a file or a folder; a caption may follow", |arg| {
+    slash("/share PATH", "share files or a folder; a caption may follow", |arg| {
         Ok(Command::File(files::Action::Share(arg.given("a path")?.into())))
     }),
-    slash("/get [NAME]", "save a file: this, the selected, or the newest", |arg| {
+    slash("/get [NAME]", "save files: these, --all, the selected or newest", |arg| {
         Ok(Command::File(files::Action::Get(arg.optional().map(Into::into))))
     }),
     slash("/cancel [NAME]", "stop fetching a file, or all transfers here", |arg| {
