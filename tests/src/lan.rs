@@ -4,6 +4,7 @@
 
 mod links;
 mod names;
+mod reflector;
 
 use std::{
     fs,
@@ -20,6 +21,7 @@ use std::{
 };
 
 pub use links::SlowLink;
+pub use reflector::Reflector;
 
 use crate::{Machine, PATIENCE, machine::scratch};
 

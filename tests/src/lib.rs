@@ -60,7 +60,7 @@ pub use browser::Browser;
 pub use disk::SmallDisk;
 pub use event::{Fingerprint, Message, is, is_message, is_room};
 pub use keys::{Key, Modifier, Mouse};
-pub use lan::{Lan, SlowLink};
+pub use lan::{Lan, Reflector, SlowLink};
 pub use launch::{Finished, Launch};
 pub use log::Mark;
 pub use machine::Machine;

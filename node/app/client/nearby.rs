@@ -1,11 +1,11 @@
-//! Rooms to suggest to a user who is alone.
+//! What to suggest to a user who is alone: other rooms, or the doctor.
 //!
 //! Peers tell only the hashes of their rooms. So this guesses: common names, and names near the user's own.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use distchat_node::{RoomId, RoomName};
+use distchat_node::{Multiaddr, RoomId, RoomName, probe::Prober};
 
 use super::{homes, rpc::Client};
 
@@ -18,6 +18,35 @@ const ALPHABET: &str = "abcdefghijklmnopqrstuvwxyz0123456789-_.#";
 /// How many rooms of peers are looked at, and how many are suggested.
 pub(crate) const SEEN: usize = 200;
 const SUGGESTED: usize = 3;
+
+/// How long a chat waits for its first peer before it says [`DOCTOR`].
+const LONG_ALONE: Duration = Duration::from_secs(20);
+pub(crate) const DOCTOR: &str = "nobody found yet; if others are here, run `distchat doctor`";
+
+/// Since when a chat has waited for its first peer. `None` once it has had one: the network works then.
+pub(crate) struct Solitude(Option<Instant>);
+
+impl Solitude {
+    pub(crate) fn begin() -> Self {
+        Self(Some(Instant::now()))
+    }
+
+    /// Whether it is time to suggest the doctor. Call it every few seconds. A node without a network expects nobody.
+    pub(crate) fn is_long(&mut self, node: &Client) -> bool {
+        self.0 = self.0.filter(|_| node.peers().is_empty());
+        let is_outward = |address: &Multiaddr| Prober::destination(address).is_some_and(|(ip, _)| !ip.is_loopback());
+        self.0.is_some_and(|since| since.elapsed() >= LONG_ALONE) && node.listeners().iter().any(is_outward)
+    }
+
+    /// Waits until [`Self::is_long`], or returns `None` when a peer comes.
+    pub(crate) async fn wait(mut self, node: Client) -> Option<&'static str> {
+        while !self.is_long(&node) {
+            self.0?;
+            tokio::time::sleep(INTERVAL).await;
+        }
+        Some(DOCTOR)
+    }
+}
 
 /// Returns rooms that peers are in and this node is not, with their numbers of peers, the largest first. Returns none if
 /// a peer is in `own`, or the node cannot say: this is only a hint.

@@ -58,8 +58,13 @@ pub(crate) fn observe() -> io::Result<(Vec<Interface>, Routes)> {
         .collect();
     let interface = |(name, links): (String, Vec<Link>)| {
         let loopback = !links.is_empty() && links.iter().all(|link| link.address.is_loopback());
-        let kind =
-            if loopback || name == "lo" { Kind::Loopback } else { system::kind(&name).unwrap_or(by_name(&name)) };
+        let kind = if loopback || name == "lo" {
+            Kind::Loopback
+        } else if links.iter().any(|link| link.prefix == 32 && is_shared(link.address.into())) {
+            Kind::Vpn
+        } else {
+            system::kind(&name).unwrap_or(by_name(&name))
+        };
         let ip6 = with_ip6.contains(&name);
         Interface { kind, links, ip6, carrier: system::carrier(&name), multicast: system::multicast(&name), name }
     };
@@ -73,8 +78,38 @@ pub(crate) fn observe() -> io::Result<(Vec<Interface>, Routes)> {
             .flat_map(|interface| &interface.links)
             .filter_map(|link| Some((link.name.clone(), leaves_by(&links, neighbour(link)?))))
             .collect(),
+        gateways: gateways(),
     };
     Ok((interfaces, routes))
+}
+
+fn gateways() -> Vec<IpAddr> {
+    let gateways = netdev::get_interfaces().into_iter().filter_map(|interface| interface.gateway);
+    gateways.flat_map(|gateway| gateway.ipv4).map(IpAddr::V4).collect()
+}
+
+/// Whether a host that was just dialled has answered ARP. Only Linux has this table. Blocks briefly.
+pub(crate) fn answers_arp(host: IpAddr) -> Option<bool> {
+    arp_answer(&std::fs::read_to_string("/proc/net/arp").ok()?, host, &gateways())
+}
+
+/// Looks a host up in the ARP table. Some access points answer for all their clients, with the router's address.
+fn arp_answer(table: &str, host: IpAddr, gateways: &[IpAddr]) -> Option<bool> {
+    // The flags, and the hardware address.
+    let entry = |ip: IpAddr| {
+        table.lines().find_map(|line| match line.split_whitespace().collect::<Vec<_>>()[..] {
+            [at, _, flags, hardware, ..] if at.parse() == Ok(ip) => Some((flags, hardware)),
+            _ => None,
+        })
+    };
+    let own = entry(host)?;
+    let is_proxied = gateways.iter().any(|gateway| *gateway != host && entry(*gateway) == Some(own));
+    Some(own.0 != "0x0" && !is_proxied)
+}
+
+/// Whether an address is in 100.64.0.0/10, from which Tailscale and other VPNs take theirs.
+pub(crate) fn is_shared(ip: IpAddr) -> bool {
+    matches!(ip, IpAddr::V4(ip) if matches!(ip.octets(), [100, 64..128, ..]))
 }
 
 /// Returns the interface through which packets to `to` leave.
@@ -172,6 +207,18 @@ mod system {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn arp_table_tells_who_has_answered() {
+        let table = "IP address  HW type  Flags  HW address         Mask  Device
+                     10.0.0.1    0x1      0x2    02:00:00:00:00:01  *     eth0
+                     10.0.0.2    0x1      0x2    02:00:00:00:00:02  *     eth0
+                     10.0.0.3    0x1      0x0    00:00:00:00:00:00  *     eth0
+                     10.0.0.4    0x1      0x2    02:00:00:00:00:01  *     eth0";
+        let ip = |host| IpAddr::from([10, 0, 0, host]);
+        let answers = [1, 2, 3, 4, 5].map(|host| arp_answer(table, ip(host), &[ip(1)]));
+        assert_eq!(answers, [Some(true), Some(true), Some(false), Some(false), None]);
+    }
 
     #[test]
     fn interface_kind_follows_from_its_name() {

@@ -42,6 +42,8 @@ pub(super) struct Listened {
     pub(super) found: BTreeMap<PeerId, Found>,
     /// Hosts that look for nodes, and the interface on which they were heard.
     pub(super) callers: BTreeSet<(IpAddr, String)>,
+    /// Hosts of other subnets that were announced, each with the reflector that did it.
+    pub(super) reflected: BTreeMap<IpAddr, IpAddr>,
 }
 
 /// A node that answered.
@@ -63,7 +65,7 @@ pub(super) async fn observe(
 ) -> Listened {
     let each = one_each(links);
     let mut listeners = Listeners::open(&each);
-    let mut collector = Collector { own, ..Collector::default() };
+    let mut collector = Collector { own, links: links.to_vec(), ..Collector::default() };
     let calls = each.iter().map(|link| {
         let nonce = rand::random::<u64>();
         collector.nonces.insert(nonce, link.name.clone());
@@ -87,7 +89,11 @@ pub(super) async fn observe(
     if alone && collector.found.is_empty() && !each.is_empty() {
         progress("no answer yet; listening for queries from other nodes for half a minute");
         let until = Instant::now() + LONG;
-        while collector.found.is_empty() && collector.callers.is_empty() && Instant::now() < until {
+        while collector.found.is_empty()
+            && collector.callers.is_empty()
+            && collector.reflected.is_empty()
+            && Instant::now() < until
+        {
             collector.listen(&mut listeners, until.min(Instant::now() + Duration::from_secs(1))).await;
         }
     }
@@ -98,12 +104,16 @@ pub(super) async fn observe(
         others: collector.others.contains(&interface),
         interface,
     });
-    Listened { multicast_checks: multicast_checks.collect(), found: collector.found, callers: collector.callers }
+    let multicast_checks = multicast_checks.collect();
+    let Collector { found, callers, reflected, .. } = collector;
+    Listened { multicast_checks, found, callers, reflected }
 }
 
 #[derive(Default)]
 struct Collector {
     own: BTreeSet<IpAddr>,
+    links: Vec<Link>,
+    reflected: BTreeMap<IpAddr, IpAddr>,
     nonces: BTreeMap<u64, String>,
     echoes: BTreeSet<String>,
     others: BTreeSet<String>,
@@ -134,15 +144,23 @@ impl Collector {
         }
     }
 
-    /// Remembers a node, with only those addresses that are on the host that sent them: a packet must not make the
-    /// doctor dial others.
+    /// Remembers nodes, with only those addresses that a node would dial: a packet must not make the doctor dial others.
     fn answered(&mut self, from: IpAddr, interface: Option<&str>, answers: Vec<(PeerId, Multiaddr)>) {
+        let host = |address: &Multiaddr| Prober::destination(address).map(|(ip, _)| ip);
+        let senders: BTreeSet<PeerId> =
+            answers.iter().filter(|(_, address)| host(address) == Some(from)).map(|(peer, _)| *peer).collect();
+        let is_on_link = |ip| self.links.iter().any(|link| link.holds(ip));
         for (peer, address) in answers {
-            let its_own = Prober::destination(&address).is_some_and(|(ip, _)| ip == from);
-            if !its_own || (self.found.len() >= MAX_FOUND && !self.found.contains_key(&peer)) {
+            let Some(ip) = host(&address) else { continue };
+            let is_reflected = ip.is_ipv4() && is_on_link(from) && !is_on_link(ip) && !senders.contains(&peer);
+            if is_reflected && self.reflected.len() < MAX_FOUND {
+                self.reflected.insert(ip, from);
+            }
+            let is_believed = ip == from || (is_reflected && matches!(ip, IpAddr::V4(ip) if ip.is_private()));
+            if !is_believed || (self.found.len() >= MAX_FOUND && !self.found.contains_key(&peer)) {
                 continue;
             }
-            let new = || Found { ip: from, interface: interface.map(str::to_owned), addresses: Vec::new() };
+            let new = || Found { ip, interface: interface.map(str::to_owned), addresses: Vec::new() };
             let found = self.found.entry(peer).or_insert_with(new);
             if !found.addresses.contains(&address) && found.addresses.len() < MAX_ADDRESSES {
                 found.addresses.push(address);
@@ -163,7 +181,8 @@ fn parse(bytes: &[u8]) -> Option<MdnsPacket> {
     if message.queries.iter().any(|query| query.name().to_utf8() == SERVICE) {
         return Some(MdnsPacket::Asks);
     }
-    if !message.answers.iter().any(|record| record.name.to_utf8() == SERVICE) {
+    // A reflector may pass on a text without its pointer.
+    if !message.answers.iter().any(|record| record.name.to_utf8().ends_with(SERVICE)) {
         return None;
     }
     let texts = message.answers.iter().chain(&message.additionals).filter_map(|record| match &record.data {
@@ -192,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn mdns_answer_cannot_point_to_another_host() {
+    fn mdns_answer_cannot_point_to_other_addresses_of_its_sender() {
         let mut collector = Collector::default();
         let peer = PeerId::random();
         let address = |ip: &str| format!("/ip4/{ip}/tcp/4001/p2p/{peer}").parse::<Multiaddr>().unwrap();

@@ -14,11 +14,12 @@ use futures::StreamExt;
 use libp2p::multiaddr::Protocol;
 use tokio::{
     net::{TcpListener, TcpStream, UdpSocket},
+    task::spawn_blocking,
     time::timeout,
 };
 
 use super::{
-    interfaces::leaves_by,
+    interfaces::{answers_arp, leaves_by},
     listeners::{Listeners, one_each},
     listening::Found,
     observed::{DialBack, Exchange, NoHelp, Peer},
@@ -87,6 +88,7 @@ fn candidates(mut found: BTreeMap<PeerId, Found>, given: &[Multiaddr]) -> Vec<Pe
         dials: addresses.into_iter().take(MAX_DIALS).map(|address| (address, Err(Unmet::Silence))).collect(),
         here: None,
         on_link: false,
+        answers_arp: None,
         who: None,
         clock_ahead_ms: None,
         exchange: None,
@@ -135,6 +137,9 @@ async fn meet(links: &[Link], mut peer: Peer, ports: Ports) -> Peer {
         peer.transfer = transfer;
     } else if peer.met().is_some() {
         peer.who = Some(Err(NoHelp::Unknown));
+    } else if peer.on_link {
+        let ip = peer.ip;
+        peer.answers_arp = spawn_blocking(move || answers_arp(ip)).await.ok().flatten();
     }
     peer
 }

@@ -23,7 +23,8 @@
 //! # What it leaves alone
 //! A running node of the same profile is not disturbed. The doctor uses a temporary key of its own, answers nobody,
 //! announces nothing, and only reads the history and other files. It dials addresses that the user gave. Of the
-//! addresses found on the network, it dials only those of the host that sent them.
+//! addresses found on the network, it dials only those that a node would: of the host that sent them, or private ones
+//! that a reflector passes on.
 
 mod files;
 mod finding;
@@ -104,6 +105,7 @@ pub(crate) async fn examine(config: Config, progress: &mut (dyn FnMut(&str) + Se
         routes: machine.routes,
         multicast_checks: heard.multicast_checks,
         callers: heard.callers.into_iter().collect(),
+        reflected: heard.reflected,
         peers,
         files,
         neighbours: Some(machine.neighbours.map(|neighbours| neighbours.len())),

@@ -1,6 +1,6 @@
 //! What the doctor has observed. No I/O: the judges are pure functions of these types.
 
-use std::{net::IpAddr, path::PathBuf};
+use std::{collections::BTreeMap, net::IpAddr, path::PathBuf};
 
 use distchat_node::{
     Multiaddr,
@@ -24,6 +24,8 @@ pub(crate) struct Observed {
     pub(crate) multicast_checks: Vec<MulticastCheck>,
     /// Hosts that look for libp2p nodes by mDNS, and the interface on which they were heard.
     pub(crate) callers: Vec<(IpAddr, String)>,
+    /// Hosts of other subnets whose announcements arrive, each with the reflector that passes them on.
+    pub(crate) reflected: BTreeMap<IpAddr, IpAddr>,
     pub(crate) peers: Vec<Peer>,
     pub(crate) files: Option<Files>,
     /// How many nodes of this user run on this machine, or why that is unknown.
@@ -68,6 +70,8 @@ pub(crate) struct Routes {
     pub(crate) multicast: Option<String>,
     /// Each LAN interface, and the interface through which packets to the hosts of its network leave.
     pub(crate) networks: Vec<(String, Option<String>)>,
+    /// The routers of this machine's networks.
+    pub(crate) gateways: Vec<IpAddr>,
 }
 
 /// What could be observed of multicast on an interface without a peer's help.
@@ -98,6 +102,9 @@ pub(crate) struct Peer {
     pub(crate) here: Option<String>,
     /// Whether it is on the network of that interface.
     pub(crate) on_link: bool,
+    /// Whether it has answered the system's request for its hardware address (ARP), which firewalls let pass. Unknown on
+    /// some systems.
+    pub(crate) answers_arp: Option<bool>,
     pub(crate) who: Option<Result<Who, NoHelp>>,
     /// How far its clock is ahead, in milliseconds.
     pub(crate) clock_ahead_ms: Option<i64>,
@@ -177,6 +184,11 @@ impl Observed {
 
     pub(crate) fn multicast(&self, name: &str) -> Option<&MulticastCheck> {
         self.multicast_checks.iter().find(|multicast| multicast.interface == name)
+    }
+
+    /// Returns the VPN interface that leads to a peer.
+    pub(crate) fn vpn_to(&self, peer: &Peer) -> Option<&Interface> {
+        self.interface(peer.here.as_ref()?).filter(|interface| interface.kind == Kind::Vpn)
     }
 
     /// Returns the LAN interfaces with an IPv4 address.

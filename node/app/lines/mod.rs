@@ -77,6 +77,8 @@ pub(crate) struct Session {
     missing: Option<BoxFuture<'static, Option<Report>>>,
     /// Waits until the current room is empty while peers are in another.
     hint: Option<BoxFuture<'static, Option<Report>>>,
+    /// Waits until a person has been without any peer for long.
+    solitude: Option<BoxFuture<'static, Option<&'static str>>>,
     /// Requests receipts. Only for programs, which are told who has the messages written here.
     receipts: Option<BoxFuture<'static, Infallible>>,
     ticks: Interval,
@@ -173,6 +175,7 @@ impl Session {
             lines: 0,
             dropped: None,
             hint: None,
+            solitude: None,
             ended: false,
             leaving: None,
             synced: BTreeSet::new(),
@@ -197,6 +200,7 @@ impl Session {
         }
         let is_person = self.is_typed && self.printer.is_text();
         if is_person {
+            self.solitude = Some(nearby::Solitude::begin().wait(self.node.clone()).boxed());
             self.state = self.node.profile_state().await.map_err(|problem| self.printer.say(&problem.into())).ok();
         }
         // A script's own node has the nick for this run only.
@@ -306,6 +310,7 @@ impl Session {
             input = self.stdin.next(), if takes_input => self.see_to_inputs(input),
             report = maybe(&mut self.missing) => report.iter().for_each(|report| self.printer.say(report)),
             report = maybe(&mut self.hint) => report.iter().for_each(|report| self.printer.say(report)),
+            text = maybe(&mut self.solitude) => text.into_iter().for_each(|text| self.printer.say(&Report::Notice(text.into()))),
             never = maybe(&mut self.receipts) => match never {},
             _ = self.ticks.tick(), if ticking && !pending => {
                 self.requests.ask(&self.node);

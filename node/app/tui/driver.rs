@@ -70,6 +70,7 @@ pub(super) struct Chat {
     /// When the last key was handled that did not have to wait.
     typed: Instant,
     nearby_due: Instant,
+    solitude: nearby::Solitude,
     events_due: Instant,
     frame_due: Option<Instant>,
     drawn: Instant,
@@ -111,6 +112,7 @@ impl Chat {
             remember_due: now + REMEMBER,
             typed: now,
             nearby_due: now,
+            solitude: nearby::Solitude::begin(),
             events_due: now,
             frame_due: Some(now),
             drawn: now,
@@ -195,6 +197,9 @@ impl Chat {
             && let Some(remembering) = self.remember()
         {
             self.doing.push(remembering);
+        }
+        if let Some(room) = self.app.room_mut() {
+            room.suggests_doctor = self.solitude.is_long(&self.node);
         }
         if self.nearby_due <= Instant::now()
             && let Some(room) = self.app.room().filter(|room| room.is_alone())

@@ -40,6 +40,8 @@ pub(super) struct RoomView {
     pub(super) notes: Notes,
     /// The rooms that peers are in, while the user is alone in this one.
     pub(super) nearby: Vec<(RoomName, usize)>,
+    /// Whether the chat has found nobody at all for long.
+    pub(super) suggests_doctor: bool,
     pub(super) topic: Option<RoomTopic>,
     /// The text that is being typed, while another room is shown.
     pub(super) draft: String,
@@ -74,6 +76,7 @@ impl RoomView {
             names_stale: true,
             notes: Notes::default(),
             nearby: Vec::new(),
+            suggests_doctor: false,
             topic: None,
             draft: String::new(),
             read: None,

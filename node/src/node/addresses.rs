@@ -17,7 +17,7 @@ impl Node {
         self.0.shared.network.remember(address).await
     }
 
-    /// The remembered addresses: those given to [`Node::remember`], and those of members on other networks.
+    /// The remembered addresses: those given to [`Node::remember`], and those of members on other networks or in a VPN.
     pub fn remembered(&self) -> Vec<Remembered> {
         self.0.book.addresses()
     }

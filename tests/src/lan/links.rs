@@ -80,6 +80,13 @@ impl Lan {
         ip(Some(&self.bridge()), &ports.collect::<String>());
     }
 
+    /// Makes the switch pass nothing between these hosts, like an access point with client isolation.
+    pub fn isolate(&self, hosts: &[usize], is_on: bool) {
+        let state = if is_on { "on" } else { "off" };
+        let ports = hosts.iter().map(|host| format!("link set {} type bridge_slave isolated {state}\n", cable(*host)));
+        ip(Some(&self.bridge()), &ports.collect::<String>());
+    }
+
     /// Lets a host route packets between its interfaces.
     pub fn forward(&self, host: usize) {
         self.on(host, || fs::write("/proc/sys/net/ipv4/ip_forward", "1")).expect("a namespace has its own setting");

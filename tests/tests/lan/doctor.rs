@@ -12,21 +12,21 @@ use serde_json::Value;
 use tokio::sync::oneshot;
 
 /// The exit code if all is well.
-const WELL: i32 = 0;
-const WARNINGS: i32 = 10;
-const APART: i32 = 11;
+pub(super) const WELL: i32 = 0;
+pub(super) const WARNINGS: i32 = 10;
+pub(super) const APART: i32 = 11;
 /// The packets by which nodes find each other.
 const DISCOVERY: &str = "udp dport { 5353, 7651 }";
 
 /// The result of a diagnosis.
 #[derive(Debug)]
-struct Diagnosis {
+pub(super) struct Diagnosis {
     code: i32,
     findings: Vec<Value>,
 }
 
 impl Diagnosis {
-    fn of(launch: Launch) -> Self {
+    pub(super) fn of(launch: Launch) -> Self {
         let finished = launch.options(["doctor"]).run(b"");
         let findings: Vec<Value> = finished.stdout.iter().map(|line| serde_json::from_str(line).unwrap()).collect();
         assert!(!findings.is_empty(), "{finished:#?}");
@@ -35,7 +35,7 @@ impl Diagnosis {
 
     /// Returns the only finding with this code.
     #[track_caller]
-    fn the(&self, code: &str) -> &Value {
+    pub(super) fn the(&self, code: &str) -> &Value {
         let of: Vec<_> = self.findings.iter().filter(|finding| finding["code"] == code).collect();
         assert_eq!(of.len(), 1, "one {code} in {self:#?}");
         of[0]
@@ -44,7 +44,7 @@ impl Diagnosis {
     /// Checks that this problem was found, on this interface and in this direction, and that its cause contains these
     /// words.
     #[track_caller]
-    fn names(&self, code: &str, interface: &str, direction: &str, cause: &str) {
+    pub(super) fn names(&self, code: &str, interface: &str, direction: &str, cause: &str) {
         let finding = self.the(code);
         assert_eq!(
             (finding["interface"].as_str(), finding["direction"].as_str()),
@@ -57,7 +57,7 @@ impl Diagnosis {
 
     /// Checks that exactly these problems were found, and the exit code.
     #[track_caller]
-    fn only(&self, exit: i32, codes: &[&str]) {
+    pub(super) fn only(&self, exit: i32, codes: &[&str]) {
         let wrong: Vec<_> = self
             .findings
             .iter()
@@ -162,7 +162,7 @@ fn peer_firewall_dropping_outgoing_mdns_is_diagnosed() {
 }
 
 #[test]
-fn client_isolation_is_diagnosed() {
+fn multicast_lost_between_clients_is_diagnosed() {
     let Some((lan, _bob)) = lan() else { return };
     // Like an access point that forwards packets for a single host, but no multicasts.
     lan.firewall(1, "in", &format!("ip saddr {} ip daddr {{ 224.0.0.251, 10.77.0.255 }}", lan.address(0)));

@@ -15,8 +15,14 @@ mod clocks;
 mod discovery;
 #[cfg(target_os = "linux")]
 mod homes;
+#[cfg(target_os = "linux")]
+mod isolation;
 mod itself;
+#[cfg(target_os = "linux")]
+mod reflector;
 mod slow_link;
+#[cfg(target_os = "linux")]
+mod vpn;
 mod wrong_clocks;
 
 #[cfg(unix)]
@@ -29,6 +35,6 @@ mod routed;
 mod faults;
 
 #[cfg(not(target_os = "linux"))]
-skipped!("skipped: needs the network namespaces of Linux": homes);
+skipped!("skipped: needs the network namespaces of Linux": homes, isolation, reflector, vpn);
 #[cfg(not(unix))]
 skipped!("skipped: needs the signals, terminals or sockets of Unix": addresses, clocks, doctor, faults, identity, network_changes, routed);

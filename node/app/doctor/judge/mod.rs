@@ -6,10 +6,12 @@ mod files;
 mod interfaces;
 mod multicast;
 mod peers;
+mod reflectors;
 mod remedies;
 #[cfg(test)]
 mod testing;
 mod transfer;
+mod vpn;
 
 use super::{finding::Finding, observed::Observed};
 
@@ -18,6 +20,8 @@ pub(crate) fn judge(seen: &Observed) -> Vec<Finding> {
     let mut findings = interfaces::judge(seen);
     findings.extend(multicast::judge(seen));
     findings.extend(peers::judge(seen));
+    findings.extend(reflectors::judge(seen));
+    findings.extend(vpn::judge(seen));
     findings.extend(transfer::judge(seen));
     findings.extend(clock::judge(seen));
     findings.extend(files::judge(seen));

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use super::remedies::HERE;
 use crate::doctor::{
-    finding::{Direction, Finding},
+    finding::{Direction, Finding, Severity},
     observed::{Exchange, Kind, MulticastCheck, Observed, Peer},
 };
 
@@ -30,7 +30,10 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
     }
     for peer in &seen.peers {
         if let Some(exchange) = &peer.exchange {
-            findings.extend(between(peer, exchange, seen));
+            // Nobody expects multicast of a VPN.
+            let is_vpn = seen.vpn_to(peer).is_some();
+            findings
+                .extend(between(peer, exchange, seen).into_iter().filter(|it| !is_vpn || it.severity == Severity::Ok));
         }
     }
     // Several peers may lead to the same finding.

@@ -2,7 +2,7 @@
 
 use distchat_node::probe::{Met, Outcome, Refusal, Unmet, Via};
 
-use super::remedies::HERE;
+use super::{reflectors, remedies::HERE, vpn};
 use crate::doctor::{
     finding::{Direction, Finding},
     observed::{DialBack, NoHelp, Observed, Peer},
@@ -10,6 +10,9 @@ use crate::doctor::{
 
 /// How the names of all versions of the protocol begin.
 const FAMILY: &str = "/distchat/";
+
+const AVOID_ISOLATION: &str = "turn off client isolation (\"AP isolation\") in the access point, or use another network \
+                               such as a phone's hotspot, a VPN, or a daemon that both can reach with --connect";
 
 pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
     let mut findings = Vec::new();
@@ -48,7 +51,7 @@ fn one(peer: &Peer, seen: &Observed) -> Vec<Finding> {
             _ => finding,
         }
     };
-    let Some(met) = peer.met() else { return unreachable(peer).into_iter().map(finish).collect() };
+    let Some(met) = peer.met() else { return unreachable(peer, seen).into_iter().map(finish).collect() };
     if !is_ours(met) {
         // Other programs on the network do not matter, unless the user gave their address.
         let other = Finding::warning("other-program", format!("another program answers at {}", peer.ip))
@@ -62,7 +65,7 @@ fn one(peer: &Peer, seen: &Observed) -> Vec<Finding> {
     let mut findings = Vec::new();
     findings.push(Finding::ok("peer", format!("{} is reachable and speaks the same version ({})", peer.ip, met.agent)));
     findings.extend(closed_ports(peer));
-    findings.extend(no_help(peer));
+    findings.extend(no_help(peer, seen));
     findings.extend(not_found(peer, seen));
     findings.into_iter().map(finish).collect()
 }
@@ -96,7 +99,7 @@ fn port(address: &distchat_node::Multiaddr) -> String {
 }
 
 /// Explains why none of a peer's addresses works.
-fn unreachable(peer: &Peer) -> Option<Finding> {
+fn unreachable(peer: &Peer, seen: &Observed) -> Option<Finding> {
     let ports: Vec<String> = peer.dials.iter().map(|(address, _)| port(address)).collect();
     let (ip, ports) = (peer.ip, ports.join(", "));
     let failures: Vec<&Unmet> = peer.dials.iter().filter_map(|(_, met)| met.as_ref().err()).collect();
@@ -112,6 +115,17 @@ fn unreachable(peer: &Peer) -> Option<Finding> {
     let best = failures.iter().min_by_key(rank)?;
     let alive = peer.is_found();
     let finding = Finding::apart("peer-unreachable", format!("cannot connect to {ip}")).way(Direction::Out);
+    if matches!(best, Unmet::NoWay(_) | Unmet::Silence) {
+        if let Some((cause, fix)) = vpn::unreachable(peer, seen, &ports) {
+            return Some(finding.cause(cause).fix(fix));
+        }
+        if let Some(reflector) = seen.reflected.get(&ip) {
+            return Some(reflectors::unrouted(finding, *reflector, &ports));
+        }
+        if peer.on_link && peer.answers_arp.map_or(!alive, |answers| !answers) {
+            return Some(isolated(finding, peer));
+        }
+    }
     Some(match best {
         Unmet::Other(_) => Finding::warning("peer-other", format!("the node at {ip} is not the one in the address"))
             .cause("a node has a new peer id after every start")
@@ -136,6 +150,12 @@ fn unreachable(peer: &Peer) -> Option<Finding> {
                 "allow these ports, or the program, in the firewall of that machine. Until then, the two are connected \
                  only if that machine can reach this one",
             ),
+        Unmet::Silence if peer.answers_arp == Some(true) => finding
+            .cause(format!(
+                "{ip} is up, but there is no answer from {ports}: its firewall drops the packets, or an access point that \
+                 isolates its clients (\"client isolation\")"
+            ))
+            .fix(format!("allow the port in the firewall of that machine; otherwise {AVOID_ISOLATION}")),
         Unmet::Silence => finding
             .cause(format!("no answer from {ports}: a firewall drops packets to {ip}, or there is no such machine"))
             .fix("check the address; allow the port in the firewall of that machine; run doctor there, too"),
@@ -143,6 +163,23 @@ fn unreachable(peer: &Peer) -> Option<Finding> {
             finding.cause(format!("the connection fails: \"{why}\"")).fix("run doctor on that machine, too")
         }
     })
+}
+
+/// Explains why a host of this machine's own subnet gives no sign of life.
+fn isolated(finding: Finding, peer: &Peer) -> Finding {
+    let ip = peer.ip;
+    let condition = if peer.is_found() { "Its announcements arrive, so" } else { "If it is on and has that address," };
+    // Without ARP, a firewall looks the same.
+    let (sign, or) = match peer.answers_arp {
+        Some(_) => ("does not even answer ARP, which firewalls let pass", ""),
+        None => ("does not answer", ", or a firewall drops the packets"),
+    };
+    finding
+        .cause(format!(
+            "{ip} is on this machine's own subnet, but {sign}. {condition} the network keeps its clients apart (\"client \
+             isolation\", usual in guest, hotel and campus Wi-Fi){or}"
+        ))
+        .fix(AVOID_ISOLATION)
 }
 
 /// Reports the addresses of a peer that fail although another one works.
@@ -165,7 +202,7 @@ fn closed_ports(peer: &Peer) -> Vec<Finding> {
     closed.collect()
 }
 
-fn no_help(peer: &Peer) -> Option<Finding> {
+fn no_help(peer: &Peer, seen: &Observed) -> Option<Finding> {
     let Some(Err(why)) = &peer.who else { return None };
     let title = format!("{} could not help to test multicast and this machine's ports", peer.ip);
     Some(match why {
@@ -175,6 +212,12 @@ fn no_help(peer: &Peer) -> Option<Finding> {
             .fix("run doctor again in a minute"),
         NoHelp::Refused(_) if peer.ip.is_ipv6() => {
             Finding::ok("peer-no-help", title).cause("it was reached over IPv6, and these tests use IPv4")
+        }
+        NoHelp::Refused(_) if seen.reflected.contains_key(&peer.ip) && peer.is_found() => {
+            Finding::ok("peer-no-help", title).cause("it is on another network, and found through an mDNS reflector")
+        }
+        NoHelp::Refused(_) if !peer.on_link && seen.vpn_to(peer).is_some() => {
+            Finding::ok("peer-no-help", title).cause("it is reached through a VPN, and these tests are for a LAN")
         }
         NoHelp::Refused(_) if !peer.on_link && peer.is_found() => {
             Finding::ok("peer-no-help", title).cause("it is on this link, but in another subnet")
@@ -264,7 +307,12 @@ fn nobody(seen: &Observed) -> Vec<Finding> {
     if seen.peers.iter().any(|peer| peer.met().is_none_or(is_ours)) {
         return Vec::new();
     }
-    if seen.callers.is_empty() {
+    // A reflector's queries are those of other hosts.
+    let callers: Vec<_> = seen.callers.iter().filter(|(ip, _)| !seen.reflected.values().any(|by| by == ip)).collect();
+    if callers.is_empty() && !seen.reflected.is_empty() {
+        return Vec::new();
+    }
+    if callers.is_empty() {
         let lans: Vec<&str> = seen.lans().map(|interface| interface.name.as_str()).collect();
         let title =
             format!("no nodes were found on {}", if lans.is_empty() { "any network".into() } else { lans.join(", ") });
@@ -283,6 +331,9 @@ fn nobody(seen: &Observed) -> Vec<Finding> {
         }];
     }
     let silent = |(ip, interface): &(std::net::IpAddr, String)| {
+        if seen.routes.gateways.contains(ip) {
+            return reflectors::unanswered(*ip, interface);
+        }
         Finding::apart("peer-deaf", format!("{ip} searches for nodes, but does not hear this machine"))
             .cause(format!(
                 "its queries arrive on {interface}, but it does not answer those of this machine: its firewall drops \
@@ -296,7 +347,7 @@ fn nobody(seen: &Observed) -> Vec<Finding> {
             .way(Direction::Out)
             .with(ip)
     };
-    seen.callers.iter().map(silent).collect()
+    callers.into_iter().map(silent).collect()
 }
 
 #[cfg(test)]

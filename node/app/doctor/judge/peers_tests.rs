@@ -64,6 +64,12 @@ fn unreachable_peers_are_diagnosed() {
     check([Unmet::Silence, Unmet::NoWay("No route to host".into())], "No route to host");
     let mut seen = dialled([Unmet::Silence, Unmet::Silence]);
     seen.peers[0].found_on = None;
+    for (answers_arp, words) in [(Some(true), "is up"), (Some(false), "not even answer ARP"), (None, "or a firewall")] {
+        seen.peers[0].answers_arp = answers_arp;
+        let cause = only(judge(&seen)).cause;
+        assert!(cause.contains(words) && cause.contains("client isolation"), "{cause}");
+    }
+    seen.peers[0].on_link = false;
     assert!(only(judge(&seen)).cause.contains("or there is no such machine"));
     let other = dialled([Unmet::Other(distchat_node::PeerId::random()), Unmet::Silence]);
     assert_eq!(only(judge(&other)).code, "peer-other");

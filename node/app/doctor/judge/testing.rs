@@ -41,6 +41,7 @@ pub(super) fn peer() -> Peer {
         ],
         here: Some("eth0".into()),
         on_link: true,
+        answers_arp: Some(true),
         who: Some(Ok(Who { clock_ms: 0, interface: "wlan0".into(), mdns: true })),
         clock_ahead_ms: Some(20),
         exchange: Some(Exchange {
@@ -68,9 +69,11 @@ pub(super) fn healthy() -> Observed {
             default: Some("eth0".into()),
             multicast: Some("eth0".into()),
             networks: vec![("eth0".into(), Some("eth0".into()))],
+            gateways: Vec::new(),
         },
         multicast_checks: vec![multicast],
         callers: Vec::new(),
+        reflected: std::collections::BTreeMap::new(),
         peers: vec![peer()],
         files: Some(Files {
             dir: PathBuf::from("/home/ann/.local/share/distchat/default"),

@@ -121,9 +121,13 @@ pub(super) fn offered_nick(app: &App) -> Option<&str> {
     app.login.as_deref().filter(|_| is_greeted(app) && app.room().is_some_and(|room| room.selected.is_none()))
 }
 
-/// Tells a user who is alone where the others are.
+/// Tells a user who is alone where the others are, or how to find out.
 pub(super) fn nearby(app: &App) -> Option<String> {
-    let rooms = &app.room().filter(|room| room.is_alone())?.nearby;
+    let room = app.room().filter(|room| room.is_alone())?;
+    if room.suggests_doctor {
+        return Some(nearby::DOCTOR.to_owned());
+    }
+    let rooms = &room.nearby;
     Some(visible(&format!("F4 joins {}: {}", rooms.first()?.0, nearby::describe(rooms)?)).into_owned())
 }
 

@@ -1,6 +1,10 @@
 //! The address book: the node's own port and the addresses that have worked, kept in the profile from one run to the next.
 
-use std::{collections::BTreeMap, path::Path, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::Path,
+    time::Duration,
+};
 
 use libp2p::Multiaddr;
 use serde::{Deserialize, Serialize};
@@ -35,6 +39,8 @@ pub(crate) struct Content {
     port: Option<u16>,
     /// When each address last worked, in milliseconds since 1970.
     addresses: BTreeMap<Multiaddr, u64>,
+    /// Those of them that members have in a VPN. They count as working while the member is connected in any way.
+    vpn: BTreeSet<Multiaddr>,
 }
 
 /// A handle to the address book.
@@ -72,6 +78,24 @@ impl AddressBook {
         self.0.read().addresses.len() < MAX_LEARNED
     }
 
+    /// Enters a member's address in a VPN. Returns false if there is no place for it.
+    pub(crate) fn learn_vpn(&self, now_ms: u64, address: &Multiaddr) -> bool {
+        let is_known = self.0.read().addresses.contains_key(address);
+        if !is_known && !self.can_learn() {
+            return false;
+        }
+        self.worked(now_ms, address);
+        self.0.edit(|Content { addresses, vpn, .. }| {
+            vpn.retain(|address| addresses.contains_key(address));
+            vpn.insert(address.clone())
+        });
+        true
+    }
+
+    pub(crate) fn is_vpn(&self, address: &Multiaddr) -> bool {
+        self.0.read().vpn.contains(address)
+    }
+
     pub(crate) fn worked(&self, now_ms: u64, address: &Multiaddr) {
         self.0.edit(|Content { addresses, .. }| {
             if addresses.get(address).is_some_and(|at| now_ms.abs_diff(*at) < REFRESH.as_millis() as u64) {
@@ -88,7 +112,10 @@ impl AddressBook {
 
     /// Returns whether the address was in the book.
     pub(crate) fn forget(&self, address: &Multiaddr) -> bool {
-        self.0.edit(|content| content.addresses.remove(address).is_some())
+        self.0.edit(|content| {
+            content.vpn.remove(address);
+            content.addresses.remove(address).is_some()
+        })
     }
 
     /// Removes and returns the addresses that have not worked for too long.

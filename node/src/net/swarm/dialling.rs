@@ -1,6 +1,6 @@
 //! Carries out the dialler's decisions: resolves names, dials, and keeps the address book up to date.
 
-use std::{collections::BTreeMap, io, time::Instant};
+use std::{collections::BTreeMap, io, net::IpAddr, time::Instant};
 
 use futures::{FutureExt, future::BoxFuture, stream::FuturesUnordered};
 use libp2p::{
@@ -15,7 +15,7 @@ use tracing::debug;
 use super::Task;
 use crate::{
     net::{
-        address::{dialable_or_named, ip, is_routable, name, tcp},
+        address::{dialable, dialable_or_named, ip, is_routable, name, tcp},
         discovery::{
             dial::{Dial, Failure, Reason, Target},
             resolver::resolve,
@@ -112,6 +112,23 @@ impl Task {
     /// Whether discovery finds this peer without help.
     pub(super) fn is_nearby(&self, peer: &PeerId, address: &Multiaddr) -> bool {
         self.dialer.has_found(peer) || ip(address).is_some_and(|ip| self.supervised.subnets.borrow().hold(ip))
+    }
+
+    /// Remembers the members' addresses in this machine's VPNs. Most VPNs carry no multicast, so nothing else would find
+    /// a colleague who has gone home. These addresses are not dialled while their peers are connected.
+    pub(super) fn learn_vpn_addresses(&mut self) {
+        let subnets = self.supervised.subnets.borrow();
+        let is_in_vpn = |address: &Multiaddr| matches!(ip(address), Some(IpAddr::V4(ip)) if subnets.is_in_vpn(ip));
+        for (peer, address) in self.peers.take_claimed(is_in_vpn) {
+            let Some(bare) = dialable(&address).map(|dialable| dialable.address) else { continue };
+            if self.supervised.is_given(&bare) || !self.supervised.book().learn_vpn(now_ms(), &bare) {
+                continue;
+            }
+            let Ok(address) = bare.with_p2p(peer) else { continue };
+            if let Err(error) = self.dialer.want(Instant::now(), &address, Reason::Remembered) {
+                debug!(%error, "a member's VPN address is not dialled");
+            }
+        }
     }
 
     /// Enters the addresses that work into the address book, and drops those that have expired.

@@ -58,6 +58,9 @@ impl Task {
         if let Some(gate) = self.supervised.gate() {
             applied.relayed.iter().for_each(|record| gate.vouch(topic, record.author));
         }
+        if let Some((record, peer)) = applied.changed.zip(self.peers.get(&peer)) {
+            peer.claimed.clone_from(&record.addresses);
+        }
         self.dial_members(&applied.relayed);
         true
     }

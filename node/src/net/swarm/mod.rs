@@ -396,6 +396,7 @@ impl Task {
         for handle in self.rooms.abandoned() {
             self.leave(handle);
         }
+        self.learn_vpn_addresses();
         self.update_book();
         self.supervised.members().tick(self.dialer.working().map(|(_, peer, _)| peer).collect());
         if let Some(peer) = self.dialer.rotate(now) {

@@ -28,6 +28,8 @@ pub(super) struct Peer {
     pub(super) ready: bool,
     /// The peer does not speak the protocol, and has connected only to test the network.
     prober: bool,
+    /// The addresses of its member record, until one of them is remembered as that of a VPN.
+    pub(super) claimed: Vec<Multiaddr>,
 }
 
 #[derive(Debug)]
@@ -75,6 +77,16 @@ impl Peers {
     /// All connected peers.
     pub(super) fn all(&self) -> impl Iterator<Item = &PeerId> {
         self.0.keys()
+    }
+
+    /// Returns for each peer the first address that it claims and that is wanted, once for each record.
+    pub(super) fn take_claimed(&mut self, is_wanted: impl Fn(&Multiaddr) -> bool) -> Vec<(PeerId, Multiaddr)> {
+        let take = |(id, peer): (&PeerId, &mut Peer)| {
+            let address = peer.claimed.iter().find(|address| is_wanted(address))?.clone();
+            peer.claimed.clear();
+            Some((*id, address))
+        };
+        self.0.iter_mut().filter_map(take).collect()
     }
 
     /// Records a new connection. Returns true if it is the peer's first.

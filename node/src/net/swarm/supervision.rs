@@ -4,7 +4,7 @@
 use std::{
     collections::BTreeMap,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
-    time::Instant,
+    time::{Duration, Instant},
 };
 
 use distchat_crdt::{Topic, sync::GossipKey};
@@ -29,6 +29,9 @@ use crate::{
     },
     util::restart::{Decision, Intensity},
 };
+
+/// How long a member's VPN address waits after the start, so that colleagues in one office meet over its LAN.
+const LAN_FIRST: Duration = Duration::from_secs(2);
 
 /// The state of the network that does not depend on the task.
 pub(super) struct Supervised {
@@ -141,7 +144,8 @@ impl Supervised {
             task.dialer.want(Instant::now(), address, *reason)?;
         }
         for remembered in self.book().addresses() {
-            if let Err(error) = task.dialer.want(Instant::now(), &remembered.address, Reason::Remembered) {
+            let delay = if self.book().is_vpn(&remembered.address) { LAN_FIRST } else { Duration::ZERO };
+            if let Err(error) = task.dialer.want(Instant::now() + delay, &remembered.address, Reason::Remembered) {
                 debug!(%error, "a remembered address is not dialled");
             }
         }

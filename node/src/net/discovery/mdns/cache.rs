@@ -80,7 +80,7 @@ impl AnnouncementCache {
         host.packets.take(now) && self.packets.take(now)
     }
 
-    /// Records that a host, which was [admitted](Self::admits), announces this peer at one of its own addresses.
+    /// Records that a host, which was [admitted](Self::admits), announces this peer at this address.
     pub(super) fn insert(&mut self, now: Instant, from: IpAddr, peer: PeerId, address: Multiaddr) {
         let Some(host) = self.hosts.get_mut(&from) else { return };
         let has_turn = !host.new.is_empty();

@@ -1,8 +1,9 @@
 //! mDNS without I/O: packets and times go in, packets and found peers come out.
 //!
-//! A result is only a claim. It is accepted under these conditions: the address belongs to the host that sent the packet,
-//! and it is not a loopback address. A host with several interfaces announces itself on each. So a packet can only lead to
-//! its apparent sender. A sender can be forged, and the code that dials is prepared for that.
+//! A result is only a claim. It is accepted if the address belongs to the host that sent the packet, and is not a loopback
+//! address. A host with several interfaces announces itself on each. A reflector repeats the packets of another network in
+//! its own name, so a private IPv4 address outside this machine's subnets is accepted, too. A sender can be forged, and the
+//! code that dials is prepared for that.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -136,8 +137,12 @@ impl Core {
                 if from.is_ipv6() && has_ipv4 && on.announced.iter().any(IpAddr::is_ipv4) {
                     return true;
                 }
+                let senders: BTreeSet<PeerId> =
+                    announced.iter().filter(|(_, address)| ip(address) == Some(from)).map(|(peer, _)| *peer).collect();
+                let may_reflect = from.is_ipv4() && on.holds(from);
                 for (peer, address) in announced {
-                    if peer != self.me && !from.is_loopback() && ip(&address) == Some(from) {
+                    let Some(host) = ip(&address).filter(|_| peer != self.me && !from.is_loopback()) else { continue };
+                    if host == from || (may_reflect && !senders.contains(&peer) && self.is_behind_router(host)) {
                         self.cache.insert(now, from, peer, address);
                     }
                 }
@@ -145,6 +150,11 @@ impl Core {
             None => {}
         }
         true
+    }
+
+    /// Whether a host is on another private network, from where only a reflector can bring its packets.
+    fn is_behind_router(&self, host: IpAddr) -> bool {
+        matches!(host, IpAddr::V4(host) if host.is_private()) && !self.links.keys().any(|link| link.holds(host))
     }
 
     /// Returns the next thing to do now, if any.

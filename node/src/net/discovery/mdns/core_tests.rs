@@ -96,7 +96,7 @@ fn new_address_is_announced_unless_on_no_link() {
 }
 
 #[test]
-fn packet_can_only_point_to_its_sender() {
+fn packet_cannot_point_to_another_host_of_the_subnet() {
     let now = Instant::now();
     let mut ann = node(now, ANN, 1);
     let victim = Ipv4Addr::new(10, 0, 0, 66);
@@ -109,6 +109,25 @@ fn packet_can_only_point_to_its_sender() {
     assert!(ann.on_packet(now, &link(ANN), BOB.into(), &answer("ann", ann.me, &[tcp(BOB, 2)])));
     let found: Vec<_> = std::iter::from_fn(|| ann.next(now)).collect();
     assert!(matches!(&found[..], [Output::Found(_, address)] if *address == tcp(BOB, 1)), "{found:?}");
+}
+
+#[test]
+fn reflector_is_believed_only_about_private_addresses_of_other_subnets() {
+    let is_believed = |from: Ipv4Addr, hosts: &[&str]| {
+        let now = Instant::now();
+        let mut ann = node(now, ANN, 1);
+        let addresses: Vec<_> = hosts.iter().map(|host| tcp(host.parse().unwrap(), 7650)).collect();
+        assert!(ann.on_packet(now, &link(ANN), from.into(), &answer("far", PeerId::random(), &addresses)));
+        std::iter::from_fn(|| ann.next(now)).any(|output| matches!(output, Output::Found(_, at) if at == addresses[0]))
+    };
+    for host in ["10.0.1.5", "172.16.0.5", "192.168.7.5"] {
+        assert!(is_believed(BOB, &[host]), "{host}");
+    }
+    for host in ["203.0.113.5", "100.64.0.5", "169.254.0.5", "127.0.0.1", "10.0.0.66"] {
+        assert!(!is_believed(BOB, &[host]), "{host}");
+    }
+    assert!(!is_believed(BOB, &["172.17.0.1", "10.0.0.2"]), "another interface of the sender");
+    assert!(!is_believed(Ipv4Addr::new(10, 0, 9, 9), &["10.0.1.5"]), "a reflector is on the subnet");
 }
 
 #[test]

@@ -4,6 +4,9 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use if_addrs::{IfAddr, Interface};
 
+/// The start of 100.64.0.0/10, from which Tailscale and others take their addresses.
+const SHARED: Ipv4Addr = Ipv4Addr::new(100, 64, 0, 0);
+
 /// How packets reach the other hosts of a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Medium {
@@ -35,6 +38,20 @@ impl Link {
             _ => return false,
         };
         differing >= u32::from(self.prefix)
+    }
+
+    /// Whether this is the IPv4 address of a VPN: on a point-to-point interface, or without a subnet.
+    fn is_tunnel(&self) -> bool {
+        self.medium == Medium::Multicast && self.address.is_ipv4() && (!self.essential || self.prefix == 32)
+    }
+
+    /// Whether an address seems to be of the same VPN as this one. Where each host has a single address, the VPN's
+    /// range is a guess: the shared range of RFC 6598, or else the /16 of a private address.
+    fn shares_vpn(&self, other: Ipv4Addr) -> bool {
+        let IpAddr::V4(own) = self.address else { return false };
+        let is_shared = |ip: Ipv4Addr| ip.to_bits() >> 22 == SHARED.to_bits() >> 22;
+        let is_near = self.prefix >= 30 && own.is_private() && own.to_bits() >> 16 == other.to_bits() >> 16;
+        self.is_tunnel() && (self.holds(other.into()) || is_near || (is_shared(own) && is_shared(other)))
     }
 
     /// The subnet's broadcast address.
@@ -94,5 +111,40 @@ pub(crate) struct Subnets(pub(super) Vec<Link>);
 impl Subnets {
     pub(crate) fn hold(&self, address: IpAddr) -> bool {
         self.0.iter().any(|link| link.holds(address))
+    }
+
+    /// Whether this is another host's address in one of this machine's VPNs.
+    pub(crate) fn is_in_vpn(&self, address: Ipv4Addr) -> bool {
+        let is_local = |link: &Link| link.address == address || (link.essential && link.holds(address.into()));
+        self.0.iter().any(|link| link.shares_vpn(address)) && !self.0.iter().any(is_local)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn link(address: &str, prefix: u8, is_p2p: bool) -> Link {
+        let (medium, interface, address) = (Medium::Multicast, address.to_owned(), address.parse().unwrap());
+        Link { medium, interface, index: None, address, prefix, announced: vec![address], essential: !is_p2p }
+    }
+
+    #[test]
+    fn addresses_of_a_vpn_are_recognised() {
+        for (own, prefix, is_p2p, other, expected) in [
+            ("100.64.0.1", 32, false, "100.127.3.4", true),
+            ("100.64.0.1", 32, true, "100.128.0.1", false),
+            ("100.64.0.1", 32, true, "100.64.0.1", false),
+            ("100.64.0.1", 24, false, "100.64.1.1", false),
+            ("10.8.0.1", 24, true, "10.8.0.2", true),
+            ("10.8.0.1", 24, true, "10.8.1.2", false),
+            ("10.8.0.1", 32, true, "10.8.1.2", true),
+            ("10.8.0.1", 32, true, "172.17.0.1", false),
+            ("192.168.9.1", 32, true, "192.168.1.7", false),
+            ("203.0.113.1", 32, true, "203.0.113.2", false),
+        ] {
+            let subnets = Subnets(vec![link("192.168.1.2", 24, false), link(own, prefix, is_p2p)]);
+            assert_eq!(subnets.is_in_vpn(other.parse().unwrap()), expected, "{other} from {own}/{prefix}");
+        }
     }
 }

@@ -5,7 +5,7 @@
 //! cost, and against whom can it be used?
 //!
 //! * Parsing a packet takes a bounded time and memory, and packets are parsed at a limited rate ([`cache`]).
-//! * A packet is believed only about the host that sent it ([`core`]).
+//! * A packet is believed only about the host that sent it, or about a private address behind a router ([`core`]).
 //! * The most that a packet can cause is a dial, and [`dial`](super::dial) remembers failed ones.
 //! * Answers go to the whole multicast group, at most once a second ([`schedule`]), so they cannot be directed at a
 //!   victim.

@@ -107,7 +107,9 @@ fn announcements(message: &Message) -> Vec<(PeerId, Multiaddr)> {
         .take(MAX_ADDRESSES)
         .collect();
     let records = message.answers.iter().chain(&message.additionals);
-    let texts = records.filter(|record| record.ttl > 0 && instances.contains(&record.name));
+    // A reflector may pass on a text without its pointer.
+    let is_instance = |name: &Name| instances.contains(name) || name.base_name().to_utf8() == SERVICE;
+    let texts = records.filter(|record| record.ttl > 0 && is_instance(&record.name));
     let texts = texts.filter_map(|record| match &record.data {
         RData::TXT(text) => Some(&text.txt_data),
         _ => None,
@@ -195,6 +197,15 @@ mod tests {
         assert_eq!(parse(&packet), Some(Packet::Announces(addresses.map(|address| (me, address)).to_vec())));
         assert_eq!(parse(&question(7)), Some(Packet::Asks(7)));
         assert_eq!(answer("a-name", me, &[], false), None);
+    }
+
+    #[test]
+    fn text_without_its_pointer_is_read() {
+        let (me, address) = (PeerId::random(), addr("/ip4/10.0.0.1/tcp/4001"));
+        let packet = answer("a-name", me, std::slice::from_ref(&address), false).unwrap();
+        let mut message = Message::from_vec(&packet).unwrap();
+        message.answers = std::mem::take(&mut message.additionals);
+        assert_eq!(parse(&message.to_vec().unwrap()), Some(Packet::Announces(vec![(me, address)])));
     }
 
     #[test]

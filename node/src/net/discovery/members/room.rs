@@ -45,8 +45,8 @@ pub(super) struct Own<'a> {
 /// What an update has changed.
 #[derive(Debug, Default)]
 pub(crate) struct Applied {
-    /// The sender's own record is new.
-    pub(super) changed: bool,
+    /// The sender's own record, if it is new.
+    pub(crate) changed: Option<Arc<Record>>,
     pub(crate) relayed: Vec<Arc<Record>>,
     /// How many records were invalid, or beyond a limit.
     pub(crate) dropped: u64,
@@ -208,7 +208,9 @@ impl Room {
         for record in records {
             match record {
                 Some(record) if record.peer == peer => {
-                    applied.changed |= neighbour.record.as_ref() != Some(&record);
+                    if neighbour.record.as_ref() != Some(&record) {
+                        applied.changed = Some(Arc::clone(&record));
+                    }
                     neighbour.record = Some(record);
                 }
                 Some(record) if space > 0 && (neighbour.relayed.len() < most || neighbour.relays(&record.peer)) => {

@@ -207,7 +207,7 @@ impl Roster {
         let applied = self.rooms.get_mut(&handle)?.apply((peer, channel.network), update, &self.verifier, space);
         self.relayed += applied.relayed.len();
         self.mark(handle, peer);
-        if applied.changed {
+        if applied.changed.is_some() {
             self.changed(handle, self.introduced.contains(&peer));
         }
         Some(applied)
