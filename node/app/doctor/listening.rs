@@ -27,6 +27,11 @@ use super::{
 const SERVICE: &str = "_p2p._udp.local.";
 /// The query as a packet: id 0, one question, type PTR, class IN.
 const QUESTION: &[u8] = b"\0\0\0\0\0\x01\0\0\0\0\0\0\x04_p2p\x04_udp\x05local\0\0\x0c\0\x01";
+/// The same for the type TXT. Avahi's reflector answers the first from its cache, without addresses, and tells the nodes
+/// to keep quiet. This one it passes on, and nodes answer any type.
+const UNCACHED_QUESTION: &[u8] = b"\0\0\0\0\0\x01\0\0\0\0\0\0\x04_p2p\x04_udp\x05local\0\0\x10\0\x01";
+/// The time between the two questions.
+const APART: Duration = Duration::from_millis(170);
 /// How long to listen at first.
 const FIRST: Duration = Duration::from_millis(2500);
 /// How long to listen if nobody answers. A node that hears nothing sends a query each half minute.
@@ -70,9 +75,15 @@ pub(super) async fn observe(
         let nonce = rand::random::<u64>();
         collector.nonces.insert(nonce, link.name.clone());
         async move {
-            // The system may refuse either packet, for the same reason.
-            let (called, asked) = futures::join!(async { call(link, &packet(nonce)).await }, call(link, QUESTION));
-            (link.name.clone(), called.and(asked).err().map(|error| error.to_string()))
+            // The system may refuse any packet, for the same reason.
+            let own = packet(nonce);
+            // Later, or a reflector would join the two questions in one packet.
+            let again = async {
+                tokio::time::sleep(APART).await;
+                call(link, UNCACHED_QUESTION).await
+            };
+            let (called, asked, again) = futures::join!(call(link, &own), call(link, QUESTION), again);
+            (link.name.clone(), called.and(asked).and(again).err().map(|error| error.to_string()))
         }
     });
     let calling = futures::future::join_all(calls.collect::<Vec<_>>());

@@ -78,6 +78,19 @@ fn doctor_finds_the_node_and_names_a_router_that_does_not_forward() {
 }
 
 #[test]
+fn doctor_finds_a_node_behind_a_caching_reflector() {
+    // Like Avahi, once it has the pointers: the usual query gets no answer from the nodes.
+    let is_uncached = |packet: &[u8]| !packet.ends_with(b"_udp\x05local\0\0\x0c\0\x01");
+    let Some((lan, _reflector)) = vlans(PRIVATE, is_uncached) else { return };
+    let (mut ann, bob) = (user(&lan, 3).start(), user(&lan, 2).start());
+    talk(&ann, &bob, "by announcements alone");
+    ann.stop();
+    let found = Diagnosis::of(user(&lan, 1));
+    found.only(WELL, &[]);
+    assert_eq!(found.the("peer")["peer"], "192.168.2.12");
+}
+
+#[test]
 fn public_address_is_not_dialled_on_a_reflectors_word() {
     let Some((lan, _reflector)) = vlans(["198.51.100", "203.0.113"], |_| true) else { return };
     lan.count(1, "ip daddr 203.0.113.12");
