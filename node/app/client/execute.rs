@@ -205,15 +205,23 @@ async fn in_private(context: &Context, action: Action, outcome: &mut Outcome) ->
         return Ok(());
     }
     let reports = private::run(&context.node, context.current.as_ref(), action).await?;
-    let warning = private::alias_warning(&context.node, &reports).await;
+    let notices = private::after_joining(&context.node, &reports, "/").await;
     for report in reports {
-        if let Private::Joined(room) = &report {
-            profile::open_as(&context.node, room, context.nick.as_deref()).await?;
+        let entered = match &report {
+            Private::Joined(room) => Some((room, context.nick.as_deref())),
+            // The user stays in the conversation, under its new alias.
+            Private::Rebound { contact, was, .. } if context.current.as_ref() == Some(was) => {
+                Some((&contact.room, None))
+            }
+            _ => None,
+        };
+        if let Some((room, nick)) = entered {
+            profile::open_as(&context.node, room, nick).await?;
             (outcome.entered, outcome.current) = (Some(room.clone()), Some(room.clone()));
         }
         outcome.reports.push(Report::Private(report));
     }
-    outcome.reports.extend(warning.map(Report::Notice));
+    outcome.reports.extend(notices.into_iter().map(Report::Notice));
     Ok(())
 }
 
@@ -331,11 +339,16 @@ pub(crate) async fn find_target(
 pub(crate) fn confirmation(post: &Post, target: &Line) -> Option<String> {
     let (id, done) = (target.key.id.short(), DefaultTarget::of(post).done?);
     Some(if post.is_revision() {
-        format!("message {id} is {done}; {COPIES_STAY}")
+        format!("message {id} is {done}; it was \"{}\"; {COPIES_STAY}", excerpt(target, 200))
     } else {
-        let start: String = target.body.to_string().chars().take(40).collect();
-        format!("message {id} is {done}: <{}> {start}", target.nick)
+        format!("message {id} is {done}: <{}> {}", target.nick, excerpt(target, 40))
     })
+}
+
+/// Returns the start of a line's text, in one row and without an invitation's secret.
+fn excerpt(line: &Line, most: usize) -> String {
+    let text = secret::hide(&line.body.to_string()).replace('\n', " ");
+    text.chars().take(most).chain(text.chars().nth(most).map(|_| '…')).collect()
 }
 
 /// Stops dialling an address, and forgets it.

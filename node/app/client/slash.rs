@@ -102,11 +102,14 @@ pub(crate) const COMMANDS: &[Slash] = &[
     slash("/private LABEL", "make a room that only invited people can read", |arg| {
         Ok(Command::Private(Action::Create(room(arg.given("a label")?)?)))
     }),
-    slash("/invite [WHO]", "invite to this private room, or show the invitation", |arg| {
+    slash("/invite [WHO...]", "invite to this private room, or show the invitation", |arg| {
         Ok(Command::Private(Action::Invite(arg.optional().map(Into::into))))
     }),
     slash("/accept [WHO]", "accept an invitation or a request; or paste one", |arg| {
         Ok(Command::Private(Action::Accept(arg.optional().map(|text| text.to_owned().into()))))
+    }),
+    slash("/decline [WHO]", "decline an invitation; its room's label may follow", |arg| {
+        Ok(Command::Private(Action::Decline(arg.optional().map(|text| text.to_owned().into()))))
     }),
     slash("/remove WHO", "list who moves on without WHO; add `yes` to do it", |arg| {
         let mut who: Vec<String> = arg.given("a name or a key")?.split_whitespace().map(Into::into).collect();
@@ -132,6 +135,10 @@ pub(crate) const COMMANDS: &[Slash] = &[
             _ => (arg.text, None),
         };
         Ok(Command::Private(Action::Verify(who.into(), trust)))
+    }),
+    slash("/rebind NAME KEY", "move a name to the new key of somebody who reinstalled", |arg| {
+        let (name, key) = arg.given("a name")?.rsplit_once(char::is_whitespace).ok_or("the new key is missing")?;
+        Ok(Command::Private(Action::Rebind { name: name.trim().into(), key: key.into() }))
     }),
     slash("/block WHO", "refuse somebody's direct messages", |arg| {
         Ok(Command::Private(Action::Block(arg.given("a name or a key")?.into())))
@@ -354,7 +361,7 @@ fn parse(text: &str) -> Result<Command, Problem> {
 
 /// Whether a line has an invitation in it, perhaps with a typo. Such a line is not remembered.
 pub(crate) fn has_secret(line: &str) -> bool {
-    let is_accept = line.contains('~') && line.to_ascii_lowercase().starts_with("/accept");
+    let is_accept = line.to_ascii_lowercase().starts_with("/accept") && secret::is_meant(line);
     is_accept || secret::find(line).is_some() || secret::has_digits(line)
 }
 
@@ -389,7 +396,7 @@ impl DefaultTarget {
                 looks_further: true,
                 fits: |line| line.own && !line.body.is_deleted(),
                 missing: ("message of yours that is not deleted", "nothing-to-change"),
-                done: Some("changed"),
+                done: Some(if matches!(post, Post::Edit { .. }) { "changed" } else { "deleted" }),
                 ..answer
             },
             Post::Pin { pinned: true, .. } => Self {

@@ -15,6 +15,7 @@ pub(crate) mod terminal;
 #[cfg(test)]
 mod tests;
 pub(crate) mod theme;
+mod throttle;
 mod transcript;
 mod wrap;
 

@@ -1,11 +1,11 @@
 //! What waits for a decision of the owner: the node's alerts, requests and invitations.
 
-use distchat_node::{AuthorId, RoomName, Standing};
+use distchat_node::{AuthorId, RoomName};
 use serde::Serialize;
 
 use super::calls::Caller;
 use super::lines::escaped;
-use crate::client::private::report::moved_on;
+use crate::client::private::{self, report::moved_on, report::nick};
 use crate::client::question::alert;
 use crate::client::rpc::{Problem, operations};
 
@@ -29,6 +29,10 @@ pub(super) struct Waiting {
     label: Option<String>,
     /// Who has moved on, if that room is a successor.
     moved: Option<String>,
+    /// Selects an invitation for `/accept` and `/decline`.
+    id: Option<String>,
+    /// The name under which a request comes, if another contact has it.
+    namesake: Option<String>,
 }
 
 operations! {
@@ -50,10 +54,13 @@ operations! {
         for invitation in node.invitations().await? {
             let moved = moves.iter().find(|moved| moved.invitation == Some(invitation.key));
             let (label, moved) = (Some(escaped(&invitation.label)), moved.map(|moved| escaped(&moved_on(moved))));
-                        waiting.push(Waiting { room: invitation.via, author: invitation.from.author, label, moved });
+            let (room, author, id) = (invitation.via, invitation.from.author, Some(invitation.key.id.to_string()));
+            waiting.push(Waiting { room, author, label, moved, id, namesake: None });
         }
-        for contact in node.contacts().await?.into_iter().filter(|contact| contact.standing == Standing::Request) {
-            waiting.push(Waiting { room: contact.room, author: contact.author, label: None, moved: None });
+        for contact in private::requests(node).await? {
+            let namesake = (!contact.namesakes.is_empty()).then(|| nick(&contact).to_owned());
+            let (room, author) = (contact.room, contact.author);
+            waiting.push(Waiting { room, author, label: None, moved: None, id: None, namesake });
         }
         Ok(waiting)
     }

@@ -32,6 +32,7 @@ const ASSETS: &[(&str, &str)] = assets![
     "main.js",
     "markup.js",
     "network.js",
+    "notify.js",
     "outbox.js",
     "sidebar.js",
     "transcript.js",

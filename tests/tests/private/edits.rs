@@ -116,3 +116,23 @@ fn commands_edit_and_delete_only_own_messages() {
     run(ann.launch(), &["delete", "general", "--id", &first.id[..8]]);
     assert_eq!(texts(ann.launch(), "general")[..2], ["", ""]);
 }
+
+#[test]
+fn delete_and_edit_show_which_text_went() {
+    let ann = Machine::loopback().chat("ann").options(["--linger", "0"]);
+    let said = |command: &[&str]| ann.clone().plain().options(command).run(b"").stderr.join("\n");
+    run(&ann, &["private", "team"]);
+    let invitation = run(&ann, &["invite", "p/team"])[0]["invitation"].as_str().unwrap().to_owned();
+    for text in ["first", "second", &format!("two\nrows \u{1b}[31m {invitation} {}", "x".repeat(5000))] {
+        run(&ann, &["send", "general", text]);
+    }
+    let long = said(&["delete", "general"]);
+    assert!(
+        long.contains("is deleted; it was \"two rows ") && long.contains("team~… xx") && long.len() < 500,
+        "{long}"
+    );
+    assert!(!long.contains('\u{1b}'));
+    assert!(said(&["edit", "general", "2nd"]).contains("is changed; it was \"second\""));
+    let lines = ann.plain().room("general").run(b"/delete\n/edit 1st\n").stderr.concat();
+    assert!(lines.contains("is deleted; it was \"2nd\"") && lines.contains("is changed; it was \"first\""), "{lines}");
+}

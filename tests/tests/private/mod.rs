@@ -2,6 +2,9 @@
 
 mod direct;
 mod edits;
+mod inviting;
+mod mailed;
+mod reinstall;
 mod removal;
 mod requests;
 mod rooms;

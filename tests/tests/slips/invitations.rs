@@ -21,7 +21,8 @@ fn chat_holds_an_invitation_back_and_offers_to_accept() {
     let share = format!("/share {} ", image.display());
     let commands = ["", "see ", "/me ", "/reply ", "/edit ", "/topic ", "/nick ", "/acept ", &share];
     let lines = commands.map(|command| format!("{command}{invitation}"));
-    for line in lines.iter().map(String::as_str).chain([&typo, &invitation[5..]]) {
+    let mailed = [invitation.replace('~', "%7E"), typo.replace('~', "∼"), format!("\"{}\".", &invitation[5..])];
+    for line in lines.iter().chain(&mailed).map(String::as_str).chain([&typo, &invitation[5..]]) {
         enter(&ann, line);
         cancel(&ann, "─ invitation ");
         ann.key(Key::Ctrl('u'));

@@ -25,7 +25,12 @@ fn invitation_is_held_back_and_failed_join_keeps_room() {
     let machine = Machine::loopback();
     let invitation = private_room(&machine.chat("bob"), "team");
     let (_server, mut ann) = open(&machine);
-    for line in [format!("see {invitation}"), format!("/topic {invitation}"), format!("/join {invitation}.")] {
+    for line in [
+        format!("see {}", invitation.replace('~', "%7E")),
+        format!("see {invitation}"),
+        format!("/topic {invitation}"),
+        format!("/join {invitation}."),
+    ] {
         ann.run(&format!(
             "await say('{line}'); await page.getByText('This is the invitation to p/team').waitFor();
             await page.keyboard.type('typing on\\n'); await click('Cancel');

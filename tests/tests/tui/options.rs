@@ -81,6 +81,49 @@ fn bell_rings_for_a_mention_while_unfocused() {
 }
 
 #[test]
+fn bot_rings_a_few_times_and_hides_nobody() {
+    let machine = Machine::loopback();
+    let (ann, bot) = greeted(&machine, machine.chat("ann").options(["--memory", "--notify", "bell"]));
+    let cem = machine.chat("cem").options(["--memory"]).start();
+    cem.wait_text("hello");
+    let rings_after = |chat: &Chat, text: &str| {
+        chat.say(&format!("ann: {text}"));
+        ann.wait_text(text);
+        ann.raw().iter().filter(|byte| **byte == 0x07).count()
+    };
+    look_away(&ann);
+    (0..39).for_each(|number| bot.say(&format!("ann: build {number} has failed")));
+    let rings = rings_after(&bot, "the last one");
+    assert!((1..=3).contains(&rings), "{rings}");
+    assert_eq!(rings_after(&cem, "lunch?"), rings + 1);
+    ann.focus(true);
+    look_away(&ann);
+    assert_eq!(rings_after(&bot, "after you have looked"), rings + 2);
+}
+
+#[test]
+fn slow_desktop_notifications_of_a_bot_hide_nobody() {
+    let machine = Machine::loopback();
+    // Each call lasts until cem's has come, or the chat has ended.
+    let script = "#!/bin/sh\ncd \"${0%/*}\"; echo \"$3\" >> calls\n\
+                  while ! grep -q cem calls && kill -0 $PPID; do sleep 0.05; done; cp calls $$ && mv $$ all\n";
+    let mut write = Command::new("sh");
+    write.args(["-c", "printf %s \"$0\" > notify-send && chmod +x notify-send", script]);
+    assert!(write.current_dir(machine.directory()).status().unwrap().success());
+    let path = format!("{}:{}", machine.directory().display(), env::var("PATH").unwrap());
+    let (ann, bot) =
+        greeted(&machine, machine.chat("ann").env("PATH", &path).options(["--memory", "--notify", "desktop"]));
+    let cem = machine.chat("cem").options(["--memory"]).start();
+    cem.wait_text("hello");
+    look_away(&ann);
+    (0..40).for_each(|number| bot.say(&format!("ann: build {number} has failed")));
+    ann.wait_text("build 39");
+    cem.say("ann: lunch?");
+    let calls = wait_file(&machine.directory().join("all"));
+    assert!(calls.contains("cem in lobby") && calls.lines().count() <= 4, "{calls}");
+}
+
+#[test]
 fn mention_triggers_a_desktop_notification() {
     let machine = Machine::loopback();
     // A stand-in for the desktop's own program, which would need a desktop.

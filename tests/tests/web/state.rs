@@ -136,3 +136,24 @@ fn position_and_outbox_of_the_preview_are_taken_over() {
     ));
     assert_eq!(ann.run(&format!("return page.evaluate(() => localStorage.getItem('{me} read kitchen'))")), "");
 }
+
+#[test]
+fn bot_causes_a_few_notifications_and_hides_nobody() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let (_server, bot, mut ann) = scene(&machine);
+    ann.run("await page.evaluate(() => { window.told = []; window.Notification = class { static permission = 'granted'; constructor(title) { told.push(title) } } })");
+    // Lines that arrive together notify once anyway.
+    for count in 1..=5 {
+        (0..8).for_each(|number| bot.say(&format!("ann: build {count}.{number} has failed")));
+        ann.run(&format!("await {KITCHEN}.getByText('{} unread').waitFor()", 8 * count));
+    }
+    let cem = machine.chat("cem").room("kitchen").start();
+    cem.say("tea, ann?");
+    let told = ann.run(
+        "await page.waitForFunction(() => told.length && !told.at(-1).startsWith('bob')); return page.evaluate('told')",
+    );
+    assert_eq!(told, json!(["bob in kitchen", "bob in kitchen", "bob in kitchen", "cem in kitchen"]));
+}

@@ -1,5 +1,7 @@
 //! What users do with private rooms and conversations, in a chat or with a command.
 
+mod invitations;
+mod mail;
 pub(crate) mod report;
 pub(crate) mod secret;
 
@@ -21,10 +23,12 @@ const MEMBERS: usize = 10_000;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Action {
     Create(RoomName),
-    /// Send somebody the invitation to the room, or else show it.
+    /// Send the invitation to the people with these names, or else show it.
     Invite(Option<String>),
     /// Accept an invitation that is given whole, or the invitation or request that a name or label selects.
     Accept(Option<Secret<String>>),
+    /// Decline the invitation that a name or label selects.
+    Decline(Option<Secret<String>>),
     Remove {
         who: Vec<String>,
         confirmed: bool,
@@ -40,6 +44,11 @@ pub(crate) enum Action {
     Unblock(String),
     /// Remember the result of comparing the codes, or else show the code.
     Verify(String, Option<Trust>),
+    /// Move a name to another key.
+    Rebind {
+        name: String,
+        key: String,
+    },
     Contacts,
 }
 
@@ -58,16 +67,15 @@ pub(crate) async fn run(node: &Client, current: Option<&RoomName>, action: Actio
             Private::Invitation { full_name: node.full_name(&room).await?, room }
         }
         Action::Invite(Some(who)) => {
-            let (room, to) = (room()?.clone(), addressee(node, &who, &mut reports).await?);
-            node.invite(room.clone(), to.author).await?;
-            Private::InvitationSent { room, to }
+            return invitations::send(node, room()?, &who).await;
         }
-        Action::Accept(Some(invitation)) if invitation.expose().contains('~') => {
+        Action::Accept(Some(invitation)) if secret::is_meant(invitation.expose()) => {
             let found = secret::find(invitation.expose()).and_then(|found| found.room);
             let invitation = found.map_or(invitation, |room| room.as_str().to_owned().into());
             Private::Joined(node.accept(invitation).await?)
         }
-        Action::Accept(which) => accept(node, current, which.as_ref().map(|which| &**which.expose())).await?,
+        Action::Accept(which) => invitations::accept(node, current, which.as_ref()).await?,
+        Action::Decline(which) => invitations::decline(node, current, which.as_ref()).await?,
         Action::Remove { who, confirmed } => {
             let (room, members) = (room()?.clone(), remaining(node, room()?, &who).await?);
             if !confirmed {
@@ -93,6 +101,7 @@ pub(crate) async fn run(node: &Client, current: Option<&RoomName>, action: Actio
             let author = node.contact(who).await?.author;
             Private::Contact(node.set_trust(author, trust).await?)
         }
+        Action::Rebind { name, key } => rebind(node, name, key).await?,
         Action::Contacts => {
             Private::Contacts { contacts: node.contacts().await?, invitations: node.invitations().await? }
         }
@@ -117,7 +126,8 @@ pub(crate) async fn write(
 pub(crate) async fn addressee(node: &Client, who: &str, reports: &mut Vec<Private>) -> Result<Contact, Problem> {
     let contact = node.contact(who.to_owned()).await?;
     if !contact.namesakes.is_empty() || contact.trust == Trust::Mismatch {
-        reports.push(Private::Doubt(contact.clone()));
+        let name = who.trim().trim_start_matches('@').trim_start_matches("dm/").replace(' ', "-");
+        reports.push(Private::Doubt { contact: contact.clone(), name });
     }
     Ok(contact)
 }
@@ -126,48 +136,35 @@ async fn allow(node: &Client, author: AuthorId) -> Result<Private, Problem> {
     node.allow(author).await.map(Private::Contact)
 }
 
-/// Accepts what `which` selects. Without it: what waits in the current conversation, or else the only thing that waits.
-async fn accept(node: &Client, current: Option<&RoomName>, which: Option<&str>) -> Result<Private, Problem> {
-    let (mut invitations, mut requests) = (node.invitations().await?, node.contacts().await?);
-    requests.retain(|contact| contact.standing == Standing::Request);
-    let label = which.map(|which| which.trim_start_matches("p/").to_lowercase());
-    let has_label = |invitation: &Invitation| Some(&invitation.label) == label.as_ref();
-    let from = match which {
-        Some(_) if invitations.iter().any(has_label) => {
-            invitations.retain(has_label);
-            None
-        }
-        // The text may be a mangled invitation, so an error must not repeat it.
-        Some(who) => {
-            Some(node.contact(who.to_owned()).await.map_err(|_| Problem::from(PrivateError::Invitation))?.room)
-        }
-        None => current.filter(|room| room.is_conversation()).cloned(),
-    };
-    if let Some(from) = &from {
-        invitations.retain(|invitation| invitation.via == *from);
-        requests.retain(|contact| contact.room == *from);
+async fn rebind(node: &Client, name: String, key: String) -> Result<Private, Problem> {
+    let (new, label) = (node.contact(key).await?, RoomName::direct(&name.replace(' ', "-")).ok());
+    let old = node.contacts().await?.into_iter().find(|contact| Some(&contact.room) == label.as_ref());
+    if let Some(old) = old.as_ref().filter(|old| report::nick(old) != old.room.label()) {
+        let command = format!("rebind {} {}", report::nick(old), old.author.short());
+        return Err(Problem::new("usage", format!("the plain name comes first, and then the key: `{command}`")));
     }
-    // In a room that was moved, the user means its successor.
-    let is_successor =
-        |invitation: &Invitation| invitation.replaces.is_some() && invitation.replaces.as_ref() == current;
-    if invitations.iter().any(is_successor) {
-        invitations.retain(is_successor);
-    }
-    let is_clear = |first: &Invitation| invitations.iter().all(|other| other.via == first.via);
-    // Successors are accepted in their order, so that each takes over from the one before.
-    match (invitations.first(), &requests[..]) {
-        (Some(first), _) if is_clear(first) => node.accept_invitation(first.key).await.map(Private::Joined),
-        (None, [request]) => allow(node, request.author).await,
-        (None, []) => {
-            Err(Problem::new("no-invitation", "no invitation or request waits; give an invitation to accept it"))
-        }
-        _ => Err(Problem::new("usage", "several people wait: `contacts` lists them, and `accept WHO` chooses one")),
-    }
+    let contact = node.rebind(name, new.author).await?;
+    let is_old = |it: &Contact| it.author != new.author && old.as_ref().is_some_and(|old| old.author == it.author);
+    let old = node.contacts().await?.into_iter().find(is_old).map(|old| old.room);
+    Ok(Private::Rebound { contact, was: new.room, old })
+}
+
+/// Returns what a user who has joined a room should know. `run` is what stands before a command's name.
+pub(crate) async fn after_joining(node: &Client, reports: &[Private], run: &str) -> Vec<String> {
+    let joined = reports.iter().find_map(|report| if let Private::Joined(room) = report { Some(room) } else { None });
+    let Some(room) = joined else { return Vec::new() };
+    let others =
+        node.invitations().await.unwrap_or_default().into_iter().rfind(|it| it.replaces.is_none() && is_recent(it));
+    let other = others.and_then(|other| Private::Invited(other.into()).text(run).1);
+    alias_warning(node, room).await.into_iter().chain(other.map(|text| format!("still waiting: {text}"))).collect()
+}
+
+fn is_recent(invitation: &Invitation) -> bool {
+    invitation.key.time.millis() + REMINDED_MS > clock::now_millis()
 }
 
 /// Says so if a room that was joined has not got its label's alias, so that writing there goes elsewhere.
-pub(crate) async fn alias_warning(node: &Client, reports: &[Private]) -> Option<String> {
-    let room = reports.iter().find_map(|report| if let Private::Joined(room) = report { Some(room) } else { None })?;
+async fn alias_warning(node: &Client, room: &RoomName) -> Option<String> {
     // A full name shows itself as the alias of its label.
     let usual = node.full_name(room).await.ok()?.to_string();
     (usual != room.as_str() && node.room(&RoomName::parse_local(&usual).ok()?).is_some()).then(|| {
@@ -224,11 +221,21 @@ pub(crate) async fn replace(node: &Client, room: RoomName, members: Vec<Member>)
     Ok(vec![Private::Moved { room, members }])
 }
 
+/// Returns the requests. One under the name of another contact has that as its namesake.
+pub(crate) async fn requests(node: &Client) -> Result<Vec<Contact>, Problem> {
+    let contacts = node.contacts().await?;
+    let mut requests: Vec<Contact> = contacts.iter().filter(|it| it.standing == Standing::Request).cloned().collect();
+    for request in &mut requests {
+        let is_namesake =
+            |other: &&Contact| other.author != request.author && other.room.label() == report::nick(request);
+        request.namesakes = contacts.iter().filter(is_namesake).map(|other| other.author).collect();
+    }
+    Ok(requests)
+}
+
 /// Returns the requests, moves and recent invitations that wait for the user. A node of release 0.4 has none.
 pub(crate) async fn waiting(node: &Client) -> Vec<Private> {
-    let requests = node.contacts().await.unwrap_or_default().into_iter();
-    let requests = requests.filter(|contact| contact.standing == Standing::Request).map(Private::Request);
-    let is_recent = |invitation: &Invitation| invitation.key.time.millis() + REMINDED_MS > clock::now_millis();
+    let requests = requests(node).await.unwrap_or_default().into_iter().map(Private::Request);
     let invitations = node.invitations().await.unwrap_or_default().into_iter().filter(is_recent);
     let moves = node.moves().await.unwrap_or_default().into_iter().map(|moved| Private::MovedOn(moved.into()));
     requests.chain(moves).chain(invitations.map(|invitation| Private::Invited(invitation.into()))).collect()

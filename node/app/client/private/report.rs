@@ -3,6 +3,7 @@
 use distchat_node::{AuthorId, Contact, Invitation, Key, Member, Move, Person, RoomName, Standing, Trust};
 use serde_json::{Value, json};
 
+use super::secret;
 use crate::client::text::fold::name;
 use crate::process::escape::visible;
 
@@ -22,11 +23,21 @@ pub(crate) enum Private {
         to: Contact,
     },
     Invited(Box<Invitation>),
+    Declined(Box<Invitation>),
     Request(Contact),
     /// A contact has changed.
     Contact(Contact),
-    /// The user may mean somebody else than this contact.
-    Doubt(Contact),
+    /// By this name, the user may mean somebody else than this contact.
+    Doubt {
+        contact: Contact,
+        name: String,
+    },
+    /// A name has moved to this contact, whose alias `was` another. `old` is the conversation that had the name.
+    Rebound {
+        contact: Contact,
+        was: RoomName,
+        old: Option<RoomName>,
+    },
     Code {
         contact: Contact,
         code: String,
@@ -76,7 +87,8 @@ impl Private {
                 [row(contact)].into_iter().chain(groups.chunks(4).map(|groups| groups.join(" "))).collect()
             }
             Self::Contacts { contacts, invitations } => {
-                contacts.iter().map(row).chain(invitations.iter().map(invited)).collect()
+                let listed = |it: &Invitation| format!("{} (id {})", invited(it), it.key.id.short());
+                contacts.iter().map(row).chain(invitations.iter().map(listed)).collect()
             }
             Self::Remaining { room, members } => {
                 let rows = members.iter().map(|member| format!("{}  {}", member.author.short(), name(&member.nick)));
@@ -94,15 +106,32 @@ impl Private {
             }
             Self::InvitationSent { room, to } => format!("{} is invited to {room}", who(to)),
             Self::Invited(invitation) => {
-                format!("{}; `{run}accept {}` joins", invited(invitation), word(&invitation.via))
+                let which = format!("{} {}", word(&invitation.via), invitation.label);
+                let which = if secret::is_meant(&which) { invitation.key.id.short() } else { which };
+                format!("{}; `{run}accept {which}` joins, `{run}decline {which}` does not", invited(invitation))
+            }
+            Self::Declined(invitation) => {
+                format!("the invitation to {} is declined; {} is not told", invitation.label, person(&invitation.from))
             }
             Self::Request(contact) => {
                 let (word, doubt) = (word(&contact.room), namesakes(contact));
+                let hint = (!doubt.is_empty()).then(|| rebind_hint(run, nick(contact), &contact.author.short()));
+                let hint = hint.unwrap_or_default();
                 let choices = format!("answer there, `{run}accept {word}` or `{run}block {word}`");
-                format!("{} writes to you for the first time{doubt}: {choices}", who(contact))
+                format!("{} writes to you for the first time{doubt}: {choices}{hint}", who(contact))
             }
-            Self::Doubt(contact) => {
-                format!("this goes to {}, {}{}", who(contact), trust(contact.trust), namesakes(contact))
+            Self::Doubt { contact, name } => {
+                let hint = match &contact.namesakes[..] {
+                    [] => String::new(),
+                    [key] => rebind_hint(run, name, &key.short()),
+                    _ => rebind_hint(run, name, "KEY"),
+                };
+                format!("this goes to {}, {}{}{hint}", who(contact), trust(contact.trust), namesakes(contact))
+            }
+            Self::Rebound { contact, old, .. } => {
+                let (name, key) = (word(&contact.room), contact.author.short());
+                let old = old.as_ref().map(|old| format!("; the earlier conversation is {old}")).unwrap_or_default();
+                format!("{name} means the key {key}, {}: `{run}verify {name}` compares it{old}", trust(contact.trust))
             }
             Self::Code { contact, .. } => {
                 let verify = format!("{run}verify {}", word(&contact.room));
@@ -120,6 +149,9 @@ impl Private {
             }
             Self::MovedOn(moved) => format!("{}; {}", moved_on(moved), after_move(moved, run)),
             Self::Dismissed(room) => format!("you stay in {room}, with everybody who has been in it"),
+            Self::Replaced { room, old } if room.is_conversation() => {
+                format!("{room} goes to another key from here on; the old one has {old}")
+            }
             Self::Replaced { room, old } => format!("{room} is a new room now; the old one is {old}"),
             Self::Carried { room, .. } => format!("{room} is out of reach: others carry your message, sealed"),
             Self::Undelivered(room) => {
@@ -132,7 +164,7 @@ impl Private {
         let members = |members: &[Member]| -> Value {
             members.iter().map(|member| json!({"author": member.author, "nick": member.nick})).collect()
         };
-        let invitation = |Invitation { via, from, label, replaces, invited, .. }: &Invitation| json!({"via": via, "from": from, "label": label, "replaces": replaces, "invited": invited});
+        let invitation = |Invitation { key, via, from, label, replaces, invited, .. }: &Invitation| json!({"id": key.id, "via": via, "from": from, "label": label, "replaces": replaces, "invited": invited});
         let (event, mut object) = match self {
             Self::Joined(room) => ("joined", json!({"room": room})),
             Self::Invitation { room, full_name } => ("invitation", json!({"room": room, "invitation": full_name})),
@@ -140,7 +172,9 @@ impl Private {
             Self::Invited(invited) => ("invited", invitation(invited)),
             Self::Request(contact) => ("request", json!(contact)),
             Self::Contact(contact) => ("contact", json!(contact)),
-            Self::Doubt(contact) => ("doubt", json!(contact)),
+            Self::Declined(declined) => ("declined", invitation(declined)),
+            Self::Doubt { contact, .. } => ("doubt", json!(contact)),
+            Self::Rebound { contact, was, old } => ("rebound", json!({"contact": contact, "was": was, "old": old})),
             Self::Code { contact, code } => ("code", json!({"contact": contact, "code": code})),
             Self::Contacts { contacts, invitations } => {
                 let invitations: Value = invitations.iter().map(invitation).collect();
@@ -171,6 +205,16 @@ impl Private {
 /// What users type for the other author of a conversation.
 fn word(conversation: &RoomName) -> &str {
     conversation.label()
+}
+
+/// The name of a contact, without the digits that tell it from a namesake.
+pub(crate) fn nick(contact: &Contact) -> &str {
+    let label = contact.room.label();
+    label.strip_suffix(&format!("-{}", contact.author.short())).unwrap_or(label)
+}
+
+fn rebind_hint(run: &str, name: &str, key: &str) -> String {
+    format!(". If {name} has told you of a new key, `{run}rebind {name} {key}` moves the name to it")
 }
 
 fn who(contact: &Contact) -> String {

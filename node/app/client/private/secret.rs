@@ -6,11 +6,14 @@ use std::ops::Range;
 
 use distchat_node::RoomName;
 
+use super::mail::{self, is_dash, is_invisible, is_tilde};
 use crate::client::rpc::{Client, Problem};
 
 /// How many characters follow the `~`, and how many a label has at most.
 const DIGITS: usize = 32;
 const LABEL: usize = 31;
+/// How many characters an encoding or a quotation may make of one.
+const GROWTH: usize = 16;
 
 /// An invitation in a text.
 #[derive(Debug, PartialEq, Eq)]
@@ -21,38 +24,46 @@ pub(crate) struct Found {
     digits: Range<usize>,
 }
 
-/// Finds the first invitation.
+/// Finds the first invitation whose checksum holds, or else the first with a typo.
 pub(crate) fn find(text: &str) -> Option<Found> {
-    text.match_indices(['~', '-', '_', '`', '^']).find_map(|(at, separator)| {
-        let (before, after) = (text.get(..at)?, text.get(at + 1..)?);
-        // Behind a character that was typed in place of the `~`, only the checksum tells an invitation.
-        if separator != "~" {
-            after.get(..DIGITS).filter(|digits| digits.chars().all(is_digit))?;
-            return whole(before, after)
-                .map(|(room, length)| Found { room: Some(room), digits: at + 1..at + 1 + length });
-        }
-        let (room, length) = match whole(before, after) {
+    all(text).min_by_key(|found| found.room.is_none())
+}
+
+/// Whether a text that is given to `accept` is meant as an invitation, and not as somebody's name.
+pub(crate) fn is_meant(text: &str) -> bool {
+    mail::decoded(text).any(|(c, _)| c == '~') || find(text).is_some()
+}
+
+fn all(text: &str) -> impl Iterator<Item = Found> {
+    let separators = mail::decoded(text).filter(|(c, _)| is_tilde(*c) || is_dash(*c) || "_`^".contains(*c));
+    separators.filter_map(|(separator, at)| {
+        let (before, after) = (text.get(..at.start)?, text.get(at.end..)?);
+        // Behind a character in place of the `~`, only the checksum tells an invitation. Prose has more gaps, and is not tried.
+        let (room, length) = match whole(before, after, if is_tilde(separator) { DIGITS } else { 2 }) {
             Some((room, length)) => (Some(room), length),
-            None => (None, mangled(after)?),
+            None if is_tilde(separator) => (None, mangled(after)?),
+            None => return None,
         };
-        Some(Found { room, digits: at + 1..at + 1 + length })
+        Some(Found { room, digits: at.end..at.end + length })
     })
 }
 
 /// Whether a text has the part after the `~` alone, which is what a double click selects.
 pub(crate) fn has_digits(text: &str) -> bool {
     let is_random = |word: &str| has_numeral(word) && !word.bytes().all(|byte| byte.is_ascii_hexdigit());
-    text.split_whitespace().any(|word| word.len() == DIGITS && word.chars().all(is_digit) && is_random(word))
+    let words = text.split_whitespace().filter(|word| word.len() >= DIGITS);
+    let mut words = words.map(|word| word.trim_matches(|c: char| !c.is_alphanumeric()).replace(is_invisible, ""));
+    words.any(|word| word.len() == DIGITS && word.chars().all(is_digit) && is_random(&word))
 }
 
 /// Returns a text without the secrets in it.
-pub(crate) fn hide(mut text: &str) -> String {
-    let mut hidden = String::new();
-    while let Some(Found { digits, .. }) = find(text) {
-        hidden.extend([text.get(..digits.start).unwrap_or_default(), "…"]);
-        text = text.get(digits.end..).unwrap_or_default();
+pub(crate) fn hide(text: &str) -> String {
+    let (mut hidden, mut done) = (String::new(), 0);
+    for Found { digits, .. } in all(text) {
+        hidden.extend(text.get(done..digits.start).into_iter().flat_map(|between| [between, "…"]));
+        done = done.max(digits.end);
     }
-    hidden + text
+    hidden + text.get(done..).unwrap_or_default()
 }
 
 /// Refuses a mangled invitation as the name of a public room, unless the profile has that room already.
@@ -79,24 +90,51 @@ fn has_numeral(word: &str) -> bool {
     word.contains(|c: char| c.is_ascii_digit())
 }
 
-/// Reads an invitation whose checksum holds, whatever a mail has done to its lines. Returns the length of its digits, too.
-fn whole(before: &str, after: &str) -> Option<(RoomName, usize)> {
-    let kept = after.char_indices().take(8 * DIGITS).filter(|(_, c)| !c.is_whitespace() && !">-=".contains(*c));
-    let kept: Vec<(usize, char)> = kept.take(DIGITS).take_while(|(_, c)| is_digit(*c)).collect();
-    let (last, _) = kept.get(DIGITS - 1)?;
-    let mut name: String = ['~'].into_iter().chain(kept.iter().map(|(_, c)| *c)).collect();
-    // Only the checksum tells where the label begins.
-    before.chars().rev().filter(|c| !c.is_whitespace()).take(LABEL).find_map(|c| {
-        name.insert(0, c);
-        RoomName::parse(&name).ok().filter(RoomName::is_secret).map(|room| (room, last + 1))
+/// Reads an invitation whose checksum holds, with at most so many gaps between its digits. Returns their length, too.
+fn whole(before: &str, after: &str, mut gaps: usize) -> Option<(RoomName, usize)> {
+    let (mut digits, mut length, mut is_in_gap) = (String::new(), 0, false);
+    for (c, at) in mail::decoded(after).take(GROWTH * DIGITS) {
+        if digits.len() == DIGITS || is_tilde(c) || c.is_alphanumeric() && !is_digit(c) {
+            break;
+        }
+        if is_digit(c) {
+            digits.push(c);
+            length = at.end;
+        } else if !is_in_gap {
+            gaps = gaps.checked_sub(1)?;
+        }
+        is_in_gap = !is_digit(c);
+    }
+    if digits.len() < DIGITS {
+        return None;
+    }
+    let start = before.char_indices().rev().nth(GROWTH * LABEL).map_or(0, |(at, _)| at);
+    mail::originals(before.get(start..)?).iter().find_map(|before| {
+        let mut name = format!("~{digits}");
+        // Only the checksum tells where the label begins. An accent may be a character of its own.
+        before.chars().rev().take(2 * LABEL).find_map(|c| {
+            name.insert(0, c);
+            RoomName::parse(&name).ok().filter(RoomName::is_secret).map(|room| (room, length))
+        })
     })
 }
 
 /// Returns the length of what looks like digits with a typo, in one or two pieces, or like their first half.
 fn mangled(after: &str) -> Option<usize> {
+    let ascii = |c: char| match c {
+        _ if c.is_ascii() => c,
+        _ if is_dash(c) || c.is_whitespace() => ' ',
+        _ => '?',
+    };
+    let (text, ends): (String, Vec<usize>) =
+        mail::decoded(after).take(2 * DIGITS).map(|(c, at)| (ascii(c), at.end)).unzip();
+    ends.get(mangled_ascii(&text)?.checked_sub(1)?).copied()
+}
+
+fn mangled_ascii(after: &str) -> Option<usize> {
     let word = |text: &str| text.bytes().take_while(u8::is_ascii_alphanumeric).count();
     let first = word(after);
-    let gap = after.bytes().skip(first).take(3).take_while(|byte| b" \t\r\n.,;-_".contains(byte)).count();
+    let gap = after.bytes().skip(first).take(8).take_while(|byte| b" \t\r\n.,;-_=>|".contains(byte)).count();
     let both = first + gap + word(after.get(first + gap..)?);
     let fits = |length: usize, digits: Range<usize>, typos: usize| {
         let text = after.get(..length).unwrap_or_default();
@@ -141,6 +179,41 @@ mod tests {
         }
         assert_eq!(hide(&format!("{whole} or {whole}.")), "team~… or team~….");
         assert!(has_digits(&whole[5..]));
+    }
+
+    #[test]
+    fn any_label_is_found_as_mail_leaves_it() {
+        for (label, sent) in [
+            ("q3-plan", "Q3–plan"),
+            ("a--b", "a—b"),
+            ("a–b", "a–b"),
+            ("bob's", "“Bob’s"),
+            ("équipe", "https://example.org/?q=%C3%A9quipe"),
+            ("équipe", "e\u{301}qui\u{ad}pe"),
+            ("50%25", "50%25"),
+            ("a>b", "> a>b"),
+            ("my_team", "my\\_team\\"),
+            ("planning", "> plan-\r\n> > ning"),
+            ("q3-plan", "q3-\n> plan"),
+        ] {
+            let room = name(&label.parse().unwrap(), &[0xd7; SECRET_LEN]).unwrap();
+            let (start, end) = room.as_str().rsplit_once('~').unwrap().1.split_at(9);
+            for tilde in ["~", "%7E", "%257e", "∼", "~\n> "] {
+                for gap in ["", "\u{200b}", "\u{ad}", "=\r\n", "‐\n", "%0D%0A%3E%20", "\n>> ", "\u{a0}"] {
+                    let text = format!("{sent}{tilde}{start}{gap}{end}).");
+                    assert_eq!(find(&text).unwrap().room.as_ref(), Some(&room), "{text}");
+                    let typo = format!("{sent}{}{start}{gap}{}).", tilde.trim_end_matches(['\n', '>', ' ']), &end[1..]);
+                    assert!([text, typo].iter().all(|text| hide(text).ends_with("…).")), "{sent} {tilde:?} {gap:?}");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn whole_invitation_is_preferred_to_its_shortened_preview() {
+        let room = invitation();
+        let text = format!("Subject: {}…\n\n{}", &room.as_str()[..25], room.as_str());
+        assert_eq!((find(&text).unwrap().room, &*hide(&text)), (Some(room), "Subject: team~……\n\nteam~…"));
     }
 
     #[test]

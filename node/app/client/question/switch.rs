@@ -30,7 +30,7 @@ pub(crate) fn is_attempt(line: &str, current: Option<&RoomName>, input: Input) -
     match Slash::named(&name).map(Slash::name).or_else(meant) {
         Some("/private") => true,
         // A bot may accept everybody who writes, whether or not a request waits.
-        Some("/accept") => input != Input::Script || line.contains('~'),
+        Some("/accept") => input != Input::Script || secret::is_meant(line),
         Some("/remove") => input != Input::Script && words.next_back().is_some_and(|last| last == "yes"),
         Some("/msg") => (input == Input::Screen || words.next().is_none()) && is_elsewhere(&format!("dm/{target}")),
         // No public room has a slash in its name, or a space.

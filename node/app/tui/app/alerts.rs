@@ -1,12 +1,13 @@
-//! Shows the node's alerts: as a row below the transcript, and once as a question.
+//! Shows the node's alerts: as a row below the transcript, and once as a question. Calls a user who does not look.
 
-use distchat_node::RoomName;
+use distchat_node::{AuthorId, RoomName};
 
 use super::{App, Effect, Request};
 use crate::client::question::Question;
 use crate::client::question::alert::{self, Alert};
 use crate::client::slash::Command;
 use crate::process::escape::visible;
+use crate::tui::throttle::Throttle;
 
 #[derive(Debug, Default)]
 pub(in crate::tui) struct Alerts {
@@ -14,6 +15,7 @@ pub(in crate::tui) struct Alerts {
     is_loading: bool,
     /// Whether something has happened that may have changed them since they were last requested.
     is_stale: bool,
+    pub(super) throttle: Throttle,
 }
 
 impl Alerts {
@@ -30,6 +32,13 @@ impl Alerts {
 }
 
 impl App {
+    /// Notifies the user, unless this author has just done so several times.
+    pub(super) fn notify(&mut self, author: AuthorId, title: String, text: String) {
+        if self.alerts.throttle.admits(author, self.now) {
+            self.effects.push(Effect::Notify { title, text });
+        }
+    }
+
     pub(super) fn load_alerts(&mut self) {
         self.alerts.is_stale = std::mem::replace(&mut self.alerts.is_loading, true);
         if !self.alerts.is_stale {

@@ -241,13 +241,15 @@ impl App {
             }
             self.close(closed);
         }
+        // A conversation that has got another alias has closed under the old one.
+        let has_moved = outcome.entered.is_some() && from.as_ref().is_some_and(|from| self.room_named(from).is_none());
         // There was no event if another program has opened the room.
         if let Some(entered) = outcome.entered.filter(|entered| self.room_named(entered).is_none()) {
             self.open(entered);
         }
         // If the user has gone to another room in the meantime, they stay there.
         if let Some(current) = &outcome.current
-            && self.current == from
+            && (self.current == from || has_moved)
         {
             self.switch(current);
         }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use distchat_node::{AuthorId, Change, Event, Line, RoomName, RoomState, Update};
 
-use super::{App, Effect, Request};
+use super::{App, Request};
 use crate::client::private::report::Private;
 use crate::client::report::{self, Report};
 use crate::process::escape::{visible, visible_start};
@@ -53,8 +53,8 @@ impl App {
         match private {
             // The mark behind the message shows this.
             Private::Carried { .. } => return,
-            Private::Invited(_) => {
-                self.effects.push(Effect::Notify { title: "invitation".to_owned(), text: visible_start(&text, 200) });
+            Private::Invited(invitation) => {
+                self.notify(invitation.from.author, "invitation".to_owned(), visible_start(&text, 200));
             }
             Private::Replaced { room, .. } => {
                 if let Some(room) = self.room_named(room) {
@@ -193,13 +193,16 @@ impl App {
         if mentioned && !looking {
             let title = format!("{} in {}", room.names.called(&message), visible(name.as_str()));
             let text = visible_start(&message.body.to_string(), 200);
-            self.effects.push(Effect::Notify { title, text });
+            self.notify(message.author, title, text);
         }
     }
 
     /// The terminal has gained or lost the focus.
     pub(crate) fn focus(&mut self, focused: bool) {
         self.focused = focused;
+        if focused {
+            self.alerts.throttle.reset();
+        }
         if let Some(room) = self.room_mut()
             && room.transcript.is_following()
         {

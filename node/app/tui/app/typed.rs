@@ -135,7 +135,7 @@ impl App {
             Command::Search(words) => return self.request(Request::Search(words)),
             // Only the node knows whether there is such a room.
             Command::Join(ref name)
-                if (name.is_alias() || name.as_str().contains('~')) && self.room_named(name).is_none() =>
+                if (name.is_alias() || secret::is_meant(name.as_str())) && self.room_named(name).is_none() =>
             {
                 self.entering = true;
             }
@@ -153,7 +153,9 @@ impl App {
             }
             // The next lines are meant for the successor.
             Command::Private(Action::Remove { confirmed: true, .. }) => (self.astray, self.entering) = (true, true),
-            Command::Private(Action::Create(_) | Action::Accept(_) | Action::Message { .. }) => self.entering = true,
+            Command::Private(
+                Action::Create(_) | Action::Accept(_) | Action::Message { .. } | Action::Rebind { .. },
+            ) => self.entering = true,
             Command::Lines(Page::Newest(ref mut count)) => *count = HISTORY.min(*count),
             _ => {}
         }

@@ -2,7 +2,8 @@
 
 use std::process::{Command, Stdio};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+
+use tokio::sync::Semaphore;
 
 use crate::process::system::System;
 
@@ -17,10 +18,19 @@ pub(crate) enum Notify {
     Desktop,
 }
 
-/// Shows desktop notifications, one at a time: ten mentions at once cause a single notification.
-#[derive(Clone, Debug, Default)]
+/// How many notifications may be on their way. This is more than one author causes; further ones would tell the user nothing.
+const AT_ONCE: usize = 5;
+
+/// Shows desktop notifications.
+#[derive(Clone, Debug)]
 pub(crate) struct Desktop {
-    busy: Arc<AtomicBool>,
+    places: Arc<Semaphore>,
+}
+
+impl Default for Desktop {
+    fn default() -> Self {
+        Self { places: Arc::new(Semaphore::new(AT_ONCE)) }
+    }
 }
 
 impl Desktop {
@@ -29,13 +39,10 @@ impl Desktop {
     /// # Errors
     /// If it cannot be shown. The text says what to do instead.
     pub(crate) async fn show(self, title: String, text: String) -> Result<(), String> {
-        if self.busy.swap(true, Ordering::AcqRel) {
-            return Ok(());
-        }
+        let Ok(_place) = self.places.try_acquire() else { return Ok(()) };
         let mut command = command(System::CURRENT, &title, &text);
         let program = command.get_program().display().to_string();
         let shown = tokio::task::spawn_blocking(move || command.status()).await;
-        self.busy.store(false, Ordering::Release);
         match shown {
             Ok(Ok(status)) if status.success() => Ok(()),
             Ok(Ok(status)) => Err(format!("no notification could be shown ({program}: {status}); try --notify bell")),

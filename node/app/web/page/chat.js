@@ -7,6 +7,7 @@ import { confirm, openDialog, pickEmoji, showHits } from "./dialogs.js";
 import { Remembered, attempt, byId, h, sleep, toast } from "./dom.js";
 import { toggleReaction } from "./line.js";
 import { mentions } from "./markup.js";
+import { notify } from "./notify.js";
 import { Outbox, submit } from "./outbox.js";
 import { Positions, showInbox, showMembers, showRooms } from "./sidebar.js";
 import { Transcript } from "./transcript.js";
@@ -161,13 +162,9 @@ export class Chat {
     if (push.changed.some((line) => line.deleted)) (this.#positions.stale.add(room), byId("spoken").replaceChildren());
     const last = news.at(-1);
     if (last && room === this.room && news.length < 4) byId("spoken").textContent = `${last.nick}: ${last.text}`;
-    const forMe = news.findLast((line) => kind === "direct" || mentions(line.text, info?.nick));
-    if (news.length) this.#positions.arrived(room, !!forMe || news.some((line) => line.reply));
-    // Browsers withhold notifications on plain HTTP, except on loopback.
-    if (forMe && (room !== this.room || !document.hasFocus()) && window.Notification?.permission === "granted") {
-      const notification = new Notification(`${forMe.nick} in ${room}`, { body: forMe.text.slice(0, 200), tag: room });
-      notification.onclick = () => (window.focus(), this.open(room, forMe.key));
-    }
+    const forMe = news.filter((line) => kind === "direct" || mentions(line.text, info?.nick));
+    if (news.length) this.#positions.arrived(room, forMe.length > 0 || news.some((line) => line.reply));
+    if (room !== this.room || !document.hasFocus()) notify(room, forMe, (key) => this.open(room, key));
   }
 
   #showState() {

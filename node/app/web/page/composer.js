@@ -9,7 +9,11 @@ import { byId, h } from "./dom.js";
  * Whether a text may have an invitation in it. That is a secret, and is not stored.
  * @type {(text: string) => boolean}
  */
-export const hasSecret = (text) => /~[a-z0-9]{16}/i.test(text.replace(/\s*\n[>\s]*/g, ""));
+export function hasSecret(text) {
+  const decoded = text.replace(/%(25)?7e|[˜⁓∼〜～]/gi, "~").replace(/%(25)?[0-9a-f]{2}|\p{Cf}/giu, "");
+  const unwrapped = decoded.replace(/[=\p{Pd}]?\s*[\n>][>|\s]*/gu, "");
+  return /~[a-z0-9]{16}|[_`^\p{Pd}][a-z2-7]{32}/iu.test(unwrapped);
+}
 
 export class Composer {
   #input = /** @type {HTMLTextAreaElement} */ (byId("text"));

@@ -1,6 +1,7 @@
 // Logs in, connects, and wires up the controls around the chat.
 
 import { Chat } from "./chat.js";
+import { hasSecret } from "./composer.js";
 import { stayConnected } from "./connection.js";
 import { ask, search, showGuests } from "./dialogs.js";
 import { Remembered, attempt, byId, h, messageOf } from "./dom.js";
@@ -50,7 +51,8 @@ function begin(state) {
     "Anybody on this network can join a room by its name. A private room needs an invitation.",
   );
   const choices = {
-    Join: (/** @type {string} */ name) => chat.command(name.includes("~") ? `/accept ${name}` : `/join ${name}`),
+    Join: (/** @type {string} */ name) =>
+      chat.command(name.includes("~") || hasSecret(name) ? `/accept ${name}` : `/join ${name}`),
     "Create as private": (/** @type {string} */ name) => chat.command(`/private ${name}`),
   };
   onClick("add-room", () => ask("Join or create a room", "Its name, or an invitation", choices, hint));

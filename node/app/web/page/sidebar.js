@@ -93,13 +93,21 @@ export function showRooms(rooms, current, positions, open) {
   byId("show-sidebar").textContent = total ? "☰•" : "☰";
 }
 
+/** @type {(name: string, author: string, command: Command) => void} */
+function askToRebind(name, author, command) {
+  const warning = `Anybody can take a name. Do this only if ${name} has told you of the new key ${author.slice(0, 8)}.`;
+  confirm(`Move ${name} to this key?`, warning, "Move", () => command(`/rebind ${name} ${author}`));
+}
+
 /** @type {(command: Command, accept: (room: string) => unknown) => Promise<void>} */
 export async function showInbox(command, accept) {
   const waiting = await call("inbox");
-  const card = (/** @type {typeof waiting[0]} */ { room, author, label, moved }) => {
+  const card = (/** @type {typeof waiting[0]} */ { room, author, label, moved, id, namesake }) => {
     const what = label === null ? ["wants to talk to you."] : ["invites you to ", h("bdi", {}, label), "."];
     const buttons = [
-      button("Accept", () => accept(room), { class: "primary" }),
+      button("Accept", () => (id ? command(`/accept ${id}`) : accept(room)), { class: "primary" }),
+      id !== null && button("Decline", () => command(`/decline ${id}`)),
+      namesake !== null && button("Move the name", () => askToRebind(namesake, author, command)),
       button("Block", () => command(`/block ${author}`)),
     ];
     const who = [h("bdi", {}, room), " ", h("small", {}, author.slice(0, 8)), " "];
@@ -107,6 +115,7 @@ export async function showInbox(command, accept) {
       "div",
       { class: "card" },
       moved ? h("p", {}, h("bdi", {}, `${moved}.`)) : h("p", {}, ...who, ...what),
+      namesake !== null && h("p", {}, "You know ", h("bdi", {}, namesake), " by another key."),
       h("div", { class: "buttons" }, ...buttons),
     );
   };
@@ -141,7 +150,7 @@ export function showMembers({ room, kind, me, isGuest }, members, command) {
   const tools = [
     kind === "private" &&
       button("Invite somebody", () =>
-        ask("Invite", "Name or key", { Invite: (who) => command(`/invite ${who}`) }, showInvitation),
+        ask("Invite", "Names or keys", { Invite: (who) => command(`/invite ${who}`) }, showInvitation),
       ),
     button("Set the topic", () =>
       ask("Topic", "The new topic, or - for none", { Set: (text) => command(`/topic ${text}`) }),

@@ -51,4 +51,4 @@ export type RoomState = "open" | "restarted" | "paused" | "failed" | "left";
 export type State = { me: string; guest: boolean; hosts: boolean; rooms: Room[] };
 export type Statistics = { by_gossip: number; by_anti_entropy: number; restarts: number };
 export type SyncState = "alone" | "comparing" | { catching_up: { held: number; of: number } } | "in_sync";
-export type Waiting = { room: string; author: string; label: string | null; moved: string | null };
+export type Waiting = { room: string; author: string; label: string | null; moved: string | null; id: string | null; namesake: string | null };

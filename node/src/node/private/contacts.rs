@@ -31,7 +31,7 @@ impl Node {
 
     /// Finds a person by key, by at least 8 first digits of a known key, by the alias of a conversation, or by nick.
     ///
-    /// A nick is bound to its key at first use, and means that key from then on. Nothing is sent.
+    /// A nick is bound to its key at first use, and means that key until [`Node::rebind`]. Nothing is sent.
     ///
     /// # Errors
     /// If nobody fits or several do, the key is not valid, or the contact cannot be saved.
@@ -67,7 +67,10 @@ impl Node {
             }
         };
         contact.namesakes = nick.iter().flat_map(|nick| colleagues.called(nick)).collect();
-        contact.namesakes.retain(|author| ![contact.author, self.author()].contains(author));
+        let entries = directory.read();
+        let partner = entries.rooms.get(&contact.room).and_then(|entry| entry.partner.as_ref());
+        let is_former = |author: &AuthorId| partner.is_some_and(|partner| partner.former.contains(author));
+        contact.namesakes.retain(|author| ![contact.author, self.author()].contains(author) && !is_former(author));
         Ok(contact)
     }
 
@@ -165,7 +168,7 @@ impl Node {
                 None => format!("dm/{}", author.short()),
             };
             let trust = Trust::Unverified;
-            let partner = Some(Partner { author, standing, trust, called: None });
+            let partner = Some(Partner { author, standing, trust, called: None, former: Vec::new() });
             let room = entries.add(&wanted, Entry { joined: false, partner, ..Entry::joined(full_name) });
             Ok(Contact { author, room, standing, trust, namesakes: namesakes.into_iter().collect() })
         };

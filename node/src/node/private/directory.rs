@@ -13,7 +13,7 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
 };
 
-use distchat_crdt::{AuthorId, RoomName};
+use distchat_crdt::{AuthorId, Key, RoomName};
 use serde::{Deserialize, Serialize};
 
 use crate::{
@@ -46,6 +46,12 @@ pub(in crate::node) struct Entry {
     /// The marks of the successors that the user does not want to be told of.
     #[serde(default)]
     pub(super) dismissed: Vec<[u8; 32]>,
+    /// Of a conversation: the invitations in it that the user has declined.
+    #[serde(default)]
+    pub(super) declined: Vec<Key>,
+    /// Of a private room: the invitations to it that had come when it was last left. Older releases do not note them.
+    #[serde(default)]
+    pub(super) invited_before: Option<Vec<Key>>,
 }
 
 impl Entry {
@@ -57,7 +63,15 @@ impl Entry {
             partner: None,
             successor: None,
             dismissed: Vec::new(),
+            declined: Vec::new(),
+            invited_before: None,
         }
+    }
+
+    /// Whether the user has left this private room, and the invitation with this key has come since.
+    pub(super) fn was_left_before(&self, invitation: Key) -> bool {
+        let is_new = self.invited_before.as_ref().is_some_and(|before| !before.contains(&invitation));
+        is_new && !self.joined && self.replaced_ms.is_none()
     }
 
     /// Whether the node may open the room by itself.
@@ -74,6 +88,9 @@ pub(super) struct Partner {
     pub(super) trust: Trust,
     /// A further alias: the nick by which the user has first addressed them.
     pub(super) called: Option<RoomName>,
+    /// The other keys that went by the name when the user moved it to this one. They cause no warning.
+    #[serde(default)]
+    pub(super) former: Vec<AuthorId>,
 }
 
 /// The entries by alias.

@@ -1,7 +1,7 @@
 //! Private rooms and conversations.
 //!
-//! The [`directory`] has their aliases. [`rooms`] and [`contacts`] are what users do with them. [`successors`] replace
-//! rooms, and [`moves`] tell the other members of that. Two tasks run
+//! The [`directory`] has their aliases. [`rooms`] and [`contacts`] are what users do with them. [`rebinding`] moves a
+//! name to another key. [`successors`] replace rooms, and [`moves`] tell the other members of that. Two tasks run
 //! conversations: the [`reception`] learns who the peers are, and the [`courier`] sends and opens envelopes.
 
 mod contacts;
@@ -9,6 +9,7 @@ mod courier;
 mod directory;
 mod moves;
 mod people;
+mod rebinding;
 mod reception;
 mod rooms;
 mod successors;
@@ -117,6 +118,11 @@ impl Node {
         for name in self.0.shared.store.secret_rooms().await.unwrap_or_default() {
             if let Err(error) = self.resolve(&name, &[]).await {
                 tracing::warn!(room = %name, %error, "a private room has no alias");
+            }
+        }
+        for (alias, entry) in private.directory.read().current() {
+            if !entry.joined && entry.invited_before.is_none() {
+                self.note_invitations(alias).await;
             }
         }
         let pending = self.pending().await.unwrap_or_default();

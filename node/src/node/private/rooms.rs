@@ -5,7 +5,7 @@ use distchat_crdt::{
     private::{self, CONVERSATION, MAX_INVITED},
 };
 
-use super::successors::Relation;
+use super::{directory::Entry, successors::Relation};
 use crate::{
     model::{
         error::RoomError,
@@ -15,6 +15,9 @@ use crate::{
     node::Node,
     room::Room,
 };
+
+/// How many declined invitations are remembered for a conversation. This is more than the store returns.
+const DECLINED: usize = 128;
 
 /// An invitation that is not accepted yet.
 pub(super) struct Pending {
@@ -65,7 +68,8 @@ impl Node {
         self.send_invitation(&self.invitee(author).await?, &invitation).await
     }
 
-    /// The invitations that have come and were not accepted, oldest first.
+    /// The invitations that have come and were neither accepted nor declined, oldest first. One to a room that the user
+    /// has left counts if it has come since.
     ///
     /// # Errors
     /// If the history cannot be read or the node has shut down.
@@ -84,6 +88,38 @@ impl Node {
         self.enter_private(&content.room, &content.replaces).await
     }
 
+    /// Declines an [`Invitation`], and any other of its sender to the same room. The sender is not told, and can send a new one.
+    ///
+    /// # Errors
+    /// If there is no such invitation, or the decision cannot be saved.
+    pub async fn decline_invitation(&self, key: Key) -> Result<(), PrivateError> {
+        let pending = self.pending().await?;
+        let Pending { from, content, .. } =
+            pending.iter().find(|it| it.key == key).ok_or(PrivateError::NoInvitation)?;
+        let same = pending.iter().filter(|it| it.from == *from && it.content.room == content.room);
+        let keys: Vec<Key> = same.map(|it| it.key).collect();
+        let decline = |entry: &mut Entry| {
+            entry.declined.extend(keys);
+            entry.declined.drain(..entry.declined.len().saturating_sub(DECLINED));
+        };
+        Ok(self.0.private.directory.edit(&from.room, decline).await?)
+    }
+
+    /// Notes which invitations to a private room have come before the user leaves it. Their times cannot tell, because clocks
+    /// differ. A failure must not keep the room open.
+    pub(in crate::node) async fn note_invitations(&self, alias: &RoomName) {
+        let Ok(name) = self.private_name(alias) else { return };
+        let noting = async {
+            let mut all = self.0.shared.store.invitations(false).await?;
+            all.retain(|(_, message)| private::Invitation::read(message.body()).is_some_and(|it| it.room == name));
+            let keys = all.iter().map(|(_, message)| message.key()).collect();
+            self.0.private.directory.edit(alias, |entry| entry.invited_before = Some(keys)).await
+        };
+        if let Err(error) = noting.await {
+            tracing::warn!(room = %alias, %error, "new invitations to a room that is left cannot be told from old ones");
+        }
+    }
+
     /// Leaves out invitations to rooms that their members have moved on from.
     pub(super) async fn pending(&self) -> Result<Vec<Pending>, RoomError> {
         let (directory, mut pending) = (&self.0.private.directory, Vec::new());
@@ -93,13 +129,16 @@ impl Node {
             // The user may be invited back.
             let abandoned_ms = entries.abandoned(&content.room).and_then(|(_, entry)| entry.replaced_ms);
             let is_back = abandoned_ms.is_some_and(|abandoned| message.key().time.millis() > abandoned);
+            let (key, known) = (message.key(), entries.alias_of(&content.room).and_then(|it| entries.rooms.get(it)));
+            let has_left = known.is_some_and(|entry| entry.was_left_before(key));
             if from.author != message.author()
                 || from.standing == Standing::Blocked
-                || (entries.alias_of(&content.room).is_some() && !is_back)
+                || entries.rooms.get(&from.room).is_some_and(|entry| entry.declined.contains(&key))
+                || (known.is_some() && !is_back && !has_left)
             {
                 continue;
             }
-            let (key, relation) = (message.key(), entries.relation(&content.room, &content.replaces));
+            let relation = entries.relation(&content.room, &content.replaces).filter(|_| !has_left);
             let is_outdated = match &relation {
                 Some(Relation::Predecessor(_)) => true,
                 Some(Relation::Rival(room)) => self.has_come_over(from.author, key, &directory.full_name(room)).await?,

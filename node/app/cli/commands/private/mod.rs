@@ -1,20 +1,15 @@
 //! The commands for private rooms and conversations.
 
+mod pasted;
 pub(super) mod warnings;
-
-use std::io::IsTerminal;
 
 use clap::Subcommand;
 use distchat_node::RoomName;
 
-use super::context::{Context, stdin};
+use super::context::Context;
 use crate::client::private::{self, Action, report::Private};
 use crate::client::report::Report;
 use crate::process::exit::Failure;
-use crate::process::input::{Input, LONGEST};
-
-/// How many bytes of stdin are read for an invitation, with all spaces.
-const INVITATION: usize = 4096;
 
 #[derive(Clone, Debug, PartialEq, Eq, Subcommand)]
 pub(crate) enum Verb {
@@ -24,18 +19,23 @@ pub(crate) enum Verb {
         #[arg(value_parser = RoomName::parse_local)]
         label: RoomName,
     },
-    /// Print the invitation to a private room, or send it to somebody
+    /// Print the invitation to a private room, or send it to people
     Invite {
         /// The private room, such as p/team
         #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
         target: RoomName,
-        /// A name or a key
-        who: Option<String>,
+        /// Names or keys
+        who: Vec<String>,
     },
     /// Join a private room by the invitation on stdin, or accept what somebody has sent
     Accept {
-        /// Whose invitation or request to accept
-        who: Option<String>,
+        /// Whose invitation or request to accept. A room's label may follow, or stand alone
+        who: Vec<String>,
+    },
+    /// Decline an invitation that somebody has sent
+    Decline {
+        /// Whose invitation to decline. A room's label may follow, or stand alone
+        who: Vec<String>,
     },
     /// Move the other members of a private room on to a new one, without these
     Remove {
@@ -57,6 +57,14 @@ pub(crate) enum Verb {
     },
     /// List conversations, requests and invitations
     Contacts,
+    /// Move a name to the new key of somebody who has reinstalled
+    Rebind {
+        /// The name, such as bob
+        #[arg(value_name = "NAME")]
+        who: String,
+        /// The new key, or at least its first 8 digits
+        key: String,
+    },
     /// Refuse somebody's direct messages
     Block {
         /// A name or a key
@@ -73,21 +81,22 @@ impl Verb {
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
         match self.clone() {
             Self::Private { label } => act(context, None, Action::Create(label)).await,
-            Self::Invite { target, who: None } => act(context, Some(&target), Action::Invite(None)).await,
+            Self::Invite { target, who } if who.is_empty() => act(context, Some(&target), Action::Invite(None)).await,
             Self::Invite { target, who } => {
-                act(context, Some(&target), Action::Invite(who)).await?;
+                act(context, Some(&target), Action::Invite(Some(who.join(",")))).await?;
                 context.linger().await;
                 Ok(())
             }
             Self::Accept { who } => {
-                let which = match who {
-                    Some(who) => Some(who),
-                    None => read_invitation(context).await?,
-                };
+                let which = if who.is_empty() { pasted::read(context).await? } else { Some(who.join(" ")) };
                 act(context, None, Action::Accept(which.map(Into::into))).await?;
                 context.linger().await;
                 Ok(())
             }
+            Self::Decline { who } => {
+                act(context, None, Action::Decline((!who.is_empty()).then(|| who.join(" ").into()))).await
+            }
+            Self::Rebind { who, key } => act(context, None, Action::Rebind { name: who, key }).await,
             Self::Remove { target, who, yes } => remove(context, target, &who, yes).await,
             Self::Dismiss { target } => act(context, Some(&target), Action::Dismiss).await,
             Self::Contacts => act(context, None, Action::Contacts).await,
@@ -99,12 +108,12 @@ impl Verb {
 
 pub(super) async fn act(context: &mut Context, room: Option<&RoomName>, action: Action) -> Result<(), Failure> {
     let reports = private::run(&context.client, room, action).await?;
-    let warning = private::alias_warning(&context.client, &reports).await;
+    let notices = private::after_joining(&context.client, &reports, "distchat ").await;
     tell(context, reports).await?;
-    match warning {
-        Some(warning) => context.notice(warning).await,
-        None => Ok(()),
+    for notice in notices {
+        context.notice(notice).await?;
     }
+    Ok(())
 }
 
 /// Returns the room to post in. For a conversation, warns if the user may mean somebody else.
@@ -138,27 +147,4 @@ async fn remove(context: &mut Context, room: RoomName, who: &[String], yes: bool
     tell(context, reports).await?;
     context.linger().await;
     Ok(())
-}
-
-/// Reads stdin to its end; on a terminal, one line. Returns `None` if there is nothing but spaces.
-async fn read_invitation(context: &mut Context) -> Result<Option<String>, Failure> {
-    let is_typed = std::io::stdin().is_terminal();
-    if is_typed {
-        context.notice("paste the invitation, or press Enter to accept one that was sent to you".to_owned()).await?;
-    }
-    let (mut stdin, mut text, mut read) = (stdin(LONGEST)?, String::new(), 0);
-    while let Some(input) = stdin.next().await {
-        match input {
-            Input::Line(line) if read + line.len() < INVITATION => {
-                read += line.len() + 1;
-                text.push_str(line.trim());
-            }
-            Input::Broken(message) => return Err(Failure::unexpected(message)),
-            _ => return Err(Failure::usage(distchat_node::PrivateError::Invitation.to_string())),
-        }
-        if is_typed {
-            break;
-        }
-    }
-    Ok(Some(text).filter(|text| !text.is_empty()))
 }

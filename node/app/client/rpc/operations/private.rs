@@ -43,6 +43,11 @@ operations! {
         Ok(self.node.accept_invitation(key).await?.name().clone())
     }
 
+    #[operation("decline-invitation", Once)]
+    fn decline_invitation(&self, key: Key) {
+        Ok(self.node.decline_invitation(key).await?)
+    }
+
     #[operation("replace-private", Once, answer = "room")]
     fn replace_private(&self, room: RoomName, members: Vec<AuthorId>) -> RoomName {
         Ok(self.node.replace_private(&room, &members).await?.name().clone())
@@ -86,6 +91,11 @@ operations! {
     #[operation("set-trust", Idempotent, answer = "contact")]
     fn set_trust(&self, author: AuthorId, trust: Trust) -> Contact {
         Ok(self.node.set_trust(author, trust).await?)
+    }
+
+    #[operation("rebind", Idempotent, answer = "contact")]
+    fn rebind(&self, nick: String, author: AuthorId) -> Contact {
+        Ok(self.node.rebind(&nick, author).await?)
     }
 
     #[operation("carried", Idempotent, answer = "keys")]

@@ -1,0 +1,130 @@
+//! Invitations that travel in conversations: sending them, and choosing which to accept or decline.
+
+use distchat_node::{Contact, Invitation, PrivateError, RoomName, Secret, Standing};
+
+use super::report::Private;
+use super::{addressee, allow, requests};
+use crate::client::rpc::{Client, Problem};
+
+/// Invites people. If one of the names is wrong, nobody is invited.
+pub(super) async fn send(node: &Client, room: &RoomName, names: &str) -> Result<Vec<Private>, Problem> {
+    let (mut reports, mut people, mut texts) = (Vec::new(), Vec::<Contact>::new(), vec![names]);
+    while let Some(text) = texts.pop() {
+        // A name may have spaces and commas in it, so a text is divided only if nobody is called so.
+        let parts: Vec<&str> =
+            if text.contains(',') { text.split(',').collect() } else { text.split_whitespace().collect() };
+        match addressee(node, text, &mut reports).await {
+            Ok(to) if to.standing == Standing::Blocked => return Err(PrivateError::Blocked(to.room).into()),
+            Ok(to) if people.iter().any(|other| other.author == to.author) => {}
+            Ok(to) => people.push(to),
+            Err(problem) if problem.code == "unknown-person" && parts.len() > 1 => {
+                texts.extend(parts.into_iter().rev().map(str::trim).filter(|part| !part.is_empty()));
+            }
+            Err(problem) if text == names => return Err(problem),
+            Err(problem) => return Err(Problem { message: format!("nobody was invited: {problem}"), ..problem }),
+        }
+    }
+    if people.is_empty() {
+        return Err(Problem::new("usage", "nobody was invited: give names or keys"));
+    }
+    for to in people {
+        node.invite(room.clone(), to.author).await?;
+        reports.push(Private::InvitationSent { room: room.clone(), to });
+    }
+    Ok(reports)
+}
+
+/// Accepts what `which` selects. Of one person's invitations, that is the newest.
+pub(super) async fn accept(
+    node: &Client,
+    current: Option<&RoomName>,
+    which: Option<&Secret<String>>,
+) -> Result<Private, Problem> {
+    let (mut invitations, requests) = select(node, current, which).await?;
+    // In a room that was moved, the user means its successor.
+    let is_successor = |it: &Invitation| it.replaces.is_some() && it.replaces.as_ref() == current;
+    if invitations.iter().any(is_successor) {
+        invitations.retain(is_successor);
+    }
+    match (invitations.last(), &requests[..]) {
+        (Some(newest), _) if invitations.iter().all(|other| other.via == newest.via) => {
+            // Successors are accepted in their order, so that each takes over from the one before.
+            let successor = invitations.iter().find(|it| it.label == newest.label && it.replaces.is_some());
+            node.accept_invitation(successor.unwrap_or(newest).key).await.map(Private::Joined)
+        }
+        (None, [request]) => allow(node, request.author).await,
+        (None, []) => {
+            Err(Problem::new("no-invitation", "no invitation or request waits; give an invitation to accept it"))
+        }
+        _ => Err(Problem::new("usage", "several people wait: `contacts` lists them, and `accept WHO` chooses one")),
+    }
+}
+
+/// Declines what `which` selects, which must be from one person, and for one label.
+pub(super) async fn decline(
+    node: &Client,
+    current: Option<&RoomName>,
+    which: Option<&Secret<String>>,
+) -> Result<Private, Problem> {
+    let (invitations, _) = select(node, current, which).await?;
+    let Some(newest) = invitations.last() else {
+        return Err(Problem::new("no-invitation", "no such invitation waits; `block WHO` refuses a request"));
+    };
+    if invitations.iter().any(|other| (&other.via, &other.label) != (&newest.via, &newest.label)) {
+        let why = "several invitations wait: `contacts` lists them, and `decline WHO LABEL` chooses one";
+        return Err(Problem::new("usage", why));
+    }
+    for invitation in &invitations {
+        match node.decline_invitation(invitation.key).await {
+            // It was a repetition of an earlier one.
+            Err(problem) if problem.code == "no-invitation" => {}
+            declined => declined?,
+        }
+    }
+    Ok(Private::Declined(newest.clone().into()))
+}
+
+/// Returns the invitations and requests that `which` means: an id, a label, a person, or a person and a label. Without it,
+/// they are those of the current conversation, or else all.
+async fn select(
+    node: &Client,
+    current: Option<&RoomName>,
+    which: Option<&Secret<String>>,
+) -> Result<(Vec<Invitation>, Vec<Contact>), Problem> {
+    let (mut invitations, mut requests) = (node.invitations().await?, requests(node).await?);
+    let from = match which.map(|which| which.expose().trim()) {
+        None => current.filter(|room| room.is_conversation()).cloned(),
+        Some(which) if invitations.iter().any(|it| is_called(it, which)) => {
+            invitations.retain(|it| is_called(it, which));
+            requests.clear();
+            None
+        }
+        Some(which) => Some(match (sender(node, which).await, which.rsplit_once(' ')) {
+            (Err(_), Some((who, label))) => {
+                invitations.retain(|it| is_called(it, label));
+                requests.clear();
+                sender(node, who).await?
+            }
+            (from, _) => from?,
+        }),
+    };
+    if let Some(from) = &from {
+        invitations.retain(|invitation| invitation.via == *from);
+        requests.retain(|contact| contact.room == *from);
+    }
+    Ok((invitations, requests))
+}
+
+fn is_called(invitation: &Invitation, word: &str) -> bool {
+    let has_id = word.len() >= 8 && invitation.key.id.to_string().starts_with(&word.to_ascii_lowercase());
+    has_id || RoomName::parse_local(word).is_ok_and(|name| !name.is_conversation() && name.label() == invitation.label)
+}
+
+/// Returns the conversation with a person. The text may be a mangled invitation, so an error must not repeat it.
+async fn sender(node: &Client, who: &str) -> Result<RoomName, Problem> {
+    let unknown = |problem: Problem| {
+        let why = format!("{}; if one was sent to you, `contacts` lists from whom", PrivateError::Invitation);
+        if problem.code == "ambiguous-person" { problem } else { Problem::new(PrivateError::Invitation.code(), why) }
+    };
+    node.contact(who.to_owned()).await.map(|contact| contact.room).map_err(unknown)
+}

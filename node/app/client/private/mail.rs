@@ -1,0 +1,69 @@
+//! Undoes what mail programs and messengers do to a text.
+
+use std::ops::Range;
+
+use unicode_properties::{GeneralCategory, UnicodeGeneralCategory};
+
+pub(super) fn is_tilde(c: char) -> bool {
+    matches!(c, '~' | '˜' | '⁓' | '∼' | '〜' | '～')
+}
+
+pub(super) fn is_dash(c: char) -> bool {
+    matches!(c, '-' | '\u{2010}'..='\u{2015}' | '\u{2212}')
+}
+
+/// Soft hyphens, zero-width characters and marks of direction.
+pub(super) fn is_invisible(c: char) -> bool {
+    !c.is_ascii() && c.general_category() == GeneralCategory::Format
+}
+
+/// Returns the visible characters of a text with their places. Percent-encoded ones are decoded.
+pub(super) fn decoded(text: &str) -> impl Iterator<Item = (char, Range<usize>)> {
+    let mut at = 0;
+    let all = std::iter::from_fn(move || {
+        let rest = text.get(at..)?;
+        let (c, length) = escaped_char(rest).or_else(|| rest.chars().next().map(|c| (c, c.len_utf8())))?;
+        at += length;
+        Some((c, at - length..at))
+    });
+    all.filter(|(c, _)| !is_invisible(*c))
+}
+
+/// Returns what a text may have been before it was sent, without spaces. Any mark may also have been meant as it stands.
+pub(super) fn originals(text: &str) -> Vec<String> {
+    let decoded: String = decoded(text).map(|(c, _)| c).collect();
+    let unquoted = decoded.replace(['>', '|', '\\'], "");
+    let unwrapped: String =
+        unquoted.lines().map(|line| line.trim_end().trim_end_matches(|c| is_dash(c) || c == '=')).collect();
+    let mut all = vec![text.to_owned(), decoded];
+    for text in [unquoted, unwrapped] {
+        let plain = text.replace(['‘', '’'], "'").replace(['“', '”'], "\"").replace('…', "...");
+        let dashed = ["-", "--"].map(|dash| plain.replace(|c| is_dash(c) && c != '-', dash));
+        all.extend([text].into_iter().chain(dashed));
+    }
+    all.iter_mut().for_each(|text| text.retain(|c| !c.is_whitespace() && !is_invisible(c)));
+    all.dedup();
+    all
+}
+
+/// Decodes the percent-encoded character that a text begins with, and returns its length there.
+fn escaped_char(text: &str) -> Option<(char, usize)> {
+    let (mut bytes, mut rest) = ([0; 4], text);
+    for count in 1..=bytes.len() {
+        (bytes[count - 1], rest) = escaped_byte(rest)?;
+        if let Ok(decoded) = str::from_utf8(&bytes[..count]) {
+            return Some((decoded.chars().next()?, text.len() - rest.len()));
+        }
+    }
+    None
+}
+
+fn escaped_byte(text: &str) -> Option<(u8, &str)> {
+    let text = text.strip_prefix('%')?;
+    // A link inside a link is encoded twice.
+    text.strip_prefix("25").into_iter().chain([text]).find_map(|text| {
+        let (hex, rest) =
+            text.split_at_checked(2).filter(|(hex, _)| hex.bytes().all(|byte| byte.is_ascii_hexdigit()))?;
+        Some((u8::from_str_radix(hex, 16).ok()?, rest))
+    })
+}
