@@ -269,8 +269,10 @@ impl Node {
 
     async fn close(&self, name: &RoomName, is_left: bool) -> Result<(), RoomError> {
         let (inner, name) = (Arc::clone(&self.0), self.0.private.directory.alias(name));
+        let node = self.clone();
         let leaving = self.0.in_turn(async move {
             if is_left && name.is_alias() {
+                node.note_invitations(&name).await;
                 inner.private.directory.edit(&name, |entry| entry.joined = false).await?;
             } else if is_left && inner.rooms().get(&name).is_some() {
                 inner.homes.book.set_left(RoomId::of(&name).topic(), true);
