@@ -157,3 +157,20 @@ fn bot_causes_a_few_notifications_and_hides_nobody() {
     );
     assert_eq!(told, json!(["bob in kitchen", "bob in kitchen", "bob in kitchen", "cem in kitchen"]));
 }
+
+#[test]
+fn page_follows_the_time_zone() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let (_server, bob, mut ann) = scene(&machine);
+    let minute: u32 = bob.wait_text("hello").time[14..16].parse().unwrap();
+    ann.run(&format!(
+        "await {KITCHEN}.click(); await line('hello').waitFor();
+        const browser = await page.context().newCDPSession(page);
+        await browser.send('Emulation.setTimezoneOverride', {{timezoneId: 'Asia/Kathmandu'}});
+        await line('hello').locator('.head').getByText(':{:02}').waitFor()",
+        (minute + 45) % 60
+    ));
+}

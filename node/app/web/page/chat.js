@@ -194,6 +194,7 @@ export class Chat {
   async #keepUpToDate() {
     for (let tick = 1; ; tick++) {
       await sleep(TICK_MS);
+      this.#transcript?.followZone();
       const seen = !document.hidden && this.#transcript?.seenUpTo;
       const { read, unread } = this.#positions.known.get(this.room) ?? {};
       // Lines that have arrived late are unread, though they stand before the position.

@@ -1,13 +1,13 @@
 // The one dialog, and what is shown in it.
 
 import { call, tryLater } from "./connection.js";
-import { attempt, button, byId, h, sleep, svg, update } from "./dom.js";
+import { attempt, button, byId, h, sleep, svg, update, timeFormat } from "./dom.js";
 import { coloured, nameOf } from "./line.js";
 
 /** @import { Child } from "./dom.js" */
 /** @import { Hit, Question } from "./types.js" */
 
-const WHEN = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "short" });
+const when = timeFormat({ dateStyle: "medium", timeStyle: "short" });
 const EMOJI = ["👍", "👎", "❤️", "😂", "🎉", "🙏", "👀", "🤔", "😮", "😢", "✅", "🔥"];
 
 const dialog = /** @type {HTMLDialogElement} */ (byId("dialog"));
@@ -118,7 +118,7 @@ export function showHits(title, hits, jump, note) {
       "span",
       { class: "head" },
       ...nameOf(line),
-      h("small", {}, h("bdi", {}, room), ` · ${WHEN.format(line.time)}`),
+      h("small", {}, h("bdi", {}, room), ` · ${when(line.time)}`),
     );
     const hit = h("span", {}, head, h("bdi", {}, line.text.slice(0, 300)));
     return coloured(

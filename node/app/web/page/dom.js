@@ -125,3 +125,16 @@ export class Remembered {
     }
   }
 }
+
+/**
+ * Formats times in the current time zone. A formatter keeps the zone in which it was made, and is slow to make.
+ * @type {(options: Intl.DateTimeFormatOptions) => (time: number) => string}
+ */
+export function timeFormat(options) {
+  let [zone, formatter] = [new Date().getTimezoneOffset(), new Intl.DateTimeFormat(undefined, options)];
+  return (time) => {
+    const current = new Date().getTimezoneOffset();
+    if (current !== zone) [zone, formatter] = [current, new Intl.DateTimeFormat(undefined, options)];
+    return formatter.format(time);
+  };
+}

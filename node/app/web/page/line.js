@@ -1,7 +1,7 @@
 // One line of the transcript, and the toolbar for it.
 
 import { call } from "./connection.js";
-import { button, byteSize, h } from "./dom.js";
+import { button, byteSize, h, timeFormat } from "./dom.js";
 import { markup, mentions } from "./markup.js";
 
 /** @import { Delivery, File, Line, Post } from "./types.js" */
@@ -21,7 +21,7 @@ import { markup, mentions } from "./markup.js";
  * @property {(key: string) => void} jump
  */
 
-const CLOCK = new Intl.DateTimeFormat(undefined, { timeStyle: "short" });
+const clock = timeFormat({ timeStyle: "short" });
 const IMAGES = ["image/png", "image/jpeg", "image/gif", "image/webp"];
 /** A larger image is only offered for download. */
 const MAX_INLINE = 25_000_000;
@@ -59,7 +59,7 @@ export function renderLine(line, reader) {
     });
   const parts = [
     h("span", { class: "avatar", "aria-hidden": "true" }, [...line.nick][0]?.toUpperCase()),
-    h("div", { class: "head" }, ...nameOf(line), h("small", {}, CLOCK.format(line.time), lateness(line))),
+    h("div", { class: "head" }, ...nameOf(line), h("small", {}, clock(line.time), lateness(line))),
     line.pinned && h("div", {}, h("small", {}, "📌 Pinned")),
     reply && h("button", { class: "quote", click: () => reader.jump(reply.key) }, ...quoted),
     line.deleted && h("div", { class: "text deleted dim" }, "This message was deleted."),

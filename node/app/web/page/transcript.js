@@ -3,7 +3,7 @@
 // The invariant: the window has no gaps, and no change moves the text that is being read.
 
 import { call, tryLater } from "./connection.js";
-import { byId } from "./dom.js";
+import { byId, timeFormat } from "./dom.js";
 import { renderLine, renderToolbar } from "./line.js";
 
 /** @import { Line } from "./types.js" */
@@ -19,7 +19,7 @@ const NEAR = 900;
 const GATHER_MS = 50;
 /** Lines of one author within this time share a heading. */
 const GROUP_MS = 300_000;
-const DAY = new Intl.DateTimeFormat(undefined, { dateStyle: "full" });
+const day = timeFormat({ dateStyle: "full" });
 
 export class Transcript {
   #log = byId("log");
@@ -36,6 +36,7 @@ export class Transcript {
   #isStale = true;
   #isBusy = false;
   #timer = 0;
+  #zone = 0;
   #lastTop = 0;
   /** @type {string | null} */
   #target = null;
@@ -175,6 +176,12 @@ export class Transcript {
     this.#show([...lines.values()].sort((a, b) => (a.key < b.key ? -1 : 1)));
   }
 
+  /** Draws the lines again if the time zone has changed. */
+  followZone() {
+    if (this.#rows.length && new Date().getTimezoneOffset() !== this.#zone)
+      this.#show(this.#rows.map((row) => row.line));
+  }
+
   /**
    * Makes these lines the window, without those that are far from the reader.
    * @param {Line[]} lines
@@ -188,7 +195,9 @@ export class Transcript {
     const start = Math.max(0, Math.min(place - MAX_ROWS / 2, lines.length - MAX_ROWS));
     this.#hasStart &&= start === 0;
     this.#hasEnd &&= start + MAX_ROWS >= lines.length;
-    const old = new Map(this.#rows.map((row) => [row.line.key, row]));
+    const zone = new Date().getTimezoneOffset();
+    const old = new Map(zone === this.#zone ? this.#rows.map((row) => [row.line.key, row]) : []);
+    this.#zone = zone;
     const rows = lines.slice(start, start + MAX_ROWS).map((line) => {
       const known = old.get(line.key);
       const json = known?.line === line ? known.json : JSON.stringify(line);
@@ -219,7 +228,7 @@ export class Transcript {
     const isNew =
       !!before && before.key <= this.#readUpTo && line.key > this.#readUpTo && line.author !== this.#reader.me;
     const isNewDay = !before || new Date(before.time).toDateString() !== new Date(line.time).toDateString();
-    if (isNew || isNewDay) element.dataset.rule = isNew ? "New" : DAY.format(line.time);
+    if (isNew || isNewDay) element.dataset.rule = isNew ? "New" : day(line.time);
     else delete element.dataset.rule;
     const isSameTalk =
       before?.author === line.author && before.nick === line.nick && line.time - before.time < GROUP_MS;
