@@ -24,6 +24,7 @@ Examples:
   distchat share general photo.jpg         share a file; `get general photo.jpg` saves it
   distchat private team                    make p/team, which only invited people can read
   distchat web --guests general            chat in the browser; guests scan a QR code
+  distchat backup chat.backup              save the whole profile; `restore` brings it back
   distchat daemon --room general           run a node for chats and commands to use
 
 One node per profile:
@@ -61,8 +62,9 @@ Exit codes:
   6  cannot listen on an address, or connect to it
   7  `--wait`: the message or file is stored here, but not yet by as many others as requested;
      `--sync`: the room could not catch up; `get --timeout`: the time is up
-  8  nothing was found: no such room, person or file, or no message with these words
-  9  `import`, `verify`, `share`, `get`: something is damaged or was changed
+  8  nothing was found: no such room, person, file or profile, or no message with these words
+  9  `import`, `verify`, `share`, `get`, `backup`, `restore`: something is damaged
+     or was changed
  10  `doctor`: there are warnings
  11  `doctor`: something keeps nodes from connecting";
 

@@ -16,7 +16,7 @@ use distchat_node::{AUTO_FETCH, Builder, Config, Event, HomeGuard, Update};
 use tokio::sync::mpsc;
 
 use self::args::Args;
-use self::commands::{Context, Verb};
+use self::commands::{Context, Job, Verb};
 use crate::client::printer::{Printer, View};
 use crate::client::private::secret;
 use crate::client::rpc::{Client, Events, FrontEnd, Notification};
@@ -124,6 +124,19 @@ async fn start(
             () = signals.recv() => Verb::Doctor(doctor.clone()).interrupted(),
         };
     }
+    let view = || if args.json { View::Json { all_events: args.all_events } } else { View::text(args.verb.is_none()) };
+    let printer = || Output::start().map(|stdout| Printer::to(stdout, view(), diagnostics.clone())).map_err(no_threads);
+    match args.verb.clone() {
+        Some(Verb::Backup(backup)) => {
+            let command = async |job, reports: &mut _| backup.run(job, reports).await;
+            return Box::pin(Job::run(config(args), printer()?, signals, command)).await;
+        }
+        Some(Verb::Restore(restore)) => {
+            let command = async |job, reports: &mut _| Box::pin(restore.run(job, reports)).await;
+            return Box::pin(Job::run(config(args), printer()?, signals, command)).await;
+        }
+        _ => {}
+    }
     let front_end = args.verb.as_ref().map_or(FrontEnd::Chat, Verb::front_end);
     // This runs in a task of its own, since it may wait for the disk, and a signal must end the program at once.
     let starting = tokio::spawn(open(args.clone(), front_end));
@@ -136,11 +149,7 @@ async fn start(
             let (session, theme, mouse, notify) = (args.session(&client), args.theme, !args.no_mouse, args.notify);
             return Box::pin(tui::run(client, tui::Options { session, theme, mouse, notify }, signals, logs)).await;
         }
-        Ok(Ok((client, args))) => {
-            let view =
-                if args.json { View::Json { all_events: args.all_events } } else { View::text(args.verb.is_none()) };
-            return Box::pin(serve(client, &args, view, signals, diagnostics)).await;
-        }
+        Ok(Ok((client, args))) => return Box::pin(serve(client, &args, view(), signals, diagnostics)).await,
         Ok(Err(failure)) => failure,
         Err(error) => Failure::unexpected(format!("starting failed: {error}; this is a bug in distchat")),
     };

@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use super::clock;
 use super::files::report::FileReport;
-use super::report::{self, OutputLine, Report, Row};
+use super::report::{self, BackupReport, OutputLine, Report, Row};
 use super::rpc::{Judged, Wrong};
 use super::slash::{COMMANDS, Slash};
 use super::text::notice;
@@ -96,6 +96,13 @@ enum Object<'a> {
         room: &'a RoomName,
         messages: u64,
         file: Option<&'a str>,
+    },
+    BackedUp(&'a BackupReport),
+    Restored {
+        #[serde(flatten)]
+        backup: &'a BackupReport,
+        author: AuthorId,
+        directory: String,
     },
     Imported {
         file: &'a str,
@@ -313,6 +320,10 @@ pub(crate) fn render(report: &Report) -> Vec<OutputLine> {
         },
         Report::Exported { room, messages, file } => {
             Object::Exported { room, messages: *messages, file: file.as_deref() }
+        }
+        Report::BackedUp(backup) => Object::BackedUp(backup),
+        Report::Restored { backup, author, directory } => {
+            Object::Restored { backup, author: *author, directory: directory.display().to_string() }
         }
         Report::Damaged { problems } => Object::Store { problems },
         Report::Judged(judged) => Object::Verified(judged),

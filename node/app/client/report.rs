@@ -54,6 +54,10 @@ pub(crate) enum Report {
     Imported { file: String, tally: Tally, rooms: Vec<(RoomName, Imported)> },
     /// A room was written to a file.
     Exported { room: RoomName, messages: u64, file: Option<String> },
+    /// The profile was written to a file.
+    BackedUp(BackupReport),
+    /// A profile was made from a backup.
+    Restored { backup: BackupReport, author: AuthorId, directory: PathBuf },
     /// Problems of the database itself.
     Damaged { problems: Vec<Wrong> },
     /// The result of verifying a room.
@@ -90,6 +94,19 @@ pub(crate) enum Report {
     Back,
     /// Something went wrong.
     Error { code: Cow<'static, str>, message: String },
+}
+
+/// A backup that was written or restored.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct BackupReport {
+    pub(crate) file: String,
+    /// The profile on this machine.
+    pub(crate) profile: String,
+    /// When the backup was made, in RFC 3339.
+    pub(crate) time: String,
+    pub(crate) bytes: u64,
+    /// How many copies of shared files it has.
+    pub(crate) files: u64,
 }
 
 /// A room in a list of rooms.

@@ -4,11 +4,13 @@ pub(super) mod fold;
 
 use std::collections::{BTreeSet, HashMap};
 
-use distchat_node::{AuthorId, Event, Imported, Key, Line, Member, Page, PeerId, PeerInfo, RoomName, RoomState};
+use distchat_node::{
+    AuthorId, ByteSize, Event, Imported, Key, Line, Member, Page, PeerId, PeerInfo, RoomName, RoomState,
+};
 
 use self::fold::{Future, Shown, name};
 use super::clock::{self, Clock};
-use super::report::{self, OutputLine, Report, Row};
+use super::report::{self, BackupReport, OutputLine, Report, Row};
 use super::slash::{COMMANDS, Slash};
 use crate::process::escape::visible;
 
@@ -108,6 +110,14 @@ impl TextView {
             Report::Exported { room, messages, file } => {
                 let to = file.as_ref().map(|file| format!(" to {file}")).unwrap_or_default();
                 lines.push(notice(&format!("{room}: {} written{to}", entries(*messages))));
+            }
+            Report::BackedUp(BackupReport { file, profile, bytes, files, .. }) => {
+                let (size, files) = (ByteSize(*bytes), count(*files, "shared file"));
+                lines.push(data(&format!("profile {profile} is saved in {file}: {size}, with {files}")));
+            }
+            Report::Restored { backup: BackupReport { profile, files, .. }, author, directory } => {
+                let (author, place, files) = (author.short(), directory.display(), count(*files, "shared file"));
+                lines.push(data(&format!("profile {profile} of author {author} is restored in {place}, with {files}")));
             }
             Report::Damaged { problems } => {
                 lines.extend(problems.iter().map(|wrong| error(&wrong.message)));

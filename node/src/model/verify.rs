@@ -147,6 +147,9 @@ pub enum Fault {
     /// The message crashed the program whenever it was shown.
     #[error("it crashes the program, so it is not shown in room `{0}`, but it is kept and passed on")]
     Withheld(RoomName),
+    /// A file of the history was replaced, deleted or moved while the node had it open. The text says what to do.
+    #[error("{0}")]
+    Replaced(String),
 }
 
 impl Fault {
@@ -174,6 +177,7 @@ impl Fault {
             Self::Frontier => "frontier",
             Self::SetAside { .. } => "set-aside",
             Self::Withheld(_) => "withheld",
+            Self::Replaced(_) => "replaced",
         }
     }
 }

@@ -1,12 +1,30 @@
-//! Watching a failing disk: testing whether it works again, and warning the user.
+//! Watching the disk: testing whether a failing one works again, noticing a replaced history, and warning the user.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use crate::util::backoff::Backoff;
 use crate::{model::event::Event, room::Shared, store::StoreError};
+
+/// How often the history's files are looked for, apart from each commit.
+const PLACE_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Has the history saved soon after its files were replaced, even if nothing is written, and warns the user. Never returns.
+pub(crate) async fn watch_place(shared: &Shared) {
+    let mut told = None;
+    while shared.store.has_place() {
+        sleep(PLACE_INTERVAL).await;
+        let displaced = shared.store.check_place().await.err().filter(StoreError::is_displaced);
+        if let Some(error) = displaced.as_ref().filter(|_| displaced != told) {
+            let message = format!("{error}. Until then no new messages are accepted; stored ones can be read");
+            shared.events.emit(Event::Warning { code: "history-replaced".into(), message });
+        }
+        told = displaced;
+    }
+    std::future::pending().await
+}
 
 /// Tests a failing disk until it takes writes again, and warns the user. The rooms themselves report when they resume.
 /// Runs until it is stopped.
@@ -40,7 +58,8 @@ pub(crate) async fn watch(shared: Arc<Shared>, stop: CancellationToken) {
 }
 
 fn tell(shared: &Shared, untold: Option<StoreError>) {
-    let Some(error) = untold else { return };
+    // `watch_place` warns of a replaced history.
+    let Some(error) = untold.filter(|error| !error.is_displaced()) else { return };
     let message = format!("{error}. Until then no new messages are accepted; stored ones can be read");
     shared.events.emit(Event::Warning { code: "disk".into(), message });
 }

@@ -20,7 +20,7 @@
 //! # }
 //! ```
 
-use std::{path::Path, time::Duration};
+use std::{io, path::Path, time::Duration};
 
 use libp2p::{Multiaddr, PeerId};
 
@@ -52,6 +52,18 @@ pub fn history(path: &Path, patience: Duration) -> History {
         Err(error) if error.is_damage() => History::Damaged(error.to_string()),
         Err(error) => History::Unusable(error.to_string()),
     }
+}
+
+/// Copies a history to a new file, as it is at one moment, even if a node has it open. The copy keeps the history's version,
+/// and only its owner can read it. Returns `false` if there is no history. Blocks.
+///
+/// `goes_on` is called now and then with the bytes written so far and those expected, and returns `false` to give up.
+///
+/// # Errors
+/// If the history cannot be read, the copy cannot be written, or the caller has given up. The caller must then remove `to`.
+/// [`io::ErrorKind::InvalidData`] means that the history needs the repair that the start of a node gives it.
+pub fn copy_history(path: &Path, to: &Path, goes_on: impl FnMut(u64, u64) -> bool + Send) -> io::Result<bool> {
+    store::copy(path, to, goes_on)
 }
 
 /// Returns the nodes of this user on this machine, with their addresses. Blocks for a moment.

@@ -226,6 +226,7 @@ async fn watch_disk(shared: Arc<Shared>, rooms: Arc<Mutex<Registry>>, stop: Canc
     };
     tokio::select! {
         () = disk::watch(shared.clone(), stop) => {}
+        () = disk::watch_place(&shared) => {}
         () = resume => {}
     }
 }

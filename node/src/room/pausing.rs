@@ -42,7 +42,13 @@ impl Slot {
     /// Turns the store's error about a change of this room into what the caller is told. A disk error means that the
     /// room is paused.
     pub(super) fn refused(&self, error: StoreError) -> RoomError {
-        if error.is_of_disk() { self.paused(format!("{error}; the room then resumes by itself")) } else { error.into() }
+        if error.is_displaced() {
+            self.paused(error.to_string())
+        } else if error.is_of_disk() {
+            self.paused(format!("{error}; the room then resumes by itself"))
+        } else {
+            error.into()
+        }
     }
 
     pub(super) fn paused(&self, why: String) -> RoomError {

@@ -39,6 +39,14 @@ pub(crate) enum StoreError {
     /// Another program is writing to the history, or has locked it.
     #[error("the history {place} is locked by another program: close that program")]
     Busy { place: Place },
+    /// The name of a file of the history no longer leads to the file that is open.
+    #[error("{} was {what} while the node had it open, perhaps by a sync tool: {}", file.display(), rescued(*what, copy))]
+    Displaced {
+        file: PathBuf,
+        what: Displacement,
+        /// Where the open history was saved, or why it was not.
+        copy: Result<PathBuf, String>,
+    },
     /// An earlier commit of the room failed, and this one builds on it.
     #[error("an earlier change to this room could not be saved, so this one was not saved either: reload the room")]
     Stale,
@@ -51,6 +59,29 @@ pub(crate) enum StoreError {
     /// The store was closed, or its thread is gone.
     #[error("the history is closed")]
     Closed,
+}
+
+/// What has happened to a file that is open.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
+pub(crate) enum Displacement {
+    #[error("replaced")]
+    Replaced,
+    #[error("deleted or moved")]
+    Gone,
+    #[error("overwritten")]
+    Overwritten,
+}
+
+fn rescued(what: Displacement, copy: &Result<PathBuf, String>) -> String {
+    match copy {
+        Ok(_) if what == Displacement::Overwritten => {
+            "restart the node, which recovers what is left, and fetches the rest from nodes that have it".to_owned()
+        }
+        Ok(copy) => format!("all its messages are saved in {}; restart the node to go on with them", copy.display()),
+        Err(why) => format!(
+            "its messages cannot be saved ({why}), and may be lost if the node ends; correct that, and the node saves them"
+        ),
+    }
 }
 
 /// Where the store is. Unknown until the error reaches code that knows it.
@@ -85,7 +116,12 @@ impl StoreError {
 
     /// Whether the disk or the system is to blame, not the data. The same operation may succeed later.
     pub(crate) fn is_of_disk(&self) -> bool {
-        matches!(self, Self::Unusable { .. } | Self::Full { .. } | Self::Busy { .. })
+        matches!(self, Self::Unusable { .. } | Self::Full { .. } | Self::Busy { .. } | Self::Displaced { .. })
+    }
+
+    /// Whether the history's files have lost their names. Waiting does not help then.
+    pub(crate) fn is_displaced(&self) -> bool {
+        matches!(self, Self::Displaced { .. })
     }
 
     /// Something in the database that is not as this program writes it.

@@ -44,7 +44,7 @@ use rusqlite::Connection;
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 
 pub(crate) use self::files::{Selection, StoredFile};
-use self::repair::{scrub::Step, suspects::SuspectRooms};
+use self::repair::{anchor::Anchor, scrub::Step, suspects::SuspectRooms};
 use self::rows::RoomReader;
 use crate::model::{error::SearchError, post::PostToken};
 pub(crate) use error::{Closed, StoreError};
@@ -52,6 +52,7 @@ pub(crate) use mail::{Place, Stage};
 pub(crate) use query::MAX_NAMES;
 pub(crate) use repair::audit::Audit;
 pub(crate) use repair::check::check;
+pub(crate) use repair::copy::copy;
 pub(crate) use repair::mend::Mended;
 pub(crate) use repair::salvage::open;
 pub(crate) use search::{Found, Question};
@@ -143,6 +144,7 @@ struct Inner {
     loading: tokio::sync::Mutex<()>,
     search: search::Search,
     disk: Arc<disk::Disk>,
+    anchor: Arc<Anchor>,
     patience: guard::Patience,
     suspects: SuspectRooms,
     /// Rooms that have been scrubbed to the end, or found damaged, since the store was opened. A scrub holds the lock,
@@ -171,7 +173,8 @@ impl Store {
         let (suspects, patience) = (SuspectRooms::default(), guard::Patience::default());
         let (search, search_thread) = start_search(path, &writer, pace, suspects.clone(), patience.clone())?;
         let disk = Arc::new(disk::Disk::new(None));
-        let work = writer::Writer::new(conn, path, disk.clone(), patience.clone(), search.clone());
+        let anchor = Arc::new(Anchor::new(&conn, path, disk.clone()));
+        let work = writer::Writer::new(conn, path, disk.clone(), anchor.clone(), patience.clone(), search.clone());
         threads.push(thread::Builder::new().name("store-writer".into()).spawn(|| work.run(queue)).map_err(failed)?);
 
         let mut readers = None;
@@ -196,6 +199,7 @@ impl Store {
             loading: tokio::sync::Mutex::new(()),
             search,
             disk,
+            anchor,
             patience,
             suspects,
             scrubbed: tokio::sync::Mutex::default(),
@@ -351,8 +355,9 @@ impl Store {
 
     /// Tests whether the disk takes writes, and clears the failure if it does.
     pub(crate) async fn try_disk(&self) -> Result<(), StoreError> {
-        let (disk, path) = (self.0.disk.clone(), self.0.path.clone());
+        let (disk, anchor, path) = (self.0.disk.clone(), self.0.anchor.clone(), self.0.path.clone());
         self.on_writer(move |conn| {
+            anchor.check(conn)?;
             disk::try_writing(conn, path.as_deref())?;
             disk.send_replace(None);
             Ok(())
@@ -460,7 +465,11 @@ impl Store {
     ) -> Result<T, StoreError> {
         let (job, answer) = self.job(work);
         self.0.writer.send(writer::Task::Run(job)).await.map_err(|_| Closed)?;
-        answer.await.map_err(|_| Closed)?
+        answer.await.map_err(|_| Closed)?.map_err(|error| match &*self.0.disk.borrow() {
+            // SQLite only says that the history is read-only.
+            Some(cause) if cause.is_displaced() && error.is_of_disk() => cause.clone(),
+            _ => error,
+        })
     }
 
     async fn on_reader<T: Send + 'static>(

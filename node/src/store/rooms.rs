@@ -165,7 +165,8 @@ impl Store {
         self.reload(room).await?;
         self.0.suspects.remove(room);
         self.0.search.reset().await;
-        if let Err(error) = self.on_writer_once(shrink).await {
+        let anchor = self.0.anchor.clone();
+        if let Err(error) = self.on_writer_once(move |conn| anchor.shrinking(conn, shrink)).await {
             tracing::warn!(%error, "the room is deleted, but the history's file keeps its size; new messages reuse the space");
         }
         Ok(true)

@@ -16,7 +16,7 @@ use super::{
     disk::{self, Disk},
     error::StoreError,
     guard::{Patience, guarded, unwound},
-    repair::salvage,
+    repair::{anchor::Anchor, salvage},
     search::Search,
 };
 
@@ -59,6 +59,7 @@ pub(super) struct Writer {
     /// of the room is written until it is loaded again.
     stale: HashMap<RoomNo, StoreError>,
     disk: Arc<Disk>,
+    anchor: Arc<Anchor>,
     patience: Patience,
     /// Told of every commit that is on disk.
     search: Search,
@@ -69,10 +70,11 @@ impl Writer {
         conn: Connection,
         path: Option<&Path>,
         disk: Arc<Disk>,
+        anchor: Arc<Anchor>,
         patience: Patience,
         search: Search,
     ) -> Self {
-        Self { conn, path: path.map(Path::to_owned), stale: HashMap::new(), disk, patience, search }
+        Self { conn, path: path.map(Path::to_owned), stale: HashMap::new(), disk, anchor, patience, search }
     }
 
     /// Works until the queue is closed and empty.
@@ -173,7 +175,13 @@ impl Writer {
             apply::apply(&tx, group.iter().map(|queued| &queued.job))?;
             Ok(tx.commit()?)
         };
+        self.anchor.check(&self.conn)?;
         guarded(&self.conn, write).map_err(|error| error.at(self.path.as_deref()))?;
+        match self.anchor.check(&self.conn) {
+            // The copy was made after the transaction, and has it.
+            Err(StoreError::Displaced { copy: Ok(_), .. }) => {}
+            checked => checked?,
+        }
         // Notify the search index before the callers, so that a message can be found as soon as it is acknowledged.
         for Queued { job, .. } in group {
             self.search.committed(job.room, &job.commit.messages);
@@ -183,6 +191,13 @@ impl Writer {
 
     /// Moves the log into the database file, so that users can copy a single file.
     fn finish(self) {
+        if let Err(error) = self.anchor.check_at_close(&self.conn) {
+            tracing::warn!(%error, "the history is closed");
+            if matches!(error, StoreError::Displaced { copy: Err(_), .. }) && self.anchor.is_history_displaced() {
+                // The log may still have its name. Its messages must not move into a file that has none.
+                return;
+            }
+        }
         let checkpoint = self.conn.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |_| Ok(()));
         let closed = checkpoint.and(self.conn.close().map_err(|(_, error)| error));
         if let Err(error) = closed {

@@ -1,6 +1,8 @@
 //! Profiles and histories: who may use them, and what survives kills, power cuts and damage.
 
 #[cfg(unix)]
+mod backup;
+#[cfg(unix)]
 mod damage;
 mod verifying;
 
@@ -9,6 +11,8 @@ mod failing_disk;
 
 #[cfg(unix)]
 mod profiles;
+#[cfg(unix)]
+mod replaced;
 mod room_limit;
 
 #[cfg(unix)]
@@ -21,6 +25,6 @@ mod paths;
 mod power_loss;
 
 #[cfg(not(unix))]
-skipped!("skipped: needs the signals, terminals or sockets of Unix": damage, kills, paths, profiles);
+skipped!("skipped: needs the signals, terminals or sockets of Unix": backup, damage, kills, paths, profiles, replaced);
 #[cfg(not(target_os = "linux"))]
 skipped!("skipped: needs /proc or LD_PRELOAD of Linux": failing_disk, power_loss);

@@ -72,6 +72,19 @@ fn guests_and_their_code_stay_with_their_room() {
 }
 
 #[test]
+fn backup_and_restore_keep_the_version_of_the_history() {
+    let (ann, restored) = (profile(), Machine::loopback().chat("ann").options(["--linger", "0"]));
+    let file = ann.profile_dir().with_extension("backup");
+    output(&ann, &["backup", file.to_str().unwrap()]);
+    output(&restored, &["restore", file.to_str().unwrap()]);
+    for launch in [&ann, &restored] {
+        let conn = rusqlite::Connection::open(launch.profile_dir().join("history.sqlite3")).unwrap();
+        assert_eq!(conn.pragma_query_value(None, "user_version", |row| row.get(0)), Ok(8));
+    }
+    assert_whole(&restored);
+}
+
+#[test]
 fn backup_recipe_restores_the_whole_profile() {
     let manual = fs::read_to_string(workspace().join("docs/guide/profile.md")).unwrap();
     let section = manual.split("## Backing up").nth(1).unwrap();
@@ -79,7 +92,7 @@ fn backup_recipe_restores_the_whole_profile() {
     let (ann, other) = (profile(), Machine::loopback());
     let mut follow = |launch: &Launch| {
         let mut shell = launch.shell("sh");
-        shell.args(["-ec", scripts.next().unwrap()]).env("dir", launch.profile_dir()).current_dir(other.directory());
+        shell.args(["-ec", scripts.next().unwrap()]).current_dir(other.directory());
         assert!(shell.status().unwrap().success());
     };
     fs::write(ann.profile_dir().join("of-a-later-release"), "kept").unwrap();

@@ -65,7 +65,7 @@ impl PartFile {
 
 /// Makes the name of a file durable. Some file systems cannot do that, and some directories cannot be opened although
 /// they can be written to. The file is there all the same.
-fn sync_name(path: &Path) -> std::io::Result<()> {
+pub(super) fn sync_name(path: &Path) -> std::io::Result<()> {
     if !cfg!(unix) {
         return Ok(());
     }

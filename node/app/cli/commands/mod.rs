@@ -3,6 +3,7 @@
 //! Each works through a [`Context`], which holds the node and the output. Its result becomes the exit code.
 
 mod addresses;
+mod backup;
 mod catch_up;
 mod completions;
 mod context;
@@ -29,7 +30,7 @@ mod web;
 use clap::Subcommand;
 use distchat_node::RoomName;
 
-pub(crate) use self::context::Context;
+pub(crate) use self::{backup::Job, context::Context};
 use crate::{client::rpc::FrontEnd, process::exit::Failure};
 
 /// What to do instead of chatting.
@@ -48,6 +49,8 @@ pub(crate) enum Verb {
     Private(private::Verb),
     Export(export::Export),
     Import(import::Import),
+    Backup(backup::Backup),
+    Restore(backup::Restore),
     Forget(forget::Forget),
     Verify(verify::Verify),
     Rooms(rooms::Rooms),
@@ -161,6 +164,7 @@ impl Verb {
             Self::Web(web) => Box::pin(web.run(context)).await,
             Self::Id => id::run(context).await,
             Self::Daemon => daemon::run(context).await,
+            Self::Backup(_) | Self::Restore(_) => Ok(()),
             Self::Config | Self::Completions(_) | Self::Doctor(_) | Self::Man(_) => Ok(()),
         }
     }

@@ -29,7 +29,8 @@ enum Source {
     /// A connection of its own, in one transaction, so that all steps see the same state. It is taken out while a step
     /// runs.
     Own(Option<Connection>),
-    /// The store itself, if it is in memory. It has only one connection, so each room is judged without a break.
+    /// The writer's connection, if the history is in memory or has lost its name, so that no other can be opened. Each
+    /// room is judged without a break.
     Shared(Store),
 }
 
@@ -38,6 +39,8 @@ struct State {
     verifier: Arc<dyn Verifier>,
     /// Whether the database as a whole has been checked.
     begun: bool,
+    /// What has happened to the history's files, if they are out of place.
+    displaced: Option<String>,
     rooms: VecDeque<(RoomNo, RoomName)>,
     walk: Option<Walk>,
 }
@@ -51,7 +54,11 @@ impl std::fmt::Debug for Audit {
 impl Store {
     /// Begins to judge the history, as it is on disk now.
     pub(crate) async fn audit(&self, own: AuthorId, verifier: Arc<dyn Verifier>) -> Result<Audit, StoreError> {
-        let source = match self.0.path.clone() {
+        let displaced = match self.check_place().await {
+            Err(error) if error.is_displaced() => Some(error.to_string()),
+            checked => checked.map(|()| None)?,
+        };
+        let source = match self.0.path.clone().filter(|_| displaced.is_none()) {
             None => Source::Shared(self.clone()),
             Some(path) => {
                 // So that everything that was acknowledged is on disk.
@@ -67,7 +74,7 @@ impl Store {
                 Source::Own(Some(opened.await.map_err(|_| StoreError::Closed)??))
             }
         };
-        let state = State { own, verifier, begun: false, rooms: VecDeque::new(), walk: None };
+        let state = State { own, verifier, begun: false, displaced, rooms: VecDeque::new(), walk: None };
         Ok(Audit { state: Some(Box::new(state)), source })
     }
 }
@@ -124,6 +131,9 @@ impl State {
     fn begin(&mut self, conn: &Connection) -> Result<Verified, StoreError> {
         let mut problems = Vec::new();
         let mut report = |fault| problems.push(Problem { at: None, fault });
+        if let Some(what) = self.displaced.take() {
+            report(Fault::Replaced(what));
+        }
         let mut statement = conn.prepare(&format!("PRAGMA integrity_check({MAX_PROBLEMS})"))?;
         let mut rows = statement.query([])?;
         loop {

@@ -41,7 +41,7 @@ fn part(path: &Path) -> PathBuf {
     path.with_extension("part")
 }
 
-fn salvaged(path: &Path) -> PathBuf {
+pub(super) fn salvaged(path: &Path) -> PathBuf {
     path.with_extension("salvaged")
 }
 

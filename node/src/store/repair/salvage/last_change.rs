@@ -32,7 +32,7 @@ use crate::{
 };
 
 /// Where the messages are saved.
-fn file(path: &Path) -> PathBuf {
+pub(super) fn file(path: &Path) -> PathBuf {
     path.with_extension("kept")
 }
 

@@ -1,4 +1,5 @@
-//! Replacing a history that cannot be used, because it is damaged or was written under another key.
+//! Replacing a history that cannot be used, because it is damaged, was written under another key, or has taken the
+//! place of one that was open (see [`rescue`]).
 //!
 //! The old history is moved aside, never deleted, under a name that says why and when. A new one takes its place, with
 //! all messages that can still be read from the old one and that pass the rooms' own rules. The rest comes back from
@@ -16,21 +17,23 @@ mod exchange;
 mod last_change;
 pub(crate) mod log;
 pub(crate) mod reports;
+pub(super) mod rescue;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs::{self, File, OpenOptions},
     io::{self, Write},
     path::{Path, PathBuf},
+    time::Duration,
 };
 
 use distchat_crdt::{AuthorId, Key, Message, RoomId, RoomName};
 use rusqlite::{Connection, OptionalExtension, params};
 
-use super::mend;
+use super::{check::check, mend};
 use crate::{
     store::{RoomNo, Store, apply::Row, error::StoreError, keys, mail, query, rows::collect, schema},
-    util::{private, time::now_ms},
+    util::{durable, private, time::now_ms},
 };
 use carve::{Found, carve};
 
@@ -42,6 +45,8 @@ enum Reason {
     Damaged(String),
     /// It was written under the key of this author.
     Of(AuthorId),
+    /// Its files were replaced while a node had them open. That node has saved this copy of its own.
+    Displaced(PathBuf),
 }
 
 /// Opens the history of this author, or creates it. Also returns the reports for the user on how it was found. They are
@@ -49,14 +54,22 @@ enum Reason {
 pub(crate) fn open(path: &Path, own: AuthorId) -> Result<(Store, Vec<String>), StoreError> {
     let failed = |error: io::Error| StoreError::io(path, &error);
     exchange::finish(path).map_err(failed)?;
-    if let Some(why) = diagnose::reason(path, own).map_err(|error| error.at(Some(path)))? {
+    let replace = |why: Reason| {
         salvage(path, own, &why).map_err(|error| {
             // Otherwise an attempt without enough space would leave the disk full. If this fails, the next attempt does
             // it.
             let _ = exchange::clear(path);
             error.at(Some(path))
         })?;
-        exchange::finish(path).map_err(failed)?;
+        exchange::finish(path).map_err(failed)
+    };
+    // Before SQLite opens the history, and applies a log to it that may belong to another file.
+    for copy in rescue::all(path, own).map_err(failed)? {
+        replace(Reason::Displaced(copy.clone()))?;
+        durable::remove(&copy).map_err(failed)?;
+    }
+    if let Some(why) = diagnose::reason(path, own).map_err(|error| error.at(Some(path)))? {
+        replace(why)?;
     }
     match last_change::restore(path, own).map_err(|error| error.at(Some(path))) {
         Err(error) if error.is_damage() => {
@@ -68,6 +81,11 @@ pub(crate) fn open(path: &Path, own: AuthorId) -> Result<(Store, Vec<String>), S
     }
     let store = Store::open(Some(path))?;
     Ok((store, reports::read(path)))
+}
+
+/// Whether there are messages beside the history that the next start puts into it.
+pub(super) fn is_pending(path: &Path) -> io::Result<bool> {
+    Ok(exchange::salvaged(path).exists() || last_change::file(path).exists() || !rescue::in_profile(path)?.is_empty())
 }
 
 /// Removes the reports on how the history was found, after they were delivered.
@@ -94,7 +112,7 @@ fn noted(path: &Path) -> PathBuf {
 }
 
 /// Appends a suffix to the path, as SQLite does for the files that belong to a database.
-fn beside(path: &Path, what: &str) -> PathBuf {
+pub(super) fn beside(path: &Path, what: &str) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(what);
     name.into()
@@ -116,7 +134,7 @@ fn read_note(path: &Path) -> io::Result<Option<Vec<u8>>> {
     }
 }
 
-fn is_absent(error: &io::Error) -> bool {
+pub(super) fn is_absent(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory)
 }
 
@@ -126,10 +144,20 @@ fn salvage(path: &Path, own: AuthorId, why: &Reason) -> Result<(), StoreError> {
     // There may be only a log.
     schema::create_private(path).map_err(failed)?;
     let part = exchange::begin(path).map_err(failed)?;
-    let recovered = recover(path, &part, own)?;
+    let mut sources = vec![path];
+    if let Reason::Displaced(copy) = why {
+        // A sound copy is taken whole, since it also has what cannot be derived from messages, such as the outbox.
+        if rescue::owner(copy) == Some(own) && check(copy, Duration::MAX) == Ok(true) {
+            fs::copy(copy, &part).map_err(failed)?;
+        } else {
+            sources.push(copy);
+        }
+    }
+    let recovered = recover(&sources, &part, own)?;
     let word = match why {
         Reason::Damaged(_) => "damaged".to_owned(),
         Reason::Of(author) => format!("of-{}", author.short()),
+        Reason::Displaced(_) => "replaced".to_owned(),
     };
     exchange::decide(path, &word, |aside| report(path, aside, why, &recovered)).map_err(failed)
 }
@@ -140,6 +168,13 @@ fn report(path: &Path, aside: &Path, why: &Reason, recovered: &Recovered) -> Str
     let what = match why {
         Reason::Damaged(detail) => format!("the history {path} was damaged ({detail})"),
         Reason::Of(author) => format!("the history {path} was written by another author, {}", author.short()),
+        Reason::Displaced(_) => {
+            return format!(
+                "the history {path} was replaced, deleted or moved while a node had it open: the copy that this node \
+                 saved is back in its place, with the messages of the file that was there, which was moved to {aside}; \
+                 missing messages are fetched from nodes that have them; keep sync tools away from the profile"
+            );
+        }
     };
     let mut report =
         format!("{what}: it was moved to {aside}, and {} messages were recovered from it", recovered.messages);
@@ -160,22 +195,24 @@ struct Recovered {
     unnamed: u64,
 }
 
-/// Fills a new history with the messages found in the files of the old one. When this returns, it is on disk.
-fn recover(path: &Path, new: &Path, own: AuthorId) -> Result<Recovered, StoreError> {
+/// Fills a new history with the messages found in the files of old ones. When this returns, it is on disk.
+fn recover(sources: &[&Path], new: &Path, own: AuthorId) -> Result<Recovered, StoreError> {
     let conn = schema::open_writer(Some(new))?;
     // The new history does not count before it is complete. So only the end waits for the disk, not each of the rooms.
     conn.pragma_update(None, "synchronous", "OFF")?;
-    conn.execute("INSERT INTO owner VALUES (?)", [own.0])?;
+    conn.execute("INSERT INTO owner SELECT ? WHERE NOT EXISTS (SELECT 1 FROM owner)", [own.0])?;
     let mut importer = Importer::new(&conn, own);
     let mut recovered = Recovered::default();
-    carve(path, &beside(path, "-wal"), &mut |found| {
-        match found {
-            Found::Message { message, row } => importer.take(*message, row)?,
-            Found::Room(name) => drop(query::room(&conn, &name)?),
-            Found::Damaged => recovered.damaged += 1,
-        }
-        Ok::<(), StoreError>(())
-    })?;
+    for path in sources {
+        carve(path, &beside(path, "-wal"), &mut |found| {
+            match found {
+                Found::Message { message, row } => importer.take(*message, row)?,
+                Found::Room(name) => drop(query::room(&conn, &name)?),
+                Found::Damaged => recovered.damaged += 1,
+            }
+            Ok::<(), StoreError>(())
+        })?;
+    }
     importer.flush()?;
 
     for (room, has_name) in rooms(&conn)? {

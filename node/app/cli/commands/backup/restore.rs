@@ -1,0 +1,202 @@
+//! `distchat restore`: makes a profile from a backup.
+
+use std::fs::{self, File};
+use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use distchat_node::{AuthorId, Config, Node};
+
+use super::archive::{self, Refused};
+use super::scratch::{Scratch, private_folder};
+use super::{FILES, Job, KEY, blocking, interrupted};
+use crate::cli::commands::{export::sync_name, progress::Progress};
+use crate::client::report::{BackupReport, Report};
+use crate::client::rpc::{Step, Wrong};
+use crate::process::exit::{DAMAGED, Failure};
+
+/// The folders in the scratch folder: the profile, and the copy of it that is verified.
+const UNPACKED: &str = "profile";
+const TRIAL: &str = "trial";
+
+/// Make a profile from a backup, and verify it.
+///
+/// The profile is that of --name, and must not exist yet.
+#[derive(Args, Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Restore {
+    /// A file that `distchat backup` wrote
+    #[arg(value_name = "FILE")]
+    file: PathBuf,
+}
+
+impl Restore {
+    pub(crate) async fn run(self, job: Job, reports: &mut Vec<Report>) -> Result<(), Failure> {
+        let (job, unpacked) = blocking(move || self.unpack(&job).map(|unpacked| (job, unpacked))).await?;
+        let (scratch, backup) = unpacked;
+        let verified = verify(&job, scratch.path()).await;
+        let directory = job.directory.clone();
+        // Also after a failure, because removing the scratch folder blocks.
+        let verdict = blocking(move || verified.and_then(|verdict| publish(&job, &scratch).map(|()| verdict))).await?;
+
+        let Verdict { author, problems, rooms, is_fine } = verdict;
+        let warning = format!(
+            "before you post in a room, let it catch up (`distchat tail ROOM --sync`), and do not use the original \
+             profile any more: otherwise you are marked as writing from two places, since the backup lacks what you \
+             posted after {}",
+            backup.time
+        );
+        reports.push(Report::Damaged { problems });
+        reports.extend(rooms);
+        reports.push(Report::Restored { backup, author, directory });
+        reports.push(Report::Notice(warning));
+        if is_fine {
+            return Ok(());
+        }
+        let message = "the profile is restored, but was damaged when the backup was made: its node repairs what it can, \
+                       and fetches lost messages from other members";
+        Err(Failure { message: message.to_owned(), code: DAMAGED })
+    }
+
+    /// Blocks.
+    fn unpack(&self, job: &Job) -> Result<(Scratch, BackupReport), Failure> {
+        let refused = |why| self.refused(job, why);
+        let metadata = self.file.metadata().map_err(Refused::Unreadable).map_err(refused)?;
+        if !metadata.is_file() {
+            return Err(refused(Refused::Foreign));
+        }
+        let file = File::open(&self.file).map_err(Refused::Unreadable).map_err(refused)?;
+        let label = archive::label(&file).map_err(refused)?;
+        check_free(job)?;
+        let data_dir = job.directory.parent().unwrap_or(Path::new("."));
+        let created = private_folder().recursive(true).create(data_dir);
+        let scratch = created.and_then(|()| Scratch::beside(&job.directory)).map_err(|error| unwritten(job, &error))?;
+        let advance = job.advance(Progress::bytes("unpacking", Some(metadata.len())));
+        let unpacked = scratch.path().join(UNPACKED);
+        archive::unpack(&file, &unpacked, &advance).map_err(refused)?;
+        if !unpacked.join(KEY).is_file() {
+            return Err(refused(Refused::Damaged));
+        }
+        copy_for_trial(&unpacked, &scratch.path().join(TRIAL)).map_err(|error| unwritten(job, &error))?;
+        let rooms = fs::read_dir(unpacked.join(FILES)).into_iter().flatten().flatten();
+        let files = rooms.filter_map(|room| fs::read_dir(room.path()).ok()).flatten().count() as u64;
+        let (file, bytes) = (self.file.display().to_string(), metadata.len());
+        Ok((scratch, BackupReport { file, profile: job.profile.clone(), time: label.time, bytes, files }))
+    }
+
+    fn refused(&self, job: &Job, why: Refused) -> Failure {
+        let file = self.file.display();
+        match why {
+            Refused::Foreign => Failure::usage(format!("{file} is not a file that `distchat backup` wrote")),
+            Refused::Bundle => Failure::usage(format!("{file} is an exported room: read it with `distchat import`")),
+            Refused::Newer(format) => Failure::usage(format!(
+                "{file} is a backup of format {format}: restore it with the newer version that wrote it"
+            )),
+            Refused::Damaged => {
+                let message = format!(
+                    "{file} is cut off or altered, so nothing was restored: use another copy, or take what is left out of \
+                     it with `tar`"
+                );
+                Failure { message, code: DAMAGED }
+            }
+            Refused::Unreadable(error) => Failure::usage(format!("{file} cannot be read: {error}")),
+            Refused::Unwritable(error) => unwritten(job, &error),
+        }
+    }
+}
+
+fn unwritten(job: &Job, error: &io::Error) -> Failure {
+    Failure::unexpected(format!("{} cannot be written: {error}", job.directory.display()))
+}
+
+/// Fails if there is anything but an empty folder in the profile's place. Blocks.
+fn check_free(job: &Job) -> Result<(), Failure> {
+    let is_empty = || fs::read_dir(&job.directory).is_ok_and(|mut entries| entries.next().is_none());
+    match job.directory.symlink_metadata() {
+        Ok(metadata) if !metadata.is_dir() || !is_empty() => Err(Failure::usage(format!(
+            "profile `{}` exists, and is never overwritten: restore into another with --name, or stop its node and move \
+             {} away",
+            job.profile,
+            job.directory.display()
+        ))),
+        _ => Ok(()),
+    }
+}
+
+/// Copies a profile without its folders. Blocks.
+fn copy_for_trial(profile: &Path, trial: &Path) -> io::Result<()> {
+    private_folder().create(trial)?;
+    for entry in fs::read_dir(profile)? {
+        let entry = entry?;
+        if entry.file_type()?.is_file() {
+            fs::copy(entry.path(), trial.join(entry.file_name()))?;
+        }
+    }
+    Ok(())
+}
+
+/// What a node says about a profile.
+struct Verdict {
+    author: AuthorId,
+    problems: Vec<Wrong>,
+    rooms: Vec<Report>,
+    is_fine: bool,
+}
+
+/// Has a node without a network open and verify the trial copy. A node migrates what it opens, and the restored profile
+/// must still open in the release that made it.
+async fn verify(job: &Job, scratch: &Path) -> Result<Verdict, Failure> {
+    let reword = |text: String| text.replace(&*scratch.join(TRIAL).to_string_lossy(), &job.directory.to_string_lossy());
+    let config =
+        Config { profile: TRIAL.to_owned(), data_dir: Some(scratch.to_owned()), offline: true, ..Config::default() };
+    let node = Node::start(config).await.map_err(|error| Failure {
+        message: format!("nothing was restored, because the profile would not open: {}", reword(error.to_string())),
+        code: error.exit_code(),
+    })?;
+    let wrong = |text: &String| {
+        let message = format!("in a trial start: {}", reword(text.clone()));
+        Wrong { code: "profile".to_owned(), message, id: None }
+    };
+    let problems: Vec<Wrong> = node.warnings().iter().map(wrong).collect();
+    let mut verdict = Verdict { author: node.author(), is_fine: problems.is_empty(), problems, rooms: Vec::new() };
+    let judged = judge(job, &node, &mut verdict).await;
+    node.shutdown().await;
+    judged.map(|()| verdict)
+}
+
+async fn judge(job: &Job, node: &Node, verdict: &mut Verdict) -> Result<(), Failure> {
+    let failed = |error| Failure::unexpected(format!("nothing was restored, because verifying failed: {error}"));
+    let (mut verification, mut progress) = (node.verify().await.map_err(failed)?, None);
+    while let Some(step) = verification.step().await.map_err(failed)? {
+        job.goes_on().map_err(|_| interrupted())?;
+        match Step::from(step) {
+            Step::Store { problems } => {
+                verdict.is_fine &= problems.is_empty();
+                verdict.problems.extend(problems);
+            }
+            Step::Progress { room, done, of } => {
+                progress.get_or_insert_with(|| Progress::new(room.as_str(), of)).set(done, of);
+            }
+            Step::Room(judged) => {
+                progress = None;
+                verdict.is_fine &= judged.problems.is_empty();
+                verdict.rooms.push(Report::Judged(judged));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Gives the unpacked profile its name. Blocks.
+fn publish(job: &Job, scratch: &Scratch) -> Result<(), Failure> {
+    job.goes_on().map_err(|_| interrupted())?;
+    // Both steps fail on a folder that has got anything in it since.
+    let freed = match fs::remove_dir(&job.directory) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
+        removed => removed,
+    };
+    if let Err(error) = freed.and_then(|()| fs::rename(scratch.path().join(UNPACKED), &job.directory)) {
+        return check_free(job).and(Err(unwritten(job, &error)));
+    }
+    // The data directory may be new, too.
+    job.directory.ancestors().take(2).try_for_each(sync_name).map_err(|error| unwritten(job, &error))
+}

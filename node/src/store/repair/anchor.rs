@@ -1,0 +1,194 @@
+//! Noticing that the history's files were replaced, deleted, moved or overwritten while they are open.
+//!
+//! SQLite goes on writing to a file that has lost its name, and everything in that file is gone when the process ends.
+//!
+//! The invariant: a commit is acknowledged only if, after it is durable, the next start would find it. Either the names
+//! still lead to the open files, or a [rescue copy](super::salvage::rescue) has it. As long as they do not, nothing is
+//! written, so the copy stays complete.
+//!
+//! If the history's file shrinks other than by [`Anchor::shrinking`], somebody has written an older one into it. New pages would then hang on a tree
+//! that no longer leads to them, so this is treated in the same way.
+
+use std::{
+    fs, io,
+    path::{Path, PathBuf},
+    sync::{
+        Arc, Mutex, PoisonError,
+        atomic::{AtomicU64, Ordering},
+    },
+    time::{Duration, Instant},
+};
+
+use rusqlite::Connection;
+
+use super::{
+    copy,
+    salvage::{beside, is_absent, rescue},
+};
+use crate::{
+    store::{
+        Store,
+        disk::Disk,
+        error::{Displacement, StoreError},
+    },
+    util::durable,
+};
+
+/// How long after a failure the copy is tried again. Each attempt may fill the disk for a moment.
+const RETRY: Duration = Duration::from_secs(15);
+
+/// A file's device and inode. No other file gets them while it is open.
+type Identity = (u64, u64);
+
+/// The files that the store has open, and where they must be.
+pub(in crate::store) struct Anchor {
+    /// The history, and then its log. Empty in memory.
+    files: Vec<(PathBuf, Identity)>,
+    /// How long the history's file is at least. Only the writer's thread changes it. Once the file was shorter, no length
+    /// is enough.
+    floor: AtomicU64,
+    disk: Arc<Disk>,
+    /// The last attempt at a copy, while a file is out of place. Only the writer's thread uses it.
+    attempt: Mutex<Option<Attempt>>,
+}
+
+enum Attempt {
+    Saved(PathBuf),
+    Failed { at: Instant, why: String },
+}
+
+impl Anchor {
+    /// Remembers the files of a history that has just been opened.
+    pub(in crate::store) fn new(conn: &Connection, path: Option<&Path>, disk: Arc<Disk>) -> Self {
+        let paths = path.into_iter().flat_map(|path| [path.to_owned(), beside(path, "-wal")]);
+        let files =
+            paths.map_while(|path| fs::metadata(&path).ok().map(|metadata| (path, identity(&metadata)))).collect();
+        let anchor = Self { files, floor: 0.into(), disk, attempt: Mutex::default() };
+        anchor.raise_floor(conn);
+        anchor
+    }
+
+    /// Returns the first file that is out of place, and what has happened to it.
+    fn displaced(&self) -> Option<(&Path, Displacement)> {
+        // Read first, because the writer may raise it at any time.
+        let floor = self.floor.load(Ordering::SeqCst);
+        self.files.iter().enumerate().find_map(|(number, (path, open))| {
+            let what = match fs::metadata(path) {
+                Ok(found) if identity(&found) != *open => Some(Displacement::Replaced),
+                Ok(found) if number == 0 && found.len() < floor => Some(Displacement::Overwritten),
+                Err(error) if is_absent(&error) => Some(Displacement::Gone),
+                // Any other error says nothing about the file.
+                _ => None,
+            };
+            what.map(|what| (&**path, what))
+        })
+    }
+
+    /// Follows the growth of the history's file. Pages behind the end of the database do not count, because a checkpoint
+    /// cuts them off.
+    fn raise_floor(&self, conn: &Connection) {
+        let Some(Ok(file)) = self.files.first().map(|(history, _)| fs::metadata(history)) else { return };
+        if file.len() > self.floor.load(Ordering::SeqCst)
+            && let Ok(size) = copy::size(conn)
+        {
+            self.floor.fetch_max(size.min(file.len()), Ordering::SeqCst);
+        }
+    }
+
+    /// Runs a job on the writer's connection that may make the history smaller.
+    pub(in crate::store) fn shrinking(
+        &self,
+        conn: &Connection,
+        job: impl FnOnce(&Connection) -> Result<(), StoreError>,
+    ) -> Result<(), StoreError> {
+        self.check(conn)?;
+        self.floor.store(0, Ordering::SeqCst);
+        let done = job(conn);
+        self.raise_floor(conn);
+        done
+    }
+
+    /// Whether the history's own file is out of place, and not only its log.
+    pub(in crate::store) fn is_history_displaced(&self) -> bool {
+        self.displaced().zip(self.files.first()).is_some_and(|((file, _), (history, _))| file == history)
+    }
+
+    /// Checks that the files are in place. If not, saves a copy, ends all writing, and marks the disk as failing. `conn`
+    /// is the writer's connection, outside of a transaction.
+    ///
+    /// # Errors
+    /// [`StoreError::Displaced`].
+    pub(in crate::store) fn check(&self, conn: &Connection) -> Result<(), StoreError> {
+        let mut attempt = self.attempt.lock().unwrap_or_else(PoisonError::into_inner);
+        let Some(((file, what), (history, _))) = self.displaced().zip(self.files.first()) else {
+            self.raise_floor(conn);
+            let Some(last) = attempt.take() else { return Ok(()) };
+            // Somebody has moved the files back.
+            if let Attempt::Saved(copy) = last
+                && let Err(error) = durable::remove(&copy)
+            {
+                tracing::warn!(?copy, %error, "a copy of the history that is not needed cannot be removed");
+            }
+            return Ok(conn.pragma_update(None, "query_only", false)?);
+        };
+        if what == Displacement::Overwritten {
+            self.floor.store(u64::MAX, Ordering::SeqCst);
+        }
+        let last = match attempt.take() {
+            // The tool that has replaced the history may delete the copy, too.
+            Some(Attempt::Saved(copy)) if copy.exists() => Attempt::Saved(copy),
+            Some(Attempt::Failed { at, why }) if at.elapsed() < RETRY => Attempt::Failed { at, why },
+            _ => {
+                conn.pragma_update(None, "query_only", false)?;
+                let failed = |error: io::Error| Attempt::Failed { at: Instant::now(), why: error.to_string() };
+                rescue::save(conn, history, what).map_or_else(failed, Attempt::Saved)
+            }
+        };
+        let copy = match attempt.insert(last) {
+            Attempt::Saved(copy) => Ok(copy.clone()),
+            Attempt::Failed { why, .. } => Err(why.clone()),
+        };
+        conn.pragma_update(None, "query_only", true)?;
+        let error = StoreError::Displaced { file: file.to_owned(), what, copy };
+        self.disk.send_if_modified(|failing| failing.replace(error.clone()).as_ref() != Some(&error));
+        Err(error)
+    }
+
+    /// Like [`Self::check`], but tries a failed copy again at once, because the files are about to be closed.
+    pub(in crate::store) fn check_at_close(&self, conn: &Connection) -> Result<(), StoreError> {
+        let mut attempt = self.attempt.lock().unwrap_or_else(PoisonError::into_inner);
+        attempt.take_if(|attempt| matches!(attempt, Attempt::Failed { .. }));
+        drop(attempt);
+        self.check(conn)
+    }
+}
+
+impl Store {
+    /// Checks that the history's files are in place: see [`Anchor::check`]. If they are, this does not wait for the writer.
+    pub(crate) async fn check_place(&self) -> Result<(), StoreError> {
+        let anchor = self.0.anchor.clone();
+        let look = move || anchor.displaced().is_some();
+        if !tokio::task::spawn_blocking(look).await.map_err(|_| StoreError::Closed)? {
+            return Ok(());
+        }
+        let anchor = self.0.anchor.clone();
+        self.on_writer_once(move |conn| anchor.check(conn)).await
+    }
+
+    /// Whether the history has files that could be replaced.
+    pub(crate) fn has_place(&self) -> bool {
+        !self.0.anchor.files.is_empty()
+    }
+}
+
+#[cfg(unix)]
+fn identity(metadata: &fs::Metadata) -> Identity {
+    use std::os::unix::fs::MetadataExt;
+    (metadata.dev(), metadata.ino())
+}
+
+/// Windows lets nobody replace, delete or move a file that SQLite has open.
+#[cfg(not(unix))]
+fn identity(_: &fs::Metadata) -> Identity {
+    (0, 0)
+}

@@ -1,0 +1,103 @@
+//! The copy that a node makes of its open history when the files have lost their names.
+//!
+//! The invariant: a file with the name of a copy is complete, and is removed only once the history has its messages.
+//!
+//! A copy is `history-rescued-<when>.sqlite3` in the profile's directory. If that is gone, it is beside its place, as
+//! `<profile>.history-rescued-<when>.sqlite3`. A new directory would look like a profile without a key.
+
+use std::{
+    fs, io,
+    path::{Path, PathBuf},
+};
+
+use distchat_crdt::AuthorId;
+use rusqlite::Connection;
+
+use super::{beside, is_absent};
+use crate::{
+    store::{error::Displacement, repair::copy, schema},
+    util::{durable, time::now_ms},
+};
+
+const PREFIX: &str = "history-rescued-";
+const SUFFIX: &str = ".sqlite3";
+
+/// A directory for copies, and how their names begin there.
+struct Place {
+    dir: PathBuf,
+    prefix: String,
+}
+
+impl Place {
+    fn inside(history: &Path) -> Self {
+        Self { dir: history.with_file_name("."), prefix: PREFIX.to_owned() }
+    }
+
+    fn outside(history: &Path) -> Option<Self> {
+        let profile = history.parent()?;
+        let prefix = format!("{}.{PREFIX}", profile.file_name()?.to_str()?);
+        Some(Self { dir: profile.with_file_name("."), prefix })
+    }
+
+    fn file(&self, name: &str) -> PathBuf {
+        // Without the dot, since users read this.
+        self.dir.join(name).components().collect()
+    }
+
+    /// Lists the copies, the oldest first.
+    fn copies(&self) -> io::Result<Vec<PathBuf>> {
+        let entries = match fs::read_dir(&self.dir) {
+            Err(error) if is_absent(&error) || error.kind() == io::ErrorKind::PermissionDenied => return Ok(Vec::new()),
+            entries => entries?,
+        };
+        let mut copies = Vec::new();
+        for entry in entries {
+            let name = entry?.file_name();
+            let name = name.to_str().filter(|name| name.starts_with(&self.prefix) && name.ends_with(SUFFIX));
+            copies.extend(name.map(|name| self.file(name)));
+        }
+        copies.sort();
+        Ok(copies)
+    }
+}
+
+/// Saves what the connection reads, where the next start of this history looks for it. Returns the file.
+pub(in crate::store) fn save(conn: &Connection, history: &Path, what: Displacement) -> io::Result<PathBuf> {
+    let inside = Place::inside(history);
+    let place = Place::outside(history).filter(|_| !inside.dir.is_dir()).unwrap_or(inside);
+    let file = place.file(&format!("{}{}{SUFFIX}", place.prefix, now_ms()));
+    let part = place.file(&format!("{}part.tmp", place.prefix));
+    let clear = || durable::remove(&beside(&part, "-journal")).and(durable::remove(&part));
+    clear()?;
+    let written = match copy::write(conn, &part) {
+        // The file and its log are in place, and an empty copy has the next start search them.
+        Err(_) if what == Displacement::Overwritten => clear().and_then(|()| schema::create_private(&part)),
+        written => written,
+    };
+    if let Err(error) = written.and_then(|()| fs::rename(&part, &file)) {
+        // If this fails, the next attempt does it.
+        let _ = clear();
+        return Err(error);
+    }
+    durable::sync_dir(&place.dir)?;
+    Ok(file)
+}
+
+/// Returns the copies in the profile's directory.
+pub(super) fn in_profile(history: &Path) -> io::Result<Vec<PathBuf>> {
+    Place::inside(history).copies()
+}
+
+/// Returns the copies that belong into this history. One outside of the profile must be this author's, because a new
+/// profile may have got the name of the old one.
+pub(super) fn all(history: &Path, own: AuthorId) -> io::Result<Vec<PathBuf>> {
+    let mut copies = Place::outside(history).map_or(Ok(Vec::new()), |place| place.copies())?;
+    copies.retain(|copy| owner(copy) == Some(own));
+    copies.extend(in_profile(history)?);
+    Ok(copies)
+}
+
+pub(super) fn owner(copy: &Path) -> Option<AuthorId> {
+    let conn = schema::open_reader(copy).ok()?;
+    conn.query_row("SELECT author FROM owner", [], |row| row.get(0).map(AuthorId)).ok()
+}

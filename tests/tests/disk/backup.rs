@@ -1,0 +1,304 @@
+//! `distchat backup` and `distchat restore`.
+
+use std::{
+    fs::{self, File},
+    os::unix::fs::PermissionsExt,
+    path::{Path, PathBuf},
+    process::Command,
+    thread,
+    time::{Duration, Instant},
+};
+
+use distchat_tests::{Chat, Finished, Launch, Machine, PATIENCE, is, skip::small_disk_or_skip};
+use serde_json::Value;
+
+pub(super) fn run(launch: &Launch, command: &[&str]) -> Finished {
+    launch.clone().options(command).run(b"")
+}
+
+/// Runs a command that must succeed, and returns its objects.
+#[track_caller]
+pub(super) fn said(launch: &Launch, command: &[&str]) -> Vec<Value> {
+    let finished = run(launch, command);
+    assert_eq!(finished.code, Some(0), "{command:?}: {finished:?}");
+    finished.stdout.iter().map(|line| serde_json::from_str(line).unwrap()).collect()
+}
+
+#[track_caller]
+pub(super) fn texts(launch: &Launch, room: &str) -> Vec<String> {
+    let objects = said(launch, &["history", room, "-n", "1000"]);
+    objects.iter().filter_map(|object| Some(object["text"].as_str()?.to_owned())).collect()
+}
+
+pub(super) fn names(folder: &Path) -> Vec<String> {
+    let entries = fs::read_dir(folder).into_iter().flatten();
+    let mut names: Vec<_> = entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
+    names.sort();
+    names
+}
+
+#[track_caller]
+fn assert_fails(launch: &Launch, command: &[&str], code: i32, words: &str) {
+    let finished = run(launch, command);
+    assert!(finished.code == Some(code) && finished.stderr.concat().contains(words), "{command:?}: {finished:?}");
+}
+
+fn mode(path: impl AsRef<Path>) -> u32 {
+    fs::metadata(path).unwrap().permissions().mode() & 0o777
+}
+
+fn profile(machine: &Machine, name: &str) -> Launch {
+    machine.chat(name).options(["--linger", "0"])
+}
+
+/// A profile with a message, an empty folder with the name of a backup in it, and the same profile's place on a new machine.
+struct Scene {
+    ann: Launch,
+    folder: PathBuf,
+    file: String,
+    new: Launch,
+}
+
+impl Scene {
+    fn new() -> Self {
+        let machine = Machine::loopback();
+        let (ann, folder) = (profile(&machine, "ann"), machine.directory().join("backups"));
+        fs::create_dir(&folder).unwrap();
+        said(&ann, &["send", "lobby", "hello"]);
+        let file = folder.join("ann.backup").to_str().unwrap().to_owned();
+        Self { ann, folder, file, new: profile(&Machine::loopback(), "ann") }
+    }
+
+    fn saved() -> Self {
+        let scene = Self::new();
+        said(&scene.ann, &["backup", &scene.file]);
+        scene
+    }
+
+    #[track_caller]
+    fn assert_nothing_restored(&self) {
+        assert_eq!(names(self.new.profile_dir().parent().unwrap()), [""; 0]);
+    }
+}
+
+#[test]
+fn backup_beside_a_running_node_restores_everything() {
+    let Scene { ann, folder, file, new } = Scene::new();
+    let chat = ann.clone().start();
+    chat.say_and_wait("only in the log");
+    said(&ann, &["private", "team"]);
+    said(&ann, &["send", "p/team", "secret"]);
+    let plan = folder.with_file_name("plan.txt");
+    fs::write(&plan, "the plan").unwrap();
+    said(&ann, &["share", "p/team", plan.to_str().unwrap()]);
+
+    let saved = run(&ann.clone().umask(0).plain(), &["backup", &file]);
+    assert!(saved.stdout[0].contains("1 shared file") && saved.stderr[0].contains("secret key"), "{saved:?}");
+    assert_eq!((mode(&file), names(&folder)), (0o600, vec!["ann.backup".to_owned()]));
+    chat.say_and_wait("after the backup");
+
+    let objects = said(&new.clone().umask(0), &["restore", &file]);
+    let restored = objects.last().unwrap();
+    assert!(is(restored, "restored") && restored["author"] == chat.author() && restored["files"] == 1, "{restored}");
+    assert!(objects.iter().any(|object| is(object, "verified") && object["room"] == "p/team"), "{objects:?}");
+    let directory = new.profile_dir();
+    assert_eq!(names(directory.parent().unwrap()), ["ann"]);
+    assert_eq!([mode(&directory), mode(directory.join("key")), mode(directory.join("files"))], [0o700, 0o600, 0o700]);
+    assert_eq!(texts(&new, "lobby"), ["hello", "only in the log"]);
+    assert_eq!(texts(&new, "p/team")[0], "secret");
+    fs::remove_file(&plan).unwrap();
+    said(&new, &["get", "p/team", "plan.txt", "-o", plan.to_str().unwrap()]);
+    assert_eq!(fs::read_to_string(&plan).unwrap(), "the plan");
+
+    let without = &said(&ann, &["backup", &file, "--no-files", "--force"])[0];
+    assert!(is(without, "backed_up") && without["files"] == 0, "{without}");
+    assert_eq!(without["bytes"], fs::metadata(&file).unwrap().len());
+}
+
+#[test]
+fn backups_of_a_busy_node_are_consistent() {
+    let Scene { ann, file, .. } = Scene::new();
+    let chat = ann.clone().start();
+    thread::scope(|scope| {
+        scope.spawn(|| (0..900).for_each(|number| drop(chat.say_and_wait(&number.to_string()))));
+        for round in ["0", "300", "600"] {
+            chat.wait_text(round);
+            said(&ann, &["backup", &file, "--force"]);
+            let new = profile(&Machine::loopback(), "ann");
+            said(&new, &["restore", &file]);
+            assert!(texts(&new, "lobby").iter().any(|text| text == round));
+        }
+    });
+}
+
+#[test]
+fn backup_refuses_slips_and_overwrites_nothing() {
+    let Scene { ann, folder, file, new } = Scene::new();
+    assert_fails(&new, &["backup", &file], 8, "there is no profile `ann`");
+    assert!(!new.profile_dir().exists());
+    assert_fails(&ann, &["backup", &file, "--memory"], 2, "--memory");
+    assert_fails(&ann, &["backup", "-"], 2, "needs a file");
+    assert_fails(&ann, &["backup", folder.to_str().unwrap(), "--force"], 2, "is a folder");
+    assert_fails(
+        &ann,
+        &["backup", ann.profile_dir().join("key").to_str().unwrap(), "--force"],
+        2,
+        "inside the profile",
+    );
+    assert_fails(&ann, &["backup", &format!("{file}/typo")], 1, "was not written");
+    assert_eq!(names(&folder), [""; 0]);
+    fs::write(&file, "precious").unwrap();
+    assert_fails(&ann, &["backup", &file], 2, "--force");
+    fs::write(ann.profile_dir().join("history.sqlite3"), [0x5a; 20_000]).unwrap();
+    assert_fails(&ann, &["backup", &file, "--force"], 9, "distchat verify");
+    assert_eq!((fs::read_to_string(&file).unwrap(), names(&folder).len()), ("precious".to_owned(), 1));
+}
+
+#[test]
+fn restore_never_overwrites_a_profile() {
+    let Scene { ann, file, new, .. } = Scene::saved();
+    said(&ann, &["send", "lobby", "newer"]);
+    assert_fails(&ann, &["restore", &file], 2, "--name");
+    assert_eq!(texts(&ann, "lobby"), ["hello", "newer"]);
+    // An empty folder is no profile.
+    fs::create_dir_all(new.profile_dir()).unwrap();
+    let restored = run(&new.clone().plain(), &["restore", &file]);
+    assert!(restored.code == Some(0) && restored.stderr.concat().contains("two places"), "{restored:?}");
+    assert_eq!(texts(&new, "lobby"), ["hello"]);
+}
+
+#[test]
+fn restore_refuses_a_file_that_is_cut_off_or_altered() {
+    let scene = Scene::saved();
+    let whole = fs::read(&scene.file).unwrap();
+    let end = whole.len();
+    let cut = [100, 1024, end / 2, end - 2048, end - 512, end - 1].map(|length| whole[..length].to_vec());
+    let altered = [120, 512, 1000, 1030, end / 2, end - 2049, end - 1536, end - 1].map(|at| {
+        let mut bytes = whole.clone();
+        bytes[at] ^= 1;
+        bytes
+    });
+    for bytes in cut.into_iter().chain(altered).chain([[&whole[..], &[0; 512]].concat()]) {
+        fs::write(&scene.file, bytes).unwrap();
+        assert_fails(&scene.new, &["restore", &scene.file], 9, "cut off or altered");
+        scene.assert_nothing_restored();
+    }
+}
+
+#[test]
+fn restore_names_other_kinds_of_file() {
+    let scene = Scene::saved();
+    let Scene { ann, folder, file, new } = &scene;
+    let mut later = fs::read(file).unwrap();
+    assert!(later[512..].starts_with(br#"{"format":1"#));
+    later[522] = b'2';
+    fs::write(file, later).unwrap();
+    assert_fails(new, &["restore", file], 2, "newer version");
+    said(ann, &["export", "lobby", "-o", file]);
+    assert_fails(new, &["restore", file], 2, "distchat import");
+    fs::write(file, "").unwrap();
+    for other in [Path::new(file), folder, &ann.profile_dir().join("history.sqlite3")] {
+        assert_fails(new, &["restore", other.to_str().unwrap()], 2, "is not a file that");
+    }
+    assert_fails(new, &["restore", &format!("{file}.typo")], 2, "cannot be read");
+    scene.assert_nothing_restored();
+}
+
+#[test]
+fn restore_unpacks_nowhere_else() {
+    let scene = Scene::saved();
+    let tar = |script: &str| {
+        assert!(Command::new("sh").args(["-ec", script]).current_dir(&scene.folder).status().unwrap().success());
+    };
+    tar("tar -xf ann.backup; ln -s .. profile/link");
+    for entries in ["profile/../profile/key", "profile/link", "sha256"] {
+        tar(&format!("tar -cPf ann.backup distchat-backup.json {entries} profile/history.sqlite3"));
+        assert_fails(&scene.new, &["restore", &scene.file], 9, "cut off or altered");
+        scene.assert_nothing_restored();
+    }
+}
+
+#[test]
+fn restore_verifies_the_history() {
+    let scene = Scene::new();
+    let change = |script| {
+        let conn = rusqlite::Connection::open(scene.ann.profile_dir().join("history.sqlite3")).unwrap();
+        conn.execute_batch(script).unwrap();
+        said(&scene.ann, &["backup", &scene.file, "--force"]);
+    };
+    change("PRAGMA user_version = 1000");
+    assert_fails(&scene.new, &["restore", &scene.file], 5, "newer version");
+    scene.assert_nothing_restored();
+    change("PRAGMA user_version = 9; UPDATE message SET bytes = CAST(replace(bytes, 'hello', 'jello') AS BLOB)");
+    // The key is worth having all the same.
+    assert_fails(&scene.new, &["restore", &scene.file], 9, "was damaged when the backup was made");
+    assert!(scene.new.profile_dir().join("key").exists());
+}
+
+#[test]
+fn full_disk_leaves_nothing_behind() {
+    let Some(disk) = small_disk_or_skip(1 << 20) else { return };
+    let Scene { ann, file, new, .. } = Scene::new();
+    fs::write(ann.profile_dir().join("large"), vec![1; 2 << 20]).unwrap();
+    let on_disk = disk.path().join("ann.backup");
+    assert_fails(&ann, &["backup", on_disk.to_str().unwrap()], 1, "space");
+    said(&ann, &["backup", &file]);
+    assert_fails(&new.data_dir(disk.path()), &["restore", &file], 1, "space");
+    assert_eq!(names(disk.path()), [""; 0]);
+}
+
+/// Starts a command, and waits until it has created this file.
+fn begun(launch: &Launch, command: &[&str], file: &Path) -> Chat {
+    let (chat, deadline) = (Chat::start(launch.clone().options(command)), Instant::now() + PATIENCE);
+    while !file.exists() {
+        assert!(Instant::now() < deadline, "{}", chat.report());
+        thread::sleep(Duration::from_millis(1));
+    }
+    chat
+}
+
+#[test]
+fn interrupted_commands_leave_nothing_behind() {
+    let scene = Scene::saved();
+    let Scene { ann, folder, file, new } = &scene;
+    // Files with holes take long, and no space.
+    let huge = ann.profile_dir().join("huge");
+    File::create(&huge).unwrap().set_len(1 << 36).unwrap();
+    let (before, part) = (fs::read(file).unwrap(), folder.join(".ann.backup.distchat-part/backup"));
+    let mut backup = begun(ann, &["backup", file, "--force"], &part);
+    assert_fails(ann, &["backup", file, "--force"], 1, "another command");
+    backup.sigterm();
+    assert_eq!(backup.wait_exit(PATIENCE).code(), Some(1));
+    assert!(fs::read(file).unwrap() == before && names(folder) == ["ann.backup"]);
+
+    begun(ann, &["backup", file, "--force"], &part).kill9();
+    File::create(&huge).unwrap().set_len(100 << 20).unwrap();
+    said(ann, &["backup", file, "--force"]);
+    assert_eq!(names(folder), ["ann.backup"]);
+
+    let part = new.profile_dir().with_file_name(".ann.distchat-part/profile");
+    let mut restore = begun(new, &["restore", file], &part);
+    restore.sigterm();
+    assert_eq!(restore.wait_exit(PATIENCE).code(), Some(1));
+    scene.assert_nothing_restored();
+}
+
+#[test]
+fn restored_profile_that_catches_up_continues_its_chain() {
+    let machine = Machine::loopback();
+    let (ann, file) = (profile(&machine, "ann"), machine.directory().join("ann.backup"));
+    let (bob, mut chat) = (machine.chat("bob").start(), ann.clone().start());
+    chat.say_and_wait("before");
+    said(&ann, &["backup", file.to_str().unwrap()]);
+    chat.say_and_wait("after");
+    let last = bob.wait_text("after");
+    chat.stop();
+
+    let again = machine.chat("again");
+    said(&again, &["restore", file.to_str().unwrap()]);
+    said(&again, &["tail", "lobby", "--sync"]);
+    said(&again, &["send", "lobby", "restored", "--wait", "1"]);
+    let next = bob.wait_text("restored");
+    assert!(next.author == last.author && next.seq > last.seq, "{last:?} {next:?}");
+    assert!(!bob.events().iter().any(|event| is(event, "forked")));
+}
