@@ -27,7 +27,9 @@ pub(crate) async fn wait(node: &Client, name: &RoomName, alone: Duration) -> Res
             since = Instant::now();
         }
         let why = match state {
-            _ if info.is_some_and(|info| info.state == RoomState::Paused) => "it is full, or its disk is",
+            _ if info.is_some_and(|info| info.state == RoomState::Paused) => {
+                "it is paused: it is full, or its history cannot be written"
+            }
             SyncState::InSync if since.elapsed() >= SETTLE => return Ok(()),
             SyncState::Alone if since.elapsed() >= alone => "no other node is in it",
             SyncState::Comparing | SyncState::CatchingUp { .. } if since.elapsed() >= STUCK => {

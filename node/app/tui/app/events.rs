@@ -167,10 +167,11 @@ impl App {
             return room.hold(message);
         }
         room.names_stale |= room.names.get(&message.author).is_none();
+        let has_read_all = room.unread == 0 && room.transcript.is_up_to_date() && room.read >= room.transcript.newest();
         room.transcript.arrived(&message);
         if message.own || message.muted {
             // A user who posts here has read what is there. A script of the same profile has not.
-            if looking && message.own && message.delay.is_none() {
+            if (looking || has_read_all) && message.own && message.delay.is_none() {
                 room.read = room.read.max(Some(message.key));
                 room.read_line.take_if(|line| *line < message.key);
             }
