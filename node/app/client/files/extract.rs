@@ -67,7 +67,7 @@ pub(super) fn unpack(content: impl Read, name: &str, part: &Writer) -> io::Resul
         let is_made = part.with(|_| {
             Ok(match (kind, inside(&to)) {
                 (EntryType::Link, Some(to)) => fs::hard_link(root.join(to), root.join(&path)).is_ok(),
-                (EntryType::Symlink, _) => stays_inside(&to, depth) && symlink(&to, &root.join(&path)).is_ok(),
+                (EntryType::Symlink, _) => stays_inside(&to, depth) && symlink(&to, root.join(&path)).is_ok(),
                 _ => false,
             })
         })?;
