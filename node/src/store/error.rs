@@ -77,7 +77,11 @@ fn rescued(what: Displacement, copy: &Result<PathBuf, String>) -> String {
         Ok(_) if what == Displacement::Overwritten => {
             "restart the node, which recovers what is left, and fetches the rest from nodes that have it".to_owned()
         }
-        Ok(copy) => format!("all its messages are saved in {}; restart the node to go on with them", copy.display()),
+        Ok(copy) => format!(
+            "all its messages are saved in {}; restart the node to go on with them, but if the profile's folder is gone, first \
+             move it back or restore a backup: the key is in it",
+            copy.display()
+        ),
         Err(why) => format!(
             "its messages cannot be saved ({why}), and may be lost if the node ends; correct that, and the node saves them"
         ),

@@ -145,6 +145,9 @@ fn backup_refuses_slips_and_overwrites_nothing() {
         2,
         "inside the profile",
     );
+    let bob = Machine::loopback().chat("bob");
+    said(&bob, &["id"]);
+    assert_fails(&ann, &["backup", bob.profile_dir().join("key").to_str().unwrap(), "--force"], 2, "another profile");
     assert_fails(&ann, &["backup", &format!("{file}/typo")], 1, "was not written");
     assert_eq!(names(&folder), [""; 0]);
     fs::write(&file, "precious").unwrap();

@@ -202,6 +202,7 @@ fn node_goes_on_when_its_folder_is_moved_back() {
     let mut chat = with_history(&ann);
     shell(&ann, "mv ann moved");
     assert_refused(&chat);
+    wait_warning(&chat, "first move it back");
     assert!(!ann.profile_dir().exists());
     let mark = chat.mark();
     shell(&ann, "mv moved ann");
@@ -218,6 +219,19 @@ fn history_of_a_deleted_folder_returns_only_to_its_author() {
     shell(&ann, "mv ann gone; rm -r gone");
     chat.stop();
     said(&ann, &["send", "lobby", "a new author"]);
+    assert_eq!(texts(&ann, "lobby"), ["a new author"]);
+    shell(&ann, "rm -r ann; mv old ann");
+    assert_whole(&ann, &[]);
+}
+
+#[test]
+fn new_profile_in_the_place_of_a_running_one_gets_none_of_its_history() {
+    let ann = launch();
+    let mut chat = with_history(&ann);
+    said(&ann.clone().data_dir(ann.profile_dir().with_file_name("new")), &["send", "lobby", "a new author"]);
+    shell(&ann, "mv ann gone; mv new/ann ann; rm -r gone");
+    assert_refused(&chat);
+    chat.kill9();
     assert_eq!(texts(&ann, "lobby"), ["a new author"]);
     shell(&ann, "rm -r ann; mv old ann");
     assert_whole(&ann, &[]);

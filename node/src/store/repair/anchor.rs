@@ -44,6 +44,8 @@ type Identity = (u64, u64);
 pub(in crate::store) struct Anchor {
     /// The history, and then its log. Empty in memory.
     files: Vec<(PathBuf, Identity)>,
+    /// The profile's directory. It is kept open, so that no other gets its inode.
+    directory: Option<fs::File>,
     /// How long the history's file is at least. Only the writer's thread changes it. Once the file was shorter, no length
     /// is enough.
     floor: AtomicU64,
@@ -63,7 +65,8 @@ impl Anchor {
         let paths = path.into_iter().flat_map(|path| [path.to_owned(), beside(path, "-wal")]);
         let files =
             paths.map_while(|path| fs::metadata(&path).ok().map(|metadata| (path, identity(&metadata)))).collect();
-        let anchor = Self { files, floor: 0.into(), disk, attempt: Mutex::default() };
+        let directory = path.and_then(|path| fs::File::open(path.with_file_name(".")).ok());
+        let anchor = Self { files, directory, floor: 0.into(), disk, attempt: Mutex::default() };
         anchor.raise_floor(conn);
         anchor
     }
@@ -82,6 +85,13 @@ impl Anchor {
             };
             what.map(|what| (&**path, what))
         })
+    }
+
+    /// Whether the history's path still leads into its directory. Another one may be a new author's.
+    fn is_in_own_directory(&self, history: &Path) -> bool {
+        let own = self.directory.as_ref().and_then(|directory| directory.metadata().ok());
+        let found = fs::metadata(history.with_file_name("."));
+        found.is_ok_and(|found| own.is_none_or(|own| identity(&own) == identity(&found)))
     }
 
     /// Follows the growth of the history's file. Pages behind the end of the database do not count, because a checkpoint
@@ -141,7 +151,7 @@ impl Anchor {
             _ => {
                 conn.pragma_update(None, "query_only", false)?;
                 let failed = |error: io::Error| Attempt::Failed { at: Instant::now(), why: error.to_string() };
-                rescue::save(conn, history, what).map_or_else(failed, Attempt::Saved)
+                rescue::save(conn, history, self.is_in_own_directory(history), what).map_or_else(failed, Attempt::Saved)
             }
         };
         let copy = match attempt.insert(last) {

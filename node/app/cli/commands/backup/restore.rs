@@ -42,7 +42,7 @@ impl Restore {
         let warning = format!(
             "before you post in a room, let it catch up (`distchat tail ROOM --sync`), and do not use the original \
              profile any more: otherwise you are marked as writing from two places, since the backup lacks what you \
-             posted after {}",
+             posted after {}; blocks and private rooms since then are missing, too",
             backup.time
         );
         reports.push(Report::Damaged { problems });

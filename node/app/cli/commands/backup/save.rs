@@ -12,6 +12,7 @@ use super::scratch::Scratch;
 use super::{FILES, HISTORY, Job, KEY, blocking};
 use crate::cli::commands::{export::sync_name, progress::Progress};
 use crate::client::clock;
+use crate::client::files::source::check_no_profile;
 use crate::client::report::{BackupReport, Report};
 use crate::process::exit::{DAMAGED, Failure, NOTHING};
 use crate::process::private;
@@ -94,6 +95,7 @@ impl Backup {
             _ if job.directory.canonicalize().is_ok_and(|profile| folder.starts_with(profile)) => {
                 "is inside the profile, and would be lost with it: choose another place"
             }
+            _ if check_no_profile(&folder).is_err() => "is inside another profile: choose another place",
             _ if self.file.is_dir() => "is a folder: give the name of a file in it",
             Ok(metadata) if !metadata.is_file() => "is not a plain file: choose another name",
             Ok(_) if !self.force => "exists: choose another name, or replace it with --force",

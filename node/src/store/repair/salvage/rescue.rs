@@ -2,7 +2,7 @@
 //!
 //! The invariant: a file with the name of a copy is complete, and is removed only once the history has its messages.
 //!
-//! A copy is `history-rescued-<when>.sqlite3` in the profile's directory. If that is gone, it is beside its place, as
+//! A copy is `history-rescued-<when>.sqlite3` in the profile's directory. If that is gone or replaced, it is beside its place, as
 //! `<profile>.history-rescued-<when>.sqlite3`. A new directory would look like a profile without a key.
 
 use std::{
@@ -62,9 +62,13 @@ impl Place {
 }
 
 /// Saves what the connection reads, where the next start of this history looks for it. Returns the file.
-pub(in crate::store) fn save(conn: &Connection, history: &Path, what: Displacement) -> io::Result<PathBuf> {
-    let inside = Place::inside(history);
-    let place = Place::outside(history).filter(|_| !inside.dir.is_dir()).unwrap_or(inside);
+pub(in crate::store) fn save(
+    conn: &Connection,
+    history: &Path,
+    is_in_profile: bool,
+    what: Displacement,
+) -> io::Result<PathBuf> {
+    let place = Place::outside(history).filter(|_| !is_in_profile).unwrap_or_else(|| Place::inside(history));
     let file = place.file(&format!("{}{}{SUFFIX}", place.prefix, now_ms()));
     let part = place.file(&format!("{}part.tmp", place.prefix));
     let clear = || durable::remove(&beside(&part, "-journal")).and(durable::remove(&part));
