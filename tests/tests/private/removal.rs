@@ -107,6 +107,22 @@ fn script_is_told_of_a_move_until_it_is_dismissed() {
 }
 
 #[test]
+fn backup_from_before_an_own_removal_is_told_of_it() {
+    let machine = Machine::loopback();
+    let [mut ann, bob, _eve] = members(&machine, ["ann", "bob", "eve"]);
+    let backup = machine.directory().join("ann.backup").display().to_string();
+    run(&machine.chat("ann"), &["backup", &backup]);
+    ann.ask("/remove eve yes", "moved");
+    wait_event(&bob, "moved_on");
+    ann.stop();
+    std::fs::remove_dir_all(ann.launch().profile_dir()).unwrap();
+    run(&machine.chat("ann"), &["restore", &backup]);
+    run(&machine.chat("ann"), &["tail", "p/team", "--sync"]);
+    let told = offline(&ann).options(["send", "p/team", "hello"]).run(b"");
+    assert!(told.stderr.concat().contains("without eve"), "{told:?}");
+}
+
+#[test]
 fn chat_marks_the_old_room_and_asks_before_writing() {
     let machine = Machine::loopback();
     let [ann, mut bob, eve] = members(&machine, ["ann", "bob", "eve"]);

@@ -40,7 +40,7 @@ struct Claim {
 
 impl Node {
     /// The successors that others have made of this profile's private rooms, and that were neither joined nor dismissed.
-    /// Those of one room are sorted by age.
+    /// Own ones count if the profile was restored from an earlier backup. Those of one room are sorted by age.
     ///
     /// # Errors
     /// If the history cannot be read or the node has shut down.
@@ -95,7 +95,9 @@ impl Node {
                     claims.push(claim(rival, true));
                 }
             }
-            claims.retain(|claim| claim.author != self.author());
+            // A restored backup may not know of an own move.
+            let is_forgotten = |claim: &Claim| !claim.is_rival && entries.marked(&claim.moved.successor).is_none();
+            claims.retain(|claim| claim.author != self.author() || is_forgotten(claim));
             add_invitations(&mut claims, pending, alias, &entries, &people);
             claims.retain(|claim| !entry.dismissed.contains(&claim.moved.successor));
             claims.sort_by_key(|claim| claim.key);
