@@ -42,7 +42,7 @@ const OWN_MARGIN_MS: u64 = 500;
 /// If the node's own clock is off by more than this, in milliseconds, the user is told.
 pub const CLOCK_OFF_MS: u64 = 30 * 1000;
 /// A clock before this time, the beginning of 2020, was never set.
-const EARLIEST_MS: u64 = 1_577_836_800_000;
+pub const EARLIEST_MS: u64 = 1_577_836_800_000;
 /// How far an own message may be ahead of a clock that no peer confirms, and still be followed.
 const OWN_AHEAD_MS: u64 = 24 * 60 * 60 * 1000;
 /// With this many peers or more, the median of all clocks is trusted.

@@ -14,6 +14,11 @@ pub(crate) fn now_millis() -> u64 {
     u64::try_from(Timestamp::now().as_millisecond()).unwrap_or(0)
 }
 
+/// Whether this computer's clock was ever set.
+pub(crate) fn is_set() -> bool {
+    now_millis() >= distchat_crdt::clock::EARLIEST_MS
+}
+
 fn timestamp(millis: u64) -> Timestamp {
     // Message times end in the year 6429, and those that can be shown in 9999.
     i64::try_from(millis).ok().and_then(|millis| Timestamp::from_millisecond(millis).ok()).unwrap_or(Timestamp::MAX)

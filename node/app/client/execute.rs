@@ -326,6 +326,11 @@ pub(crate) async fn find_target(
     let mut page = room.lines(among).await?;
     loop {
         match (page.iter().rfind(is_it), page.first().filter(|_| looks_further)) {
+            (Some(line), _) if id.is_none() && post.is_revision() && line.future && is_forked(room).await? => {
+                let why =
+                    "since this computer's clock was wrong, it is not known which message is your latest: give its id";
+                return Err(Problem::new(code, why));
+            }
             (Some(line), _) => return Ok(line.clone()),
             (None, Some(first)) => page = room.lines(Page::Before(first.key, slash::LOOK_BACK)).await?,
             (None, None) => break,
@@ -333,6 +338,10 @@ pub(crate) async fn find_target(
     }
     let which = id.map(|id| format!(" and has the id {id}")).unwrap_or_default();
     Err(Problem::new(code, format!("{} has no {what}{which}", room.name())))
+}
+
+async fn is_forked(room: &Room) -> Result<bool, Problem> {
+    Ok(room.members(1).await?.iter().any(|member| member.own && member.forked))
 }
 
 /// Says what a post has done to its target.

@@ -115,6 +115,23 @@ fn host_that_boots_behind_continues_its_chain() {
 }
 
 #[test]
+fn delete_does_not_guess_after_a_clock_was_days_off() {
+    if !skip::clocks_or_skip() {
+        return;
+    }
+    for (first, then) in [("+0", "-3d"), ("+400d", "+0")] {
+        let machine = Machine::loopback();
+        let run = |clock, command: &[&str]| {
+            machine.chat("ann").clock(clock).options(["--linger", "0"]).options(command).run(b"")
+        };
+        run(first, &["send", "lobby", "keep"]);
+        run(then, &["send", "lobby", "oops"]);
+        let refused = run(then, &["delete", "lobby"]);
+        assert!(refused.code != Some(0) && refused.stderr.concat().contains("give its id"), "{refused:?}");
+    }
+}
+
+#[test]
 fn running_chat_follows_the_time_zone() {
     let machine = Machine::loopback();
     let (zone, draft) = (machine.directory().join("localtime"), machine.directory().join("next"));

@@ -139,6 +139,19 @@ fn unset_clock_is_named_and_dates_nothing() {
     assert!(history.iter().all(|message| year(message) == year(&this_year) && !message.future), "{history:?}");
 }
 
+#[test]
+fn command_with_an_unset_clock_learns_the_time_before_it_sends() {
+    if !skip::clocks_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let ann = machine.chat("ann").start();
+    let before = ann.say_and_wait("before");
+    let sent = machine.chat("pi").clock(LONG_AGO).options(["send", "lobby", "alarm", "--wait", "1"]).run(b"");
+    assert_eq!(sent.code, Some(0), "{sent:?}");
+    assert!(ann.wait_text("alarm").time >= before.time);
+}
+
 /// Returns a message from before there were any liars.
 fn history_of_before(company: &Company) -> Message {
     company.honest[0].wait_text(&company.before[0])

@@ -13,9 +13,12 @@ use crate::client::outbox::{Finished, Outbox};
 use crate::client::private::report::Private;
 use crate::client::report::Report;
 use crate::client::rpc::Room;
-use crate::client::{nearby, profile, session};
+use crate::client::{catch_up, clock, nearby, profile, session};
 use crate::process::exit::Failure;
 use crate::process::input::{ENDLESS, Input, LONGEST};
+
+/// How long a computer whose clock was never set waits for a peer, who tells it the time.
+const CLOCK_WAIT: Duration = Duration::from_secs(3);
 
 /// How many messages are searched for the name under which the user wrote last.
 const LOOK_BACK: usize = 200;
@@ -57,6 +60,11 @@ impl Send {
         let nick = context.args.session(&context.client).nick;
         let is_new = !context.is_stored(&self.target).await?;
         let room = profile::open_as(&context.client, &self.target, nick.as_deref()).await?;
+        if !clock::is_set()
+            && let Err(why) = catch_up::wait(&context.client, &self.target, CLOCK_WAIT).await
+        {
+            context.mention(&Report::Notice(format!("this computer's clock is not set, and {why}"))).await?;
+        }
         self.warn_of_surprises(context, &room).await?;
         let mut skipped = 0;
         let last = if self.lines {
