@@ -96,6 +96,12 @@ pub(crate) async fn examine(config: Config, progress: &mut (dyn FnMut(&str) + Se
         findings.push(Finding::apart("data-dir", title).cause(why).fix("give a directory with --data-dir"));
         None
     });
+    let ips = given.iter().filter_map(|address| Some(Prober::destination(address)?.0));
+    findings.extend(ips.filter(|ip| !ip.is_loopback() && machine.addresses.contains(ip)).map(|ip| {
+        Finding::warning("address-own", format!("{ip} is this machine's own address"))
+            .cause("a connection to it does not cross the network, so it tells nothing about other machines")
+            .fix("give the address that `distchat peers` prints on the other machine")
+    }));
     findings.extend(judge::judge(&Observed {
         mdns: config.mdns,
         undialable,

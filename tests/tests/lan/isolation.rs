@@ -18,6 +18,10 @@ fn doctor_names_isolation_and_tells_it_from_a_firewall() {
     found.only(APART, &["peer-unreachable"]);
     found.names("peer-unreachable", "eth0", "out", "the network keeps its clients apart (\"client isolation\"");
 
+    let _cid = lan.host(0).chat("cid").start();
+    let mixed_up = Diagnosis::of(lan.host(0).chat("ann").options(["--connect", &lan.address(0)]));
+    assert!(mixed_up.the("address-own").to_string().contains(&lan.address(0)));
+
     // This firewall causes the same error of the system: no route to host.
     let chain = "add table inet filter; add chain inet filter in { type filter hook input priority 0; }";
     lan.nft(1, &format!("{chain}; add rule inet filter in th dport 7650 reject with icmpx type host-unreachable\n"));
