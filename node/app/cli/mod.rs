@@ -93,6 +93,7 @@ fn try_main() -> Result<(), Failure> {
     let result = runtime.block_on(Box::pin(run(args)));
     // Do not wait for threads that are still blocked, for example by a DNS lookup.
     runtime.shutdown_background();
+    crate::client::files::part::wait_removed();
     result
 }
 

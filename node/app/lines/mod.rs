@@ -151,6 +151,7 @@ impl Session {
         let is_typed = std::io::stdin().is_terminal();
         let mut outbox = Outbox::new(node.clone());
         (outbox.for_people, outbox.asks) = (printer.is_text(), is_typed);
+        outbox.transfers.is_typed = is_typed;
         outbox.transfers.download_dir.clone_from(&options.download_dir);
         let mut requests = Requests::default();
         options.rooms.iter().for_each(|room| requests.want(room));

@@ -13,7 +13,7 @@ use serde::Deserialize;
 use super::access::{Site, User};
 use super::guests::MAX_UPLOAD;
 use super::lines::HexKey;
-use crate::client::files::{blocking, source};
+use crate::client::files::{blocking, secrets};
 use crate::client::rpc::{Bytes, Problem, Room, UPLOAD_PART};
 use crate::photo::PositionFilter;
 
@@ -55,7 +55,7 @@ pub(super) async fn upload(
         guest.admit_post()?;
     } else {
         let (profile, name) = (site.web.node.directory().map(ToOwned::to_owned), name.clone());
-        blocking(move || source::check_upload(profile.as_deref(), &name, size)).await?;
+        blocking(move || secrets::check_upload(profile.as_deref(), &name, size)).await?;
     }
     // A task of its own ends the upload even if the browser goes away.
     let sharing = tokio::spawn(async move {
@@ -79,6 +79,7 @@ async fn receive(
     mut filter: Option<PositionFilter>,
 ) -> Result<(), Problem> {
     let (mut body, mut part, mut left) = (body.into_data_stream(), Vec::new(), size);
+    let mut is_first = true;
     while left > 0 {
         let bytes = tokio::time::timeout(PATIENCE, body.next()).await.ok().flatten().and_then(Result::ok);
         let bytes = bytes.ok_or_else(|| Problem::new("interrupted", "the upload was interrupted"))?;
@@ -91,6 +92,9 @@ async fn receive(
             None => part.extend_from_slice(&bytes),
         }
         while part.len() >= UPLOAD_PART || (left == 0 && !part.is_empty()) {
+            if std::mem::take(&mut is_first) {
+                secrets::check_start("this file", &part)?;
+            }
             let rest = part.split_off(part.len().min(UPLOAD_PART));
             room.client().write_upload(upload, Bytes(std::mem::replace(&mut part, rest))).await?;
         }

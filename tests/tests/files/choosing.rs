@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// Returns the name and caption of each file, the oldest first.
-fn shared(launch: &Launch) -> Vec<String> {
+pub(super) fn shared(launch: &Launch) -> Vec<String> {
     let listed = run(launch, &["files", "general"]).remove(0);
     let row = |file: &Value| format!("{}:{}", file["name"].as_str().unwrap(), file["caption"].as_str().unwrap());
     listed["files"].as_array().unwrap().iter().map(row).collect()
@@ -43,12 +43,20 @@ fn line_mode_shares_several_files_and_keeps_captions() {
     let machine = Machine::loopback();
     let here = tree(&machine.chat("user"), "here", &FILES);
     for (at, (line, expected, told)) in [
-        ("a.txt b.txt", &["a.txt:", "b.txt:"][..], "2 files, 10 B: a.txt, b.txt"),
+        ("a.txt b.txt --", &["a.txt:", "b.txt:"][..], "2 files, 10 B: a.txt, b.txt"),
+        ("a.txt notes", &["a.txt:notes"], "put -- after the last"),
+        ("notes b.*", &["notes:", "b.txt:"], "2 files"),
+        ("a.txt --exlude x", &[], "--exlude is not understood"),
+        ("'My Pictures' day one --exclude c.JPG", &[], "--exclude is not understood"),
+        ("a.txt -- --exclude works", &["a.txt:--exclude works"], ""),
+        ("a.txt made with --verbose", &["a.txt:made with --verbose"], ""),
+        ("*.txt --exclude c.txt", &[], "matches nothing"),
+        ("*.TXT", &[], "no file matches *.TXT"),
         ("*.txt", &["a.txt:", "b.txt:"], "2 files"),
         ("*.txt a.txt --exclude b.*", &["a.txt:"], "excluded: b.txt"),
-        ("My Pictures/*.jpg day one", &["c.JPG:day one"], "1 file"),
+        ("My Pictures/*.JPG day one", &["c.JPG:day one"], "1 file"),
         ("notes *.txt -- all of it", &["notes:all of it", "a.txt:all of it", "b.txt:all of it"], "3 files"),
-        ("a.txt notes for Friday", &["a.txt:notes for Friday"], "put -- before it"),
+        ("a.txt notes for Friday", &["a.txt:notes for Friday"], "put -- after the last"),
         ("a.txt -- b.txt", &["a.txt:b.txt"], ""),
         ("a.txt -- see page 2", &["a.txt:-- see page 2"], ""),
         ("a.txt *note*", &["a.txt:*note*"], ""),
@@ -82,6 +90,51 @@ fn chat_lists_several_files_for_confirmation() {
     assert_eq!(shared(&launch), ["notes:for Friday", "a.txt:for Friday", "b.txt:for Friday"]);
 }
 
+#[test]
+fn line_mode_stops_a_person_whose_caption_may_be_a_file() {
+    let launch = Machine::loopback().chat("ann").room("general");
+    let here = tree(&launch, "here", &FILES);
+    let ann = Terminal::start(wrapped(&launch, &format!("env -C '{}'", here.display())).env("TERM", "dumb"), WIDE);
+    enter(&ann, "/share a.txt notes");
+    ann.wait_text("this may be a file or a caption: notes");
+    enter(&ann, "/share a.txt b.txt --");
+    ann.wait_text("shared b.txt");
+    assert_eq!(shared(&launch), ["a.txt:", "b.txt:"]);
+}
+
+#[test]
+fn command_leaves_patterns_to_the_shell() {
+    let ann = Machine::loopback().chat("ann").room("general").options(["--linger", "0"]);
+    let here = tree(&ann, "here", &["PRIVATE.LOG", "a.log"]);
+    assert_fails(&command(&ann, &["share", "general", text(&here.join("*.log"))]).run(b""), 2, "cannot be read");
+}
+
+#[test]
+fn exclusions_take_names_and_paths_and_must_match() {
+    let ann = Machine::loopback().chat("ann").room("general").start();
+    let proj = tree(ann.launch(), "[x]/proj", &["a", "sub/b", "tax [2024].pdf"]);
+    let launch = wrapped(ann.launch(), &format!("env -C '{}'", proj.display()));
+    let share = |words: &[&str]| command(&launch, &[&["share", "general"], words].concat()).run(b"");
+    for typo in ["secrte", "a,sub", "*.{pdf,env}", "/b"] {
+        assert_fails(&share(&[".", "--exclude", "a", "--exclude", typo]), 2, &format!("{typo} matches nothing"));
+    }
+    assert_fails(&share(&["--as", "x", "--exclude", "a"]), 2, "matches nothing");
+    assert_eq!(shared(&launch), [""; 0]);
+    let (no_tax, no_sub) = (&["a", "sub", "sub/b"][..], &["a", "tax [2024].pdf"][..]);
+    for (path, excluded, expected) in [
+        (".", "tax [2024].pdf", no_tax),
+        (".", text(&proj.join("tax [2024].pdf")), no_tax),
+        ("../proj/", text(&proj.join("*.pdf")), no_tax),
+        (".", "/sub", no_sub),
+        (text(&proj), "../proj/sub/", no_sub),
+    ] {
+        assert_fails(&share(&[path, "--exclude", excluded]), 0, "excluded: ");
+        assert_eq!(archived(&launch), expected, "{excluded}");
+    }
+    assert_fails(&share(&["a", "sub/", "--exclude", "sub"]), 0, "excluded: sub");
+    assert_eq!(shared(&launch).last().unwrap(), "a:");
+}
+
 const PROJECT: [&str; 5] = [".env", ".git/config", "a.log", "src/a.log", "src/main.rs"];
 
 #[test]
@@ -93,7 +146,7 @@ fn hidden_files_are_mentioned_and_patterns_exclude() {
     assert_eq!(archived(launch).len(), 7);
     assert_fails(&share(&["--exclude", ".git/", "--exclude", "*.log"]), 0, "excluded: .git, a.log, src/a.log");
     assert_eq!(archived(launch), [".env", "src", "src/main.rs"]);
-    assert_fails(&share(&["--exclude", "[a"]), 2, "no pattern");
+    assert_fails(&share(&["--exclude", "[a"]), 2, "matches nothing");
     ann.ask(&format!("/share {} --exclude .* --exclude=src/*.log", proj.display()), "shared");
     assert_eq!(archived(launch), ["a.log", "src", "src/main.rs"]);
 }

@@ -1,5 +1,6 @@
 //! Files, with the real program.
 
+mod batches;
 mod choosing;
 mod commands;
 mod faults;
@@ -7,6 +8,7 @@ mod liars;
 pub(crate) mod photos;
 mod saving;
 mod screen;
+mod secrets;
 mod transfers;
 
 use std::{

@@ -52,7 +52,7 @@ fn names_are_found_as_people_type_them() {
     ] {
         get(ann, "general", typed, 1000 + at);
     }
-    assert_fails(&getting(ann, "general", "pro").run(b""), 8, "no file pro");
+    assert_fails(&getting(ann, "general", "pro").run(b""), 8, "no file pro, but it has proj.tar");
 }
 
 #[test]
@@ -116,6 +116,11 @@ fn chat_gets_several_files_into_a_folder() {
         eventually(words, || to.exists() && names(&to) == expected);
     }
     assert_eq!(ann.ask("/get b.jpg typo.jpg", "error")["code"], "no-such-file");
+    assert_eq!(ann.ask(&format!("/get {}/typo", to.display()), "error")["code"], "no-such-file");
+    ann.send(&format!("/get {}", to.display()));
+    eventually("the newest is saved", || to.join("proj.tar").is_file());
+    ann.send(&format!("/get b.jpg {}/new.jpg", to.display()));
+    eventually("it has the new name", || to.join("new.jpg").is_file());
 }
 
 #[test]

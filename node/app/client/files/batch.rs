@@ -1,22 +1,23 @@
 //! Saves the files that a user has asked for, one after the other. A file that fails or has no holder does not hold up
 //! the others.
 
-use std::collections::{BTreeSet, VecDeque};
-use std::fs::File;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
-use bao_tree::blake3::Hasher;
-use distchat_node::{AuthorId, FileState, SharedFile};
+use distchat_node::{AuthorId, FileError, FileState, Key, SharedFile};
+use tokio::time::Instant;
 
 use super::find::Wanted;
-use super::get::{self, Saved, Target};
+use super::get::{self, Mode, NO_HOLDER, Saved, Target};
 use super::report::FileReport;
 use super::{Progress, blocking, extract, part, some};
 use crate::client::report::Report;
 use crate::client::rpc::{Problem, Room};
 
 /// The codes of problems that concern one file alone.
-const OF_ONE_FILE: [&str; 8] = [
+const OF_ONE_FILE: [&str; 9] = [
+    "no-holder",
     "no-such-file",
     "wrong-bytes",
     "wrong-size",
@@ -28,6 +29,8 @@ const OF_ONE_FILE: [&str; 8] = [
 ];
 /// The code with which a fetch is put off. It never reaches the user.
 const LATER: &str = "later";
+/// How long a file waits for a holder once another has had none. The node goes on looking for one.
+const TURN: Duration = Duration::from_millis(250);
 /// How many entries that were left out are named.
 const NAMED: usize = 10;
 
@@ -37,10 +40,17 @@ pub(crate) struct Batch {
     is_several: bool,
     target: Target,
     extracts: bool,
-    /// The senders of files that had no holder. Their files come last.
+    /// The files that had no holder. They come last, and take turns.
+    put_off: BTreeMap<Key, PutOff>,
+    /// Their senders, whose other files are the least likely to have one.
     absent: BTreeSet<AuthorId>,
     /// The code of each failure so far.
     failures: Vec<std::borrow::Cow<'static, str>>,
+}
+
+struct PutOff {
+    asked: Instant,
+    is_told: bool,
 }
 
 impl Batch {
@@ -64,7 +74,8 @@ impl Batch {
             .collect();
         files.sort_by_cached_key(|status| (waiting.contains(&status.file.name), status.file.name.clone()));
         let (total, files) = (files.len(), files.into_iter().map(|status| status.file).collect());
-        Ok(Self { files, total, is_several, target, extracts, absent: BTreeSet::new(), failures: Vec::new() })
+        let (put_off, absent, failures) = Default::default();
+        Ok(Self { files, total, is_several, target, extracts, put_off, absent, failures })
     }
 
     pub(crate) fn next_file(&mut self) -> Option<SharedFile> {
@@ -72,38 +83,37 @@ impl Batch {
         self.files.remove(at.unwrap_or(0))
     }
 
+    /// Whether an earlier turn of a file has reported [`Progress::NoHolder`].
+    pub(crate) fn is_told(&self, file: &SharedFile) -> bool {
+        self.put_off.get(&file.key).is_some_and(|put_off| put_off.is_told)
+    }
+
     /// Saves the file that [`Self::next_file`] has returned, or puts it off. Returns what the user is told.
     pub(crate) async fn save(
         &mut self,
         room: &Room,
         file: &SharedFile,
-        mut progress: impl FnMut(Progress) -> Result<(), Problem>,
+        progress: impl FnMut(Progress) -> Result<(), Problem>,
     ) -> Result<Vec<Report>, Problem> {
         let (name, extracts) = (room.name().clone(), self.extracts && extract::stem(&file.name).is_some());
-        if let Target::Folder(folder) = &self.target
-            && self.is_several
-            && !extracts
-        {
+        let mode = match (extracts, self.is_several) {
+            (true, _) => Mode::Extract,
+            (false, true) => Mode::Once,
+            (false, false) => Mode::Copy,
+        };
+        if let (Target::Folder(folder), Mode::Once) = (&self.target, mode) {
             let (folder, copy) = (folder.clone(), file.clone());
             if let Some(path) = blocking(move || Ok(present(&folder, &copy))).await? {
                 return Ok(vec![Report::File(FileReport::Present { room: name, file: file.clone(), path }.into())]);
             }
         }
-        let others_wait =
-            self.files.iter().any(|next| next.author != file.author && !self.absent.contains(&next.author));
-        let progress = |step| match step {
-            Progress::NoHolder if others_wait => Err(Problem::new(LATER, "")),
-            step => progress(step),
-        };
-        let Saved { path, left_out } = match get::get(room, file, &self.target, extracts, progress).await {
-            Err(problem) if problem.code == LATER => {
-                self.absent.insert(file.author);
-                self.files.push_front(file.clone());
-                return Ok(Vec::new());
-            }
-            Err(Problem { code, message }) if self.total > 1 && OF_ONE_FILE.contains(&&*code) => {
+        let Saved { path, existed, left_out } = match self.take_turn(room, file, mode, progress).await {
+            Err(problem) if problem.code == LATER => return Ok(Vec::new()),
+            Err(Problem { code, message }) if self.total > 1 && self.is_of_one_file(&code).await => {
                 self.failures.push(code.clone());
-                return Ok(vec![Problem { code, message: format!("{}: {message}", file.name) }.into()]);
+                let message =
+                    if message.starts_with(&file.name) { message } else { format!("{}: {message}", file.name) };
+                return Ok(vec![Problem { code, message }.into()]);
             }
             saved => saved?,
         };
@@ -115,9 +125,55 @@ impl Batch {
         if self.extracts && !extracts && !self.is_several {
             reports.push(Report::Notice(format!("{} is no .tar archive, so it is saved as it is", file.name)));
         }
-        reports
-            .extend(path.map(|path| Report::File(FileReport::Saved { room: name, file: file.clone(), path }.into())));
+        let (room, file) = (name, file.clone());
+        let report = |path| {
+            if existed { FileReport::Present { room, file, path } } else { FileReport::Saved { room, file, path } }
+        };
+        reports.extend(path.map(|path| Report::File(report(path).into())));
         Ok(reports)
+    }
+
+    /// Saves a file, or fails with [`LATER`] if it has no holder and others wait.
+    async fn take_turn(
+        &mut self,
+        room: &Room,
+        file: &SharedFile,
+        mode: Mode,
+        mut progress: impl FnMut(Progress) -> Result<(), Problem>,
+    ) -> Result<Saved, Problem> {
+        let (now, asked) = (Instant::now(), self.put_off.get(&file.key).map(|put_off| put_off.asked));
+        // The user may have cancelled it between its turns.
+        if asked.is_some()
+            && let Some(status) = room.files_among(vec![file.key]).await?.pop()
+            && matches!(status.state, FileState::Failed { code, .. } if code == FileError::Cancelled.code())
+        {
+            return Err(FileError::Cancelled.into());
+        }
+        let patient_until = match asked {
+            Some(asked) => (asked + NO_HOLDER).max(now + TURN),
+            None if self.put_off.is_empty() => now + NO_HOLDER,
+            None => now + TURN,
+        };
+        let others_wait = !self.files.is_empty();
+        let progress = |step| match step {
+            // The user is told once every file has had a turn.
+            Progress::NoHolder if others_wait => {
+                asked.map_or(Ok(()), |_| progress(step)).and(Err(Problem::new(LATER, "")))
+            }
+            step => progress(step),
+        };
+        let saved = get::get(room, file, &self.target, mode, patient_until, progress).await;
+        if saved.as_ref().is_err_and(|problem| problem.code == LATER) {
+            self.put_off.insert(file.key, PutOff { asked: asked.unwrap_or(now), is_told: asked.is_some() });
+            self.absent.insert(file.author);
+            self.files.push_back(file.clone());
+        }
+        saved
+    }
+
+    async fn is_of_one_file(&self, code: &str) -> bool {
+        // A volume may refuse one name, or one size.
+        OF_ONE_FILE.contains(&code) || code == "unwritable" && self.target.check().await.is_ok()
     }
 
     /// Fails with the code of the first failure, if there was one.
@@ -129,11 +185,7 @@ impl Batch {
 
 /// Returns where a folder has this file from an earlier run. Blocks.
 fn present(folder: &Path, file: &SharedFile) -> Option<PathBuf> {
-    let is_same = |path: &PathBuf| {
-        let hash = || Some(Hasher::new().update_reader(File::open(path).ok()?).ok()?.finalize());
-        path.metadata().is_ok_and(|there| there.is_file() && there.len() == file.size)
-            && hash().is_some_and(|hash| hash == file.root.0)
-    };
     let paths = part::numbered(&file.name).map(|name| folder.join(name));
-    std::path::absolute(paths.take_while(|path| path.symlink_metadata().is_ok()).find(is_same)?).ok()
+    std::path::absolute(paths.take_while(|path| path.symlink_metadata().is_ok()).find(|path| get::is_copy(path, file))?)
+        .ok()
 }

@@ -3,12 +3,13 @@
 //! The invariant: nothing outside of that folder is written, and no link in it leads out. Paths have only plain names, and
 //! links are made last, in real folders, so nothing is written through one.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io::{self, ErrorKind, Read};
 use std::path::{Component, Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
 
+use bao_tree::blake3;
 use distchat_crdt::file::safe_name;
 use tar::{Archive, Entry, EntryType};
 
@@ -34,7 +35,7 @@ pub(super) fn stem(name: &str) -> Option<&str> {
 /// Fails with [`ErrorKind::InvalidData`] if the archive is at fault.
 pub(super) fn unpack(content: impl Read, name: &str, part: &Writer) -> io::Result<Unpacked> {
     let root = part.with(|part| fs::create_dir(part.join(ROOT)).map(|()| part.join(ROOT)))?;
-    let (mut archive, mut tops, mut later) = (Archive::new(content), BTreeSet::new(), Vec::new());
+    let (mut archive, mut tops, mut entries) = (Archive::new(content), BTreeSet::new(), Entries::default());
     for entry in archive.entries().map_err(malformed)? {
         let mut entry = entry.map_err(malformed)?;
         let (kind, raw) = (entry.header().entry_type(), entry.path().map_err(malformed)?.into_owned());
@@ -44,25 +45,19 @@ pub(super) fn unpack(content: impl Read, name: &str, part: &Writer) -> io::Resul
         if tops.len() < 2 {
             tops.insert(top.to_owned());
         }
-        let folder = if kind.is_dir() { &path } else { path.parent().unwrap_or(&path) };
-        part.with(|_| fs::create_dir_all(root.join(folder))).map_err(|error| match error.kind() {
-            ErrorKind::AlreadyExists | ErrorKind::NotADirectory => {
-                invalid(format!("it has a file and a folder named {}", folder.display()))
+        entries.add(&mut entry, &path, &root, part).map_err(|error| match error.kind() {
+            ErrorKind::InvalidFilename | ErrorKind::InvalidInput => {
+                invalid(format!("its entry {} cannot have that name here ({error})", path.display()))
             }
             _ => error,
         })?;
-        match kind {
-            EntryType::Directory => {}
-            EntryType::Regular | EntryType::Continuous => write(&mut entry, &path, part)?,
-            _ if later.len() == MAX_LINKS => return Err(invalid(format!("it has more than {MAX_LINKS} links"))),
-            _ => later.push((kind, path, entry.link_name().map_err(malformed)?.unwrap_or_default().into_owned())),
-        }
     }
     let only = tops.first().filter(|top| tops.len() == 1 && root.join(top).is_dir());
     // A hard link must not reach its file through a symbolic one.
-    later.sort_by_key(|(kind, ..)| kind.is_symlink());
+    let mut later = Vec::from_iter(entries.later);
+    later.sort_by_key(|(_, (kind, _))| kind.is_symlink());
     let mut left_out = Vec::new();
-    for (kind, path, to) in later {
+    for (path, (kind, to)) in later {
         let depth = path.iter().count().saturating_sub(1 + usize::from(only.is_some()));
         let is_made = part.with(|_| {
             Ok(match (kind, inside(&to)) {
@@ -73,6 +68,9 @@ pub(super) fn unpack(content: impl Read, name: &str, part: &Writer) -> io::Resul
         })?;
         left_out.extend((!is_made).then(|| path.display().to_string()));
     }
+    // One call instead of one for each file, which would take minutes for a large folder.
+    #[cfg(target_os = "linux")]
+    rustix::fs::syncfs(fs::File::open(&root)?)?;
     let (folder, name) = match only {
         Some(top) => (root.join(top), safe_name(&top.to_string_lossy())),
         None => (root, safe_name(stem(name).unwrap_or(name))),
@@ -80,12 +78,51 @@ pub(super) fn unpack(content: impl Read, name: &str, part: &Writer) -> io::Resul
     Ok(Unpacked { folder, name, left_out })
 }
 
-/// Writes a file. It gets a number if the volume takes two names for the same.
-fn write(entry: &mut Entry<'_, impl Read>, path: &Path, part: &Writer) -> io::Result<()> {
+/// What has been read of an archive. Of entries with one path, as `tar -u` makes them, the last counts.
+#[derive(Default)]
+struct Entries {
+    /// The hashes of the paths that files were written to.
+    files: BTreeSet<[u8; 32]>,
+    /// The entries without content, and where they lead.
+    later: BTreeMap<PathBuf, (EntryType, PathBuf)>,
+}
+
+impl Entries {
+    fn add(&mut self, entry: &mut Entry<'_, impl Read>, path: &Path, root: &Path, part: &Writer) -> io::Result<()> {
+        let (kind, to) =
+            (entry.header().entry_type(), entry.link_name().map_err(malformed)?.unwrap_or_default().into_owned());
+        // This is how tar stores a file that it was given twice.
+        if kind.is_hard_link() && inside(&to).is_some_and(|to| to == path) {
+            return Ok(());
+        }
+        let hash = *blake3::hash(path.as_os_str().as_encoded_bytes()).as_bytes();
+        self.later.remove(path);
+        if self.files.remove(&hash) {
+            part.with(|_| fs::remove_file(root.join(path)))?;
+        }
+        let folder = if kind.is_dir() { path } else { path.parent().unwrap_or(path) };
+        part.with(|_| fs::create_dir_all(root.join(folder))).map_err(|error| match error.kind() {
+            ErrorKind::AlreadyExists | ErrorKind::NotADirectory => {
+                invalid(format!("it has a file and a folder named {}", folder.display()))
+            }
+            _ => error,
+        })?;
+        match kind {
+            EntryType::Directory => {}
+            EntryType::Regular | EntryType::Continuous => self.files.extend(write(entry, path, part)?.then_some(hash)),
+            _ if self.later.len() == MAX_LINKS => return Err(invalid(format!("it has more than {MAX_LINKS} links"))),
+            _ => drop(self.later.insert(path.to_owned(), (kind, to))),
+        }
+        Ok(())
+    }
+}
+
+/// Writes a file. Returns whether it has its own name: it gets a number if the volume takes two names for the same.
+fn write(entry: &mut Entry<'_, impl Read>, path: &Path, part: &Writer) -> io::Result<bool> {
     let (mode, time, path) =
         (entry.header().mode().unwrap_or(0o666), entry.header().mtime(), Path::new(ROOT).join(path));
     let name = path.file_name().unwrap_or_default().to_string_lossy();
-    let (_, mut file) = part.file(&path, mode).or_else(|error| match error.kind() {
+    let (written, mut file) = part.file(&path, mode).or_else(|error| match error.kind() {
         ErrorKind::AlreadyExists => part::with_free_name(&name, |name| part.file(&path.with_file_name(name), mode)),
         _ => Err(error),
     })?;
@@ -96,7 +133,9 @@ fn write(entry: &mut Entry<'_, impl Read>, path: &Path, part: &Writer) -> io::Re
         // Not every volume can store every time, and the content matters more.
         let _ = file.set_modified(time);
     }
-    Ok(())
+    #[cfg(not(target_os = "linux"))]
+    file.sync_all()?;
+    Ok(written.ends_with(&path))
 }
 
 /// Returns a path as plain names, unless it is absolute or goes up.

@@ -13,6 +13,8 @@ use crate::client::rpc::{Problem, Room};
 
 /// How many of a room's newest files are searched.
 const SEARCHED: usize = 100_000;
+/// How many similar names are offered for one that is not found.
+const SUGGESTED: usize = 3;
 /// The forms in which names are compared, the strictest first.
 const FORMS: [fn(&str) -> String; 3] = [|name| name.nfc().collect(), fold, without_accents];
 
@@ -91,13 +93,17 @@ impl Listing {
             (rest, typed.extracts) = (start.trim_end(), true);
         }
         let is_known = |word: &str| !self.candidates(word).is_empty() || !self.matching(word).is_empty();
+        // Without a name before it, a path to nothing is rather meant as the name.
+        let is_alone = |text: &str, folder: &PathBuf| paths::is_place(text) && folder.is_dir();
         while !rest.is_empty() {
             let (word, mut after) = paths::raw_word(rest);
             if word == "--all" {
                 all = true;
             } else if word == "--extract" {
                 typed.extracts = true;
-            } else if let Some(folder) = folder(rest).filter(|_| all || !words.is_empty()) {
+            } else if let Some(folder) =
+                folder(rest).filter(|folder| all || !words.is_empty() || is_alone(rest, folder))
+            {
                 (typed.folder, after) = (Some(folder), "");
             } else if let Some((name, end)) = paths::prefixes(rest).find(|(start, _)| is_known(start)) {
                 words.push(name.to_owned());
@@ -160,7 +166,15 @@ impl Listing {
     }
 
     fn missing(&self, word: &str) -> Problem {
-        Problem::new("no-such-file", format!("{} has no file {word}; `files` lists them", self.room))
+        let part = without_accents(word);
+        let similar = self.files.iter().filter(|(_, [.., plain])| plain.contains(&part));
+        let names = BTreeSet::from_iter(similar.map(|(status, _)| status.file.name.clone()));
+        let but = if names.is_empty() {
+            String::new()
+        } else {
+            format!(", but it has {}", super::some(Vec::from_iter(names), SUGGESTED))
+        };
+        Problem::new("no-such-file", format!("{} has no file {word}{but}; `files` lists them", self.room))
     }
 }
 

@@ -1,21 +1,23 @@
 //! Fetches one file, and saves or unpacks it.
 
+use std::fs::File;
 use std::io::{self, Cursor, ErrorKind, Read, Write};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use bao_tree::blake3::Hasher;
 use distchat_node::{FileError, FileState, SharedFile};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep};
 
 use super::part::{self, Part};
-use super::{Progress, blocking, extract};
+use super::{Progress, blocking, extract, secrets};
 use crate::client::rpc::{Problem, Room};
 
 /// How often the fetch is looked at.
 const POLL_INTERVAL: Duration = Duration::from_millis(40);
 /// After how long without a holder the user is told. A node that has just started has not met its peers yet.
-const NO_HOLDER: Duration = Duration::from_secs(3);
+pub(super) const NO_HOLDER: Duration = Duration::from_secs(3);
 
 /// Where a file is saved.
 #[derive(Clone, Debug)]
@@ -27,11 +29,22 @@ pub(crate) enum Target {
     Stdout,
 }
 
+/// How a file is saved.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Mode {
+    Copy,
+    /// Not if the folder has it already.
+    Once,
+    Extract,
+}
+
 /// Where a file has gone.
 #[derive(Debug, Default)]
 pub(super) struct Saved {
     /// `None` for stdout.
     pub(super) path: Option<PathBuf>,
+    /// Whether another `get` has saved it there meanwhile.
+    pub(super) existed: bool,
     /// The entries of an archive that were not unpacked.
     pub(super) left_out: Vec<String>,
 }
@@ -56,6 +69,11 @@ impl Target {
         }
     }
 
+    /// Fails if nothing can be written there.
+    pub(super) async fn check(&self) -> Result<(), Problem> {
+        in_target(self, |target| target.begin().map(|part| part.iter().for_each(Part::remove))).await
+    }
+
     /// Blocks.
     fn begin(&self) -> io::Result<Option<Part>> {
         match self {
@@ -66,23 +84,38 @@ impl Target {
     }
 
     /// Writes the content into the part, and then gives it its name. Blocks.
-    fn write(&self, part: &part::Writer, mut content: Content, name: &str, extracts: bool) -> io::Result<Saved> {
-        let (whole, name, left_out) = if extracts {
+    fn write(&self, part: &part::Writer, mut content: Content, file: &SharedFile, mode: Mode) -> io::Result<Saved> {
+        let name = &file.name;
+        let (whole, name, left_out) = if mode == Mode::Extract {
             let unpacked = extract::unpack(content, name, part)?;
             (unpacked.folder, unpacked.name, unpacked.left_out)
         } else {
             let (path, mut file) = part.file(Path::new("content"), 0o666)?;
             content.copy_to(&mut file)?;
             file.sync_all()?;
-            (path, name.to_owned(), Vec::new())
+            (path, name.clone(), Vec::new())
         };
-        let place = |path: PathBuf| part.move_out(&whole, &path).and_then(|()| std::path::absolute(path));
-        let path = match self {
+        let place = |path: PathBuf| {
+            let existed = match part.move_out(&whole, &path) {
+                Err(_) if mode == Mode::Once && is_copy(&path, file) => true,
+                moved => moved.map(|()| false)?,
+            };
+            Ok((std::path::absolute(path)?, existed))
+        };
+        let (path, existed) = match self {
             Self::Folder(folder) => part::with_free_name(&name, |name| place(folder.join(name))),
             _ => place(self.path().to_owned()),
-        };
-        Ok(Saved { path: Some(path?), left_out })
+        }?;
+        Ok(Saved { path: Some(path), existed, left_out })
     }
+}
+
+/// Whether a path has the content of a file. Blocks.
+pub(super) fn is_copy(path: &Path, file: &SharedFile) -> bool {
+    let hash = || Some(Hasher::new().update_reader(File::open(path).ok()?).ok()?.finalize());
+    path.metadata().is_ok_and(|there| there.is_file() && there.len() == file.size)
+        && secrets::check_outside(path).is_ok()
+        && hash().is_some_and(|hash| hash == file.root.0)
 }
 
 /// The content of a file, as it comes from the node. Reading blocks, and fails if the content is cut off.
@@ -120,25 +153,28 @@ impl Read for Content {
     }
 }
 
-/// Fetches a file, and saves it. If this is cancelled or fails, nothing of it stays in the target.
+/// Fetches a file, and saves it. If this is cancelled or fails, nothing of it stays in the target. Before
+/// `patient_until`, it is not reported to have no holder.
 pub(super) async fn get(
     room: &Room,
     file: &SharedFile,
     target: &Target,
-    extracts: bool,
+    mode: Mode,
+    patient_until: Instant,
     mut progress: impl FnMut(Progress) -> Result<(), Problem>,
 ) -> Result<Saved, Problem> {
     // A folder that cannot be written to is an error before the fetch, which may take hours.
-    in_target(target, |target| target.begin().map(drop)).await?;
-    fetch(room, file, &mut progress).await?;
+    target.check().await?;
+    fetch(room, file, patient_until, &mut progress).await?;
     // It stays here, since the program may end without waiting for the thread that writes.
     let part = in_target(target, Target::begin).await?;
     let (sender, pieces) = mpsc::channel(1);
-    let (writer, name, to) = (part.as_ref().map(Part::writer), file.name.clone(), target.clone());
+    let (writer, copy, to) = (part.as_ref().map(Part::writer), file.clone(), target.clone());
     let mut content = Content { pieces, piece: Cursor::default(), left: file.size };
     let writing = blocking(move || {
+        let (name, extracts) = (&copy.name, mode == Mode::Extract);
         let written = match writer {
-            Some(writer) => to.write(&writer, content, &name, extracts),
+            Some(writer) => to.write(&writer, content, &copy, mode),
             None => content.copy_to(&mut io::stdout()).map(|()| Saved::default()),
         };
         written.map_err(|error| match error.kind() {
@@ -146,6 +182,9 @@ pub(super) async fn get(
                 "unreadable",
                 format!("{name} is not unpacked: {error}; without --extract it is saved as it is"),
             ),
+            _ if extracts => {
+                Problem::new("unwritable", format!("{name} cannot be unpacked into {}: {error}", to.path().display()))
+            }
             _ => unwritable(to.path())(error),
         })
     });
@@ -154,7 +193,7 @@ pub(super) async fn get(
         while done < file.size {
             let piece = match room.read_file(file.key, done).await {
                 Err(problem) if [FileError::Damaged.code(), FileError::NotHeld.code()].contains(&&*problem.code) => {
-                    fetch(room, file, &mut progress).await?;
+                    fetch(room, file, Instant::now() + NO_HOLDER, &mut progress).await?;
                     continue;
                 }
                 read => read?.0,
@@ -168,28 +207,32 @@ pub(super) async fn get(
         }
         Ok(())
     };
-    let (saved, ()) = tokio::try_join!(writing, Box::pin(reading))?;
-    Ok(saved)
+    let saved = tokio::try_join!(writing, Box::pin(reading));
+    blocking(move || {
+        part.iter().for_each(Part::remove);
+        saved.map(|(saved, ())| saved)
+    })
+    .await
 }
 
 /// Waits until the node holds the file.
 async fn fetch(
     room: &Room,
     file: &SharedFile,
+    mut patient_until: Instant,
     progress: &mut impl FnMut(Progress) -> Result<(), Problem>,
 ) -> Result<(), Problem> {
     room.fetch_file(file.key).await?;
-    let mut supplied = Instant::now();
     loop {
         match room.files_among(vec![file.key]).await?.pop().ok_or(FileError::Unknown)?.state {
             FileState::Held => return Ok(()),
             FileState::Failed { code, message } => return Err(Problem { code: code.into(), message }),
             // The node may be another one by now.
             FileState::Remote => room.fetch_file(file.key).await?,
-            FileState::Waiting { .. } if supplied.elapsed() > NO_HOLDER => progress(Progress::NoHolder)?,
+            FileState::Waiting { .. } if Instant::now() > patient_until => progress(Progress::NoHolder)?,
             FileState::Waiting { .. } => {}
             state => {
-                supplied = Instant::now();
+                patient_until = Instant::now() + NO_HOLDER;
                 progress(Progress::Fetching(state))?;
             }
         }

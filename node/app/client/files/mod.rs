@@ -2,14 +2,16 @@
 
 pub(crate) mod batch;
 mod downloads;
+mod exclusion;
 mod extract;
 pub(crate) mod find;
 pub(crate) mod get;
-mod part;
+pub(crate) mod part;
 pub(crate) mod paths;
 pub(crate) mod pattern;
 mod plan;
 pub(crate) mod report;
+pub(crate) mod secrets;
 pub(crate) mod selection;
 pub(crate) mod share;
 pub(crate) mod source;

@@ -1,17 +1,21 @@
 //! The hidden folder in which a file, or an unpacked archive, grows. Everything here blocks.
 //!
 //! The invariant: it gets its name only when it is whole, and replaces nothing. Once the [`Part`] is dropped, the folder is
-//! gone, even if another thread still writes.
+//! removed, even if another thread still writes. That alone does not block.
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
+use std::thread::{self, JoinHandle};
 
 use tempfile::TempDir;
 
 /// How many numbered names are tried if a name is taken.
 const NUMBERS: usize = 10_000;
+
+/// The threads that remove the folders of cancelled transfers. Unlike those of the runtime, they are waited for at the end.
+static REMOVING: Mutex<Vec<JoinHandle<()>>> = Mutex::new(Vec::new());
 
 /// Removes the folder when it is dropped.
 pub(super) struct Part(Writer);
@@ -29,15 +33,40 @@ impl Part {
     pub(super) fn writer(&self) -> Writer {
         self.0.clone()
     }
+
+    pub(super) fn remove(&self) {
+        self.0.remove();
+    }
 }
 
 impl Drop for Part {
     fn drop(&mut self) {
-        self.0.0.lock().unwrap_or_else(PoisonError::into_inner).take();
+        if self.0.0.try_lock().is_ok_and(|folder| folder.is_none()) {
+            return;
+        }
+        // It may have a million files, and this may be the thread that draws the screen.
+        let writer = self.writer();
+        let Ok(thread) = thread::Builder::new().spawn(move || writer.remove()) else { return self.remove() };
+        let mut removing = REMOVING.lock().unwrap_or_else(PoisonError::into_inner);
+        removing.retain(|thread| !thread.is_finished());
+        removing.push(thread);
+    }
+}
+
+/// Waits until the folders of all dropped parts are gone.
+pub(crate) fn wait_removed() {
+    let removing = std::mem::take(&mut *REMOVING.lock().unwrap_or_else(PoisonError::into_inner));
+    for thread in removing {
+        // A panic has been reported by its hook.
+        let _ = thread.join();
     }
 }
 
 impl Writer {
+    fn remove(&self) {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).take();
+    }
+
     /// Runs a short step on the folder, which is not removed meanwhile.
     pub(super) fn with<T>(&self, step: impl FnOnce(&Path) -> io::Result<T>) -> io::Result<T> {
         let folder = self.0.lock().unwrap_or_else(PoisonError::into_inner);

@@ -1,8 +1,9 @@
 //! Paths as people type them into a chat, or as terminals paste them when a file is dropped: in quotes, with
 //! backslashes, or as a `file://` URL.
 
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 
+use super::exclusion::Exclusion;
 use super::pattern::{self, fold};
 use super::selection::{self, Filter};
 use crate::client::rpc::Problem;
@@ -25,8 +26,8 @@ pub(super) struct Split {
 /// Splits the argument of `/share` into paths, options and a caption. Blocks.
 ///
 /// A path with spaces needs no quotes if it exists. A folder is never guessed: it is the only path and has no caption, or
-/// it stands in quotes. Relative paths after the first count if only options or `--` follow them: otherwise they may be
-/// the first words of the caption.
+/// it stands in quotes. Relative paths after the first count if `--` follows them, or if there is a pattern and no
+/// caption: otherwise they may be the first words of the caption.
 pub(super) fn split(text: &str) -> Result<Split, Problem> {
     let mut split = Split::default();
     let text = options(text, &mut split.filter)?;
@@ -46,9 +47,10 @@ pub(super) fn split(text: &str) -> Result<Split, Problem> {
     }
     split.paths = selection::expand(first.clone())?;
     split.has_pattern = split.paths != [first];
-    let (mut guessed, mut caption) = (Vec::new(), rest);
+    let (mut guessed, mut caption, mut is_list) = (Vec::new(), rest, split.has_pattern);
     while let Some((paths, after)) = further(rest) {
         let is_certain = guessed.is_empty() && paths.iter().all(|path| path.is_absolute());
+        is_list |= paths != [word(rest).0];
         rest = options(after, &mut split.filter)?;
         guessed.extend(paths);
         if is_certain {
@@ -56,9 +58,14 @@ pub(super) fn split(text: &str) -> Result<Split, Problem> {
             caption = rest;
         }
     }
-    let is_several = split.has_pattern || !guessed.is_empty();
-    match rest.strip_prefix("-- ").or(rest.is_empty().then_some("")) {
-        Some(after) if is_several || further(after).is_some() => {
+    if let Some(option) = stray_option(rest).filter(|_| !rest.starts_with("-- ")) {
+        let hint =
+            "--exclude and --skip-unreadable stand before the caption, and -- before a caption that has an option";
+        return Err(Problem::new("usage", format!("{option} is not understood here, so nothing was shared: {hint}")));
+    }
+    let is_several = is_list || !guessed.is_empty();
+    match rest.strip_prefix("-- ").or((rest == "--" || rest.is_empty() && is_list).then_some("")) {
+        Some(after) if is_several || further(after).is_some() || stray_option(after).is_some() => {
             split.paths.append(&mut guessed);
             caption = after;
         }
@@ -68,6 +75,16 @@ pub(super) fn split(text: &str) -> Result<Split, Problem> {
         _ => split.doubt = (!guessed.is_empty()).then(|| (guessed, rest.to_owned())),
     }
     Ok(Split { caption: caption.trim().to_owned(), ..split })
+}
+
+/// Finds a word of a caption that is rather a mistyped or misplaced option.
+fn stray_option(caption: &str) -> Option<&str> {
+    let is_option = |(at, word): &(usize, &str)| {
+        let name = word.strip_prefix("--").unwrap_or_default();
+        let is_ours = ["excl", "exlu", "skip-unreadable", "remove-position"].iter().any(|ours| name.starts_with(ours));
+        is_ours || *at == 0 && name.starts_with(char::is_alphabetic)
+    };
+    caption.split_whitespace().enumerate().find(is_option).map(|(_, word)| word)
 }
 
 /// Reads the files that the next word stands for, if there are any.
@@ -96,7 +113,7 @@ fn options<'a>(mut text: &'a str, filter: &mut Filter) -> Result<&'a str, Proble
             }
             ("--exclude", value) => {
                 let (value, after) = if value.is_empty() { raw_word(after) } else { (value.to_owned(), after) };
-                filter.exclude(&value)?;
+                filter.excluded.push(Exclusion::new(&value)?);
                 after
             }
             _ => return Ok(text.trim()),
@@ -112,6 +129,11 @@ pub(super) fn prefixes(text: &str) -> impl Iterator<Item = (&str, &str)> {
 /// Whether the first word says where it ends.
 fn is_quoted(text: &str) -> bool {
     ["'", "\"", "file://"].iter().any(|start| text.trim_start().starts_with(start))
+}
+
+/// Whether a text begins with a path that cannot be the name of a shared file: `/a`, `~/a`, `./a` or `..`.
+pub(crate) fn is_place(text: &str) -> bool {
+    word(text).0.components().next().is_some_and(|first| !matches!(first, Component::Normal(_)))
 }
 
 /// Whether a text looks like the path of a dropped file.

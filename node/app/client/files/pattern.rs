@@ -1,34 +1,40 @@
-//! Names and patterns as people type them: case does not matter, nor whether an accent is a character of its own.
+//! Names and patterns as people type them. It does not matter whether an accent is a character of its own. Case matters only
+//! where it keeps the user's files from being shared.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use unicode_normalization::UnicodeNormalization;
 
-use crate::client::rpc::Problem;
-
 /// A name with `*`, `?` or `[a-z]`. None of these stands for a `/`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Pattern(glob::Pattern);
+pub(crate) struct Pattern {
+    glob: glob::Pattern,
+    ignores_case: bool,
+}
 
 impl Pattern {
-    pub(crate) fn new(text: &str) -> Result<Self, Problem> {
-        let wrong = |error: glob::PatternError| Problem::new("usage", format!("{text} is no pattern: {}", error.msg));
-        glob::Pattern::new(&fold(text)).map(Self).map_err(wrong)
+    pub(super) fn new(text: &str) -> Option<Self> {
+        Some(Self { glob: glob::Pattern::new(&fold(text)).ok()?, ignores_case: true })
     }
 
     /// Returns the pattern that a word is, if it has a wildcard.
     pub(super) fn in_word(word: &str) -> Option<Self> {
-        word.contains(['*', '?', '[']).then(|| Self::new(word).ok()).flatten()
+        word.contains(['*', '?', '[']).then(|| Self::new(word)).flatten()
     }
 
-    pub(super) fn hidden() -> Self {
-        Self(glob::Pattern::new(".*").unwrap_or_default())
+    /// The same for the user's own files, where case matters as it does to the system.
+    fn for_disk(word: &str) -> Option<Self> {
+        let pattern = Self::in_word(word)?;
+        if cfg!(any(windows, target_os = "macos")) {
+            return Some(pattern);
+        }
+        Some(Self { glob: glob::Pattern::new(&word.nfc().collect::<String>()).ok()?, ignores_case: false })
     }
 
     pub(super) fn matches(&self, name: &str) -> bool {
         let options = glob::MatchOptions { require_literal_separator: true, ..glob::MatchOptions::new() };
-        self.0.matches_with(&fold(name), options)
+        self.glob.matches_with(&if self.ignores_case { fold(name) } else { name.nfc().collect() }, options)
     }
 }
 
@@ -42,7 +48,7 @@ pub(crate) fn files(path: &Path) -> Vec<PathBuf> {
     let mut found = vec![PathBuf::new()];
     for part in path.components() {
         let word = part.as_os_str().to_string_lossy();
-        let pattern = Pattern::in_word(&word);
+        let pattern = Pattern::for_disk(&word);
         let below = |folder: &PathBuf| match &pattern {
             Some(pattern) if !folder.join(part).exists() => {
                 let entries = fs::read_dir(Path::new(".").join(folder)).into_iter().flatten().flatten();

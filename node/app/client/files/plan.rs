@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 
 use distchat_node::ByteSize;
 
+use super::exclusion::Exclusion;
 use super::paths::{self, Split};
-use super::pattern::Pattern;
 use super::selection::Filter;
 use super::source::Source;
 use super::{Action, some};
@@ -40,8 +40,8 @@ pub(super) struct Warnings {
 
 impl Plan {
     /// Reads the argument of `/share`. If the user is asked first, the plan may go further than what they have clearly
-    /// said. Blocks.
-    pub(super) fn read(text: &str, asks: bool) -> Result<(Self, Warnings), Problem> {
+    /// said. A person who cannot be asked is stopped instead, and a script is told. Blocks.
+    pub(super) fn read(text: &str, asks: bool, is_typed: bool) -> Result<(Self, Warnings), Problem> {
         let Split { mut paths, mut caption, mut filter, has_pattern, doubt } = paths::split(text)?;
         let mut warnings = Warnings::default();
         match doubt {
@@ -49,9 +49,16 @@ impl Plan {
                 paths.extend(more);
                 caption = rest;
             }
+            Some((more, _)) if is_typed => {
+                let more = some(more.iter().map(|path| path.display().to_string()).collect(), LISTED);
+                let why = format!(
+                    "nothing was shared, since this may be a file or a caption: {more}; put -- after the last file to share"
+                );
+                return Err(Problem::new("held-back", why));
+            }
             Some(_) => warnings.lines.push(format!(
-                "this is the caption, though it begins with the name of a file: {caption}; to share several files with a \
-                 caption, put -- before it"
+                "this is the caption, though it begins with the name of a file: {caption}; to share several files, put -- \
+                 after the last"
             )),
             None => {}
         }
@@ -59,6 +66,7 @@ impl Plan {
         paths.retain(|path| seen.insert(path.clone()));
         let (sources, notes) =
             Filter { skips_unreadable: filter.skips_unreadable || asks, ..filter.clone() }.select(&paths)?;
+        filter.check_used(&notes)?;
         filter.skips_unreadable |= !notes.unreadable.is_empty();
         if paths.len() > 1 || has_pattern {
             let size = ByteSize(sources.iter().map(|source| source.content_size).sum());
@@ -92,7 +100,7 @@ impl Plan {
         }
         if warnings.has_hidden {
             let without = |(label, mut plan): (String, Self)| {
-                plan.filter.excluded.push(Pattern::hidden());
+                plan.filter.excluded.push(Exclusion::hidden());
                 (format!("{label}, but no hidden files"), plan)
             };
             answers.extend(answers.clone().into_iter().map(without));

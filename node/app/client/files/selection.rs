@@ -1,12 +1,14 @@
 //! Which of the user's files are shared, and which are left out. Everything here blocks.
 
+use std::collections::BTreeSet;
 use std::fs::{self, File, Metadata};
 use std::io;
 use std::path::{Path, PathBuf};
 
+use super::exclusion::{self, Exclusion, Names};
 use super::pattern::{self, Pattern};
-use super::some;
-use super::source::{Source, check_no_profile, unreadable};
+use super::source::{Source, unreadable};
+use super::{secrets, some};
 use crate::client::rpc::Problem;
 
 /// How many files are named in a notice.
@@ -15,14 +17,15 @@ const NAMED: usize = 8;
 /// What is left out.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Filter {
-    pub(crate) excluded: Vec<Pattern>,
-    pub(crate) skips_unreadable: bool,
+    pub(super) excluded: Vec<Exclusion>,
+    pub(super) skips_unreadable: bool,
 }
 
 /// What a walk finds at a path.
 pub(super) enum Found {
     Entry(Metadata),
-    Excluded,
+    /// By these exclusions, as they were typed.
+    Excluded(Vec<String>),
     Unreadable(io::Error),
 }
 
@@ -33,32 +36,38 @@ pub(crate) struct Notes {
     pub(super) hidden: Vec<String>,
     excluded: Vec<String>,
     pub(super) unreadable: Vec<String>,
+    /// The exclusions that have matched something.
+    used: BTreeSet<String>,
 }
 
 impl Filter {
-    pub(crate) fn exclude(&mut self, pattern: &str) -> Result<(), Problem> {
-        let pattern = if cfg!(windows) { pattern.replace('\\', "/") } else { pattern.to_owned() };
-        match pattern.trim_start_matches("./").trim_end_matches('/') {
-            "" => return Err(Problem::new("usage", "--exclude needs a name or a pattern")),
-            pattern => self.excluded.push(Pattern::new(pattern)?),
-        }
-        Ok(())
+    /// Blocks.
+    pub(crate) fn new(excluded: &[String], skips_unreadable: bool) -> Result<Self, Problem> {
+        let excluded = excluded.iter().map(|typed| Exclusion::new(typed)).collect::<Result<_, _>>()?;
+        Ok(Self { excluded, skips_unreadable })
     }
 
-    /// Whether a pattern matches the end of a path: its name, or that with folders before it.
-    fn excludes(&self, path: &Path) -> bool {
-        let path = path.to_string_lossy().replace(std::path::MAIN_SEPARATOR, "/");
-        let mut ends = path.match_indices('/').map(|(at, _)| path.split_at(at + 1).1).chain([&*path]);
-        ends.any(|end| self.excluded.iter().any(|pattern| pattern.matches(end)))
+    /// Returns [`Found::Excluded`], if that is so.
+    fn exclusion(&self, names: &Names<'_>) -> Option<Found> {
+        let matching = self.excluded.iter().filter(|exclusion| exclusion.matches(names));
+        let by: Vec<String> = matching.map(|exclusion| exclusion.typed.clone()).collect();
+        (!by.is_empty()).then_some(Found::Excluded(by))
     }
 
     /// Looks at all paths before any is shared, so that a problem with one shares nothing.
     pub(crate) fn select(&self, paths: &[PathBuf]) -> Result<(Vec<Source>, Notes), Problem> {
         let (mut sources, mut notes) = (Vec::new(), Notes::default());
         for path in paths {
-            if path.is_file() && self.excludes(path) {
-                notes.excluded.push(path.display().to_string());
-            } else if let Some(error) = path.is_file().then(|| File::open(path).err()).flatten() {
+            // Of a single folder, the user means what is in it.
+            let may_be_excluded = path.is_file() || paths.len() > 1 && path.is_dir() && path.file_name().is_some();
+            let plain = path.components().as_path();
+            let names = Names { path: plain, within: plain, real: &exclusion::real(path) };
+            if let Some(excluded) = self.exclusion(&names).filter(|_| may_be_excluded) {
+                notes.record("".as_ref(), path, &excluded);
+                continue;
+            }
+            secrets::check_outside(path)?;
+            if let Some(error) = path.is_file().then(|| File::open(path).err()).flatten() {
                 if paths.len() == 1 {
                     return Err(unreadable(path)(error));
                 }
@@ -82,26 +91,46 @@ impl Filter {
         Ok((sources, notes))
     }
 
+    /// Refuses an exclusion that has matched nothing. If it is a typo, the file that it means would go out.
+    pub(crate) fn check_used(&self, notes: &Notes) -> Result<(), Problem> {
+        let Some(unused) = self.excluded.iter().find(|exclusion| !notes.used.contains(&exclusion.typed)) else {
+            return Ok(());
+        };
+        let hint = "give one name, path or pattern with each --exclude, or leave it out";
+        Err(Problem::new("usage", format!("--exclude {} matches nothing, so nothing was shared: {hint}", unused.typed)))
+    }
+
     /// Visits the files, folders and links below a folder, by name. Sockets, pipes and devices have no content to share.
     pub(super) fn walk(
         &self,
         folder: &Path,
         visit: &mut impl FnMut(&Path, Found) -> Result<(), Problem>,
     ) -> Result<(), Problem> {
-        check_no_profile(folder)?;
+        self.walk_below(folder, folder, visit)
+    }
+
+    fn walk_below(
+        &self,
+        top: &Path,
+        folder: &Path,
+        visit: &mut impl FnMut(&Path, Found) -> Result<(), Problem>,
+    ) -> Result<(), Problem> {
+        secrets::check_no_profile(folder)?;
+        let real = folder.canonicalize().unwrap_or_else(|_| folder.to_owned());
         let paths = fs::read_dir(folder).and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect());
         let mut paths: Vec<PathBuf> = paths.map_err(unreadable(folder))?;
         paths.sort();
         for path in paths {
-            if self.excludes(&path) {
-                visit(&path, Found::Excluded)?;
+            let (within, name) = (path.strip_prefix(top).unwrap_or(&path), path.file_name().unwrap_or_default());
+            if let Some(excluded) = self.exclusion(&Names { path: &path, within, real: &real.join(name) }) {
+                visit(&path, excluded)?;
                 continue;
             }
             match readable(&path) {
                 Err(error) => visit(&path, Found::Unreadable(error))?,
                 Ok(metadata) if metadata.is_dir() => {
                     visit(&path, Found::Entry(metadata))?;
-                    self.walk(&path, visit)?;
+                    self.walk_below(top, &path, visit)?;
                 }
                 Ok(metadata) if metadata.is_file() || metadata.is_symlink() => visit(&path, Found::Entry(metadata))?,
                 Ok(_) => {}
@@ -127,7 +156,10 @@ impl Notes {
         let within = path.strip_prefix(folder).unwrap_or(path);
         let is_hidden = |name: &std::ffi::OsStr| name.as_encoded_bytes().starts_with(b".");
         match found {
-            Found::Excluded => self.excluded.push(within.display().to_string()),
+            Found::Excluded(by) => {
+                self.excluded.push(within.display().to_string());
+                self.used.extend(by.iter().cloned());
+            }
             Found::Unreadable(error) => self.unreadable.push(format!("{} ({})", path.display(), error.kind())),
             // A hidden folder stands for all that is in it.
             Found::Entry(_) if within.iter().position(is_hidden).is_some_and(|at| at + 1 == within.iter().count()) => {

@@ -1,21 +1,17 @@
 //! What is shared: a file, a folder as one archive, or stdin. Everything here blocks.
-//!
-//! Nothing of a profile is ever shared: it has a key, secrets, and the archive itself while that grows. A profile is known by
-//! its files, so this holds for all of them, wherever they are and whichever process uses them.
 
 use std::collections::VecDeque;
 use std::fs::{self, File, Metadata};
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 
+use super::secrets;
 use super::selection::{Filter, Found, Notes};
 use crate::client::rpc::Problem;
 use crate::photo::{self, PositionFilter};
 
 /// How many bytes of a photo are filtered at once.
 const PART: u64 = 256 << 10;
-/// A key is 64 digits, and perhaps the end of a line.
-const KEY_SIZES: std::ops::RangeInclusive<u64> = 64..=66;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Source {
@@ -34,19 +30,19 @@ pub(crate) struct Source {
 }
 
 impl Source {
-    pub(crate) fn stdin(name: String) -> Self {
-        Self { name, ..Self::default() }
+    pub(crate) fn stdin(name: String) -> Result<Self, Problem> {
+        // On Linux, this leads to the file that the shell has opened.
+        secrets::check_outside("/dev/stdin".as_ref())?;
+        Ok(Self { name, ..Self::default() })
     }
 
-    /// Looks at a path, and records what is left out of a folder.
+    /// Looks at a path outside of all profiles, and records what is left out of a folder.
     pub(super) fn at(path: PathBuf, filter: &Filter, notes: &mut Notes) -> Result<Self, Problem> {
         let metadata = fs::metadata(&path).map_err(unreadable(&path))?;
         #[cfg(unix)]
         if std::os::unix::fs::FileTypeExt::is_char_device(&metadata.file_type()) {
             return Err(Problem::new("unreadable", format!("{} is a device, which may never end", path.display())));
         }
-        // A pipe has no real path.
-        path.canonicalize().iter().flat_map(|real| real.ancestors()).try_for_each(check_no_profile)?;
         // `.` has no name of its own.
         let named =
             if path.file_name().is_some() { path.clone() } else { path.canonicalize().map_err(unreadable(&path))? };
@@ -72,6 +68,7 @@ impl Source {
                 Ok(())
             })?;
         }
+        source.files.iter().try_for_each(|file| secrets::check_no_backup(file))?;
         Ok(source)
     }
 
@@ -102,13 +99,11 @@ impl Source {
 
     pub(super) fn write_to(&self, to: &mut impl Write) -> Result<(), Problem> {
         let Some(path) = &self.path else {
-            return io::copy(&mut self.filtered(io::stdin().lock()), to)
-                .map(drop)
-                .map_err(unreadable("stdin".as_ref()));
+            return copy("stdin".as_ref(), self.filtered(io::stdin().lock()), to);
         };
         let before = fs::metadata(path).map_err(unreadable(path))?;
         if !before.is_dir() {
-            self.open(path).and_then(|mut file| io::copy(&mut file, to)).map_err(unreadable(path))?;
+            copy(path, self.open(path).map_err(unreadable(path))?, to)?;
             return check_unchanged(path, &before);
         }
         let top = Path::new(Path::new(&self.name).file_stem().unwrap_or("folder".as_ref()));
@@ -122,7 +117,7 @@ impl Source {
             let before = &match found {
                 Found::Entry(metadata) => metadata,
                 Found::Unreadable(error) if !self.filter.skips_unreadable => return Err(unreadable(entry)(error)),
-                Found::Unreadable(_) | Found::Excluded => return Ok(()),
+                Found::Unreadable(_) | Found::Excluded(_) => return Ok(()),
             };
             let name = top.join(entry.strip_prefix(path).unwrap_or(entry));
             let appended = if self.without_position && before.is_file() {
@@ -162,32 +157,11 @@ impl<R: Read> Read for WithoutPosition<R> {
     }
 }
 
-/// Refuses an upload that has the name and size of a key, or of a file of this profile. A browser does not tell the path.
-pub(crate) fn check_upload(profile: Option<&Path>, name: &str, size: u64) -> Result<(), Problem> {
-    let mut files = profile.and_then(|profile| fs::read_dir(profile).ok()).into_iter().flatten().flatten();
-    let is_it = |file: fs::DirEntry| file.file_name() == name && file.metadata().is_ok_and(|file| file.len() == size);
-    if (name == "key" && KEY_SIZES.contains(&size)) || files.any(is_it) {
-        return Err(Problem::new(
-            "in-profile",
-            format!("{name} is a file of a profile, with its key and its private rooms"),
-        ));
-    }
-    Ok(())
-}
-
-pub(crate) fn check_no_profile(folder: &Path) -> Result<(), Problem> {
-    let has = |name| folder.join(name).is_file();
-    let is_key = |file: Metadata| file.is_file() && KEY_SIZES.contains(&file.len());
-    let has_key = || fs::metadata(folder.join("key")).is_ok_and(is_key);
-    if !(has_key() && ["lock", "history.sqlite3", "private.cbor"].into_iter().any(has)) {
-        return Ok(());
-    }
-    let why = format!(
-        "{} is a profile, with its key and its private rooms, so nothing was shared: choose something outside of it, or a \
-         folder without it",
-        folder.display()
-    );
-    Err(Problem::new("in-profile", why))
+/// Copies all but a backup. What comes through a pipe cannot be looked at earlier.
+fn copy(name: &Path, mut from: impl Read, to: &mut impl Write) -> Result<(), Problem> {
+    let start = secrets::read_start(&mut from).map_err(unreadable(name))?;
+    secrets::check_start(name.display(), &start)?;
+    io::copy(&mut start.as_slice().chain(from), to).map(drop).map_err(unreadable(name))
 }
 
 fn check_unchanged(path: &Path, before: &Metadata) -> Result<(), Problem> {

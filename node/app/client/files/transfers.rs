@@ -42,12 +42,24 @@ pub(crate) struct Transfers {
     pub(crate) download_dir: Option<PathBuf>,
     /// Whether the user confirms a doubtful share. Otherwise they are only told.
     pub(crate) asks: bool,
+    /// Whether a person types, or a script.
+    pub(crate) is_typed: bool,
 }
 
 impl Default for Transfers {
     fn default() -> Self {
         let (running, stops, shares, leaving, shared, download_dir) = Default::default();
-        Self { running, news: mpsc::channel(MOST), stops, shares, leaving, shared, download_dir, asks: false }
+        Self {
+            running,
+            news: mpsc::channel(MOST),
+            stops,
+            shares,
+            leaving,
+            shared,
+            download_dir,
+            asks: false,
+            is_typed: false,
+        }
     }
 }
 
@@ -136,6 +148,7 @@ impl Transfers {
         Ok(Job {
             stop,
             asks: self.asks,
+            is_typed: self.is_typed,
             room: Room::new(node.clone(), room),
             news: self.news.0.clone(),
             leaving: self.leaving.clone(),
@@ -149,6 +162,7 @@ struct Job {
     news: mpsc::Sender<Report>,
     stop: CancellationToken,
     asks: bool,
+    is_typed: bool,
     leaving: CancellationToken,
     download_dir: Option<PathBuf>,
 }
@@ -169,8 +183,8 @@ impl Job {
 
     async fn share(&self, text: String, reports: &mut Vec<Report>) -> Result<(), Problem> {
         let line = format!("/share {text}");
-        let asks = self.asks;
-        let (plan, warnings) = self.read_disk(move || Plan::read(&text, asks)).await?;
+        let (asks, is_typed) = (self.asks, self.is_typed);
+        let (plan, warnings) = self.read_disk(move || Plan::read(&text, asks, is_typed)).await?;
         if asks && !warnings.lines.is_empty() {
             reports.push(Report::Question(plan.question(warnings, &self.room).await?.holding(line).into()));
             return Ok(());
@@ -207,9 +221,14 @@ impl Job {
 
     async fn get(&self, text: String) -> Result<(), Problem> {
         let typed = find::among(&self.room, move |files| files.read(&text)).await?;
-        let folder = typed.folder.or_else(|| self.download_dir.clone());
-        let folder = blocking(move || Ok(folder.unwrap_or_else(downloads::folder))).await?;
-        let mut batch = Batch::new(typed.wanted, Target::Folder(folder), typed.extracts)?;
+        let usual = self.download_dir.clone();
+        let target = blocking(move || match typed.folder {
+            // `./new.txt` is the new name of one file.
+            Some(path) if path.extension().is_some() => Target::at(path),
+            folder => Ok(Target::Folder(folder.or(usual).unwrap_or_else(downloads::folder))),
+        })
+        .await?;
+        let mut batch = Batch::new(typed.wanted, target, typed.extracts)?;
         while let Some(file) = batch.next_file() {
             for report in self.save(&mut batch, file).await? {
                 // The receiver lives as long as this job.
@@ -221,7 +240,8 @@ impl Job {
 
     async fn save(&self, batch: &mut Batch, file: SharedFile) -> Result<Vec<Report>, Problem> {
         let room = self.room.name().clone();
-        let mut untold = Some(Report::File(FileReport::NoHolder { room, file: file.clone() }.into()));
+        let mut untold =
+            (!batch.is_told(&file)).then(|| Report::File(FileReport::NoHolder { room, file: file.clone() }.into()));
         let progress = |progress| match progress {
             Progress::NoHolder if self.leaving.is_cancelled() => {
                 let why = format!("nobody who holds {} is online, so it is not saved; /get it later", file.name);

@@ -10,8 +10,12 @@ use crate::tui::input::completion::Completion;
 impl App {
     /// Carries out a command, for the selected line if it names no file.
     pub(super) fn file_command(&mut self, mut action: Action) {
+        let names_no_file = |text: &str| {
+            let rest = text.strip_prefix("--extract").unwrap_or(text);
+            rest.is_empty() || paths::is_place(rest)
+        };
         if let (Action::Get(which) | Action::Cancel(which), Some(room)) = (&mut action, self.room_mut())
-            && matches!(which.as_deref(), None | Some("--extract"))
+            && which.as_deref().is_none_or(names_no_file)
             && let Some(selected) = room.selected.take()
         {
             if room.transcript.entries().get(&selected).and_then(|line| line.body.file()).is_none() {

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use clap::Args;
 use distchat_node::{FileState, RoomName, SharedFile};
+use futures::FutureExt;
 use tokio::sync::Notify;
 
 use super::{Bars, mention};
@@ -79,7 +80,7 @@ impl Get {
         is_quiet: bool,
     ) -> Result<(), Failure> {
         let no_holder = Notify::new();
-        let (mut bars, mut is_told) = (Bars::new(&file.name, Some(file.size)), false);
+        let (mut bars, mut is_told) = (Bars::new(&file.name, Some(file.size)), is_quiet || batch.is_told(&file));
         let show = |progress| {
             match progress {
                 Progress::Fetching(FileState::Fetching { done, .. }) => bars.show("fetching", Some(done)),
@@ -92,18 +93,23 @@ impl Get {
             }
             Ok(())
         };
+        let waiting = || FileReport::NoHolder { room: self.target.clone(), file: file.clone() };
         let mut getting = Box::pin(batch.save(room, &file, show));
         let saved = loop {
             tokio::select! {
                 saved = &mut getting => break saved,
-                () = no_holder.notified(), if !is_told && !is_quiet => {
-                    mention(context, FileReport::NoHolder { room: self.target.clone(), file: file.clone() }).await?;
+                () = no_holder.notified(), if !is_told => {
+                    mention(context, waiting()).await?;
                     is_told = true;
                 }
             }
         };
         drop(getting);
         drop(bars);
+        // A file that is put off ends its turn at once.
+        if !is_told && no_holder.notified().now_or_never().is_some() {
+            mention(context, waiting()).await?;
+        }
         let reports =
             saved.map_err(|problem| if problem.code == "unread" { Failure::unread() } else { problem.into() })?;
         for report in reports {

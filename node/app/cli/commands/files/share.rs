@@ -43,7 +43,7 @@ pub(crate) struct Share {
     #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
     caption: String,
 
-    /// Leave out the files and folders with this name or pattern, such as .git or '*.log'; may be repeated
+    /// Leave out the files and folders with this name, path or pattern, such as .git or '*.log'; may be repeated
     #[arg(long, value_name = "PATTERN")]
     exclude: Vec<String>,
 
@@ -90,7 +90,9 @@ impl Share {
 
     /// Returns the sources, and what the user should know about them. Blocks.
     fn checked_sources(self) -> Result<(Vec<Source>, Vec<String>), Problem> {
-        let (sources, notes) = self.sources()?;
+        let filter = Filter::new(&self.exclude, self.skip_unreadable)?;
+        let (sources, notes) = self.sources(&filter)?;
+        filter.check_used(&notes)?;
         let mut warnings = notes.notices();
         for source in &sources {
             if !self.remove_position && source.positions()? > 0 {
@@ -102,18 +104,17 @@ impl Share {
     }
 
     /// Looks at all paths first, so that a typo shares nothing. Blocks.
-    fn sources(&self) -> Result<(Vec<Source>, Notes), Problem> {
-        let mut filter = Filter { excluded: Vec::new(), skips_unreadable: self.skip_unreadable };
-        self.exclude.iter().try_for_each(|pattern| filter.exclude(pattern))?;
-        // The shells of Windows leave patterns to the program.
-        let paths = self.paths.iter().cloned().map(selection::expand).collect::<Result<Vec<_>, _>>()?.concat();
+    fn sources(&self, filter: &Filter) -> Result<(Vec<Source>, Notes), Problem> {
+        // The shells of Windows leave patterns to the program. Any other has found that nothing matches.
+        let expand = |path| if cfg!(windows) { selection::expand(path) } else { Ok(vec![path]) };
+        let paths = self.paths.iter().cloned().map(expand).collect::<Result<Vec<_>, _>>()?.concat();
         let is_stdin = |path: &PathBuf| path.as_os_str() == "-";
         match (&self.file_name, &paths[..]) {
             (Some(name), [path]) if !is_stdin(path) => {
                 let (sources, notes) = filter.select(&paths)?;
                 Ok((sources.into_iter().map(|source| source.named(name.clone())).collect(), notes))
             }
-            (Some(name), [] | [_]) => Ok((vec![Source::stdin(name.clone())], Notes::default())),
+            (Some(name), [] | [_]) => Ok((vec![Source::stdin(name.clone())?], Notes::default())),
             (Some(_), _) => Err(Problem::new("usage", "--as names one file, and several are given")),
             (None, paths) if paths.iter().any(is_stdin) => {
                 Err(Problem::new("usage", "stdin needs a name: give --as NAME"))
