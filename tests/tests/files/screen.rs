@@ -57,3 +57,17 @@ fn line_shows_the_fetch_which_can_be_cancelled() {
     eventually("it is saved", || names(&saved) == ["image.iso"]);
     assert!(fs::read(saved.join("image.iso")).unwrap() == content(LARGE));
 }
+
+#[test]
+fn selected_file_is_saved_into_a_folder() {
+    let launch = Machine::loopback().chat("ann").room("general");
+    let (to, ann) = (folder(&launch, "in"), sit(launch.clone(), SIZE));
+    for name in ["older", "newest"] {
+        share(&launch, "general", name, 1000);
+        ann.wait_text(&format!("[file] {name}"));
+    }
+    // Ctrl-Up, twice.
+    ann.send_bytes(b"\x1b[1;5A\x1b[1;5A");
+    enter(&ann, &format!("/get {}", to.display()));
+    eventually("it is saved", || names(&to) == ["older"]);
+}

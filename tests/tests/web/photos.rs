@@ -1,4 +1,4 @@
-//! Photos with a GPS position.
+//! Uploads that tell too much: photos with a GPS position, and backups.
 
 use distchat_tests::{Machine, skip};
 
@@ -36,4 +36,15 @@ fn photo_of_a_guest_always_loses_its_position() {
     let target = "POST /file?room=general&name=photo.jpg&remove_position=false";
     assert_eq!(request_with(address, target, &[&guest, &length], &with).0, 204);
     assert!(fetched(&launch, "photo.jpg") == without);
+}
+
+#[test]
+fn backup_is_refused_under_any_name() {
+    let server = Server::on_loopback(Machine::loopback().chat("ann"));
+    let (address, code) = parts(&server.guest_url);
+    let guest = cookie(request(address, &format!("POST /join?code={code}&name=Cem"), &[]));
+    let start = b"distchat-backup.json\0\0\0\0";
+    let length = format!("Content-Length: {}", start.len());
+    let (_, response) = request_with(address, "POST /file?room=general&name=photo.jpg", &[&guest, &length], start);
+    assert!(response.contains("is a backup of a profile"), "{response}");
 }
