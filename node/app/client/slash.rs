@@ -4,6 +4,7 @@ use std::borrow::Cow;
 
 use distchat_node::{Key, Line, Multiaddr, Page, Post, RoomName, Trust};
 
+use super::private::invitees::Invitees;
 use super::{
     address, emoji, files, homes,
     private::{Action, secret},
@@ -103,7 +104,7 @@ pub(crate) const COMMANDS: &[Slash] = &[
         Ok(Command::Private(Action::Create(room(arg.given("a label")?)?)))
     }),
     slash("/invite [WHO...]", "invite to this private room, or show the invitation", |arg| {
-        Ok(Command::Private(Action::Invite(arg.optional().map(Into::into))))
+        Ok(Command::Private(Action::Invite(arg.optional().map(|text| Invitees::Typed(text.into())))))
     }),
     slash("/accept [WHO]", "accept an invitation or a request; or paste one", |arg| {
         Ok(Command::Private(Action::Accept(arg.optional().map(|text| text.to_owned().into()))))

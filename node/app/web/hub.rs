@@ -120,6 +120,7 @@ pub(super) async fn run(web: &Web, mut events: Events) {
                 }
                 Notification::Update(Update::Line { room, change }) => rooms.entry(room).or_default().push(change),
                 Notification::Update(Update::Replaced { room, .. }) => {
+                    web.hub.push(Audience::Owner, &Push::Inbox);
                     rooms.entry(room).or_default().push(Change::Reload)
                 }
                 Notification::Back | Notification::Update(Update::Event(Event::Lagged { .. })) => {

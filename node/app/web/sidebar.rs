@@ -31,6 +31,13 @@ pub(super) struct Position {
     mentions: u64,
 }
 
+/// The other author of a conversation.
+#[derive(Serialize)]
+pub(super) struct Partner {
+    room: RoomName,
+    author: AuthorId,
+}
+
 operations! {
     impl Caller, without stubs;
 
@@ -44,6 +51,12 @@ operations! {
         };
         let members = room.members(MEMBERS).await?.into_iter().map(shown).collect();
         Ok(About { topic: room.topic().await?.map(|topic| escaped(&topic.text)), members })
+    }
+
+    #[operation("partners", Read, page = Owner)]
+    fn partners(&self) -> Vec<Partner> {
+        let contacts = self.web.node.contacts().await?;
+        Ok(contacts.into_iter().map(|contact| Partner { room: contact.room, author: contact.author }).collect())
     }
 
     /// Moves the reading position forwards to `up_to`, and counts the lines behind it.

@@ -1,6 +1,6 @@
 //! What the user enters on the page. It is parsed, checked and carried out as in the other front ends.
 
-use distchat_node::{Page, Post, PostToken, RoomName};
+use distchat_node::{AuthorId, Page, Post, PostToken, RoomName};
 use serde::{Deserialize, Serialize};
 
 use super::access::forbidden;
@@ -54,7 +54,8 @@ pub(super) struct Question {
 operations! {
     impl Caller, without stubs;
 
-    /// `again` says that an earlier attempt with this token may have arrived.
+    /// `again` says that an earlier attempt with this token may have arrived. `partner` is whom the user has meant by a
+    /// conversation's alias.
     #[operation("submit", Once, page = Guests)]
     fn submit(
         &self,
@@ -63,6 +64,7 @@ operations! {
         token: Option<PostToken>,
         #[serde(default)] again: bool,
         answer: Option<String>,
+        partner: Option<AuthorId>,
     ) -> Output {
         let (line, read) = match input {
             Input::Line(line) => (line.clone(), read(emoji::expand(&line))),
@@ -71,6 +73,12 @@ operations! {
         if self.user.guest().is_some() {
             // Before any question, which may name the host's private rooms.
             check_for_guest(read.as_ref().map_err(Problem::clone)?)?;
+        }
+        if let (Some(room), Some(partner), None) = (&room, partner, self.user.guest())
+            && !self.web.node.contacts().await?.iter().any(|it| it.room == *room && it.author == partner)
+        {
+            let why = format!("{room} has stopped meaning the key {}: check your text before you send it", partner.short());
+            return Err(Problem::new("rebound", why));
         }
         let (mut command, mut gives_back) = (read, false);
         if let Some(mut asked) = question::about_line(&self.web.node, &line, command.as_ref().ok(), room.as_ref()).await {

@@ -54,7 +54,7 @@ fn several_are_invited_at_once_or_nobody() {
     team(&[&ann]);
     let refusal = ann.ask("/invite bob nobdy", "error");
     assert!(refusal["message"].as_str().unwrap().starts_with("nobody was invited: nobody is known as nobdy"));
-    for (number, names) in ["bob lab-two @bob", "lab two, bob", "lab two"].into_iter().enumerate() {
+    for (number, names) in ["bob @lab-two @bob", "lab two, bob", "lab two"].into_iter().enumerate() {
         ann.ask(&format!("/private room{number}"), "joined");
         ann.ask(&format!("/invite {names}"), "invitation_sent");
     }

@@ -4,6 +4,7 @@ mod direct;
 mod edits;
 mod inviting;
 mod mailed;
+mod naming;
 mod reinstall;
 mod removal;
 mod requests;

@@ -49,7 +49,7 @@ fn command_in_the_warning_moves_the_name_but_not_the_trust() {
 
     // A repetition changes nothing, and a mistake can be undone.
     assert_eq!(ann.ask(&format!("/rebind bob {new}"), "rebound")["old"], serde_json::Value::Null);
-    assert_eq!(ann.ask(&format!("/rebind bob {old}"), "rebound")["contact"]["trust"], "verified");
+    assert_eq!(ann.ask(&format!("/rebind bob bob-{old}"), "rebound")["contact"]["trust"], "verified");
     assert_eq!(texts(ann.launch(), "dm/bob"), ["before", "lost"]);
     assert_eq!(texts(ann.launch(), &format!("dm/bob-{new}")), ["after", "again"]);
 }
@@ -109,4 +109,43 @@ fn page_offers_to_move_the_name_and_to_choose_among_invitations() {
         await card('board').waitFor({state: 'detached'}); await card('team').getByText('Accept').click();
         await page.locator('#room-name').getByText('p/team').waitFor(); await card('party').waitFor()",
     );
+}
+
+#[test]
+fn page_gives_back_what_waited_for_the_old_key_and_follows_the_new_one() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let (chat, bob, [old, new]) = reinstalled(&machine);
+    bob.send("/msg ann it is me");
+    wait_event(&chat, "request");
+    let server = Server::start(machine.chat("ann"), &["--port", "0"]);
+    let mut ann = Browser::open(&machine, &server.url, (1280, 800));
+    // While `page.isCut`, the page has no connection, and so misses the change.
+    ann.run(
+        "await page.waitForSelector('#text');
+        await page.routeWebSocket(/socket/, (own) => page.isCut ? own.close() : (page.own = own).connectToServer());
+        await page.reload(); await page.locator('#inbox .card').waitFor();
+        page.enter = async (room) => {
+            await say(`/join ${room}`); await page.locator('#room-name').getByText(room, {exact: true}).waitFor();
+        };
+        await page.enter('dm/bob'); await line('before').waitFor();
+        page.isCut = true; await page.own.close(); await page.locator('#offline').waitFor();
+        await say('for the old key'); await say('this too')",
+    );
+    run(chat.launch(), &["rebind", "bob", &new]);
+    ann.run(&format!(
+        "page.isCut = false; await page.getByText('the old one has dm/bob-{old}').waitFor();
+        await page.waitForFunction(() => text.value === 'for the old key\\nthis too');
+        await say('on purpose'); await line('on purpose').waitFor();
+        await page.enter('dm/bob-{old}'); await page.fill('#text', 'a draft')"
+    ));
+    assert_eq!(texts(chat.launch(), "dm/bob"), ["it is me", "on purpose"]);
+    run(chat.launch(), &["rebind", "bob", &old]);
+    ann.run(&format!(
+        "await page.getByText('the old one has dm/bob-{new}').waitFor(); await line('before').waitFor();
+        await page.locator('#room-name').getByText('dm/bob', {{exact: true}}).waitFor();
+        await page.waitForFunction(() => text.value === 'a draft')"
+    ));
 }

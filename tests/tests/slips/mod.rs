@@ -19,7 +19,7 @@ const WIDE: (u16, u16) = (200, 30);
 
 /// Selects an answer of the open question, which must have it.
 #[track_caller]
-fn answer(terminal: &Terminal, label: &str) {
+pub(crate) fn answer(terminal: &Terminal, label: &str) {
     let screen = terminal.wait("the question", |screen| screen.contains(label) && screen.contains("Esc cancels"));
     let rows = screen.find(label).unwrap().1 - screen.find("› cancel").unwrap().1;
     (0..rows).for_each(|_| terminal.key(Key::Down));

@@ -1,38 +1,10 @@
-//! Invitations that travel in conversations: sending them, and choosing which to accept or decline.
+//! Invitations that travel in conversations: choosing which to accept or decline.
 
-use distchat_node::{Contact, Invitation, PrivateError, RoomName, Secret, Standing};
+use distchat_node::{Contact, Invitation, PrivateError, RoomName, Secret};
 
 use super::report::Private;
-use super::{addressee, allow, requests};
+use super::{allow, is_key, requests};
 use crate::client::rpc::{Client, Problem};
-
-/// Invites people. If one of the names is wrong, nobody is invited.
-pub(super) async fn send(node: &Client, room: &RoomName, names: &str) -> Result<Vec<Private>, Problem> {
-    let (mut reports, mut people, mut texts) = (Vec::new(), Vec::<Contact>::new(), vec![names]);
-    while let Some(text) = texts.pop() {
-        // A name may have spaces and commas in it, so a text is divided only if nobody is called so.
-        let parts: Vec<&str> =
-            if text.contains(',') { text.split(',').collect() } else { text.split_whitespace().collect() };
-        match addressee(node, text, &mut reports).await {
-            Ok(to) if to.standing == Standing::Blocked => return Err(PrivateError::Blocked(to.room).into()),
-            Ok(to) if people.iter().any(|other| other.author == to.author) => {}
-            Ok(to) => people.push(to),
-            Err(problem) if problem.code == "unknown-person" && parts.len() > 1 => {
-                texts.extend(parts.into_iter().rev().map(str::trim).filter(|part| !part.is_empty()));
-            }
-            Err(problem) if text == names => return Err(problem),
-            Err(problem) => return Err(Problem { message: format!("nobody was invited: {problem}"), ..problem }),
-        }
-    }
-    if people.is_empty() {
-        return Err(Problem::new("usage", "nobody was invited: give names or keys"));
-    }
-    for to in people {
-        node.invite(room.clone(), to.author).await?;
-        reports.push(Private::InvitationSent { room: room.clone(), to });
-    }
-    Ok(reports)
-}
 
 /// Accepts what `which` selects. Of one person's invitations, that is the newest.
 pub(super) async fn accept(
@@ -126,5 +98,26 @@ async fn sender(node: &Client, who: &str) -> Result<RoomName, Problem> {
         let why = format!("{}; if one was sent to you, `contacts` lists from whom", PrivateError::Invitation);
         if problem.code == "ambiguous-person" { problem } else { Problem::new(PrivateError::Invitation.code(), why) }
     };
-    node.contact(who.to_owned()).await.map(|contact| contact.room).map_err(unknown)
+    match node.find_contact(who.to_owned()).await {
+        Err(problem) if problem.code == "node-too-old" => released_sender(node, who).await.map_err(unknown),
+        found => found.map(|contact| contact.room).map_err(unknown),
+    }
+}
+
+/// A released node makes a contact of whomever it looks up, so this goes by its lists.
+async fn released_sender(node: &Client, who: &str) -> Result<RoomName, Problem> {
+    let name = who.trim_start_matches('@').trim_start_matches("dm/").replace(' ', "-").to_lowercase();
+    let (mut contacts, invitations) = (node.contacts().await?, node.invitations().await?);
+    if let Some(contact) = contacts.iter().find(|contact| contact.room.label() == name) {
+        return Ok(contact.room.clone());
+    }
+    let has_nick =
+        |it: &&Invitation| it.from.nick.as_ref().is_some_and(|it| it.replace(' ', "-").to_lowercase() == name);
+    let called: Vec<_> = invitations.iter().filter(has_nick).map(|it| it.from.author).collect();
+    contacts.retain(|it| called.contains(&it.author) || (is_key(&name) && it.author.to_string().starts_with(&name)));
+    match &contacts[..] {
+        [] => Err(PrivateError::Invitation.into()),
+        [contact] => Ok(contact.room.clone()),
+        _ => Err(PrivateError::Ambiguous { who: name, authors: contacts.iter().map(|it| it.author).collect() }.into()),
+    }
 }

@@ -1,6 +1,7 @@
 //! What users do with private rooms and conversations, in a chat or with a command.
 
 mod invitations;
+pub(crate) mod invitees;
 mod mail;
 pub(crate) mod report;
 pub(crate) mod secret;
@@ -11,6 +12,7 @@ use distchat_node::{
     AuthorId, Contact, Invitation, Member, Person, Post, PrivateError, RoomName, Secret, Standing, Trust, safety_code,
 };
 
+use self::invitees::Invitees;
 use self::report::Private;
 use super::clock;
 use super::rpc::{Client, Problem};
@@ -23,8 +25,8 @@ const MEMBERS: usize = 10_000;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Action {
     Create(RoomName),
-    /// Send the invitation to the people with these names, or else show it.
-    Invite(Option<String>),
+    /// Send the invitation to these people, or else show it.
+    Invite(Option<Invitees>),
     /// Accept an invitation that is given whole, or the invitation or request that a name or label selects.
     Accept(Option<Secret<String>>),
     /// Decline the invitation that a name or label selects.
@@ -67,7 +69,7 @@ pub(crate) async fn run(node: &Client, current: Option<&RoomName>, action: Actio
             Private::Invitation { full_name: node.full_name(&room).await?, room }
         }
         Action::Invite(Some(who)) => {
-            return invitations::send(node, room()?, &who).await;
+            return invitees::invite(node, room()?, who).await;
         }
         Action::Accept(Some(invitation)) if secret::is_meant(invitation.expose()) => {
             let found = secret::find(invitation.expose()).and_then(|found| found.room);
@@ -137,16 +139,28 @@ async fn allow(node: &Client, author: AuthorId) -> Result<Private, Problem> {
 }
 
 async fn rebind(node: &Client, name: String, key: String) -> Result<Private, Problem> {
-    let (new, label) = (node.contact(key).await?, RoomName::direct(&name.replace(' ', "-")).ok());
-    let old = node.contacts().await?.into_iter().find(|contact| Some(&contact.room) == label.as_ref());
-    if let Some(old) = old.as_ref().filter(|old| report::nick(old) != old.room.label()) {
+    let (contacts, label) = (node.contacts().await?, RoomName::direct(&name.replace(' ', "-")).ok());
+    let old = contacts.iter().find(|contact| Some(&contact.room) == label.as_ref());
+    if let Some(old) = old.filter(|old| report::nick(old) != old.room.label()) {
         let command = format!("rebind {} {}", report::nick(old), old.author.short());
         return Err(Problem::new("usage", format!("the plain name comes first, and then the key: `{command}`")));
     }
+    // Anybody can take a nick, so only digits count, alone or at the end of an alias.
+    let digits = key.rsplit(['-', '/', '@']).next().unwrap_or_default().to_ascii_lowercase();
+    let new = if is_key(&digits) { Some(node.find_person(key).await?) } else { None };
+    let Some(new) = new.filter(|new| new.author.to_string().starts_with(&digits)) else {
+        return Err(Problem::new("usage", "a name is no key: give at least the first 8 digits of the new key"));
+    };
     let contact = node.rebind(name, new.author).await?;
-    let is_old = |it: &Contact| it.author != new.author && old.as_ref().is_some_and(|old| old.author == it.author);
+    let was = contacts.iter().find(|it| it.author == new.author).unwrap_or(&contact).room.clone();
+    let is_old = |it: &Contact| it.author != new.author && old.is_some_and(|old| old.author == it.author);
     let old = node.contacts().await?.into_iter().find(is_old).map(|old| old.room);
-    Ok(Private::Rebound { contact, was: new.room, old })
+    Ok(Private::Rebound { contact, was, old })
+}
+
+/// Whether a text has enough digits to stand for a key.
+fn is_key(text: &str) -> bool {
+    text.len() >= 8 && text.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
 /// Returns what a user who has joined a room should know. `run` is what stands before a command's name.

@@ -8,7 +8,7 @@ import { Remembered, attempt, byId, h, sleep, toast } from "./dom.js";
 import { toggleReaction } from "./line.js";
 import { mentions } from "./markup.js";
 import { notify } from "./notify.js";
-import { Outbox, submit } from "./outbox.js";
+import { Outbox, Partners, submit } from "./outbox.js";
 import { Positions, showInbox, showMembers, showRooms } from "./sidebar.js";
 import { Transcript } from "./transcript.js";
 
@@ -33,6 +33,7 @@ export class Chat {
   /** What only this tab remembers. */
   #tab;
   #positions;
+  #partners;
   #outbox;
   #composer;
   /** @type {Transcript | null} */
@@ -48,7 +49,11 @@ export class Chat {
       send: (input) => this.#outbox.add(this.room, input),
       lastOwn: () => this.#transcript?.visible.findLast((line) => line.author === state.me && !line.deleted),
     });
-    this.#outbox = new Outbox(state.me, {
+    this.#partners = new Partners(this.#remembered, (from, to) => {
+      this.#composer.carryOver(from, to);
+      if (this.room === from) this.open(to);
+    });
+    this.#outbox = new Outbox(state.me, this.#partners, {
       giveBack: (room, text) => this.#composer.giveBack(room, text),
       done: ({ room, input }, output) => {
         if (output.entered) this.#composer.carryOver(room ?? "", output.entered);
@@ -103,6 +108,7 @@ export class Chat {
   }
 
   async #showWaiting() {
+    await this.#partners.refresh();
     await showInbox(this.command, (room) => (this.open(room), this.command("/accept", room)));
     // In a room that others hold this node back from, the answer takes seconds.
     void showAlerts(() => this.room, this.command).catch(tryLater);
@@ -117,12 +123,19 @@ export class Chat {
     else if (push.push === "notice") toast(push.text, true);
     else if (push.push === "inbox") void this.#showWaiting().catch(tryLater);
     else if (push.push === "position") this.#positions.stale.add(push.room);
-    else if (push.push === "left" && push.room === this.room) (this.open(""), toast(`You have left ${push.room}.`));
+    else if (push.push === "left" && push.room === this.room) void this.#leave(push.room);
     else if (push.push === "reload") {
       for (const { name } of push.room ? [{ name: push.room }] : this.#state.rooms) this.#positions.stale.add(name);
       if ((push.room ?? this.room) === this.room) this.#transcript?.reload();
       if (!push.room && !this.#state.guest) this.receive({ push: "inbox" });
     }
+  }
+
+  /** @param {string} room */
+  async #leave(room) {
+    // A conversation may only have got another alias.
+    if (this.#partners.authorOf(room)) await this.#partners.refresh().catch(tryLater);
+    if (room === this.room) (this.open(""), toast(`You have left ${room}.`));
   }
 
   /** @param {string} name */

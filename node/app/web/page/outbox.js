@@ -1,13 +1,14 @@
 // Sends the user's input in order, each post exactly once, also over a lost connection, a restart of the node and a reload.
 //
 // The invariant: no typed line goes to a room that an earlier one has left, or has failed to leave. The user gets it back.
+// Nor does it go to a key that has got the conversation's alias since.
 
 import { hasSecret } from "./composer.js";
-import { Problem, call, isConnected } from "./connection.js";
+import { Problem, call, isConnected, tryLater } from "./connection.js";
 import { choose } from "./dialogs.js";
 import { Remembered, byId, h, messageOf, sleep, toast } from "./dom.js";
 
-/** @import { Input, Operations, Output, Post } from "./types.js" */
+/** @import { Input, Operations, Output, Partner, Post } from "./types.js" */
 /** @typedef {Operations["submit"]["takes"]} Item */
 
 const MAX_ITEMS = 100;
@@ -39,8 +40,58 @@ export async function submit(item, again = false) {
   return item.answer === null ? null : submit(item, again);
 }
 
+/** Whom each conversation's alias means. A rebind changes that, also while the page is closed or has no connection. */
+export class Partners {
+  #remembered;
+  #renamed;
+  /** @type {Partner[]} */
+  #known;
+
+  /**
+   * @param {Remembered} remembered
+   * @param {(from: string, to: string) => void} renamed Is told when an alias has gone, and its conversation has another.
+   */
+  constructor(remembered, renamed) {
+    this.#remembered = remembered;
+    this.#renamed = renamed;
+    this.#known = JSON.parse(remembered.get("partners") || "[]");
+  }
+
+  /** @type {(room: string) => string | undefined} */
+  authorOf(room) {
+    return this.#known.find((partner) => partner.room === room)?.author;
+  }
+
+  /**
+   * Returns the alias under which the user finds what was typed in `room` for `author`.
+   * @type {(room: string, author: string | null | undefined) => string}
+   */
+  listed(room, author) {
+    return this.authorOf(room) ? room : (this.#aliasOf(author) ?? room);
+  }
+
+  /** @type {(author: string | null | undefined) => string | undefined} */
+  #aliasOf(author) {
+    return this.#known.find((partner) => partner.author === author)?.room;
+  }
+
+  async refresh() {
+    const current = await call("partners");
+    const before = this.#known;
+    this.#known = current;
+    this.#remembered.set("partners", JSON.stringify(current));
+    for (const { room, author } of before) {
+      const [holder, alias] = [this.authorOf(room), this.#aliasOf(author)];
+      if (!alias || alias === room) continue;
+      if (holder) toast(`${room} goes to another key from here on; the old one has ${alias}`, true);
+      else this.#renamed(room, alias);
+    }
+  }
+}
+
 export class Outbox {
   #remembered;
+  #partners;
   #chat;
   /** @type {Item[]} */
   #items;
@@ -48,10 +99,12 @@ export class Outbox {
 
   /**
    * @param {string} me
+   * @param {Partners} partners
    * @param {{giveBack: (room: string, text: string) => void, done: (item: Item, output: Output) => void}} chat
    */
-  constructor(me, chat) {
+  constructor(me, partners, chat) {
     this.#remembered = new Remembered(me, "sessionStorage");
+    this.#partners = partners;
     this.#chat = chat;
     this.#items = JSON.parse(this.#remembered.get("outbox") || "[]").map(upgrade);
     void this.#send();
@@ -60,7 +113,7 @@ export class Outbox {
   /** @type {(room: string, input: Input) => void} */
   add(room, input) {
     const token = [...crypto.getRandomValues(new Uint8Array(16))].map((byte) => byte.toString(16).padStart(2, "0"));
-    const item = { room: room || null, input, token: token.join("") };
+    const item = { room: room || null, input, token: token.join(""), partner: this.#partners.authorOf(room) ?? null };
     if (this.#items.length >= MAX_ITEMS) {
       this.#chat.giveBack(room, textOf(item));
       return toast(`${MAX_ITEMS} messages wait to be sent, which is the limit.`, true);
@@ -99,6 +152,7 @@ export class Outbox {
     } catch (error) {
       const code = error instanceof Problem ? error.code : "";
       if (UNCERTAIN.includes(code)) return "later";
+      if (code === "rebound") await this.#partners.refresh().catch(tryLater);
       toast(messageOf(error), true);
       item.again = again;
       return code === "rate-limit" ? "later" : null;
@@ -115,7 +169,8 @@ export class Outbox {
     const held = this.#items.filter((each) => (each === item ? !isDone : isBehind(each)));
     this.#items = this.#items.filter((each) => each !== item && !held.includes(each));
     this.#changed();
-    if (held.length) this.#chat.giveBack(item.room ?? "", held.map(textOf).filter(Boolean).join("\n"));
+    const room = this.#partners.listed(item.room ?? "", item.partner);
+    if (held.length) this.#chat.giveBack(room, held.map(textOf).filter(Boolean).join("\n"));
     if (output) this.#chat.done(item, output);
   }
 }

@@ -12,13 +12,14 @@ export interface Operations {
   "keep-held": { takes: { room: string }; returns: null };
   "lines": { takes: { room: string; before?: string | null; after?: string | null }; returns: Lines };
   "network": { takes: { room: string }; returns: Network };
+  "partners": { takes: {}; returns: Partner[] };
   "position": { takes: { room: string; up_to?: string | null }; returns: Position };
   "refresh": { takes: { room: string; keys: string[] }; returns: Line[] };
   "remove-guest": { takes: { author: string }; returns: null };
   "renew-code": { takes: {}; returns: null };
   "restart": { takes: { room: string }; returns: null };
   "search": { takes: { words: string }; returns: Found };
-  "submit": { takes: { room?: string | null; input: Input; token?: string | null; again?: boolean; answer?: string | null }; returns: Output };
+  "submit": { takes: { room?: string | null; input: Input; token?: string | null; again?: boolean; answer?: string | null; partner?: string | null }; returns: Output };
 }
 
 export type About = { topic: string | null; members: Member[] };
@@ -37,6 +38,7 @@ export type ListedGuest = { author: string; name: string; online: boolean };
 export type Member = { author: string; nick: string; ambiguous: boolean; online: boolean; guest: boolean };
 export type Network = { peers: Peer[]; statistics: Statistics; messages: number; fingerprint: string; state: RoomState };
 export type Output = { question: Question | null; gives_back: boolean; posted: string | null; entered: string | null; left: boolean; data: string[]; hits: Hit[]; notices: string[] };
+export type Partner = { room: string; author: string };
 export type Peer = { id: string; nick: string | null; address: string; state: PeerState };
 export type PeerState = "elsewhere" | "equal" | "current" | "unconfirmed";
 export type Position = { read: string | null; unread: number; mentions: number };

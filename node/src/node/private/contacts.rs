@@ -6,13 +6,13 @@ use distchat_crdt::{AuthorId, RoomName};
 
 use super::{
     directory::{Entries, Entry, Partner},
-    people::{alias_for, is_key},
+    people::{People, alias_for, is_key},
 };
 use crate::model::guest::GuestId;
 use crate::{
     model::{
         error::RoomError,
-        private::{Contact, PrivateError, Standing, Trust},
+        private::{Contact, Person, PrivateError, Standing, Trust},
         update::Update,
     },
     node::Node,
@@ -22,6 +22,13 @@ use crate::{
 /// How many requests may wait before strangers are refused, and before authors of common rooms are.
 const STRANGERS: usize = 32;
 const REQUESTS: usize = 128;
+
+#[derive(PartialEq)]
+enum FoundBy {
+    AliasOrKey,
+    NickInRoom,
+    NickInConversation,
+}
 
 impl Node {
     /// The other authors of this profile's conversations, by alias.
@@ -36,42 +43,72 @@ impl Node {
     /// # Errors
     /// If nobody fits or several do, the key is not valid, or the contact cannot be saved.
     pub async fn contact(&self, who: &str) -> Result<Contact, PrivateError> {
-        let who = who.trim().trim_start_matches('@');
-        let who = who.strip_prefix("dm/").unwrap_or(who);
-        let (directory, everybody) = (&self.0.private.directory, self.people(None).await?);
-        let colleagues = everybody.in_rooms();
-        let nick = alias_for(who);
-        let alias = nick.clone().or_else(|| RoomName::direct(who).ok());
-        let mut contact = match alias.and_then(|alias| directory.read().contact_called(&alias)) {
-            Some(contact) => contact,
-            None if is_key(who) => {
-                let contacts = self.contacts().into_iter().map(|contact| contact.author);
-                let known = everybody.authors().chain(contacts).chain(self.0.shared.pins.authors());
-                let digits = who.to_ascii_lowercase();
-                let fitting =
-                    known.chain(AuthorId::from_hex(who)).filter(|author| author.to_string().starts_with(&digits));
-                self.add_contact(the_one(who, fitting.collect())?, Standing::Accepted).await?
-            }
-            None => {
-                let called =
-                    [&colleagues, &everybody].into_iter().filter_map(|people| Some(people.called(nick.as_ref()?)));
-                let mut called = called.into_iter().find(|authors| !authors.is_empty()).unwrap_or_default();
-                if called.len() > 1 {
-                    called.remove(&self.author());
-                }
-                let contact = self.add_contact(the_one(who, called)?, Standing::Accepted).await?;
-                if nick.as_ref() != Some(&contact.room) {
-                    self.edit_partner(&contact.room, |partner| partner.called.clone_from(&nick)).await?;
-                }
-                contact
-            }
-        };
-        contact.namesakes = nick.iter().flat_map(|nick| colleagues.called(nick)).collect();
+        let (who, directory, everybody) = (bare(who), &self.0.private.directory, self.people(None).await?);
+        let (nick, (author, found_by)) = (alias_for(who), self.look_up(who, &everybody)?);
+        let mut contact = self.add_contact(author, Standing::Accepted).await?;
+        if found_by != FoundBy::AliasOrKey && nick.as_ref() != Some(&contact.room) {
+            self.edit_partner(&contact.room, |partner| partner.called.clone_from(&nick)).await?;
+        }
+        contact.namesakes = nick.iter().flat_map(|nick| everybody.in_rooms().called(nick)).collect();
         let entries = directory.read();
         let partner = entries.rooms.get(&contact.room).and_then(|entry| entry.partner.as_ref());
         let is_former = |author: &AuthorId| partner.is_some_and(|partner| partner.former.contains(author));
         contact.namesakes.retain(|author| ![contact.author, self.author()].contains(author) && !is_former(author));
         Ok(contact)
+    }
+
+    /// Finds a person like [`Node::contact`], but only among [`Node::contacts`], and changes nothing.
+    ///
+    /// # Errors
+    /// If no contact fits, or several people do.
+    pub async fn find_contact(&self, who: &str) -> Result<Contact, PrivateError> {
+        let (author, _) = self.look_up(bare(who), &self.people(None).await?)?;
+        self.0.private.directory.read().contact_of(author).ok_or_else(|| unknown(bare(who)))
+    }
+
+    /// Finds a person for [`Node::invite`] or [`Node::rebind`] like [`Node::contact`], but changes nothing. A nick that is
+    /// known only from a request does not count, because any stranger can choose it.
+    ///
+    /// # Errors
+    /// If nobody fits or several do, or the person is blocked or can have no conversation.
+    pub async fn find_person(&self, who: &str) -> Result<Person, PrivateError> {
+        let everybody = self.people(None).await?;
+        let (author, found_by) = self.look_up(bare(who), &everybody)?;
+        let contact = self.0.private.directory.read().contact_of(author);
+        let is_accepted = contact.as_ref().is_some_and(|contact| contact.standing == Standing::Accepted);
+        if found_by == FoundBy::NickInConversation && !is_accepted {
+            return Err(unknown(bare(who)));
+        }
+        match contact {
+            Some(contact) if contact.standing == Standing::Blocked => return Err(PrivateError::Blocked(contact.room)),
+            Some(_) => {}
+            None => _ = self.new_conversation(author, Standing::Accepted, &everybody.in_rooms())?,
+        }
+        Ok(everybody.person(author))
+    }
+
+    fn look_up(&self, who: &str, everybody: &People) -> Result<(AuthorId, FoundBy), PrivateError> {
+        let nick = alias_for(who);
+        let alias = nick.clone().or_else(|| RoomName::direct(who).ok());
+        if let Some(contact) = alias.and_then(|alias| self.0.private.directory.read().contact_called(&alias)) {
+            return Ok((contact.author, FoundBy::AliasOrKey));
+        }
+        if is_key(who) {
+            let contacts = self.contacts().into_iter().map(|contact| contact.author);
+            let known = everybody.authors().chain(contacts).chain(self.0.shared.pins.authors());
+            let digits = who.to_ascii_lowercase();
+            let fitting = known.chain(AuthorId::from_hex(who)).filter(|author| author.to_string().starts_with(&digits));
+            return Ok((the_one(who, fitting.collect())?, FoundBy::AliasOrKey));
+        }
+        let nick = nick.ok_or_else(|| unknown(who))?;
+        let (mut called, found_by) = match everybody.in_rooms().called(&nick) {
+            colleagues if colleagues.is_empty() => (everybody.called(&nick), FoundBy::NickInConversation),
+            colleagues => (colleagues, FoundBy::NickInRoom),
+        };
+        if called.len() > 1 {
+            called.remove(&self.author());
+        }
+        Ok((the_one(who, called)?, found_by))
     }
 
     /// Accepts an author's request, or undoes [`Node::block`].
@@ -130,22 +167,27 @@ impl Node {
         self.join(&contact.room).await
     }
 
+    /// Returns the full name of the conversation with an author who is no contact yet, if there can be one.
+    fn new_conversation(&self, author: AuthorId, standing: Standing, known: &People) -> Result<RoomName, PrivateError> {
+        let private = &self.0.private;
+        if !private.conversations {
+            return Err(PrivateError::Off);
+        }
+        let full_name = private.key.conversation(author).ok_or(PrivateError::Key(author))?.name().clone();
+        match known.nick_of(author).filter(|nick| GuestId::is_nick(nick.as_bytes())) {
+            Some(guest) if standing == Standing::Accepted => Err(PrivateError::Guest(guest)),
+            _ => Ok(full_name),
+        }
+    }
+
     /// Returns an author's contact, and adds it with this standing if it is new.
     pub(super) async fn add_contact(&self, author: AuthorId, standing: Standing) -> Result<Contact, PrivateError> {
         let private = &self.0.private;
         if let Some(contact) = private.directory.read().contact_of(author) {
             return Ok(contact);
         }
-        if !private.conversations {
-            return Err(PrivateError::Off);
-        }
-        let full_name = private.key.conversation(author).ok_or(PrivateError::Key(author))?.name().clone();
         let known = self.people(Some(author)).await?.in_rooms();
-        if let Some(guest) = known.nick_of(author).filter(|nick| GuestId::is_nick(nick.as_bytes()))
-            && standing == Standing::Accepted
-        {
-            return Err(PrivateError::Guest(guest));
-        }
+        let full_name = self.new_conversation(author, standing, &known)?;
         let places = if known.authors().next().is_some() { REQUESTS } else { STRANGERS };
         let nick = known.nick_of(author).and_then(|nick| alias_for(&nick));
         let mut namesakes = match &nick {
@@ -193,10 +235,20 @@ impl Node {
     }
 }
 
+/// Returns a name without what users put before it.
+fn bare(who: &str) -> &str {
+    let who = who.trim().trim_start_matches('@');
+    who.strip_prefix("dm/").unwrap_or(who)
+}
+
+fn unknown(who: &str) -> PrivateError {
+    PrivateError::UnknownPerson(who.chars().take(64).collect())
+}
+
 fn the_one(who: &str, mut authors: BTreeSet<AuthorId>) -> Result<AuthorId, PrivateError> {
-    let who = who.chars().take(64).collect();
     if authors.len() > 1 {
+        let who = who.chars().take(64).collect();
         return Err(PrivateError::Ambiguous { who, authors: authors.into_iter().collect() });
     }
-    authors.pop_first().ok_or(PrivateError::UnknownPerson(who))
+    authors.pop_first().ok_or_else(|| unknown(who))
 }

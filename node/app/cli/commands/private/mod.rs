@@ -7,7 +7,7 @@ use clap::Subcommand;
 use distchat_node::RoomName;
 
 use super::context::Context;
-use crate::client::private::{self, Action, report::Private};
+use crate::client::private::{self, Action, invitees::Invitees, report::Private};
 use crate::client::report::Report;
 use crate::process::exit::Failure;
 
@@ -24,7 +24,7 @@ pub(crate) enum Verb {
         /// The private room, such as p/team
         #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
         target: RoomName,
-        /// Names or keys
+        /// Names or keys, one in each argument
         who: Vec<String>,
     },
     /// Join a private room by the invitation on stdin, or accept what somebody has sent
@@ -83,7 +83,7 @@ impl Verb {
             Self::Private { label } => act(context, None, Action::Create(label)).await,
             Self::Invite { target, who } if who.is_empty() => act(context, Some(&target), Action::Invite(None)).await,
             Self::Invite { target, who } => {
-                act(context, Some(&target), Action::Invite(Some(who.join(",")))).await?;
+                act(context, Some(&target), Action::Invite(Some(Invitees::Listed(who)))).await?;
                 context.linger().await;
                 Ok(())
             }

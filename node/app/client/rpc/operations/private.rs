@@ -73,6 +73,16 @@ operations! {
         Ok(self.node.contact(&who).await?)
     }
 
+    #[operation("find-contact", Idempotent, answer = "contact")]
+    fn find_contact(&self, who: String) -> Contact {
+        Ok(self.node.find_contact(&who).await?)
+    }
+
+    #[operation("find-person", Idempotent, answer = "person")]
+    fn find_person(&self, who: String) -> Person {
+        Ok(self.node.find_person(&who).await?)
+    }
+
     #[operation("contacts", Read)]
     fn contacts(&self) -> Vec<Contact> {
         Ok(self.node.contacts())
