@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use distchat_node::{GuestId, Key, Line, Multiaddr, Page, Post, PostToken, RoomName, RoomRef, StateChange};
 
-use super::private::invitees::{self, Invitees};
+use super::private::invitees::Invitees;
 use super::private::{self, Action, report::Private, secret};
 use super::question::alert;
 use super::question::{addressee, switch};
@@ -208,7 +208,7 @@ async fn in_private(context: &Context, action: Action, outcome: &mut Outcome) ->
     // A room that others have moved on from has its own question, and a line gets only one.
     if let (Action::Invite(Some(Invitees::Typed(text))), Some(room), true) = (&action, &context.current, context.asks)
         && room.is_private()
-        && let Some(question) = invitees::question(&context.node, room, text).await
+        && let Some(question) = addressee::check_invitees(&context.node, room, text).await
         && alert::of_moves(&context.node).await.iter().all(|alert| alert.room != context.current)
     {
         outcome.reports.push(Report::Question(question.into()));

@@ -4,10 +4,9 @@ use std::borrow::Cow;
 
 use distchat_node::{Key, Line, Multiaddr, Page, Post, RoomName, Trust};
 
-use super::private::invitees::Invitees;
 use super::{
     address, emoji, files, homes,
-    private::{Action, secret},
+    private::{Action, invitees::Invitees, secret},
     rpc::Problem,
 };
 

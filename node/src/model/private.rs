@@ -139,6 +139,14 @@ pub enum PrivateError {
     /// The author is a guest, whom no node would give the message.
     #[error("{0} is a guest, and takes no direct messages")]
     Guest(String),
+    /// A name cannot move to a key that has never gone by it.
+    #[error("the key {} does not go by the name {nick}: check both, or let its owner take that name first", .author.short())]
+    NoNamesake {
+        /// The name that was to move.
+        nick: String,
+        /// The key that was to get it.
+        author: AuthorId,
+    },
     /// The contact is blocked.
     #[error("{0} is blocked: `unblock` undoes that")]
     Blocked(RoomName),
@@ -183,7 +191,7 @@ impl PrivateError {
             Self::UnknownRoom(_) => "no-such-room",
             Self::UnknownPerson(_) => "unknown-person",
             Self::Ambiguous { .. } => "ambiguous-person",
-            Self::Key(_) | Self::Guest(_) => "bad-key",
+            Self::Key(_) | Self::Guest(_) | Self::NoNamesake { .. } => "bad-key",
             Self::Blocked(_) => "blocked",
             Self::ForeignConversation => "foreign-conversation",
             Self::TooManyRequests => "too-many-requests",

@@ -70,3 +70,17 @@ fn paste_on_a_terminal_may_be_wrapped() {
     enter(&bob, &format!("> {end}."));
     bob.wait_text("you are in the private room p/q3-café");
 }
+
+#[test]
+fn invitation_with_a_lost_or_escaped_tilde_is_found() {
+    let machine = Machine::loopback();
+    let (invitation, bob) = (invitation(&machine), offline(&machine, "bob"));
+    let (start, end) = secret(&invitation).split_at(10);
+    for (tilde, gap) in [("", ""), ("&#126;", ""), ("=7E", ""), ("~", "<wbr>")] {
+        let form = format!("q3-café{tilde}{start}{gap}{end}");
+        assert_ne!(bob.clone().room(&form).run(b"hello\n").code, Some(0), "{form}");
+        let sent = bob.clone().options(["send", "general", &format!("see {form}.")]).run(b"");
+        assert!(sent.stderr.concat().contains("has an invitation"), "{sent:?}");
+        assert_eq!(run(&bob, &["accept", &form])[0]["room"], "p/q3-café", "{form}");
+    }
+}

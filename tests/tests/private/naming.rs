@@ -55,6 +55,8 @@ fn failed_command_invites_and_accepts_nobody() {
 
     run(ann.launch(), &["send", "dm/smith", "hello"]);
     assert_eq!(ann.ask("/rebind smith bob", "error")["code"], "usage");
+    assert_eq!(ann.ask(&format!("/rebind smith {}", bob.author()), "error")["code"], "bad-key");
+    assert_eq!(accepted(&ann).len(), 1);
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use distchat_tests::{Browser, Chat, Machine, skip};
+use distchat_tests::{Browser, Chat, Key, Machine, skip};
 
 use super::{greet, room_of, run, texts, wait_event};
 use crate::{
@@ -84,6 +84,17 @@ fn chat_stays_in_the_conversation_that_gets_the_name() {
     assert_eq!(room_of(&bob, "welcome back"), "dm/ann");
     enter(&ann, &format!("/join dm/bob-{old}"));
     ann.wait_text("│ before");
+
+    // The name moves while she types.
+    enter(&ann, "/join dm/bob");
+    ann.wait_text("│ welcome back");
+    ann.type_text("zq");
+    ann.wait_text("zq");
+    run(&machine.chat("ann"), &["rebind", "bob", &old]);
+    ann.wait_text("Check what you have typed");
+    ann.key(Key::Enter);
+    ann.wait("her draft", |screen| !screen.contains("Esc cancels") && screen.contains("zq"));
+    assert_eq!(texts(&machine.chat("ann"), "dm/bob"), ["before"]);
 }
 
 #[test]

@@ -25,6 +25,9 @@ pub(super) async fn accept(
             node.accept_invitation(successor.unwrap_or(newest).key).await.map(Private::Joined)
         }
         (None, [request]) => allow(node, request.author).await,
+        (None, []) if which.is_some() => {
+            Err(Problem::new("no-invitation", "no such invitation or request waits; `contacts` lists those that do"))
+        }
         (None, []) => {
             Err(Problem::new("no-invitation", "no invitation or request waits; give an invitation to accept it"))
         }

@@ -3,10 +3,8 @@
 use distchat_node::{AuthorId, Person, PrivateError, RoomName};
 
 use super::report::{Private, person};
-use super::{Action, addressee, is_key, secret};
-use crate::client::question::Question;
+use super::{addressee, is_key, secret};
 use crate::client::rpc::{Client, Problem};
-use crate::client::slash::Command;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Invitees {
@@ -54,17 +52,9 @@ pub(super) async fn invite(node: &Client, room: &RoomName, invitees: Invitees) -
     Ok(reports)
 }
 
-/// Returns the question whether the words of a text are several people, if that is in doubt.
-pub(crate) async fn question(node: &Client, room: &RoomName, text: &str) -> Option<Question> {
-    let Ok(Reading::Words(people)) = read(node, text).await else { return None };
-    let keys = people.iter().map(|person| person.author.to_string()).collect();
-    let label = format!("invite {}", people.iter().map(person).collect::<Vec<_>>().join(" and "));
-    let doubt = format!(
-        "Nobody is known as {text}, but each word is a name. Whoever is invited can read all of {room}, for good.\n\
-         Commas between the names leave no doubt."
-    );
-    let invite = Command::Private(Action::Invite(Some(Invitees::Listed(keys))));
-    Some(Question::new("invite", doubt).answer(label, invite).holding(format!("/invite {text}")))
+/// Returns the people whom the words of a text name, if it is in doubt whether these are meant.
+pub(crate) async fn in_doubt(node: &Client, text: &str) -> Option<Vec<Person>> {
+    if let Ok(Reading::Words(people)) = read(node, text).await { Some(people) } else { None }
 }
 
 async fn read(node: &Client, text: &str) -> Result<Reading, Problem> {

@@ -4,6 +4,10 @@ use std::ops::Range;
 
 use unicode_properties::{GeneralCategory, UnicodeGeneralCategory};
 
+/// What HTML and quoted-printable make of a tilde, and of a place where a line may break.
+const MARKUP: [(&str, char); 6] =
+    [("&#126;", '~'), ("&#x7e;", '~'), ("&tilde;", '~'), ("=7e", '~'), ("<wbr>", '\u{200b}'), ("<wbr/>", '\u{200b}')];
+
 pub(super) fn is_tilde(c: char) -> bool {
     matches!(c, '~' | '˜' | '⁓' | '∼' | '〜' | '～')
 }
@@ -17,12 +21,13 @@ pub(super) fn is_invisible(c: char) -> bool {
     !c.is_ascii() && c.general_category() == GeneralCategory::Format
 }
 
-/// Returns the visible characters of a text with their places. Percent-encoded ones are decoded.
+/// Returns the visible characters of a text with their places. Percent-encoded ones and [`MARKUP`] are decoded.
 pub(super) fn decoded(text: &str) -> impl Iterator<Item = (char, Range<usize>)> {
     let mut at = 0;
     let all = std::iter::from_fn(move || {
         let rest = text.get(at..)?;
-        let (c, length) = escaped_char(rest).or_else(|| rest.chars().next().map(|c| (c, c.len_utf8())))?;
+        let (c, length) =
+            escaped_char(rest).or_else(|| markup(rest)).or_else(|| rest.chars().next().map(|c| (c, c.len_utf8())))?;
         at += length;
         Some((c, at - length..at))
     });
@@ -44,6 +49,11 @@ pub(super) fn originals(text: &str) -> Vec<String> {
     all.iter_mut().for_each(|text| text.retain(|c| !c.is_whitespace() && !is_invisible(c)));
     all.dedup();
     all
+}
+
+fn markup(text: &str) -> Option<(char, usize)> {
+    let begins_with = |mark: &str| text.get(..mark.len()).is_some_and(|start| start.eq_ignore_ascii_case(mark));
+    MARKUP.iter().find(|(mark, _)| begins_with(mark)).map(|(mark, c)| (*c, mark.len()))
 }
 
 /// Decodes the percent-encoded character that a text begins with, and returns its length there.

@@ -36,15 +36,33 @@ pub(crate) fn is_meant(text: &str) -> bool {
 
 fn all(text: &str) -> impl Iterator<Item = Found> {
     let separators = mail::decoded(text).filter(|(c, _)| is_tilde(*c) || is_dash(*c) || "_`^".contains(*c));
-    separators.filter_map(|(separator, at)| {
+    let separated = separators.filter_map(|(separator, at)| {
         let (before, after) = (text.get(..at.start)?, text.get(at.end..)?);
         // Behind a character in place of the `~`, only the checksum tells an invitation. Prose has more gaps, and is not tried.
         let (room, length) = match whole(before, after, if is_tilde(separator) { DIGITS } else { 2 }) {
             Some((room, length)) => (Some(room), length),
-            None if is_tilde(separator) => (None, mangled(after)?),
+            // Markup may be a part of a public room's name.
+            None if is_tilde(separator) && !text.get(at.start..)?.starts_with(['&', '=']) => (None, mangled(after)?),
             None => return None,
         };
         Some(Found { room, digits: at.end..at.end + length })
+    });
+    let mut all: Vec<Found> = separated.chain(without_tilde(text)).collect();
+    all.sort_by_key(|found| found.digits.start);
+    all.into_iter()
+}
+
+/// Finds the invitations that have lost their `~`, by the checksum of the digits at the end of a word.
+fn without_tilde(text: &str) -> impl Iterator<Item = Found> {
+    let mut length = 0;
+    text.char_indices().chain([(text.len(), ' ')]).filter_map(move |(end, c)| {
+        if is_digit(c) {
+            length += 1;
+            return None;
+        }
+        let start = (std::mem::take(&mut length) >= DIGITS).then(|| end - DIGITS)?;
+        let (room, _) = whole(text.get(..start)?, text.get(start..end)?, 0)?;
+        Some(Found { room: Some(room), digits: start..end })
     })
 }
 

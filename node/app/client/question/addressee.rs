@@ -1,4 +1,4 @@
-//! `/msg lab two hi` may be meant for `lab` or for `lab two`.
+//! `/msg lab two hi` may be meant for `lab` or for `lab two`, and `/invite bob smith` for one person or for two.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -6,7 +6,8 @@ use std::collections::BTreeMap;
 use distchat_node::{AuthorId, RoomName};
 
 use super::Question;
-use crate::client::private::Action;
+use crate::client::private::invitees::{self, Invitees};
+use crate::client::private::{Action, report::person};
 use crate::client::rpc::Client;
 use crate::client::slash::Command;
 
@@ -44,6 +45,19 @@ pub(crate) async fn check(node: &Client, current: Option<&RoomName>, to: &RoomNa
     question.text =
         format!("This may be meant for {}. A key in place of the name leaves no doubt.", meanings.join(" or "));
     is_longer.then(|| question.holding(format!("/msg {first} {text}")))
+}
+
+/// Returns the question whether the words after `/invite` are several people, if that is in doubt.
+pub(crate) async fn check_invitees(node: &Client, room: &RoomName, text: &str) -> Option<Question> {
+    let people = invitees::in_doubt(node, text).await?;
+    let keys = people.iter().map(|person| person.author.to_string()).collect();
+    let label = format!("invite {}", people.iter().map(person).collect::<Vec<_>>().join(" and "));
+    let doubt = format!(
+        "Nobody is known as {text}, but each word is a name. Whoever is invited can read all of {room}, for good.\n\
+         Commas between the names leave no doubt."
+    );
+    let invite = Command::Private(Action::Invite(Some(Invitees::Listed(keys))));
+    Some(Question::new("invite", doubt).answer(label, invite).holding(format!("/invite {text}")))
 }
 
 /// Returns the others by their names as `/msg` takes them. What cannot be read now is left out: sending has its own errors.

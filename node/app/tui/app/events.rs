@@ -6,6 +6,7 @@ use distchat_node::{AuthorId, Change, Event, Line, RoomName, RoomState, Update};
 
 use super::{App, Request};
 use crate::client::private::report::Private;
+use crate::client::question::Question;
 use crate::client::report::{self, Report};
 use crate::process::escape::{visible, visible_start};
 use crate::tui::transcript::notes::Note;
@@ -57,6 +58,12 @@ impl App {
                 self.notify(invitation.from.author, "invitation".to_owned(), visible_start(&text, 200));
             }
             Private::Replaced { room, .. } => {
+                // Enter must not send what was typed for the old key.
+                let is_typing = self.current.as_ref() == Some(room) && !self.editor.text().is_empty();
+                if room.is_conversation() && is_typing && !self.entering {
+                    let warning = format!("{text}.\nCheck what you have typed before you send it.");
+                    self.ask(Some(room.clone()), Question::new("another key", warning));
+                }
                 if let Some(room) = self.room_named(room) {
                     (room.topic, room.selected, room.names_stale) = (None, None, true);
                     (room.names, room.notes) = Default::default();

@@ -10,9 +10,11 @@ import { byId, h } from "./dom.js";
  * @type {(text: string) => boolean}
  */
 export function hasSecret(text) {
-  const decoded = text.replace(/%(25)?7e|[˜⁓∼〜～]/gi, "~").replace(/%(25)?[0-9a-f]{2}|\p{Cf}/giu, "");
+  const decoded = text
+    .replace(/(%(25)?|=)7e|&(#126|#x7e|tilde);|[˜⁓∼〜～]/gi, "~")
+    .replace(/%(25)?[0-9a-f]{2}|<wbr\/?>|\p{Cf}/giu, "");
   const unwrapped = decoded.replace(/[=\p{Pd}]?\s*[\n>][>|\s]*/gu, "");
-  return /~[a-z0-9]{16}|[_`^\p{Pd}][a-z2-7]{32}/iu.test(unwrapped);
+  return /~[a-z0-9]{16}|([_`^\p{Pd}]|(?=[a-z]{0,31}[2-7]))[a-z2-7]{32}/iu.test(unwrapped);
 }
 
 export class Composer {

@@ -22,6 +22,12 @@ const FORMER: usize = 64;
 type Renamed = (RoomName, RoomName);
 
 impl Entries {
+    /// Whether `name` means this author, or did when it was last moved.
+    fn has_had(&self, name: &RoomName, author: AuthorId) -> bool {
+        let partner = self.contact_called(name).and_then(|holder| self.rooms.get(&holder.room)?.partner.as_ref());
+        partner.is_some_and(|partner| partner.author == author || partner.former.contains(&author))
+    }
+
     /// Gives an author's conversation the alias `name`. The one that had it gets the digits of its key behind it.
     fn rebind(&mut self, name: &RoomName, author: AuthorId, former: Vec<AuthorId>) -> Vec<Renamed> {
         let Some(before) = self.contact_of(author).map(|contact| contact.room) else { return Vec::new() };
@@ -52,15 +58,20 @@ impl Node {
     /// [`crate::Trust`]. Nothing is sent.
     ///
     /// # Errors
-    /// If the nick is neither a contact's nor this author's, the author is blocked, or the change cannot be saved.
+    /// If the author does not go by the nick and has not had it before, the author is blocked, or the change cannot be saved.
     pub async fn rebind(&self, nick: &str, author: AuthorId) -> Result<Contact, PrivateError> {
         let nick = nick.trim().trim_start_matches('@');
         let unknown = || PrivateError::UnknownPerson(nick.chars().take(64).collect());
         let name = alias_for(nick.strip_prefix("dm/").unwrap_or(nick)).ok_or_else(unknown)?;
         let holder = self.0.private.directory.read().contact_called(&name).map(|contact| contact.author);
-        let called = self.people(None).await?.in_rooms().called(&name);
+        let everybody = self.people(None).await?;
+        let called = everybody.in_rooms().called(&name);
         if holder.is_none() && !called.contains(&author) {
             return Err(unknown());
+        }
+        let has_had_it = self.0.private.directory.read().has_had(&name, author);
+        if !has_had_it && !everybody.called(&name).contains(&author) {
+            return Err(PrivateError::NoNamesake { nick: name.label().to_owned(), author });
         }
         self.invitee(author).await?;
         let former = holder.into_iter().chain(called).filter(|other| *other != author).take(FORMER).collect();
