@@ -49,7 +49,7 @@ fn line_mode_shares_several_files_and_keeps_captions() {
         ("a.txt --exlude x", &[], "--exlude is not understood"),
         ("'My Pictures' day one --exclude c.JPG", &[], "--exclude is not understood"),
         ("a.txt -- --exclude works", &["a.txt:--exclude works"], ""),
-        ("a.txt made with --verbose", &["a.txt:made with --verbose"], ""),
+        ("a.txt --verbose output", &["a.txt:--verbose output"], ""),
         ("*.txt --exclude c.txt", &[], "matches nothing"),
         ("*.TXT", &[], "no file matches *.TXT"),
         ("*.txt", &["a.txt:", "b.txt:"], "2 files"),

@@ -2,12 +2,12 @@
 
 use std::fs;
 
-use distchat_tests::{Browser, Chat, Key, Machine, skip};
+use distchat_tests::{Browser, Chat, Key, Machine, Terminal, skip};
 
 use super::{greet, room_of, run, texts, wait_event};
 use crate::{
     common::pair,
-    tui::{enter, sit, wait_room},
+    tui::{enter, wait_room},
     web::Server,
 };
 
@@ -72,7 +72,7 @@ fn chat_stays_in_the_conversation_that_gets_the_name() {
     bob.send("/msg ann it is me");
     wait_event(&ann, "request");
     ann.stop();
-    let ann = sit(machine.chat("ann").room("general"), (250, 30));
+    let ann = Terminal::start(machine.chat("ann").room("general"), (250, 30));
     ann.wait_text(&format!("`/rebind bob {new}`"));
     enter(&ann, &format!("/join dm/bob-{new}"));
     wait_room(&ann, &format!("dm/bob-{new}"));

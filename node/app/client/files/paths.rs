@@ -79,12 +79,8 @@ pub(super) fn split(text: &str) -> Result<Split, Problem> {
 
 /// Finds a word of a caption that is rather a mistyped or misplaced option.
 fn stray_option(caption: &str) -> Option<&str> {
-    let is_option = |(at, word): &(usize, &str)| {
-        let name = word.strip_prefix("--").unwrap_or_default();
-        let is_ours = ["excl", "exlu", "skip-unreadable", "remove-position"].iter().any(|ours| name.starts_with(ours));
-        is_ours || *at == 0 && name.starts_with(char::is_alphabetic)
-    };
-    caption.split_whitespace().enumerate().find(is_option).map(|(_, word)| word)
+    let ours = ["--excl", "--exlu", "--skip-unreadable", "--remove-position"];
+    caption.split_whitespace().find(|word| ours.iter().any(|ours| word.starts_with(ours)))
 }
 
 /// Reads the files that the next word stands for, if there are any.

@@ -37,7 +37,7 @@ pub(crate) fn check_upload(profile: Option<&Path>, name: &str, size: u64) -> Res
     Ok(())
 }
 
-pub(super) fn check_no_profile(folder: &Path) -> Result<(), Problem> {
+pub(crate) fn check_no_profile(folder: &Path) -> Result<(), Problem> {
     let has = |name| folder.join(name).is_file();
     let is_key = |file: Metadata| file.is_file() && KEY_SIZES.contains(&file.len());
     let has_key = || fs::metadata(folder.join("key")).is_ok_and(is_key);

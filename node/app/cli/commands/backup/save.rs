@@ -12,7 +12,7 @@ use super::scratch::Scratch;
 use super::{FILES, HISTORY, Job, KEY, blocking};
 use crate::cli::commands::{export::sync_name, progress::Progress};
 use crate::client::clock;
-use crate::client::files::source::check_no_profile;
+use crate::client::files::secrets::check_no_profile;
 use crate::client::report::{BackupReport, Report};
 use crate::process::exit::{DAMAGED, Failure, NOTHING};
 use crate::process::private;
