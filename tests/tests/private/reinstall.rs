@@ -72,6 +72,7 @@ fn chat_stays_in_the_conversation_that_gets_the_name() {
     bob.send("/msg ann it is me");
     wait_event(&ann, "request");
     ann.stop();
+    // `sit` would wait for the shortened names to go.
     let ann = Terminal::start(machine.chat("ann").room("general"), (250, 30));
     ann.wait_text(&format!("`/rebind bob {new}`"));
     enter(&ann, &format!("/join dm/bob-{new}"));
