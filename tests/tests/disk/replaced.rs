@@ -227,8 +227,8 @@ fn history_of_a_deleted_folder_returns_only_to_its_author() {
 #[test]
 fn new_profile_in_the_place_of_a_running_one_gets_none_of_its_history() {
     let ann = launch();
-    let mut chat = with_history(&ann);
     said(&ann.clone().data_dir(ann.profile_dir().with_file_name("new")), &["send", "lobby", "a new author"]);
+    let mut chat = with_history(&ann);
     shell(&ann, "mv ann gone; mv new/ann ann; rm -r gone");
     assert_refused(&chat);
     chat.kill9();
