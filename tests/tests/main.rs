@@ -45,6 +45,7 @@ mod lan;
 mod library;
 #[cfg(target_os = "linux")]
 mod pins;
+#[cfg(target_os = "linux")]
 mod private;
 mod project;
 mod random;
@@ -61,4 +62,4 @@ mod web;
 #[cfg(not(unix))]
 skipped!("skipped: needs the signals, terminals or sockets of Unix": tui);
 #[cfg(not(target_os = "linux"))]
-skipped!("skipped: needs /proc or LD_PRELOAD of Linux": files, hostile, private, slips, state, web);
+skipped!("skipped: needs /proc or LD_PRELOAD of Linux": files, hostile, pins, private, slips, state, web);

@@ -131,7 +131,7 @@ fn unset_clock_is_named_and_dates_nothing() {
         assert!(chat.events().iter().all(|event| event["code"] != "clock-off"), "{}", chat.report());
     }
     drop((ann, bob));
-    pi.stop();
+    pi.kill9();
     pi.restart();
     pi.say_and_wait("alone after a restart");
     let history = pi.history();

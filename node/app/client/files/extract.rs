@@ -165,7 +165,7 @@ use std::os::unix::fs::symlink;
 
 /// Links need a privilege there.
 #[cfg(not(unix))]
-fn symlink(_to: &Path, _path: &Path) -> io::Result<()> {
+fn symlink(_to: &Path, _path: impl AsRef<Path>) -> io::Result<()> {
     Err(ErrorKind::Unsupported.into())
 }
 

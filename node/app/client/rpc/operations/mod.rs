@@ -16,7 +16,7 @@ use tokio::sync::Mutex;
 
 pub(crate) use self::files::UPLOAD_PART;
 use self::files::Uploads;
-#[cfg(test)]
+#[cfg(all(test, unix))]
 pub(super) use self::node::CRASHES;
 pub(super) use self::node::Seen;
 use super::operation::Operation;
