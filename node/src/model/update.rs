@@ -128,6 +128,10 @@ impl<T> Subscription<T> {
     }
 }
 
+// The released streams are built on this one, and have these traits.
+impl<T> std::panic::UnwindSafe for Subscription<T> {}
+impl<T> std::panic::RefUnwindSafe for Subscription<T> {}
+
 impl<T> Stream for Subscription<T> {
     type Item = T;
 
