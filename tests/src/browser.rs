@@ -6,7 +6,7 @@ use std::{
     process::{Child, ChildStdout, Command, Stdio},
 };
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::{Machine, binary::workspace};
 
@@ -30,11 +30,23 @@ pub(crate) fn available() -> Result<PathBuf, String> {
 impl Browser {
     /// Opens a URL in a window of this width and height.
     #[track_caller]
-    pub fn open(machine: &Machine, url: &str, (width, height): (u32, u32)) -> Self {
+    pub fn open(machine: &Machine, url: &str, size: (u32, u32)) -> Self {
+        Self::open_with(machine, url, size, &json!({}))
+    }
+
+    /// Opens a URL on a phone, which has a touch screen and no mouse.
+    #[track_caller]
+    pub fn open_on_phone(machine: &Machine, url: &str) -> Self {
+        Self::open_with(machine, url, (360, 700), &json!({"hasTouch": true, "isMobile": true}))
+    }
+
+    /// `options` are those of Playwright's `newContext`, and `args` for Chromium.
+    #[track_caller]
+    pub fn open_with(machine: &Machine, url: &str, (width, height): (u32, u32), options: &Value) -> Self {
         let mut command = Command::new(if machine.namespace().is_some() { "ip" } else { "node" });
         command.args(machine.namespace().into_iter().flat_map(|namespace| ["netns", "exec", namespace, "node"]));
         command.arg(workspace().join("tests/web/browser.js")).arg(available().expect("the test has checked that"));
-        command.args([width.to_string(), height.to_string()]).env("HOME", machine.home());
+        command.args([width.to_string(), height.to_string(), options.to_string()]).env("HOME", machine.home());
         let mut driver = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("node runs");
         let results = BufReader::new(driver.stdout.take().expect("it is a pipe"));
         let mut browser = Self { driver, results };

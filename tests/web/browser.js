@@ -6,14 +6,16 @@ import { createInterface } from "node:readline";
 
 import { chromium } from "playwright-core";
 
-const [executablePath, width, height] = process.argv.slice(2);
+const [executablePath, width, height, options] = process.argv.slice(2);
+const { args = [], ...contextOptions } = JSON.parse(options);
 const browser = await chromium.launch({
   executablePath,
-  args: ["--disable-gpu", "--disable-quic", "--no-proxy-server"],
+  args: ["--disable-gpu", "--disable-quic", "--no-proxy-server", ...args],
 });
 const context = await browser.newContext({
   viewport: { width: Number(width), height: Number(height) },
   locale: "en-GB",
+  ...contextOptions,
 });
 context.setDefaultTimeout(60_000);
 const page = await context.newPage();

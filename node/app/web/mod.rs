@@ -6,8 +6,8 @@
 
 mod access;
 mod alerts;
+mod assets;
 mod calls;
-mod code;
 mod compat;
 mod files;
 mod guests;
@@ -24,7 +24,7 @@ mod submit;
 mod tests;
 
 use std::net::{Ipv4Addr, SocketAddr};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
 
 use distchat_node::RoomName;
 
@@ -32,6 +32,7 @@ use self::guests::Guests;
 use self::hub::Hub;
 use self::listener::Listener;
 use self::saved::{Credential, Saved};
+use crate::client::files::blocking;
 use crate::client::rpc::{Client, Events, Problem, Room};
 
 const OWNER_PORT: u16 = 7660;
@@ -71,6 +72,7 @@ pub(crate) struct Server {
 impl Server {
     pub(crate) async fn bind(node: Client, options: Options) -> Result<Self, Problem> {
         let saved = Saved::load(node.directory()).await?;
+        blocking(|| Ok(LazyLock::force(&assets::ASSETS))).await?;
         let [owner_port, guest_port] = saved.read(|saved| saved.ports);
         let loopback = |port| SocketAddr::from((Ipv4Addr::LOCALHOST, port));
         let owner = Listener::bind(options.port.map(loopback), loopback(owner_port.unwrap_or(OWNER_PORT))).await?;
@@ -78,7 +80,7 @@ impl Server {
         if let Some((room, address)) = options.guests {
             let usual = (Ipv4Addr::UNSPECIFIED, guest_port.unwrap_or(GUEST_PORT)).into();
             let address = listener.insert(Listener::bind(address, usual).await?).address;
-            has_older_code = saved.change(|saved| code::select(saved, &room)).await?;
+            has_older_code = saved.change(|saved| guests::code::select(saved, &room)).await?;
             guests = Some(Guests::new(room, address, &saved));
         }
         let ports = [Some(owner.address.port()), listener.as_ref().map(|guests| guests.address.port()).or(guest_port)];

@@ -1,19 +1,22 @@
 // The chat: connects the program's pushes, the current room, and the parts of the page.
 
-import { showAlerts } from "./alerts.js";
-import { Composer } from "./composer.js";
+import { Composer } from "./composer/composer.js";
+import { pickEmoji } from "./composer/emoji.js";
+import { Outbox, Partners, submit } from "./composer/outbox.js";
 import { call, tryLater } from "./connection.js";
-import { confirm, openDialog, pickEmoji, showHits } from "./dialogs.js";
+import { confirm, openDialog } from "./dialogs.js";
 import { Remembered, attempt, byId, h, sleep, toast } from "./dom.js";
-import { toggleReaction } from "./line.js";
-import { mentions } from "./markup.js";
 import { notify } from "./notify.js";
-import { Outbox, Partners, submit } from "./outbox.js";
-import { Positions, showInbox, showMembers, showRooms } from "./sidebar.js";
-import { Transcript } from "./transcript.js";
+import { showAlerts } from "./panels/alerts.js";
+import { showMembers } from "./panels/members.js";
+import { showHits } from "./panels/search.js";
+import { Positions, showInbox, showRooms } from "./panels/sidebar.js";
+import { mentions } from "./transcript/markup.js";
+import { toggleReaction } from "./transcript/reactions.js";
+import { Transcript } from "./transcript/transcript.js";
 
 /** @import { Input, Output, Push, Room, State } from "./types.js" */
-/** @import { Reader } from "./line.js" */
+/** @import { Reader } from "./transcript/line.js" */
 
 const AUDIENCE = { public: "Open to the LAN", private: "Private", direct: "Only the two of you" };
 const TICK_MS = 400;

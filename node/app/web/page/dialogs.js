@@ -1,14 +1,10 @@
-// The one dialog, and what is shown in it.
+// The one dialog, and the questions that are asked in it.
 
-import { call, tryLater } from "./connection.js";
-import { attempt, button, byId, h, sleep, svg, update, timeFormat } from "./dom.js";
-import { coloured, nameOf } from "./line.js";
+import { tryLater } from "./connection.js";
+import { attempt, button, byId, h, sleep, svg } from "./dom.js";
 
 /** @import { Child } from "./dom.js" */
-/** @import { Hit, Question } from "./types.js" */
-
-const when = timeFormat({ dateStyle: "medium", timeStyle: "short" });
-const EMOJI = ["👍", "👎", "❤️", "😂", "🎉", "🙏", "👀", "🤔", "😮", "😢", "✅", "🔥"];
+/** @import { Question } from "./types.js" */
 
 const dialog = /** @type {HTMLDialogElement} */ (byId("dialog"));
 let current = new AbortController();
@@ -44,8 +40,8 @@ export async function whileOpen(closed, refresh) {
 }
 
 /**
- * Asks for a text. Each choice is a button, and Enter takes the first.
- * @type {(title: string, label: string, choices: Record<string, (text: string) => unknown>, ...more: Child[]) => void}
+ * Asks for a text. Each choice is a button, and Enter takes the first. Returns what closes the dialog.
+ * @type {(title: string, label: string, choices: Record<string, (text: string) => unknown>, ...more: Child[]) => () => void}
  */
 export function ask(title, label, choices, ...more) {
   const input = h("input", { dir: "auto", required: true, autofocus: true, autocomplete: "off" });
@@ -63,6 +59,7 @@ export function ask(title, label, choices, ...more) {
     h("div", { class: "buttons" }, ...buttons),
   );
   const { close } = openDialog(title, form, ...more);
+  return close;
 }
 
 /** @type {(title: string, explanation: Child, label: string, action: () => unknown) => void} */
@@ -98,81 +95,9 @@ export function choose({ title, text, answers }) {
   });
 }
 
-/** @param {(emoji: string) => void} picked */
-export function pickEmoji(picked) {
-  const usual = EMOJI.map((emoji) => button(emoji, () => (dialog.close(), picked(emoji)), { class: "icon" }));
-  ask("React", "An emoji, or its :name:", { React: picked }, h("div", { class: "buttons" }, ...usual));
-}
-
-/** @type {(words: string, jump: (room: string, key: string) => unknown) => Promise<void>} */
-export async function search(words, jump) {
-  const { hits, indexing } = await call("search", { words });
-  const note = indexing ? "Older messages are still being indexed." : hits.length === 0 && "Nothing was found.";
-  showHits(`Search: ${words}`, hits, jump, note && h("p", {}, note));
-}
-
-/** @type {(title: string, hits: Hit[], jump: (room: string, key: string) => unknown, note?: Child) => void} */
-export function showHits(title, hits, jump, note) {
-  const rows = hits.map(({ room, line }) => {
-    const head = h(
-      "span",
-      { class: "head" },
-      ...nameOf(line),
-      h("small", {}, h("bdi", {}, room), ` · ${when(line.time)}`),
-    );
-    const hit = h("span", {}, head, h("bdi", {}, line.text.slice(0, 300)));
-    return coloured(
-      button(hit, () => (close(), jump(room, line.key)), { class: "hit" }),
-      line.author,
-    );
-  });
-  const { close } = openDialog(title, note, h("div", {}, ...rows));
-}
-
-/** @type {(rows: boolean[][]) => SVGElement} */
-function qrCode(rows) {
+/** @type {(rows: boolean[][], label: string) => SVGElement} */
+export function qrCode(rows, label) {
   const d = rows.flatMap((row, y) => row.map((isDark, x) => (isDark ? `M${x} ${y}h1v1h-1z` : ""))).join("");
   const viewBox = `-4 -4 ${rows.length + 8} ${rows.length + 8}`;
-  return svg("svg", { class: "qr", viewBox, role: "img", "aria-label": "QR code for guests" }, svg("path", { d }));
-}
-
-export function showGuests() {
-  const content = h("div", { class: "stack" });
-  const note =
-    "You can read and forge what guests write, and their traffic is not encrypted. A new code keeps out whoever has not joined yet.";
-  const { closed } = openDialog(
-    "Guests",
-    content,
-    h("small", {}, note),
-    h(
-      "div",
-      {},
-      button("Renew the code", () => call("renew-code")),
-    ),
-  );
-  void whileOpen(closed, async () => {
-    const data = await call("guests");
-    const rows = data.guests.map(({ author, name, online }) => {
-      const who = h(
-        "span",
-        {},
-        h("bdi", {}, name),
-        " ",
-        h("small", {}, `${author.slice(0, 8)} · ${online ? "online" : "away"}`),
-      );
-      return h(
-        "li",
-        { class: "between" },
-        who,
-        button("Remove", () => call("remove-guest", { author })),
-      );
-    });
-    const invitation = h("p", {}, "Scan this to join ", h("bdi", {}, data.room), ":");
-    update(content, data, () => [
-      invitation,
-      qrCode(data.qr),
-      h("pre", {}, data.url),
-      h("ul", { class: "stack" }, ...rows),
-    ]);
-  });
+  return svg("svg", { class: "qr", viewBox, role: "img", "aria-label": label }, svg("path", { d }));
 }

@@ -1,13 +1,15 @@
 // Logs in, connects, and wires up the controls around the chat.
 
 import { Chat } from "./chat.js";
-import { hasSecret } from "./composer.js";
+import { hasSecret } from "./composer/composer.js";
 import { stayConnected } from "./connection.js";
-import { ask, search, showGuests } from "./dialogs.js";
+import { ask } from "./dialogs.js";
 import { Remembered, attempt, byId, h, messageOf } from "./dom.js";
+import { acceptFiles } from "./files/uploads.js";
 import { logIn, showRefusal } from "./login.js";
-import { showNetwork } from "./network.js";
-import { acceptFiles } from "./uploads.js";
+import { showGuests } from "./panels/guests.js";
+import { showNetwork } from "./panels/network.js";
+import { search } from "./panels/search.js";
 
 /** @import { State } from "./types.js" */
 

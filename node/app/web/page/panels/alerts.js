@@ -1,10 +1,10 @@
 // What waits for a decision of the owner: held peers, and moves of a private room. Each is a banner above the transcript.
 
-import { call } from "./connection.js";
-import { choose } from "./dialogs.js";
-import { button, byId, h, update } from "./dom.js";
+import { call } from "../connection.js";
+import { choose } from "../dialogs.js";
+import { button, byId, h, update } from "../dom.js";
 
-/** @import { Alert } from "./types.js" */
+/** @import { Alert } from "../types.js" */
 /** @import { Command } from "./sidebar.js" */
 
 /** @type {(alert: Alert, command: Command) => Promise<void>} */

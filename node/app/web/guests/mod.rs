@@ -1,5 +1,7 @@
 //! The guests of a room, and their limits.
 
+pub(super) mod code;
+
 use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};

@@ -1,10 +1,10 @@
 // The network view: how this node's copy of a room converges with those of its peers.
 
-import { call } from "./connection.js";
-import { openDialog, whileOpen } from "./dialogs.js";
-import { button, h, svg, update } from "./dom.js";
+import { call } from "../connection.js";
+import { openDialog, whileOpen } from "../dialogs.js";
+import { button, h, svg, update } from "../dom.js";
 
-/** @import { Network } from "./types.js" */
+/** @import { Network } from "../types.js" */
 
 const STATES = {
   equal: "in sync",

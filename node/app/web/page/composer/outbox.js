@@ -3,12 +3,12 @@
 // The invariant: no typed line goes to a room that an earlier one has left, or has failed to leave. The user gets it back.
 // Nor does it go to a key that has got the conversation's alias since.
 
+import { Problem, call, isConnected, tryLater } from "../connection.js";
+import { choose } from "../dialogs.js";
+import { Remembered, byId, h, messageOf, sleep, toast } from "../dom.js";
 import { hasSecret } from "./composer.js";
-import { Problem, call, isConnected, tryLater } from "./connection.js";
-import { choose } from "./dialogs.js";
-import { Remembered, byId, h, messageOf, sleep, toast } from "./dom.js";
 
-/** @import { Input, Operations, Output, Partner, Post } from "./types.js" */
+/** @import { Input, Operations, Output, Partner, Post } from "../types.js" */
 /** @typedef {Operations["submit"]["takes"]} Item */
 
 const MAX_ITEMS = 100;

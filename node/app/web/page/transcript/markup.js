@@ -1,6 +1,6 @@
 // Links, code and mentions in a text.
 
-import { h } from "./dom.js";
+import { h } from "../dom.js";
 
 /** A code block, code within a line, or a link. Only http and https become links. */
 const PARTS = /```(?:[\w+-]*\n)?([\s\S]+?)\n?```\n?|`([^`\n]+)`|(\bhttps?:\/\/[^\s<>"，。、）」]+)/gu;

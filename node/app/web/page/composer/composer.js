@@ -1,9 +1,9 @@
 // The input: a text, a reply or an edit. Each room has its own draft.
 
-import { byId, h } from "./dom.js";
+import { byId, h } from "../dom.js";
 
-/** @import { Remembered } from "./dom.js" */
-/** @import { Input, Line } from "./types.js" */
+/** @import { Remembered } from "../dom.js" */
+/** @import { Input, Line } from "../types.js" */
 
 /**
  * Whether a text may have an invitation in it. That is a secret, and is not stored.

@@ -1,10 +1,10 @@
 // Sharing files: by the picker, by dropping and by pasting.
 
-import { movesOf } from "./alerts.js";
-import { openDialog } from "./dialogs.js";
-import { attempt, button, byId, byteSize, h } from "./dom.js";
+import { openDialog } from "../dialogs.js";
+import { attempt, button, byId, byteSize, h } from "../dom.js";
+import { movesOf } from "../panels/alerts.js";
 
-/** @import { Reader } from "./line.js" */
+/** @import { Reader } from "../transcript/line.js" */
 
 /** The program refuses more. Checked here, too, because a browser hides an answer that comes before the upload ends. */
 const MAX_OF_GUEST = 25_000_000;

@@ -2,11 +2,12 @@
 //
 // The invariant: the window has no gaps, and no change moves the text that is being read.
 
-import { call, tryLater } from "./connection.js";
-import { byId, timeFormat } from "./dom.js";
-import { renderLine, renderToolbar } from "./line.js";
+import { call, tryLater } from "../connection.js";
+import { byId, timeFormat } from "../dom.js";
+import { renderLine } from "./line.js";
+import { renderToolbar } from "./toolbar.js";
 
-/** @import { Line } from "./types.js" */
+/** @import { Line } from "../types.js" */
 /** @import { Reader } from "./line.js" */
 /** @typedef {{added: Line[], changed: Line[]}} NewLines */
 /** @typedef {{line: Line, json: string, element: HTMLElement}} Row */

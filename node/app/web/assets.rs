@@ -1,0 +1,143 @@
+//! The page's own files, compressed and cached. They contain no data, so they need no login.
+//!
+//! `index.html` names the others under `assets/VERSION/`, where a browser keeps them for good.
+
+use std::collections::BTreeMap;
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::io::Write;
+use std::sync::LazyLock;
+
+use axum::body::Bytes;
+use axum::http::{HeaderMap, StatusCode, Uri, header};
+use axum::response::{IntoResponse, Response};
+use flate2::{Compression, write::GzEncoder};
+
+macro_rules! sources {
+    ($($name:literal,)+) => { &[$(($name, include_bytes!(concat!("page/", $name)))),+] };
+}
+
+/// The style sheets are served as one, `style.css`, in this order.
+pub(super) const SOURCES: &[(&str, &[u8])] = sources![
+    "base.css",
+    "chat.js",
+    "connection.js",
+    "dialogs.css",
+    "dialogs.js",
+    "dom.js",
+    "frame.css",
+    "icon.svg",
+    "index.html",
+    "login.js",
+    "main.js",
+    "notify.js",
+    "composer/composer.css",
+    "composer/composer.js",
+    "composer/emoji.js",
+    "composer/outbox.js",
+    "files/file.js",
+    "files/files.css",
+    "files/uploads.js",
+    "panels/alerts.js",
+    "panels/guests.js",
+    "panels/members.js",
+    "panels/network.css",
+    "panels/network.js",
+    "panels/search.js",
+    "panels/sidebar.js",
+    "transcript/line.js",
+    "transcript/markup.css",
+    "transcript/markup.js",
+    "transcript/reactions.js",
+    "transcript/toolbar.js",
+    "transcript/transcript.css",
+    "transcript/transcript.js",
+];
+
+struct Asset {
+    plain: Bytes,
+    gzip: Option<Bytes>,
+}
+
+pub(super) struct Assets {
+    /// A hash of all sources.
+    pub(super) version: String,
+    by_name: BTreeMap<&'static str, Asset>,
+}
+
+/// The first use compresses them, and so blocks.
+pub(super) static ASSETS: LazyLock<Assets> = LazyLock::new(|| {
+    let mut hasher = DefaultHasher::new();
+    SOURCES.hash(&mut hasher);
+    let version = format!("{:016x}", hasher.finish());
+    let mut contents = BTreeMap::<_, Vec<u8>>::new();
+    for (name, bytes) in SOURCES {
+        contents.entry(if name.ends_with(".css") { "style.css" } else { name }).or_default().extend(*bytes);
+    }
+    // Without preloads, each level of imports waits for the one before.
+    let preload = |name: &String| format!(r#"<link rel="modulepreload" href="{{assets}}/{name}">"#);
+    let preloads: String = imported_by("main.js").iter().map(preload).collect();
+    let index =
+        text_of("index.html").replace("{preloads}", &preloads).replace("{assets}", &format!("assets/{version}"));
+    contents.insert("index.html", index.into());
+    let asset = |plain: Vec<u8>| Asset { gzip: compress(&plain).map(Bytes::from), plain: plain.into() };
+    Assets { version, by_name: contents.into_iter().map(|(name, plain)| (name, asset(plain))).collect() }
+});
+
+fn text_of(name: &str) -> &'static str {
+    SOURCES.iter().find(|(each, _)| *each == name).and_then(|(_, bytes)| str::from_utf8(bytes).ok()).unwrap_or_default()
+}
+
+/// Returns the modules that one needs before it runs. What it loads with `import()` is not among them.
+fn imported_by(entry: &str) -> Vec<String> {
+    let mut modules = vec![entry.to_owned()];
+    let mut done = 0;
+    while let Some(module) = modules.get(done).cloned() {
+        for path in text_of(&module).lines().filter_map(|line| line.strip_suffix("\";")?.split_once(" from \"")) {
+            let mut parts: Vec<&str> = module.split('/').collect();
+            parts.pop();
+            for part in path.1.split('/').filter(|part| *part != ".") {
+                match part {
+                    ".." => parts.truncate(parts.len().saturating_sub(1)),
+                    name => parts.push(name),
+                }
+            }
+            modules.extend(Some(parts.join("/")).filter(|name| !modules.contains(name)));
+        }
+        done += 1;
+    }
+    modules.split_off(1)
+}
+
+fn compress(plain: &[u8]) -> Option<Vec<u8>> {
+    let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
+    encoder.write_all(plain).and(encoder.finish()).ok().filter(|gzip| gzip.len() < plain.len())
+}
+
+pub(super) async fn serve(uri: Uri, request: HeaderMap) -> Response {
+    let path = uri.path().trim_start_matches('/');
+    let versioned = path.strip_prefix("assets/").and_then(|rest| rest.strip_prefix(&ASSETS.version)?.strip_prefix('/'));
+    let name = versioned.unwrap_or(if path.is_empty() { "index.html" } else { path });
+    let Some(asset) = ASSETS.by_name.get(name) else { return StatusCode::NOT_FOUND.into_response() };
+    let media_type = match name.rsplit('.').next() {
+        Some("html") => "text/html; charset=utf-8",
+        Some("css") => "text/css; charset=utf-8",
+        Some("svg") => "image/svg+xml",
+        _ => "text/javascript; charset=utf-8",
+    };
+    // The URL of the page itself may have a token in it.
+    let lifetime = if versioned.is_some() { "max-age=31536000, immutable" } else { "no-store" };
+    let headers =
+        [(header::CONTENT_TYPE, media_type), (header::CACHE_CONTROL, lifetime), (header::VARY, "accept-encoding")];
+    match asset.gzip.clone().filter(|_| accepts_gzip(&request)) {
+        Some(gzip) => (headers, [(header::CONTENT_ENCODING, "gzip")], gzip).into_response(),
+        None => (headers, asset.plain.clone()).into_response(),
+    }
+}
+
+fn accepts_gzip(request: &HeaderMap) -> bool {
+    let codings = request.get(header::ACCEPT_ENCODING).and_then(|value| value.to_str().ok()).unwrap_or_default();
+    let weighted = codings.split(',').map(|coding| coding.split_once(';').unwrap_or((coding, "")));
+    weighted.filter(|(name, _)| name.trim() == "gzip").any(|(_, weight)| {
+        weight.trim().strip_prefix("q=").is_none_or(|weight| weight.parse::<f32>().is_ok_and(|weight| weight > 0.0))
+    })
+}

@@ -1,0 +1,50 @@
+// The people of the current room.
+
+import { ask, confirm } from "../dialogs.js";
+import { button, byId, h, update } from "../dom.js";
+
+/** @import { Command } from "./sidebar.js" */
+/** @import { Member } from "../types.js" */
+
+/**
+ * @param {import("../transcript/line.js").Reader} reader
+ * @param {Member[]} members
+ * @param {Command} command
+ */
+export function showMembers({ room, kind, me, isGuest }, members, command) {
+  const entry = (/** @type {Member} */ { author, nick, ambiguous, online, guest }) => {
+    const parts = [
+      h("span", { class: online ? "dot online" : "dot" }),
+      h("bdi", {}, nick),
+      ambiguous && h("small", {}, author.slice(0, 8)),
+    ];
+    const talk = { class: "entry", title: "Write a direct message", click: () => void command(`/msg ${author}`) };
+    const canTalk = !isGuest && author !== me && !guest;
+    return h("li", {}, canTalk ? h("button", talk, ...parts) : h("div", { class: "entry" }, ...parts));
+  };
+  const section = (/** @type {string} */ title, /** @type {boolean} */ online) => {
+    const items = members.filter((member) => member.online === online).map(entry);
+    return items.length ? [h("h2", {}, `${title} · ${items.length}`), h("ul", {}, ...items)] : [];
+  };
+  const showInvitation = h(
+    "div",
+    {},
+    button("Show the invitation instead", () => command("/invite")),
+  );
+  const tools = [
+    kind === "private" &&
+      button("Invite somebody", () =>
+        ask("Invite", "Names or keys", { Invite: (who) => command(`/invite ${who}`) }, showInvitation),
+      ),
+    button("Set the topic", () =>
+      ask("Topic", "The new topic, or - for none", { Set: (text) => command(`/topic ${text}`) }),
+    ),
+    button("Leave", () =>
+      confirm(`Leave ${room}?`, "Its history stays on this computer.", "Leave", () => command("/leave")),
+    ),
+  ];
+  update(byId("members"), [room, members], () => [
+    h("div", { id: "people" }, ...section("Online", true), ...section("Away", false)),
+    h("div", { class: "tools owner" }, ...tools),
+  ]);
+}

@@ -1,0 +1,85 @@
+// One line of the transcript.
+
+import { h, timeFormat } from "../dom.js";
+import { renderFile } from "../files/file.js";
+import { markup, mentions } from "./markup.js";
+import { renderReactions } from "./reactions.js";
+
+/** @import { Delivery, Line, Post } from "../types.js" */
+
+/**
+ * Who reads, and what they can do with a line.
+ * @typedef {object} Reader
+ * @property {string} room
+ * @property {import("../types.js").RoomKind | undefined} kind
+ * @property {string} me
+ * @property {string | null} nick
+ * @property {boolean} isGuest
+ * @property {(post: Post) => void} post
+ * @property {(kind: "reply" | "edit", line: Line) => void} compose
+ * @property {(line: Line) => void} pickEmoji
+ * @property {(line: Line) => void} askToDelete
+ * @property {(key: string) => void} jump
+ */
+
+const clock = timeFormat({ timeStyle: "short" });
+
+/**
+ * Anybody can choose any name, so the digits of the key stand beside one that is not unique.
+ * @type {(who: {author: string, nick: string, ambiguous: boolean}) => Node[]}
+ */
+export const nameOf = ({ author, nick, ambiguous }) => [
+  h("bdi", { class: "nick", title: author.slice(0, 16) }, nick),
+  ...(ambiguous ? [h("small", {}, author.slice(0, 8))] : []),
+];
+
+/** @type {<E extends HTMLElement>(element: E, author: string) => E} */
+export function coloured(element, author) {
+  element.style.setProperty("--hue", String(parseInt(author.slice(0, 4), 16) % 360));
+  return element;
+}
+
+/** @type {(line: Line, reader: Reader) => HTMLElement} */
+export function renderLine(line, reader) {
+  const { key, author, reply, file, reactions } = line;
+  const text = file ? file.caption : line.text;
+  const isForMe = author !== reader.me && (mentions(text, reader.nick) || (!!reply && reply.nick === reader.nick));
+  const quoted = reply?.nick ? [h("bdi", {}, reply.nick), ": ", h("bdi", {}, reply.text)] : ["an earlier message"];
+  const parts = [
+    h("span", { class: "avatar", "aria-hidden": "true" }, [...line.nick][0]?.toUpperCase()),
+    h("div", { class: "head" }, ...nameOf(line), h("small", {}, clock(line.time), lateness(line))),
+    line.pinned && h("div", {}, h("small", {}, "📌 Pinned")),
+    reply && h("button", { class: "quote", click: () => reader.jump(reply.key) }, ...quoted),
+    line.deleted && h("div", { class: "text deleted dim" }, "This message was deleted."),
+    !!text &&
+      h(
+        "div",
+        { class: line.action ? "text action" : "text", dir: "auto" },
+        ...markup(text),
+        line.edited && h("small", {}, " (edited)"),
+      ),
+    file && renderFile(file, key, reader),
+    reactions.length > 0 && renderReactions(line, reader),
+    line.delivery && renderDelivery(line.delivery),
+  ];
+  const content = line.muted ? [renderMuted(line)] : parts;
+  const attributes = { class: isForMe && !line.muted ? "line mentions" : "line", tabindex: -1, "data-key": key };
+  return coloured(h("article", attributes, ...content), author);
+}
+
+/** @type {(line: Line) => HTMLElement} */
+const renderMuted = (line) =>
+  h("details", { class: "muted dim" }, h("summary", {}, ...nameOf(line), " is muted"), h("bdi", {}, line.text));
+
+/** @type {(delivery: Delivery) => HTMLElement | null} */
+function renderDelivery(delivery) {
+  /** @type {(mark: string, title: string) => HTMLElement} */
+  const receipt = (mark, title) => h("small", { class: "receipt", role: "img", title, "aria-label": title }, mark);
+  if (typeof delivery === "string") return delivery === "carried" ? receipt("→", "Others carry it, sealed") : null;
+  const { on, of } = delivery.stored;
+  if (on === 0) return receipt("○", "Only on this computer so far");
+  return receipt(on < of ? `✓ ${on}/${of}` : "✓", `Stored by ${on} of ${of} others`);
+}
+
+/** @type {(line: Line) => string} */
+const lateness = ({ delay }) => (delay && delay >= 60 ? ` · arrived ${Math.round(delay / 60)} min late` : "");
