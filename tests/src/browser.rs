@@ -1,4 +1,4 @@
-//! Chromium on a test's machine, driven by `tests/web/browser.js`.
+//! A browser on a test's machine: Chromium, driven by `tests/web/browser.js`, or another, by `webdriver.js`.
 
 use std::{
     io::{BufRead, BufReader, Write},
@@ -43,10 +43,27 @@ impl Browser {
     /// `options` are those of Playwright's `newContext`, and `args` for Chromium.
     #[track_caller]
     pub fn open_with(machine: &Machine, url: &str, (width, height): (u32, u32), options: &Value) -> Self {
+        let chromium = available().expect("the test has checked that").display().to_string();
+        Self::drive(
+            machine,
+            "browser.js",
+            &[&chromium, &width.to_string(), &height.to_string(), &options.to_string()],
+            url,
+        )
+    }
+
+    /// Opens a URL in `firefox` or `webkit`. Their scripts have the helpers of `webdriver.js`.
+    #[track_caller]
+    pub fn open_in(engine: &str, machine: &Machine, url: &str) -> Self {
+        assert!(machine.namespace().is_some(), "the driver's port is fixed, and Firefox calls home");
+        Self::drive(machine, "webdriver.js", &[engine], url)
+    }
+
+    #[track_caller]
+    fn drive(machine: &Machine, script: &str, arguments: &[&str], url: &str) -> Self {
         let mut command = Command::new(if machine.namespace().is_some() { "ip" } else { "node" });
         command.args(machine.namespace().into_iter().flat_map(|namespace| ["netns", "exec", namespace, "node"]));
-        command.arg(workspace().join("tests/web/browser.js")).arg(available().expect("the test has checked that"));
-        command.args([width.to_string(), height.to_string(), options.to_string()]).env("HOME", machine.home());
+        command.arg(workspace().join("tests/web").join(script)).args(arguments).env("HOME", machine.home());
         let mut driver = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("node runs");
         let results = BufReader::new(driver.stdout.take().expect("it is a pipe"));
         let mut browser = Self { driver, results };

@@ -18,6 +18,7 @@ macro_rules! sources {
 
 /// The style sheets are served as one, `style.css`, in this order.
 pub(super) const SOURCES: &[(&str, &[u8])] = sources![
+    "back.js",
     "base.css",
     "chat.js",
     "connection.js",
@@ -30,6 +31,8 @@ pub(super) const SOURCES: &[(&str, &[u8])] = sources![
     "login.js",
     "main.js",
     "notify.js",
+    "positions.js",
+    "theme.js",
     "composer/composer.css",
     "composer/composer.js",
     "composer/emoji.js",
@@ -38,19 +41,23 @@ pub(super) const SOURCES: &[(&str, &[u8])] = sources![
     "files/files.css",
     "files/uploads.js",
     "panels/alerts.js",
+    "panels/drawers.js",
     "panels/guests.js",
     "panels/members.js",
     "panels/network.css",
     "panels/network.js",
     "panels/search.js",
     "panels/sidebar.js",
+    "transcript/folding.js",
     "transcript/line.js",
     "transcript/markup.css",
     "transcript/markup.js",
     "transcript/reactions.js",
+    "transcript/selection.js",
     "transcript/toolbar.js",
     "transcript/transcript.css",
     "transcript/transcript.js",
+    "transcript/viewport.js",
 ];
 
 struct Asset {

@@ -78,6 +78,7 @@ pub(super) struct Line {
 #[derive(Serialize)]
 struct Quote {
     key: HexKey,
+    author: Option<AuthorId>,
     nick: Option<String>,
     text: Option<String>,
 }
@@ -112,7 +113,7 @@ impl Line {
                 .filter(|line| !is_muted(line))
                 .map(|line| (escaped(&line.nick), start(line.body.to_string())))
                 .unzip();
-            Quote { key: HexKey(*key), nick, text }
+            Quote { key: HexKey(*key), author: line.as_ref().map(|line| line.author), nick, text }
         };
         let file = |FileStatus { file, state, .. }: &FileStatus| {
             let (name, caption) = (escaped(&file.name), escaped(&file.caption));

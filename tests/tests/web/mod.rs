@@ -1,11 +1,14 @@
 //! The web page, with the real program and a real browser.
 
 mod access;
+mod browsers;
 mod calls;
 mod chat;
 mod guests;
 mod photos;
+mod reading;
 mod state;
+mod touch;
 
 use std::{
     fs,

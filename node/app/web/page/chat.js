@@ -5,17 +5,18 @@ import { pickEmoji } from "./composer/emoji.js";
 import { Outbox, Partners, submit } from "./composer/outbox.js";
 import { call, tryLater } from "./connection.js";
 import { confirm, openDialog } from "./dialogs.js";
-import { Remembered, attempt, byId, h, sleep, toast } from "./dom.js";
+import { Remembered, attempt, byId, h, isAttended, sleep, toast } from "./dom.js";
 import { notify } from "./notify.js";
 import { showAlerts } from "./panels/alerts.js";
 import { showMembers } from "./panels/members.js";
 import { showHits } from "./panels/search.js";
-import { Positions, showInbox, showRooms } from "./panels/sidebar.js";
-import { mentions } from "./transcript/markup.js";
+import { showInbox, showRooms } from "./panels/sidebar.js";
+import { GuestPositions, Positions } from "./positions.js";
+import { isFor } from "./transcript/line.js";
 import { toggleReaction } from "./transcript/reactions.js";
 import { Transcript } from "./transcript/transcript.js";
 
-/** @import { Input, Output, Push, Room, State } from "./types.js" */
+/** @import { Input, Line, Output, Push, Room, State } from "./types.js" */
 /** @import { Reader } from "./transcript/line.js" */
 
 const AUDIENCE = { public: "Open to the LAN", private: "Private", direct: "Only the two of you" };
@@ -47,7 +48,7 @@ export class Chat {
     this.#state = state;
     this.#remembered = new Remembered(state.me);
     this.#tab = new Remembered(state.me, "sessionStorage");
-    this.#positions = new Positions(this.#remembered, state.guest);
+    this.#positions = state.guest ? new GuestPositions(this.#remembered, state.me) : new Positions(this.#remembered);
     this.#composer = new Composer(this.#remembered, {
       send: (input) => this.#outbox.add(this.room, input),
       lastOwn: () => this.#transcript?.visible.findLast((line) => line.author === state.me && !line.deleted),
@@ -72,6 +73,7 @@ export class Chat {
 
   /** @type {(room: string, key?: string) => void} */
   open(room, key) {
+    void this.#noteSeen();
     this.room = room;
     for (const memory of [this.#tab, this.#remembered]) memory.set("room", room);
     this.#transcript?.close();
@@ -129,9 +131,12 @@ export class Chat {
     else if (push.push === "left" && push.room === this.room) void this.#leave(push.room);
     else if (push.push === "reload") {
       for (const { name } of push.room ? [{ name: push.room }] : this.#state.rooms) this.#positions.stale.add(name);
-      if ((push.room ?? this.room) === this.room) this.#transcript?.reload();
+      if (!push.room) this.#transcript?.resume();
+      else if (push.room === this.room) this.#transcript?.reload();
       if (!push.room && !this.#state.guest) this.receive({ push: "inbox" });
     }
+    // The timers of a tab in the background may wait for a minute.
+    if (document.hidden) void this.#recount();
   }
 
   /** @param {string} room */
@@ -178,9 +183,10 @@ export class Chat {
     if (push.changed.some((line) => line.deleted)) (this.#positions.stale.add(room), byId("spoken").replaceChildren());
     const last = news.at(-1);
     if (last && room === this.room && news.length < 4) byId("spoken").textContent = `${last.nick}: ${last.text}`;
-    const forMe = news.filter((line) => kind === "direct" || mentions(line.text, info?.nick));
-    if (news.length) this.#positions.arrived(room, forMe.length > 0 || news.some((line) => line.reply));
-    if (room !== this.room || !document.hasFocus()) notify(room, forMe, (key) => this.open(room, key));
+    const isForMe = (/** @type {Line} */ line) =>
+      kind === "direct" || isFor(line, { me: this.#state.me, nick: info?.nick });
+    if (news.length) this.#positions.arrived(room, news, isForMe);
+    if (room !== this.room || !isAttended()) notify(room, news.filter(isForMe), (key) => this.open(room, key));
   }
 
   #showState() {
@@ -207,16 +213,25 @@ export class Chat {
     if (keys.length) transcript?.receive({ added: [], changed: await call("refresh", { room, keys }) });
   }
 
+  async #noteSeen() {
+    const { read, unread } = this.#positions.known.get(this.room) ?? {};
+    const seen = this.#transcript?.look(read ?? "");
+    // Lines that have arrived late are unread, though they stand before the position.
+    const clearsLate = seen === read && unread && this.#transcript?.isAtEnd;
+    if (seen && (seen > (read ?? "") || clearsLate)) await this.#positions.update(this.room, seen);
+  }
+
+  async #recount() {
+    await this.#positions.recount(this.#state.rooms);
+    this.#showState();
+  }
+
   async #keepUpToDate() {
     for (let tick = 1; ; tick++) {
       await sleep(TICK_MS);
       this.#transcript?.followZone();
-      const seen = !document.hidden && this.#transcript?.seenUpTo;
-      const { read, unread } = this.#positions.known.get(this.room) ?? {};
-      // Lines that have arrived late are unread, though they stand before the position.
-      if (seen && (seen > (read ?? "") || (seen === read && unread))) await this.#positions.update(this.room, seen);
-      await this.#positions.recount(this.#state.rooms);
-      this.#showState();
+      await this.#noteSeen();
+      await this.#recount();
       if (tick % 2 === 0 && !document.hidden) await this.#refreshVisible().catch(tryLater);
       if (tick % 6 === 0 && !document.hidden) await this.#showAbout().catch(tryLater);
     }

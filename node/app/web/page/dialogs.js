@@ -1,5 +1,6 @@
 // The one dialog, and the questions that are asked in it.
 
+import { catchBack, closeOnBack } from "./back.js";
 import { tryLater } from "./connection.js";
 import { attempt, button, byId, h, sleep, svg } from "./dom.js";
 
@@ -9,6 +10,7 @@ import { attempt, button, byId, h, sleep, svg } from "./dom.js";
 const dialog = /** @type {HTMLDialogElement} */ (byId("dialog"));
 let current = new AbortController();
 dialog.addEventListener("close", () => dialog.open || current.abort());
+closeOnBack(() => dialog.open && (dialog.close(), true));
 
 /** @type {(title: string, ...content: Child[]) => {close: () => void, closed: AbortSignal}} */
 export function openDialog(title, ...content) {
@@ -27,6 +29,7 @@ export function openDialog(title, ...content) {
   );
   dialog.close();
   dialog.showModal();
+  catchBack();
   return { close, closed: own.signal };
 }
 

@@ -126,6 +126,12 @@ export class Remembered {
   }
 }
 
+/** The browser's settings, which all its tabs share. */
+export const settings = new Remembered("settings");
+
+/** Whether the user can be taken to see the page. A window may be covered by another, unless it is a phone's. */
+export const isAttended = () => !document.hidden && (document.hasFocus() || matchMedia("(hover: none)").matches);
+
 /**
  * Formats times in the current time zone. A formatter keeps the zone in which it was made, and is slow to make.
  * @type {(options: Intl.DateTimeFormatOptions) => (time: number) => string}

@@ -4,43 +4,19 @@ import { Chat } from "./chat.js";
 import { hasSecret } from "./composer/composer.js";
 import { stayConnected } from "./connection.js";
 import { ask } from "./dialogs.js";
-import { Remembered, attempt, byId, h, messageOf } from "./dom.js";
+import { attempt, byId, h, messageOf } from "./dom.js";
 import { acceptFiles } from "./files/uploads.js";
 import { logIn, showRefusal } from "./login.js";
+import { offerNotifications } from "./notify.js";
+import { makeDrawer } from "./panels/drawers.js";
 import { showGuests } from "./panels/guests.js";
-import { showNetwork } from "./panels/network.js";
 import { search } from "./panels/search.js";
+import { applyTheme, switchTheme } from "./theme.js";
 
 /** @import { State } from "./types.js" */
 
-const settings = new Remembered("settings");
-
 /** @type {(id: string, action: () => unknown) => void} */
 const onClick = (id, action) => byId(id).addEventListener("click", () => void attempt(action));
-
-function switchTheme() {
-  const isDark =
-    (settings.get("theme") || (matchMedia("(prefers-color-scheme: dark)").matches ? "dark" : "")) === "dark";
-  settings.set("theme", (document.documentElement.dataset.theme = isDark ? "light" : "dark"));
-}
-
-/**
- * On a narrow screen, a panel slides over the chat. Escape or any click closes it.
- * @param {string} id
- */
-function makeDrawer(id) {
-  const [panel, opener] = [byId(id), byId(`show-${id}`)];
-  const set = (/** @type {boolean} */ isOpen) =>
-    opener.setAttribute("aria-expanded", String(panel.classList.toggle("open", isOpen)));
-  document.addEventListener("click", ({ target }) => {
-    set(target === opener && !panel.classList.contains("open"));
-    if (target === opener) panel.querySelector("button")?.focus();
-  });
-  document.addEventListener(
-    "keydown",
-    ({ key }) => key === "Escape" && panel.classList.contains("open") && (set(false), opener.focus()),
-  );
-}
 
 /** @type {(state: State) => Chat} */
 function begin(state) {
@@ -61,11 +37,10 @@ function begin(state) {
   onClick("rename", () =>
     ask("Your name", "The name beside your messages", { Change: (nick) => chat.command(`/nick ${nick}`) }),
   );
-  onClick("show-network", () => showNetwork(chat.room));
+  onClick("show-network", async () => (await import("./panels/network.js")).showNetwork(chat.room));
   onClick("show-guests", showGuests);
   onClick("theme", switchTheme);
-  onClick("notify", async () => (byId("notify").hidden = (await Notification.requestPermission()) !== "default"));
-  byId("notify").hidden = !isSecureContext || window.Notification?.permission !== "default";
+  offerNotifications();
   byId("search").addEventListener("submit", (event) => {
     event.preventDefault();
     void attempt(() =>
@@ -79,7 +54,7 @@ function begin(state) {
 }
 
 async function main() {
-  document.documentElement.dataset.theme = settings.get("theme");
+  applyTheme();
   if (!(await logIn())) return;
   /** @type {Chat | undefined} */
   let chat;

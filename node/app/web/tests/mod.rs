@@ -5,7 +5,7 @@ mod typescript;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use super::{calls, compat};
+use super::{assets, calls, compat};
 use crate::client::rpc::{self, Operation, PageAccess};
 
 /// Returns the verb, the access and the signature of each operation.
@@ -26,6 +26,16 @@ fn page_types_follow_the_declarations() {
         std::fs::write(&path, &generated).unwrap();
     }
     assert!(std::fs::read_to_string(path).unwrap() == generated, "types.d.ts is stale: its top says how to update it");
+}
+
+#[test]
+fn every_file_of_the_page_is_served() {
+    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("app/web/page");
+    for path in glob::glob(&format!("{}/**/*.*", glob::Pattern::escape(page.to_str().unwrap()))).unwrap() {
+        let path = path.unwrap();
+        let is_listed = assets::SOURCES.iter().any(|(name, _)| page.join(name) == path);
+        assert!(is_listed || path.ends_with("types.d.ts"), "assets.rs lacks {}", path.display());
+    }
 }
 
 #[test]

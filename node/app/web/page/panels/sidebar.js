@@ -1,70 +1,15 @@
 // The rooms with their unread counts, and what waits for an answer.
 
-import { call, tryLater } from "../connection.js";
+import { call } from "../connection.js";
 import { confirm } from "../dialogs.js";
 import { button, byId, h, update } from "../dom.js";
+import { shownCount } from "../positions.js";
 
-/** @import { Remembered } from "../dom.js" */
-/** @import { Position, Room } from "../types.js" */
+/** @import { Positions } from "../positions.js" */
+/** @import { Room } from "../types.js" */
 /** @typedef {(line: string, room?: string) => Promise<unknown>} Command */
 
-/** Greater counts are not shown in full. */
-const MAX_UNREAD = 99;
 const SECTIONS = { public: "Rooms", private: "Private rooms", direct: "Conversations" };
-
-/** The reading positions and unread counts, which are the node's. A guest's position is kept in the browser. */
-export class Positions {
-  #remembered;
-  #isGuest;
-  /** @type {Map<string, Position>} */
-  known = new Map();
-  /** @type {Set<string>} The rooms in which the counts may have changed. */
-  stale = new Set();
-
-  /**
-   * @param {Remembered} remembered
-   * @param {boolean} isGuest
-   */
-  constructor(remembered, isGuest) {
-    this.#remembered = remembered;
-    this.#isGuest = isGuest;
-  }
-
-  /**
-   * Notes what the user has `seen`, if anything, and counts again. Returns how far the room is read.
-   * @type {(room: string, seen?: string) => Promise<string>}
-   */
-  async update(room, seen = "") {
-    // The owner has one only from the 0.5 preview. The node takes it over.
-    const stored = this.#remembered.get(`read ${room}`);
-    const upTo = seen > stored ? seen : stored;
-    this.stale.delete(room);
-    const position = this.#isGuest
-      ? { read: upTo, unread: 0, mentions: 0 }
-      : await call("position", { room, up_to: upTo || null }).catch(tryLater);
-    if (position) this.known.set(room, position);
-    if (position) this.#remembered.set(`read ${room}`, this.#isGuest ? upTo : "");
-    return position?.read ?? "";
-  }
-
-  /**
-   * Notes that lines have arrived. A long count is slow, so it is repeated only if the badge may change.
-   * @type {(room: string, hasMention: boolean) => void}
-   */
-  arrived(room, hasMention) {
-    const { unread = 0, mentions = 0 } = this.known.get(room) ?? {};
-    if (unread <= MAX_UNREAD || (hasMention && !mentions)) this.stale.add(room);
-  }
-
-  /**
-   * Counts again in a few of the rooms that have changed.
-   * @param {Room[]} rooms
-   */
-  async recount(rooms) {
-    const due = rooms.filter(({ name }) => this.stale.has(name) || !this.known.has(name));
-    for (const { name } of due.slice(0, 20)) await this.update(name);
-  }
-}
 
 /** @type {(rooms: Room[], current: string, positions: Positions, open: (room: string) => void) => void} */
 export function showRooms(rooms, current, positions, open) {
@@ -76,7 +21,7 @@ export function showRooms(rooms, current, positions, open) {
       "aria-current": name === current && "page",
       click: () => open(name),
     };
-    const number = count > MAX_UNREAD ? `${MAX_UNREAD}+` : String(count);
+    const number = shownCount(count);
     const badge =
       count > 0 &&
       h("span", { class: mentions ? "count mention" : "count" }, number, h("span", { class: "unseen" }, " unread"));
@@ -89,8 +34,10 @@ export function showRooms(rooms, current, positions, open) {
     }),
   );
   const total = entries.reduce((sum, { unread }) => sum + unread, 0);
-  document.title = `${total ? `(${total}) ` : ""}${current && `${current} · `}DistributedChat`;
-  byId("show-sidebar").textContent = total ? "☰•" : "☰";
+  document.title = `${total ? `(${shownCount(total)}) ` : ""}${current && `${current} · `}DistributedChat`;
+  const here = positions.known.get(current)?.unread ?? 0;
+  byId("show-sidebar").classList.toggle("has-unread", total > here);
+  byId("unread-below").textContent = here ? shownCount(here) : "";
 }
 
 /** @type {(name: string, author: string, command: Command) => void} */

@@ -39,11 +39,17 @@ export function coloured(element, author) {
   return element;
 }
 
+/**
+ * Whether somebody else's line mentions or answers the reader.
+ * @type {(line: Line, reader: {me: string, nick?: string | null}) => boolean}
+ */
+export const isFor = ({ author, file, text, reply }, { me, nick }) =>
+  author !== me && (reply?.author === me || mentions(file ? file.caption : text, nick));
+
 /** @type {(line: Line, reader: Reader) => HTMLElement} */
 export function renderLine(line, reader) {
   const { key, author, reply, file, reactions } = line;
   const text = file ? file.caption : line.text;
-  const isForMe = author !== reader.me && (mentions(text, reader.nick) || (!!reply && reply.nick === reader.nick));
   const quoted = reply?.nick ? [h("bdi", {}, reply.nick), ": ", h("bdi", {}, reply.text)] : ["an earlier message"];
   const parts = [
     h("span", { class: "avatar", "aria-hidden": "true" }, [...line.nick][0]?.toUpperCase()),
@@ -63,8 +69,14 @@ export function renderLine(line, reader) {
     line.delivery && renderDelivery(line.delivery),
   ];
   const content = line.muted ? [renderMuted(line)] : parts;
-  const attributes = { class: isForMe && !line.muted ? "line mentions" : "line", tabindex: -1, "data-key": key };
-  return coloured(h("article", attributes, ...content), author);
+  const attributes = {
+    class: isFor(line, reader) && !line.muted ? "line mentions" : "line",
+    tabindex: -1,
+    "data-key": key,
+  };
+  const element = coloured(h("article", attributes, ...content), author);
+  element.classList.toggle("has-receipt", !!line.delivery);
+  return element;
 }
 
 /** @type {(line: Line) => HTMLElement} */

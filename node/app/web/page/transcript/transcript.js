@@ -1,19 +1,23 @@
 // A window of a room's lines, which follows the reader.
 //
-// The invariant: the window has no gaps, and no change moves the text that is being read.
+// The invariants: the window has no gaps, and no line leaves the screen unseen while the reader is away.
 
 import { call, tryLater } from "../connection.js";
-import { byId, timeFormat } from "../dom.js";
+import { byId, isAttended, timeFormat } from "../dom.js";
+import { Folding } from "./folding.js";
 import { renderLine } from "./line.js";
-import { renderToolbar } from "./toolbar.js";
+import { Selection } from "./selection.js";
+import { Viewport } from "./viewport.js";
 
-/** @import { Line } from "../types.js" */
+/** @import { Line, Position } from "../types.js" */
 /** @import { Reader } from "./line.js" */
+/** @import { Row } from "./viewport.js" */
 /** @typedef {{added: Line[], changed: Line[]}} NewLines */
-/** @typedef {{line: Line, json: string, element: HTMLElement}} Row */
 
 const FIRST_KEY = "0".repeat(80);
 const MAX_ROWS = 300;
+/** Who has never read a room of more lines is not sent to its beginning. */
+const LONG_HISTORY = 1000;
 /** How near to an end of the window more is loaded, in pixels. */
 const NEAR = 900;
 /** How long new lines gather, so that typing stays fluid in a busy room. */
@@ -26,58 +30,71 @@ export class Transcript {
   #log = byId("log");
   #reader;
   #position;
-  #readUpTo = "";
   /** @type {Row[]} */
   #rows = [];
+  #viewport = new Viewport(this.#log, () => this.#rows);
+  #selection;
+  #folding = new Folding((element, change) => this.#keepTop(element, change));
+  #sizes = new ResizeObserver((entries) => this.#resized(entries));
   /** @type {NewLines[]} */
   #pushes = [];
   #hasStart = false;
   #hasEnd = true;
-  #isFollowing = true;
   #isStale = true;
   #isBusy = false;
   #timer = 0;
   #zone = 0;
-  #lastTop = 0;
-  /** @type {string | null} */
+  /** The key up to which the room is read, here or elsewhere. */
+  #read = "";
+  /** The key of the line under the rule "New". */
+  #firstNew = "";
+  /** @type {{line: string} | "unread" | "newest" | null} Where the next load goes, if not to the present place. */
   #target = null;
   #closed = new AbortController();
 
   /**
    * @param {Reader} reader
-   * @param {Promise<string>} position The key after which lines are marked as new.
+   * @param {Promise<Position | undefined>} position
    */
   constructor(reader, position) {
     this.#reader = reader;
-    this.#position = position;
-    const options = { signal: this.#closed.signal };
+    this.#position = position.then((known) => {
+      this.#read = known?.read ?? "";
+      const isHistory = this.#read === FIRST_KEY && (known?.unread ?? 0) > LONG_HISTORY;
+      this.#target ??= known?.unread && !isHistory ? "unread" : "newest";
+    });
+    const { signal } = this.#closed;
+    this.#selection = new Selection(this.#log, { rows: () => this.#rows, viewport: this.#viewport, reader, signal });
     this.#log.replaceChildren();
     this.#log.dataset.start = "";
-    this.#log.addEventListener("scroll", () => this.#scrolled(), options);
-    this.#log.addEventListener("keydown", (event) => this.#select(event), options);
-    this.#log.addEventListener("pointerover", (event) => this.#offerTools(event), options);
-    this.#log.addEventListener("focusin", (event) => this.#offerTools(event), options);
-    const resized = new ResizeObserver(() => this.#keepPlace(() => {}));
-    resized.observe(this.#log);
-    this.#closed.signal.addEventListener("abort", () => resized.disconnect());
+    this.#log.addEventListener("scroll", () => this.#scrolled(), { signal });
+    this.#sizes.observe(this.#log);
     this.#schedule(0);
   }
 
   close() {
     this.#closed.abort();
-  }
-
-  /** The newest line's key, if the reader sees it. */
-  get seenUpTo() {
-    return this.#isFollowing ? this.#rows.at(-1)?.line.key : undefined;
+    this.#sizes.disconnect();
   }
 
   /** The lines on the screen. */
   get visible() {
-    const { scrollTop, clientHeight } = this.#log;
-    const isVisible = (/** @type {Row} */ { element: { offsetTop, offsetHeight } }) =>
-      offsetTop + offsetHeight > scrollTop && offsetTop < scrollTop + clientHeight;
-    return this.#rows.filter(isVisible).map((row) => row.line);
+    return this.#viewport.visible.map((row) => row.line);
+  }
+
+  /** Whether the room's newest line is on the screen. */
+  get isAtEnd() {
+    return this.#viewport.isFollowing && this.#hasEnd;
+  }
+
+  /**
+   * Returns the key of the newest line that the reader sees now.
+   * @param {string} read How far the room is read, as far as the program knows.
+   */
+  look(read) {
+    const seen = isAttended() ? (this.isAtEnd ? this.#rows.at(-1) : this.#viewport.lastWhole)?.line.key : undefined;
+    for (const key of [read, seen ?? ""]) if (key > this.#read) this.#read = key;
+    return seen;
   }
 
   /** @param {NewLines} push */
@@ -93,12 +110,26 @@ export class Transcript {
     this.#schedule(GATHER_MS);
   }
 
+  /** Loads what was missed without a connection, and stops at the first of it. */
+  resume() {
+    if (this.#viewport.isFollowing) this.#target ??= "unread";
+    this.reload();
+  }
+
   /** @param {string | null} key Without one, goes to the newest line. */
   jump(key) {
-    this.#target = key;
-    this.#isFollowing = key === null;
-    if (key === null && this.#hasEnd) this.#keepPlace(() => {});
-    else this.reload();
+    this.#viewport.isFollowing = key === null;
+    if (key === null && this.#hasEnd && !this.#isStale) {
+      this.#viewport.resized();
+      return this.#showWayBack();
+    }
+    this.#target = key === null ? "newest" : { line: key };
+    this.reload();
+  }
+
+  /** Draws the lines again if the time zone has changed. */
+  followZone() {
+    if (this.#rows.length && new Date().getTimezoneOffset() !== this.#zone) this.#show(this.#lines());
   }
 
   /** @param {number} delay */
@@ -120,16 +151,16 @@ export class Transcript {
    * @returns {Promise<number>}
    */
   async #step() {
-    this.#readUpTo = await this.#position;
+    await this.#position;
     if (this.#isStale) await this.#loadAnew();
     this.#applyPushes();
-    const { scrollTop, scrollHeight, clientHeight } = this.#log;
+    const { above, below, isFollowing } = this.#viewport;
     const [first, last] = [this.#rows[0]?.line.key, this.#rows.at(-1)?.line.key];
-    if (!this.#hasStart && scrollTop < NEAR && this.#rows.length < MAX_ROWS + (this.#isFollowing ? 0 : 1)) {
+    if (!this.#hasStart && above < NEAR && this.#rows.length < MAX_ROWS + (isFollowing ? 0 : 1)) {
       const { lines, more } = await this.#load({ before: first });
       this.#hasStart = !more;
       this.#show([...lines, ...this.#lines()]);
-    } else if (!this.#hasEnd && scrollHeight - scrollTop - clientHeight < NEAR) {
+    } else if (!this.#hasEnd && below < NEAR) {
       const { lines, more } = await this.#load({ after: last });
       this.#hasEnd = !more;
       this.#show([...this.#lines(), ...lines]);
@@ -147,21 +178,35 @@ export class Transcript {
   }
 
   async #loadAnew() {
-    const target = this.#target;
-    const before = this.#isFollowing ? undefined : (target ?? this.visible[0]?.key);
-    [this.#isStale, this.#target] = [false, null];
-    const older = await this.#load({ before });
-    const newer = before
-      ? await this.#load({ after: older.lines.at(-1)?.key ?? FIRST_KEY })
-      : { lines: [], more: false };
-    [this.#hasStart, this.#hasEnd] = [!older.more, !newer.more];
-    if (target) this.#isFollowing = false;
-    this.#show([...older.lines, ...newer.lines]);
-    const element = this.#rows.find((row) => row.line.key === target)?.element;
-    element?.scrollIntoView({ block: "center" });
-    element?.focus({ preventScroll: true });
-    // A target on the last screen causes no scrolling.
-    if (target) this.#scrolled();
+    const { isFollowing } = this.#viewport;
+    const isAway = !isAttended() && this.#read > FIRST_KEY;
+    const target = this.#target ?? (isFollowing ? (isAway ? "unread" : "newest") : null);
+    const wanted = typeof target === "object" ? target?.line : undefined;
+    const around = target === "unread" ? this.#read : target === "newest" ? "" : (wanted ?? this.visible[0]?.key);
+    this.#isStale = false;
+    const older = await this.#load({ before: around || undefined });
+    const newer = around ? await this.#load({ after: older.lines.at(-1)?.key ?? FIRST_KEY }) : null;
+    // A failure keeps the target, and so does a jump in the meantime.
+    if (this.#target !== target && this.#target !== null) return void (this.#isStale = true);
+    this.#target = null;
+    [this.#hasStart, this.#hasEnd] = [!older.more, !newer?.more];
+    if (target) this.#viewport.isFollowing = !wanted;
+    const lines = [...older.lines, ...(newer?.lines ?? [])];
+    if (target && !around && !isAttended()) this.#read = lines.at(-1)?.key ?? this.#read;
+    this.#show(lines, target === "unread" && !!around);
+    const row = this.#rows.find((each) => each.line.key === wanted);
+    if (row) this.#showFound(row);
+    else if (wanted) this.#scrolled();
+  }
+
+  /** @param {Row} row */
+  #showFound(row) {
+    this.#folding.measure(row);
+    if (row.element.querySelector(".cut")) this.#folding.set(row, true);
+    const distance = Math.max(0, this.#log.clientHeight - row.element.offsetHeight) / 2;
+    this.#viewport.show(row.element, this.#hasEnd, distance);
+    row.element.focus({ preventScroll: true });
+    this.#showWayBack();
   }
 
   #applyPushes() {
@@ -174,24 +219,22 @@ export class Transcript {
       }
       for (const line of changed) if (lines.has(line.key)) lines.set(line.key, line);
     }
-    this.#show([...lines.values()].sort((a, b) => (a.key < b.key ? -1 : 1)));
-  }
-
-  /** Draws the lines again if the time zone has changed. */
-  followZone() {
-    if (this.#rows.length && new Date().getTimezoneOffset() !== this.#zone)
-      this.#show(this.#rows.map((row) => row.line));
+    const sorted = [...lines.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
+    this.#show(sorted, !isAttended());
   }
 
   /**
    * Makes these lines the window, without those that are far from the reader.
    * @param {Line[]} lines
+   * @param {boolean} stopsAtUnread Whether following ends where the first unread line would leave the screen.
    */
-  #show(lines) {
+  #show(lines, stopsAtUnread = false) {
     if (this.#closed.signal.aborted) return;
+    const viewport = this.#viewport;
     // In a busy room, this may come before the event that reports the reader's scrolling.
-    if (this.#log.scrollTop < this.#lastTop) this.#scrolled();
-    const top = this.#isFollowing ? undefined : this.visible[0]?.key;
+    if (viewport.hasLeft) this.#scrolled();
+    const unread = stopsAtUnread && viewport.isFollowing ? this.#firstUnread(lines) : undefined;
+    const top = viewport.isFollowing ? unread : this.visible[0]?.key;
     const place = top ? lines.findIndex((line) => line.key >= top) : lines.length;
     const start = Math.max(0, Math.min(place - MAX_ROWS / 2, lines.length - MAX_ROWS));
     this.#hasStart &&= start === 0;
@@ -204,78 +247,84 @@ export class Transcript {
       const json = known?.line === line ? known.json : JSON.stringify(line);
       return known?.json === json ? known : { line, json, element: renderLine(line, this.#reader) };
     });
-    this.#keepPlace(() => this.#replace(rows));
+    viewport.keepPlace(() => this.#replace(rows, unread ?? this.#firstNew));
+    const stop = rows.find((row) => row.line.key === unread);
+    if (stop) viewport.show(stop.element, this.#hasEnd);
+    this.#showWayBack();
   }
 
-  /** @param {Row[]} rows */
-  #replace(rows) {
+  /** @param {Line[]} lines */
+  #firstUnread(lines) {
+    const counts = (/** @type {Line} */ line) => line.author !== this.#reader.me && !line.muted && !line.deleted;
+    const first = lines.find((line) => line.key > this.#read && counts(line));
+    return (first ?? (this.#hasEnd ? undefined : lines.at(-1)))?.key;
+  }
+
+  /** @type {(rows: Row[], firstNew: string) => void} */
+  #replace(rows, firstNew) {
     const focused = this.#rows.find((row) => row.element.contains(document.activeElement));
     const [kept, had] = [new Set(rows), new Map(this.#rows.map((row, at) => [row, this.#rows[at - 1]]))];
-    for (const row of this.#rows) if (!kept.has(row)) row.element.remove();
+    const ruled = [this.#firstNew, firstNew];
+    this.#firstNew = firstNew;
+    for (const { element } of this.#rows.filter((row) => !kept.has(row))) {
+      this.#sizes.unobserve(element);
+      element.remove();
+    }
     rows.forEach((row, at) => {
       const before = rows[at - 1];
-      if (!had.has(row) && before) before.element.after(row.element);
-      else if (!had.has(row)) this.#log.prepend(row.element);
-      if (!before || had.get(row) !== before) this.#separate(row, before?.line);
+      if (!had.has(row)) {
+        if (before) before.element.after(row.element);
+        else this.#log.prepend(row.element);
+        this.#folding.restore(row);
+        this.#sizes.observe(row.element);
+      }
+      if (!before || had.get(row) !== before || ruled.includes(row.line.key)) this.#separate(row, before?.line);
     });
     this.#rows = rows;
     this.#log.dataset.start = this.#hasStart ? `This is the beginning of ${this.#reader.room}.` : "";
+    this.#selection.refresh();
     if (focused && !kept.has(focused))
       rows.find((row) => row.line.key === focused.line.key)?.element.focus({ preventScroll: true });
   }
 
   /** @type {(row: Row, before: Line | undefined) => void} */
   #separate({ line, element }, before) {
-    const isNew =
-      !!before && before.key <= this.#readUpTo && line.key > this.#readUpTo && line.author !== this.#reader.me;
+    const isNew = line.key === this.#firstNew;
     const isNewDay = !before || new Date(before.time).toDateString() !== new Date(line.time).toDateString();
-    if (isNew || isNewDay) element.dataset.rule = isNew ? "New" : day(line.time);
+    const rule = [isNew && "New", isNewDay && day(line.time)].filter(Boolean).join(" · ");
+    if (rule) element.dataset.rule = rule;
     else delete element.dataset.rule;
     const isSameTalk =
       before?.author === line.author && before.nick === line.nick && line.time - before.time < GROUP_MS;
-    element.classList.toggle("continues", isSameTalk && !isNew && !isNewDay && !line.action && (line.delay ?? 0) < 60);
+    element.classList.toggle("continues", isSameTalk && !rule && !line.action && (line.delay ?? 0) < 60);
   }
 
-  /** @param {() => void} change */
-  #keepPlace(change) {
-    const key = this.#isFollowing ? undefined : this.visible[0]?.key;
-    // The bottom edge stays put even if a line gains or loses its heading.
-    const edge = () => this.#rows.find((row) => row.line.key === key)?.element.getBoundingClientRect().bottom;
-    const before = edge();
+  /**
+   * Runs a change of a row's height. Its start stays where it is, or comes into view if the row would be lost.
+   * @type {(element: HTMLElement, change: () => void) => void}
+   */
+  #keepTop(element, change) {
+    const [distance, height] = [element.offsetTop - this.#viewport.above, element.offsetHeight];
     change();
-    const after = edge();
-    if (this.#isFollowing) this.#log.scrollTop = this.#log.scrollHeight;
-    else if (before !== undefined && after !== undefined && after !== before) this.#log.scrollTop += after - before;
-    this.#lastTop = this.#log.scrollTop;
-    byId("to-newest").hidden = this.#isFollowing;
+    this.#viewport.show(element, this.#hasEnd, element.offsetHeight < height ? Math.max(0, distance) : distance);
+    this.#showWayBack();
+  }
+
+  /** @param {ResizeObserverEntry[]} entries */
+  #resized(entries) {
+    const tall = new Set(entries.filter((entry) => entry.contentRect.height > 200).map((entry) => entry.target));
+    for (const row of this.#rows) if (tall.has(row.element)) this.#folding.measure(row);
+    if (this.#viewport.hasLeft) this.#scrolled();
+    this.#viewport.resized();
   }
 
   #scrolled() {
-    const { scrollTop, scrollHeight, clientHeight } = this.#log;
-    // Growing content also leaves the end behind, but only the reader scrolls up.
-    // Following without the end is a jump that has yet to load it, and no scrolling cancels that.
-    if (scrollHeight - scrollTop - clientHeight < 8) this.#isFollowing ||= this.#hasEnd;
-    else if (scrollTop < this.#lastTop && this.#hasEnd) this.#isFollowing = false;
-    this.#lastTop = scrollTop;
-    byId("to-newest").hidden = this.#isFollowing;
+    this.#viewport.scrolled(this.#hasEnd);
+    this.#showWayBack();
     this.#schedule(0);
   }
 
-  /** @param {KeyboardEvent} event */
-  #select(event) {
-    const step = { ArrowUp: -1, ArrowDown: 1 }[event.key];
-    if (!step) return;
-    event.preventDefault();
-    const at = this.#rows.findIndex((row) => row.element.contains(document.activeElement));
-    const last = this.visible.at(-1);
-    (at < 0 ? this.#rows.find((row) => row.line === last) : this.#rows[at + step])?.element.focus();
-  }
-
-  /** @param {Event} event */
-  #offerTools(event) {
-    const element = /** @type {Element} */ (event.target).closest(".line");
-    const row = this.#rows.find((each) => each.element === element);
-    if (row && !row.line.deleted && !row.element.querySelector(".toolbar"))
-      row.element.append(renderToolbar(row.line, this.#reader));
+  #showWayBack() {
+    byId("to-newest").hidden = this.#viewport.isFollowing;
   }
 }

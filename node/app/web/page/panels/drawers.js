@@ -1,0 +1,24 @@
+// On a narrow screen, a panel slides over the chat. Escape, Back or any click closes it.
+
+import { catchBack, closeOnBack } from "../back.js";
+import { byId } from "../dom.js";
+
+/** @param {string} id */
+export function makeDrawer(id) {
+  const [panel, opener] = [byId(id), byId(`show-${id}`)];
+  const isOpen = () => panel.classList.contains("open");
+  const set = (/** @type {boolean} */ opens) =>
+    opener.setAttribute("aria-expanded", String(panel.classList.toggle("open", opens)));
+  const close = () => isOpen() && (set(false), opener.focus(), true);
+  /** @type {(event: Event) => void} */
+  const clicked = (event) => {
+    if (event.target === opener && !isOpen()) return (set(true), catchBack(), panel.querySelector("button")?.focus());
+    // A tap on the dimmed chat is not meant for what lies under it.
+    const isBeside = isOpen() && opener.offsetParent && !panel.contains(/** @type {Node} */ (event.target));
+    if (isBeside) (event.preventDefault(), event.stopPropagation());
+    set(false);
+  };
+  document.addEventListener("click", clicked, { capture: true });
+  document.addEventListener("keydown", ({ key }) => key === "Escape" && close());
+  closeOnBack(close);
+}

@@ -1,0 +1,104 @@
+// How far each room is read, and how much is unread.
+
+import { call, tryLater } from "./connection.js";
+
+/** @import { Remembered } from "./dom.js" */
+/** @import { Line, Position, Room } from "./types.js" */
+/** @typedef {(line: Line) => boolean} IsForMe */
+
+/** Greater counts are not shown in full. */
+const MAX_UNREAD = 99;
+
+/** @type {(count: number) => string} */
+export const shownCount = (count) => (count > MAX_UNREAD ? `${MAX_UNREAD}+` : String(count));
+
+/** The owner's, which the node keeps and counts. */
+export class Positions {
+  /** @type {Map<string, Position>} */
+  known = new Map();
+  /** @type {Set<string>} The rooms in which the counts may have changed. */
+  stale = new Set();
+  #isCounting = false;
+
+  /** @param {Remembered} remembered */
+  constructor(remembered) {
+    this.remembered = remembered;
+  }
+
+  /**
+   * Notes what the user has `seen`, if anything, and counts again.
+   * @type {(room: string, seen?: string) => Promise<Position | undefined>}
+   */
+  async update(room, seen = "") {
+    // The browser has one only from the 0.5 preview. The node takes it over.
+    const stored = this.remembered.get(`read ${room}`);
+    this.stale.delete(room);
+    const position = await call("position", { room, up_to: (seen > stored ? seen : stored) || null }).catch(tryLater);
+    if (position) (this.known.set(room, position), this.remembered.set(`read ${room}`, ""));
+    return this.known.get(room);
+  }
+
+  /**
+   * Notes lines of others that have arrived. A long count is slow, so it is repeated only if the badge may change.
+   * @type {(room: string, lines: Line[], isForMe: IsForMe) => void}
+   */
+  arrived(room, lines, isForMe) {
+    const { unread = 0, mentions = 0 } = this.known.get(room) ?? {};
+    if (unread <= MAX_UNREAD || (!mentions && lines.some(isForMe))) this.stale.add(room);
+  }
+
+  /**
+   * Counts again in a few of the rooms that have changed.
+   * @param {Room[]} rooms
+   */
+  async recount(rooms) {
+    if (this.#isCounting) return;
+    this.#isCounting = true;
+    const due = rooms.filter(({ name }) => this.stale.has(name) || !this.known.has(name));
+    for (const { name } of due.slice(0, 20)) await this.update(name);
+    this.#isCounting = false;
+  }
+}
+
+/** A guest's, for their one room. The browser keeps and counts them, so that a full hall does not ask for each line. */
+export class GuestPositions extends Positions {
+  #me;
+  /** @type {Set<string>} The keys of the newest unread lines. */
+  #unread = new Set();
+
+  /**
+   * @param {Remembered} remembered
+   * @param {string} me
+   */
+  constructor(remembered, me) {
+    super(remembered);
+    this.#me = me;
+  }
+
+  /** @type {Positions["update"]} */
+  async update(room, seen = "") {
+    if (seen > this.remembered.get(`read ${room}`)) this.remembered.set(`read ${room}`, seen);
+    const after = this.remembered.get(`read ${room}`);
+    if ((this.stale.delete(room) || !this.known.has(room)) && after) {
+      this.#unread.clear();
+      const { lines = [] } = (await call("lines", { room, after }).catch(tryLater)) ?? {};
+      for (const line of lines) if (line.author !== this.#me && !line.deleted) this.#unread.add(line.key);
+    }
+    return this.#count(room);
+  }
+
+  /** @type {Positions["arrived"]} */
+  arrived(room, lines) {
+    for (const { key } of lines) this.#unread.add(key);
+    this.#count(room);
+  }
+
+  /** @param {string} room */
+  #count(room) {
+    const read = this.remembered.get(`read ${room}`);
+    this.#unread = new Set([...this.#unread].filter((key) => key > read).slice(-MAX_UNREAD - 1));
+    const position = { read: read || null, unread: this.#unread.size, mentions: 0 };
+    this.known.set(room, position);
+    return position;
+  }
+}

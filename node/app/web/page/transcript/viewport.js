@@ -1,0 +1,108 @@
+// Where the reader is in the transcript. No change of the rows, and no image that loads, moves the text that is being read.
+
+/** @import { Line } from "../types.js" */
+/** @typedef {{line: Line, json: string, element: HTMLElement}} Row */
+
+/** How much of the line before stays visible above one that is put at the top, in pixels. */
+const CONTEXT = 64;
+
+export class Viewport {
+  /** Whether the end stays in view. */
+  isFollowing = true;
+  #log;
+  #rows;
+  #lastTop = 0;
+  /** @type {{element: HTMLElement, edge: number} | undefined} The first visible row, and where it ends in the content. */
+  #anchor;
+
+  /**
+   * @param {HTMLElement} log
+   * @param {() => Row[]} rows
+   */
+  constructor(log, rows) {
+    this.#log = log;
+    this.#rows = rows;
+  }
+
+  get above() {
+    return this.#log.scrollTop;
+  }
+
+  get below() {
+    return this.#log.scrollHeight - this.#log.scrollTop - this.#log.clientHeight;
+  }
+
+  get visible() {
+    const { scrollTop, clientHeight } = this.#log;
+    const isVisible = (/** @type {Row} */ { element: { offsetTop, offsetHeight } }) =>
+      offsetTop + offsetHeight > scrollTop && offsetTop < scrollTop + clientHeight;
+    return this.#rows().filter(isVisible);
+  }
+
+  /** The last row that is visible to its end. */
+  get lastWhole() {
+    const bottom = this.#log.scrollTop + this.#log.clientHeight;
+    return this.visible.findLast(({ element }) => element.offsetTop + element.offsetHeight <= bottom + 1);
+  }
+
+  /** Whether the reader has scrolled up, and the event has yet to come. */
+  get hasLeft() {
+    return this.#log.scrollTop < this.#lastTop;
+  }
+
+  /** @param {boolean} hasEnd Whether the rows include the room's newest line. */
+  scrolled(hasEnd) {
+    // Growing content also leaves the end behind, but only the reader scrolls up.
+    // Following without the end is a jump that has yet to load it, and no scrolling cancels that.
+    if (this.below < 8) this.isFollowing ||= hasEnd;
+    else if (this.hasLeft && hasEnd) this.isFollowing = false;
+    if (this.isFollowing) this.#lastTop = this.#log.scrollTop;
+    else this.resized();
+  }
+
+  /** Makes up for rows that have changed their height by themselves. */
+  resized() {
+    const { element, edge = 0 } = this.#anchor ?? {};
+    this.#moveBy(element?.isConnected ? this.#edgeOf(element) - edge : 0);
+  }
+
+  /** @param {() => void} change */
+  keepPlace(change) {
+    if (!this.isFollowing) this.resized();
+    const key = this.isFollowing ? undefined : this.visible[0]?.line.key;
+    // The bottom edge stays put even if a line gains or loses its heading.
+    const edge = () =>
+      this.#rows()
+        .find((row) => row.line.key === key)
+        ?.element.getBoundingClientRect().bottom;
+    const before = edge();
+    change();
+    const after = edge();
+    this.#moveBy(before === undefined || after === undefined ? 0 : after - before);
+  }
+
+  /**
+   * Scrolls a row to this distance from the top, as far as the end allows.
+   * @type {(element: HTMLElement, hasEnd: boolean, distance?: number) => void}
+   */
+  show(element, hasEnd, distance = CONTEXT) {
+    this.#log.scrollTop = element.offsetTop - distance;
+    this.isFollowing = hasEnd && this.below < 8;
+    this.#moveBy(0);
+  }
+
+  /** @param {number} pixels */
+  #moveBy(pixels) {
+    if (this.isFollowing) this.#log.scrollTop = this.#log.scrollHeight;
+    // Setting the position ends a fling on a phone.
+    else if (Math.abs(pixels) >= 0.5) this.#log.scrollTop += pixels;
+    this.#lastTop = this.#log.scrollTop;
+    const element = this.isFollowing ? undefined : this.visible[0]?.element;
+    this.#anchor = element && { element, edge: this.#edgeOf(element) };
+  }
+
+  /** @param {HTMLElement} element */
+  #edgeOf(element) {
+    return element.getBoundingClientRect().bottom - this.#log.getBoundingClientRect().top + this.#log.scrollTop;
+  }
+}
