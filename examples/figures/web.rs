@@ -3,7 +3,7 @@
 use std::{
     collections::BTreeMap,
     fs,
-    io::{Read, Write},
+    io::{BufRead, BufReader, Write},
     net::TcpStream,
     path::Path,
     thread::{self, sleep},
@@ -21,18 +21,26 @@ const GUESTS: u32 = 100;
 /// How many messages each guest sends, and how far apart: 50 a second in all.
 const POSTS: (u32, Duration) = (10, Duration::from_secs(2));
 
-/// Reloads the page nine times, a second apart. Returns the median time from the navigation to the frame with the first lines.
+/// Reloads the page nine times without the browser's cache, and nine times with it, a second apart. Returns the median times from the
+/// navigation to the frame with the first lines.
 const FIRST_SCREEN: &str = "
     await page.waitForSelector('.line');
     await page.addInitScript(() => window.first = new Promise((resolve) => new MutationObserver(() => {
         if (document.querySelector('.line')) requestAnimationFrame(() => setTimeout(() => resolve(performance.now())));
     }).observe(document, {childList: true, subtree: true})));
-    const times = [];
-    while (times.length < 9) {
-        await page.waitForTimeout(1000);
-        times.push(await page.reload().then(() => page.evaluate('first')));
+    const [cdp, medians] = [await context.newCDPSession(page), []];
+    for (const isCached of [false, true]) {
+        const times = [];
+        while (times.length < 9) {
+            if (!isCached) await cdp.send('Network.clearBrowserCache');
+            await page.waitForTimeout(1000);
+            times.push(await page.reload().then(() => page.evaluate('first')));
+            const fetched = await page.evaluate(() => performance.getEntriesByType('resource').find((it) => it.name.endsWith('main.js')).transferSize);
+            if (isCached == fetched > 0) throw new Error('the cache is not as it should be');
+        }
+        medians.push(Math.round(times.sort((a, b) => a - b)[4]));
     }
-    return times.sort((a, b) => a - b)[4]";
+    return `${medians[0]} ms without the cache, ${medians[1]} ms with it`";
 
 /// Types for ten seconds. Returns the times from a key to its frame, and the most elements.
 const TYPING: &str = "
@@ -81,7 +89,7 @@ pub(crate) fn page(short: &Path, long: &Path, empty: &Path) -> Result<()> {
         drop(terminal);
         let mut browser = Browser::open(&machine, url.as_str().context("no URL")?, (1280, 800));
         println!("  the page on the wire: {} bytes", browser.run(ON_THE_WIRE));
-        println!("  first screen of the {name} room: {:.0} ms", browser.run(FIRST_SCREEN).as_f64().unwrap_or(f64::NAN));
+        println!("  first screen of the {name} room: {}", browser.run(FIRST_SCREEN));
         if history == long {
             println!("  idle: {}", browser.run(TYPING));
             println!("  scrolling through 50,000: {}", browser.run(SCROLLING));
@@ -111,7 +119,8 @@ pub(crate) fn guests(empty: &Path) -> Result<()> {
     let event = server.wait_for("its URL", PATIENCE, |event| is(event, "web"));
     let url = event["guest_url"].as_str().and_then(|url| url.strip_prefix("http://")?.split_once("/?"));
     let ((address, code), idle) = (url.context("no URL")?, gauge::rss(server.pid()));
-    let sockets = (0..GUESTS).map(|number| join(address, code, number)).collect::<Result<Vec<_>>>()?;
+    let joined = (0..GUESTS).map(|number| join(address, code, number)).collect::<Result<Vec<_>>>()?;
+    let (sockets, _idle): (Vec<_>, Vec<_>) = joined.into_iter().unzip();
     let start = Instant::now() + Duration::from_secs(1);
     let talking: Vec<_> = sockets
         .into_iter()
@@ -128,16 +137,25 @@ pub(crate) fn guests(empty: &Path) -> Result<()> {
     Ok(())
 }
 
-fn join(address: &str, code: &str, number: u32) -> Result<WebSocket<TcpStream>> {
-    let (mut http, mut response) = (TcpStream::connect(address)?, String::new());
-    write!(http, "POST /join?{code}&name=guest{number} HTTP/1.0\r\nHost: {address}\r\n\r\n")?;
-    http.read_to_string(&mut response)?;
+/// Returns the head of the response, and the connection, which stays open.
+fn keep_open(address: &str, target: &str) -> Result<(String, TcpStream)> {
+    let (mut http, mut head) = (BufReader::new(TcpStream::connect(address)?), String::new());
+    http.get_mut().write_all(format!("{target} HTTP/1.1\r\nHost: {address}\r\n\r\n").as_bytes())?;
+    while http.read_line(&mut head)? > "\r\n".len() {}
+    Ok((head, http.into_inner()))
+}
+
+/// Connects as a browser does, which leaves six connections idle beside its WebSocket.
+fn join(address: &str, code: &str, number: u32) -> Result<(WebSocket<TcpStream>, Vec<TcpStream>)> {
+    let mut idle = (0..5).map(|_| Ok(keep_open(address, "GET /icon.svg")?.1)).collect::<Result<Vec<_>>>()?;
+    let (response, http) = keep_open(address, &format!("POST /join?{code}&name=guest{number}"))?;
+    idle.push(http);
     let cookie = response.split("set-cookie: ").nth(1).and_then(|rest| rest.split(';').next()).context("no cookie")?;
     let mut request = format!("ws://{address}/socket").into_client_request()?;
     request.headers_mut().insert("cookie", cookie.parse()?);
     let stream = TcpStream::connect(address)?;
     stream.set_nodelay(true)?;
-    Ok(tungstenite::client(request, stream)?.0)
+    Ok((tungstenite::client(request, stream)?.0, idle))
 }
 
 /// Each text is the time at which it was due, in microseconds since `start`.

@@ -299,8 +299,9 @@ pub(crate) fn render(report: &Report) -> Vec<OutputLine> {
         Report::Home(home) => return vec![encode(&home.json())],
         Report::Private(private) => return vec![encode(&private.json())],
         Report::File(file) => return vec![encode(&file.json())],
-        Report::Web { url, guest_url } => {
-            return vec![encode(&serde_json::json!({"event": "web", "url": url, "guest_url": guest_url}))];
+        Report::Web { url, guest_url, phone_url } => {
+            let web = serde_json::json!({"event": "web", "url": url, "guest_url": guest_url, "phone_url": phone_url});
+            return vec![encode(&web)];
         }
         Report::Posted { room, line } => Object::Posted(message(room, line)),
         Report::OnDisks { room, message, receipt } => {

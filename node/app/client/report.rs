@@ -45,7 +45,7 @@ pub(crate) enum Report {
     /// On whose disks that message is.
     OnDisks { room: RoomName, message: MessageId, receipt: Receipt },
     /// Where the web page is served.
-    Web { url: String, guest_url: Option<String> },
+    Web { url: String, guest_url: Option<String>, phone_url: Option<String> },
     /// Who this is, and which process runs the node if it is another one.
     Id { author: AuthorId, profile: String, directory: Option<PathBuf>, process: Option<u32> },
     /// The rooms of this profile, and those that others are in.

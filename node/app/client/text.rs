@@ -131,9 +131,10 @@ impl TextView {
                     lines.push(error(&format!("{room}: {}", count(judged.untold, "more problem"))));
                 }
             }
-            Report::Web { url, guest_url } => {
+            Report::Web { url, guest_url, phone_url } => {
                 lines.push(OutputLine::Data(format!("your page: {url}")));
                 lines.extend(guest_url.iter().map(|url| OutputLine::Data(format!("for guests: {url}"))));
+                lines.extend(phone_url.iter().map(|url| OutputLine::Data(format!("for your phone, once: {url}"))));
             }
             // The user knows what they have just sent.
             Report::Posted { .. } => {}

@@ -9,10 +9,13 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use distchat_node::{AuthorId, GuestId, RoomName};
+use tokio_util::sync::CancellationToken;
 
 use super::Web;
+use super::assets::ASSETS;
 use super::guests::Guest;
 use super::listener::Local;
+use super::remote::public_url::{PublicUrl, split_port};
 use super::saved::Credential;
 use crate::client::rpc::{Problem, Room};
 
@@ -21,7 +24,7 @@ const HEADERS: [(&str, &str); 5] = [
     (
         "content-security-policy",
         "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; \
-         form-action 'none'; frame-ancestors 'none'",
+         manifest-src 'self'; form-action 'none'; frame-ancestors 'none'",
     ),
     ("x-content-type-options", "nosniff"),
     ("referrer-policy", "same-origin"),
@@ -29,11 +32,21 @@ const HEADERS: [(&str, &str); 5] = [
     ("cache-control", "no-store"),
 ];
 
+/// Tells an open page whether the program still has its modules.
+const ASSETS_VERSION: HeaderName = HeaderName::from_static("distchat-assets");
+
 /// Whom a listener is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Audience {
     Owner,
     Guests,
+}
+
+/// How a request has come, as its `Host` says.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Route {
+    Direct,
+    Proxy,
 }
 
 /// The state of one listener's routes.
@@ -44,6 +57,25 @@ pub(super) struct Site {
 }
 
 impl Site {
+    /// Each listener knows only its own, so a proxy that points at the wrong one gets nothing.
+    fn public_url(&self) -> Option<&PublicUrl> {
+        match self.audience {
+            Audience::Owner => self.web.phones.url.as_ref(),
+            Audience::Guests => self.web.hosting.url.as_ref(),
+        }
+    }
+
+    /// Returns `None` for a request of another site, or to one.
+    fn route(&self, headers: &HeaderMap, local: SocketAddr) -> Option<Route> {
+        let host = text(headers, header::HOST)?;
+        let (route, own) = match self.public_url().filter(|url| url.is_host(host)) {
+            Some(url) => (Route::Proxy, url.to_string()),
+            None if is_own_host(host, self.audience, local) => (Route::Direct, format!("http://{host}")),
+            None => return None,
+        };
+        headers.get(header::ORIGIN).is_none_or(|origin| origin.as_bytes() == own.as_bytes()).then_some(route)
+    }
+
     /// Browsers send a cookie to all ports of a host, so each profile has names of its own.
     fn cookie_name(&self) -> String {
         format!("distchat-{:?}-{}", self.audience, self.web.node.author().short())
@@ -59,12 +91,23 @@ impl Site {
 #[derive(Clone)]
 pub(super) enum User {
     Owner,
+    /// The owner, through the proxy. The token is cancelled when phones are signed out.
+    Phone(CancellationToken),
     Guest(Arc<Guest>),
 }
 
 impl User {
     pub(super) fn guest(&self) -> Option<&Guest> {
         if let Self::Guest(guest) = self { Some(guest) } else { None }
+    }
+
+    /// Returns what is cancelled when this user's pages must close.
+    pub(super) fn dismissal(&self) -> CancellationToken {
+        match self {
+            Self::Owner => CancellationToken::new(),
+            Self::Phone(signed_out) => signed_out.clone(),
+            Self::Guest(guest) => guest.removed.clone(),
+        }
     }
 
     pub(super) fn audience(&self) -> Audience {
@@ -94,12 +137,16 @@ impl FromRequestParts<Site> for User {
 
     async fn from_request_parts(parts: &mut Parts, site: &Site) -> Result<Self, Problem> {
         let name = site.cookie_name() + "=";
-        let cookies = text(&parts.headers, header::COOKIE).unwrap_or_default().split(';');
+        // Other programs on this host set cookies, too, and theirs may hold any bytes.
+        let headers = parts.headers.get_all(header::COOKIE).into_iter();
+        let cookies = headers.flat_map(|header| header.as_bytes().split(|byte| *byte == b';'));
+        let own = cookies.filter_map(|cookie| str::from_utf8(cookie).ok()?.trim().strip_prefix(&name));
         let bearer = text(&parts.headers, header::AUTHORIZATION).and_then(|value| value.strip_prefix("Bearer "));
-        let mut secrets = cookies.filter_map(|cookie| cookie.trim().strip_prefix(&name)).chain(bearer);
-        let user = secrets.find_map(|secret| match (site.audience, &site.web.guests) {
-            (Audience::Owner, _) => site.web.saved.read(|saved| saved.token.is(secret)).then_some(Self::Owner),
-            (Audience::Guests, guests) => guests.as_ref()?.with_cookie(secret).map(Self::Guest),
+        let (web, is_direct) = (&site.web, parts.extensions.get() == Some(&Route::Direct));
+        let user = own.chain(bearer).find_map(|secret| match site.audience {
+            Audience::Owner if is_direct => web.saved.read(|saved| saved.token.is(secret)).then_some(Self::Owner),
+            Audience::Owner => web.phones.with_cookie(&web.saved, secret).map(Self::Phone),
+            Audience::Guests => web.guests()?.with_cookie(secret).map(Self::Guest),
         });
         user.ok_or_else(|| Problem::new("unauthorized", "this browser is not logged in"))
     }
@@ -107,20 +154,26 @@ impl FromRequestParts<Site> for User {
 
 /// Refuses requests of other sites, and adds the [`HEADERS`].
 pub(super) async fn guard(
-    State(audience): State<Audience>,
+    State(site): State<Site>,
     ConnectInfo(Local(local)): ConnectInfo<Local>,
-    request: Request,
+    mut request: Request,
     next: Next,
 ) -> Response {
-    let host = text(request.headers(), header::HOST).unwrap_or_default();
-    let is_own_origin = |origin: &HeaderValue| origin.as_bytes() == format!("http://{host}").as_bytes();
-    let mut response = if is_own_host(host, audience, local)
-        && request.headers().get(header::ORIGIN).is_none_or(is_own_origin)
-    {
+    let route = site.route(request.headers(), local);
+    let mut response = if let Some(route) = route {
+        request.extensions_mut().insert(route);
         next.run(request).await
     } else {
-        Problem::new("forbidden", "this page answers only under the address that the program prints").into_response()
+        let why = "this page answers only under the address that the program prints; \
+                   a proxy needs --public-url or --guest-public-url, and the port that belongs to it";
+        Problem::new("forbidden", why).into_response()
     };
+    if let Some(cookie) = response.headers_mut().get_mut(header::SET_COOKIE).filter(|_| route == Some(Route::Proxy))
+        && let Ok(secure) = HeaderValue::from_bytes(&[cookie.as_bytes(), b"; Secure"].concat())
+    {
+        *cookie = secure;
+    }
+    response.headers_mut().extend(HeaderValue::from_str(&ASSETS.version).map(|version| (ASSETS_VERSION, version)));
     for (name, value) in HEADERS {
         response.headers_mut().entry(HeaderName::from_static(name)).or_insert(HeaderValue::from_static(value));
     }
@@ -129,8 +182,7 @@ pub(super) async fn guard(
 
 /// A name is refused, because any site can make its own point here. The port may be that of a tunnel.
 fn is_own_host(host: &str, audience: Audience, local: SocketAddr) -> bool {
-    let is_port = |port: &str| port.parse::<u16>().is_ok();
-    let name = host.rsplit_once(':').filter(|(_, port)| is_port(port)).map_or(host, |(name, _)| name);
+    let (name, _) = split_port(host);
     name.trim_matches(['[', ']']).parse::<IpAddr>() == Ok(local.ip().to_canonical())
         || (audience == Audience::Owner && name == "localhost")
 }

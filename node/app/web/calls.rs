@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::access::{User, forbidden};
 use super::lines::HexKey;
-use super::{Web, alerts, compat, guests, lines, network, sidebar, submit};
+use super::{Web, alerts, compat, guests, lines, network, remote, sidebar, submit};
 use crate::client::rpc::{self, Operation, PageAccess, Problem, verb_of};
 
 pub(super) const TABLES: &[&[Operation<Caller>]] = &[
@@ -18,6 +18,8 @@ pub(super) const TABLES: &[&[Operation<Caller>]] = &[
     alerts::OPERATIONS,
     network::OPERATIONS,
     guests::OPERATIONS,
+    remote::HOSTING,
+    remote::PHONES,
     compat::OPERATIONS,
 ];
 

@@ -139,7 +139,7 @@ pub(super) async fn run(web: &Web, mut events: Events) {
 }
 
 fn audiences(web: &Web, room: &RoomName) -> impl Iterator<Item = Audience> + use<> {
-    let has_guests = web.guests.as_ref().is_some_and(|guests| guests.room == *room);
+    let has_guests = web.guests().is_some_and(|guests| guests.room == *room);
     std::iter::once(Audience::Owner).chain(has_guests.then_some(Audience::Guests))
 }
 

@@ -1,66 +1,122 @@
-//! A TCP listener with a limit on its connections.
+//! An HTTP listener with a limit on its connections.
+//!
+//! A browser keeps six idle connections for minutes, beside its WebSocket. So these end after a while, and at once when another
+//! connection waits for a place. The browser opens a new one when it needs it.
 
 use std::io;
 use std::net::SocketAddr;
-use std::pin::Pin;
-use std::sync::Arc;
+use std::pin::{Pin, pin};
+use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll};
+use std::time::{Duration, Instant};
 
 use axum::Router;
-use axum::extract::connect_info::Connected;
-use axum::serve::IncomingStream;
+use axum::extract::ConnectInfo;
+use hyper::server::conn::http1;
+use hyper::service::{Service, service_fn};
+use hyper_util::rt::{TokioIo, TokioTimer};
+use hyper_util::service::TowerToHyperService;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::net::{TcpListener, TcpSocket, TcpStream};
+use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
+use tokio::task::JoinSet;
 
-use crate::client::rpc::Problem;
+use super::access::Audience;
+use super::lock;
 
-/// How many connections are open at most. Further ones wait. The node needs file descriptors, too.
-const CONNECTIONS: usize = 512;
+/// How many files the process asks to have open. Systems start it with 256 or 1,024.
+const FILES: u64 = 4096;
+/// How many connections the system keeps waiting.
+const BACKLOG: u32 = 2048;
+/// After how long without a whole request a connection ends.
+const IDLE: Duration = Duration::from_secs(20);
+/// How long a connection keeps its place in any case, after it was opened or used. Its next request may be on the way.
+const GRACE: Duration = Duration::from_secs(1);
 
 pub(super) struct Listener {
     pub(super) address: SocketAddr,
     tcp: TcpListener,
-    places: Arc<Semaphore>,
 }
 
 impl Listener {
-    /// Listens on the given address. Without one it takes the usual one, or else any port there.
-    pub(super) async fn bind(given: Option<SocketAddr>, usual: SocketAddr) -> Result<Self, Problem> {
-        let address = given.unwrap_or(usual);
-        let bound = match TcpListener::bind(address).await {
-            Err(_) if given.is_none() => TcpListener::bind((usual.ip(), 0)).await,
-            bound => bound,
-        };
-        let listening = bound
-            .and_then(|tcp| Ok(Self { address: tcp.local_addr()?, tcp, places: Semaphore::new(CONNECTIONS).into() }));
-        listening.map_err(|error| Problem::new("listen", format!("cannot listen on {address}: {error}")))
+    pub(super) fn bind(address: SocketAddr) -> io::Result<Self> {
+        let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+        // Otherwise the connections of the last run keep the port. On Windows, this would share it with another program.
+        socket.set_reuseaddr(cfg!(unix))?;
+        socket.bind(address)?;
+        let tcp = socket.listen(BACKLOG)?;
+        Ok(Self { address: tcp.local_addr()?, tcp })
     }
 
-    pub(super) async fn serve(self, router: Router) -> Result<(), Problem> {
-        let served = axum::serve(self, router.into_make_service_with_connect_info::<Local>()).await;
-        served.map_err(|error| Problem::new("listen", format!("the page is no longer served: {error}")))
+    /// Serves for ever. Dropping this ends all connections but the WebSockets.
+    pub(super) async fn serve(mut self, router: Router, audience: Audience) {
+        let (places, scarce) = (Arc::new(Semaphore::new(places(audience))), Arc::new(Notify::new()));
+        let mut connections = JoinSet::new();
+        loop {
+            let (stream, _) = axum::serve::Listener::accept(&mut self.tcp).await;
+            let place = loop {
+                if let Ok(place) = places.clone().try_acquire_owned() {
+                    break place;
+                }
+                scarce.notify_waiters();
+                // Those within their grace are asked again.
+                drop(tokio::time::timeout(GRACE / 4, places.acquire()).await);
+            };
+            connections.spawn(answer(Connection::new(stream, place), router.clone(), scarce.clone()));
+            for error in std::iter::from_fn(|| connections.try_join_next()).filter_map(Result::err) {
+                tracing::error!(%error, "a request of the page has crashed");
+            }
+        }
     }
 }
 
-impl axum::serve::Listener for Listener {
-    type Io = Connection;
-    type Addr = SocketAddr;
+/// Returns how many connections a listener has at most. Further ones wait. The node keeps half of the files that may be open.
+pub(super) fn places(audience: Audience) -> usize {
+    let eighths = if audience == Audience::Guests { 3 } else { 1 };
+    usize::try_from(raise_file_limit().min(FILES) * eighths / 8).unwrap_or(usize::MAX)
+}
 
-    async fn accept(&mut self) -> (Connection, SocketAddr) {
-        let place = self.places.clone().acquire_owned().await.ok();
-        let (stream, address) = axum::serve::Listener::accept(&mut self.tcp).await;
-        // A phone that leaves the network closes nothing.
-        let keepalive = socket2::TcpKeepalive::new().with_time(std::time::Duration::from_secs(60));
-        if let Err(error) = stream.set_nodelay(true).and(socket2::SockRef::from(&stream).set_tcp_keepalive(&keepalive))
-        {
-            tracing::debug!(%error, "a browser's connection keeps its default options");
+/// Returns the limit that holds afterwards.
+#[cfg(unix)]
+fn raise_file_limit() -> u64 {
+    use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+
+    let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
+    let (current, wanted) = (current.unwrap_or(FILES), maximum.unwrap_or(FILES).min(FILES));
+    let is_raised = current < wanted && setrlimit(Resource::Nofile, Rlimit { current: Some(wanted), maximum }).is_ok();
+    if is_raised { wanted } else { current }
+}
+
+#[cfg(not(unix))]
+fn raise_file_limit() -> u64 {
+    FILES
+}
+
+/// Answers the requests of a connection, until it ends or becomes a WebSocket.
+async fn answer(connection: Connection, router: Router, scarce: Arc<Notify>) {
+    let Ok(local) = connection.stream.local_addr() else { return };
+    let (routes, used) = (TowerToHyperService::new(router), Mutex::new(Instant::now()));
+    let service = service_fn(|mut request: hyper::Request<hyper::body::Incoming>| {
+        *lock(&used) = Instant::now();
+        request.extensions_mut().insert(ConnectInfo(Local(local)));
+        routes.call(request)
+    });
+    let mut http = http1::Builder::new();
+    http.timer(TokioTimer::new()).header_read_timeout(IDLE);
+    let mut served = pin!(http.serve_connection(TokioIo::new(connection), service).with_upgrades());
+    let ended = loop {
+        tokio::select! {
+            biased;
+            ended = &mut served => break ended,
+            () = scarce.notified() => if lock(&used).elapsed() >= GRACE {
+                // A running upload or download is finished first.
+                served.as_mut().graceful_shutdown();
+                break served.await;
+            }
         }
-        (Connection { stream, _place: place }, address)
-    }
-
-    fn local_addr(&self) -> io::Result<SocketAddr> {
-        Ok(self.address)
+    };
+    if let Err(error) = ended {
+        tracing::debug!(%error, "a browser's connection has ended");
     }
 }
 
@@ -68,15 +124,22 @@ impl axum::serve::Listener for Listener {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Local(pub(super) SocketAddr);
 
-impl Connected<IncomingStream<'_, Listener>> for Local {
-    fn connect_info(incoming: IncomingStream<'_, Listener>) -> Self {
-        Self(incoming.io().stream.local_addr().unwrap_or(([0; 4], 0).into()))
-    }
+/// Keeps its place also as a WebSocket.
+struct Connection {
+    stream: TcpStream,
+    _place: OwnedSemaphorePermit,
 }
 
-pub(super) struct Connection {
-    stream: TcpStream,
-    _place: Option<OwnedSemaphorePermit>,
+impl Connection {
+    fn new(stream: TcpStream, place: OwnedSemaphorePermit) -> Self {
+        // A phone that leaves the network closes nothing.
+        let keepalive = socket2::TcpKeepalive::new().with_time(Duration::from_secs(60));
+        if let Err(error) = stream.set_nodelay(true).and(socket2::SockRef::from(&stream).set_tcp_keepalive(&keepalive))
+        {
+            tracing::debug!(%error, "a browser's connection keeps its default options");
+        }
+        Self { stream, _place: place }
+    }
 }
 
 impl AsyncRead for Connection {

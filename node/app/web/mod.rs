@@ -1,8 +1,8 @@
 //! The web page: one more front end on the client layer.
 //!
-//! The owner's [`listener`] is on loopback; that for [`guests`] is on the LAN. Both have the same [`routes`], behind
-//! [`access`]. A page makes [`calls`] over its [`socket`], and gets from the [`hub`] what has changed. The page's own source is
-//! in `page/`.
+//! The owner's [`listener`] is on loopback; that for [`guests`] is on the LAN, and [`remote`] says how other devices reach them.
+//! Both have the same [`routes`], behind [`access`]. A page makes [`calls`] over its [`socket`], and gets from the [`hub`] what
+//! has changed. The page's own source is in `page/`.
 
 mod access;
 mod alerts;
@@ -15,6 +15,7 @@ mod hub;
 mod lines;
 mod listener;
 mod network;
+mod remote;
 mod routes;
 mod saved;
 mod sidebar;
@@ -27,22 +28,29 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
 
 use distchat_node::RoomName;
+use tokio_util::sync::DropGuard;
 
+use self::access::Audience;
 use self::guests::Guests;
 use self::hub::Hub;
 use self::listener::Listener;
+use self::remote::hosting::Hosting;
+pub(crate) use self::remote::phones::CODE_MINUTES;
+use self::remote::phones::Phones;
+use self::remote::ports;
+pub(crate) use self::remote::public_url::PublicUrl;
 use self::saved::{Credential, Saved};
 use crate::client::files::blocking;
 use crate::client::rpc::{Client, Events, Problem, Room};
 
-const OWNER_PORT: u16 = 7660;
-const GUEST_PORT: u16 = 7661;
-
 #[derive(Clone, Debug)]
 pub(crate) struct Options {
     pub(crate) port: Option<u16>,
-    /// The room for guests, and where they connect.
-    pub(crate) guests: Option<(RoomName, Option<SocketAddr>)>,
+    pub(crate) public_url: Option<PublicUrl>,
+    /// The room into which guests are let from the start.
+    pub(crate) guests: Option<RoomName>,
+    pub(crate) guest_listen: Option<SocketAddr>,
+    pub(crate) guest_public_url: Option<PublicUrl>,
 }
 
 /// What all connections share.
@@ -52,46 +60,46 @@ struct Web {
     /// Lets the browser that the program opens log in once. Other users can see its command line.
     ticket: Mutex<Option<Credential>>,
     hub: Hub,
-    guests: Option<Guests>,
+    hosting: Hosting,
+    phones: Phones,
 }
 
 impl Web {
+    fn guests(&self) -> Option<Arc<Guests>> {
+        self.hosting.guests()
+    }
+
     fn room(&self, name: &RoomName) -> Room {
         Room::new(self.node.clone(), name.clone())
     }
 }
 
-/// A server that listens, and does not answer yet.
+/// A server that listens, and does not answer the owner yet.
 pub(crate) struct Server {
     web: Arc<Web>,
     owner: Listener,
-    guests: Option<Listener>,
-    has_older_code: bool,
+    moved: Option<String>,
+    _ends_hosting: DropGuard,
 }
 
 impl Server {
     pub(crate) async fn bind(node: Client, options: Options) -> Result<Self, Problem> {
         let saved = Saved::load(node.directory()).await?;
         blocking(|| Ok(LazyLock::force(&assets::ASSETS))).await?;
-        let [owner_port, guest_port] = saved.read(|saved| saved.ports);
-        let loopback = |port| SocketAddr::from((Ipv4Addr::LOCALHOST, port));
-        let owner = Listener::bind(options.port.map(loopback), loopback(owner_port.unwrap_or(OWNER_PORT))).await?;
-        let (mut guests, mut listener, mut has_older_code) = (None, None, false);
-        if let Some((room, address)) = options.guests {
-            let usual = (Ipv4Addr::UNSPECIFIED, guest_port.unwrap_or(GUEST_PORT)).into();
-            let address = listener.insert(Listener::bind(address, usual).await?).address;
-            has_older_code = saved.change(|saved| guests::code::select(saved, &room)).await?;
-            guests = Some(Guests::new(room, address, &saved));
+        let address = options.port.map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
+        let (owner, moved) = ports::bind(&saved, Audience::Owner, address, options.public_url.is_some()).await?;
+        let (hosting, phones) = (Hosting::new(&options), Phones::new(options.public_url));
+        let (ticket, ends_hosting) = (Some(Credential::new()).into(), hosting.ended.clone().drop_guard());
+        let web = Arc::new(Web { node, saved, ticket, hub: Hub::default(), hosting, phones });
+        if let Some(room) = options.guests {
+            web.hosting.begin(&web, room).await?;
         }
-        let ports = [Some(owner.address.port()), listener.as_ref().map(|guests| guests.address.port()).or(guest_port)];
-        saved.change(move |saved| saved.ports = ports).await?;
-        let web = Arc::new(Web { node, saved, ticket: Some(Credential::new()).into(), hub: Hub::default(), guests });
-        Ok(Self { web, owner, guests: listener, has_older_code })
+        Ok(Self { web, owner, moved, _ends_hosting: ends_hosting })
     }
 
-    /// Whether the guests' code was made before codes belonged to rooms, for a room that is unknown.
-    pub(crate) fn has_older_code(&self) -> bool {
-        self.has_older_code
+    /// Returns what is not as the user may expect.
+    pub(crate) fn notices(&self) -> Vec<String> {
+        self.moved.iter().cloned().chain(self.web.hosting.notices()).collect()
     }
 
     pub(crate) fn url(&self) -> String {
@@ -104,22 +112,20 @@ impl Server {
     }
 
     pub(crate) async fn guest_url(&self) -> Option<String> {
-        Some(self.web.guests.as_ref()?.url(&self.web.saved).await)
+        Some(self.web.guests()?.url(&self.web.saved).await)
+    }
+
+    /// Makes a URL with which one phone can sign in, within [`CODE_MINUTES`].
+    pub(crate) fn phone_url(&self) -> Option<String> {
+        self.web.phones.new_code().map(|code| code.url)
     }
 
     /// Serves until the node has ended for good.
     pub(crate) async fn run(self, events: Events) -> Result<(), Problem> {
-        let Self { web, owner, guests, .. } = self;
-        let guests = async {
-            match guests {
-                Some(listener) => listener.serve(routes::router(web.clone(), access::Audience::Guests)).await,
-                None => std::future::pending().await,
-            }
-        };
+        let serving = self.owner.serve(routes::router(self.web.clone(), Audience::Owner), Audience::Owner);
         tokio::select! {
-            failed = owner.serve(routes::router(web.clone(), access::Audience::Owner)) => failed,
-            failed = guests => failed,
-            () = Box::pin(hub::run(&web, events)) => Err(Problem::new("closed", "the node has stopped")),
+            () = serving => Ok(()),
+            () = Box::pin(hub::run(&self.web, events)) => Err(Problem::new("closed", "the node has stopped")),
         }
     }
 }

@@ -6,10 +6,10 @@ use axum::extract::{Query, State};
 use axum::http::StatusCode;
 use axum::response::Response;
 use axum::routing::{get, post};
-use axum::{Router, middleware};
+use axum::{Extension, Router, middleware};
 use serde::Deserialize;
 
-use super::access::{self, Audience, Site, User};
+use super::access::{self, Audience, Route, Site, User};
 use super::{Web, assets, files, lock, network, socket};
 use crate::client::rpc::Problem;
 
@@ -18,12 +18,13 @@ pub(super) fn router(web: Arc<Web>, audience: Audience) -> Router {
         Audience::Owner => Router::new().route("/login", post(login)).route("/metrics", get(network::metrics)),
         Audience::Guests => Router::new().route("/join", post(join)),
     };
+    let site = Site { web, audience };
     own.route("/session", get(session))
         .route("/socket", get(socket::upgrade))
         .route("/file", get(files::download).post(files::upload))
         .fallback(get(assets::serve))
-        .layer(middleware::from_fn_with_state(audience, access::guard))
-        .with_state(Site { web, audience })
+        .layer(middleware::from_fn_with_state(site.clone(), access::guard))
+        .with_state(site)
 }
 
 /// Tells a page why its WebSocket would be refused, which a browser does not.
@@ -36,12 +37,19 @@ struct Login {
     token: String,
 }
 
-async fn login(State(site): State<Site>, Query(Login { token }): Query<Login>) -> Result<Response, Problem> {
+async fn login(
+    State(site): State<Site>,
+    Extension(route): Extension<Route>,
+    Query(Login { token }): Query<Login>,
+) -> Result<Response, Problem> {
+    if route == Route::Proxy {
+        return Ok(site.logged_in(&site.web.phones.sign_in(&site.web.saved, &token).await?));
+    }
     let own = site.web.saved.read(|saved| saved.token.clone());
     if own.is(&token) || lock(&site.web.ticket).take_if(|ticket| ticket.is(&token)).is_some() {
         return Ok(site.logged_in(&own));
     }
-    Err(Problem::new("unauthorized", "this link is no longer valid"))
+    Err(Problem::new("unauthorized", "this link is no longer valid: open the one that `distchat web` has printed"))
 }
 
 #[derive(Deserialize)]
@@ -51,6 +59,6 @@ struct Join {
 }
 
 async fn join(State(site): State<Site>, Query(Join { code, name }): Query<Join>) -> Result<Response, Problem> {
-    let guests = site.web.guests.as_ref().ok_or_else(access::forbidden)?;
+    let guests = site.web.guests().ok_or_else(access::forbidden)?;
     Ok(site.logged_in(&Box::pin(guests.join(&site.web, &code, &name)).await?))
 }

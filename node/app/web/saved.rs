@@ -17,9 +17,15 @@ use crate::process::private;
 const FILE: &str = "web.json";
 const LOCK: &str = "web.lock";
 
-/// 128 random bits in hex.
+/// A secret that a browser shows. A new one is 128 random bits in hex.
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct Credential(Secret<String>);
+
+impl From<String> for Credential {
+    fn from(secret: String) -> Self {
+        Self(secret.into())
+    }
+}
 
 impl Credential {
     pub(super) fn new() -> Self {
@@ -50,14 +56,18 @@ pub(super) struct SavedGuest {
 pub(super) struct Content {
     /// The owner's token.
     pub(super) token: Credential,
+    /// The secret of the owner's devices that come through a proxy.
+    pub(super) phone_token: Option<Credential>,
     /// What guests need to join `code_room`.
     pub(super) code: Credential,
     pub(super) code_room: Option<RoomName>,
     /// The codes of the rooms that had guests before.
     #[serde(default)]
     pub(super) other_codes: BTreeMap<RoomName, Credential>,
-    /// The owner's and the guests'.
+    /// The owner's and the guests', as they were used last.
     pub(super) ports: [Option<u16>; 2],
+    /// Those that the user has given last. The 0.5 preview does not write this.
+    pub(super) given_ports: Option<[Option<u16>; 2]>,
     pub(super) guests: Vec<SavedGuest>,
 }
 
@@ -77,10 +87,12 @@ impl Saved {
         let (lock, read) = blocking(move || from.map(|path| open(&path)).transpose()).await?.unzip();
         let new = || Content {
             token: Credential::new(),
+            phone_token: None,
             code: Credential::new(),
             code_room: None,
             other_codes: BTreeMap::new(),
             ports: [None; 2],
+            given_ports: None,
             guests: Vec::new(),
         };
         Ok(Self { path, content: read.flatten().unwrap_or_else(new).into(), writing: Default::default(), _lock: lock })

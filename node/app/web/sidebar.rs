@@ -43,7 +43,7 @@ operations! {
 
     #[operation("about", Read, page = Guests)]
     fn about(&self, room: RoomName) -> About {
-        let (room, guests) = (self.web.room(&room), self.web.guests.iter().flat_map(|guests| guests.all()));
+        let (room, guests) = (self.web.room(&room), self.web.guests().into_iter().flat_map(|guests| guests.all()));
         let present: Vec<AuthorId> = guests.filter(|guest| guest.is_online()).map(|guest| guest.saved.author).collect();
         let shown = |member: distchat_node::Member| {
             let (author, online) = (member.author, member.online || present.contains(&member.author));

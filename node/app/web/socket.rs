@@ -75,8 +75,7 @@ pub(super) async fn upgrade(
     let place = user.guest().map(|guest| guest.open_page()).transpose()?;
     let upgrade = upgrade.max_message_size(MAX_CALL).max_frame_size(MAX_CALL).read_buffer_size(4096);
     Ok(upgrade.on_upgrade(async move |socket| {
-        let removed = user.guest().map(|guest| guest.removed.clone()).unwrap_or_default();
-        removed.run_until_cancelled(serve(&site.web, &user, socket)).await;
+        user.dismissal().run_until_cancelled(serve(&site.web, &user, socket)).await;
         drop(place);
     }))
 }
@@ -134,7 +133,7 @@ fn state(web: &Web, user: &User) -> State {
         Room { kind: RoomKind::of(&name), name, peers, sync, state, nick }
     };
     let rooms = rooms.into_iter().map(room).collect();
-    State { me: user.author(web), guest: user.guest().is_some(), hosts: web.guests.is_some(), rooms }
+    State { me: user.author(web), guest: user.guest().is_some(), hosts: web.guests().is_some(), rooms }
 }
 
 async fn answer(caller: Caller, text: Utf8Bytes) -> String {

@@ -7,6 +7,8 @@ mod chat;
 mod guests;
 mod photos;
 mod reading;
+mod proxy;
+mod serving;
 mod state;
 mod touch;
 

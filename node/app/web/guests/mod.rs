@@ -13,6 +13,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::calls::Caller;
 use super::lines::escaped;
+use super::remote::public_url::PublicUrl;
 use super::saved::{Credential, Saved, SavedGuest};
 use super::{Web, lock, qr_code};
 use crate::client::rpc::{Problem, operations};
@@ -74,15 +75,22 @@ fn admit(paid_off: &Mutex<Instant>, (cost, burst): (Duration, u32), why: &str) -
 pub(super) struct Guests {
     pub(super) room: RoomName,
     address: SocketAddr,
+    public_url: Option<PublicUrl>,
     all: Mutex<Vec<Arc<Guest>>>,
     /// Held while a guest joins, so that the limit holds.
     joining: tokio::sync::Mutex<()>,
 }
 
 impl Guests {
-    pub(super) fn new(room: RoomName, address: SocketAddr, saved: &Saved) -> Self {
+    pub(super) fn new(room: RoomName, address: SocketAddr, public_url: Option<PublicUrl>, saved: &Saved) -> Self {
         let before = saved.read(|saved| saved.guests.clone()).into_iter().filter(|guest| guest.room == room);
-        Self { all: Mutex::new(before.map(Guest::new).collect()), room, address, joining: Default::default() }
+        Self {
+            all: Mutex::new(before.map(Guest::new).collect()),
+            room,
+            address,
+            public_url,
+            joining: Default::default(),
+        }
     }
 
     pub(super) fn all(&self) -> Vec<Arc<Guest>> {
@@ -100,7 +108,8 @@ impl Guests {
             address
                 .set_ip(tokio::task::spawn_blocking(lan_address).await.ok().flatten().unwrap_or([127, 0, 0, 1].into()));
         }
-        format!("http://{address}/?code={}", saved.read(|saved| saved.code.clone()).expose())
+        let origin = self.public_url.as_ref().map_or_else(|| format!("http://{address}"), ToString::to_string);
+        format!("{origin}/?code={}", saved.read(|saved| saved.code.clone()).expose())
     }
 
     /// Admits a guest, and returns their cookie.
@@ -143,8 +152,8 @@ struct ListedGuest {
 }
 
 impl Caller {
-    fn guests(&self) -> Result<&Guests, Problem> {
-        self.web.guests.as_ref().ok_or_else(|| Problem::new("usage", "start with --guests ROOM to admit guests"))
+    fn guests(&self) -> Result<Arc<Guests>, Problem> {
+        self.web.guests().ok_or_else(|| Problem::new("usage", "no guests are let in: Guests on the page does that"))
     }
 }
 

@@ -1,6 +1,7 @@
 // The WebSocket to the program. It reconnects by itself.
 
 import { sleep } from "./dom.js";
+import { followVersion } from "./update.js";
 
 /** @import { Operations, Push } from "./types.js" */
 
@@ -55,13 +56,25 @@ export function tryLater(error) {
  * @type {(onPush: (push: Push) => void, onLink: (isUp: boolean) => void) => Promise<string>}
  */
 export async function stayConnected(onPush, onLink) {
-  for (let pause = 250; ; pause = Math.min(2 * pause, 3000)) {
-    if (await connect(onPush, onLink)) pause = 125;
+  for (let pause = 250, isBack = true; ; pause = Math.min(2 * pause, 3000)) {
+    if (isBack && (await connect(onPush, onLink))) pause = 125;
     onLink(false);
     await sleep(pause);
-    const session = await fetch("session", { signal: AbortSignal.timeout(SILENCE_MS) }).catch(() => null);
+    const session = await askForSession();
     if (session?.status === 401) return "You are no longer logged in here. Ask for a new link.";
+    // Without this answer, the page would not know which program it connects to. A proxy answers with 502 meanwhile.
+    isBack = session !== null && session.status < 500;
+    void followVersion(session?.headers.get("distchat-assets") ?? null);
   }
+}
+
+/** @returns {Promise<Response | null>} */
+async function askForSession() {
+  const patience = new AbortController();
+  const timer = setTimeout(() => patience.abort(), SILENCE_MS);
+  const session = await fetch("session", { signal: patience.signal }).catch(() => null);
+  clearTimeout(timer);
+  return session;
 }
 
 /**
@@ -70,7 +83,7 @@ export async function stayConnected(onPush, onLink) {
  */
 function connect(onPush, onLink) {
   return new Promise((resolve) => {
-    const own = new WebSocket(`ws://${location.host}/socket`);
+    const own = new WebSocket(`${location.origin.replace("http", "ws")}/socket`);
     const end = () => {
       clearTimeout(watchdog);
       own.onmessage = own.onclose = null;

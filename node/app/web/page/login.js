@@ -10,7 +10,15 @@ function show(...children) {
 }
 
 /** @type {(why: string) => void} */
-export const showRefusal = (why) => show(h("p", { role: "alert" }, why));
+export function showRefusal(why) {
+  show(h("p", { role: "alert" }, why));
+  // Without the program, the module cannot be loaded, and would be of no use.
+  if (location.protocol === "https:" || matchMedia("(display-mode: standalone)").matches)
+    import("./install/sign-in.js").then(
+      ({ signInForm }) => byId("login").append(signInForm()),
+      () => {},
+    );
+}
 
 /** @type {(route: string, parameters: Record<string, string>) => Promise<Response>} */
 const post = (route, parameters) => fetch(`${route}?${new URLSearchParams(parameters)}`, { method: "POST" });
@@ -51,7 +59,7 @@ function join(code) {
 export async function logIn() {
   const given = new URLSearchParams(location.search);
   const [token, code] = [given.get("token"), given.get("code")];
-  if (token) await post("login", { token });
+  const login = token ? await post("login", { token }) : null;
   let session = await fetch("session");
   if (session.status === 401 && code) {
     await join(code);
@@ -59,7 +67,10 @@ export async function logIn() {
   }
   if (!session.ok) {
     const advice = "Open the link that `distchat web` has printed, or scan the host's code. Cookies must be allowed.";
-    showRefusal(session.status === 401 ? advice : await session.text());
+    const refusal = login?.status === 401 ? login : session.status === 401 ? null : session;
+    showRefusal(
+      refusal ? await refusal.text() : location.protocol === "https:" ? "This device is not signed in." : advice,
+    );
     return false;
   }
   // The secret must not end up in a bookmark or a screenshot.

@@ -9,7 +9,6 @@ import { acceptFiles } from "./files/uploads.js";
 import { logIn, showRefusal } from "./login.js";
 import { offerNotifications } from "./notify.js";
 import { makeDrawer } from "./panels/drawers.js";
-import { showGuests } from "./panels/guests.js";
 import { search } from "./panels/search.js";
 import { applyTheme, switchTheme } from "./theme.js";
 
@@ -38,7 +37,8 @@ function begin(state) {
     ask("Your name", "The name beside your messages", { Change: (nick) => chat.command(`/nick ${nick}`) }),
   );
   onClick("show-network", async () => (await import("./panels/network.js")).showNetwork(chat.room));
-  onClick("show-guests", showGuests);
+  onClick("show-guests", async () => (await import("./panels/guests.js")).showGuests(chat.room));
+  onClick("show-phone", async () => (await import("./panels/phone.js")).showPhone());
   onClick("theme", switchTheme);
   offerNotifications();
   byId("search").addEventListener("submit", (event) => {
@@ -61,7 +61,6 @@ async function main() {
   let wasUp = false;
   const refusal = await stayConnected(
     (push) => {
-      if (push.push === "state") byId("show-guests").hidden = push.guest || !push.hosts;
       if (push.push === "state") chat ??= begin(push);
       chat?.receive(push);
     },

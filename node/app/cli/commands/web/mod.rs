@@ -1,8 +1,9 @@
 //! `distchat web`: serves the chat as a web page.
 
+mod opener;
+
 use std::io::IsTerminal;
 use std::net::SocketAddr;
-use std::process::{Command, Stdio};
 
 use clap::Args;
 use distchat_node::{RoomName, StateChange};
@@ -13,14 +14,14 @@ use crate::client::private::secret;
 use crate::client::report::Report;
 use crate::client::session;
 use crate::process::exit::Failure;
-use crate::web::{self, Options, Server};
+use crate::web::{self, CODE_MINUTES, Options, PublicUrl, Server};
 
 /// The light border that a QR code needs, in modules.
 const QUIET_ZONE: usize = 2;
 
 /// Chat in the browser, and let guests in.
 ///
-/// The page is served to this machine only, at a URL with a token.
+/// The page is served to this machine only, at a URL with a token. Your phone needs a TLS proxy and --public-url.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Web {
     /// Do not open the browser
@@ -31,17 +32,31 @@ pub(crate) struct Web {
     #[arg(long, value_name = "PORT")]
     port: Option<u16>,
 
+    /// Serve your own page also to your phone, through the TLS proxy at this https://NAME
+    #[arg(long, value_name = "URL")]
+    public_url: Option<PublicUrl>,
+
     /// Let people on the network into this public room, with their browsers and a QR code
     #[arg(long, value_name = "ROOM", value_parser = public_room)]
     guests: Option<RoomName>,
 
     /// Serve guests at IP:PORT instead of port 7661 of all interfaces
-    #[arg(long, value_name = "ADDR", requires = "guests")]
+    #[arg(long, value_name = "ADDR")]
     guest_listen: Option<SocketAddr>,
+
+    /// Serve guests through the TLS proxy at this https://NAME, and listen for it on 127.0.0.1
+    #[arg(long, value_name = "URL")]
+    guest_public_url: Option<PublicUrl>,
 }
 
 impl Web {
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+        if let Some((own, guests)) = self.public_url.as_ref().zip(self.guest_public_url.as_ref())
+            && own.name() == guests.name()
+        {
+            let why = "--public-url and --guest-public-url need different names, because ports share their cookies";
+            return Err(Failure::usage(why.to_owned()));
+        }
         if let Some(room) = &self.guests {
             secret::check_room(&context.client, room).await?;
             warnings::of_rooms(context, vec![room.clone()]).await?;
@@ -62,24 +77,57 @@ impl Web {
         // Rooms that are only remembered must not keep the page from starting.
         let failure = outcome.failure.filter(|_| chat.rooms_are_given || state.joined.is_empty());
         failure.map_or(Ok(()), |failure| Err(Failure::unexpected(failure)))?;
-        let guests = self.guests.clone().map(|room| (room, self.guest_listen));
-        let server = Server::bind(context.client.clone(), Options { port: self.port, guests }).await?;
-        if server.has_older_code() {
-            let hint = "if it was shown for another room, renew it under Guests on the page";
-            context.notice(format!("the guests' code is from a version that did not note its room: {hint}")).await?;
+        let options = Options {
+            port: self.port,
+            public_url: self.public_url.clone(),
+            guests: self.guests.clone(),
+            guest_listen: self.guest_listen,
+            guest_public_url: self.guest_public_url.clone(),
+        };
+        let server = Box::pin(Server::bind(context.client.clone(), options)).await?;
+        self.announce(context, &server).await?;
+        let ticket_url = server.ticket_url().filter(|_| !self.no_open);
+        let opening = async {
+            if let Some(url) = ticket_url
+                && let Err(error) = opener::open(url).await
+            {
+                context.notice(format!("no browser could be opened ({error}): open the URL yourself")).await?;
+            }
+            std::future::pending().await
+        };
+        tokio::select! {
+            ended = Box::pin(server.run(events)) => Ok(ended?),
+            failed = opening => failed,
+        }
+    }
+
+    /// Prints the URLs, and at most one QR code.
+    async fn announce(&self, context: &mut Context, server: &Server) -> Result<(), Failure> {
+        for notice in server.notices() {
+            context.notice(notice).await?;
         }
         let guest_url = server.guest_url().await;
-        context.mention(&Report::Web { url: server.url(), guest_url: guest_url.clone() }).await?;
-        if let Some(url) = guest_url.filter(|_| !context.args.json && std::io::stdout().is_terminal()) {
+        // This terminal may be shown to guests, who must not scan the owner's code.
+        let phone_url = if guest_url.is_none() { server.phone_url() } else { None };
+        let urls = Report::Web { url: server.url(), guest_url: guest_url.clone(), phone_url: phone_url.clone() };
+        context.mention(&urls).await?;
+        if let Some(url) = self.public_url.as_ref().filter(|_| guest_url.is_some()) {
+            let hint = "sign in there with Phone on the page; a proxy for guests takes --guest-public-url";
+            context.notice(format!("{url} is your own page, not the guests': {hint}")).await?;
+        }
+        let (url, caption) = match (guest_url, phone_url) {
+            (Some(url), _) if self.guest_public_url.is_some() => (url, "guests scan this".to_owned()),
+            (Some(url), _) => (url, "guests scan this; their traffic is not encrypted on the network".to_owned()),
+            (None, Some(url)) => {
+                (url, format!("whoever scans this first is signed in as you; it works for {CODE_MINUTES} minutes"))
+            }
+            (None, None) => return Ok(()),
+        };
+        if !context.args.json && std::io::stdout().is_terminal() {
             context.printer.stdout.push(&draw(&web::qr_code(&url)));
-            context.notice("guests scan this; their traffic is not encrypted on the network".to_owned()).await?;
+            context.notice(caption).await?;
         }
-        if let Some(url) = server.ticket_url().filter(|_| !self.no_open)
-            && let Err(error) = open_browser(url).await
-        {
-            context.notice(format!("no browser could be opened ({error}): open the URL yourself")).await?;
-        }
-        Ok(Box::pin(server.run(events)).await?)
+        Ok(())
     }
 }
 
@@ -87,19 +135,6 @@ fn public_room(text: &str) -> Result<RoomName, String> {
     let room = RoomName::parse_local(text).map_err(|error| error.to_string())?;
     let is_public = room.is_public();
     is_public.then_some(room).ok_or_else(|| "guests can be let only into a public room".to_owned())
-}
-
-/// Starts the system's opener. It may last as long as the browser, so a thread waits for it.
-async fn open_browser(url: String) -> std::io::Result<()> {
-    let mut command = Command::new(match std::env::consts::OS {
-        "macos" => "open",
-        "windows" => "rundll32",
-        _ => "xdg-open",
-    });
-    command.args(cfg!(windows).then_some("url.dll,FileProtocolHandler")).arg(url);
-    command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-    let mut opener = tokio::task::spawn_blocking(move || command.spawn()).await??;
-    std::thread::Builder::new().spawn(move || opener.wait()).map(drop)
 }
 
 /// Draws a QR code in black on white, whatever the terminal's colours, with two rows in a line.

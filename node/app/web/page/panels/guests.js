@@ -1,46 +1,132 @@
-// The host's view of the guests.
+// The host's view of the guests: letting them in, who they are, and ending it.
 
 import { call } from "../connection.js";
 import { openDialog, qrCode, whileOpen } from "../dialogs.js";
-import { button, h, update } from "../dom.js";
+import { button, h, toast, update } from "../dom.js";
 
-export function showGuests() {
-  const content = h("div", { class: "stack" });
-  const note =
-    "You can read and forge what guests write, and their traffic is not encrypted. A new code keeps out whoever has not joined yet.";
-  const { closed } = openDialog(
-    "Guests",
-    content,
-    h("small", {}, note),
+/** @import { GuestList, HostingStatus, ListedGuest } from "../types.js" */
+
+/** @type {(room: string) => HTMLElement} */
+const named = (room) => h("strong", {}, h("bdi", {}, room));
+
+/** @type {(status: HostingStatus, room: string) => string} */
+function afterRestart({ at_start: atStart }, room) {
+  if (!atStart) return "When the program ends, so does this. A restart lets nobody in.";
+  const instead = atStart === room ? "again" : "instead";
+  return `The program was started with --guests, so the same command lets guests into ${atStart} ${instead}.`;
+}
+
+/** @type {(status: HostingStatus) => string} */
+const exposure = ({ is_encrypted: isEncrypted }) =>
+  `You can read and forge what guests write${isEncrypted ? "" : ", and their traffic is not encrypted"}.`;
+
+/** @type {(status: HostingStatus, current: string) => Node[]} */
+function offer(status, current) {
+  if (!status.choices.length) return [h("p", {}, "Guests can be let only into a public room. Join one first.")];
+  const options = status.choices.map(({ room }) => h("option", { value: room, selected: room === current }, room));
+  const [rooms, facts] = [h("select", { change: () => explain() }, ...options), h("ul", { class: "facts" })];
+  const explain = () => {
+    const earlier = status.choices[rooms.selectedIndex]?.guests;
+    const where = status.is_encrypted ? "through your proxy" : "on this network";
+    const back = earlier === 1 ? "One earlier guest is" : `${earlier} earlier guests are`;
+    facts.replaceChildren(
+      h(
+        "li",
+        {},
+        "Guests can read all of ",
+        named(rooms.value),
+        ": every earlier message and file, and who is in it. They see no other room.",
+      ),
+      h("li", {}, `Anybody ${where} who has the code can join, post and share files.`),
+      h(
+        "li",
+        {},
+        earlier
+          ? `${back} back in, and the last code works again.`
+          : "A code that you have shown for this room before works again.",
+      ),
+      h("li", {}, exposure(status)),
+      h("li", {}, afterRestart(status, rooms.value)),
+    );
+  };
+  explain();
+  const begin = button("Let guests in", () => call("begin-hosting", { room: rooms.value }), { class: "primary" });
+  return [
+    h("p", {}, "Guests join with a browser and a QR code. At present, none are let in."),
+    h("label", {}, "Public room", rooms),
+    facts,
+    h("div", { class: "buttons" }, begin),
+  ];
+}
+
+/** @type {(guest: ListedGuest) => void} */
+function askToDelete({ author, name }) {
+  /** @type {(removes: boolean) => Promise<void>} */
+  const perform = async (removes) => {
+    await call("delete-guest-lines", { author });
+    if (removes) await call("remove-guest", { author });
+    showGuests();
+    toast("The messages are deleted.");
+  };
+  const copiesStay =
+    "This cannot be undone. Their signed bytes stay on the members' disks, and release 0.4 still shows them.";
+  openDialog(
+    "Delete all messages of this guest?",
+    h("p", {}, "All messages of ", named(name), " are deleted for everybody. ", copiesStay),
     h(
       "div",
-      {},
-      button("Renew the code", () => call("renew-code")),
+      { class: "buttons" },
+      button("Delete", () => perform(false), { class: "primary" }),
+      button("Delete and remove the guest", () => perform(true)),
+      button("Cancel", () => showGuests(), { autofocus: true }),
     ),
   );
+}
+
+/** @type {(guest: ListedGuest) => Node} */
+function row(guest) {
+  const { author, name, online } = guest;
+  return h(
+    "li",
+    { class: "between" },
+    h("span", {}, h("bdi", {}, name), " ", h("small", {}, `${author.slice(0, 8)} · ${online ? "online" : "away"}`)),
+    h(
+      "div",
+      { class: "buttons", role: "group", "aria-label": name },
+      button("Delete messages", () => askToDelete(guest)),
+      button("Remove", () => call("remove-guest", { author })),
+    ),
+  );
+}
+
+/** @type {(status: HostingStatus, list: GuestList) => Node[]} */
+function overview(status, { room, qr, url, guests }) {
+  const renewal = "A new code keeps out whoever has not joined yet.";
+  return [
+    ...status.notices.map((text) => h("p", { class: "card" }, `Note: ${text}.`)),
+    h("p", {}, "Scan this to join ", named(room), ":"),
+    qrCode(qr, "QR code for guests"),
+    h("pre", {}, url),
+    h(
+      "div",
+      { class: "buttons" },
+      button("Renew the code", () => call("renew-code")),
+      button("End guest access", () => call("end-hosting")),
+    ),
+    h("small", {}, [exposure(status), renewal, afterRestart(status, room)].join(" ")),
+    h("ul", { class: "stack" }, ...guests.map(row)),
+  ];
+}
+
+/** @param {string} current The room that is offered first. */
+export function showGuests(current = "") {
+  const content = h("div", { class: "stack hosting" });
+  const { closed } = openDialog("Guests", content);
   void whileOpen(closed, async () => {
-    const data = await call("guests");
-    const rows = data.guests.map(({ author, name, online }) => {
-      const who = h(
-        "span",
-        {},
-        h("bdi", {}, name),
-        " ",
-        h("small", {}, `${author.slice(0, 8)} · ${online ? "online" : "away"}`),
-      );
-      return h(
-        "li",
-        { class: "between" },
-        who,
-        button("Remove", () => call("remove-guest", { author })),
-      );
-    });
-    const invitation = h("p", {}, "Scan this to join ", h("bdi", {}, data.room), ":");
-    update(content, data, () => [
-      invitation,
-      qrCode(data.qr, "QR code for guests"),
-      h("pre", {}, data.url),
-      h("ul", { class: "stack" }, ...rows),
-    ]);
+    const status = await call("hosting");
+    const list = status.room === null ? null : await call("guests");
+    // The choice must not jump when the list of rooms changes.
+    current = content.querySelector("select")?.value ?? status.room ?? current;
+    update(content, [status, list], () => (list ? overview(status, list) : offer(status, current)));
   });
 }

@@ -1,0 +1,38 @@
+// Reloads the page when the program has other assets, because the modules that it has not loaded yet are gone.
+
+import { Remembered, byId, sleep } from "./dom.js";
+
+const OWN_VERSION = /\/assets\/(\w+)\//.exec(import.meta.url)?.[1];
+const tab = new Remembered("update", "sessionStorage");
+
+/** @type {(text: string) => boolean} */
+function isStored(text) {
+  try {
+    return Object.values(localStorage).includes(text);
+  } catch {
+    return false;
+  }
+}
+
+/** Drafts outlive a reload. An edit, a reply's target, an invitation and whatever is in a dialog do not. */
+function wouldLoseInput() {
+  const fields = /** @type {NodeListOf<HTMLInputElement>} */ (document.querySelectorAll("#text, input:focus"));
+  const isBusy = document.querySelector("dialog[open]") || !byId("context").hidden || byId("pending").hasChildNodes();
+  return isBusy || [...fields].some(({ value }) => value && !isStored(value));
+}
+
+/**
+ * Reloads once for each version, in the first pause in which nothing is lost.
+ * @type {(version: string | null) => Promise<void>}
+ */
+export async function followVersion(version) {
+  if (!version || version === OWN_VERSION || tab.get("from to") === `${OWN_VERSION} ${version}`) return;
+  tab.set("from to", `${OWN_VERSION} ${version}`);
+  let isTyping = true;
+  document.addEventListener("input", () => (isTyping = true));
+  while (isTyping || wouldLoseInput()) {
+    isTyping = false;
+    await sleep(1000);
+  }
+  location.reload();
+}

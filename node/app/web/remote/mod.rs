@@ -1,0 +1,12 @@
+//! How other devices reach the page: the ports, the listener for guests, a TLS proxy, and the owner's phones.
+
+pub(super) mod hosting;
+pub(super) mod phones;
+pub(super) mod ports;
+pub(super) mod public_url;
+
+use super::calls::Caller;
+use crate::client::rpc::Operation;
+
+pub(super) const HOSTING: &[Operation<Caller>] = hosting::OPERATIONS;
+pub(super) const PHONES: &[Operation<Caller>] = phones::OPERATIONS;

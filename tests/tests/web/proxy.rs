@@ -1,0 +1,194 @@
+//! The page behind a TLS proxy: the owner's phone, and guests.
+
+use std::process::{Child, Command};
+
+use distchat_tests::{Lan, Machine, Terminal, binary::workspace, clock::Clock, skip};
+use serde_json::json;
+
+use super::*;
+use crate::files::eventually;
+
+const OWN: [&str; 2] = ["--public-url", "https://chat.example.org"];
+const GUESTS: [&str; 2] = ["--guest-public-url", "https://guests.example.org"];
+
+/// nginx on the first host, with the configuration of the guide. Only the certificate's folder differs.
+struct Nginx(Child);
+
+impl Nginx {
+    fn start(lan: &Lan) -> Self {
+        let folder = lan.host(0).directory();
+        let certificate =
+            "req -x509 -newkey rsa:2048 -nodes -subj /CN=example.org -keyout privkey.pem -out fullchain.pem";
+        assert!(
+            Command::new("openssl").args(certificate.split(' ')).current_dir(folder).output().unwrap().status.success()
+        );
+        let guide = fs::read_to_string(workspace().join("docs/guide/phone.md")).unwrap();
+        let own = guide.split("```nginx").nth(1).unwrap().split("```").next().unwrap();
+        let own = own.replace("/etc/ssl/distchat", folder.to_str().unwrap());
+        let guests = own.replace("chat.example.org", "guests.example.org").replace(":7660", ":7661");
+        let temporary =
+            ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(|kind| format!("{kind}_temp_path tmp;"));
+        let main = "daemon off; master_process off; pid nginx.pid; error_log stderr crit; events {}";
+        fs::write(folder.join("nginx.conf"), format!("{main} http {{ {} {own} {guests} }}", temporary.concat()))
+            .unwrap();
+        lan.on(0, || {
+            let mut command = Command::new("nginx");
+            let nginx = Self(command.args(["-e", "stderr", "-c", "nginx.conf", "-p"]).arg(folder).spawn().unwrap());
+            eventually("nginx listens", || TcpStream::connect("127.0.0.1:443").is_ok());
+            nginx
+        })
+    }
+}
+
+impl Drop for Nginx {
+    fn drop(&mut self) {
+        let _ = self.0.kill().and_then(|()| self.0.wait());
+    }
+}
+
+fn phone_url(server: &Server) -> Value {
+    server.process.wait_for("its URL", PATIENCE, |event| is(event, "web"))["phone_url"].clone()
+}
+
+#[test]
+fn nginx_of_the_guide_serves_the_owners_phone_and_guests() {
+    let Some(lan) = skip::lan_or_skip(2).filter(|_| skip::browser_or_skip() && skip::program_or_skip("nginx")) else {
+        return;
+    };
+    let (_nginx, launch) = (Nginx::start(&lan), lan.host(0).chat("ann"));
+    let mut server = Server::start(launch.clone(), &[OWN, GUESTS].concat());
+    let args =
+        [format!("--host-resolver-rules=MAP *.example.org {}", lan.address(0)), "--ignore-certificate-errors".into()];
+    let options = json!({"hasTouch": true, "isMobile": true, "args": args});
+    let mut phone = Browser::open_with(lan.host(1), phone_url(&server).as_str().unwrap(), PHONE, &options);
+    phone.run("await say('from the phone'); await line('from the phone').waitFor()");
+    let cookies = phone.run("return (await context.cookies()).map((it) => [it.secure, it.httpOnly, it.sameSite])");
+    assert_eq!(cookies, json!([[true, true, "Strict"]]));
+
+    let content: Vec<u8> = (0..30_000_000_u32).map(|at| (at % 251) as u8).collect();
+    let path = js(file(&launch, "large.bin", &content).to_str().unwrap());
+    phone.run(&format!("await page.setInputFiles('#picker', {path}); await click('Share')"));
+    let returned = phone.run(
+        "const url = await page.locator('.line a[href*=\"file?\"]').first().getAttribute('href');
+        return page.evaluate(async (url) => {
+            const bytes = new Uint8Array(await (await fetch(url)).arrayBuffer());
+            return [bytes.length, bytes.every((byte, at) => byte === at % 251)];
+        }, url)",
+    );
+    assert_eq!(returned, json!([content.len(), true]));
+
+    // Playwright's pages are incognito, which is the only reason against installing one.
+    let against = phone.run(
+        "const cdp = await context.newCDPSession(page);
+        const {errors, data} = await cdp.send('Page.getAppManifest');
+        const {installabilityErrors} = await cdp.send('Page.getInstallabilityErrors');
+        const icon = await page.evaluate(async () => {
+            const image = Object.assign(new Image(), {src: document.querySelector('[rel=apple-touch-icon]').href});
+            return image.decode().then(() => image.naturalWidth);
+        });
+        return [errors, installabilityErrors.filter((it) => it.errorId != 'in-incognito'), JSON.parse(data).display, icon]",
+    );
+    assert_eq!(against, json!([[], [], "standalone", 180]));
+
+    // A page on the home screen of iOS begins without cookies.
+    phone.run(
+        "await click('Rooms'); await click('Phone'); await click('Show a code'); await page.waitForSelector('.qr')",
+    );
+    assert_accessible(&mut phone);
+    let code =
+        js(&phone.run("return page.innerText('.phone-code')").as_str().unwrap().to_lowercase().replace('-', " "));
+    phone.run("await context.clearCookies(); await page.reload()");
+    phone.run("await page.getByLabel('Code or link').fill('0000'); await click('Sign in'); await page.getByText('code is wrong').waitFor()");
+    phone.run("await page.getByLabel('Code or link').waitFor()");
+    assert_accessible(&mut phone);
+    phone.run(&format!("await page.getByLabel('Code or link').fill({code}); await click('Sign in'); await line('from the phone').waitFor()"));
+
+    server.process.kill9();
+    phone.run("await page.locator('#offline').waitFor(); await say('while down')");
+    server.process.begin_again();
+    phone.run("await line('while down').waitFor()");
+
+    let joined = phone.run(
+        "await click('Rooms'); await click('Guests'); await click('Let guests in');
+        const [url, guest] = [await page.innerText('dialog pre'), await context.newPage()];
+        await guest.goto(url);
+        await guest.fill('#name', 'Cem');
+        await guest.press('#name', 'Enter');
+        await guest.getByText('while down').waitFor();
+        await guest.close();
+        await page.keyboard.press('Escape');
+        return url",
+    );
+    assert!(joined.as_str().unwrap().starts_with("https://guests.example.org/?code="), "{joined}");
+    assert!(lan.on(1, || TcpStream::connect((lan.address(0), 7661)).is_err()), "guests bypass the proxy");
+
+    phone
+        .run("await click('Rooms'); await click('Phone'); await click('Sign out all phones'); await click('Sign out')");
+    phone.run("await page.getByText('no longer logged in').waitFor(); await page.getByLabel('Code or link').fill('a new code')");
+}
+
+#[test]
+fn each_name_opens_only_its_own_port_and_the_token_none() {
+    let launch = Machine::loopback().chat("ann");
+    let options = [["--port", "0"], ["--guest-listen", "127.0.0.1:0"], OWN, GUESTS].concat();
+    let mut server = Server::start(launch.clone(), &options);
+    let ((own, token), url) = (parts(&server.url), phone_url(&server));
+    let (host, login) = ("Host: chat.example.org", format!("POST /login?token={}", parts(url.as_str().unwrap()).1));
+    for (target, header, status) in [
+        (&*format!("POST /login?token={token}"), "Accept: */*", 401),
+        ("GET /session", &*format!("Authorization: Bearer {token}"), 401),
+        (&login, "Origin: http://chat.example.org", 403),
+        (&login, "Origin: https://guests.example.org", 403),
+    ] {
+        assert_eq!(request(own, target, &[host, header]).0, status, "{target} {header}");
+    }
+    assert_eq!(request(own, &login, &["Host: guests.example.org"]).0, 403);
+    let phone = cookie(request(own, &login, &[host, "Origin: https://chat.example.org"]));
+    assert_eq!([request(own, "GET /session", &[host, &phone]).0, request(own, &login, &[host]).0], [204, 401]);
+    assert!(!phone.contains(token) && !request(own, &format!("POST /login?token={token}"), &[]).1.contains("Secure"));
+    server.process.stop();
+
+    let server = Server::start(launch.clone(), &[&options[..], &["--guests", "general"]].concat());
+    assert_eq!(phone_url(&server), Value::Null, "guests may see this terminal");
+    let saved: Value = serde_json::from_slice(&fs::read(launch.profile_dir().join("web.json")).unwrap()).unwrap();
+    let guests = format!("127.0.0.1:{}", saved["ports"][1]);
+    assert_eq!(request(parts(&server.url).0, "GET /session", &[host, &phone]).0, 204);
+    assert_eq!(request(&guests, "GET /", &[host]).0, 403);
+    assert_eq!(request(&guests, "GET /session", &["Host: guests.example.org", &phone]).0, 401);
+}
+
+#[test]
+fn terminal_shows_a_code_that_expires() {
+    if !skip::clocks_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let clock = Clock::new(machine.directory());
+    let launch = machine.chat("ann").plain().set_by(&clock).options(["web", "--no-open", "--port", "0"]).options(OWN);
+    let terminal = Terminal::start(launch, (120, 50));
+    let screen = terminal.wait_text("signed in as you");
+    let url = |start| (0..50).find_map(|row| Some(screen.row(row).split_once(start)?.1.trim().to_owned())).unwrap();
+    let (own, phone) = (url("your page:"), url("for your phone, once:"));
+    assert!(screen.contains("█▀▀▀▀▀█"));
+    clock.set("+6m");
+    let login = format!("POST /login?token={}", parts(&phone).1);
+    assert_eq!(request(parts(&own).0, &login, &["Host: chat.example.org"]).0, 401);
+}
+
+#[test]
+fn unsuitable_public_url_is_refused() {
+    for (url, words) in [
+        ("http://chat.example.org", "begin with https://"),
+        ("chat.example.org", "begin with https://"),
+        ("https://example.org/chat", "a name of its own"),
+        ("https://ann@example.org", "https://NAME:PORT"),
+        ("https://example.org:70000", "https://NAME:PORT"),
+        ("https://bücher.example", "in ASCII"),
+        ("https://localhost", "other devices"),
+        ("https://Guests.example.org:8443/", "different names"),
+    ] {
+        let web = Machine::loopback().chat("ann").plain().options(["web", "--no-open", "--port", "0"]);
+        let refused = web.options(GUESTS).options(["--public-url", url]).refused();
+        assert!(refused.code == Some(2) && refused.stderr.concat().contains(words), "{url}: {refused:?}");
+    }
+}

@@ -1,0 +1,231 @@
+//! The listeners: their ports and connections, letting guests in, and the opener.
+
+use std::{net::TcpListener, process::Command, thread};
+
+use distchat_tests::{Key, Machine, Terminal, binary, skip};
+use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, kill_process, setrlimit};
+use serde_json::json;
+
+use super::*;
+use crate::files::eventually;
+
+/// Returns the path of a shell script, alone in its folder.
+fn script(launch: &Launch, name: &str, body: &str) -> PathBuf {
+    let source = file(launch, name, format!("#!/bin/sh\n{body}\n").as_bytes());
+    // Another test's child may have the file open for writing, and then it could not be run. A copy is closed.
+    let copy = source.with_file_name("bin").join(name);
+    assert!(Command::new("install").arg("-D").args([&source, &copy]).status().unwrap().success());
+    copy
+}
+
+/// Returns the head of the response, and the connection, which stays open.
+fn keep_open(address: &str, target: &str, headers: &str) -> (String, TcpStream) {
+    let (mut stream, mut head) = (TcpStream::connect(address).unwrap(), Vec::new());
+    stream.set_read_timeout(Some(PATIENCE)).unwrap();
+    stream.write_all(format!("{target} HTTP/1.1\r\nHost: {address}\r\n{headers}\r\n").as_bytes()).unwrap();
+    while !head.ends_with(b"\r\n\r\n") {
+        let mut byte = [0];
+        stream.read_exact(&mut byte).unwrap();
+        head.extend(byte);
+    }
+    (String::from_utf8(head).unwrap(), stream)
+}
+
+/// Connects as a browser does: six connections that it leaves idle, and the WebSocket.
+fn arrive(url: &str, number: usize) -> Vec<TcpStream> {
+    let (address, code) = parts(url);
+    let mut streams: Vec<_> = (0..5).map(|_| keep_open(address, "GET /icon.svg", "").1).collect();
+    let (head, joined) = keep_open(address, &format!("POST /join?code={code}&name=guest{number}"), "");
+    let upgrade = "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==";
+    let (head, socket) = keep_open(address, "GET /socket", &format!("{}\r\n{upgrade}\r\n", cookie((204, head))));
+    assert!(head.starts_with("HTTP/1.1 101"), "{head}");
+    streams.extend([joined, socket]);
+    streams
+}
+
+#[test]
+fn all_guests_get_in_together_with_few_file_descriptors() {
+    let maximum = getrlimit(Resource::Nofile).maximum;
+    setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum }).unwrap();
+    let launch = Machine::loopback().chat("ann");
+    let limited = format!("ulimit -Sn 256; ulimit -Hn 1024; exec '{}' \"$@\"", binary::distchat().display());
+    let server = Server::on_loopback(launch.clone().program(script(&launch, "limited", &limited)));
+    let url = &server.guest_url;
+    let mut guests: Vec<_> = thread::scope(|scope| {
+        let arriving: Vec<_> = (0..200).map(|number| scope.spawn(move || arrive(url, number))).collect();
+        arriving.into_iter().map(|guest| guest.join().unwrap()).collect()
+    });
+    crate::private::run(&launch, &["send", "general", "welcome, all"]);
+    for socket in guests.iter_mut().filter_map(|streams| streams.last_mut()) {
+        let (mut received, mut part) = (String::new(), [0; 1 << 16]);
+        while !received.contains("welcome, all") && !received.contains(r#""push":"reload""#) {
+            let length = socket.read(&mut part).unwrap();
+            assert_ne!(length, 0, "a WebSocket had to give way");
+            received += &String::from_utf8_lossy(&part[..length]);
+        }
+    }
+}
+
+#[test]
+fn silent_and_idle_connections_are_closed() {
+    let server = Server::on_loopback(Machine::loopback().chat("ann"));
+    let address = parts(&server.guest_url).0;
+    let [silent, mut halting] = [(); 2].map(|()| TcpStream::connect(address).unwrap());
+    halting.write_all(b"GET / HT").unwrap();
+    for mut stream in [silent, halting, keep_open(address, "GET /session", "").1] {
+        stream.set_read_timeout(Some(2 * PATIENCE)).unwrap();
+        stream.read_to_end(&mut Vec::new()).unwrap();
+    }
+}
+
+#[test]
+fn taken_port_is_replaced_for_one_run_and_a_given_one_is_kept() {
+    let Some(lan) = skip::loopback_or_skip() else { return };
+    let launch = lan.host(0).chat("ann");
+    let ports = |options: &[&str], told: &[&str]| {
+        let mut server = Server::start(launch.clone(), &[options, &["--guests", "general"]].concat());
+        told.iter().for_each(|words| drop(server.process.wait_told(words, PATIENCE)));
+        server.process.stop();
+        [&server.url, &server.guest_url].map(|url| parts(url).0.split_once(':').unwrap().1.parse::<u16>().unwrap())
+    };
+    let take = |ports: [u16; 2]| lan.on(0, || ports.map(|port| TcpListener::bind(("127.0.0.1", port)).unwrap()));
+    let taken = take([7660, 7661]);
+    let others = ports(&[], &["port 7660 cannot be used", "port 7661 cannot be used"]);
+    assert_eq!(ports(&[], &[]), others, "open pages go on");
+    let proxied =
+        launch.clone().plain().options(["web", "--no-open", "--public-url", "https://chat.example.org"]).refused();
+    assert!(proxied.stderr.concat().contains("cannot listen on 127.0.0.1:7660"), "{proxied:?}");
+    drop(taken);
+    assert_eq!(ports(&[], &["is on port 7661, not on"]), [7660, 7661]);
+
+    ports(&["--port", "50000", "--guest-listen", "127.0.0.1:8001"], &[]);
+    let taken = take([50000, 8001]);
+    ports(&[], &["port 50000 cannot be used"]);
+    drop(taken);
+    assert_eq!(ports(&[], &[]), [50000, 8001]);
+
+    // The 0.5 preview wrote only the ports that it used.
+    for (used, expected) in [([8000, 44421], [8000, 7661]), ([40773, 8001], [7660, 8001])] {
+        let saved = json!({"token": "t", "code": "c", "ports": used, "guests": []});
+        fs::write(launch.profile_dir().join("web.json"), saved.to_string()).unwrap();
+        assert_eq!(ports(&[], &[]), expected);
+    }
+}
+
+#[test]
+fn ctrl_c_spares_the_browser_and_a_failing_opener_is_reported() {
+    let launch = Machine::loopback().chat("ann").plain().options(["web", "--port", "0"]);
+    // Like a browser that the opener starts in the foreground. It answers each signal that it survives.
+    let body = "trap ': > \"$0.alive\"; exit' USR1; echo $$ > \"$0.tmp\"; /bin/mv \"$0.tmp\" \"$0.pid\"
+        i=0; while [ $((i += 1)) -lt 1200 ]; do /bin/sleep 0.1; done";
+    let opener = script(&launch, "xdg-open", body);
+    let launch = launch.env("PATH", opener.parent().unwrap().to_str().unwrap());
+    let mut terminal = Terminal::start(launch.clone(), (120, 30));
+    eventually("the browser is opened", || opener.with_extension("pid").exists());
+    terminal.key(Key::Ctrl('c'));
+    assert_eq!(terminal.wait_exit(), Some(0));
+    let browser = fs::read_to_string(opener.with_extension("pid")).unwrap().trim().parse().unwrap();
+    kill_process(Pid::from_raw(browser).unwrap(), Signal::USR1).unwrap();
+    eventually("the browser lives", || opener.with_extension("alive").exists());
+
+    script(&launch, "xdg-open", "exit 3");
+    Terminal::start(launch.clone(), (120, 30))
+        .wait_text("no browser could be opened (xdg-open has ended with exit status: 3)");
+    fs::remove_file(opener).unwrap();
+    Terminal::start(launch, (120, 30)).wait_text("no browser could be opened (xdg-open: ");
+}
+
+#[test]
+fn host_lets_guests_in_from_the_page_until_it_ends_that_or_restarts() {
+    let Some(lan) = skip::lan_or_skip(2).filter(|_| skip::browser_or_skip()) else { return };
+    let is_open = || lan.on(1, || TcpStream::connect((lan.address(0), 7661)).is_ok());
+    let mut server = Server::start(lan.host(0).chat("ann"), &["--room", "<b>hall"]);
+    let mut ann = Browser::open(lan.host(0), &server.url, DESKTOP);
+    let offered = ann.run(
+        "await say('said before'); await line('said before').waitFor();
+        await say('/private team'); await page.locator('#room-name').getByText('p/team').waitFor();
+        await click('Guests'); await page.getByLabel('Public room').selectOption('<b>hall');
+        await page.getByText('Guests can read all of <b>hall: every earlier message').waitFor();
+        await page.getByText('A restart lets nobody in').waitFor();
+        return page.locator('dialog option').allTextContents()",
+    );
+    assert_eq!(offered, json!(["<b>hall", "general"]));
+    assert_accessible(&mut ann);
+    assert!(!is_open());
+    let url = ann.run("await page.getByLabel('Public room').selectOption('general'); await click('Let guests in'); return page.innerText('dialog pre')");
+    let mut cem = Browser::open_on_phone(lan.host(1), url.as_str().unwrap());
+    join(&mut cem, "Cem");
+    cem.run("await line('said before').waitFor()");
+
+    ann.run("await click('End guest access'); await page.getByText('One earlier guest is back in').waitFor()");
+    cem.run("await page.locator('#offline').waitFor()");
+    assert!(!is_open());
+    ann.run("await click('Let guests in'); await page.getByText(/online$/).waitFor()");
+    cem.run("await page.locator('#offline').waitFor({state: 'hidden'})");
+
+    server.process.kill9();
+    server.process.begin_again();
+    ann.run("await page.getByText('none are let in').waitFor()");
+    assert!(!is_open());
+}
+
+#[test]
+fn host_deletes_all_messages_of_a_guest_after_a_question() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let server = Server::start(machine.chat("ann"), &["--port", "0", "--guest-listen", "127.0.0.1:0"]);
+    let mut ann = Browser::open(&machine, &server.url, DESKTOP);
+    ann.run(
+        "await click('Guests'); await click('Let guests in');
+        const guest = await context.newPage();
+        await guest.goto(await page.innerText('dialog pre'));
+        for (const [field, text] of [['#name', '<i>Cem'], ['#text', 'buy this']]) {
+            await guest.fill(field, text);
+            await guest.press(field, 'Enter');
+        }
+        await line('buy this').waitFor();
+        await click('Delete messages'); await page.getByText('All messages of <i>Cem').waitFor()",
+    );
+    assert_accessible(&mut ann);
+    ann.run("await click('Cancel'); await click('Delete messages'); await line('buy this').waitFor()");
+    ann.run("await click('Delete'); await line('buy this').waitFor({state: 'detached'})");
+}
+
+#[test]
+fn page_ignores_foreign_cookies_and_reloads_once_for_other_assets() {
+    let Some(lan) = skip::loopback_or_skip().filter(|_| skip::browser_or_skip()) else { return };
+    let mut server = Server::start(lan.host(0).chat("ann"), &[]);
+    let mut ann = Browser::open(lan.host(0), &server.url, DESKTOP);
+    ann.run("await page.waitForSelector('#text'); await page.evaluate(() => document.cookie = 'user=Jürgen'); await page.reload()");
+    ann.run("await say('first'); await line('first').waitFor(); await page.evaluate('window.isOld = true')");
+    let mut restart = |ann: &mut Browser| {
+        server.process.kill9();
+        ann.run("await page.locator('#offline').waitFor()");
+        server.process.begin_again();
+        ann.run("await page.locator('#offline').waitFor({state: 'hidden'})");
+    };
+
+    ann.run(
+        "await page.route('**/session', async (route) => {
+            const response = await route.fetch().catch(() => null);
+            const headers = {...response?.headers(), 'distchat-assets': 'other'};
+            await (response?.headers()['distchat-assets'] ? route.fulfill({response, headers}) : route.abort());
+        });
+        await page.press('#text', 'ArrowUp'); await page.fill('#text', 'edited')",
+    );
+    restart(&mut ann);
+    // An edit is not stored, so the page waits for it.
+    let draft = ann.run(
+        "await page.press('#text', 'Enter'); await page.fill('#text', 'half a thought');
+        await page.waitForFunction(() => !window.isOld); await line('edited').waitFor();
+        await page.evaluate('window.isOld = true');
+        return page.inputValue('#text')",
+    );
+    assert_eq!(draft, "half a thought");
+    ann.run("await page.clock.install()");
+    restart(&mut ann);
+    let is_old = "await page.clock.runFor(3000); await page.waitForLoadState(); return page.evaluate('window.isOld')";
+    assert_eq!(ann.run(is_old), true);
+}
