@@ -51,18 +51,29 @@ impl Solitude {
 /// Returns rooms that peers are in and this node is not, with their numbers of peers, the largest first. Returns none if
 /// a peer is in `own`, or the node cannot say: this is only a hint.
 pub(crate) async fn rooms(node: &Client, own: &RoomName) -> Vec<(RoomName, usize)> {
+    if own.is_alias() {
+        return Vec::new();
+    }
+    recognised(node, own.as_str(), Some(own)).await.into_iter().take(SUGGESTED).collect()
+}
+
+/// Like [`rooms`], for a user who asks: all that can be named, whether or not the user is alone.
+pub(crate) async fn all_rooms(node: &Client, own: Option<&RoomName>) -> Vec<(RoomName, usize)> {
+    recognised(node, own.filter(|own| !own.is_alias()).map_or("", RoomName::as_str), None).await
+}
+
+async fn recognised(node: &Client, near: &str, unless_met_in: Option<&RoomName>) -> Vec<(RoomName, usize)> {
     let seen = node.seen_rooms(SEEN).await.unwrap_or_default();
-    if seen.is_empty() || own.is_alias() || seen.iter().any(|room| room.name.as_ref() == Some(own)) {
+    if seen.is_empty() || seen.iter().filter_map(|room| room.name.as_ref()).any(|name| Some(name) == unless_met_in) {
         return Vec::new();
     }
     let guesses: BTreeMap<String, RoomName> =
-        guesses(own).map(|name| (RoomId::of(&name).topic().short(), name)).collect();
+        guesses(near).map(|name| (RoomId::of(&name).topic().short(), name)).collect();
     let named = seen
         .into_iter()
         .filter_map(|room| Some((room.name.or_else(|| guesses.get(&room.topic).cloned())?, room.peers)));
     let mut rooms: Vec<_> = named.filter(|(name, _)| node.room(name).is_none()).collect();
     rooms.sort_by_key(|(_, peers)| std::cmp::Reverse(*peers));
-    rooms.truncate(SUGGESTED);
     rooms
 }
 
@@ -88,9 +99,8 @@ pub(crate) fn describe(rooms: &[(RoomName, usize)]) -> Option<String> {
 }
 
 /// Returns the common names, and those that differ from `own` by one character or by a swap of two.
-fn guesses(own: &RoomName) -> impl Iterator<Item = RoomName> {
+fn guesses(own: &str) -> impl Iterator<Item = RoomName> {
     let mut names: Vec<String> = COMMON.split(' ').flat_map(|name| [name.to_owned(), format!("#{name}")]).collect();
-    let own = own.as_str();
     for at in (0..=own.len()).filter(|at| own.is_char_boundary(*at)) {
         let (before, from) = own.split_at(at);
         let mut rest = from.chars();
@@ -109,7 +119,7 @@ mod tests {
 
     #[test]
     fn common_and_near_names_are_guessed() {
-        let is_guessed = |own: &str, other: &str| guesses(&own.parse().unwrap()).any(|name| name.as_str() == other);
+        let is_guessed = |own: &str, other: &str| guesses(own).any(|name| name.as_str() == other);
         for own in ["#whales", "whale", "whlaes", "whalez", "whhales"] {
             assert!(is_guessed(own, "whales"), "{own}");
         }

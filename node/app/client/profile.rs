@@ -37,6 +37,12 @@ pub(crate) async fn set_nick(
     Ok(problems)
 }
 
+/// Returns the name that is offered to a user without one.
+pub(crate) fn login_name() -> Option<String> {
+    let login = ["USER", "LOGNAME", "USERNAME"].iter().find_map(|name| std::env::var(name).ok());
+    login.filter(|login| check_nick(login).is_ok())
+}
+
 /// Opens a room for a script that posts. A `nick` holds only in this room.
 pub(crate) async fn open_as(node: &Client, name: &RoomName, nick: Option<&str>) -> Result<Room, Problem> {
     let room = node.open_room(name).await?;

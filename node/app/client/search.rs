@@ -1,12 +1,14 @@
 //! The argument of `/search`: words, and filters such as `in:general`, `from:ana`, `since:1d` and `until:today`.
 
-use distchat_node::{Found, Query, RoomName};
+use distchat_node::{Found, GUEST_MARK, Hit, Member, Query, RoomName, SearchError};
 
 use super::moment::Moment;
-use super::rpc::{Client, Problem};
+use super::rpc::{Client, Problem, Room};
 
 /// How many messages are found at most.
 const FOUND: usize = 200;
+/// Among how many members [`within`] looks up a name.
+const MEMBERS: usize = 1_000;
 
 pub(crate) async fn run(node: &Client, text: &str) -> Result<Found, Problem> {
     let mut query = query(text).map_err(|why| Problem::new("usage", why))?;
@@ -14,6 +16,35 @@ pub(crate) async fn run(node: &Client, text: &str) -> Result<Found, Problem> {
         *room = node.resolve(room, Vec::new()).await?;
     }
     node.find(query, FOUND).await
+}
+
+/// Searches for somebody who may know of this room only. Neither hits nor errors depend on any other.
+pub(crate) async fn within(room: &Room, text: &str) -> Result<Vec<Hit>, Problem> {
+    let mut query = query(text).map_err(|why| Problem::new("usage", why))?;
+    if query.rooms.iter().any(|named| named != room.name()) {
+        return Err(Problem::new("forbidden", format!("you can search only in {}", room.name())));
+    }
+    if query == Query::default() {
+        return Err(SearchError::Empty.into());
+    }
+    query.rooms = vec![room.name().clone()];
+    let Some(who) = query.author.take() else { return Ok(room.client().find(query, FOUND).await?.hits) };
+    // The node would also take the names that people have in other rooms.
+    let mut hits = Vec::new();
+    for member in room.members(MEMBERS).await?.iter().filter(|member| is_called(member, &who)) {
+        query.author = Some(member.author.to_string());
+        hits.extend(room.client().find(query.clone(), FOUND).await?.hits);
+        hits.sort_by_key(|hit| std::cmp::Reverse(hit.message.key));
+        hits.truncate(FOUND);
+    }
+    Ok(hits)
+}
+
+/// Whether this is the member's current name, without a guest's mark, or the start of their key.
+fn is_called(member: &Member, who: &str) -> bool {
+    let who = who.to_lowercase();
+    member.nick.trim_end_matches(GUEST_MARK).to_lowercase() == who
+        || (who.len() >= 4 && member.author.to_string().starts_with(&who))
 }
 
 fn query(text: &str) -> Result<Query, String> {

@@ -55,8 +55,7 @@ pub(crate) async fn run(
     let plain = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
     let ground = if plain { Ground::None } else { options.theme };
     let mut app = App::new(node.author(), Theme::new(ground), Clock::local(), clock::now_millis());
-    let login = ["USER", "LOGNAME", "USERNAME"].iter().find_map(|name| std::env::var(name).ok());
-    app.login = login.filter(|login| distchat_node::check_nick(login).is_ok());
+    app.login = crate::client::profile::login_name();
     if let Some(text) = &options.session.attached {
         app.notice(text, false);
     }

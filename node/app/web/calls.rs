@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::access::{User, forbidden};
 use super::lines::HexKey;
-use super::{Web, alerts, compat, guests, lines, network, remote, sidebar, submit};
+use super::{Web, alerts, compat, guests, lines, network, remote, sidebar, submit, welcome};
 use crate::client::rpc::{self, Operation, PageAccess, Problem, verb_of};
 
 pub(super) const TABLES: &[&[Operation<Caller>]] = &[
@@ -17,9 +17,12 @@ pub(super) const TABLES: &[&[Operation<Caller>]] = &[
     sidebar::OPERATIONS,
     alerts::OPERATIONS,
     network::OPERATIONS,
+    welcome::OPERATIONS,
     guests::OPERATIONS,
     remote::HOSTING,
     remote::PHONES,
+    guests::MODERATION,
+    guests::SEARCH,
     compat::OPERATIONS,
 ];
 

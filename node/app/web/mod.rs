@@ -23,6 +23,7 @@ mod socket;
 mod submit;
 #[cfg(test)]
 mod tests;
+mod welcome;
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
@@ -32,6 +33,7 @@ use tokio_util::sync::DropGuard;
 
 use self::access::Audience;
 use self::guests::Guests;
+use self::guests::roster::Roster;
 use self::hub::Hub;
 use self::listener::Listener;
 use self::remote::hosting::Hosting;
@@ -41,6 +43,7 @@ use self::remote::ports;
 pub(crate) use self::remote::public_url::PublicUrl;
 use self::saved::{Credential, Saved};
 use crate::client::files::blocking;
+use crate::client::nearby::Solitude;
 use crate::client::rpc::{Client, Events, Problem, Room};
 
 #[derive(Clone, Debug)]
@@ -62,6 +65,8 @@ struct Web {
     hub: Hub,
     hosting: Hosting,
     phones: Phones,
+    roster: Roster,
+    solitude: Mutex<Solitude>,
 }
 
 impl Web {
@@ -85,12 +90,13 @@ pub(crate) struct Server {
 impl Server {
     pub(crate) async fn bind(node: Client, options: Options) -> Result<Self, Problem> {
         let saved = Saved::load(node.directory()).await?;
+        let (roster, solitude) = (Roster::load(node.directory(), &saved).await?, Solitude::begin().into());
         blocking(|| Ok(LazyLock::force(&assets::ASSETS))).await?;
         let address = options.port.map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
         let (owner, moved) = ports::bind(&saved, Audience::Owner, address, options.public_url.is_some()).await?;
         let (hosting, phones) = (Hosting::new(&options), Phones::new(options.public_url));
         let (ticket, ends_hosting) = (Some(Credential::new()).into(), hosting.ended.clone().drop_guard());
-        let web = Arc::new(Web { node, saved, ticket, hub: Hub::default(), hosting, phones });
+        let web = Arc::new(Web { node, saved, ticket, hub: Hub::default(), hosting, phones, roster, solitude });
         if let Some(room) = options.guests {
             web.hosting.begin(&web, room).await?;
         }

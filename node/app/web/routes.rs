@@ -10,13 +10,16 @@ use axum::{Extension, Router, middleware};
 use serde::Deserialize;
 
 use super::access::{self, Audience, Route, Site, User};
+use super::guests::entrance;
 use super::{Web, assets, files, lock, network, socket};
 use crate::client::rpc::Problem;
 
 pub(super) fn router(web: Arc<Web>, audience: Audience) -> Router {
     let own = match audience {
         Audience::Owner => Router::new().route("/login", post(login)).route("/metrics", get(network::metrics)),
-        Audience::Guests => Router::new().route("/join", post(join)),
+        Audience::Guests => {
+            Router::new().route("/join", get(entrance::preview).post(join)).route("/sign-out", post(entrance::sign_out))
+        }
     };
     let site = Site { web, audience };
     own.route("/session", get(session))

@@ -4,7 +4,9 @@ use distchat_node::{AuthorId, Key, RoomName, StateChange};
 use serde::Serialize;
 
 use super::calls::Caller;
+use super::guests;
 use super::lines::{HexKey, escaped};
+use super::welcome::Hint;
 use crate::client::rpc::{Problem, operations};
 
 const MEMBERS: usize = 500;
@@ -13,6 +15,7 @@ const MEMBERS: usize = 500;
 pub(super) struct About {
     topic: Option<String>,
     members: Vec<Member>,
+    hint: Option<Hint>,
 }
 
 #[derive(Serialize)]
@@ -43,14 +46,17 @@ operations! {
 
     #[operation("about", Read, page = Guests)]
     fn about(&self, room: RoomName) -> About {
-        let (room, guests) = (self.web.room(&room), self.web.guests().into_iter().flat_map(|guests| guests.all()));
-        let present: Vec<AuthorId> = guests.filter(|guest| guest.is_online()).map(|guest| guest.saved.author).collect();
+        let hint = match self.user.guest() {
+            None => Hint::of(&self.web.node, &room, &self.web.solitude).await,
+            Some(_) => None,
+        };
+        let (room, present) = (self.web.room(&room), guests::present(&self.web));
         let shown = |member: distchat_node::Member| {
             let (author, online) = (member.author, member.online || present.contains(&member.author));
             Member { author, nick: escaped(&member.nick), ambiguous: member.nick_shared, online, guest: member.is_guest() }
         };
         let members = room.members(MEMBERS).await?.into_iter().map(shown).collect();
-        Ok(About { topic: room.topic().await?.map(|topic| escaped(&topic.text)), members })
+        Ok(About { topic: room.topic().await?.map(|topic| escaped(&topic.text)), members, hint })
     }
 
     #[operation("partners", Read, page = Owner)]

@@ -129,7 +129,7 @@ fn state(web: &Web, user: &User) -> State {
         None => web.node.rooms(),
     };
     let room = |RoomInfo { name, peers, sync, state, nick, .. }| {
-        let nick = user.guest().map_or(nick.as_deref(), |guest| Some(&guest.saved.name)).map(escaped);
+        let nick = user.guest().map(|guest| guest.name()).or(nick).as_deref().map(escaped);
         Room { kind: RoomKind::of(&name), name, peers, sync, state, nick }
     };
     let rooms = rooms.into_iter().map(room).collect();

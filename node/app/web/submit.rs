@@ -111,6 +111,19 @@ impl Caller {
     ) -> Result<Output, Problem> {
         if let Some(guest) = self.user.guest() {
             check_for_guest(&command).and_then(|()| guest.admit_post())?;
+            // The shared commands would rename the host, and search all of the host's rooms.
+            match command {
+                Command::Nick(name) => {
+                    let notice = format!("your name is now {}", escaped(&guest.rename(&self.web, &name).await?));
+                    return Ok(Output { notices: vec![notice], ..Output::default() });
+                }
+                Command::Search(words) => {
+                    let hits = self.search_room(guest.saved.room.clone(), words).await?;
+                    let notices = Vec::from_iter(hits.is_empty().then(|| "nothing was found".to_owned()));
+                    return Ok(Output { hits, notices, ..Output::default() });
+                }
+                _ => {}
+            }
         }
         // The page's lists show what these have changed.
         let is_silent = matches!(command, Command::Private(Action::Accept(_) | Action::Block(_) | Action::Unblock(_)));
@@ -153,10 +166,11 @@ pub(super) fn read(line: String) -> Result<Command, Problem> {
     }
 }
 
-/// Guests read lines, post lines, and post about lines. They choose no target by a command: that would be the host's choice.
+/// Guests read and search lines, post lines, post about lines, and rename themselves. They choose no target by a command: that
+/// would be the host's choice.
 fn check_for_guest(command: &Command) -> Result<(), Problem> {
     let mut post = match command {
-        Command::Lines(_) => return Ok(()),
+        Command::Lines(_) | Command::Nick(_) | Command::Search(_) => return Ok(()),
         Command::Post(post) => post.clone(),
         _ => return Err(forbidden()),
     };

@@ -71,6 +71,18 @@ fn guests_and_their_code_stay_with_their_room() {
     }
 }
 
+#[cfg(target_os = "linux")]
+#[test]
+fn host_knows_the_guests_whom_the_preview_has_admitted() {
+    let ann = profile();
+    let saved = || parse(&fs::read_to_string(ann.profile_dir().join("web.json")).unwrap())["guests"].clone();
+    let before = saved();
+    crate::web::Server::with_guests(ann.clone(), "general").process.stop();
+    assert_eq!(saved(), before, "the preview can still read them");
+    let roster = fs::read_to_string(ann.profile_dir().join("guests.jsonl")).unwrap();
+    assert_eq!(parse(roster.trim())["id"], before[0]["id"]);
+}
+
 #[test]
 fn backup_and_restore_keep_the_version_of_the_history() {
     let (ann, restored) = (profile(), Machine::loopback().chat("ann").options(["--linger", "0"]));

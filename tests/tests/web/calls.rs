@@ -7,7 +7,7 @@ use super::*;
 use crate::private::run;
 
 /// Opens a second WebSocket of the page. All that arrives on it is in `heard`.
-fn connect(browser: &mut Browser) {
+pub(super) fn connect(browser: &mut Browser) {
     browser.run(
         "await page.waitForSelector('#text'); await page.evaluate(async () => {
             Object.assign(window, {heard: [], own: new WebSocket(`ws://${location.host}/socket`)});
@@ -19,7 +19,7 @@ fn connect(browser: &mut Browser) {
 
 /// Returns the whole answer to a call. Waits while a guest asks too often.
 #[track_caller]
-fn call(browser: &mut Browser, request: Value) -> Value {
+pub(super) fn call(browser: &mut Browser, request: Value) -> Value {
     let script = format!(
         "return page.evaluate((request) => new Promise((resolve) => {{
             own.onmessage = ({{data}}) => JSON.parse(data).id && resolve(JSON.parse(data));
@@ -31,7 +31,8 @@ fn call(browser: &mut Browser, request: Value) -> Value {
 
 /// Returns the verb of each operation of the node and of the page, and whether it is declared for guests.
 fn declared() -> Vec<(String, bool)> {
-    let folders = ["client/rpc/operations", "web"].map(|folder| workspace().join("node/app").join(folder));
+    let folders =
+        ["client/rpc/operations", "web", "web/guests"].map(|folder| workspace().join("node/app").join(folder));
     let files = folders.iter().flat_map(|folder| fs::read_dir(folder).unwrap());
     let source: String = files.filter_map(|file| fs::read_to_string(file.unwrap().path()).ok()).collect();
     let attributes = source.lines().filter_map(|line| line.trim().strip_prefix("#[operation(\""));
@@ -65,8 +66,17 @@ fn guest_reaches_no_other_room_or_operation() {
             assert_eq!(call(&mut cem, request)["problem"]["code"], "forbidden", "{verb} in {room}");
         }
     }
-    let lines =
-        ["/rooms", "/join team", "/invite", "/nick Ann", "/topic x", "/delete", "/edit x", "/msg ann x", "/mute ann"];
+    let lines = [
+        "/rooms",
+        "/join team",
+        "/invite",
+        "/search in:other x",
+        "/topic x",
+        "/delete",
+        "/edit x",
+        "/msg ann x",
+        "/mute ann",
+    ];
     let posts = [json!({"do": "set-nick", "nick": "Ann"}), json!({"do": "set-topic", "text": "x"})];
     for input in lines.map(|line| json!({"line": line})).into_iter().chain(posts.map(|post| json!({"post": post}))) {
         let answer = call(&mut cem, json!({"do": "submit", "room": "general", "input": input}));

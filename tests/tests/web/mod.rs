@@ -5,12 +5,14 @@ mod browsers;
 mod calls;
 mod chat;
 mod guests;
+mod moderation;
 mod photos;
 mod reading;
 mod proxy;
 mod serving;
 mod state;
 mod touch;
+mod welcome;
 
 use std::{
     fs,

@@ -1,22 +1,30 @@
 //! The guests of a room, and their limits.
 
 pub(super) mod code;
+pub(super) mod entrance;
+mod moderation;
+pub(super) mod roster;
+mod search;
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use distchat_node::{AuthorId, GuestId, Post, RoomName, check_nick};
+use distchat_node::{AuthorId, GUEST_MARK, GuestId, Post, RoomName, check_nick};
 use serde::Serialize;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio_util::sync::CancellationToken;
 
+use self::roster::Identity;
 use super::calls::Caller;
 use super::lines::escaped;
 use super::remote::public_url::PublicUrl;
 use super::saved::{Credential, Saved, SavedGuest};
 use super::{Web, lock, qr_code};
-use crate::client::rpc::{Problem, operations};
+use crate::client::rpc::{Operation, Problem, operations};
+
+pub(super) const MODERATION: &[Operation<Caller>] = moderation::OPERATIONS;
+pub(super) const SEARCH: &[Operation<Caller>] = search::OPERATIONS;
 
 const MAX_GUESTS: usize = 200;
 /// How many pages a guest may have open.
@@ -30,7 +38,9 @@ const POSTS: (Duration, u32) = (Duration::from_secs(1), 20);
 const CALLS: (Duration, u32) = (Duration::from_millis(20), 200);
 
 pub(super) struct Guest {
-    pub(super) saved: SavedGuest,
+    pub(super) saved: Identity,
+    cookie: Credential,
+    name: Mutex<String>,
     pub(super) removed: CancellationToken,
     pages: Arc<Semaphore>,
     /// When the guest's posts, and calls, are paid off.
@@ -41,7 +51,35 @@ pub(super) struct Guest {
 impl Guest {
     fn new(saved: SavedGuest) -> Arc<Self> {
         let (pages, now) = (Semaphore::new(MAX_PAGES).into(), Instant::now());
-        Arc::new(Self { saved, removed: CancellationToken::new(), pages, posts: now.into(), calls: now.into() })
+        let (saved, cookie, name) = (Identity::of(&saved), saved.cookie, saved.name.into());
+        Arc::new(Self {
+            saved,
+            cookie,
+            name,
+            removed: CancellationToken::new(),
+            pages,
+            posts: now.into(),
+            calls: now.into(),
+        })
+    }
+
+    /// The name without the mark.
+    pub(super) fn name(&self) -> String {
+        lock(&self.name).clone()
+    }
+
+    /// Returns the new nick, with the mark.
+    pub(super) async fn rename(&self, web: &Web, name: &str) -> Result<String, Problem> {
+        let (name, guests) = (check_name(name)?, served(web)?);
+        let _changing = guests.changing.lock().await;
+        let nick = GuestId::nick(name);
+        web.room(&self.saved.room).post_as(self.saved.id, Post::Nick { nick: nick.clone() }, None).await?;
+        let is_this = |guest: &&mut SavedGuest| guest.author == self.saved.author;
+        web.saved
+            .change(|saved| saved.guests.iter_mut().filter(is_this).for_each(|guest| guest.name = name.into()))
+            .await?;
+        *lock(&self.name) = name.into();
+        Ok(nick)
     }
 
     pub(super) fn open_page(&self) -> Result<OwnedSemaphorePermit, Problem> {
@@ -62,6 +100,13 @@ impl Guest {
     }
 }
 
+/// Returns a name without the mark, which a guest may have typed as they see it.
+fn check_name(name: &str) -> Result<&str, Problem> {
+    let name =
+        check_nick(name.trim().trim_end_matches(GUEST_MARK)).ok().filter(|name| name.chars().count() <= MAX_NAME);
+    name.ok_or_else(|| Problem::new("bad-nick", format!("a name has 1 to {MAX_NAME} characters")))
+}
+
 fn admit(paid_off: &Mutex<Instant>, (cost, burst): (Duration, u32), why: &str) -> Result<(), Problem> {
     let (mut paid_off, now) = (lock(paid_off), Instant::now());
     let next = now.max(*paid_off) + cost;
@@ -77,8 +122,8 @@ pub(super) struct Guests {
     address: SocketAddr,
     public_url: Option<PublicUrl>,
     all: Mutex<Vec<Arc<Guest>>>,
-    /// Held while a guest joins, so that the limit holds.
-    joining: tokio::sync::Mutex<()>,
+    /// Held while a guest joins or is renamed, so that the limit holds, and the saved name is the one posted last.
+    changing: tokio::sync::Mutex<()>,
 }
 
 impl Guests {
@@ -89,7 +134,7 @@ impl Guests {
             room,
             address,
             public_url,
-            joining: Default::default(),
+            changing: Default::default(),
         }
     }
 
@@ -98,7 +143,7 @@ impl Guests {
     }
 
     pub(super) fn with_cookie(&self, cookie: &str) -> Option<Arc<Guest>> {
-        lock(&self.all).iter().find(|guest| guest.saved.cookie.is(cookie)).cloned()
+        lock(&self.all).iter().find(|guest| guest.cookie.is(cookie)).cloned()
     }
 
     /// Returns the URL at which guests join. The machine's address may have changed since the last call.
@@ -112,27 +157,51 @@ impl Guests {
         format!("{origin}/?code={}", saved.read(|saved| saved.code.clone()).expose())
     }
 
-    /// Admits a guest, and returns their cookie.
-    pub(super) async fn join(&self, web: &Web, code: &str, name: &str) -> Result<Credential, Problem> {
+    /// Checks that somebody with this code can join.
+    fn check_entry(&self, web: &Web, code: &str) -> Result<(), Problem> {
         if !web.saved.read(|saved| saved.code.is(code)) {
             return Err(Problem::new("unauthorized", "this code is no longer valid: ask the host for the current one"));
         }
-        let name = check_nick(name).ok().filter(|name| name.chars().count() <= MAX_NAME);
-        let name = name.ok_or_else(|| Problem::new("bad-nick", format!("a name has 1 to {MAX_NAME} characters")))?;
-        let _joining = self.joining.lock().await;
         if lock(&self.all).len() >= MAX_GUESTS {
             let why = format!("this room has {MAX_GUESTS} guests, which is the limit: ask the host to remove some");
             return Err(Problem::new("too-many-guests", why));
         }
+        Ok(())
+    }
+
+    /// Admits a guest, and returns their cookie.
+    pub(super) async fn join(&self, web: &Web, code: &str, name: &str) -> Result<Credential, Problem> {
+        let _changing = self.changing.lock().await;
+        self.check_entry(web, code)?;
+        let name = check_name(name)?;
         let (room, id) = (web.room(&self.room), GuestId(rand::random()));
         let author = web.node.guest_author(id).await?;
         let guest =
             SavedGuest { id, author, room: self.room.clone(), name: name.to_owned(), cookie: Credential::new() };
+        web.roster.add(vec![Identity::of(&guest)]).await?;
         room.post_as(id, Post::Nick { nick: GuestId::nick(name) }, None).await?;
         web.saved.change(|saved| saved.guests.push(guest.clone())).await?;
         lock(&self.all).push(Guest::new(guest.clone()));
         Ok(guest.cookie)
     }
+
+    /// Ends a guest's cookie and pages, and frees their place. They stay in the roster.
+    async fn remove(&self, web: &Web, author: AuthorId) -> Result<(), Problem> {
+        web.saved.change(|saved| saved.guests.retain(|guest| guest.author != author)).await?;
+        lock(&self.all).extract_if(.., |guest| guest.saved.author == author).for_each(|guest| guest.removed.cancel());
+        Ok(())
+    }
+}
+
+/// Returns the guests who are served now.
+fn served(web: &Web) -> Result<&Guests, Problem> {
+    web.guests.as_ref().ok_or_else(|| Problem::new("usage", "start with --guests ROOM to admit guests"))
+}
+
+/// Returns the guests who have a page open.
+pub(super) fn present(web: &Web) -> Vec<AuthorId> {
+    let all = served(web).map(|guests| guests.all()).unwrap_or_default();
+    all.iter().filter(|guest| guest.is_online()).map(|guest| guest.saved.author).collect()
 }
 
 /// What the host sees.
@@ -153,7 +222,7 @@ struct ListedGuest {
 
 impl Caller {
     fn guests(&self) -> Result<Arc<Guests>, Problem> {
-        self.web.guests().ok_or_else(|| Problem::new("usage", "no guests are let in: Guests on the page does that"))
+        served(&self.web)
     }
 }
 
@@ -163,7 +232,7 @@ operations! {
     #[operation("guests", Read, page = Owner)]
     fn list_guests(&self) -> GuestList {
         let listed = |guest: Arc<Guest>| {
-            ListedGuest { author: guest.saved.author, name: escaped(&guest.saved.name), online: guest.is_online() }
+            ListedGuest { author: guest.saved.author, name: escaped(&guest.name()), online: guest.is_online() }
         };
         let (host, url) = (self.guests()?, self.guests()?.url(&self.web.saved).await);
         Ok(GuestList { room: host.room.clone(), qr: qr_code(&url), url, guests: host.all().into_iter().map(listed).collect() })
@@ -171,10 +240,7 @@ operations! {
 
     #[operation("remove-guest", Idempotent, page = Owner)]
     fn remove_guest(&self, author: AuthorId) {
-        let all = &self.guests()?.all;
-        self.web.saved.change(|saved| saved.guests.retain(|guest| guest.author != author)).await?;
-        lock(all).extract_if(.., |guest| guest.saved.author == author).for_each(|guest| guest.removed.cancel());
-        Ok(())
+        self.guests()?.remove(&self.web, author).await
     }
 
     #[operation("renew-code", Once, page = Owner)]

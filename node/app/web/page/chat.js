@@ -8,6 +8,7 @@ import { confirm, openDialog } from "./dialogs.js";
 import { Remembered, attempt, byId, h, isAttended, sleep, toast } from "./dom.js";
 import { notify } from "./notify.js";
 import { showAlerts } from "./panels/alerts.js";
+import { showHint } from "./panels/hint.js";
 import { showMembers } from "./panels/members.js";
 import { showHits } from "./panels/search.js";
 import { showInbox, showRooms } from "./panels/sidebar.js";
@@ -199,9 +200,12 @@ export class Chat {
 
   async #showAbout() {
     const reader = this.reader();
-    const { topic, members } = reader.room ? await call("about", { room: reader.room }) : { topic: null, members: [] };
+    const { topic, members, hint } = reader.room
+      ? await call("about", { room: reader.room })
+      : { topic: null, members: [], hint: null };
     if (reader.room !== this.room) return;
     byId("topic").textContent = byId("topic").title = topic ?? "";
+    showHint(reader.room, hint, this.command);
     showMembers(reader, members, (line) => attempt(() => this.command(line)));
     if (!reader.isGuest) await this.#showWaiting();
   }

@@ -2,16 +2,21 @@
 
 import { byId, h, messageOf } from "./dom.js";
 
-/** @type {(...children: Node[]) => void} */
-function show(...children) {
+/** @import { Child } from "./dom.js" */
+
+const ADVICE = "Open the link that `distchat web` has printed, or scan the host's code. Cookies must be allowed.";
+
+/** @type {(title: Child[], ...children: Child[]) => void} */
+function show(title, ...children) {
+  /** @type {HTMLDialogElement} */ (byId("dialog")).close();
   byId("app").hidden = true;
   byId("login").hidden = false;
-  byId("login").replaceChildren(h("h1", {}, "DistributedChat"), ...children);
+  byId("login").replaceChildren(h("div", { class: "stack" }, h("h1", {}, ...title), ...children));
 }
 
 /** @type {(why: string) => void} */
 export function showRefusal(why) {
-  show(h("p", { role: "alert" }, why));
+  show(["DistributedChat"], h("p", { role: "alert" }, why.replace(/^./, (first) => first.toUpperCase())));
   // Without the program, the module cannot be loaded, and would be of no use.
   if (location.protocol === "https:" || matchMedia("(display-mode: standalone)").matches)
     import("./install/sign-in.js").then(
@@ -23,8 +28,8 @@ export function showRefusal(why) {
 /** @type {(route: string, parameters: Record<string, string>) => Promise<Response>} */
 const post = (route, parameters) => fetch(`${route}?${new URLSearchParams(parameters)}`, { method: "POST" });
 
-/** @type {(code: string) => Promise<void>} */
-function join(code) {
+/** @type {(code: string, place: {room: string, host: string | null}) => Promise<void>} */
+function join(code, { room, host }) {
   return new Promise((resolve) => {
     const name = h("input", { id: "name", required: true, maxlength: 24, dir: "auto", autocomplete: "nickname" });
     const [error, send] = [h("p", { class: "error", role: "alert" }), h("button", { class: "primary" }, "Join")];
@@ -45,6 +50,8 @@ function join(code) {
       "You join through the host's computer. The host can read and forge what you write. " +
       "The connection is not encrypted, so others on this network can read it.";
     show(
+      ["Join ", h("bdi", {}, room)],
+      host !== null && h("p", {}, h("bdi", {}, host), " invites you to this chat as a guest."),
       h("form", { class: "stack", submit }, h("label", {}, "Your name", name), error, send),
       h("small", {}, warning),
     );
@@ -62,15 +69,16 @@ export async function logIn() {
   const login = token ? await post("login", { token }) : null;
   let session = await fetch("session");
   if (session.status === 401 && code) {
-    await join(code);
+    const place = await fetch(`join?${new URLSearchParams({ code })}`);
+    if (!place.ok) return (showRefusal(place.status === 404 ? ADVICE : await place.text()), false);
+    await join(code, await place.json());
     session = await fetch("session");
   }
   if (!session.ok) {
-    const advice = "Open the link that `distchat web` has printed, or scan the host's code. Cookies must be allowed.";
+    const notIn = location.protocol === "https:" ? "This device is not signed in." : ADVICE;
+    const advice = given.has("signed-out") ? "You have signed out. To join again, scan the host's code." : notIn;
     const refusal = login?.status === 401 ? login : session.status === 401 ? null : session;
-    showRefusal(
-      refusal ? await refusal.text() : location.protocol === "https:" ? "This device is not signed in." : advice,
-    );
+    showRefusal(refusal ? await refusal.text() : advice);
     return false;
   }
   // The secret must not end up in a bookmark or a screenshot.

@@ -1,10 +1,8 @@
 // Logs in, connects, and wires up the controls around the chat.
 
 import { Chat } from "./chat.js";
-import { hasSecret } from "./composer/composer.js";
 import { stayConnected } from "./connection.js";
-import { ask } from "./dialogs.js";
-import { attempt, byId, h, messageOf } from "./dom.js";
+import { Remembered, attempt, byId, messageOf } from "./dom.js";
 import { acceptFiles } from "./files/uploads.js";
 import { logIn, showRefusal } from "./login.js";
 import { offerNotifications } from "./notify.js";
@@ -22,20 +20,14 @@ function begin(state) {
   document.body.classList.toggle("is-guest", state.guest);
   [byId("app").hidden, byId("guest-note").hidden] = [false, !state.guest];
   const chat = new Chat(state);
-  const hint = h(
-    "small",
-    {},
-    "Anybody on this network can join a room by its name. A private room needs an invitation.",
-  );
-  const choices = {
-    Join: (/** @type {string} */ name) =>
-      chat.command(name.includes("~") || hasSecret(name) ? `/accept ${name}` : `/join ${name}`),
-    "Create as private": (/** @type {string} */ name) => chat.command(`/private ${name}`),
-  };
-  onClick("add-room", () => ask("Join or create a room", "Its name, or an invitation", choices, hint));
-  onClick("rename", () =>
-    ask("Your name", "The name beside your messages", { Change: (nick) => chat.command(`/nick ${nick}`) }),
-  );
+  const account = () => import("./panels/account.js");
+  onClick("add-room", async () => (await import("./panels/join.js")).showJoin(chat.room, chat.command));
+  onClick("rename", async () => (await account()).rename(chat.reader(), chat.command));
+  onClick("sign-out", async () => (await account()).signOut(state.me));
+  byId("sign-out").hidden = !state.guest;
+  if (state.guest) byId("words").setAttribute("aria-label", "Search this room");
+  if (chat.room && chat.reader().nick === null && !new Remembered(state.me).get("greeted"))
+    void attempt(async () => (await account()).greet(state.me, chat.command));
   onClick("show-network", async () => (await import("./panels/network.js")).showNetwork(chat.room));
   onClick("show-guests", async () => (await import("./panels/guests.js")).showGuests(chat.room));
   onClick("show-phone", async () => (await import("./panels/phone.js")).showPhone());
@@ -44,7 +36,11 @@ function begin(state) {
   byId("search").addEventListener("submit", (event) => {
     event.preventDefault();
     void attempt(() =>
-      search(/** @type {HTMLInputElement} */ (byId("words")).value, (room, key) => chat.jump(room, key)),
+      search(
+        /** @type {HTMLInputElement} */ (byId("words")).value,
+        (room, key) => chat.jump(room, key),
+        state.guest ? chat.room : undefined,
+      ),
     );
   });
   ["sidebar", "members"].forEach(makeDrawer);

@@ -9,13 +9,18 @@ export interface Operations {
   "crash": { takes: { room: string }; returns: null };
   "delete-guest-lines": { takes: { author: string }; returns: null };
   "end-hosting": { takes: {}; returns: null };
+  "delete-guest-line": { takes: { room: string; key: string }; returns: null };
+  "delete-guest-lines": { takes: { author: string }; returns: null };
   "fetch": { takes: { room: string; key: string }; returns: null };
   "guests": { takes: {}; returns: GuestList };
   "hosting": { takes: {}; returns: HostingStatus };
   "inbox": { takes: {}; returns: Waiting[] };
+  "is-own-guest": { takes: { author: string }; returns: boolean };
   "keep-held": { takes: { room: string }; returns: null };
   "lines": { takes: { room: string; before?: string | null; after?: string | null }; returns: Lines };
+  "nearby": { takes: { room?: string | null }; returns: NearbyRoom[] };
   "network": { takes: { room: string }; returns: Network };
+  "offered-name": { takes: {}; returns: string | null };
   "partners": { takes: {}; returns: Partner[] };
   "phone": { takes: { code?: string | null }; returns: PhoneStatus };
   "phone-code": { takes: {}; returns: PhoneCode };
@@ -26,10 +31,11 @@ export interface Operations {
   "restart": { takes: { room: string }; returns: null };
   "search": { takes: { words: string }; returns: Found };
   "sign-out-phones": { takes: {}; returns: null };
+  "search-room": { takes: { room: string; words: string }; returns: Hit[] };
   "submit": { takes: { room?: string | null; input: Input; token?: string | null; again?: boolean; answer?: string | null; partner?: string | null }; returns: Output };
 }
 
-export type About = { topic: string | null; members: Member[] };
+export type About = { topic: string | null; members: Member[]; hint: Hint | null };
 export type Alert = { room: string | null; title: string; summary: string; text: string[]; answers: [string, string][]; is_new: boolean };
 export type Delivery = "unknown" | "carried" | { stored: { on: number; of: number } };
 export type Excerpt = { key: string; author: string; nick: string; ambiguous: boolean; time: number; text: string };
@@ -37,6 +43,7 @@ export type File = { name: string; size: number; type: string; caption: string; 
 export type FileState = { state: "remote" } | { state: "queued" } | { state: "waiting"; done: number } | { state: "fetching"; done: number; rate: number } | { state: "held" } | { state: "failed"; code: string; message: string };
 export type Found = { hits: Hit[]; indexing: boolean };
 export type GuestList = { room: string; url: string; qr: boolean[][]; guests: ListedGuest[] };
+export type Hint = { rooms: NearbyRoom[]; doctor: string | null };
 export type Hit = { room: string; line: Excerpt };
 export type HostingChoice = { room: string; guests: number };
 export type HostingStatus = { room: string | null; at_start: string | null; choices: HostingChoice[]; is_encrypted: boolean; notices: string[] };
@@ -45,6 +52,7 @@ export type Line = Excerpt & { action: boolean; deleted: boolean; edited: boolea
 export type Lines = { lines: Line[]; more: boolean };
 export type ListedGuest = { author: string; name: string; online: boolean };
 export type Member = { author: string; nick: string; ambiguous: boolean; online: boolean; guest: boolean };
+export type NearbyRoom = { name: string; peers: number };
 export type Network = { peers: Peer[]; statistics: Statistics; messages: number; fingerprint: string; state: RoomState };
 export type Output = { question: Question | null; gives_back: boolean; posted: string | null; entered: string | null; left: boolean; data: string[]; hits: Hit[]; notices: string[] };
 export type Partner = { room: string; author: string };

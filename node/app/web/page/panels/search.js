@@ -10,9 +10,14 @@ import { coloured, nameOf } from "../transcript/line.js";
 
 const when = timeFormat({ dateStyle: "medium", timeStyle: "short" });
 
-/** @type {(words: string, jump: (room: string, key: string) => unknown) => Promise<void>} */
-export async function search(words, jump) {
-  const { hits, indexing } = await call("search", { words });
+/**
+ * Searches all rooms, or for a guest only theirs.
+ * @type {(words: string, jump: (room: string, key: string) => unknown, only?: string) => Promise<void>}
+ */
+export async function search(words, jump, only) {
+  const { hits, indexing } = only
+    ? { hits: await call("search-room", { room: only, words }), indexing: false }
+    : await call("search", { words });
   const note = indexing ? "Older messages are still being indexed." : hits.length === 0 && "Nothing was found.";
   showHits(`Search: ${words}`, hits, jump, note && h("p", {}, note));
 }

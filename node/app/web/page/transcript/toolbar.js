@@ -1,15 +1,30 @@
 // What the reader can do with one line.
 
+import { call, tryLater } from "../connection.js";
 import { button, h } from "../dom.js";
 import { toggleReaction } from "./reactions.js";
 
 /** @import { Line } from "../types.js" */
 /** @import { Reader } from "./line.js" */
 
+/**
+ * Whether each author is or was a guest of this profile. A name proves nothing, and others have guests, too.
+ * @type {Map<string, boolean>}
+ */
+const ownGuests = new Map();
+
+/** @type {(toolbar: HTMLElement, line: Line, room: string) => Promise<void>} */
+async function offerDeletion(toolbar, line, room) {
+  const { author } = line;
+  ownGuests.set(author, ownGuests.get(author) ?? (await call("is-own-guest", { author })));
+  const ask = async () => (await import("../panels/moderation.js")).askToDeleteOne(room, line);
+  if (ownGuests.get(author)) toolbar.append(button("Delete", ask));
+}
+
 /** @type {(line: Line, reader: Reader) => HTMLElement} */
 export function renderToolbar(line, reader) {
   const isOwn = line.author === reader.me;
-  return h(
+  const toolbar = h(
     "div",
     { class: "toolbar" },
     button("👍", () => toggleReaction(line, "👍", reader), { "aria-label": "Thumbs up" }),
@@ -19,4 +34,7 @@ export function renderToolbar(line, reader) {
     isOwn && button("Edit", () => reader.compose("edit", line)),
     isOwn && button("Delete", () => reader.askToDelete(line)),
   );
+  if (!isOwn && !reader.isGuest && reader.kind !== "private" && reader.kind !== "direct")
+    void offerDeletion(toolbar, line, reader.room).catch(tryLater);
+  return toolbar;
 }

@@ -1,0 +1,48 @@
+// The host deletes what a guest has written.
+
+import { call } from "../connection.js";
+import { openDialog } from "../dialogs.js";
+import { button, h } from "../dom.js";
+
+const COPIES_STAY = "The signed bytes stay on the members' disks, and release 0.4 still shows them.";
+
+/**
+ * Asks before a deletion, and stays open until it is done.
+ * @type {(title: string, text: string, action: () => Promise<unknown>, ...more: Node[]) => void}
+ */
+function confirmDeletion(title, text, action, ...more) {
+  const remove = async () => {
+    [yes.disabled, yes.textContent, no.textContent] = [true, "Deleting…", "Hide"];
+    await action().finally(() => ([yes.disabled, yes.textContent, no.textContent] = [false, "Delete", "Cancel"]));
+    close();
+  };
+  const [yes, no] = [button("Delete", remove, { class: "primary" }), button("Cancel", () => close())];
+  const { close } = openDialog(
+    title,
+    h("p", {}, text),
+    h("small", {}, COPIES_STAY),
+    h("div", { class: "buttons" }, yes, no, ...more),
+  );
+}
+
+/** Keeps a name's direction from reordering the text around it. */
+const isolated = (/** @type {string} */ name) => `\u2068${name}\u2069`;
+
+/** @type {(author: string, name: string) => void} */
+function askToDeleteAll(author, name) {
+  confirmDeletion(
+    `Delete all messages of ${isolated(name)}?`,
+    "Their messages and files are deleted for everybody, and their reactions and pins are taken back. This cannot be undone.",
+    () => call("delete-guest-lines", { author }),
+  );
+}
+
+/** @type {(room: string, line: import("../types.js").Line) => void} */
+export function askToDeleteOne(room, { key, author, nick }) {
+  confirmDeletion(
+    `Delete this message of ${isolated(nick)}?`,
+    "It is deleted for everybody. This cannot be undone.",
+    () => call("delete-guest-line", { room, key }),
+    button("Delete all their messages…", () => askToDeleteAll(author, nick)),
+  );
+}

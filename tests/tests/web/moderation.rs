@@ -1,0 +1,108 @@
+//! The host deletes what guests have written.
+
+use distchat_tests::{Machine, skip};
+use serde_json::json;
+
+use super::calls::{call, connect};
+use super::*;
+use crate::tui::{SIZE, sit};
+
+#[test]
+fn host_deletes_one_line_and_then_all_of_a_guest_who_has_gone() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let launch = machine.chat("ann");
+    let mut server = Server::on_loopback(launch.clone());
+    let bob = sit(machine.chat("bob").room("general"), SIZE);
+    let mut ann = Browser::open(&machine, &server.url, DESKTOP);
+    let mut cem = Browser::open(&machine, &server.guest_url, DESKTOP);
+    let tool = "const tool = async (text, name) => {
+        await line(text).hover(); await line(text).getByRole('button', {name, exact: true}).click();
+    };";
+    ann.run(&format!("{tool} await say('agenda'); await say('rules'); await tool('rules', 'Pin')"));
+    join(&mut cem, "<i>Cem</i>");
+    let image = js(file(&launch, "spam.gif", GIF).to_str().unwrap());
+    cem.run(&format!(
+        "{tool} await tool('agenda', 'Pin'); await tool('rules', 'Thumbs up'); await say('spam one'); await say('spam two');
+        await line('spam two').waitFor(); await page.setInputFiles('#picker', {image}); await click('Share')"
+    ));
+    bob.wait("all of it", |screen| ["spam one", "spam two", "spam.gif", "👍"].iter().all(|text| screen.contains(text)));
+    ann.run(&format!(
+        "{tool} await page.waitForSelector('.picture img'); await tool('spam one', 'Delete');
+        await page.locator('dialog').getByText('<i>Cem</i>').waitFor()"
+    ));
+    assert_accessible(&mut ann);
+    ann.run("await click('Delete')");
+    bob.wait("one deletion", |screen| !screen.contains("spam one") && screen.contains("spam two"));
+    cem.run("await page.getByText('spam one').waitFor({state: 'detached'}); await click('Sign out')");
+    cem.run("await page.locator('dialog').getByRole('button', {name: 'Sign out'}).click(); await page.getByText('You have signed out').waitFor()");
+
+    // Neither a new token nor a line that a crash has cut short loses the guest.
+    server.process.stop();
+    fs::remove_file(launch.profile_dir().join("web.json")).unwrap();
+    let roster = launch.profile_dir().join("guests.jsonl");
+    fs::write(&roster, fs::read_to_string(&roster).unwrap() + "\n{\"id\":").unwrap();
+    let server = Server::start(launch, &["--port", "0"]);
+    ann.run(&format!(
+        "{tool} await page.goto({}); await tool('spam two', 'Delete'); await click('Delete all their messages…');
+        await page.getByText('Delete all messages of').waitFor(); await click('Delete');
+        await page.locator('dialog').waitFor({{state: 'hidden'}})",
+        js(&server.url)
+    ));
+    bob.wait("no trace", |screen| !screen.contains("spam") && !screen.contains("👍") && screen.contains("agenda"));
+    connect(&mut ann);
+    let lines = call(&mut ann, json!({"do": "lines", "room": "general"}))["answer"]["lines"].take();
+    let shown = lines.as_array().unwrap().iter().map(|line| json!([line["text"], line["pinned"], line["file"]]));
+    let gone = json!(["", false, null]);
+    assert_eq!(json!(Vec::from_iter(shown)), json!([["agenda", false, null], ["rules", true, null], gone, gone, gone]));
+    for request in [
+        json!({"do": "delete-guest-lines", "author": lines[0]["author"]}),
+        json!({"do": "delete-guest-line", "room": "general", "key": lines[0]["key"]}),
+    ] {
+        assert_eq!(call(&mut ann, request)["problem"]["code"], "unknown-person");
+    }
+}
+
+#[test]
+fn host_deletes_thousands_of_lines_once() {
+    const LINES: usize = 2_000;
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let launch = machine.chat("ann");
+    let mut server = Server::on_loopback(launch.clone());
+    let (address, code) = parts(&server.guest_url);
+    request(address, &format!("POST /join?code={code}&name=Cem"), &[]);
+    server.process.stop();
+
+    // The page would take a second for each.
+    let saved: Value = serde_json::from_slice(&fs::read(launch.profile_dir().join("web.json")).unwrap()).unwrap();
+    let (id, author) =
+        (serde_json::from_value(saved["guests"][0]["id"].clone()).unwrap(), &saved["guests"][0]["author"]);
+    let data_dir = Some(machine.data_dir());
+    tokio::runtime::Runtime::new().unwrap().block_on(async {
+        let config = distchat_node::Config { profile: "ann".into(), data_dir, offline: true, ..Default::default() };
+        let node = distchat_node::Node::start(config).await.unwrap();
+        let room = node.open_room(&"general".parse().unwrap()).await.unwrap();
+        for number in 0..LINES {
+            room.post_as(id, &distchat_node::Post::text(format!("spam {number:01000}")), None).await.unwrap();
+        }
+        room.post(&distchat_node::Post::text("stop that")).await.unwrap();
+        node.shutdown().await;
+    });
+
+    let server = Server::on_loopback(launch.clone());
+    let mut ann = Browser::open(&machine, &server.url, DESKTOP);
+    connect(&mut ann);
+    let count =
+        |ann: &mut Browser| call(ann, json!({"do": "network", "room": "general"}))["answer"]["messages"].as_u64();
+    let before = count(&mut ann).unwrap();
+    for verb in ["delete-guest-lines", "remove-guest", "delete-guest-lines"] {
+        assert_eq!(call(&mut ann, json!({"do": verb, "author": author})), json!({"id": 1, "answer": null}));
+    }
+    assert_eq!(count(&mut ann), Some(before + LINES as u64));
+    ann.run("await page.getByText('spam').first().waitFor({state: 'detached'}); await line('stop that').waitFor()");
+}
