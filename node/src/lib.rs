@@ -70,6 +70,7 @@ pub use model::home::{HeldPeer, HomeError, HomeGuard, Homes, NetworkId};
 pub use model::line::{Body, Change, Delivery, Line, Page, Quote, Reactions};
 pub use model::lookalike::look;
 pub use model::post::{Post, PostToken, Posted, Record, Revision, check_nick};
+pub use model::presence::Typist;
 pub use model::private::{Contact, Invitation, Move, Person, PrivateError, Standing, Trust};
 pub use model::search::{Found, Hit, Indexing, Query};
 pub use model::secret::Secret;

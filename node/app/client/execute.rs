@@ -145,6 +145,7 @@ async fn try_to(context: &Context, command: Command, outcome: &mut Outcome) -> R
             reports.push(Report::Notice(format!("your name is now {nick}")));
             outcome.nick = Some(nick).filter(|_| !context.is_person());
         }
+        Command::Typing(on) => reports.push(profile::set_typing(&context.node, on).await?),
         Command::Crash(name) => context.room(name.as_ref())?.crash().await?,
         Command::Restart(name) => context.room(name.as_ref())?.restart().await?,
         Command::Help => reports.push(Report::Help),

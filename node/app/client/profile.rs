@@ -1,4 +1,4 @@
-//! The commands that change the profile's state: `/nick`, `/mute` and `/unmute`.
+//! The commands that change the profile's state: `/nick`, `/mute`, `/unmute` and `/typing`.
 
 use std::collections::BTreeSet;
 
@@ -10,6 +10,19 @@ use super::rpc::{Client, Problem, Room};
 /// Among how many members, and how many of the newest lines, a name is looked up.
 const MEMBERS: usize = 1_000;
 const LINES: usize = 200;
+
+/// Turns the signs of typing on or off, and says how they are.
+pub(crate) async fn set_typing(node: &Client, on: Option<bool>) -> Result<Report, Problem> {
+    if let Some(on) = on {
+        node.change_state(StateChange::Typing(on)).await?;
+    }
+    let notice = match (node.profile_state().await?.typing_off, node.knows_tokens()) {
+        (true, _) => "typing indicators are off: nobody sees when you type, and you do not see when others do",
+        (false, true) => "typing indicators are on: others see when you type, and you see when they do",
+        (false, false) => "typing indicators are on, but the running node is of an older release: restart it",
+    };
+    Ok(Report::Notice(notice.to_owned()))
+}
 
 /// Posts a name in these rooms. A person's name also goes to all others, before their next post there; a script's does not.
 /// A room that has failed is reported, and does not keep the name from the others.

@@ -165,6 +165,11 @@ pub(crate) const COMMANDS: &[Slash] = &[
     slash("/nick NAME", "change the name shown beside your messages", |arg| {
         Ok(Command::Nick(arg.given("a name")?.into()))
     }),
+    slash("/typing [on|off]", "whether you tell and see who is typing", |arg| match &*arg.text.to_ascii_lowercase() {
+        "" => Ok(Command::Typing(None)),
+        word @ ("on" | "off") => Ok(Command::Typing(Some(word == "on"))),
+        _ => Err(format!("`{}` is neither on nor off", arg.text)),
+    }),
     slash("/crash [ROOM]", "crash a room's task, to see it restart", |arg| {
         arg.optional().map(room).transpose().map(Command::Crash)
     }),
@@ -286,6 +291,8 @@ pub(crate) enum Command {
     Lines(Page),
     Fingerprint,
     Nick(String),
+    /// Turn the signs of typing on or off, or say how they are.
+    Typing(Option<bool>),
     Crash(Option<RoomName>),
     Restart(Option<RoomName>),
     Help,
@@ -501,6 +508,8 @@ mod tests {
             ("topic whales and ships", Command::Post(Post::Topic { text: "whales and ships".into() })),
             ("search two words", Command::Search("two words".to_owned())),
             ("who", Command::Who),
+            ("typing", Command::Typing(None)),
+            ("typing OFF", Command::Typing(Some(false))),
             ("mute", Command::Mute(None)),
             ("mute ana", Command::Mute(Some("ana".to_owned()))),
             ("unmute 0707", Command::Unmute("0707".to_owned())),

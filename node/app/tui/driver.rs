@@ -283,9 +283,9 @@ impl Chat {
             return self.screen.resume();
         }
         match event {
-            Event::Key(key) => self.app.key(key),
+            Event::Key(key) => self.app.watch_typing(|app| app.key(key)),
             Event::Mouse(mouse) => self.app.mouse(mouse),
-            Event::Paste(text) => self.app.paste(&text),
+            Event::Paste(text) => self.app.watch_typing(|app| app.paste(&text)),
             Event::FocusGained => self.app.focus(true),
             Event::FocusLost => self.app.focus(false),
             // The next frame finds out the terminal's size. Even if it is the same as before, the terminal may have

@@ -32,6 +32,13 @@ pub(super) async fn answer(node: Client, current: Option<RoomName>, request: Req
         Request::Count { room, position } => count(&node, room, position).await,
         Request::LoadState => node.profile_state().await.map_or_else(failed, Done::State),
         Request::ChangeState(change) => node.change_state(change).await.err().map(failed)?,
+        Request::Typing { room, typing } => {
+            // The room may be closed, or the node of an older release. That is not worth a notice at every key.
+            if let Err(problem) = node.set_typing(room, None, typing).await {
+                tracing::debug!(%problem, "others do not learn that the user is typing");
+            }
+            return None;
+        }
         Request::KeepHeld(room) => node.keep_held(room).await.err().map(failed)?,
         Request::Open(room) => Done::Opened(listed(session::open(node, vec![room], None, true).await)),
         Request::OpenAgain(rooms) => {

@@ -34,6 +34,8 @@ pub(super) const SOURCES: &[(&str, &[u8])] = sources![
     "positions.js",
     "theme.js",
     "update.js",
+    "typing.css",
+    "typing.js",
     "composer/composer.css",
     "composer/composer.js",
     "composer/emoji.js",

@@ -1,6 +1,7 @@
 //! Forwards the node's updates to the pages. A push is encoded once for all owner's pages, and once for all guests.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -14,7 +15,7 @@ use tokio::sync::broadcast;
 use super::access::Audience;
 use super::lines::{HexKey, Line, escaped};
 use super::socket::{RoomKind, State};
-use super::{Web, lock};
+use super::{Web, lock, presence};
 use crate::client::report::{self, Report};
 use crate::client::rpc::{Events, Notification};
 
@@ -55,6 +56,11 @@ pub(super) enum Push {
         text: String,
     },
     Inbox,
+    /// Who is typing in a room. This is repeated while anybody is.
+    Typing {
+        room: RoomName,
+        authors: Vec<AuthorId>,
+    },
     /// Only a page of the 0.5 preview needs this.
     Named {
         room: RoomName,
@@ -73,11 +79,13 @@ pub(super) struct Hub {
     pushes: broadcast::Sender<(Audience, Utf8Bytes)>,
     /// The fingerprint at which each peer was last found equal, in each room.
     synced: Mutex<BTreeMap<(PeerId, RoomName), Fingerprint>>,
+    /// A copy of the profile's setting.
+    typing_off: AtomicBool,
 }
 
 impl Default for Hub {
     fn default() -> Self {
-        Self { pushes: broadcast::Sender::new(QUEUE), synced: Mutex::default() }
+        Self { pushes: broadcast::Sender::new(QUEUE), synced: Mutex::default(), typing_off: AtomicBool::new(false) }
     }
 }
 
@@ -88,6 +96,10 @@ impl Hub {
 
     pub(super) fn synced_at(&self, peer: PeerId, room: &RoomName) -> Option<Fingerprint> {
         lock(&self.synced).get(&(peer, room.clone())).copied()
+    }
+
+    pub(super) fn is_typing_off(&self) -> bool {
+        self.typing_off.load(Ordering::Relaxed)
     }
 
     fn push(&self, audience: Audience, push: &Push) {
@@ -104,14 +116,22 @@ impl Hub {
 pub(super) async fn run(web: &Web, mut events: Events) {
     // The rooms whose next reload only follows from a mute. Guests must not notice that.
     let mut muting = BTreeSet::new();
+    load_settings(web).await;
     while let Some(first) = events.next().await {
         let waiting = std::iter::from_fn(|| tokio::task::unconstrained(events.next()).now_or_never().flatten());
+        let mut has_missed = false;
         let mut rooms = BTreeMap::<RoomName, Vec<Change>>::new();
         for notification in std::iter::once(first).chain(waiting.take(UPDATES)) {
             match notification {
                 Notification::Update(Update::State(StateChange::Muted { room, .. })) => {
                     web.hub.push(Audience::Owner, &Push::Reload { room: Some(room.clone()) });
                     muting.extend(web.node.knows_tokens().then_some(room));
+                }
+                Notification::Update(Update::State(StateChange::Typing(on))) => {
+                    web.hub.typing_off.store(!on, Ordering::Relaxed);
+                }
+                Notification::Update(Update::Presence { room, typing }) => {
+                    audiences(web, &room).for_each(|to| web.hub.push(to, &presence::typing(&room, &typing, to)));
                 }
                 Notification::Update(Update::Line { room, change: Change::Reload }) if muting.remove(&room) => {}
                 Notification::Update(Update::Event(Event::Named { room, author, from, .. })) => {
@@ -125,6 +145,7 @@ pub(super) async fn run(web: &Web, mut events: Events) {
                 }
                 Notification::Back | Notification::Update(Update::Event(Event::Lagged { .. })) => {
                     muting.clear();
+                    has_missed = true;
                     rooms.extend(web.node.rooms().into_iter().map(|info| (info.name, vec![Change::Reload])));
                 }
                 Notification::Gone => web.hub.notice("the node has stopped; waiting for another"),
@@ -134,7 +155,17 @@ pub(super) async fn run(web: &Web, mut events: Events) {
         for (room, changes) in rooms.iter().filter(|_| web.hub.pushes.receiver_count() > 0) {
             audiences(web, room).for_each(|audience| web.hub.push(audience, &changed_lines(room, changes, audience)));
         }
+        if has_missed {
+            load_settings(web).await;
+        }
         tokio::time::sleep(GATHER).await;
+    }
+}
+
+async fn load_settings(web: &Web) {
+    match web.node.profile_state().await {
+        Ok(state) => web.hub.typing_off.store(state.typing_off, Ordering::Relaxed),
+        Err(problem) => web.hub.notice(&problem.message),
     }
 }
 

@@ -16,6 +16,7 @@ mod lines;
 mod listener;
 mod network;
 mod remote;
+mod presence;
 mod routes;
 mod saved;
 mod sidebar;

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use axum::body::Bytes;
 use axum::extract::ws::{Message, Utf8Bytes, WebSocket, WebSocketUpgrade};
 use axum::response::Response;
 use distchat_node::{AuthorId, RoomInfo, RoomName, RoomRef, RoomState, SyncState};
@@ -11,13 +12,13 @@ use futures::stream::FuturesUnordered;
 use serde::Serialize;
 use serde_json::{Value, json};
 use tokio::task::JoinHandle;
-use tokio::time::{Instant, MissedTickBehavior, timeout};
+use tokio::time::{Instant, MissedTickBehavior, timeout_at};
 
-use super::Web;
 use super::access::{Site, User};
 use super::calls::Caller;
 use super::hub::Push;
 use super::lines::escaped;
+use super::{Web, presence};
 use crate::client::rpc::Problem;
 
 /// The longest call in bytes: a text of the greatest length, with every character escaped.
@@ -29,6 +30,10 @@ const LOOK: Duration = Duration::from_millis(300);
 const HEARTBEAT: Duration = Duration::from_secs(5);
 /// After how long a page that does not read is disconnected.
 const PATIENCE: Duration = Duration::from_secs(30);
+/// How often a guest's page is pinged, and after how long without an answer it has gone. The browser answers by itself, also
+/// for a tab in the background, whose timers it slows down.
+const PING: Duration = Duration::from_secs(10);
+const SILENCE: Duration = Duration::from_secs(35);
 
 #[derive(Serialize)]
 pub(super) struct State {
@@ -36,6 +41,8 @@ pub(super) struct State {
     guest: bool,
     /// Whether guests are admitted.
     hosts: bool,
+    /// Whether the owner has turned typing indicators off. A guest's browser has its own switch.
+    typing_off: bool,
     rooms: Vec<Room>,
 }
 
@@ -75,8 +82,7 @@ pub(super) async fn upgrade(
     let place = user.guest().map(|guest| guest.open_page()).transpose()?;
     let upgrade = upgrade.max_message_size(MAX_CALL).max_frame_size(MAX_CALL).read_buffer_size(4096);
     Ok(upgrade.on_upgrade(async move |socket| {
-        user.dismissal().run_until_cancelled(serve(&site.web, &user, socket)).await;
-        drop(place);
+        presence::attend(&site.web, &user, place, Box::pin(serve(&site.web, &user, socket))).await;
     }))
 }
 
@@ -84,10 +90,22 @@ async fn serve(web: &Arc<Web>, user: &User, mut socket: WebSocket) {
     let (mut pushes, mut open) = (web.hub.subscribe(), FuturesUnordered::<JoinHandle<String>>::new());
     let (mut looks, mut known, mut sent) = (tokio::time::interval(LOOK), Utf8Bytes::default(), Instant::now());
     looks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let (is_guest, mut heard, mut pinged) = (user.guest().is_some(), Instant::now(), Instant::now());
     loop {
+        // The owner is not pinged, and no answer can be heard while calls are not read.
+        if !is_guest || open.len() >= OPEN_CALLS {
+            heard = Instant::now();
+        }
         let text: Utf8Bytes = tokio::select! {
             biased;
             _ = looks.tick() => {
+                if is_guest && pinged.elapsed() >= PING {
+                    pinged = Instant::now();
+                    // The payload is JSON, for clients that parse every frame.
+                    if !send(&mut socket, Message::Ping(Bytes::from_static(b"{}")), heard).await {
+                        return;
+                    }
+                }
                 let state = Push::State(state(web, user)).encode();
                 if state == known && sent.elapsed() < HEARTBEAT {
                     continue;
@@ -102,10 +120,14 @@ async fn serve(web: &Arc<Web>, user: &User, mut socket: WebSocket) {
             call = socket.recv(), if open.len() < OPEN_CALLS => match call {
                 // A task of its own completes a post even if the page goes away.
                 Some(Ok(Message::Text(call))) => {
+                    heard = Instant::now();
                     open.push(tokio::spawn(answer(Caller { web: web.clone(), user: user.clone() }, call)));
                     continue;
                 }
-                Some(Ok(_)) => continue,
+                Some(Ok(_)) => {
+                    heard = Instant::now();
+                    continue;
+                }
                 Some(Err(_)) | None => return,
             },
             push = pushes.recv() => match push {
@@ -117,10 +139,16 @@ async fn serve(web: &Arc<Web>, user: &User, mut socket: WebSocket) {
                 }
             },
         };
-        if !matches!(timeout(PATIENCE, socket.send(Message::Text(text))).await, Ok(Ok(()))) {
+        if !send(&mut socket, Message::Text(text), heard).await {
             return;
         }
     }
+}
+
+/// Returns whether the page, which was last `heard` then, is still there.
+async fn send(socket: &mut WebSocket, message: Message, heard: Instant) -> bool {
+    let until = (Instant::now() + PATIENCE).min(heard + SILENCE);
+    Instant::now() < until && matches!(timeout_at(until, socket.send(message)).await, Ok(Ok(())))
 }
 
 fn state(web: &Web, user: &User) -> State {
@@ -133,7 +161,8 @@ fn state(web: &Web, user: &User) -> State {
         Room { kind: RoomKind::of(&name), name, peers, sync, state, nick }
     };
     let rooms = rooms.into_iter().map(room).collect();
-    State { me: user.author(web), guest: user.guest().is_some(), hosts: web.guests().is_some(), rooms }
+    let typing_off = user.guest().is_none() && web.hub.is_typing_off();
+    State { me: user.author(web), guest: user.guest().is_some(), hosts: web.guests().is_some(), typing_off, rooms }
 }
 
 async fn answer(caller: Caller, text: Utf8Bytes) -> String {

@@ -133,7 +133,7 @@ pub struct Member {
     /// Whether the nick may be mistaken for another author: see [`Message::nick_shared`].
     pub nick_shared: bool,
     /// Whether a node of this author is in the room, and connected to this node or to one of its peers. Always true for
-    /// this node's author.
+    /// this node's author. A guest is online while their host, this node or a peer, says so.
     pub online: bool,
     /// Whether this is this node's author.
     pub own: bool,

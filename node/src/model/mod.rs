@@ -10,6 +10,7 @@ pub(crate) mod limits;
 pub(crate) mod line;
 pub(crate) mod lookalike;
 pub(crate) mod post;
+pub(crate) mod presence;
 pub(crate) mod private;
 pub(crate) mod search;
 pub(crate) mod secret;

@@ -18,6 +18,8 @@ pub struct ProfileState {
     pub nick: Option<String>,
     /// The rooms that front ends for people open at their start, in the order in which they were joined.
     pub joined: Vec<RoomName>,
+    /// Whether the user neither tells nor sees who is typing.
+    pub typing_off: bool,
     pub(crate) rooms: BTreeMap<RoomName, RoomMarks>,
 }
 
@@ -66,13 +68,15 @@ pub enum StateChange {
     },
     /// Everything about a room is dropped. [`crate::Node::forget_room`] does this, too.
     Forgotten(RoomName),
+    /// Whether the user tells and sees who is typing, in all rooms.
+    Typing(bool),
 }
 
 impl StateChange {
     /// The room that the change is about.
     pub fn room(&self) -> Option<&RoomName> {
         match self {
-            Self::Nick(_) => None,
+            Self::Nick(_) | Self::Typing(_) => None,
             Self::Joined(room) | Self::Forgotten(room) => Some(room),
             Self::Left { room, .. } | Self::Read { room, .. } | Self::Muted { room, .. } => Some(room),
         }
@@ -149,6 +153,7 @@ impl ProfileState {
                 self.mark(room, |marks| _ = marks.muted.remove(author))
             }
             StateChange::Forgotten(room) => self.unjoin(room) | self.rooms.remove(room).is_some(),
+            StateChange::Typing(on) => std::mem::replace(&mut self.typing_off, !on) == *on,
         }
     }
 

@@ -18,6 +18,7 @@ use super::{
     home::HeldPeer,
     line::Change,
     post::{Record, Revision},
+    presence::Typist,
     private::{Contact, Invitation, Move},
     state::StateChange,
 };
@@ -95,6 +96,14 @@ pub enum Update {
     Moved(Box<Move>),
     /// The [state of the profile](crate::Node::state) has changed.
     State(StateChange),
+    /// Somebody has begun or stopped typing, or a guest has come or gone: see [`crate::Room::members`]. While anybody types,
+    /// this is repeated every [`Typist::RENEWAL`]. Only [`crate::Node::subscribe`] has it.
+    Presence {
+        /// In which room.
+        room: RoomName,
+        /// Who is typing now, at most 64.
+        typing: Vec<Typist>,
+    },
 }
 
 impl From<Event> for Update {

@@ -92,6 +92,8 @@ counters! {
     known_dropped,
     /// Member records that were invalid, or beyond a limit.
     records_dropped,
+    /// Frames about typing and guests that were invalid, unwanted, or beyond a limit.
+    presence_dropped,
     /// Events that no reader took in time.
     events_dropped,
     /// How often the mDNS sockets were reopened.

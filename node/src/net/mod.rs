@@ -15,7 +15,7 @@
 //! * [`swarm`]: the task, its start and its supervision. [`mod@offline`] replaces it in a node without a network.
 //! * [`discovery`] finds peers, [`transport`] connects to them, [`limits`] bounds what they may cost.
 //! * The [`gate`] holds peers back from rooms until the node admits them.
-//! * The protocols: [`gossip`], [`sync`], [`files`], and [`probe`], which tests the network between two nodes.
+//! * The protocols: [`gossip`], [`sync`], [`files`], [`presence`], and [`probe`], which tests the network between two nodes.
 
 mod address;
 mod counters;
@@ -28,6 +28,7 @@ mod gossip;
 mod limits;
 mod offline;
 mod pins;
+pub(crate) mod presence;
 pub mod probe;
 mod swarm;
 mod sync;
@@ -60,6 +61,8 @@ pub(crate) use limits::budget::Offence;
 pub(crate) use offline::offline;
 pub(crate) use pins::{Pin, Pins, RECEPTION};
 pub(crate) use swarm::start::start;
+#[cfg(test)]
+pub(crate) use sync::codec::encode as encode_frame;
 pub(crate) use sync::inbox::{Doorbell, Inbox, InputSender, Inputs, inputs};
 
 use counters::Counting;
@@ -67,6 +70,7 @@ use discovery::dial::Reason;
 use discovery::members::Members;
 use entered::Entered;
 use gossip::publish_queue::Publisher;
+use presence::{Heard, wire::Signs};
 use sync::routing::Outgoing;
 
 /// Configuration of the network task.
@@ -84,6 +88,8 @@ pub(crate) struct NetConfig {
     pub(crate) run_dir: Option<PathBuf>,
     /// Where peers' requests for files go.
     pub(crate) files: Option<mpsc::Sender<FileRequest>>,
+    /// Where peers' signs of presence go.
+    pub(crate) presence: Option<mpsc::Sender<Heard>>,
     /// Without a gate, no room is guarded.
     pub(crate) gate: Option<Gate>,
 }
@@ -184,6 +190,11 @@ enum Command {
         peer: PeerId,
         request: file::wire::Request,
         reply: oneshot::Sender<file::wire::Response>,
+    },
+    Signs {
+        handle: u32,
+        peers: Vec<PeerId>,
+        signs: Signs,
     },
     Charge {
         peer: PeerId,
@@ -346,6 +357,17 @@ impl Network {
         request: file::wire::Request,
     ) -> Option<file::wire::Response> {
         self.ask(|reply| Command::File { peer, request, reply }).await
+    }
+
+    /// Sends signs of presence to those of these peers that have entered the room with this (own) handle, and know such signs.
+    pub(crate) fn send_signs(&self, handle: u32, peers: Vec<PeerId>, signs: Signs) {
+        if self.commands.try_send(Command::Signs { handle, peers, signs }).is_err() {
+            self.signs_dropped();
+        }
+    }
+
+    pub(crate) fn signs_dropped(&self) {
+        self.counting.presence_dropped.add();
     }
 
     /// Publishes a frame to all reachable members of the room, as soon as they would accept it. The frame is encrypted here,

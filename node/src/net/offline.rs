@@ -65,7 +65,11 @@ fn take(command: Command, last: &mut u32, book: &AddressBook, members: &Members)
             let _ = done.send(Vec::new());
         }
         // These concern peers, and there are none.
-        Command::Request(_) | Command::File { .. } | Command::Charge { .. } | Command::Admit { .. } => {}
+        Command::Request(_)
+        | Command::File { .. }
+        | Command::Signs { .. }
+        | Command::Charge { .. }
+        | Command::Admit { .. } => {}
         #[cfg(test)]
         Command::Crash => panic!("the network was asked to crash"),
     }

@@ -89,6 +89,7 @@ struct Tasks {
     network: JoinHandle<()>,
     disk: JoinHandle<()>,
     saver: JoinHandle<()>,
+    presence: JoinHandle<()>,
 }
 
 impl std::fmt::Debug for Node {
@@ -502,6 +503,7 @@ impl Inner {
         self.stop.cancel();
         join(tasks.supervisor, "the room supervisor").await;
         join(tasks.disk, "the disk monitor").await;
+        join(tasks.presence, "the task that tells who is typing").await;
         let slots: Vec<Arc<Slot>> = std::mem::take(&mut *self.rooms()).iter().cloned().collect();
         self.shared.store.settle().await.ok();
         for slot in slots {

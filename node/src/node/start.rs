@@ -3,7 +3,7 @@
 use std::{
     collections::BTreeMap,
     path::{Path, PathBuf},
-    sync::{Arc, Mutex},
+    sync::{Arc, Mutex, PoisonError},
 };
 
 use distchat_crdt::{Signer, Zip215};
@@ -29,13 +29,13 @@ use super::{
 use crate::{
     files::{self, Catalog},
     model::{event::Event, home::HomeGuard, post::check_nick, state::StoredState, update::EventHub},
-    net::{self, AddressBook, DEFAULT_PORT, Gate, NetConfig, NetEvent},
-    room::{ChangedRooms, Shared, Wakes},
+    net::{self, AddressBook, DEFAULT_PORT, Gate, NetConfig, NetEvent, presence::Heard},
+    room::{ChangedRooms, Shared, Wakes, presence},
     store::{self, Store},
     util::saved::Saved,
 };
 
-/// How many network events, requests for files, and orders to the supervisor may wait.
+/// How many network events, requests for files, frames of presence, and orders to the supervisor may wait.
 const QUEUE: usize = 256;
 
 pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
@@ -52,6 +52,7 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
         false
     });
     let (file_requests, file_request_receiver) = mpsc::channel(QUEUE);
+    let (heard, heard_receiver) = mpsc::channel(QUEUE);
     let events = EventHub::new();
 
     let run_dir = config.same_machine.then(|| config.run_dir.clone().unwrap_or_else(default_run_dir));
@@ -65,6 +66,7 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
         mdns: config.mdns,
         run_dir,
         files: Some(file_requests),
+        presence: Some(heard),
         gate: (home_guard != HomeGuard::Off).then(Gate::default),
     };
     let (net_events, net_event_receiver) = mpsc::channel(QUEUE);
@@ -100,6 +102,7 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
         pins: Arc::default(),
         mail: Notify::new(),
         changed_files: ChangedRooms::default(),
+        presence: presence::Presence::default(),
         overlay: Default::default(),
     });
     let (stop, rooms) = (CancellationToken::new(), Arc::new(Mutex::new(Registry::default())));
@@ -111,6 +114,7 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
         supervisor: tokio::spawn(supervisor),
         network: tokio::spawn(watcher),
         disk: tokio::spawn(watch_disk(shared.clone(), rooms.clone(), stop.clone())),
+        presence: tokio::spawn(tell_presence(shared.clone(), heard_receiver, rooms.clone(), stop.clone())),
         saver: tokio::spawn(save(shared.clone(), book.clone(), homes.clone(), stop_network.clone())),
     };
     let node = Node(Arc::new(Inner {
@@ -175,6 +179,19 @@ async fn save(shared: Arc<Shared>, addresses: AddressBook, homes: HomeBook, stop
         homes.0.save(&stop, warn("homes-unsaved", "home networks")),
         shared.state.save(&stop, warn("state-unsaved", "name, joined rooms, reading positions and mutes")),
     );
+}
+
+/// Tells peers and users who is typing, and which guests are online, until `stop`.
+async fn tell_presence(
+    shared: Arc<Shared>,
+    heard: mpsc::Receiver<Heard>,
+    rooms: Arc<Mutex<Registry>>,
+    stop: CancellationToken,
+) {
+    let slot_of = |handle| {
+        rooms.lock().unwrap_or_else(PoisonError::into_inner).iter().find(|slot| slot.handle() == handle).cloned()
+    };
+    stop.run_until_cancelled(presence::run(&shared, heard, slot_of)).await;
 }
 
 /// Reports network events to users. If the network's task ends by itself, it reports this, too, and the rooms go on

@@ -10,6 +10,7 @@ mod lines;
 mod opening;
 mod own_posts;
 mod pausing;
+pub(crate) mod presence;
 mod quarantine;
 mod shared;
 mod sleep;

@@ -9,7 +9,9 @@ use std::{
 use distchat_crdt::{AuthorId, Signer, Verifier, clock::Now};
 use tokio::{sync::Notify, time::Instant};
 
-use super::{ChangedRooms, Overlay, clock::ClockWarnings, lines::view::View, sleep::Wakes, slot::Slot};
+use super::{
+    ChangedRooms, Overlay, clock::ClockWarnings, lines::view::View, presence::Presence, sleep::Wakes, slot::Slot,
+};
 use crate::{
     model::{state::StoredState, update::EventHub},
     net::{Network, Pins},
@@ -44,6 +46,7 @@ pub(crate) struct Shared {
     /// Wakes the courier: there may be a direct message to send, an envelope to open, or an invitation to report.
     pub(crate) mail: Notify,
     pub(crate) changed_files: ChangedRooms,
+    pub(crate) presence: Presence,
     /// Set once the node has started.
     pub(crate) overlay: OnceLock<Weak<dyn Overlay>>,
 }

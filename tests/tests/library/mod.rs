@@ -2,6 +2,7 @@
 
 mod api;
 mod lines;
+mod presence;
 
 use std::{
     path::Path,

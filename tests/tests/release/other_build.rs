@@ -151,3 +151,27 @@ fn chat_keeps_the_state_beside_a_released_node() {
     ann.wait_text("muted here: bob");
     assert!(succeeds(launch, &["send", "new", "hello"]).contains("Anna"));
 }
+
+#[test]
+#[ignore = "`.ci/full` runs it with another build"]
+fn typing_disturbs_neither_its_node_nor_its_peers() {
+    let machine = Machine::loopback();
+    let bob = other(machine.chat("bob")).room("general").start();
+    let _daemon = other(machine.chat("cem")).options(["daemon"]).room("general").start();
+    let [ann, cem, dee] = ["ann", "cem", "dee"].map(|name| sit(machine.chat(name).room("general"), SIZE));
+    for (terminal, text) in [(&cem, "beside its node"), (&ann, "beside its peer")] {
+        terminal.wait_text("3 peers");
+        terminal.type_text(text);
+    }
+    dee.wait_text("ann is typing");
+    for (terminal, text) in [(&cem, "beside its node"), (&ann, "beside its peer")] {
+        enter(terminal, "");
+        bob.wait_text(text);
+    }
+    assert!(!cem.screen().contains("older release"));
+    let counters = bob.ask("/counters", "counters").to_string();
+    assert!(
+        ["charged", "malformed", "refused"].iter().all(|name| counters.contains(&format!("\"{name}\":0"))),
+        "{counters}"
+    );
+}

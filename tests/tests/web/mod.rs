@@ -10,6 +10,7 @@ mod photos;
 mod reading;
 mod proxy;
 mod serving;
+mod presence;
 mod state;
 mod touch;
 mod welcome;

@@ -16,6 +16,7 @@ impl App {
         let report = match update {
             Update::State(change) => return self.state_changed(&change),
             Update::Line { room, change } => return self.change(&room, change),
+            Update::Presence { room, typing } => return self.presence_changed(room, &typing),
             update => Report::of(update),
         };
         match report {

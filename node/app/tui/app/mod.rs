@@ -13,6 +13,7 @@ mod question;
 mod rooms;
 mod status;
 mod typed;
+mod typing;
 
 use std::collections::VecDeque;
 
@@ -23,6 +24,7 @@ use self::draw::MouseMap;
 use self::erase::Written;
 use self::popup::Popup;
 use self::question::Asked;
+use self::typing::Typing;
 use super::input::completion::Completion;
 use super::input::editor::Editor;
 use super::input::history::History;
@@ -75,6 +77,8 @@ pub(super) enum Request {
     KeepHeld(RoomName),
     /// Search all rooms.
     Search(String),
+    /// Say that the user is typing in a room, or has stopped.
+    Typing { room: RoomName, typing: bool },
 }
 
 /// Something that the chat wants to have done.
@@ -148,6 +152,7 @@ pub(super) struct App {
     written: Written,
     pub(super) contacts: Vec<Contact>,
     alerts: Alerts,
+    typing: Typing,
     /// Whether the user was told what an edit leaves behind.
     pub(super) knows_of_copies: bool,
     /// The time of the last [`Self::set_status`], in milliseconds since 1970.
@@ -190,6 +195,7 @@ impl App {
             written: Written::default(),
             contacts: Vec::new(),
             alerts: Alerts::default(),
+            typing: Typing::default(),
             knows_of_copies: false,
             now,
             effects: Vec::new(),
@@ -264,6 +270,7 @@ impl App {
     /// Requests what is missing near the visible part of the current room, the first load of some other rooms, and what
     /// is still to be counted.
     pub(super) fn want(&mut self) {
+        self.end_typing();
         let looking = |room: &&RoomView| !room.transcript.is_loaded() && room.transcript.is_loading();
         let mut looks = LOOKS.saturating_sub(self.rooms.iter().filter(looking).count());
         // Counts come in rounds, so that a busy room does not keep the others waiting.

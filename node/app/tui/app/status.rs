@@ -38,7 +38,7 @@ pub(super) fn line(app: &App, narrow: bool, with_audience: bool) -> Line<'static
                 say(format!("{} {}", visible(other.name.as_str()), news(other)), style);
             }
         }
-        room_state(room, theme, &mut say);
+        room_state(room, app.typists(), theme, &mut say);
     } else {
         say(peers(app.peers), plain);
     }
@@ -67,7 +67,7 @@ pub(super) fn audience(app: &App, room: &RoomView) -> (&'static str, String, Sty
     }
 }
 
-fn room_state(room: &RoomView, theme: &Theme, say: &mut impl FnMut(String, Style)) {
+fn room_state(room: &RoomView, typists: Option<String>, theme: &Theme, say: &mut impl FnMut(String, Style)) {
     let plain = Style::new();
     let Some(info) = &room.info else { return say("opening".to_owned(), plain) };
     if info.state == RoomState::Failed {
@@ -94,6 +94,10 @@ fn room_state(room: &RoomView, theme: &Theme, say: &mut impl FnMut(String, Style
     }
     if info.missing > 0 {
         say(format!("{} missing", thousands(info.missing)), theme.warning);
+    }
+    // In place of the fingerprint, so that it fits on a narrow screen, and takes no row from the transcript.
+    if let Some(typists) = typists {
+        return say(typists, plain);
     }
     let hex = info.fingerprint.to_string();
     say(format!("{} {}", hex.get(..4).unwrap_or_default(), hex.get(4..8).unwrap_or_default()), plain);

@@ -194,8 +194,8 @@ impl Guests {
 }
 
 /// Returns the guests who are served now.
-fn served(web: &Web) -> Result<&Guests, Problem> {
-    web.guests.as_ref().ok_or_else(|| Problem::new("usage", "start with --guests ROOM to admit guests"))
+fn served(web: &Web) -> Result<Arc<Guests>, Problem> {
+    web.guests().ok_or_else(|| Problem::new("usage", "no guests are let in: Guests on the page does that"))
 }
 
 /// Returns the guests who have a page open.

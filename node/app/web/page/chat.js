@@ -16,6 +16,7 @@ import { GuestPositions, Positions } from "./positions.js";
 import { isFor } from "./transcript/line.js";
 import { toggleReaction } from "./transcript/reactions.js";
 import { Transcript } from "./transcript/transcript.js";
+import { Typing } from "./typing.js";
 
 /** @import { Input, Line, Output, Push, Room, State } from "./types.js" */
 /** @import { Reader } from "./transcript/line.js" */
@@ -41,6 +42,7 @@ export class Chat {
   #partners;
   #outbox;
   #composer;
+  #typing;
   /** @type {Transcript | null} */
   #transcript = null;
 
@@ -54,6 +56,7 @@ export class Chat {
       send: (input) => this.#outbox.add(this.room, input),
       lastOwn: () => this.#transcript?.visible.findLast((line) => line.author === state.me && !line.deleted),
     });
+    this.#typing = new Typing(state, this.#remembered, this.command);
     this.#partners = new Partners(this.#remembered, (from, to) => {
       this.#composer.carryOver(from, to);
       if (this.room === from) this.open(to);
@@ -83,6 +86,7 @@ export class Chat {
     if (!room) byId("log").replaceChildren();
     byId("topic").textContent = "";
     this.#composer.open(room);
+    this.#typing.open(room);
     this.#showState();
     void this.#showAbout().catch(tryLater);
   }
@@ -122,6 +126,7 @@ export class Chat {
 
   /** @param {Push} push */
   receive(push) {
+    this.#typing.receive(push);
     if (push.push === "state") {
       this.#state = push;
       this.#showState();
@@ -206,6 +211,7 @@ export class Chat {
     if (reader.room !== this.room) return;
     byId("topic").textContent = byId("topic").title = topic ?? "";
     showHint(reader.room, hint, this.command);
+    this.#typing.name(members);
     showMembers(reader, members, (line) => attempt(() => this.command(line)));
     if (!reader.isGuest) await this.#showWaiting();
   }

@@ -33,6 +33,7 @@ export interface Operations {
   "sign-out-phones": { takes: {}; returns: null };
   "search-room": { takes: { room: string; words: string }; returns: Hit[] };
   "submit": { takes: { room?: string | null; input: Input; token?: string | null; again?: boolean; answer?: string | null; partner?: string | null }; returns: Output };
+  "typing": { takes: { room: string; typing: boolean }; returns: null };
 }
 
 export type About = { topic: string | null; members: Member[]; hint: Hint | null };
@@ -62,14 +63,14 @@ export type PhoneCode = { code: string; url: string; qr: boolean[][]; minutes: n
 export type PhoneStatus = { url: string | null; is_valid: boolean };
 export type Position = { read: string | null; unread: number; mentions: number };
 export type Post = { do: "say"; text: string } | { do: "act"; text: string } | { do: "reply"; to: string; text: string } | { do: "react"; to: string; emoji: string } | { do: "set-topic"; text: string } | { do: "set-nick"; nick: string } | { do: "edit"; to: string; text: string } | { do: "delete"; to: string } | { do: "pin"; to: string; pinned: boolean } | { do: "post-record"; kind: number; body: number[] };
-export type Push = State & { push: "state" } | { push: "lines"; room: string; kind: RoomKind; added: Line[]; changed: Line[] } | { push: "reload"; room: string | null } | { push: "position"; room: string } | { push: "left"; room: string } | { push: "notice"; text: string } | { push: "inbox" } | { push: "named"; room: string; author: string; from: string };
+export type Push = State & { push: "state" } | { push: "lines"; room: string; kind: RoomKind; added: Line[]; changed: Line[] } | { push: "reload"; room: string | null } | { push: "position"; room: string } | { push: "left"; room: string } | { push: "notice"; text: string } | { push: "inbox" } | { push: "typing"; room: string; authors: string[] } | { push: "named"; room: string; author: string; from: string };
 export type Question = { title: string; text: string[]; answers: string[] };
 export type Quote = { key: string; author: string | null; nick: string | null; text: string | null };
 export type Reactions = { emoji: string; authors: string[] };
 export type Room = { name: string; kind: RoomKind; peers: number; sync: SyncState; state: RoomState; nick: string | null };
 export type RoomKind = "public" | "private" | "direct";
 export type RoomState = "open" | "restarted" | "paused" | "failed" | "left";
-export type State = { me: string; guest: boolean; hosts: boolean; rooms: Room[] };
+export type State = { me: string; guest: boolean; hosts: boolean; typing_off: boolean; rooms: Room[] };
 export type Statistics = { by_gossip: number; by_anti_entropy: number; restarts: number };
 export type SyncState = "alone" | "comparing" | { catching_up: { held: number; of: number } } | "in_sync";
 export type Waiting = { room: string; author: string; label: string | null; moved: string | null; id: string | null; namesake: string | null };

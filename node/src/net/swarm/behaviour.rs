@@ -22,6 +22,7 @@ use crate::net::{
     gate::Gate,
     gossip::Gossip,
     limits::connections::Limits,
+    presence::{self, PresenceCodec},
     probe::{self, ECHO_PROTOCOL, EchoCodec, ProbeCodec},
     sync::codec::{self, Codec},
     transport::PING_INTERVAL,
@@ -38,6 +39,8 @@ const SHORT_TIMEOUT: Duration = Duration::from_secs(15);
 const MAX_REQUESTS: usize = 64;
 /// The same for the protocols with short frames.
 const SHORT_REQUESTS: usize = 4;
+/// The same for signs of presence, which do not wait for each other.
+const PRESENCE_REQUESTS: usize = 8;
 /// How long a ping may take. [`crate::net::transport`] ends connections that give no sign of life for longer.
 const PING_TIMEOUT: Duration = Duration::from_secs(6);
 /// How long a connection may be idle: practically for ever, since a quiet room is no reason to disconnect.
@@ -57,6 +60,7 @@ pub(super) struct Behaviour {
     pub(super) members: request_response::Behaviour<MembersCodec>,
     pub(super) away: request_response::Behaviour<AwayCodec>,
     pub(super) files: request_response::Behaviour<FileCodec>,
+    pub(super) presence: request_response::Behaviour<PresenceCodec>,
     identify: identify::Behaviour,
     ping: ping::Behaviour,
 }
@@ -86,6 +90,7 @@ impl Behaviour {
             members: requests(StreamProtocol::new(members::PROTOCOL), SHORT_TIMEOUT, SHORT_REQUESTS),
             away: requests(away::PROTOCOL, SHORT_TIMEOUT, SHORT_REQUESTS),
             files: requests(StreamProtocol::new(FILE_PROTOCOL), REQUEST_TIMEOUT, file_streams),
+            presence: requests(StreamProtocol::new(presence::wire::PROTOCOL), SHORT_TIMEOUT, PRESENCE_REQUESTS),
             identify: identify::Behaviour::new(identify),
             ping: ping::Behaviour::new(ping::Config::new().with_interval(PING_INTERVAL).with_timeout(PING_TIMEOUT)),
         })

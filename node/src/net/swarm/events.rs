@@ -18,6 +18,7 @@ use crate::{
         error::{RequestError, io_cause},
         gossip::{GossipTicket, Taken, room_topic},
         limits::{budget::Offence, origin::Origin},
+        presence,
     },
     util::time::now_ms,
 };
@@ -92,6 +93,7 @@ impl Task {
             BehaviourEvent::Members(event) => self.on_members(event),
             BehaviourEvent::Away(event) => self.on_away(event),
             BehaviourEvent::Files(event) => self.on_files(event),
+            BehaviourEvent::Presence(event) => self.on_presence(event),
             BehaviourEvent::Echo(event) => self.on_echo(event),
             BehaviourEvent::Sync(event) => self.on_sync(event),
             BehaviourEvent::Probe(event) => self.on_probe(event),
@@ -181,6 +183,7 @@ impl Task {
         if std::mem::replace(&mut known.ready, true) {
             return;
         }
+        known.speaks_presence = info.protocols.iter().any(|protocol| protocol.as_ref() == presence::wire::PROTOCOL);
         let address = known.address();
         if let Some(ip) = address.as_ref().and_then(ip)
             && info.protocols.iter().any(|protocol| protocol.as_ref() == members::PROTOCOL)

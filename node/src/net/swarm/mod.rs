@@ -10,6 +10,7 @@ mod listeners;
 mod members;
 mod other_versions;
 mod peers;
+mod presence;
 mod probes;
 mod requests;
 mod shutdown;
@@ -212,6 +213,7 @@ impl Task {
             match command {
                 Command::Request(request) => requests.push(request),
                 Command::File { peer, request, reply } => self.request_file(peer, request, reply),
+                Command::Signs { handle, peers, signs } => self.send_signs(handle, &peers, &signs),
                 Command::Charge { peer, offence } => self.charge(peer, offence),
                 Command::Connect { address, reason, done } => {
                     // Here and below, this fails if the caller no longer waits for the result.

@@ -7,7 +7,7 @@ use std::{
 
 use libp2p::{Multiaddr, PeerId, swarm::ConnectionId};
 
-use crate::net::address::ip;
+use crate::{net::address::ip, util::token_bucket::TokenBucket};
 
 /// How long a peer may take to identify itself.
 const INTRODUCTION: Duration = Duration::from_secs(10);
@@ -30,6 +30,10 @@ pub(super) struct Peer {
     prober: bool,
     /// The addresses of its member record, until one of them is remembered as that of a VPN.
     pub(super) claimed: Vec<Multiaddr>,
+    /// Earlier releases do not, and are sent no signs.
+    pub(super) speaks_presence: bool,
+    /// How many more signs of presence it may send, once it has sent any.
+    pub(super) signs: Option<TokenBucket>,
 }
 
 #[derive(Debug)]

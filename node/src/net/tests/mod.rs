@@ -3,6 +3,7 @@
 mod earned;
 pub(super) mod help;
 mod links;
+mod presence;
 mod relaying;
 mod strangers;
 mod topics;

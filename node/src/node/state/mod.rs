@@ -51,7 +51,7 @@ fn apply(stored: &mut StoredState, change: &StateChange) -> Result<bool, RoomErr
             return Ok(true);
         }
         StateChange::Joined(_) => state.joined.len(),
-        StateChange::Forgotten(_) | StateChange::Muted { muted: false, .. } => 0,
+        StateChange::Forgotten(_) | StateChange::Typing(_) | StateChange::Muted { muted: false, .. } => 0,
         StateChange::Muted { room, .. } if state.rooms.contains_key(room) => state.muted(room).count(),
         _ if change.room().is_some_and(|room| state.rooms.contains_key(room)) => 0,
         _ => state.rooms.len(),

@@ -87,6 +87,7 @@ impl Feed {
         {
             shared.mail.notify_one();
         }
+        shared.presence.have_written(&slot.id, lines.iter().map(|line| line.author));
         let of_line = |change| Update::Line { room: slot.name.clone(), change };
         let mut added = lines.into_iter().map(|line| of_line(Change::Added(line.into())));
         updates

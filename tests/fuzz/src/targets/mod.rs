@@ -8,6 +8,7 @@ mod line;
 mod mdns;
 mod members;
 mod message;
+mod presence;
 mod replica;
 mod screen;
 mod socket;
@@ -17,7 +18,7 @@ mod store;
 pub type Target = fn(&[u8]);
 
 /// All targets, by the names of their files in `corpus/`.
-const TARGETS: [(&str, Target); 12] = [
+const TARGETS: [(&str, Target); 13] = [
     ("address", address::run),
     ("bundle", bundle::run),
     ("file", file::run),
@@ -26,6 +27,7 @@ const TARGETS: [(&str, Target); 12] = [
     ("mdns", mdns::run),
     ("members", members::run),
     ("message", message::run),
+    ("presence", presence::run),
     ("replica", replica::run),
     ("screen", screen::run),
     ("socket", socket::run),

@@ -62,6 +62,8 @@ pub(super) struct Watcher {
     alerts: bool,
     /// Without this, it gets messages in place of lines.
     lines: bool,
+    /// With this and `lines`, it is told who is typing.
+    presence: bool,
 }
 
 pub(super) type Watched = BoxStream<'static, Update>;
@@ -80,6 +82,9 @@ impl Watcher {
             let event = update.into_event().filter(|event| !event.room().is_some_and(RoomName::is_alias))?;
             return Some(FromNode::Event { event });
         }
+        if matches!(update, Update::Presence { .. }) && !self.presence {
+            return None;
+        }
         let is_later = matches!(update, Update::Held(_) | Update::Moved(_) | Update::State(_) | Update::Record { .. });
         (self.alerts || !is_later).then_some(FromNode::Update { update })
     }
@@ -88,7 +93,7 @@ impl Watcher {
 /// Returns a request as it is sent to a node of this [`super::wire::LEVEL`], unless it is sent as it is.
 pub(super) fn request_for(level: u32, request: &Request) -> Option<Value> {
     let changes = match (&*request.verb, level) {
-        ("watch", _) => json!({"updates": true, "alerts": true, "lines": true}),
+        ("watch", _) => json!({"updates": true, "alerts": true, "lines": true, "presence": true}),
         ("stored-rooms" | "seen-rooms" | "verify-step", _) => json!({"private": true}),
         ("post", 0) => request.fields().get_mut("post")?.take(),
         ("find", 0) => {

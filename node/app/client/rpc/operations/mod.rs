@@ -5,6 +5,7 @@
 mod files;
 mod homes;
 mod node;
+mod presence;
 mod private;
 mod rooms;
 mod state;
@@ -30,6 +31,7 @@ pub(crate) const TABLES: &[&[Operation<ClientSession>]] = &[
     homes::OPERATIONS,
     files::OPERATIONS,
     state::OPERATIONS,
+    presence::OPERATIONS,
 ];
 
 /// One client's access to the node, with what it keeps from one request to the next.

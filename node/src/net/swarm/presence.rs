@@ -1,0 +1,58 @@
+//! Passes signs of presence between peers and rooms. Only peers that have entered a room get its signs, or give any.
+
+use std::time::Instant;
+
+use libp2p::{
+    PeerId,
+    request_response::{Event, Message},
+};
+use tracing::debug;
+
+use super::Task;
+use crate::{
+    net::presence::{
+        Heard,
+        wire::{Frame, Signs},
+    },
+    util::token_bucket::{Rate, TokenBucket},
+};
+
+/// How many signs a peer may send. This is enough for 200 guests who all type.
+const SIGNS: Rate = Rate { per_second: 128, burst: 1024 };
+
+impl Task {
+    pub(super) fn send_signs(&mut self, handle: u32, peers: &[PeerId], signs: &Signs) {
+        let Some(topic) = self.rooms.topic_of(handle) else { return };
+        for peer in peers.iter().filter(|peer| self.rooms.entered.has(peer, handle)) {
+            if self.peers.get(peer).is_some_and(|peer| peer.speaks_presence) {
+                self.swarm.behaviour_mut().presence.send_request(peer, (topic, signs.clone()));
+            }
+        }
+    }
+
+    pub(super) fn on_presence(&mut self, event: Event<Frame, ()>) {
+        match event {
+            Event::Message { peer, message: Message::Request { request, channel, .. }, .. } => {
+                if self.pass_on(peer, request).is_none() {
+                    self.out.counting.presence_dropped.add();
+                }
+                // The answer is always the same, so it does not tell which rooms are open. This fails if the peer has gone.
+                let _ = self.swarm.behaviour_mut().presence.send_response(channel, ());
+            }
+            Event::OutboundFailure { peer, error, .. } => debug!(%peer, %error, "signs of presence were not sent"),
+            Event::InboundFailure { peer, error, .. } => debug!(%peer, %error, "signs of presence were not received"),
+            Event::Message { .. } | Event::ResponseSent { .. } => {}
+        }
+    }
+
+    fn pass_on(&mut self, peer: PeerId, (topic, signs): Frame) -> Option<()> {
+        let handle = self.rooms.of_topic(&topic).filter(|handle| self.rooms.entered.has(&peer, *handle))?;
+        let now = Instant::now();
+        let allowed = self.peers.get(&peer)?.signs.get_or_insert_with(|| TokenBucket::full(SIGNS, now));
+        if allowed.left(now) <= 0 {
+            return None;
+        }
+        allowed.spend(now, signs.len().max(1) as u64);
+        self.supervised.config.presence.as_ref()?.try_send(Heard { handle, peer, signs }).ok()
+    }
+}

@@ -1,0 +1,155 @@
+//! Who is typing in one room, and which guests are online. This does no I/O, and reads no clock.
+//!
+//! The invariant: everything here is a lease, which ends by itself unless it is renewed. So no sign needs to be confirmed,
+//! and a lost one is wrong for seconds at most.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+use distchat_crdt::AuthorId;
+use libp2p::PeerId;
+use tokio::time::Instant;
+
+use crate::net::presence::wire::{Activity, Guest, MAX_SIGNS, Sign};
+
+/// How long a front end's word holds that somebody types, and that a guest is online.
+const OWN_TYPING: Duration = Duration::from_secs(6);
+const OWN_ONLINE: Duration = Duration::from_secs(30);
+/// The same for a peer's word.
+const HEARD_TYPING: Duration = Duration::from_secs(8);
+const HEARD_ONLINE: Duration = Duration::from_secs(45);
+/// How often peers are told again of all guests.
+const REPEAT: Duration = Duration::from_secs(15);
+
+/// Until when an author is online, and typing.
+#[derive(Clone, Copy, Debug, Default)]
+struct Lease {
+    online: Option<Instant>,
+    typing: Option<Instant>,
+}
+
+impl Lease {
+    fn activity(&self, now: Instant) -> Activity {
+        match (self.typing > Some(now), self.online > Some(now)) {
+            (true, _) => Activity::Typing,
+            (false, true) => Activity::Online,
+            (false, false) => Activity::Away,
+        }
+    }
+}
+
+/// This node's author, or one of its guests.
+#[derive(Debug)]
+struct Own {
+    guest: Option<Guest>,
+    lease: Lease,
+    /// What peers were told last.
+    told: Activity,
+    /// Whether the author has typed on since.
+    is_renewed: bool,
+}
+
+/// What a front end says of an author.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Report {
+    Typing(bool),
+    Online(bool),
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Board {
+    own: BTreeMap<AuthorId, Own>,
+    heard: BTreeMap<PeerId, BTreeMap<AuthorId, Lease>>,
+    /// The peers that have had all own signs, and when all are sent again.
+    told: BTreeSet<PeerId>,
+    repeat: Option<Instant>,
+}
+
+impl Board {
+    /// Returns `false` if there are too many guests for one more. `guest` is called only for an author who is new here.
+    pub(super) fn report(
+        &mut self,
+        now: Instant,
+        author: AuthorId,
+        report: Report,
+        guest: impl FnOnce() -> Option<Guest>,
+    ) -> bool {
+        if self.own.len() >= MAX_SIGNS && !self.own.contains_key(&author) {
+            return matches!(report, Report::Typing(false) | Report::Online(false));
+        }
+        let new = || Own { guest: guest(), lease: Lease::default(), told: Activity::Away, is_renewed: false };
+        let own = self.own.entry(author).or_insert_with(new);
+        match report {
+            Report::Typing(typing) => (own.lease.typing, own.is_renewed) = (typing.then(|| now + OWN_TYPING), typing),
+            Report::Online(true) => own.lease.online = Some(now + OWN_ONLINE),
+            Report::Online(false) => own.lease = Lease::default(),
+        }
+        true
+    }
+
+    /// Whether a peer has shown that it speaks for this author.
+    pub(super) fn knows(&self, peer: &PeerId, author: &AuthorId) -> bool {
+        self.heard.get(peer).is_some_and(|authors| authors.contains_key(author))
+    }
+
+    /// Takes a sign of a peer that speaks for this author. Returns `false` if it does that for too many.
+    pub(super) fn hear(&mut self, now: Instant, peer: PeerId, author: AuthorId, (activity, guest): &Sign) -> bool {
+        let authors = self.heard.entry(peer).or_default();
+        let online = (guest.is_some() && *activity != Activity::Away).then(|| now + HEARD_ONLINE);
+        let typing = (*activity == Activity::Typing).then(|| now + HEARD_TYPING);
+        let fits = authors.len() < MAX_SIGNS || authors.contains_key(&author);
+        authors.extend(fits.then_some((author, Lease { online, typing })));
+        fits
+    }
+
+    /// Ends the typing of a peer's author or guest, whose line has arrived.
+    pub(super) fn has_written(&mut self, author: &AuthorId) {
+        self.heard.values_mut().filter_map(|authors| authors.get_mut(author)).for_each(|lease| lease.typing = None);
+    }
+
+    /// Forgets what has ended, and returns what must be sent to whom. `peers` are those in the room.
+    pub(super) fn step(&mut self, now: Instant, peers: BTreeSet<PeerId>) -> [(Vec<PeerId>, Vec<Sign>); 2] {
+        self.heard.retain(|peer, authors| {
+            authors.retain(|_, lease| lease.activity(now) != Activity::Away);
+            peers.contains(peer) && !authors.is_empty()
+        });
+        if self.repeat.is_none_or(|repeat| repeat <= now) {
+            (self.told, self.repeat) = (BTreeSet::new(), Some(now + REPEAT));
+        }
+        let (mut changed, mut all) = (Vec::new(), Vec::new());
+        self.own.retain(|_, own| {
+            let activity = own.lease.activity(now);
+            let is_news =
+                (std::mem::replace(&mut own.told, activity) != activity) | std::mem::take(&mut own.is_renewed);
+            changed.extend(is_news.then(|| (activity, own.guest.clone())));
+            all.extend((is_news || activity != Activity::Away).then(|| (activity, own.guest.clone())));
+            activity != Activity::Away
+        });
+        let (old, new) = peers.iter().partition(|peer| self.told.contains(*peer));
+        self.told = peers;
+        [(old, changed), (new, all)]
+    }
+
+    fn leases(&self) -> impl Iterator<Item = (&AuthorId, &Lease)> {
+        self.own.iter().map(|(author, own)| (author, &own.lease)).chain(self.heard.values().flatten())
+    }
+
+    pub(super) fn typing(&self, now: Instant) -> BTreeSet<AuthorId> {
+        self.leases().filter(|(_, lease)| lease.typing > Some(now)).map(|(author, _)| *author).collect()
+    }
+
+    pub(super) fn guests(&self, now: Instant) -> BTreeSet<AuthorId> {
+        self.leases().filter(|(_, lease)| lease.online > Some(now)).map(|(author, _)| *author).collect()
+    }
+
+    /// For how many authors peers speak.
+    pub(super) fn heard(&self) -> usize {
+        self.heard.values().map(BTreeMap::len).sum()
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.own.is_empty() && self.heard.is_empty()
+    }
+}

@@ -1,0 +1,204 @@
+//! Who is typing, and which guests are online.
+//!
+//! Only a room in which there is such a thing has a [`Board`]. One task serves them all, and has no timer while there is
+//! none. The rooms' own tasks take no part, so a sign wakes no room and reaches no disk.
+
+mod board;
+#[cfg(test)]
+mod tests;
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
+
+use distchat_crdt::{AuthorId, RoomId, Signer, sync::List};
+use tokio::{
+    sync::{Notify, mpsc},
+    time::{Instant, sleep_until},
+};
+
+use self::board::{Board, Report};
+use super::{Room, Shared, Slot};
+use crate::{
+    model::{error::RoomError, event::RoomState, guest::GuestId, presence::Typist, private::Standing, update::Update},
+    net::presence::{Heard, wire::Guest},
+};
+
+/// The shortest time between two rounds, in which changes gather, and the longest while there is a board.
+const GATHER: Duration = Duration::from_millis(200);
+const REVIEW: Duration = Duration::from_secs(1);
+/// For how many authors peers may speak, in all rooms together. One frame more may be taken.
+const MAX_HEARD: usize = 16_384;
+/// How many typists an update lists.
+const MAX_TYPISTS: usize = 64;
+
+#[derive(Default)]
+pub(crate) struct Presence {
+    rooms: Mutex<BTreeMap<RoomId, Active>>,
+    changed: Notify,
+}
+
+/// A room with a board, and what users were last told of it.
+struct Active {
+    slot: Arc<Slot>,
+    board: Board,
+    shown: (Vec<Typist>, BTreeSet<AuthorId>),
+    shown_at: Instant,
+}
+
+impl Presence {
+    /// Leases end by themselves, so a poisoned lock is used all the same.
+    fn rooms(&self) -> MutexGuard<'_, BTreeMap<RoomId, Active>> {
+        self.rooms.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn edit<T>(&self, slot: &Arc<Slot>, edit: impl FnOnce(&mut Board) -> T) -> T {
+        let new = || Active {
+            slot: slot.clone(),
+            board: Board::default(),
+            shown: Default::default(),
+            shown_at: Instant::now(),
+        };
+        let mut rooms = self.rooms();
+        let active = rooms.entry(slot.id).or_insert_with(new);
+        // The room may have been left, and opened again.
+        active.slot = slot.clone();
+        self.changed.notify_one();
+        edit(&mut active.board)
+    }
+
+    /// The guests who are online in a room, here or at a peer.
+    pub(super) fn guests(&self, room: &RoomId) -> BTreeSet<AuthorId> {
+        self.rooms().get(room).map(|active| active.board.guests(Instant::now())).unwrap_or_default()
+    }
+
+    /// Notes that lines of these authors have arrived.
+    pub(super) fn have_written(&self, room: &RoomId, authors: impl Iterator<Item = AuthorId>) {
+        if let Some(active) = self.rooms().get_mut(room) {
+            authors.for_each(|author| active.board.has_written(&author));
+            self.changed.notify_one();
+        }
+    }
+}
+
+/// Whether signs pass in a room. They do not before a request is accepted, nor where removed members read along.
+fn has_signs(slot: &Slot) -> bool {
+    slot.access.standing() == Standing::Accepted && !slot.access.is_replaced && *slot.state.borrow() != RoomState::Left
+}
+
+/// Takes in peers' signs, sends own ones, and tells users. Runs until it is dropped. `slot_of` finds a room by its handle.
+pub(crate) async fn run(shared: &Shared, mut heard: mpsc::Receiver<Heard>, slot_of: impl Fn(u32) -> Option<Arc<Slot>>) {
+    let (mut last, mut due) = (Instant::now(), None);
+    loop {
+        tokio::select! {
+            biased;
+            () = sleep_until(due.unwrap_or(last)), if due.is_some() => {
+                last = Instant::now();
+                let mut rooms = shared.presence.rooms();
+                rooms.retain(|_, active| active.step(shared, last));
+                due = (!rooms.is_empty()).then(|| last + REVIEW);
+            }
+            () = shared.presence.changed.notified() => due = Some(last + GATHER),
+            Some(heard) = heard.recv() => {
+                if slot_of(heard.handle).and_then(|slot| hear(shared, &slot, &heard)).is_none() {
+                    shared.network.signs_dropped();
+                }
+            }
+        }
+    }
+}
+
+/// Returns `None` at the first sign that is refused.
+fn hear(shared: &Shared, slot: &Arc<Slot>, Heard { peer, signs, .. }: &Heard) -> Option<()> {
+    let sender = slot.status.borrow().peers.iter().find(|known| known.peer == *peer)?.author;
+    let heard: usize = shared.presence.rooms().values().map(|active| active.board.heard()).sum();
+    if !has_signs(slot) || !slot.access.admits(&sender) {
+        return None;
+    }
+    for sign in signs.iter() {
+        let author = sign.1.as_ref().map_or(sender, |guest| guest.0);
+        if !shared.presence.edit(slot, |board| board.knows(peer, &author)) {
+            let is_hosted = |guest: &Guest| slot.name.is_public() && guest.is_of(&*shared.verifier, &slot.id, peer);
+            if heard >= MAX_HEARD || !sign.1.as_ref().is_none_or(is_hosted) {
+                return None;
+            }
+        }
+        shared.presence.edit(slot, |board| board.hear(Instant::now(), *peer, author, sign)).then_some(())?;
+    }
+    Some(())
+}
+
+impl Active {
+    /// Tells peers and users what has changed. Returns whether the board is still needed.
+    fn step(&mut self, shared: &Shared, now: Instant) -> bool {
+        let (own, room) = (shared.signer.author(), &self.slot.name);
+        if !has_signs(&self.slot) {
+            self.board = Board::default();
+        }
+        let is_off = shared.state.read().state.typing_off;
+        if is_off {
+            self.board.report(now, own, Report::Typing(false), || None);
+        }
+        let peers = self.slot.status.borrow().peers.iter().map(|known| known.peer).collect();
+        for (peers, signs) in self.board.step(now, peers) {
+            if !peers.is_empty() && !signs.is_empty() {
+                shared.network.send_signs(self.slot.handle(), peers, List::cut(signs));
+            }
+        }
+        let is_hidden = |author| is_off || author == own || shared.state.read().state.is_muted(room, author);
+        let typing = self.board.typing(now).into_iter().take(MAX_TYPISTS);
+        let typing: Vec<_> = typing.map(|author| Typist { author, hidden: is_hidden(author) }).collect();
+        let is_due = !typing.is_empty() && now >= self.shown_at + Typist::RENEWAL;
+        let current = (typing, self.board.guests(now));
+        if is_due || current != self.shown {
+            shared.events.emit(Update::Presence { room: room.clone(), typing: current.0.clone() });
+            (self.shown, self.shown_at) = (current, now);
+        }
+        !self.board.is_empty()
+    }
+}
+
+impl Room {
+    /// Tells the peers in the room that the user is typing, or has stopped. It holds for 6 s, so repeat it every
+    /// [`Typist::RENEWAL`]. Nothing is sent if the user has [turned this off](crate::StateChange::Typing), or has not
+    /// accepted this conversation.
+    ///
+    /// # Errors
+    /// If the room has failed or was left.
+    pub fn set_typing(&self, typing: bool) -> Result<(), RoomError> {
+        self.report(self.shared.signer.author(), Report::Typing(typing), || None)
+    }
+
+    /// Like [`Room::set_typing`], for a guest. What the user has turned off does not concern them.
+    ///
+    /// # Errors
+    /// As for [`Room::set_guest_online`].
+    pub fn set_guest_typing(&self, guest: GuestId, typing: bool) -> Result<(), RoomError> {
+        self.report_guest(guest, Report::Typing(typing))
+    }
+
+    /// Has a guest listed as [online](crate::Member::online), here and at the peers in the room, or no longer. It holds for
+    /// 30 s, so repeat it every 10 s.
+    ///
+    /// # Errors
+    /// If the room is not public, has failed or was left, or 256 guests are online.
+    pub fn set_guest_online(&self, guest: GuestId, online: bool) -> Result<(), RoomError> {
+        self.report_guest(guest, Report::Online(online))
+    }
+
+    fn report_guest(&self, guest: GuestId, report: Report) -> Result<(), RoomError> {
+        if !self.slot.name.is_public() {
+            return Err(self.slot.paused("guests can be only in public rooms".to_owned()));
+        }
+        let key = self.shared.guest_key(guest);
+        self.report(key.author(), report, || Some(Guest::sign(&key, &self.slot.id, &self.shared.network.peer_id())))
+    }
+
+    fn report(&self, author: AuthorId, report: Report, guest: impl FnOnce() -> Option<Guest>) -> Result<(), RoomError> {
+        self.usable()?;
+        let fits = self.shared.presence.edit(&self.slot, |board| board.report(Instant::now(), author, report, guest));
+        fits.then_some(()).ok_or_else(|| self.slot.paused("too many guests are online to list one more".to_owned()))
+    }
+}
