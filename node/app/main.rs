@@ -1,12 +1,13 @@
 //! `distchat`: the chat on the command line, a client of the library like any other.
 //!
 //! Imports point down this list: [`cli`]; the front ends [`tui`], [`lines`] and [`web`]; [`doctor`]; [`client`];
-//! [`photo`] and [`process`].
+//! [`markup`], [`photo`] and [`process`].
 
 mod cli;
 mod client;
 mod doctor;
 mod lines;
+mod markup;
 mod photo;
 mod process;
 mod tui;

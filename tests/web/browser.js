@@ -30,7 +30,10 @@ const helpers = {
   context,
   line: (text) => page.locator(".line", { has: page.locator(".text, .file").getByText(text) }).last(),
   click: (name) => page.getByRole("button", { name, exact: true }).last().click(),
-  say: async (text) => (await page.fill("#text", text), page.press("#text", "Enter")),
+  say: async (text) => (
+    await page.fill("#text", text),
+    page.press("#text", contextOptions.hasTouch ? "Control+Enter" : "Enter")
+  ),
   texts: () => page.locator(".line .text").allTextContents(),
   violations: async () => {
     await page.evaluate(readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8"));

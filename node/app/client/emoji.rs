@@ -1,5 +1,25 @@
 //! Short names of emoji, such as `:+1:`.
 
+use emojis::{Emoji, Group};
+
+/// The groups of a keyboard, with their titles.
+pub(crate) const GROUPS: [(&str, Group); 9] = [
+    ("Smileys", Group::SmileysAndEmotion),
+    ("People", Group::PeopleAndBody),
+    ("Nature", Group::AnimalsAndNature),
+    ("Food", Group::FoodAndDrink),
+    ("Places", Group::TravelAndPlaces),
+    ("Activities", Group::Activities),
+    ("Objects", Group::Objects),
+    ("Symbols", Group::Symbols),
+    ("Flags", Group::Flags),
+];
+
+/// Returns the emoji of a group that have a short name. The others are too new for most fonts.
+pub(crate) fn of(group: Group) -> impl Iterator<Item = &'static Emoji> {
+    group.emojis().filter(|emoji| emoji.shortcode().is_some())
+}
+
 /// Replaces each word that is a short name. A text with a backtick has code in it, and stays as it is.
 pub(crate) fn expand(text: &str) -> String {
     if text.contains('`') {
@@ -9,7 +29,7 @@ pub(crate) fn expand(text: &str) -> String {
     for piece in text.split_inclusive(char::is_whitespace) {
         let word = piece.trim_end_matches(|c: char| c.is_whitespace() || ".,!?".contains(c));
         let name = word.strip_prefix(':').and_then(|name| name.strip_suffix(':'));
-        expanded.push_str(name.and_then(gh_emoji::get).unwrap_or(word));
+        expanded.push_str(name.and_then(emojis::get_by_shortcode).map_or(word, Emoji::as_str));
         expanded.push_str(piece.get(word.len()..).unwrap_or_default());
     }
     expanded
@@ -17,7 +37,8 @@ pub(crate) fn expand(text: &str) -> String {
 
 /// Returns the emoji whose names begin like this, those with the shortest names first.
 pub(crate) fn starting_with(start: &str) -> Vec<&'static str> {
-    let mut found: Vec<_> = gh_emoji::all().filter(|(name, _)| name.starts_with(start)).collect();
+    let all = emojis::iter().flat_map(|emoji| emoji.shortcodes().map(|name| (name, emoji.as_str())));
+    let mut found: Vec<_> = all.filter(|(name, _)| name.starts_with(start)).collect();
     found.sort_unstable_by_key(|(name, _)| (name.len(), *name));
     found.into_iter().map(|(_, emoji)| emoji).collect()
 }

@@ -24,6 +24,8 @@ pub(super) struct Theme {
     pub(super) unread: Style,
     pub(super) mention: Style,
     pub(super) link: Style,
+    /// Its colour is no name's, because a click finds a name by its colour.
+    pub(super) code: Style,
     /// For something that is not as it seems, or not as it should be.
     pub(super) warning: Style,
     pub(super) error: Style,
@@ -50,6 +52,7 @@ impl Theme {
             unread: plain.add_modifier(Modifier::BOLD),
             mention: plain.add_modifier(Modifier::BOLD | Modifier::REVERSED),
             link: plain.add_modifier(Modifier::UNDERLINED),
+            code: plain,
             warning: plain.add_modifier(Modifier::BOLD),
             error: plain.add_modifier(Modifier::BOLD),
             selected: plain.add_modifier(Modifier::REVERSED),
@@ -66,6 +69,7 @@ impl Theme {
             day: coloured(245, 242),
             unread: coloured(203, 160).add_modifier(Modifier::BOLD),
             mention: coloured(222, 130).add_modifier(Modifier::BOLD),
+            code: coloured(180, 95),
             warning: coloured(215, 130),
             error: coloured(203, 160),
             good: coloured(114, 28),

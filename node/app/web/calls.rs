@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::access::{User, forbidden};
 use super::lines::HexKey;
-use super::{Web, alerts, compat, guests, lines, network, presence, remote, sidebar, submit, welcome};
+use super::{Web, alerts, compat, completion, guests, lines, network, presence, remote, sidebar, submit, welcome};
 use crate::client::rpc::{self, Operation, PageAccess, Problem, verb_of};
 
 pub(super) const TABLES: &[&[Operation<Caller>]] = &[
@@ -24,6 +24,7 @@ pub(super) const TABLES: &[&[Operation<Caller>]] = &[
     guests::MODERATION,
     guests::SEARCH,
     presence::OPERATIONS,
+    completion::OPERATIONS,
     compat::OPERATIONS,
 ];
 

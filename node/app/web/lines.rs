@@ -8,6 +8,7 @@ use super::access::Audience;
 use super::calls::Caller;
 use super::guests::MAX_UPLOAD;
 use crate::client::rpc::{Problem, operations};
+use crate::markup::{self, Block};
 use crate::process::escape::{visible, visible_start};
 
 /// How many lines are loaded at once.
@@ -59,6 +60,9 @@ pub(super) struct Excerpt {
 pub(super) struct Line {
     #[serde(flatten)]
     pub(super) excerpt: Excerpt,
+    /// Of the text, or of a file's caption, unless that is plain.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    markup: Option<Vec<Block>>,
     action: bool,
     deleted: bool,
     edited: bool,
@@ -122,6 +126,7 @@ impl Line {
         let has_content = line.body.file().is_none_or(|status| status.state == FileState::Held);
         Self {
             excerpt: Excerpt::new(line),
+            markup: markup::parse(&escaped(line.body.text())),
             action: line.body.is_action(),
             deleted: line.body.is_deleted(),
             edited: line.edited,

@@ -9,6 +9,7 @@ mod alerts;
 mod assets;
 mod calls;
 mod compat;
+mod completion;
 mod files;
 mod guests;
 mod hub;

@@ -18,7 +18,8 @@ const TYPISTS: usize = 4;
 
 /// Runs `page`, and has its guest listed as online meanwhile. `place` is what counts the page as open.
 pub(super) async fn attend(web: &Web, user: &User, place: impl Sized, page: impl Future<Output = ()>) {
-    let Some(guest) = user.guest() else { return page.await };
+    let page = user.dismissal().run_until_cancelled_owned(page);
+    let Some(guest) = user.guest() else { return page.await.unwrap_or_default() };
     let renew = async {
         loop {
             report(web, guest).await;
@@ -26,8 +27,7 @@ pub(super) async fn attend(web: &Web, user: &User, place: impl Sized, page: impl
         }
     };
     tokio::select! {
-        () = page => {}
-        () = guest.removed.cancelled() => {}
+        _ = page => {}
         () = renew => {}
     }
     drop(place);

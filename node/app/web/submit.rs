@@ -168,7 +168,7 @@ pub(super) fn read(line: String) -> Result<Command, Problem> {
 
 /// Guests read and search lines, post lines, post about lines, and rename themselves. They choose no target by a command: that
 /// would be the host's choice.
-fn check_for_guest(command: &Command) -> Result<(), Problem> {
+pub(super) fn check_for_guest(command: &Command) -> Result<(), Problem> {
     let mut post = match command {
         Command::Lines(_) | Command::Nick(_) | Command::Search(_) => return Ok(()),
         Command::Post(post) => post.clone(),

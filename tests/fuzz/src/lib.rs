@@ -24,6 +24,8 @@ mod doctor;
 mod lines;
 #[path = "../../../node/src/net/sync/long_reads.rs"]
 mod long_reads;
+#[path = "../../../node/app/markup/mod.rs"]
+mod markup;
 #[path = "../../../node/app/photo/mod.rs"]
 mod photo;
 #[path = "../../../node/app/process/mod.rs"]

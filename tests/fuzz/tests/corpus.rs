@@ -26,4 +26,4 @@ macro_rules! replayed {
         }
     )+};
 }
-replayed!(address, bundle, file, frame, line, mdns, members, message, presence, replica, screen, socket, store);
+replayed!(address, bundle, file, frame, line, markup, mdns, members, message, presence, replica, screen, socket, store);

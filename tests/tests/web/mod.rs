@@ -14,6 +14,7 @@ mod presence;
 mod state;
 mod touch;
 mod welcome;
+mod text;
 
 use std::{
     fs,

@@ -82,3 +82,25 @@ fn history_lists_the_newest() {
     scene.shows("<ana> shown");
     scene.shows_not("hidden");
 }
+
+#[test]
+fn quotes_lists_and_code_are_drawn_and_the_selected_line_names_who_reacted() {
+    let text = "*plan*\n> is it _ready_\n7. one two three four five six seven\n9) ~ten~\n```\n*code*\n```";
+    let (plan, mut scene) = (message(0, 2, text), Scene::new(30, 24));
+    scene.arrives(plan.clone());
+    scene.reacts(3, plan.key, "+");
+    scene.settle();
+    for row in [
+        " plan",
+        "  ▎ is it ready",
+        "  7. one two three four five",
+        "     six seven",
+        "  9) ~ten~",
+        "  ┆ *code*",
+        "  + 1",
+    ] {
+        assert!(scene.rows().iter().any(|it| it.trim_end().ends_with(row)), "{row}\n{}", scene.screen());
+    }
+    scene.key(KeyCode::Up, KeyModifiers::CONTROL);
+    scene.shows("+ 1 bob·");
+}

@@ -12,6 +12,7 @@ pub(super) mod names;
 pub(super) mod notes;
 pub(super) mod page;
 pub(super) mod rows;
+mod styled;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,21 +1,21 @@
 //! Formats lines as rows of the transcript.
 
-use std::collections::BTreeMap;
 use std::ops::RangeBounds;
 
-use distchat_node::{AuthorId, Body, Delivery, Key, Line, Quote, links, mentioned};
+use distchat_node::{AuthorId, Body, Delivery, Key, Line, Quote, Reactions};
 use ratatui::style::{Modifier, Style};
 use ratatui::text::Span;
 
 use super::names::{self, Names};
 use super::notes::Notes;
 use super::page::Block;
+use super::styled::{Paragraph, paragraphs};
 use super::{Transcript, files, lateness};
 use crate::client::clock::{self, Clock};
 use crate::client::text::marks;
 use crate::process::escape::{visible, visible_start};
 use crate::tui::theme::Theme;
-use crate::tui::wrap::{Piece, cells, columns, fit, span_columns, wrap};
+use crate::tui::wrap::{cells, columns, fit, span_columns, wrap};
 
 /// How many rows of a message are shown before the rest is folded.
 const FOLDED: usize = 16;
@@ -55,7 +55,7 @@ impl Look<'_> {
         let first = if rows.len() > lead { indent.clone() } else { head };
         let marked = line.own && self.width >= ALIGNED;
         let width = if marked { self.width - MARK } else { self.width };
-        let (mut text, cut) = wrap(first, indent.clone(), &self.text(line, most), width, most);
+        let (mut text, cut) = wrap_all(first, &indent, self.text(line, most), width, most);
         if let (Some(mark), Some(last)) = (line.delivery.and_then(delivery_mark).filter(|_| marked), text.last_mut()) {
             let missing = self.width.saturating_sub(span_columns(&last.spans) + columns(&mark));
             last.push_span(Span::styled(format!("{}{mark}", " ".repeat(missing)), self.theme.dim));
@@ -166,47 +166,32 @@ impl Look<'_> {
         ]
     }
 
-    fn text(&self, line: &Line, most: usize) -> Vec<Piece> {
+    fn text(&self, line: &Line, most: usize) -> Vec<Paragraph> {
         // More than this cannot be visible: a column holds at most a few code points.
         let most = most.saturating_mul(self.width).saturating_mul(8);
-        let text = line.body.to_string().chars().take(most).collect::<String>().replace('\t', "    ");
-        let lines: Vec<_> = text.split('\n').map(visible).collect();
-        let mut pieces = Vec::new();
+        let shown = |text: &str| {
+            let text = text.chars().take(most).collect::<String>().replace('\t', "    ");
+            text.trim_end_matches('\n').split('\n').map(visible).collect::<Vec<_>>().join("\n")
+        };
+        let mut lead = Vec::new();
         if line.body.is_action() {
-            pieces.extend(self.name(line, 32).into_iter().map(|span| (span.content.into_owned(), span.style)));
-            pieces.push((" ".to_owned(), Style::new()));
+            lead.extend(self.name(line, 32).into_iter().map(|span| (span.content.into_owned(), span.style)));
+            lead.push((" ".to_owned(), Style::new()));
         }
-        match line.body {
-            Body::Deleted { .. } => pieces.push((text.clone(), self.theme.dim)),
-            _ => self.highlighted(lines.join("\n").trim_end_matches('\n'), line.own, &mut pieces),
-        }
-        pieces.push((marks(line), self.theme.dim));
-        if let Some(delay) = lateness(line) {
-            let about = clock::about(u64::try_from(delay.as_millis()).unwrap_or(u64::MAX));
-            pieces.push((format!(" ({about} late)"), self.theme.warning));
-        }
-        pieces
-    }
-
-    /// Appends the text to `pieces`, with links and mentions of the reader highlighted.
-    fn highlighted(&self, text: &str, own: bool, pieces: &mut Vec<Piece>) {
-        let mut marks: BTreeMap<usize, (usize, Style)> =
-            links(text).into_iter().map(|link| (link.start, (link.end, self.theme.link))).collect();
-        if !own {
-            for range in mentioned(text, self.own_nick) {
-                marks.entry(range.start).or_insert((range.end, self.theme.mention));
+        // Only what the author has typed has markup, and not a file's name.
+        let (whole, typed) = (line.body.to_string(), line.body.text());
+        let described = whole.strip_suffix(typed).filter(|described| !described.is_empty());
+        let style = if matches!(line.body, Body::Deleted { .. }) { self.theme.dim } else { Style::new() };
+        lead.extend(described.map(|described| (shown(described), style)));
+        let mut paragraphs = paragraphs(lead, &shown(typed), if line.own { "" } else { self.own_nick }, self.theme);
+        if let Some(Paragraph { pieces, .. }) = paragraphs.last_mut() {
+            pieces.push((marks(line), self.theme.dim));
+            if let Some(delay) = lateness(line) {
+                let about = clock::about(u64::try_from(delay.as_millis()).unwrap_or(u64::MAX));
+                pieces.push((format!(" ({about} late)"), self.theme.warning));
             }
         }
-        let mut at = 0;
-        for (start, (end, style)) in marks {
-            if start < at {
-                continue;
-            }
-            pieces.push((text.get(at..start).unwrap_or_default().to_owned(), Style::new()));
-            pieces.push((text.get(start..end).unwrap_or_default().to_owned(), style));
-            at = end;
-        }
-        pieces.push((text.get(at..).unwrap_or_default().to_owned(), Style::new()));
+        paragraphs
     }
 
     /// Returns a row with the start of the message that a reply answers.
@@ -225,14 +210,47 @@ impl Look<'_> {
         Row::from(row)
     }
 
-    /// Returns a row with the reactions to the line, if there are any.
-    fn reactions(&self, indent: &[Span<'static>], line: &Line) -> Option<Row> {
-        let shown = line.reactions.iter().map(|it| {
+    /// Returns the rows with the reactions to the line. Those of the selected line name their authors.
+    fn reactions(&self, indent: &[Span<'static>], line: &Line) -> Vec<Row> {
+        let counted = |it: &Reactions| {
             let own = if it.authors.contains(&self.own) { "*" } else { "" };
             format!("{} {}{own}", visible_start(&it.emoji, 12), it.authors.len())
-        });
-        (!line.reactions.is_empty()).then(|| self.aside(indent, &shown.collect::<Vec<_>>().join("  ")))
+        };
+        if line.reactions.is_empty() {
+            return Vec::new();
+        } else if self.selected != Some(line.key) {
+            return vec![self.aside(indent, &line.reactions.iter().map(counted).collect::<Vec<_>>().join("  "))];
+        }
+        let named = |it: &Reactions| {
+            let names: Vec<_> = it.authors.iter().map(|author| self.names.of(*author)).collect();
+            (format!("{} {}  ", counted(it), names.join(", ")), self.theme.dim)
+        };
+        let pieces: Vec<_> = line.reactions.iter().map(named).collect();
+        let (mut rows, cut) = wrap(indent.to_vec(), indent.to_vec(), &pieces, self.width, FOLDED);
+        rows.extend(cut.then(|| self.aside(indent, "…")));
+        rows
     }
+}
+
+/// Like [`wrap`], for one paragraph below the other.
+fn wrap_all(
+    head: Vec<Span<'static>>,
+    indent: &[Span<'static>],
+    paragraphs: Vec<Paragraph>,
+    width: usize,
+    most: usize,
+) -> (Vec<Row>, bool) {
+    let (mut rows, mut head) = (Vec::new(), Some(head));
+    for paragraph in paragraphs {
+        let first = [head.take().unwrap_or_else(|| indent.to_vec()), paragraph.head].concat();
+        let (more, cut) =
+            wrap(first, [indent, &paragraph.indent].concat(), &paragraph.pieces, width, most - rows.len());
+        rows.extend(more);
+        if cut {
+            return (rows, true);
+        }
+    }
+    (rows, false)
 }
 
 fn delivery_mark(delivery: Delivery) -> Option<String> {

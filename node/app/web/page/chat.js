@@ -1,7 +1,6 @@
 // The chat: connects the program's pushes, the current room, and the parts of the page.
 
 import { Composer } from "./composer/composer.js";
-import { pickEmoji } from "./composer/emoji.js";
 import { Outbox, Partners, submit } from "./composer/outbox.js";
 import { call, tryLater } from "./connection.js";
 import { confirm, openDialog } from "./dialogs.js";
@@ -170,7 +169,8 @@ export class Chat {
       isGuest: this.#state.guest,
       post: (post) => this.#outbox.add(room, { post }),
       compose: (kind, line) => this.#composer.begin(kind, line),
-      pickEmoji: (line) => pickEmoji((emoji) => toggleReaction(line, emoji, reader)),
+      pickEmoji: async (line) =>
+        (await import("./composer/picker.js")).pickEmoji(room, "React", (emoji) => toggleReaction(line, emoji, reader)),
       askToDelete: (line) =>
         confirm("Delete this message?", copiesStay, "Delete", () => reader.post({ do: "delete", to: line.key })),
       jump: (key) => this.#transcript?.jump(key),

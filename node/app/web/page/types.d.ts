@@ -6,11 +6,13 @@ export interface Operations {
   "alerts": { takes: { room?: string | null }; returns: Alert[] };
   "begin-hosting": { takes: { room: string }; returns: null };
   "cancel-fetch": { takes: { room: string; key: string }; returns: null };
+  "commands": { takes: { room?: string | null }; returns: CommandHelp[] };
   "crash": { takes: { room: string }; returns: null };
   "delete-guest-lines": { takes: { author: string }; returns: null };
   "end-hosting": { takes: {}; returns: null };
   "delete-guest-line": { takes: { room: string; key: string }; returns: null };
   "delete-guest-lines": { takes: { author: string }; returns: null };
+  "emoji": { takes: { room?: string | null }; returns: EmojiGroup[] };
   "fetch": { takes: { room: string; key: string }; returns: null };
   "guests": { takes: {}; returns: GuestList };
   "hosting": { takes: {}; returns: HostingStatus };
@@ -38,7 +40,11 @@ export interface Operations {
 
 export type About = { topic: string | null; members: Member[]; hint: Hint | null };
 export type Alert = { room: string | null; title: string; summary: string; text: string[]; answers: [string, string][]; is_new: boolean };
+export type Block = { kind: BlockKind; quoted: boolean; label: string; depth: number; spans: Span[] };
+export type BlockKind = "text" | "code" | "bullet" | "number";
+export type CommandHelp = { usage: string; help: string };
 export type Delivery = "unknown" | "carried" | { stored: { on: number; of: number } };
+export type EmojiGroup = { title: string; emoji: [string, string, string[]][] };
 export type Excerpt = { key: string; author: string; nick: string; ambiguous: boolean; time: number; text: string };
 export type File = { name: string; size: number; type: string; caption: string; status: FileState };
 export type FileState = { state: "remote" } | { state: "queued" } | { state: "waiting"; done: number } | { state: "fetching"; done: number; rate: number } | { state: "held" } | { state: "failed"; code: string; message: string };
@@ -49,7 +55,7 @@ export type Hit = { room: string; line: Excerpt };
 export type HostingChoice = { room: string; guests: number };
 export type HostingStatus = { room: string | null; at_start: string | null; choices: HostingChoice[]; is_encrypted: boolean; notices: string[] };
 export type Input = { line: string } | { post: Post };
-export type Line = Excerpt & { action: boolean; deleted: boolean; edited: boolean; pinned: boolean; muted: boolean; delay: number | null; reply: Quote | null; file: File | null; reactions: Reactions[]; delivery: Delivery | null; settled: boolean };
+export type Line = Excerpt & { markup?: Block[] | null; action: boolean; deleted: boolean; edited: boolean; pinned: boolean; muted: boolean; delay: number | null; reply: Quote | null; file: File | null; reactions: Reactions[]; delivery: Delivery | null; settled: boolean };
 export type Lines = { lines: Line[]; more: boolean };
 export type ListedGuest = { author: string; name: string; online: boolean };
 export type Member = { author: string; nick: string; ambiguous: boolean; online: boolean; guest: boolean };
@@ -71,6 +77,9 @@ export type Room = { name: string; kind: RoomKind; peers: number; sync: SyncStat
 export type RoomKind = "public" | "private" | "direct";
 export type RoomState = "open" | "restarted" | "paused" | "failed" | "left";
 export type State = { me: string; guest: boolean; hosts: boolean; typing_off: boolean; rooms: Room[] };
+export type Span = { text: string; styles: SpanStyle[] };
+export type SpanStyle = "strike" | "bold" | "italic" | "code" | "link";
+export type State = { me: string; guest: boolean; hosts: boolean; rooms: Room[] };
 export type Statistics = { by_gossip: number; by_anti_entropy: number; restarts: number };
 export type SyncState = "alone" | "comparing" | { catching_up: { held: number; of: number } } | "in_sync";
 export type Waiting = { room: string; author: string; label: string | null; moved: string | null; id: string | null; namesake: string | null };

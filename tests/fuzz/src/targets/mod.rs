@@ -5,6 +5,7 @@ mod bundle;
 mod file;
 mod frame;
 mod line;
+mod markup;
 mod mdns;
 mod members;
 mod message;
@@ -24,6 +25,7 @@ const TARGETS: [(&str, Target); 13] = [
     ("file", file::run),
     ("frame", frame::run),
     ("line", line::run),
+    ("markup", markup::run),
     ("mdns", mdns::run),
     ("members", members::run),
     ("message", message::run),

@@ -1,6 +1,7 @@
 // The input: a text, a reply or an edit. Each room has its own draft.
 
-import { byId, h } from "../dom.js";
+import { isConnected } from "../connection.js";
+import { attempt, byId, h } from "../dom.js";
 
 /** @import { Remembered } from "../dom.js" */
 /** @import { Input, Line } from "../types.js" */
@@ -17,6 +18,9 @@ export function hasSecret(text) {
   return /~[a-z0-9]{16}|([_`^\p{Pd}]|(?=[a-z]{0,31}[2-7]))[a-z2-7]{32}/iu.test(unwrapped);
 }
 
+/** The keyboard is probably on the screen. Its Enter is the only way to a new line, and is easily hit by mistake. */
+const touchScreen = matchMedia("(pointer: coarse)");
+
 export class Composer {
   #input = /** @type {HTMLTextAreaElement} */ (byId("text"));
   #remembered;
@@ -25,6 +29,8 @@ export class Composer {
   #secrets = new Map();
   /** @type {{kind: "reply" | "edit", line: Line} | null} */
   #context = null;
+  /** @type {import("./completion.js").Completion | undefined} */
+  #completion;
 
   /**
    * @param {Remembered} remembered
@@ -32,18 +38,23 @@ export class Composer {
    */
   constructor(remembered, actions) {
     this.#remembered = remembered;
-    this.#input.addEventListener("input", () => this.#changed());
+    this.#input.addEventListener("input", () => (this.#changed(), void attempt(() => this.#complete())));
     this.#input.addEventListener("keydown", (event) => {
       // Safari ends the composition before its Enter arrives, and marks that key only by this code.
       if (event.isComposing || event.keyCode === 229) return;
       const last = event.key === "ArrowUp" && !this.#input.value && actions.lastOwn();
-      if (event.key === "Enter" && !event.shiftKey) this.#submit(actions.send);
+      const sends = event.ctrlKey || event.metaKey || !(event.shiftKey || touchScreen.matches);
+      if (this.#completion?.press(event)) event.stopPropagation();
+      else if (event.key === "Enter" && sends) this.#submit(actions.send);
       else if (event.key === "Escape") this.#endContext();
       else if (last) this.begin("edit", last);
       else return;
       event.preventDefault();
     });
     byId("composer").addEventListener("submit", (event) => (event.preventDefault(), this.#submit(actions.send)));
+    // The input keeps the focus, and a phone its keyboard.
+    byId("send").addEventListener("mousedown", (event) => event.preventDefault());
+    byId("insert-emoji").addEventListener("click", () => void attempt(() => this.#insertEmoji()));
     byId("end-context").addEventListener("click", () => this.#endContext());
   }
 
@@ -98,6 +109,23 @@ export class Composer {
     this.#remembered.set(`draft ${room}`, this.#secrets.has(room) ? "" : text);
   }
 
+  async #complete() {
+    // A browser may not try a module again that it has failed to load.
+    if (!this.#completion && !(/[@＠:/]/.test(this.#input.value) && isConnected())) return;
+    const { Completion } = await import("./completion.js");
+    this.#completion ??= new Completion(this.#input);
+    await this.#completion.update(this.#room, !this.#context);
+  }
+
+  async #insertEmoji() {
+    const { pickEmoji } = await import("./picker.js");
+    await pickEmoji(this.#room, "Insert an emoji", (emoji) => {
+      this.#input.setRangeText(emoji, this.#input.selectionStart, this.#input.selectionEnd, "end");
+      this.#input.focus();
+      this.#changed();
+    });
+  }
+
   #endContext() {
     const wasEdit = this.#context?.kind === "edit";
     this.#context = null;
@@ -107,6 +135,7 @@ export class Composer {
   /** @param {string} text */
   #set(text) {
     this.#input.value = text;
+    this.#completion?.close();
     byId("context").hidden = !this.#context;
     this.#changed();
   }

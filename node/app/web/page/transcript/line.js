@@ -61,7 +61,7 @@ export function renderLine(line, reader) {
       h(
         "div",
         { class: line.action ? "text action" : "text", dir: "auto" },
-        ...markup(text),
+        ...markup(text, line.markup),
         line.edited && h("small", {}, " (edited)"),
       ),
     file && renderFile(file, key, reader),

@@ -1,5 +1,6 @@
 // The reactions under a line.
 
+import { isConnected } from "../connection.js";
 import { button, h } from "../dom.js";
 
 /** @import { Line } from "../types.js" */
@@ -13,9 +14,20 @@ export function toggleReaction(line, emoji, reader) {
 
 /** @type {(line: Line, reader: Reader) => HTMLElement} */
 export function renderReactions(line, reader) {
-  const reaction = (/** @type {Line["reactions"][0]} */ { emoji, authors }) =>
-    button(`${emoji} ${authors.length}`, () => toggleReaction(line, emoji, reader), {
+  const reaction = (/** @type {Line["reactions"][0]} */ { emoji, authors }) => {
+    const name = async () => {
+      element.title = (await (await import("./reactors.js")).namesOf(authors, reader)).join(", ");
+    };
+    // Without a connection there is no tooltip. The button behind the reactions would say why.
+    const addTooltip = () => void (isConnected() && name().catch(() => element.removeAttribute("title")));
+    const element = button(`${emoji} ${authors.length}`, () => toggleReaction(line, emoji, reader), {
       "aria-pressed": String(authors.includes(reader.me)),
+      mouseenter: addTooltip,
+      focus: addTooltip,
     });
-  return h("div", { class: "reactions buttons" }, ...line.reactions.map(reaction));
+    return element;
+  };
+  const showAll = async () => (await import("./reactors.js")).showReactors(line, reader);
+  const who = button("Who?", showAll, { class: "who", "aria-label": "Who reacted" });
+  return h("div", { class: "reactions buttons" }, ...line.reactions.map(reaction), who);
 }

@@ -1,0 +1,202 @@
+//! The styles within one line.
+//!
+//! A marker counts only at the edge of a word, and only with a partner on the same line. That keeps names, sums, paths, patterns
+//! and faces as they are.
+
+use distchat_node::{is_unspaced, links};
+
+use super::{Block, SpanStyle};
+
+/// The markers and their styles. Two underscores are none, because of `__init__`.
+const MARKERS: [(&str, &[SpanStyle]); 6] = [
+    ("*", &[SpanStyle::Bold]),
+    ("**", &[SpanStyle::Bold]),
+    ("***", &[SpanStyle::Bold, SpanStyle::Italic]),
+    ("_", &[SpanStyle::Italic]),
+    ("~", &[SpanStyle::Strike]),
+    ("~~", &[SpanStyle::Strike]),
+];
+const SIGNS: [char; 3] = ['*', '_', '~'];
+
+enum Token<'a> {
+    /// Text, which may be code or a link.
+    Text(&'a str, Option<SpanStyle>),
+    /// A run of one sign that has no partner, or none yet.
+    Run(&'a str),
+    Open(&'static [SpanStyle]),
+    Close,
+}
+
+/// Appends the spans of a line.
+pub(super) fn push_line(block: &mut Block, line: &str) {
+    let mut tokens = tokens(line);
+    pair(&mut tokens);
+    let mut open: Vec<&[SpanStyle]> = Vec::new();
+    for token in tokens {
+        let (text, innermost) = match token {
+            Token::Text(text, style) => (text, style),
+            Token::Run(text) => (text, None),
+            Token::Open(styles) => {
+                open.push(styles);
+                continue;
+            }
+            Token::Close => {
+                open.pop();
+                continue;
+            }
+        };
+        let styles = [SpanStyle::Strike, SpanStyle::Bold, SpanStyle::Italic].into_iter();
+        block.push(text, styles.filter(|style| open.iter().any(|it| it.contains(style))).chain(innermost).collect());
+    }
+}
+
+fn tokens(line: &str) -> Vec<Token<'_>> {
+    let (mut tokens, mut links) = (Vec::new(), links(line).into_iter().peekable());
+    // For one and for two backticks, whether the rest of the line is known to close none.
+    let mut is_unclosed = [false; 2];
+    let mut at = 0;
+    while let Some((before, rest)) = line.split_at_checked(at)
+        && let Some(first) = rest.chars().next()
+    {
+        while links.next_if(|link| link.start < at).is_some() {}
+        let start = |length: usize| rest.get(..length).unwrap_or(rest);
+        let run = || start(rest.len() - rest.trim_start_matches(first).len());
+        let (token, length) = if let Some(link) = links.next_if(|link| link.start == at) {
+            (Token::Text(start(link.len()), Some(SpanStyle::Link)), link.len())
+        } else if SIGNS.contains(&first) {
+            (Token::Run(run()), run().len())
+        } else if first == '`' {
+            let ticks = run();
+            // Some type a backtick for an apostrophe.
+            let is_free = !before.ends_with(is_in_word);
+            let code = is_unclosed.get_mut(ticks.len() - 1).filter(|known| is_free && !**known).and_then(|known| {
+                let code = code(rest.get(ticks.len()..)?, ticks.len());
+                *known = code.is_none();
+                code
+            });
+            code.map_or((Token::Text(ticks, None), ticks.len()), |code| {
+                (Token::Text(code, Some(SpanStyle::Code)), code.len() + 2 * ticks.len())
+            })
+        } else {
+            let text = start(links.peek().map_or(rest.len(), |link| link.start - at));
+            let length = text.find(|c| c == '`' || SIGNS.contains(&c)).unwrap_or(text.len());
+            (Token::Text(start(length), None), length)
+        };
+        tokens.push(token);
+        at += length;
+    }
+    tokens
+}
+
+/// Returns the text up to the next run of so many backticks that closes code.
+fn code(text: &str, ticks: usize) -> Option<&str> {
+    let mut rest = text;
+    loop {
+        let run = rest.get(rest.find('`')?..)?;
+        rest = run.trim_start_matches('`');
+        let code = text.get(..text.len() - run.len())?;
+        // In "`this' and `that'", the second backtick opens a quotation.
+        let opens = code.ends_with(char::is_whitespace) && rest.starts_with(|c: char| !c.is_whitespace());
+        if run.len() - rest.len() == ticks && !opens {
+            return Some(code);
+        }
+    }
+}
+
+/// Turns the runs that have a partner into [`Token::Open`] and [`Token::Close`]. Pairs never cross.
+fn pair(tokens: &mut [Token<'_>]) {
+    // The places of the runs that may open a pair: at most one of each marker.
+    let mut open: Vec<(usize, &str)> = Vec::new();
+    // The places of the last tokens with a word and with a blank.
+    let (mut word, mut blank) = (0, 0);
+    for at in 0..tokens.len() {
+        let run = match tokens[at] {
+            Token::Run(run) => run,
+            Token::Text(text, style) => {
+                word = if style.is_some() || text.contains(is_content) { at } else { word };
+                blank = if text.contains(char::is_whitespace) { at } else { blank };
+                continue;
+            }
+            Token::Open(_) | Token::Close => continue,
+        };
+        let styles = MARKERS.iter().find(|(marker, _)| *marker == run).map(|(_, styles)| *styles);
+        let around = Around::new(tokens, at);
+        let partner = open.iter().position(|(start, marker)| *marker == run && *start < word);
+        // `_ana_: hi` is for somebody of that name.
+        let is_address = run == "_" && at == 2 && blank == 0 && ":,".contains(around.after);
+        match (styles.filter(|_| !is_address), partner) {
+            (Some(styles), Some(partner)) if around.closes() => {
+                (tokens[open[partner].0], tokens[at]) = (Token::Open(styles), Token::Close);
+                open.truncate(partner);
+            }
+            (Some(_), _) if around.opens(run) => {
+                open.retain(|(_, marker)| *marker != run);
+                open.push((at, run));
+            }
+            // The same sign again within the word, as in `_private_name_`.
+            _ => open.retain(|(start, marker)| *start < blank || marker.get(..1) != run.get(..1)),
+        }
+    }
+}
+
+/// The characters beside a run, without the runs next to it. The line's ends count as blanks, code and links as letters.
+struct Around {
+    before: char,
+    after: char,
+    second_after: char,
+    /// Whether the word before is a command's option, as in `find -name *log*`.
+    follows_option: bool,
+}
+
+impl Around {
+    fn new(tokens: &[Token<'_>], at: usize) -> Self {
+        // Beyond as many runs as there are signs, it is an ornament.
+        fn nearest<'a, 't: 'a>(mut tokens: impl Iterator<Item = &'a Token<'t>>) -> &'t str {
+            for _ in SIGNS {
+                match tokens.next() {
+                    None => return " ",
+                    Some(Token::Text(text, None)) => return text,
+                    Some(Token::Text(..)) => return "a",
+                    Some(_) => {}
+                }
+            }
+            "/"
+        }
+        let before = nearest(tokens.iter().take(at).rev());
+        let option = before.strip_suffix(' ').and_then(|before| before.rsplit(' ').next()?.strip_prefix('-'));
+        let follows_option = option.is_some_and(|name| name.contains(char::is_alphabetic));
+        let before = before.chars().next_back().unwrap_or(' ');
+        let mut after = nearest(tokens.iter().skip(at + 1)).chars();
+        Self { before, after: after.next().unwrap_or(' '), second_after: after.next().unwrap_or(' '), follows_option }
+    }
+
+    fn opens(&self, run: &str) -> bool {
+        let Self { before, after, .. } = *self;
+        // A pattern for a shell stands in ASCII quotes. Between Chinese letters, one star multiplies and one tilde is a tone.
+        let is_free = before.is_whitespace()
+            || "([".contains(before)
+            || !before.is_ascii() && !before.is_alphanumeric()
+            || is_unspaced(before) && run.len() > 1;
+        is_free && !self.follows_option && (is_content(after) || "\"'([@#$".contains(after))
+    }
+
+    fn closes(&self) -> bool {
+        let Self { before, after, second_after, .. } = *self;
+        // The dot of `*name*.txt` ends no sentence.
+        let is_free = after.is_whitespace()
+            || ".,:;!?)]\"".contains(after) && !is_in_word(second_after)
+            || "'-".contains(after) && second_after.is_alphabetic()
+            || !after.is_ascii() && !is_in_word(after);
+        is_free && (is_content(before) || ".,:;!?)]\"'%+#$".contains(before))
+    }
+}
+
+/// Whether this is a letter, a digit, an emoji or the like.
+fn is_content(c: char) -> bool {
+    c.is_ascii_alphanumeric() || !c.is_ascii() && !c.is_whitespace()
+}
+
+/// Whether this is a letter or digit of a script that puts spaces between words.
+fn is_in_word(c: char) -> bool {
+    c.is_alphanumeric() && !is_unspaced(c)
+}

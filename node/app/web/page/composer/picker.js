@@ -1,0 +1,106 @@
+// Choosing an emoji: by its group, or by its name.
+
+import { openDialog } from "../dialogs.js";
+import { Remembered, attempt, button, h } from "../dom.js";
+import { emojiIn, findEmoji } from "./vocabulary.js";
+
+/** @import { EmojiGroup } from "../types.js" */
+
+const USUAL = ["👍", "👎", "❤️", "😂", "🎉", "🙏", "👀", "🤔", "😮", "😢", "✅", "🔥"];
+const MAX_RECENT = 24;
+const MAX_FOUND = 200;
+/** An emoji that was typed or pasted. It may have a skin tone, which those of the table lack. */
+const TYPED = /^[\p{Extended_Pictographic}\p{Regional_Indicator}]\P{ASCII}{0,11}$/u;
+
+const settings = new Remembered("settings");
+
+const recent = () => [...new Set([...settings.get("emoji").split(" ").filter(Boolean), ...USUAL])].slice(0, MAX_RECENT);
+
+/**
+ * Makes a container's buttons one stop of the Tab key, within which the arrow keys move.
+ * @type {(container: HTMLElement, buttons: HTMLElement[]) => void}
+ */
+function fillGrid(container, buttons) {
+  buttons.forEach((each, at) => (each.tabIndex = at === 0 ? 0 : -1));
+  container.replaceChildren(...buttons);
+  container.scrollTop = 0;
+  container.onkeydown = (event) => {
+    const columns = buttons.filter((each) => each.offsetTop === buttons[0]?.offsetTop).length;
+    const step = { ArrowLeft: -1, ArrowRight: 1, ArrowUp: -columns, ArrowDown: columns }[event.key];
+    if (!step) return;
+    event.preventDefault();
+    const from = /** @type {HTMLElement} */ (event.target);
+    const to = buttons[buttons.indexOf(from) + step];
+    if (!to) return;
+    buttons.forEach((each) => (each.tabIndex = each === to ? 0 : -1));
+    to.focus();
+  };
+}
+
+/** @type {(room: string, title: string, picked: (emoji: string) => void) => Promise<void>} */
+export async function pickEmoji(room, title, picked) {
+  /** @type {EmojiGroup[]} */
+  let groups = [];
+  /** @type {Map<string, string>} */
+  let titles = new Map();
+  /** @type {EmojiGroup | undefined} Without one, the recent emoji are shown. */
+  let chosen;
+  const pick = (/** @type {string} */ emoji) => {
+    settings.set("emoji", [emoji, ...recent()].join(" "));
+    close();
+    picked(emoji);
+  };
+  const show = () => {
+    const query = search.value.trim();
+    const found = () =>
+      TYPED.test(query)
+        ? [query]
+        : findEmoji(groups, query)
+            .map(({ emoji: [emoji] }) => emoji)
+            .slice(0, MAX_FOUND);
+    const shown = query ? found() : (chosen?.emoji.map(([emoji]) => emoji) ?? recent());
+    heading.textContent = query ? `${shown.length || "None"} found` : (chosen?.title ?? "Recent");
+    for (const tab of tabs.children)
+      tab.setAttribute("aria-pressed", String(tab.getAttribute("title") === heading.textContent));
+    fillGrid(
+      grid,
+      shown.map((emoji) => button(emoji, () => pick(emoji), { title: titles.get(emoji) })),
+    );
+  };
+  const keydown = (/** @type {Event} */ event) => {
+    const { key, isComposing, keyCode } = /** @type {KeyboardEvent} */ (event);
+    if (isComposing || keyCode === 229) return;
+    if (key === "ArrowDown") grid.querySelector("button")?.focus();
+    else if (key === "Enter" && search.value.trim()) grid.querySelector("button")?.click();
+    else return;
+    event.preventDefault();
+  };
+  // A phone's keyboard would cover the emoji.
+  const autofocus = !matchMedia("(pointer: coarse)").matches;
+  const search = h("input", {
+    placeholder: "Search",
+    "aria-label": "Search emoji",
+    autocomplete: "off",
+    autofocus,
+    input: show,
+    keydown,
+  });
+  const tabs = h("div", { class: "groups", role: "toolbar", "aria-label": "Groups" });
+  const heading = h("small", { role: "status" });
+  const grid = h("div", { class: "emoji", role: "group", "aria-label": "Emoji" });
+  const { close } = openDialog(title, h("div", { id: "emoji-picker", class: "stack" }, search, tabs, heading, grid));
+  show();
+  await attempt(async () => {
+    groups = await emojiIn(room);
+    titles = new Map(
+      groups.flatMap(({ emoji }) => emoji.map(([emoji, description, [name]]) => [emoji, `${description} :${name}:`])),
+    );
+    /** @type {(sign: string, title: string, group?: EmojiGroup) => HTMLElement} */
+    const tab = (sign, title, group) =>
+      button(sign, () => (([chosen, search.value] = [group, ""]), show()), { title, "aria-label": title });
+    fillGrid(tabs, [tab("🕘", "Recent"), ...groups.map((group) => tab(group.emoji[0]?.[0] ?? "", group.title, group))]);
+    const hadFocus = grid.contains(document.activeElement);
+    show();
+    if (hadFocus) grid.querySelector("button")?.focus();
+  });
+}

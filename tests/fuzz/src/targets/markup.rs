@@ -1,0 +1,18 @@
+//! The markup of a message's text.
+
+use crate::markup::{MAX_PARTS, SpanStyle, parse};
+
+/// Only markers may be left out, and only `http` and `https` may become links.
+pub(super) fn run(bytes: &[u8]) {
+    let text = String::from_utf8_lossy(bytes);
+    let Some(blocks) = parse(&text) else { return };
+    let spans = || blocks.iter().flat_map(|block| &block.spans);
+    assert!(blocks.len() + spans().count() <= MAX_PARTS);
+    let texts = blocks.iter().flat_map(|block| [&block.label].into_iter().chain(block.spans.iter().map(|it| &it.text)));
+    let kept: String = texts.map(String::as_str).collect();
+    let is_marker = |c: char| "*_~`>-• \n\t".contains(c);
+    assert_eq!(kept.replace(is_marker, ""), text.replace(is_marker, ""));
+    for link in spans().filter(|span| span.styles.contains(&SpanStyle::Link)).map(|span| span.text.to_lowercase()) {
+        assert!(link.starts_with("http://") || link.starts_with("https://"), "{link}");
+    }
+}
