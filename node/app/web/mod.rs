@@ -69,6 +69,7 @@ struct Web {
     phones: Phones,
     roster: Roster,
     solitude: Mutex<Solitude>,
+    uploads: files::Uploads,
 }
 
 impl Web {
@@ -98,7 +99,8 @@ impl Server {
         let (owner, moved) = ports::bind(&saved, Audience::Owner, address, options.public_url.is_some()).await?;
         let (hosting, phones) = (Hosting::new(&options), Phones::new(options.public_url));
         let (ticket, ends_hosting) = (Some(Credential::new()).into(), hosting.ended.clone().drop_guard());
-        let web = Arc::new(Web { node, saved, ticket, hub: Hub::default(), hosting, phones, roster, solitude });
+        let (hub, uploads) = Default::default();
+        let web = Arc::new(Web { node, saved, ticket, hub, hosting, phones, roster, solitude, uploads });
         if let Some(room) = options.guests {
             web.hosting.begin(&web, room).await?;
         }

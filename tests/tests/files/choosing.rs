@@ -55,7 +55,7 @@ fn line_mode_shares_several_files_and_keeps_captions() {
         ("*.txt", &["a.txt:", "b.txt:"], "2 files"),
         ("*.txt a.txt --exclude b.*", &["a.txt:"], "excluded: b.txt"),
         ("My Pictures/*.JPG day one", &["c.JPG:day one"], "1 file"),
-        ("notes *.txt -- all of it", &["notes:all of it", "a.txt:all of it", "b.txt:all of it"], "3 files"),
+        ("notes *.txt -- all of it", &["notes:all of it", "a.txt:", "b.txt:"], "3 files"),
         ("a.txt notes for Friday", &["a.txt:notes for Friday"], "put -- after the last"),
         ("a.txt -- b.txt", &["a.txt:b.txt"], ""),
         ("a.txt -- see page 2", &["a.txt:-- see page 2"], ""),
@@ -83,11 +83,11 @@ fn chat_lists_several_files_for_confirmation() {
     let ann = sit(wrapped(&launch, &format!("env -C '{}'", here.display())), WIDE);
     enter(&ann, "/share notes *.txt for Friday");
     ann.wait_text("3 files, 15 B: notes, a.txt, b.txt");
-    ann.wait_text("the caption of each: for Friday");
+    ann.wait_text("the caption: for Friday");
     assert_eq!(shared(&launch), [""; 0]);
     answer(&ann, 1, "Esc cancels");
     ann.wait_text("[file] b.txt");
-    assert_eq!(shared(&launch), ["notes:for Friday", "a.txt:for Friday", "b.txt:for Friday"]);
+    assert_eq!(shared(&launch), ["notes:for Friday", "a.txt:", "b.txt:"]);
 }
 
 #[test]
@@ -100,6 +100,14 @@ fn line_mode_stops_a_person_whose_caption_may_be_a_file() {
     enter(&ann, "/share a.txt b.txt --");
     ann.wait_text("shared b.txt");
     assert_eq!(shared(&launch), ["a.txt:", "b.txt:"]);
+}
+
+#[test]
+fn command_gives_the_caption_to_the_first_file() {
+    let ann = Machine::loopback().chat("ann").room("general").options(["--linger", "0"]);
+    let here = tree(&ann, "here", &FILES);
+    run(&ann, &["share", "general", text(&here.join("a.txt")), text(&here.join("b.txt")), "--caption", "both"]);
+    assert_eq!(shared(&ann), ["a.txt:both", "b.txt:"]);
 }
 
 #[test]

@@ -6,6 +6,7 @@ mod calls;
 mod chat;
 mod guests;
 mod moderation;
+mod media;
 mod photos;
 mod reading;
 mod proxy;

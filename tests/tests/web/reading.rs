@@ -4,6 +4,7 @@ use distchat_tests::{Machine, skip};
 use serde_json::json;
 
 use super::*;
+use crate::common::ask_until;
 
 /// Puts the tab into the background, or brings it back. A headless browser has no such thing by itself.
 fn set_hidden(browser: &mut Browser, is_hidden: bool) {
@@ -38,6 +39,12 @@ fn wait_unseen_counted(browser: &mut Browser) -> u64 {
     count.as_u64().unwrap()
 }
 
+/// Waits until Ann's node has a text.
+fn wait_stored(machine: &Machine, text: &str) {
+    let terminal = machine.chat("ann").room("general").start();
+    ask_until(&terminal, "/history", "history", |history| history.to_string().contains(text));
+}
+
 fn wait_title(browser: &mut Browser, start: &str) {
     browser.run(&format!("await page.waitForFunction(() => document.title.startsWith('{start}'))"));
 }
@@ -63,6 +70,7 @@ fn room_opens_at_the_first_unread_and_only_what_was_seen_is_read() {
     assert_accessible(&mut ann);
     ann.run("await page.reload()");
     wait_first_unread(&mut ann, &format!("new {}", 62 - unseen));
+    assert!(wait_unseen_counted(&mut ann) < unseen);
     ann.run("await click('Newest messages ↓')");
     wait_title(&mut ann, "general");
 
@@ -83,7 +91,7 @@ fn room_opens_at_the_first_unread_and_only_what_was_seen_is_read() {
         await page.locator('#offline').waitFor()",
     );
     say("missed", 61);
-    machine.chat("ann").room("general").start().wait_text("missed 61");
+    wait_stored(&machine, "missed 61");
     ann.run("page.isCut = false");
     wait_first_unread(&mut ann, "missed 1");
     assert!(wait_unseen_counted(&mut ann) >= 20);
@@ -127,7 +135,7 @@ fn guest_in_the_background_gets_a_count_a_sound_and_a_highlight() {
 
     cem.run("await page.goto('about:blank')");
     (1..=61).for_each(|number| bob.say(&format!("new {number}")));
-    machine.chat("ann").room("general").start().wait_text("new 61");
+    wait_stored(&machine, "new 61");
     cem.run(&format!(
         "await page.goto({}); await page.getByText('Turn the sound on').waitFor()",
         js(&server.guest_url)

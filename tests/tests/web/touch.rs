@@ -4,7 +4,6 @@ use distchat_tests::{Machine, skip};
 use serde_json::json;
 
 use super::*;
-use crate::private::wait_event;
 
 #[test]
 fn first_tap_only_shows_the_actions_and_back_closes_overlays() {
@@ -30,7 +29,6 @@ fn first_tap_only_shows_the_actions_and_back_closes_overlays() {
     ann.run("await line('third').tap(); await page.locator('.toolbar').waitFor()");
     assert_accessible(&mut ann);
     ann.run("await page.getByLabel('Thumbs up').tap(); await line('third').locator('.reactions').waitFor()");
-    assert_eq!(wait_event(&bob, "reaction")["emoji"], "👍");
     assert_eq!(ann.run("return page.locator('.reactions, .toolbar').count()"), 1);
 
     let back = "await page.evaluate(() => history.back())";

@@ -72,7 +72,7 @@ impl Plan {
             let size = ByteSize(sources.iter().map(|source| source.content_size).sum());
             let names = some(sources.iter().map(|source| source.name.clone()).collect(), LISTED);
             warnings.lines.push(format!("{}, {size}: {names}", count(sources.len() as u64, "file")));
-            warnings.lines.extend((!caption.is_empty()).then(|| format!("the caption of each: {caption}")));
+            warnings.lines.extend((!caption.is_empty()).then(|| format!("the caption: {caption}")));
         }
         warnings.look_into(&sources)?;
         warnings.lines.extend(notes.notices());

@@ -206,14 +206,15 @@ impl Job {
     }
 
     async fn send(&self, plan: Plan, reports: &mut Vec<Report>) -> Result<(), Problem> {
-        let caption = plan.caption.clone();
+        // Only the first file has it.
+        let mut caption = plan.caption.clone();
         for source in self.read_disk(move || plan.sources()).await? {
             if let Some(size) = source.size.filter(|size| *size >= LARGE) {
                 let text = format!("reading {} ({}); /cancel stops that", source.name, ByteSize(size));
                 // The receiver lives as long as this job.
                 let _ = self.news.send(Report::Notice(text)).await;
             }
-            let file = share::share(&self.room, source, caption.clone(), &self.stop, |_| {}).await?;
+            let file = share::share(&self.room, source, std::mem::take(&mut caption), &self.stop, |_| {}).await?;
             reports.push(Report::File(FileReport::Shared { room: self.room.name().clone(), file }.into()));
         }
         Ok(())

@@ -2,27 +2,47 @@
 
 import { call } from "../connection.js";
 import { button, byteSize, h } from "../dom.js";
+import { kindOf, renderPicture, renderPlayer, whenSeen } from "./media.js";
 
+/** @import { Problem } from "../connection.js" */
+/** @import { Child } from "../dom.js" */
 /** @import { File } from "../types.js" */
 /** @import { Reader } from "../transcript/line.js" */
 
-const IMAGES = ["image/png", "image/jpeg", "image/gif", "image/webp"];
-/** A larger image is only offered for download. */
+/** A larger image is only offered for download. A guest may have as much fetched. */
 const MAX_INLINE = 25_000_000;
+/** @type {Set<string>} The photos that were fetched unasked. Once only, or those on a screen could evict each other for ever. */
+const tried = new Set();
+
+/** @type {(element: Element, room: string, key: string) => void} */
+function fetchWhenSeen(element, room, key) {
+  whenSeen(element, () => {
+    if (tried.has(key)) return;
+    tried.add(key);
+    // After a refusal, as by the quota, the button stays, and tells the reason.
+    call("fetch", { room, key }).catch((/** @type {Problem} */ { code }) => {
+      if (!["disconnected", "rate-limit", "not-accepted"].includes(code)) return;
+      tried.delete(key);
+      fetchWhenSeen(element, room, key);
+    });
+  });
+}
 
 /** @type {(file: File, key: string, reader: Reader) => HTMLElement} */
 export function renderFile({ name, size, type, status }, key, { room, isGuest }) {
   const href = `file?${new URLSearchParams({ room, key })}`;
-  const card = (/** @type {import("../dom.js").Child[]} */ ...more) =>
-    h("div", { class: "card file" }, h("div", {}, h("bdi", {}, name), " ", h("small", {}, byteSize(size))), ...more);
+  const label = () => h("div", {}, h("bdi", {}, name), " ", h("small", {}, byteSize(size)));
+  const card = (/** @type {Child[]} */ ...more) => h("div", { class: "card file" }, label(), ...more);
   const cancel = !isGuest && button("Cancel", () => call("cancel-fetch", { room, key }));
+  const kind = kindOf(name, type);
+  const isPicture = kind === "image" && size <= MAX_INLINE;
   switch (status.state) {
     case "held": {
-      const download = card(h("a", { href, download: true }, "Download"));
-      if (!IMAGES.includes(type) || size > MAX_INLINE) return download;
-      const image = h("img", { src: href, alt: name, loading: "lazy", error: () => picture.replaceWith(download) });
-      const picture = h("a", { href, target: "_blank", class: "picture" }, image);
-      return picture;
+      const link = () => h("a", { href, download: true }, "Download");
+      if (isPicture) return renderPicture(href, name, () => card(link()));
+      if (kind !== "audio" && kind !== "video") return card(link());
+      const fallback = () => card(h("small", {}, "This browser cannot play it."), link());
+      return renderPlayer({ kind, href, name, size }, h("div", { class: "between" }, label(), link()), fallback);
     }
     case "fetching": {
       const pace = status.rate
@@ -46,14 +66,10 @@ export function renderFile({ name, size, type, status }, key, { room, isGuest })
     default: {
       const why =
         status.state === "failed" && status.code !== "cancelled" && h("small", { class: "error" }, status.message);
-      return card(
-        why,
-        h(
-          "div",
-          {},
-          button("Fetch", () => call("fetch", { room, key })),
-        ),
-      );
+      const fetch = button("Fetch", () => call("fetch", { room, key }));
+      const element = card(why, h("div", {}, fetch));
+      if (isPicture && status.state === "remote") fetchWhenSeen(element, room, key);
+      return element;
     }
   }
 }

@@ -42,8 +42,9 @@ export class Selection {
 
   /** Moves the toolbar to the line's new element, if it was drawn again. */
   refresh() {
-    const { row, tap } = this.#current ?? {};
-    if (!row || row.element.isConnected) return;
+    const { row, toolbar, tap } = this.#current ?? {};
+    if (!row || toolbar?.isConnected) return;
+    this.#current = undefined;
     this.#select(
       this.#rows().find((each) => each.line.key === row.line.key),
       tap,

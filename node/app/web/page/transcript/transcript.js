@@ -4,6 +4,7 @@
 
 import { call, tryLater } from "../connection.js";
 import { byId, isAttended, timeFormat } from "../dom.js";
+import { redrawAroundMedia } from "../files/media.js";
 import { Folding } from "./folding.js";
 import { renderLine } from "./line.js";
 import { Selection } from "./selection.js";
@@ -242,15 +243,22 @@ export class Transcript {
     const zone = new Date().getTimezoneOffset();
     const old = new Map(zone === this.#zone ? this.#rows.map((row) => [row.line.key, row]) : []);
     this.#zone = zone;
-    const rows = lines.slice(start, start + MAX_ROWS).map((line) => {
-      const known = old.get(line.key);
-      const json = known?.line === line ? known.json : JSON.stringify(line);
-      return known?.json === json ? known : { line, json, element: renderLine(line, this.#reader) };
-    });
-    viewport.keepPlace(() => this.#replace(rows, unread ?? this.#firstNew));
-    const stop = rows.find((row) => row.line.key === unread);
+    const draw = (/** @type {Line} */ line) => this.#draw(line, old.get(line.key));
+    viewport.keepPlace(() => this.#replace(lines.slice(start, start + MAX_ROWS).map(draw), unread ?? this.#firstNew));
+    const stop = this.#rows.find((row) => row.line.key === unread);
     if (stop) viewport.show(stop.element, this.#hasEnd);
     this.#showWayBack();
+  }
+
+  /** @type {(line: Line, known: Row | undefined) => Row} */
+  #draw(line, known) {
+    const json = known?.line === line ? known.json : JSON.stringify(line);
+    if (known?.json === json) return known;
+    const element = renderLine(line, this.#reader);
+    if (!known || !redrawAroundMedia(known.element, element)) return { line, json, element };
+    this.#folding.restore(Object.assign(known, { line, json }));
+    this.#folding.measure(known);
+    return known;
   }
 
   /** @param {Line[]} lines */

@@ -1,24 +1,31 @@
-//! Uploads and downloads. A browser shows only raster images, as their own first bytes prove; all else it saves.
+//! Uploads and downloads.
 
+mod download;
+
+use std::collections::VecDeque;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use axum::body::Body;
 use axum::extract::{Query, State};
 use axum::http::{HeaderMap, StatusCode, header};
-use axum::response::{IntoResponse, Response};
-use distchat_node::{FileError, FileState, RoomName};
-use futures::{StreamExt, stream};
+use distchat_node::{AuthorId, FileError, RoomName};
+use futures::StreamExt;
 use serde::Deserialize;
+use tokio::sync::OnceCell;
 
+pub(super) use self::download::download;
 use super::access::{Site, User};
 use super::guests::MAX_UPLOAD;
-use super::lines::HexKey;
+use super::lock;
 use crate::client::files::{blocking, secrets};
 use crate::client::rpc::{Bytes, Problem, Room, UPLOAD_PART};
 use crate::photo::PositionFilter;
 
 /// After how long without a byte an upload is given up.
 const PATIENCE: Duration = Duration::from_secs(60);
+/// How many tokens of uploads are kept.
+const REMEMBERED: usize = 4096;
 
 #[derive(Deserialize)]
 pub(super) struct Offered {
@@ -29,18 +36,33 @@ pub(super) struct Offered {
     /// Whether a JPEG loses its GPS position. That of a guest always does.
     #[serde(default)]
     remove_position: bool,
+    /// A random number. An upload that is repeated with it, because the answer was lost, is shared once.
+    token: Option<u64>,
 }
 
-#[derive(Deserialize)]
-pub(super) struct Wanted {
-    room: RoomName,
-    key: HexKey,
+/// The newest uploads by author and token. A cell is set once its file is shared.
+#[derive(Default)]
+pub(super) struct Uploads(Mutex<VecDeque<(UploadId, Arc<OnceCell<()>>)>>);
+
+type UploadId = (AuthorId, u64);
+
+impl Uploads {
+    fn cell(&self, id: UploadId) -> Arc<OnceCell<()>> {
+        let mut uploads = lock(&self.0);
+        if let Some((_, cell)) = uploads.iter().find(|(each, _)| *each == id) {
+            return Arc::clone(cell);
+        }
+        let cell = Arc::<OnceCell<()>>::default();
+        uploads.truncate(REMEMBERED - 1);
+        uploads.push_front((id, Arc::clone(&cell)));
+        cell
+    }
 }
 
 pub(super) async fn upload(
     State(site): State<Site>,
     user: User,
-    Query(Offered { room, name, caption, remove_position }): Query<Offered>,
+    Query(Offered { room, name, caption, remove_position, token }): Query<Offered>,
     headers: HeaderMap,
     body: Body,
 ) -> Result<StatusCode, Problem> {
@@ -57,6 +79,7 @@ pub(super) async fn upload(
         let (profile, name) = (site.web.node.directory().map(ToOwned::to_owned), name.clone());
         blocking(move || secrets::check_upload(profile.as_deref(), &name, size)).await?;
     }
+    let shared = token.map(|token| site.web.uploads.cell((user.author(&site.web), token))).unwrap_or_default();
     // A task of its own ends the upload even if the browser goes away.
     let sharing = tokio::spawn(async move {
         let upload = room.begin_upload(name, caption, size).await?;
@@ -66,7 +89,13 @@ pub(super) async fn upload(
             room.client().drop_upload(upload).await?;
             return received.and(Err(FileError::Cancelled.into()));
         }
-        room.client().share_upload(upload, user.guest_id()).await.map(drop)
+        let mut is_repeat = true;
+        let share = || {
+            is_repeat = false;
+            Box::pin(async { room.client().share_upload(upload, user.guest_id()).await.map(drop) })
+        };
+        shared.get_or_try_init(share).await?;
+        if is_repeat { room.client().drop_upload(upload).await } else { Ok(()) }
     });
     sharing.await.map_err(|error| Problem::new("crashed", error.to_string()))?.map(|()| StatusCode::NO_CONTENT)
 }
@@ -100,43 +129,4 @@ async fn receive(
         }
     }
     Ok(())
-}
-
-pub(super) async fn download(
-    State(site): State<Site>,
-    user: User,
-    Query(Wanted { room, key }): Query<Wanted>,
-) -> Result<Response, Problem> {
-    let room = user.room(&site.web, &room)?;
-    let status = room.files_among(vec![key.0]).await?.pop().ok_or(FileError::Unknown)?;
-    if status.state != FileState::Held {
-        return Err(FileError::NotHeld.into());
-    }
-    let first = room.read_file(key.0, 0).await?.0;
-    let (media_type, how) =
-        raster_type(&first).map_or(("application/octet-stream", "attachment"), |image| (image, "inline"));
-    let name: String = status.file.name.bytes().map(|byte| format!("%{byte:02X}")).collect();
-    let headers = [
-        (header::CONTENT_TYPE, media_type.to_owned()),
-        (header::CONTENT_LENGTH, status.file.size.to_string()),
-        (header::CONTENT_DISPOSITION, format!("{how}; filename*=UTF-8''{name}")),
-        (header::CONTENT_SECURITY_POLICY, "sandbox; default-src 'none'; style-src 'unsafe-inline'".to_owned()),
-        (header::CACHE_CONTROL, "private, max-age=600".to_owned()),
-    ];
-    let rest = stream::try_unfold((room, first.len() as u64), move |(room, done)| async move {
-        let bytes = room.read_file(key.0, done).await?.0;
-        let done = done + bytes.len() as u64;
-        Ok::<_, Problem>((!bytes.is_empty()).then_some((bytes, (room, done))))
-    });
-    Ok((headers, Body::from_stream(stream::iter([Ok(first)]).chain(rest))).into_response())
-}
-
-fn raster_type(start: &[u8]) -> Option<&'static str> {
-    match start {
-        [0x89, b'P', b'N', b'G', ..] => Some("image/png"),
-        [0xff, 0xd8, 0xff, ..] => Some("image/jpeg"),
-        [b'G', b'I', b'F', b'8', ..] => Some("image/gif"),
-        [b'R', b'I', b'F', b'F', _, _, _, _, b'W', b'E', b'B', b'P', ..] => Some("image/webp"),
-        _ => None,
-    }
 }

@@ -1,0 +1,153 @@
+// The preview before sharing, because a file is easily dropped or pasted by mistake.
+
+import { openDialog } from "../dialogs.js";
+import { attempt, button, byteSize, h, toast } from "../dom.js";
+import { kindOf } from "./media.js";
+import { audienceWarning, upload } from "./send.js";
+
+/** @import { Reader } from "../transcript/line.js" */
+
+/** The program refuses more. Checked here, too, because a browser hides an answer that comes before the upload ends. */
+const MAX_OF_GUEST = 25_000_000;
+
+/** @type {Preview | undefined} */
+let current;
+
+/** @type {(file: File, closed: AbortSignal) => HTMLElement} */
+function renderThumbnail(file, closed) {
+  const extension = h("span", {}, /\.(\w{1,4})$/.exec(file.name)?.[1]?.toUpperCase() ?? "FILE");
+  const thumbnail = h("div", { class: "thumbnail", "aria-hidden": "true" }, extension);
+  const kind = kindOf(file.name, file.type);
+  if (kind !== "image" && kind !== "video") return thumbnail;
+  const [src, error] = [URL.createObjectURL(file), () => thumbnail.replaceChildren(extension)];
+  closed.addEventListener("abort", () => URL.revokeObjectURL(src));
+  thumbnail.replaceChildren(
+    kind === "image"
+      ? h("img", { loading: "lazy", src, alt: "", error })
+      : h("video", { preload: "metadata", src, tabindex: -1, error }),
+  );
+  return thumbnail;
+}
+
+/** @type {(a: File, b: File) => boolean} */
+const isSame = (a, b) => a.name === b.name && a.size === b.size && a.lastModified === b.lastModified;
+
+class Preview {
+  /** @type {Map<File, HTMLElement>} What has yet to be shared. */
+  #files = new Map();
+  #list = h("ul", { class: "previews" });
+  #caption = h("input", { dir: "auto", autofocus: true, autocomplete: "off" });
+  #removesPosition = h("input", { type: "checkbox", checked: true });
+  #position = h("label", {}, this.#removesPosition, " Remove the GPS position from JPEG photos");
+  #progress = h("progress", { hidden: true, "aria-label": "Upload" });
+  #isSharing = false;
+  #reader;
+  #warning;
+  #dialog;
+
+  /** @param {Reader} reader */
+  constructor(reader) {
+    this.#reader = reader;
+    this.#warning = audienceWarning(reader);
+    // The program does so for a guest in any case.
+    this.#removesPosition.disabled = reader.isGuest;
+    const change = () => (this.add([...(picker.files ?? [])]), (picker.value = ""));
+    const picker = h("input", { type: "file", multiple: true, hidden: true, change });
+    const form = h(
+      "form",
+      { class: "stack", submit: (event) => (event.preventDefault(), void attempt(() => this.#share())) },
+      this.#list,
+      this.#warning.banner,
+      h("label", {}, "Caption", this.#caption),
+      this.#position,
+      this.#progress,
+      h(
+        "div",
+        { class: "buttons" },
+        h("button", { class: "primary" }, "Share"),
+        button("Add files", () => picker.click()),
+        button("Cancel", () => this.#dialog.close()),
+      ),
+      picker,
+    );
+    this.#dialog = openDialog(`Share in ${reader.room}`, form);
+    void attempt(this.#warning.hasNews);
+  }
+
+  get isOpen() {
+    return !this.#dialog.closed.aborted && !!this.#list.closest("dialog[open]");
+  }
+
+  /** @param {File[]} files */
+  add(files) {
+    const large = files.filter((file) => this.#reader.isGuest && file.size > MAX_OF_GUEST);
+    for (const file of files) {
+      if (large.includes(file) || [...this.#files.keys()].some((each) => isSame(each, file))) continue;
+      const item = h(
+        "li",
+        {},
+        renderThumbnail(file, this.#dialog.closed),
+        h("bdi", { title: file.name }, file.name),
+        h("small", {}, byteSize(file.size)),
+        button("×", () => this.#remove(file), { class: "icon", "aria-label": `Remove ${file.name}` }),
+      );
+      this.#files.set(file, item);
+      this.#list.append(item);
+    }
+    this.#changed();
+    const names = large.map((file) => file.name).join(", ");
+    const limit = `guests can share up to ${byteSize(MAX_OF_GUEST)}`;
+    if (names) toast(`${names} ${large.length === 1 ? "is" : "are"} too large: ${limit}.`, true);
+  }
+
+  /** @param {File} file */
+  #remove(file) {
+    const item = this.#files.get(file);
+    if (item?.contains(document.activeElement))
+      (item.nextElementSibling ?? item.previousElementSibling)?.querySelector("button")?.focus();
+    item?.remove();
+    this.#files.delete(file);
+    this.#changed();
+  }
+
+  #changed() {
+    this.#position.hidden = ![...this.#files.keys()].some((file) => file.type === "image/jpeg");
+    if (this.#files.size === 0) this.#dialog.close();
+  }
+
+  async #share() {
+    if (this.#isSharing) return;
+    [this.#isSharing, this.#progress.hidden] = [true, false];
+    try {
+      if (await this.#warning.hasNews()) return;
+      // This loop also sees what is added or removed meanwhile.
+      for (const [file, item] of this.#files) await this.#shareOne(file, item);
+    } finally {
+      [this.#isSharing, this.#progress.hidden] = [false, true];
+    }
+  }
+
+  /** @type {(file: File, item: HTMLElement) => Promise<void>} */
+  async #shareOne(file, item) {
+    const [{ room }, caption] = [this.#reader, this.#caption.value];
+    const query = { room, caption, remove_position: String(this.#removesPosition.checked) };
+    [item.className, this.#caption.readOnly] = ["sharing", true];
+    try {
+      await upload(file, query, this.#progress, this.#dialog.closed);
+    } finally {
+      [item.className, this.#caption.readOnly] = ["", false];
+    }
+    // Only the first file has the caption.
+    this.#caption.value = "";
+    this.#remove(file);
+  }
+}
+
+/**
+ * Opens the preview with these files, or adds them to the open one.
+ * @type {(reader: Reader, files: File[]) => void}
+ */
+export function offer(reader, files) {
+  if (!current?.isOpen) current = new Preview(reader);
+  current.add(files);
+}

@@ -1,0 +1,55 @@
+// Uploading a file, once.
+
+import { h, sleep } from "../dom.js";
+import { movesOf } from "../panels/alerts.js";
+
+/** @import { Reader } from "../transcript/line.js" */
+
+/** How often an upload is repeated that the program has put off. A guest may post once a second. */
+const RETRIES = 10;
+/** @type {WeakMap<File, string>} With the same token, the program shares a file only once. */
+const tokens = new WeakMap();
+
+/** @type {(file: File, query: Record<string, string>, progress: HTMLProgressElement, signal: AbortSignal) => Promise<XMLHttpRequest>} */
+function post(file, query, progress, signal) {
+  // Unlike `fetch`, this reports the progress of an upload.
+  const request = new XMLHttpRequest();
+  return new Promise((resolve, reject) => {
+    const cancelled = () => reject(new Error(`The upload of ${file.name} was cancelled.`));
+    if (signal.aborted) return cancelled();
+    request.upload.onprogress = ({ loaded, total }) => (progress.value = loaded / total);
+    request.onabort = cancelled;
+    request.onerror = () =>
+      reject(new Error(`The upload of ${file.name} has failed: the connection has ended, or it was refused.`));
+    request.onload = () => resolve(request);
+    signal.addEventListener("abort", () => request.abort());
+    request.open("POST", `file?${new URLSearchParams(query)}`);
+    request.send(file);
+  });
+}
+
+/** @type {(file: File, query: Record<string, string>, progress: HTMLProgressElement, signal: AbortSignal) => Promise<void>} */
+export async function upload(file, query, progress, signal) {
+  const token = tokens.get(file) ?? String(crypto.getRandomValues(new BigUint64Array(1))[0]);
+  tokens.set(file, token);
+  for (let retries = RETRIES; ; retries--) {
+    const { status, responseText } = await post(file, { ...query, name: file.name, token }, progress, signal);
+    if (status < 300) return;
+    if (status !== 429 || retries === 0) throw new Error(`${file.name} was not shared: ${responseText}`);
+    await sleep(1000);
+  }
+}
+
+/**
+ * Returns a banner for what has changed about who reads a room. `hasNews` updates it, and says whether the user has yet to see it.
+ * @type {(reader: Reader) => {banner: HTMLElement, hasNews: () => Promise<boolean>}}
+ */
+export function audienceWarning({ room, kind }) {
+  const banner = h("p", { class: "banner", role: "alert", hidden: true });
+  const hasNews = async () => {
+    const [before, text] = [banner.textContent, kind !== "public" ? await movesOf(room) : ""];
+    [banner.textContent, banner.hidden] = [text, !text];
+    return text !== "" && text !== before;
+  };
+  return { banner, hasNews };
+}

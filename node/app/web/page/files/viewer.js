@@ -1,0 +1,68 @@
+// The image viewer. It goes through the pictures that the transcript has loaded.
+
+import { openDialog } from "../dialogs.js";
+import { button, byId, h } from "../dom.js";
+
+/** How far a finger must move to turn to another picture, in pixels. */
+const SWIPE = 50;
+
+/** @type {(element: HTMLElement, turn: (step: number) => void) => void} */
+function onSwipe(element, turn) {
+  /** @type {Touch | undefined} */
+  let start;
+  /** @param {TouchEvent} event */
+  const begin = ({ touches }) => {
+    // Two fingers zoom, and then one moves the picture.
+    start = touches.length === 1 && (window.visualViewport?.scale ?? 1) < 1.05 ? touches[0] : undefined;
+  };
+  element.addEventListener("touchstart", begin, { passive: true });
+  element.addEventListener("touchend", ({ changedTouches }) => {
+    const end = changedTouches[0];
+    if (!start || !end) return;
+    const [across, down] = [end.clientX - start.clientX, end.clientY - start.clientY];
+    if (Math.abs(across) > Math.max(SWIPE, Math.abs(down))) turn(across < 0 ? 1 : -1);
+  });
+}
+
+/** @param {HTMLImageElement} first */
+export function view(first) {
+  const pictures = /** @type {HTMLImageElement[]} */ ([...byId("log").querySelectorAll(".picture img")]);
+  let at = pictures.indexOf(first);
+  if (at < 0) return;
+  const stage = h("div", { class: "stage", tabindex: -1, autofocus: true });
+  const place = h("small", { role: "status" });
+  const [original, download] = [h("a", { target: "_blank" }, "Full size"), h("a", { download: true }, "Download")];
+  const previous = button("‹", () => turn(-1), { class: "icon", "aria-label": "Previous image" });
+  const next = button("›", () => turn(1), { class: "icon", "aria-label": "Next image" });
+  const steps = h("div", { class: "between", hidden: pictures.length === 1 }, previous, place, next);
+  const { closed } = openDialog(first.alt, stage, h("div", { class: "between" }, original, steps, download));
+
+  /** @param {number} step */
+  function turn(step) {
+    const picture = pictures[at + step];
+    if (!picture) return;
+    at += step;
+    const error = () => image.replaceWith(h("p", { class: "dim" }, "This image cannot be shown."));
+    const image = h("img", { src: picture.src, alt: picture.alt, error });
+    stage.replaceChildren(image);
+    original.href = download.href = picture.src;
+    byId("dialog-title").textContent = picture.alt;
+    place.textContent = `${at + 1} of ${pictures.length}`;
+    // A disabled button would lose the focus.
+    previous.setAttribute("aria-disabled", String(at === 0));
+    next.setAttribute("aria-disabled", String(at === pictures.length - 1));
+  }
+
+  /** @param {KeyboardEvent} event */
+  const press = (event) => {
+    const step = { ArrowLeft: -1, ArrowRight: 1, Home: -at, End: pictures.length - 1 - at }[event.key];
+    if (step === undefined || event.altKey || event.metaKey) return;
+    event.preventDefault();
+    turn(step);
+  };
+  document.addEventListener("keydown", press, { signal: closed });
+  onSwipe(stage, turn);
+  byId("dialog").classList.add("viewer");
+  closed.addEventListener("abort", () => byId("dialog").classList.remove("viewer"));
+  turn(0);
+}
