@@ -5,17 +5,17 @@ mod browsers;
 mod calls;
 mod chat;
 mod guests;
-mod moderation;
 mod media;
+mod moderation;
 mod photos;
-mod reading;
-mod proxy;
-mod serving;
 mod presence;
+mod proxy;
+mod reading;
+mod serving;
 mod state;
+mod text;
 mod touch;
 mod welcome;
-mod text;
 
 use std::{
     fs,

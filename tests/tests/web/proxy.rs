@@ -176,6 +176,14 @@ fn terminal_shows_a_code_that_expires() {
 }
 
 #[test]
+fn public_url_beside_guests_is_theirs_and_does_not_expose_the_owner() {
+    let options = ["--port", "0", "--guests", "general", "--guest-listen", "127.0.0.1:0", OWN[0], OWN[1]];
+    let server = Server::start(Machine::loopback().chat("ann"), &options);
+    assert!(server.guest_url.starts_with("https://chat.example.org/?code="), "{}", server.guest_url);
+    assert_eq!(request(parts(&server.url).0, "GET /", &["Host: chat.example.org"]).0, 403);
+}
+
+#[test]
 fn unsuitable_public_url_is_refused() {
     for (url, words) in [
         ("http://chat.example.org", "begin with https://"),

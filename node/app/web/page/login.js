@@ -16,7 +16,14 @@ function show(title, ...children) {
 
 /** @type {(why: string) => void} */
 export function showRefusal(why) {
-  show(["DistributedChat"], h("p", { role: "alert" }, why.replace(/^./, (first) => first.toUpperCase())));
+  show(
+    ["DistributedChat"],
+    h(
+      "p",
+      { role: "alert" },
+      why.replace(/^./, (first) => first.toUpperCase()),
+    ),
+  );
   // Without the program, the module cannot be loaded, and would be of no use.
   if (location.protocol === "https:" || matchMedia("(display-mode: standalone)").matches)
     import("./install/sign-in.js").then(
@@ -47,8 +54,10 @@ function join(code, { room, host }) {
       send.disabled = false;
     };
     const warning =
-      "You join through the host's computer. The host can read and forge what you write. " +
-      "The connection is not encrypted, so others on this network can read it.";
+      "You join through the host's computer. The host can read and forge what you write." +
+      (location.protocol === "https:"
+        ? ""
+        : " The connection is not encrypted, so others on this network can read it.");
     show(
       ["Join ", h("bdi", {}, room)],
       host !== null && h("p", {}, h("bdi", {}, host), " invites you to this chat as a guest."),

@@ -19,6 +19,7 @@ const onClick = (id, action) => byId(id).addEventListener("click", () => void at
 function begin(state) {
   document.body.classList.toggle("is-guest", state.guest);
   [byId("app").hidden, byId("guest-note").hidden] = [false, !state.guest];
+  byId("unencrypted").hidden = location.protocol === "https:";
   const chat = new Chat(state);
   const account = () => import("./panels/account.js");
   onClick("add-room", async () => (await import("./panels/join.js")).showJoin(chat.room, chat.command));

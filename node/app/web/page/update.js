@@ -17,7 +17,8 @@ function isStored(text) {
 /** Drafts outlive a reload. An edit, a reply's target, an invitation and whatever is in a dialog do not. */
 function wouldLoseInput() {
   const fields = /** @type {NodeListOf<HTMLInputElement>} */ (document.querySelectorAll("#text, input:focus"));
-  const isBusy = document.querySelector("dialog[open]") || !byId("context").hidden || byId("pending").hasChildNodes();
+  const isBusy =
+    document.querySelector("dialog[open], #recorder") || !byId("context").hidden || byId("pending").hasChildNodes();
   return isBusy || [...fields].some(({ value }) => value && !isStored(value));
 }
 

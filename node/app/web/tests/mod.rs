@@ -43,7 +43,10 @@ fn guests_have_only_these_operations_and_each_names_a_room() {
     let all = declared(rpc::TABLES).into_iter().chain(declared(calls::TABLES));
     let for_guests: Vec<_> = all.filter(|(_, access, _)| *access == PageAccess::Guests).collect();
     let verbs: Vec<_> = for_guests.iter().map(|(verb, ..)| *verb).collect();
-    assert_eq!(verbs, ["lines", "refresh", "fetch", "submit", "about", "search-room", "typing", "commands", "emoji", "post"]);
+    assert_eq!(
+        verbs,
+        ["lines", "refresh", "fetch", "submit", "about", "search-room", "typing", "commands", "emoji", "post"]
+    );
     for (verb, _, signature) in for_guests {
         assert!(signature.replace([' ', '\n'], "").contains("(room:"), "{verb} must act in the room that is checked");
     }

@@ -32,7 +32,7 @@ pub(crate) struct Web {
     #[arg(long, value_name = "PORT")]
     port: Option<u16>,
 
-    /// Serve your own page also to your phone, through the TLS proxy at this https://NAME
+    /// Serve your own page through the TLS proxy at this `https://NAME`; with --guests, serve theirs instead
     #[arg(long, value_name = "URL")]
     public_url: Option<PublicUrl>,
 
@@ -44,7 +44,7 @@ pub(crate) struct Web {
     #[arg(long, value_name = "ADDR")]
     guest_listen: Option<SocketAddr>,
 
-    /// Serve guests through the TLS proxy at this https://NAME, and listen for it on 127.0.0.1
+    /// Serve guests through the TLS proxy at this `https://NAME`, which leaves --public-url for your own page
     #[arg(long, value_name = "URL")]
     guest_public_url: Option<PublicUrl>,
 }
@@ -77,12 +77,13 @@ impl Web {
         // Rooms that are only remembered must not keep the page from starting.
         let failure = outcome.failure.filter(|_| chat.rooms_are_given || state.joined.is_empty());
         failure.map_or(Ok(()), |failure| Err(Failure::unexpected(failure)))?;
+        let (public_url, guest_public_url) = self.public_urls();
         let options = Options {
             port: self.port,
-            public_url: self.public_url.clone(),
+            public_url,
             guests: self.guests.clone(),
             guest_listen: self.guest_listen,
-            guest_public_url: self.guest_public_url.clone(),
+            guest_public_url,
         };
         let server = Box::pin(Server::bind(context.client.clone(), options)).await?;
         self.announce(context, &server).await?;
@@ -101,6 +102,14 @@ impl Web {
         }
     }
 
+    /// Returns the owner's and the guests'. A host who gives only one must not expose their own page by it.
+    fn public_urls(&self) -> (Option<PublicUrl>, Option<PublicUrl>) {
+        match (&self.guests, self.guest_public_url.clone()) {
+            (Some(_), None) => (None, self.public_url.clone()),
+            (_, for_guests) => (self.public_url.clone(), for_guests),
+        }
+    }
+
     /// Prints the URLs, and at most one QR code.
     async fn announce(&self, context: &mut Context, server: &Server) -> Result<(), Failure> {
         for notice in server.notices() {
@@ -111,12 +120,12 @@ impl Web {
         let phone_url = if guest_url.is_none() { server.phone_url() } else { None };
         let urls = Report::Web { url: server.url(), guest_url: guest_url.clone(), phone_url: phone_url.clone() };
         context.mention(&urls).await?;
-        if let Some(url) = self.public_url.as_ref().filter(|_| guest_url.is_some()) {
-            let hint = "sign in there with Phone on the page; a proxy for guests takes --guest-public-url";
-            context.notice(format!("{url} is your own page, not the guests': {hint}")).await?;
+        let (public_url, guest_public_url) = self.public_urls();
+        if let Some(url) = public_url.filter(|_| guest_url.is_some()) {
+            context.notice(format!("{url} is your own page: sign in there with Phone on the page")).await?;
         }
         let (url, caption) = match (guest_url, phone_url) {
-            (Some(url), _) if self.guest_public_url.is_some() => (url, "guests scan this".to_owned()),
+            (Some(url), _) if guest_public_url.is_some() => (url, "guests scan this".to_owned()),
             (Some(url), _) => (url, "guests scan this; their traffic is not encrypted on the network".to_owned()),
             (None, Some(url)) => {
                 (url, format!("whoever scans this first is signed in as you; it works for {CODE_MINUTES} minutes"))

@@ -63,8 +63,9 @@ function offer(status, current) {
 function askToDelete({ author, name }) {
   /** @type {(removes: boolean) => Promise<void>} */
   const perform = async (removes) => {
-    await call("delete-guest-lines", { author });
+    // First, or what the guest posts meanwhile would stay.
     if (removes) await call("remove-guest", { author });
+    await call("delete-guest-lines", { author });
     showGuests();
     toast("The messages are deleted.");
   };
