@@ -68,11 +68,12 @@ function checkStyles(path) {
   const { css } = data;
   walk(parse(readFileSync(path, "utf8"), { positions: true, parseCustomProperty: true }), function (node) {
     const [place, { name, type }] = [`${relative(page, path)}:${node.loc?.start.line}`, node];
-    if (type === "Declaration") {
-      const isPrefixed = this.block?.children.some((each) => each.property === `-webkit-${node.property}`);
-      check(place, node.property, css.properties[node.property], isPrefixed ? ["-webkit-"] : []);
-    } else if (type === "Identifier" && this.declaration) {
-      check(place, `${this.declaration.property}: ${name}`, css.properties[this.declaration.property]?.[name]);
+    const { property } = type === "Declaration" ? node : (this.declaration ?? {});
+    const prefixes = this.block?.children.some((each) => each.property === `-webkit-${property}`) ? ["-webkit-"] : [];
+    if (type === "Declaration") check(place, property, css.properties[property], prefixes);
+    else if (type === "Identifier" && property) {
+      // MDN repeats a property's prefix as the age of its values.
+      if (!prefixes.length) check(place, `${property}: ${name}`, css.properties[property]?.[name]);
     } else if (type === "Function") check(place, `${name}()`, find(css.types, name));
     else if (type === "Dimension") check(place, node.unit, css.types.length[node.unit]);
     else if (type === "Atrule") check(place, `@${name}`, css["at-rules"][name]);

@@ -314,7 +314,7 @@ mod tests {
     fn all_named_emoji_stay_whole() {
         let scotland = "🏴\u{e0067}\u{e0062}\u{e0073}\u{e0063}\u{e0074}\u{e007f}";
         let newer = [scotland, "🙂\u{200d}↔\u{fe0f}", "⛓\u{fe0f}\u{200d}💥", "🏃🏽\u{200d}♀\u{fe0f}\u{200d}➡\u{fe0f}"];
-        for emoji in gh_emoji::all().map(|(_, emoji)| emoji).chain(newer) {
+        for emoji in emojis::iter().map(emojis::Emoji::as_str).chain(newer) {
             assert_eq!(visible(emoji), emoji);
         }
         assert_eq!(visible("🏴\u{e0067}\u{e0062}"), "🏴\\u{e0067}\\u{e0062}");

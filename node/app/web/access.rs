@@ -1,5 +1,6 @@
 //! Who makes a request, and whether it comes from this page.
 
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
@@ -82,8 +83,11 @@ impl Site {
     }
 
     pub(super) fn logged_in(&self, secret: &Credential) -> Response {
-        let cookie =
-            format!("{}={}; Max-Age=31536000; Path=/; HttpOnly; SameSite=Strict", self.cookie_name(), secret.expose());
+        // A guest keeps one for each room.
+        let room = self.web.guests().filter(|_| self.audience == Audience::Guests).map(|guests| guests.room.clone());
+        let suffix = room.map(|room| format!("-{:x}", BuildHasherDefault::<DefaultHasher>::new().hash_one(room)));
+        let name = self.cookie_name() + &suffix.unwrap_or_default();
+        let cookie = format!("{name}={}; Max-Age=31536000; Path=/; HttpOnly; SameSite=Strict", secret.expose());
         (StatusCode::NO_CONTENT, [(header::SET_COOKIE, cookie)]).into_response()
     }
 }
@@ -136,11 +140,12 @@ impl FromRequestParts<Site> for User {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, site: &Site) -> Result<Self, Problem> {
-        let name = site.cookie_name() + "=";
+        let name = site.cookie_name();
         // Other programs on this host set cookies, too, and theirs may hold any bytes.
         let headers = parts.headers.get_all(header::COOKIE).into_iter();
         let cookies = headers.flat_map(|header| header.as_bytes().split(|byte| *byte == b';'));
-        let own = cookies.filter_map(|cookie| str::from_utf8(cookie).ok()?.trim().strip_prefix(&name));
+        let own = cookies
+            .filter_map(|cookie| Some(str::from_utf8(cookie).ok()?.trim().strip_prefix(&name)?.split_once('=')?.1));
         let bearer = text(&parts.headers, header::AUTHORIZATION).and_then(|value| value.strip_prefix("Bearer "));
         let (web, is_direct) = (&site.web, parts.extensions.get() == Some(&Route::Direct));
         let user = own.chain(bearer).find_map(|secret| match site.audience {

@@ -107,9 +107,14 @@ pub(super) static ASSETS: LazyLock<Assets> = LazyLock::new(|| {
     }
     // Without preloads, each level of imports waits for the one before.
     let preload = |name: &String| format!(r#"<link rel="modulepreload" href="{{assets}}/{name}">"#);
-    let preloads: String = imported_by("main.js").iter().map(preload).collect();
-    let index =
-        text_of("index.html").replace("{preloads}", &preloads).replace("{assets}", &format!("assets/{version}"));
+    let first = imported_by("main.js");
+    let preloads: String = first.iter().map(preload).collect();
+    let is_lazy = |name: &&str| name.ends_with(".js") && *name != "main.js" && !first.iter().any(|each| each == name);
+    let lazy: Vec<&str> = contents.keys().copied().filter(is_lazy).collect();
+    let index = text_of("index.html")
+        .replace("{preloads}", &preloads)
+        .replace("{lazy}", &lazy.join(" "))
+        .replace("{assets}", &format!("assets/{version}"));
     contents.insert("index.html", index.into());
     let asset = |plain: Vec<u8>| Asset { gzip: compress(&plain).map(Bytes::from), plain: plain.into() };
     Assets { version, by_name: contents.into_iter().map(|(name, plain)| (name, asset(plain))).collect() }

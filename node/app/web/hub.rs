@@ -149,6 +149,13 @@ pub(super) async fn run(web: &Web, mut events: Events) {
                     rooms.extend(web.node.rooms().into_iter().map(|info| (info.name, vec![Change::Reload])));
                 }
                 Notification::Gone => web.hub.notice("the node has stopped; waiting for another"),
+                Notification::Update(Update::Event(Event::Room { room, state: RoomState::Left, .. })) => {
+                    if web.guests().is_some_and(|guests| guests.room == room) {
+                        web.hosting.end().await;
+                        web.hub.notice(&format!("guests can no longer enter {room}, because you have left it"));
+                    }
+                    web.hub.push(Audience::Owner, &Push::Left { room });
+                }
                 Notification::Update(update) => forward(&web.hub, update),
             }
         }
@@ -195,9 +202,6 @@ fn forward(hub: &Hub, update: Update) {
     }
     match Report::of(update) {
         Some(Report::Private(_) | Report::Home(_)) => hub.push(Audience::Owner, &Push::Inbox),
-        Some(Report::Event(Event::Room { room, state: RoomState::Left, .. })) => {
-            hub.push(Audience::Owner, &Push::Left { room })
-        }
         Some(Report::Event(Event::Synced { room, peer_id, fingerprint, .. })) => {
             lock(&hub.synced).insert((peer_id, room), fingerprint);
         }

@@ -63,5 +63,8 @@ struct Join {
 
 async fn join(State(site): State<Site>, Query(Join { code, name }): Query<Join>) -> Result<Response, Problem> {
     let guests = site.web.guests().ok_or_else(access::forbidden)?;
-    Ok(site.logged_in(&Box::pin(guests.join(&site.web, &code, &name)).await?))
+    // A task of its own finishes writing `web.json` even if the browser goes away.
+    let joining =
+        tokio::spawn(async move { Ok(site.logged_in(&Box::pin(guests.join(&site.web, &code, &name)).await?)) });
+    joining.await.map_err(|error| Problem::new("crashed", error.to_string()))?
 }

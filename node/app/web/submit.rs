@@ -3,6 +3,7 @@
 use distchat_node::{AuthorId, Page, Post, PostToken, RoomName};
 use serde::{Deserialize, Serialize};
 
+use super::Web;
 use super::access::forbidden;
 use super::calls::Caller;
 use super::lines::{HexKey, Hit, PAGE, escaped};
@@ -74,11 +75,8 @@ operations! {
             // Before any question, which may name the host's private rooms.
             check_for_guest(read.as_ref().map_err(Problem::clone)?)?;
         }
-        if let (Some(room), Some(partner), None) = (&room, partner, self.user.guest())
-            && !self.web.node.contacts().await?.iter().any(|it| it.room == *room && it.author == partner)
-        {
-            let why = format!("{room} has stopped meaning the key {}: check your text before you send it", partner.short());
-            return Err(Problem::new("rebound", why));
+        if let (Some(room), None) = (&room, self.user.guest()) {
+            check_partner(&self.web, room, partner).await?;
         }
         let (mut command, mut gives_back) = (read, false);
         if let Some(mut asked) = question::about_line(&self.web.node, &line, command.as_ref().ok(), room.as_ref()).await {
@@ -153,6 +151,16 @@ impl Caller {
         }
         Ok(output)
     }
+}
+
+/// Refuses what was meant for one key if the conversation's alias has moved to another.
+pub(super) async fn check_partner(web: &Web, room: &RoomName, partner: Option<AuthorId>) -> Result<(), Problem> {
+    let Some(partner) = partner else { return Ok(()) };
+    if web.node.contacts().await?.iter().any(|it| it.room == *room && it.author == partner) {
+        return Ok(());
+    }
+    let why = format!("{room} has stopped meaning the key {}: check your text before you send it", partner.short());
+    Err(Problem::new("rebound", why))
 }
 
 /// Parses a line. Files have controls of their own on the page.

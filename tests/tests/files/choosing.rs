@@ -103,11 +103,11 @@ fn line_mode_stops_a_person_whose_caption_may_be_a_file() {
 }
 
 #[test]
-fn command_gives_the_caption_to_the_first_file() {
+fn command_gives_the_caption_to_each_file() {
     let ann = Machine::loopback().chat("ann").room("general").options(["--linger", "0"]);
     let here = tree(&ann, "here", &FILES);
     run(&ann, &["share", "general", text(&here.join("a.txt")), text(&here.join("b.txt")), "--caption", "both"]);
-    assert_eq!(shared(&ann), ["a.txt:both", "b.txt:"]);
+    assert_eq!(shared(&ann), ["a.txt:both", "b.txt:both"]);
 }
 
 #[test]

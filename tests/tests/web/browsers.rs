@@ -73,6 +73,22 @@ fn page_has_colours_and_reconnects_like_safari_15() {
 }
 
 #[test]
+fn control_that_is_first_used_without_a_connection_works() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let mut server = Server::on_loopback(machine.chat("ann"));
+    let mut ann = Browser::open(&machine, &server.url, DESKTOP);
+    ann.run(
+        "await page.waitForFunction(() =>
+            lazy.content.split(' ').every((name) => performance.getEntriesByType('resource').some((it) => it.name.endsWith(name))))",
+    );
+    server.process.kill9();
+    ann.run("await page.locator('#offline').waitFor(); await page.click('#rename'); await page.locator('dialog input').waitFor()");
+}
+
+#[test]
 fn assets_are_compressed_and_cached_under_their_version() {
     let server = Server::on_loopback(Machine::loopback().chat("ann"));
     let address = parts(&server.url).0;

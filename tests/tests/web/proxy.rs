@@ -57,8 +57,13 @@ fn nginx_of_the_guide_serves_the_owners_phone_and_guests() {
     };
     let (_nginx, launch) = (Nginx::start(&lan), lan.host(0).chat("ann"));
     let mut server = Server::start(launch.clone(), &[OWN, GUESTS].concat());
-    let args =
-        [format!("--host-resolver-rules=MAP *.example.org {}", lan.address(0)), "--ignore-certificate-errors".into()];
+    // Chromium installs no page whose certificate has an error, even an ignored one.
+    let hash = "openssl pkey -in privkey.pem -pubout -outform der | openssl dgst -sha256 -binary | openssl base64";
+    let hash = Command::new("sh").args(["-c", hash]).current_dir(lan.host(0).directory()).output().unwrap().stdout;
+    let args = [
+        format!("--host-resolver-rules=MAP *.example.org {}", lan.address(0)),
+        format!("--ignore-certificate-errors-spki-list={}", String::from_utf8(hash).unwrap().trim()),
+    ];
     let options = json!({"hasTouch": true, "isMobile": true, "args": args});
     let mut phone = Browser::open_with(lan.host(1), phone_url(&server).as_str().unwrap(), PHONE, &options);
     phone.run("await say('from the phone'); await line('from the phone').waitFor()");
@@ -181,6 +186,20 @@ fn public_url_beside_guests_is_theirs_and_does_not_expose_the_owner() {
     let server = Server::start(Machine::loopback().chat("ann"), &options);
     assert!(server.guest_url.starts_with("https://chat.example.org/?code="), "{}", server.guest_url);
     assert_eq!(request(parts(&server.url).0, "GET /", &["Host: chat.example.org"]).0, 403);
+}
+
+#[test]
+fn letting_guests_in_voids_the_code_in_the_terminal() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let server =
+        Server::start(machine.chat("ann"), &[["--port", "0"], ["--guest-listen", "127.0.0.1:0"], OWN].concat());
+    let mut ann = Browser::open(&machine, &server.url, DESKTOP);
+    ann.run("await click('Guests'); await click('Let guests in'); await page.locator('dialog .qr').waitFor()");
+    let login = format!("POST /login?token={}", parts(phone_url(&server).as_str().unwrap()).1);
+    assert_eq!(request(parts(&server.url).0, &login, &["Host: chat.example.org"]).0, 401);
 }
 
 #[test]

@@ -92,9 +92,10 @@ fn room_opens_at_the_first_unread_and_only_what_was_seen_is_read() {
     );
     say("missed", 61);
     wait_stored(&machine, "missed 61");
-    ann.run("page.isCut = false");
+    ann.run("await say('typed meanwhile')");
+    ann.run("page.isCut = false; await page.locator('#pending p').waitFor({state: 'detached'})");
     wait_first_unread(&mut ann, "missed 1");
-    assert!(wait_unseen_counted(&mut ann) >= 20);
+    ann.run("await page.waitForFunction(() => /^\\([2-4]\\d\\)/.test(document.title))");
 }
 
 #[test]

@@ -142,7 +142,8 @@ fn host_lets_guests_in_from_the_page_until_it_ends_that_or_restarts() {
     let mut server = Server::start(lan.host(0).chat("ann"), &["--room", "<b>hall"]);
     let mut ann = Browser::open(lan.host(0), &server.url, DESKTOP);
     let offered = ann.run(
-        "await say('said before'); await line('said before').waitFor();
+        "await say('/join general'); await page.locator('#room-name').getByText('general').waitFor();
+        await say('said before'); await line('said before').waitFor();
         await say('/private team'); await page.locator('#room-name').getByText('p/team').waitFor();
         await click('Guests'); await page.getByLabel('Public room').selectOption('<b>hall');
         await page.getByText('Guests can read all of <b>hall: every earlier message').waitFor();
@@ -162,6 +163,23 @@ fn host_lets_guests_in_from_the_page_until_it_ends_that_or_restarts() {
     assert!(!is_open());
     ann.run("await click('Let guests in'); await page.getByText(/online$/).waitFor()");
     cem.run("await page.locator('#offline').waitFor({state: 'hidden'})");
+
+    // Cem joins another room in between, and stays the same guest of the first.
+    let switch = |room: &str| {
+        format!(
+            "await click('End guest access'); await page.getByLabel('Public room').selectOption('{room}');
+            await click('Let guests in'); return page.innerText('dialog pre')"
+        )
+    };
+    cem.run(&format!("await page.goto({})", ann.run(&switch("<b>hall"))));
+    join(&mut cem, "Cem");
+    cem.run("await page.goto('about:blank')");
+    cem.run(&format!("await page.goto({}); await line('said before').waitFor()", ann.run(&switch("general"))));
+
+    lan.host(0).chat("ann").room("general").start().ask("/leave", "room");
+    ann.run("await page.getByText('none are let in').waitFor()");
+    assert!(!is_open(), "leaving the room ends the guests' access");
+    ann.run("await click('Let guests in'); await page.locator('dialog .qr').waitFor()");
 
     server.process.kill9();
     server.process.begin_again();

@@ -44,7 +44,7 @@ fn first_tap_only_shows_the_actions_and_back_closes_overlays() {
     ));
     // A tap beside a drawer closes it, and presses nothing. One Back then leaves, as if the drawer had never been open.
     ann.run(
-        "await page.tap('#show-members'); const {x, y} = await page.locator('.reactions button').boundingBox();
+        "await page.tap('#show-members'); const {x, y} = await page.locator('.reactions button').first().boundingBox();
         await page.touchscreen.tap(x + 10, y + 10); await page.locator('#members').waitFor({state: 'hidden'});
         await page.fill('#text', 'last'); await click('Send'); await line('last').waitFor()",
     );

@@ -18,6 +18,7 @@ pub(super) use self::download::download;
 use super::access::{Site, User};
 use super::guests::MAX_UPLOAD;
 use super::lock;
+use super::submit::check_partner;
 use crate::client::files::{blocking, secrets};
 use crate::client::rpc::{Bytes, Problem, Room, UPLOAD_PART};
 use crate::photo::PositionFilter;
@@ -38,6 +39,8 @@ pub(super) struct Offered {
     remove_position: bool,
     /// A random number. An upload that is repeated with it, because the answer was lost, is shared once.
     token: Option<u64>,
+    /// Whom the user has meant by a conversation's alias.
+    partner: Option<AuthorId>,
 }
 
 /// The newest uploads by author and token. A cell is set once its file is shared.
@@ -62,7 +65,7 @@ impl Uploads {
 pub(super) async fn upload(
     State(site): State<Site>,
     user: User,
-    Query(Offered { room, name, caption, remove_position, token }): Query<Offered>,
+    Query(Offered { room, name, caption, remove_position, token, partner }): Query<Offered>,
     headers: HeaderMap,
     body: Body,
 ) -> Result<StatusCode, Problem> {
@@ -76,6 +79,7 @@ pub(super) async fn upload(
         }
         guest.admit_post()?;
     } else {
+        check_partner(&site.web, room.name(), partner).await?;
         let (profile, name) = (site.web.node.directory().map(ToOwned::to_owned), name.clone());
         blocking(move || secrets::check_upload(profile.as_deref(), &name, size)).await?;
     }
@@ -85,7 +89,7 @@ pub(super) async fn upload(
         let upload = room.begin_upload(name, caption, size).await?;
         let filter = (remove_position || user.guest().is_some()).then(PositionFilter::default);
         let received = Box::pin(receive(&room, upload, body, size, filter)).await;
-        if received.is_err() || user.guest().is_some_and(|guest| guest.removed.is_cancelled()) {
+        if received.is_err() || user.dismissal().is_cancelled() {
             room.client().drop_upload(upload).await?;
             return received.and(Err(FileError::Cancelled.into()));
         }

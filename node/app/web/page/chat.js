@@ -2,7 +2,7 @@
 
 import { Composer } from "./composer/composer.js";
 import { Outbox, Partners, submit } from "./composer/outbox.js";
-import { call, tryLater } from "./connection.js";
+import { call, isConnected, tryLater } from "./connection.js";
 import { confirm, openDialog } from "./dialogs.js";
 import { Remembered, attempt, byId, h, isAttended, sleep, toast } from "./dom.js";
 import { notify } from "./notify.js";
@@ -52,7 +52,12 @@ export class Chat {
     this.#tab = new Remembered(state.me, "sessionStorage");
     this.#positions = state.guest ? new GuestPositions(this.#remembered, state.me) : new Positions(this.#remembered);
     this.#composer = new Composer(this.#remembered, {
-      send: (input) => this.#outbox.add(this.room, input),
+      send: (input) => {
+        // Not when it is confirmed: that may follow a reconnection, and would skip what was missed.
+        const isNewLine = "line" in input ? !/^\/(?!\/|me |reply )/.test(input.line) : input.post.do === "reply";
+        if (isNewLine && isConnected()) this.#transcript?.jump(null);
+        this.#outbox.add(this.room, input);
+      },
       lastOwn: () => this.#transcript?.visible.findLast((line) => line.author === state.me && !line.deleted),
     });
     this.#typing = new Typing(state, this.#remembered, this.command);
@@ -108,7 +113,6 @@ export class Chat {
   /** @type {(room: string, input: Input, output: Output) => void} */
   #show(room, input, { posted, entered, left, data, hits, notices }) {
     if (entered || (left && room === this.room)) this.open(entered ?? "");
-    if (posted && room === this.room) this.#transcript?.jump(null);
     const [title = ""] = "line" in input ? input.line.split(" ") : [];
     if (hits.length) showHits(title, hits, (room, key) => this.open(room, key));
     else if (data.length) openDialog(title, h("pre", {}, data.join("\n")), ...notices.map((text) => h("p", {}, text)));
@@ -164,6 +168,7 @@ export class Chat {
     const reader = {
       room,
       kind: this.#info(room)?.kind,
+      partner: this.#partners.authorOf(room),
       me: this.#state.me,
       nick: this.#info(room)?.nick ?? null,
       isGuest: this.#state.guest,
@@ -212,7 +217,7 @@ export class Chat {
     byId("topic").textContent = byId("topic").title = topic ?? "";
     showHint(reader.room, hint, this.command);
     this.#typing.name(members);
-    showMembers(reader, members, (line) => attempt(() => this.command(line)));
+    showMembers(reader, members, (line) => attempt(() => this.command(line, reader.room)));
     if (!reader.isGuest) await this.#showWaiting();
   }
 

@@ -9,6 +9,7 @@ import { offerNotifications } from "./notify.js";
 import { makeDrawer } from "./panels/drawers.js";
 import { search } from "./panels/search.js";
 import { applyTheme, switchTheme } from "./theme.js";
+import { cacheLazyModules } from "./update.js";
 
 /** @import { State } from "./types.js" */
 
@@ -64,6 +65,7 @@ async function main() {
     (isUp) => {
       byId("offline").hidden = isUp;
       if (isUp) chat?.receive(wasUp ? { push: "reload", room: null } : { push: "inbox" });
+      if (isUp) void cacheLazyModules();
       wasUp ||= isUp;
     },
   );

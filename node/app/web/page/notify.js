@@ -27,7 +27,11 @@ export function offerNotifications() {
   window.addEventListener("storage", label);
   label();
   // Safari plays only through a context that has begun at a click or a key.
-  const unlock = () => void (hasSound() && !audio && (audio = new AudioContext()).resume().then(rest));
+  let isUnlocked = false;
+  const unlock = () => {
+    if (hasSound() && !isUnlocked)
+      void (audio ??= new AudioContext()).resume().then(() => ((isUnlocked = true), rest()));
+  };
   for (const type of ["click", "change"]) document.addEventListener(type, unlock, { capture: true });
 }
 

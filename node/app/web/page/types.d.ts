@@ -8,11 +8,10 @@ export interface Operations {
   "cancel-fetch": { takes: { room: string; key: string }; returns: null };
   "commands": { takes: { room?: string | null }; returns: CommandHelp[] };
   "crash": { takes: { room: string }; returns: null };
-  "delete-guest-lines": { takes: { author: string }; returns: null };
-  "end-hosting": { takes: {}; returns: null };
   "delete-guest-line": { takes: { room: string; key: string }; returns: null };
   "delete-guest-lines": { takes: { author: string }; returns: null };
   "emoji": { takes: { room?: string | null }; returns: EmojiGroup[] };
+  "end-hosting": { takes: {}; returns: null };
   "fetch": { takes: { room: string; key: string }; returns: null };
   "guests": { takes: {}; returns: GuestList };
   "hosting": { takes: {}; returns: HostingStatus };
@@ -32,8 +31,8 @@ export interface Operations {
   "renew-code": { takes: {}; returns: null };
   "restart": { takes: { room: string }; returns: null };
   "search": { takes: { words: string }; returns: Found };
-  "sign-out-phones": { takes: {}; returns: null };
   "search-room": { takes: { room: string; words: string }; returns: Hit[] };
+  "sign-out-phones": { takes: {}; returns: null };
   "submit": { takes: { room?: string | null; input: Input; token?: string | null; again?: boolean; answer?: string | null; partner?: string | null }; returns: Output };
   "typing": { takes: { room: string; typing: boolean }; returns: null };
 }
@@ -76,10 +75,9 @@ export type Reactions = { emoji: string; authors: string[] };
 export type Room = { name: string; kind: RoomKind; peers: number; sync: SyncState; state: RoomState; nick: string | null };
 export type RoomKind = "public" | "private" | "direct";
 export type RoomState = "open" | "restarted" | "paused" | "failed" | "left";
-export type State = { me: string; guest: boolean; hosts: boolean; typing_off: boolean; rooms: Room[] };
 export type Span = { text: string; styles: SpanStyle[] };
 export type SpanStyle = "strike" | "bold" | "italic" | "code" | "link";
-export type State = { me: string; guest: boolean; hosts: boolean; rooms: Room[] };
+export type State = { me: string; guest: boolean; hosts: boolean; typing_off: boolean; rooms: Room[] };
 export type Statistics = { by_gossip: number; by_anti_entropy: number; restarts: number };
 export type SyncState = "alone" | "comparing" | { catching_up: { held: number; of: number } } | "in_sync";
 export type Waiting = { room: string; author: string; label: string | null; moved: string | null; id: string | null; namesake: string | null };

@@ -1,4 +1,4 @@
-// Reloads the page when the program has other assets, because the modules that it has not loaded yet are gone.
+// Keeps the modules that the page has not loaded yet within reach: caches them, and reloads when the program has others.
 
 import { Remembered, byId, sleep } from "./dom.js";
 
@@ -18,7 +18,9 @@ function isStored(text) {
 function wouldLoseInput() {
   const fields = /** @type {NodeListOf<HTMLInputElement>} */ (document.querySelectorAll("#text, input:focus"));
   const isBusy =
-    document.querySelector("dialog[open], #recorder") || !byId("context").hidden || byId("pending").hasChildNodes();
+    document.querySelector("dialog[open], #recorder, [data-unsaved]") ||
+    !byId("context").hidden ||
+    byId("pending").hasChildNodes();
   return isBusy || [...fields].some(({ value }) => value && !isStored(value));
 }
 
@@ -36,4 +38,15 @@ export async function followVersion(version) {
     await sleep(1000);
   }
   location.reload();
+}
+
+/** A browser never repeats an import that has failed, so one tap without a connection would disable a control for good. */
+export async function cacheLazyModules() {
+  await sleep(2000);
+  const names = byId("lazy").getAttribute("content")?.split(" ") ?? [];
+  try {
+    for (const name of names) await (await fetch(new URL(name, import.meta.url))).blob();
+  } catch {
+    // The next connection tries again.
+  }
 }

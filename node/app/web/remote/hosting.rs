@@ -71,6 +71,8 @@ impl Hosting {
         if let places @ ..ENOUGH_PLACES = listener::places(Audience::Guests) {
             notices.push(format!("fewer than {places} guests can be connected at once: raise `ulimit -n` for more"));
         }
+        // Its QR code may still be in the terminal, where guests look for theirs.
+        web.phones.void_code();
         let guests = Guests::new(room, listener.address, self.url.clone(), &web.saved);
         *lock(&self.current) = Some((guests.into(), notices));
         let serving = listener.serve(routes::router(web.clone(), Audience::Guests), Audience::Guests);
@@ -79,7 +81,7 @@ impl Hosting {
     }
 
     /// Closes the port and the guests' pages. The code and the guests stay in the profile.
-    async fn end(&self) {
+    pub(in crate::web) async fn end(&self) {
         let mut task = self.listener.lock().await;
         if let Some(task) = task.take() {
             task.abort();

@@ -56,6 +56,10 @@ impl Phones {
         Some(PhoneCode { code, qr: qr_code(&url), url, minutes: CODE_MINUTES })
     }
 
+    pub(super) fn void_code(&self) {
+        *lock(&self.code) = None;
+    }
+
     /// Uses the code up, and returns the phones' secret.
     pub(in crate::web) async fn sign_in(&self, saved: &Saved, code: &str) -> Result<Credential, Problem> {
         let why = "this code is wrong, used up or too old: get a new one under Phone, where you are signed in";
@@ -99,7 +103,7 @@ operations! {
     fn sign_out_phones(&self) {
         let phones = &self.web.phones;
         self.web.saved.change(|saved| saved.phone_token = None).await?;
-        *lock(&phones.code) = None;
+        phones.void_code();
         std::mem::take(&mut *lock(&phones.signed_out)).cancel();
         Ok(())
     }

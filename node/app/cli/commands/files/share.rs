@@ -39,7 +39,7 @@ pub(crate) struct Share {
     #[arg(long = "as", value_name = "NAME")]
     file_name: Option<String>,
 
-    /// A text about the file; of several, the first has it
+    /// A text about the file
     #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
     caption: String,
 
@@ -75,15 +75,13 @@ impl Share {
         for warning in warnings {
             context.notice(warning).await?;
         }
-        let mut caption = self.caption.clone();
         for source in sources {
             let mut bars = Bars::new(&source.name, source.size);
             let show = move |progress| match progress {
                 Progress::Reading(done) => bars.show("reading", Some(done)),
                 _ => bars.show("hashing", None),
             };
-            let file =
-                share::share(&room, source, std::mem::take(&mut caption), &CancellationToken::new(), show).await?;
+            let file = share::share(&room, source, self.caption.clone(), &CancellationToken::new(), show).await?;
             mention(context, FileReport::Shared { room: target.clone(), file: file.clone() }).await?;
             files.push(file);
         }

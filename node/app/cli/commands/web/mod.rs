@@ -124,6 +124,10 @@ impl Web {
         if let Some(url) = public_url.filter(|_| guest_url.is_some()) {
             context.notice(format!("{url} is your own page: sign in there with Phone on the page")).await?;
         }
+        if let (Some(url), None) = (&guest_public_url, &self.guest_public_url) {
+            let remedy = "to keep it for your phone, give theirs as --guest-public-url";
+            context.notice(format!("{url} is the guests', so its proxy must lead to their port; {remedy}")).await?;
+        }
         let (url, caption) = match (guest_url, phone_url) {
             (Some(url), _) if guest_public_url.is_some() => (url, "guests scan this".to_owned()),
             (Some(url), _) => (url, "guests scan this; their traffic is not encrypted on the network".to_owned()),

@@ -25,6 +25,8 @@ export class Composer {
   #input = /** @type {HTMLTextAreaElement} */ (byId("text"));
   #remembered;
   #room = "";
+  /** Whether the input holds a draft that has returned, and was not touched since. */
+  #isRestored = false;
   /** @type {Map<string, string>} The drafts that are not stored. */
   #secrets = new Map();
   /** @type {{kind: "reply" | "edit", line: Line} | null} */
@@ -52,6 +54,8 @@ export class Composer {
       event.preventDefault();
     });
     byId("composer").addEventListener("submit", (event) => (event.preventDefault(), this.#submit(actions.send)));
+    // After an edit the draft returns, which the second half of a double tap must not send.
+    byId("send").addEventListener("click", (event) => event.detail > 1 && this.#isRestored && event.preventDefault());
     // The input keeps the focus, and a phone its keyboard.
     byId("send").addEventListener("mousedown", (event) => event.preventDefault());
     byId("insert-emoji").addEventListener("click", () => void attempt(() => this.#insertEmoji()));
@@ -84,7 +88,7 @@ export class Composer {
    */
   giveBack(room, text) {
     this.#keep(room, [text, this.#draft(room)].filter(Boolean).join("\n"));
-    if (room === this.#room) this.open(room);
+    if (room === this.#room && this.#context?.kind !== "edit") this.open(room);
   }
 
   /**
@@ -106,6 +110,7 @@ export class Composer {
   #keep(room, text) {
     if (hasSecret(text)) this.#secrets.set(room, text);
     else this.#secrets.delete(room);
+    this.#input.toggleAttribute("data-unsaved", this.#secrets.size > 0);
     this.#remembered.set(`draft ${room}`, this.#secrets.has(room) ? "" : text);
   }
 
@@ -130,6 +135,7 @@ export class Composer {
     const wasEdit = this.#context?.kind === "edit";
     this.#context = null;
     this.#set(wasEdit ? this.#draft(this.#room) : this.#input.value);
+    this.#isRestored = wasEdit;
   }
 
   /** @param {string} text */
@@ -142,9 +148,14 @@ export class Composer {
 
   #changed() {
     const text = this.#input.value;
+    this.#isRestored = false;
     if (this.#context?.kind !== "edit") this.#keep(this.#room, text);
+    // If the row shrank while the text is measured, the transcript would scroll.
+    const row = /** @type {HTMLElement} */ (this.#input.parentElement);
+    row.style.minHeight = `${row.offsetHeight}px`;
     this.#input.style.height = "auto";
     if (text) this.#input.style.height = `${this.#input.scrollHeight}px`;
+    row.style.minHeight = "";
   }
 
   /** @param {(input: Input) => void} send */

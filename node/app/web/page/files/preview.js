@@ -3,7 +3,7 @@
 import { openDialog } from "../dialogs.js";
 import { attempt, button, byteSize, h, toast } from "../dom.js";
 import { kindOf } from "./media.js";
-import { audienceWarning, upload } from "./send.js";
+import { audienceWarning, destination, upload } from "./send.js";
 
 /** @import { Reader } from "../transcript/line.js" */
 
@@ -129,8 +129,8 @@ class Preview {
 
   /** @type {(file: File, item: HTMLElement) => Promise<void>} */
   async #shareOne(file, item) {
-    const [{ room }, caption] = [this.#reader, this.#caption.value];
-    const query = { room, caption, remove_position: String(this.#removesPosition.checked) };
+    const caption = this.#caption.value;
+    const query = { ...destination(this.#reader), caption, remove_position: String(this.#removesPosition.checked) };
     [item.className, this.#caption.readOnly] = ["sharing", true];
     try {
       await upload(file, query, this.#progress, this.#dialog.closed);

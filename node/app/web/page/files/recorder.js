@@ -2,7 +2,7 @@
 
 import { attempt, button, byId, h, messageOf, toast } from "../dom.js";
 import { createPlayer, findDuration } from "./media.js";
-import { audienceWarning, upload } from "./send.js";
+import { audienceWarning, destination, upload } from "./send.js";
 
 /** @import { Reader } from "../transcript/line.js" */
 
@@ -41,6 +41,7 @@ class VoiceNote {
   #progress = h("progress", { hidden: true, "aria-label": "Upload" });
   #timer;
   #room;
+  #destination;
   #recorder;
   #warning;
   /** @type {Promise<File>} */
@@ -54,6 +55,7 @@ class VoiceNote {
     const [mimeType, extension = "weba"] = FORMATS.find(([type = ""]) => MediaRecorder.isTypeSupported(type)) ?? [];
     const [name, began] = [nameNow(extension), performance.now()];
     this.#room = reader().room;
+    this.#destination = destination(reader());
     this.#warning = audienceWarning(reader());
     this.#recorder = new MediaRecorder(stream, { mimeType, audioBitsPerSecond: BITS_PER_SECOND });
     /** @type {Blob[]} */
@@ -91,7 +93,7 @@ class VoiceNote {
     const { signal } = this.#ended;
     byId("composer").before(bar);
     signal.addEventListener("abort", () => bar.remove());
-    addEventListener("beforeunload", (event) => event.preventDefault(), { signal });
+    addEventListener("beforeunload", (event) => (event.preventDefault(), (event.returnValue = true)), { signal });
     this.#stopButton.focus();
     void attempt(this.#warning.hasNews);
   }
@@ -113,7 +115,8 @@ class VoiceNote {
     player.addEventListener("loadedmetadata", () => findDuration(player));
     this.#time.replaceWith(player);
     if (document.activeElement === this.#stopButton) player.focus();
-    this.#stopButton.remove();
+    // It stays, or the second tap of a double tap would hit Discard.
+    this.#stopButton.disabled = true;
   }
 
   async #send() {
@@ -123,7 +126,7 @@ class VoiceNote {
     try {
       const file = await this.#file;
       if (file.size === 0 || (await this.#warning.hasNews())) return;
-      await upload(file, { room: this.#room }, this.#progress, this.#ended.signal);
+      await upload(file, this.#destination, this.#progress, this.#ended.signal);
       this.#end();
     } finally {
       this.#progress.hidden = true;

@@ -41,6 +41,12 @@ export async function upload(file, query, progress, signal) {
 }
 
 /**
+ * With the partner, the program refuses a file if the conversation's alias has moved to another key meanwhile.
+ * @type {(reader: Reader) => Record<string, string>}
+ */
+export const destination = ({ room, partner }) => ({ room, ...(partner && { partner }) });
+
+/**
  * Returns a banner for what has changed about who reads a room. `hasNews` updates it, and says whether the user has yet to see it.
  * @type {(reader: Reader) => {banner: HTMLElement, hasNews: () => Promise<boolean>}}
  */

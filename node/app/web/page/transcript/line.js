@@ -12,6 +12,7 @@ import { renderReactions } from "./reactions.js";
  * @typedef {object} Reader
  * @property {string} room
  * @property {import("../types.js").RoomKind | undefined} kind
+ * @property {string | undefined} partner The other author of a conversation.
  * @property {string} me
  * @property {string | null} nick
  * @property {boolean} isGuest

@@ -113,6 +113,8 @@ export class Transcript {
 
   /** Loads what was missed without a connection, and stops at the first of it. */
   resume() {
+    // A room that was opened without a connection has an outdated count.
+    if (this.#target === "newest" && this.#rows.length === 0 && this.#read > FIRST_KEY) this.#target = null;
     if (this.#viewport.isFollowing) this.#target ??= "unread";
     this.reload();
   }
