@@ -7,6 +7,8 @@ use super::rpc::{Client, Problem, Room};
 
 /// How many messages are found at most.
 const FOUND: usize = 200;
+/// Phones make curly ones of those that are typed.
+const QUOTES: [char; 4] = ['"', '“', '”', '„'];
 /// Among how many members [`within`] looks up a name.
 const MEMBERS: usize = 1_000;
 
@@ -15,7 +17,13 @@ pub(crate) async fn run(node: &Client, text: &str) -> Result<Found, Problem> {
     for room in &mut query.rooms {
         *room = node.resolve(room, Vec::new()).await?;
     }
-    node.find(query, FOUND).await
+    let found = node.find(query.clone(), FOUND).await?;
+    match query.author.as_mut().filter(|_| found.hits.is_empty()) {
+        // People call a guest by the name alone.
+        Some(who) => who.push_str(GUEST_MARK),
+        None => return Ok(found),
+    }
+    Ok(node.find(query, FOUND).await.unwrap_or(found))
 }
 
 /// Searches for somebody who may know of this room only. Neither hits nor errors depend on any other.
@@ -43,17 +51,25 @@ pub(crate) async fn within(room: &Room, text: &str) -> Result<Vec<Hit>, Problem>
 /// Whether this is the member's current name, without a guest's mark, or the start of their key.
 fn is_called(member: &Member, who: &str) -> bool {
     let who = who.to_lowercase();
-    member.nick.trim_end_matches(GUEST_MARK).to_lowercase() == who
+    member.nick.trim_end_matches(GUEST_MARK).to_lowercase() == who.trim_end_matches(GUEST_MARK)
         || (who.len() >= 4 && member.author.to_string().starts_with(&who))
 }
 
 fn query(text: &str) -> Result<Query, String> {
     let (mut query, mut words) = (Query::default(), Vec::new());
-    for word in text.split_whitespace() {
+    let mut rest = text.split_whitespace();
+    while let Some(word) = rest.next() {
         let moment = |when| Moment::parse(when).map(|when| Some(when.millis())).map_err(|why| format!("{word}: {why}"));
         match word.split_once(':').filter(|(_, value)| !value.is_empty()) {
             Some(("in", room)) => {
                 query.rooms.push(RoomName::parse_local(room).map_err(|why| format!("{word}: {why}"))?)
+            }
+            Some(("from", who)) if who.starts_with(QUOTES) => {
+                let mut name = who.trim_start_matches(QUOTES).to_owned();
+                while !name.ends_with(QUOTES) {
+                    name = format!("{name} {}", rest.next().ok_or("the name behind from: lacks its closing quote")?);
+                }
+                query.author = Some(name.trim_matches(QUOTES).trim().to_owned());
             }
             Some(("from", who)) => query.author = Some(who.trim_start_matches('@').to_owned()),
             Some(("since", when)) => query.since_ms = moment(when)?,

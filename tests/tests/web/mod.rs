@@ -4,6 +4,7 @@ mod access;
 mod browsers;
 mod calls;
 mod chat;
+mod drafts;
 mod guests;
 mod media;
 mod moderation;

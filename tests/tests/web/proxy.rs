@@ -171,10 +171,9 @@ fn terminal_shows_a_code_that_expires() {
     let clock = Clock::new(machine.directory());
     let launch = machine.chat("ann").plain().set_by(&clock).options(["web", "--no-open", "--port", "0"]).options(OWN);
     let terminal = Terminal::start(launch, (120, 50));
-    let screen = terminal.wait_text("signed in as you");
+    let screen = terminal.wait("the code", |screen| screen.contains("signed in as you") && screen.contains("█▀▀▀▀▀█"));
     let url = |start| (0..50).find_map(|row| Some(screen.row(row).split_once(start)?.1.trim().to_owned())).unwrap();
     let (own, phone) = (url("your page:"), url("for your phone, once:"));
-    assert!(screen.contains("█▀▀▀▀▀█"));
     clock.set("+6m");
     let login = format!("POST /login?token={}", parts(&phone).1);
     assert_eq!(request(parts(&own).0, &login, &["Host: chat.example.org"]).0, 401);

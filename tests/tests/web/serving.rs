@@ -176,8 +176,10 @@ fn host_lets_guests_in_from_the_page_until_it_ends_that_or_restarts() {
     cem.run("await page.goto('about:blank')");
     cem.run(&format!("await page.goto({}); await line('said before').waitFor()", ann.run(&switch("general"))));
 
-    lan.host(0).chat("ann").room("general").start().ask("/leave", "room");
+    let terminal = lan.host(0).chat("ann").room("general").start();
+    terminal.send("/leave");
     ann.run("await page.getByText('none are let in').waitFor()");
+    drop(terminal);
     assert!(!is_open(), "leaving the room ends the guests' access");
     ann.run("await click('Let guests in'); await page.locator('dialog .qr').waitFor()");
 

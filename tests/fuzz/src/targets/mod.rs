@@ -19,7 +19,7 @@ mod store;
 pub type Target = fn(&[u8]);
 
 /// All targets, by the names of their files in `corpus/`.
-const TARGETS: [(&str, Target); 13] = [
+const TARGETS: [(&str, Target); 14] = [
     ("address", address::run),
     ("bundle", bundle::run),
     ("file", file::run),

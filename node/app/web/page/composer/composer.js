@@ -5,6 +5,7 @@ import { attempt, byId, h } from "../dom.js";
 
 /** @import { Remembered } from "../dom.js" */
 /** @import { Input, Line } from "../types.js" */
+/** @typedef {{kind: "reply" | "edit", line: Line}} Context */
 
 /**
  * Whether a text may have an invitation in it. That is a secret, and is not stored.
@@ -29,8 +30,10 @@ export class Composer {
   #isRestored = false;
   /** @type {Map<string, string>} The drafts that are not stored. */
   #secrets = new Map();
-  /** @type {{kind: "reply" | "edit", line: Line} | null} */
+  /** @type {Context | null} */
   #context = null;
+  /** @type {Map<string, {context: Context, text: string}>} The replies and edits that were begun in other rooms. */
+  #parked = new Map();
   /** @type {import("./completion.js").Completion | undefined} */
   #completion;
 
@@ -59,24 +62,39 @@ export class Composer {
     // The input keeps the focus, and a phone its keyboard.
     byId("send").addEventListener("mousedown", (event) => event.preventDefault());
     byId("insert-emoji").addEventListener("click", () => void attempt(() => this.#insertEmoji()));
+    // Another tab has changed or sent this room's draft.
+    window.addEventListener("storage", ({ key, oldValue, newValue }) => {
+      const isShown = key?.endsWith(` draft ${this.#room}`) && !this.#context && this.#input.value === oldValue;
+      if (isShown && newValue === this.#draft(this.#room)) this.#set(newValue);
+    });
     byId("end-context").addEventListener("click", () => this.#endContext());
   }
 
   /** @param {string} room */
   open(room) {
+    if (this.#context) this.#parked.set(this.#room, { context: this.#context, text: this.#input.value });
+    const parked = this.#parked.get(room);
+    this.#parked.delete(room);
     this.#room = room;
-    this.#context = null;
+    this.#setContext(parked?.context ?? null);
     this.#input.placeholder = room ? `Message ${room}` : "/join ROOM opens a room";
-    this.#set(this.#draft(room));
+    this.#set(parked?.context.kind === "edit" ? parked.text : this.#draft(room));
+  }
+
+  /** @param {Context | null} context */
+  #setContext(context) {
+    this.#context = context;
+    if (!context) return;
+    const { kind, line } = context;
+    byId("context-text").replaceChildren(
+      ...(kind === "edit" ? ["Editing"] : ["Replying to ", h("bdi", {}, line.nick), ": ", h("bdi", {}, line.text)]),
+    );
   }
 
   /** @type {(kind: "reply" | "edit", line: Line) => void} */
   begin(kind, line) {
     this.#endContext();
-    this.#context = { kind, line };
-    byId("context-text").replaceChildren(
-      ...(kind === "edit" ? ["Editing"] : ["Replying to ", h("bdi", {}, line.nick), ": ", h("bdi", {}, line.text)]),
-    );
+    this.#setContext({ kind, line });
     this.#set(kind === "edit" ? (line.file?.caption ?? line.text) : this.#input.value);
     this.#input.focus();
   }
@@ -88,7 +106,11 @@ export class Composer {
    */
   giveBack(room, text) {
     this.#keep(room, [text, this.#draft(room)].filter(Boolean).join("\n"));
-    if (room === this.#room && this.#context?.kind !== "edit") this.open(room);
+    // What returns is no part of a reply that was begun since.
+    if (this.#parked.get(room)?.context.kind === "reply" && text) this.#parked.delete(room);
+    if (room !== this.#room || this.#context?.kind === "edit" || !text) return;
+    this.#context = null;
+    this.open(room);
   }
 
   /**
@@ -110,7 +132,7 @@ export class Composer {
   #keep(room, text) {
     if (hasSecret(text)) this.#secrets.set(room, text);
     else this.#secrets.delete(room);
-    this.#input.toggleAttribute("data-unsaved", this.#secrets.size > 0);
+    this.#input.toggleAttribute("data-unsaved", this.#secrets.size + this.#parked.size > 0);
     this.#remembered.set(`draft ${room}`, this.#secrets.has(room) ? "" : text);
   }
 

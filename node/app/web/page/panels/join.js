@@ -10,11 +10,17 @@ import { button, h, sleep, update } from "../dom.js";
 
 const REFRESH_MS = 2000;
 
+/**
+ * Other chats write `#` before a room's name. `/join` takes a name as it is.
+ * @type {(name: string) => string}
+ */
+const withoutHash = (name) => name.replace(/^#(?=.)/, "");
+
 /** @type {(room: string, command: Command) => Promise<void>} */
 export async function showJoin(room, command) {
   const choices = {
     Join: (/** @type {string} */ name) =>
-      command(name.includes("~") || hasSecret(name) ? `/accept ${name}` : `/join ${name}`),
+      command(name.includes("~") || hasSecret(name) ? `/accept ${name}` : `/join ${withoutHash(name)}`),
     "Create as private": (/** @type {string} */ name) => command(`/private ${name}`),
   };
   const note = "Anybody on this network can join a room by its name. A private room needs an invitation.";
