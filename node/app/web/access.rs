@@ -16,7 +16,7 @@ use super::Web;
 use super::assets::ASSETS;
 use super::guests::Guest;
 use super::listener::Local;
-use super::remote::public_url::{PublicUrl, split_port};
+use super::public_url::{PublicUrl, split_port};
 use super::saved::Credential;
 use crate::client::rpc::{Problem, Room};
 

@@ -18,7 +18,7 @@ use tokio_util::sync::CancellationToken;
 use self::roster::Identity;
 use super::calls::Caller;
 use super::lines::escaped;
-use super::remote::public_url::PublicUrl;
+use super::public_url::PublicUrl;
 use super::saved::{Credential, Saved, SavedGuest};
 use super::{Web, lock, qr_code};
 use crate::client::rpc::{Operation, Problem, operations};

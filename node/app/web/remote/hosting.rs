@@ -12,11 +12,11 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 use super::ports;
-use super::public_url::PublicUrl;
 use crate::client::rpc::{Problem, operations};
 use crate::web::access::Audience;
 use crate::web::calls::Caller;
 use crate::web::guests::{Guests, code};
+use crate::web::public_url::PublicUrl;
 use crate::web::{Options, Web, listener, lock, routes};
 
 /// With fewer places, a full room of guests does not fit.

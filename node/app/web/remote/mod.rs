@@ -3,7 +3,6 @@
 pub(super) mod hosting;
 pub(super) mod phones;
 pub(super) mod ports;
-pub(super) mod public_url;
 
 use super::calls::Caller;
 use crate::client::rpc::Operation;

@@ -10,9 +10,9 @@ use std::time::{Duration, SystemTime};
 use serde::Serialize;
 use tokio_util::sync::CancellationToken;
 
-use super::public_url::PublicUrl;
 use crate::client::rpc::{Problem, operations};
 use crate::web::calls::Caller;
+use crate::web::public_url::PublicUrl;
 use crate::web::saved::{Credential, Saved};
 use crate::web::{lock, qr_code};
 

@@ -19,13 +19,13 @@ impl PublicUrl {
     }
 
     /// Whether a `Host` header names this. Proxies often leave the port out.
-    pub(in crate::web) fn is_host(&self, host: &str) -> bool {
+    pub(super) fn is_host(&self, host: &str) -> bool {
         let (name, port) = split_port(host);
         name.eq_ignore_ascii_case(&self.name) && port.is_none_or(|port| port == self.port)
     }
 }
 
-pub(in crate::web) fn split_port(host: &str) -> (&str, Option<u16>) {
+pub(super) fn split_port(host: &str) -> (&str, Option<u16>) {
     host.rsplit_once(':').and_then(|(name, port)| Some((name, Some(port.parse().ok()?)))).unwrap_or((host, None))
 }
 
