@@ -6,7 +6,7 @@ import { createInterface } from "node:readline";
 
 import { chromium } from "playwright-core";
 
-const [executablePath, width, height, options] = process.argv.slice(2);
+const [executablePath, width, height, options = "{}"] = process.argv.slice(2);
 const { args = [], ...contextOptions } = JSON.parse(options);
 const browser = await chromium.launch({
   executablePath,

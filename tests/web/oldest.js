@@ -10,7 +10,11 @@ import ts from "typescript";
 const data = createRequire(import.meta.url)("@mdn/browser-compat-data");
 const OLDEST = { safari: 15.4, safari_ios: 15.4, chrome: 111, chrome_android: 111, firefox: 115 };
 /** What the page uses only where it is there, or what does no harm where it is not. */
-const OPTIONAL = [/^(Notification|Touch|TouchList)\b/, /^(cursor|resize|overflow-anchor|overscroll-behavior)\b/];
+const OPTIONAL = [
+  /^(Notification|Touch|TouchList)\b/,
+  /^(cursor|resize|overflow-anchor|overscroll-behavior)\b/,
+  /^(overflow: clip|:dir)$/,
+];
 
 const page = `${import.meta.dirname}/../../node/app/web/page`;
 const faults = new Set();

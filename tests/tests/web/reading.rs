@@ -178,13 +178,13 @@ fn row_that_grows_by_itself_moves_nothing() {
         return;
     }
     let machine = Machine::loopback();
-    let lines: String = (0..90).map(|number| format!("line {number}\n")).collect();
+    let lines: String = (0..90).map(|number| format!("line {number} {}\n", "word ".repeat(40))).collect();
     assert_eq!(machine.chat("ann").room("general").options(["--linger", "0"]).run(lines.as_bytes()).code, Some(0));
     let server = Server::on_loopback(machine.chat("ann"));
     let mut ann = Browser::open(&machine, &server.url, DESKTOP);
     // Like an image that has loaded: above the screen while reading, and on it while following.
     let moved = ann.run(
-        "await line('line 89').waitFor();
+        "await line('line 89 ').waitFor();
         return page.evaluate(async () => {
             const frames = async () => { for (let count = 0; count < 3; count++) await new Promise(requestAnimationFrame) };
             const moves = async (grown, read) => {

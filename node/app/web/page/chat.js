@@ -9,7 +9,6 @@ import { notify } from "./notify.js";
 import { showAlerts } from "./panels/alerts.js";
 import { showHint } from "./panels/hint.js";
 import { showMembers } from "./panels/members.js";
-import { showHits } from "./panels/search.js";
 import { showInbox, showRooms } from "./panels/sidebar.js";
 import { GuestPositions, Positions } from "./positions.js";
 import { isFor } from "./transcript/line.js";
@@ -114,7 +113,10 @@ export class Chat {
   #show(room, input, { posted, entered, left, data, hits, notices }) {
     if (entered || (left && room === this.room)) this.open(entered ?? "");
     const [title = ""] = "line" in input ? input.line.split(" ") : [];
-    if (hits.length) showHits(title, hits, (room, key) => this.open(room, key));
+    if (hits.length)
+      void attempt(async () =>
+        (await import("./panels/search.js")).showHits(title, hits, (room, key) => this.open(room, key)),
+      );
     else if (data.length) openDialog(title, h("pre", {}, data.join("\n")), ...notices.map((text) => h("p", {}, text)));
     else notices.forEach((text) => toast(text));
     if (!posted && !this.#state.guest) void this.#showWaiting().catch(tryLater);

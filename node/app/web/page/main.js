@@ -7,7 +7,6 @@ import { acceptFiles } from "./files/uploads.js";
 import { logIn, showRefusal } from "./login.js";
 import { offerNotifications } from "./notify.js";
 import { makeDrawer } from "./panels/drawers.js";
-import { search } from "./panels/search.js";
 import { applyTheme, switchTheme } from "./theme.js";
 import { cacheLazyModules } from "./update.js";
 
@@ -37,8 +36,8 @@ function begin(state) {
   offerNotifications();
   byId("search").addEventListener("submit", (event) => {
     event.preventDefault();
-    void attempt(() =>
-      search(
+    void attempt(async () =>
+      (await import("./panels/search.js")).search(
         /** @type {HTMLInputElement} */ (byId("words")).value,
         (room, key) => chat.jump(room, key),
         state.guest ? chat.room : undefined,

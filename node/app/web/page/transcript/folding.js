@@ -4,6 +4,12 @@ import { button } from "../dom.js";
 
 /** @import { Row } from "./viewport.js" */
 
+/**
+ * Whether a text may be too high on a narrow screen. Only such a one is cut and watched, which costs time.
+ * @type {(text: string) => boolean}
+ */
+export const mayBeLong = (text) => text.length > 200 || text.split("\n").length > 10;
+
 export class Folding {
   /** @type {Set<string>} The keys of the lines that are shown in full, which outlive their elements. */
   #unfolded = new Set();
@@ -24,7 +30,7 @@ export class Folding {
    * @param {Row} row
    */
   measure(row) {
-    const text = row.element.querySelector(".text");
+    const text = row.element.querySelector(".long");
     if (!text || this.#unfolded.has(row.line.key)) return;
     // Glyphs may stick out of any text by a few pixels.
     const isCut = text.clientHeight > 200 && text.scrollHeight > text.clientHeight + 2;

@@ -2,6 +2,7 @@
 
 import { h, timeFormat } from "../dom.js";
 import { renderFile } from "../files/file.js";
+import { mayBeLong } from "./folding.js";
 import { markup, mentions } from "./markup.js";
 import { renderReactions } from "./reactions.js";
 
@@ -76,6 +77,7 @@ export function renderLine(line, reader) {
     "data-key": key,
   };
   const element = coloured(h("article", attributes, ...content), author);
+  if (mayBeLong(text)) element.querySelector(".text")?.classList.add("long");
   element.classList.toggle("has-receipt", !!line.delivery);
   return element;
 }

@@ -5,7 +5,7 @@
 import { call, tryLater } from "../connection.js";
 import { byId, isAttended, timeFormat } from "../dom.js";
 import { redrawAroundMedia } from "../files/media.js";
-import { Folding } from "./folding.js";
+import { Folding, mayBeLong } from "./folding.js";
 import { renderLine } from "./line.js";
 import { Selection } from "./selection.js";
 import { Viewport } from "./viewport.js";
@@ -286,7 +286,8 @@ export class Transcript {
         if (before) before.element.after(row.element);
         else this.#log.prepend(row.element);
         this.#folding.restore(row);
-        this.#sizes.observe(row.element);
+        // Other rows change their height only with the width of the whole.
+        if (row.line.file || row.line.muted || mayBeLong(row.line.text)) this.#sizes.observe(row.element);
       }
       if (!before || had.get(row) !== before || ruled.includes(row.line.key)) this.#separate(row, before?.line);
     });
@@ -322,8 +323,8 @@ export class Transcript {
 
   /** @param {ResizeObserverEntry[]} entries */
   #resized(entries) {
-    const tall = new Set(entries.filter((entry) => entry.contentRect.height > 200).map((entry) => entry.target));
-    for (const row of this.#rows) if (tall.has(row.element)) this.#folding.measure(row);
+    const changed = new Set(entries.map((entry) => entry.target));
+    for (const row of this.#rows) if (changed.has(row.element)) this.#folding.measure(row);
     if (this.#viewport.hasLeft) this.#scrolled();
     this.#viewport.resized();
   }

@@ -33,10 +33,20 @@ export class Viewport {
   }
 
   get visible() {
-    const { scrollTop, clientHeight } = this.#log;
-    const isVisible = (/** @type {Row} */ { element: { offsetTop, offsetHeight } }) =>
-      offsetTop + offsetHeight > scrollTop && offsetTop < scrollTop + clientHeight;
-    return this.#rows().filter(isVisible);
+    const [{ scrollTop, clientHeight }, rows] = [this.#log, this.#rows()];
+    /** @type {(isPast: (element: HTMLElement) => boolean) => number} Finds the first row by bisection. */
+    const first = (isPast) => {
+      let [low, high] = [0, rows.length];
+      while (low < high) {
+        const middle = (low + high) >> 1;
+        if (isPast(/** @type {Row} */ (rows[middle]).element)) high = middle;
+        else low = middle + 1;
+      }
+      return low;
+    };
+    const start = first(({ offsetTop, offsetHeight }) => offsetTop + offsetHeight > scrollTop);
+    const end = first(({ offsetTop }) => offsetTop >= scrollTop + clientHeight);
+    return rows.slice(start, end);
   }
 
   /** The last row that is visible to its end. */
