@@ -30,7 +30,9 @@ export function rename({ nick, isGuest }, command) {
  */
 export async function greet(me, command) {
   const login = await call("offered-name");
-  if (login === null || document.querySelector("dialog[open]")) return;
+  // What somebody is typing already must not become their name.
+  const isBusy = document.querySelector("dialog[open]") || /** @type {HTMLTextAreaElement} */ (byId("text")).value;
+  if (login === null || isBusy) return;
   const note = `Without a name, you appear as ${me.slice(0, 8)}. You can change it at any time, below the list of rooms.`;
   askName("Welcome! What is your name?", "Continue", login, command, note);
   byId("dialog").addEventListener("close", () => new Remembered(me).set("greeted", "yes"), { once: true });
