@@ -18,22 +18,6 @@ export function kindOf(name, type) {
   return /\.(mp4|m4v|mov|webm|mkv)$/i.test(name) ? "video" : undefined;
 }
 
-/**
- * Returns what loads a module when it is first needed. A browser never repeats an import that has failed, so none is tried
- * without a connection.
- * @type {<M>(load: () => Promise<M>) => () => Promise<M>}
- */
-export function lazily(load) {
-  /** @type {ReturnType<typeof load> | undefined} */
-  let module;
-  return async () => {
-    if (!module && !isConnected()) throw new Error("There is no connection to the program.");
-    return (module ??= load());
-  };
-}
-
-const viewer = lazily(() => import("./viewer.js"));
-
 /** @type {WeakMap<Element, {action: () => void, timer: number}>} */
 const watched = new WeakMap();
 const observer = new IntersectionObserver((entries) => {
@@ -62,7 +46,7 @@ export function renderPicture(href, name, fallback) {
     const { ctrlKey, metaKey, shiftKey } = /** @type {MouseEvent} */ (event);
     if (ctrlKey || metaKey || shiftKey) return;
     event.preventDefault();
-    void attempt(async () => (await viewer()).view(image));
+    void attempt(async () => (await import("./viewer.js")).view(image));
   };
   const picture = h("a", { href, target: "_blank", class: "picture loading", click }, image);
   return h("div", { class: "media" }, picture);

@@ -1,12 +1,8 @@
 // Where files come from: the picker, a drop, a paste and the microphone.
 
 import { attempt, button, byId, svg } from "../dom.js";
-import { lazily } from "./media.js";
 
 /** @import { Reader } from "../transcript/line.js" */
-
-const preview = lazily(() => import("./preview.js"));
-const recorder = lazily(() => import("./recorder.js"));
 
 /**
  * Returns the files that a paste means. Office programs add a picture of the copied text, and then the text is meant. File
@@ -40,7 +36,7 @@ function offerRecording(reader) {
   if (!navigator.mediaDevices || !window.MediaRecorder) return;
   const d = "M9 6a3 3 0 0 1 6 0v5a3 3 0 0 1-6 0zM5.5 11a6.5 6.5 0 0 0 13 0M12 17.5V21";
   const icon = svg("svg", { viewBox: "0 0 24 24", "aria-hidden": "true" }, svg("path", { d }));
-  const record = async () => (inRoom(reader), (await recorder()).record(reader));
+  const record = async () => (inRoom(reader), (await import("./recorder.js")).record(reader));
   byId("text").after(button(icon, record, { id: "record", class: "icon", "aria-label": "Record a voice note" }));
 }
 
@@ -53,7 +49,7 @@ export function acceptFiles(reader) {
     event.preventDefault();
     void attempt(async () => {
       const target = inRoom(reader);
-      (await preview()).offer(target, files);
+      (await import("./preview.js")).offer(target, files);
     });
   };
   byId("attach").addEventListener("click", () => picker.click());
