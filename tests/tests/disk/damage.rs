@@ -145,9 +145,10 @@ fn flipped_bit_in_the_log_is_detected_and_history_recovers() {
     pair.texts = texts(&pair.ann.ask("/history 1000", "history"));
     pair.ann.kill9();
     let (whole, log) = (fs::read(history(&pair.ann)).unwrap(), fs::read(in_log(&pair.ann)).unwrap());
-    let frames = (log.len() - 32) / FRAME;
-    assert!(frames >= 10, "{frames}");
     let commits = |frame: &usize| log[32 + frame * FRAME + 4..][..4] != [0; 4];
+    // The kill may have interrupted a transaction, whose pages count for nothing.
+    let frames = (0..(log.len() - 32) / FRAME).rfind(commits).unwrap() + 1;
+    assert!(frames >= 10, "{frames}");
     let last_begins = 32 + ((0..frames - 1).rev().find(commits).unwrap() + 1) * FRAME;
     // In the log's header, and in the header and the page of three frames: the first, one in the middle, and the last.
     let mut places = vec![pair.random.below(32)];
@@ -163,7 +164,7 @@ fn flipped_bit_in_the_log_is_detected_and_history_recovers() {
         // If the last transaction is damaged, nobody knows whether it was ever complete. Then a warning is enough.
         let doubt =
             |event: &Value| event["message"].as_str().is_some_and(|message| message.contains("not written completely"));
-        let in_doubt = at > last_begins && pair.ann.events().iter().any(|event| doubt(event));
+        let in_doubt = at >= last_begins && pair.ann.events().iter().any(|event| doubt(event));
         assert!(
             in_doubt || moved_aside(&pair.ann).len() == 1,
             "byte {at} of the log: it is noticed\n{}",

@@ -323,6 +323,19 @@ async fn a_log_that_was_changed_anywhere_is_noticed_and_loses_at_most_what_stood
     assert!(matches!(&told[..], [told] if told.contains("was not written completely")), "{told:?}");
 }
 
+#[test]
+fn log_whose_last_commit_mark_lost_its_only_bit_is_noticed() {
+    let temp = tempfile::tempdir().unwrap();
+    let conn = rusqlite::Connection::open(temp.path().join("two")).unwrap();
+    let script = "PRAGMA page_size = 8192; PRAGMA journal_mode = WAL; CREATE TABLE t (n); INSERT INTO t VALUES (1);";
+    conn.execute_batch(script).unwrap();
+    let mut log = fs::read(temp.path().join("two-wal")).unwrap();
+    let mark = log.len() - FRAME + 7;
+    assert_eq!((state(&log), log[mark]), (State::Sound, 2));
+    log[mark] = 0;
+    assert!(matches!(state(&log), State::Changed(_)), "{:?}", state(&log));
+}
+
 #[tokio::test]
 async fn unfinished_log_is_not_taken_for_damaged() {
     let (_, commits) = talk(20);

@@ -82,7 +82,7 @@ pub(in crate::store) fn state(log: &Path) -> io::Result<State> {
         file.read_exact(&mut frame)?;
         let (stored, computed) = (sum_at(&frame, 16), sums.after(before[0], &frame));
         let continues = stored == computed || before[0] != before[1] && stored == sums.after(before[1], &frame);
-        before = [stored, computed];
+        let earlier = std::mem::replace(&mut before, [stored, computed])[0];
         // If not, the page is left over from an earlier log, which this one is overwriting.
         let is_of_this = frame[8..16] == header[16..24];
         let is_end = is_of_this && frame[4..8] != [0; 4];
@@ -97,6 +97,7 @@ pub(in crate::store) fn state(log: &Path) -> io::Result<State> {
             // The checksum is right, but does not cover the bytes that say which log this is. They were changed: a page
             // of an earlier log would have another checksum.
             None if continues => return changed(number),
+            None if is_of_this && !is_end && sums.was_end(earlier, &frame) => return changed(number),
             None => *broken.insert(number),
         };
         if at_end && continues {
@@ -145,6 +146,15 @@ impl Checksums {
     /// Returns the checksum up to and including a page, given the one before it.
     fn after(&self, before: [u32; 2], frame: &[u8]) -> [u32; 2] {
         self.add(self.add(before, &frame[..8]), &frame[FRAME_HEADER..])
+    }
+
+    /// Whether the page ended a transaction until a bit was lost. The mark of an end is the number of pages in the database,
+    /// which may have only one bit set. Without it the log would look as if it was cut off.
+    fn was_end(&self, before: [u32; 2], frame: &[u8]) -> bool {
+        (0..32).any(|bit| {
+            let head = [&frame[..4], &(1_u32 << bit).to_be_bytes()].concat();
+            self.add(self.add(before, &head), &frame[FRAME_HEADER..]) == sum_at(frame, 16)
+        })
     }
 
     fn add(&self, [mut first, mut second]: [u32; 2], bytes: &[u8]) -> [u32; 2] {
