@@ -21,9 +21,19 @@ pub(crate) fn cpu() -> Duration {
 
 /// The CPU time of another process.
 pub(crate) fn cpu_of(process: u32) -> Duration {
+    times(process, 11)
+}
+
+/// The CPU time of this process's children that have ended.
+pub(crate) fn cpu_of_children() -> Duration {
+    times(std::process::id(), 13)
+}
+
+/// Adds the user time and the system time, which follow so many fields after the process's name.
+fn times(process: u32, after: usize) -> Duration {
     let stat = fs::read_to_string(format!("/proc/{process}/stat")).unwrap_or_default();
     let fields = stat.rsplit(')').next().unwrap_or_default().split_whitespace();
-    let ticks: u64 = fields.skip(11).take(2).filter_map(|field| field.parse::<u64>().ok()).sum();
+    let ticks: u64 = fields.skip(after).take(2).filter_map(|field| field.parse::<u64>().ok()).sum();
     Duration::from_millis(ticks * 10)
 }
 

@@ -21,7 +21,8 @@
 //! | `echo` | the program on a terminal, from a key to its echo: joining `--messages`, idle, and at 5,000 a second |
 //! | `page` | the web page in Chromium, on `--messages`: first screen, typing in a busy room, scrolling |
 //! | `guests` | 100 guests of the web page send 50 messages a second |
-//! | `writer` | one of five programs on a LAN writes `--messages` lines: in line mode, and with `send --lines` |
+//! | `delivery` | the time from one program's input to another one's output, on a LAN |
+//! | `writer` | one of five programs on a LAN writes `--messages` lines: in line mode, with `send --lines`, and in Elixir |
 //! | `slow-link` | `--joiners` nodes fetch `--messages` over one link of `--kbit` and `--round-trip` ms; so does raw TCP |
 //! | `crowd` | `--hosts` programs start together on a LAN: first message, idle traffic and CPU, a newcomer |
 //! | `file` | a host fetches `--megabytes` from another, over a link of `--kbit` (0: no limit); so does `scp` or raw TCP |
@@ -34,6 +35,7 @@
 #[cfg(unix)]
 mod cores;
 mod crowd;
+mod delivery;
 #[cfg(unix)]
 mod echo;
 mod fetch;
@@ -57,7 +59,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail};
 use tokio::task::block_in_place;
 
-const ROWS: [&str; 17] = [
+const ROWS: [&str; 18] = [
     "latency",
     "broadcasts",
     "joiner",
@@ -70,6 +72,7 @@ const ROWS: [&str; 17] = [
     "echo",
     "page",
     "guests",
+    "delivery",
     "writer",
     "slow-link",
     "crowd",
@@ -153,6 +156,7 @@ async fn main() -> Result<()> {
                     block_in_place(|| web::page(&short, &long, &empty))?;
                 }
                 "guests" => block_in_place(|| web::guests(&empty))?,
+                "delivery" => block_in_place(delivery::run)?,
                 "writer" => block_in_place(|| writer::run(&empty, options.messages))?,
                 "slow-link" => {
                     let history = history::of(kept, options.messages).await?;

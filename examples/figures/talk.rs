@@ -8,6 +8,7 @@ use std::{
 use anyhow::{Context, Result, ensure};
 use distchat_examples::{connect, local};
 use distchat_node::{Config, Event, Events, Node, Room};
+use distchat_tests::transcript;
 use futures::{StreamExt, stream::FuturesOrdered};
 
 use crate::{
@@ -143,13 +144,14 @@ pub(crate) fn line(number: usize) -> String {
     format!("line {number}, and it goes on to be about as long as lines are in a chat")
 }
 
+/// Posts real chat lines.
 pub(crate) async fn say(room: &Room, count: usize) -> Result<()> {
     let mut pending = FuturesOrdered::new();
-    for n in 0..count {
+    for line in transcript::texts().iter().cycle().take(count) {
         if pending.len() >= PIPELINE {
             pending.next().await.transpose()?;
         }
-        pending.push_back(async move { room.broadcast(&line(n)).await });
+        pending.push_back(room.broadcast(line));
     }
     while let Some(said) = pending.next().await {
         said?;

@@ -1,5 +1,7 @@
 //! Five hosts of a LAN run the real program, and one of them writes as fast as it can.
 
+mod original;
+
 use std::{
     fs::File,
     io::{BufRead, BufReader, Write},
@@ -20,7 +22,7 @@ const WORDS: &str = "with some words in it to be a chat line";
 /// Longer than gossip needs to form its mesh, and the indexer to come to rest.
 const SETTLE: Duration = Duration::from_secs(2);
 
-/// Measures line mode, and then `send --lines` through a daemon.
+/// Measures the Elixir design, line mode, and then `send --lines` through a daemon.
 pub(crate) fn run(scratch: &Path, lines: usize) -> Result<()> {
     skip::namespaces_available().map_err(Error::msg)?;
     // This may build the program, which must not be timed.
@@ -28,6 +30,11 @@ pub(crate) fn run(scratch: &Path, lines: usize) -> Result<()> {
     let text: String = (0..lines).map(|number| format!("message number {number} {WORDS}\n")).collect();
     let file = scratch.join("lines");
     std::fs::write(&file, &text)?;
+    let mut baseline = original::run(&file)?;
+    match baseline {
+        Some(took) => println!("  Elixir: {:.0} lines/s in all memories", lines as f64 / took.as_secs_f64()),
+        None => println!("  Elixir is not installed"),
+    }
     for through_daemon in [false, true] {
         let lan = Lan::new(HOSTS);
         let launch = |host| lan.host(host).chat("user").room("general");
@@ -55,10 +62,12 @@ pub(crate) fn run(scratch: &Path, lines: usize) -> Result<()> {
             finished.recv_timeout(PATIENCE).context("a host has not shown all lines")?;
         }
         let (took, cpu) = (start.elapsed(), cpu() - before);
+        let ratio = baseline.replace(took).map(|above| format!(", {:.2} of the above", above.div_duration_f64(took)));
         println!(
-            "  {}: {:.0} lines/s on all disks; {:.1} us of the nodes' CPU for each; at most {} MB in a node",
+            "  {}: {:.0} lines/s on all disks{}; {:.1} us of the nodes' CPU for each; at most {} MB in a node",
             if through_daemon { "send --lines" } else { "line mode" },
             lines as f64 / took.as_secs_f64(),
+            ratio.unwrap_or_default(),
             cpu.as_secs_f64() * 1e6 / lines as f64,
             pids.iter().map(|pid| gauge::peak(*pid)).max().unwrap_or(0) / 1_000_000,
         );
