@@ -1,9 +1,12 @@
 //! Applying commits to the tables.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::LazyLock,
+};
 
 use distchat_crdt::{AuthorId, AuthorLog, Claim, Key, Message, kind};
-use rusqlite::{Connection, Statement, params};
+use rusqlite::{Connection, ErrorCode, Statement, params};
 
 use super::{
     CommitJob, Frontier, RoomNo, authors,
@@ -29,11 +32,49 @@ impl Row<'_> {
 
     /// Runs [`Self::INSERT`], which the caller prepares once for all rows. Returns whether the message is new.
     pub(super) fn insert(&self, statement: &mut Statement<'_>) -> Result<bool, StoreError> {
+        self.bind(statement, 0)?;
+        Ok(statement.raw_execute()? > 0)
+    }
+
+    /// Binds the row as the statement's `nth`.
+    fn bind(&self, statement: &mut Statement<'_>, nth: usize) -> rusqlite::Result<()> {
         let Self { room, message, own, arrived_ms, late, .. } = *self;
         let (room, time, id) = at(room, &message.key());
         let (seq, body_at, arrived) = (message.seq().cast_signed(), message.body_at() as i64, arrived_ms.cast_signed());
-        Ok(statement.execute((room, time, id, message.kind(), seq, body_at, own, arrived, message.bytes(), late))? > 0)
+        let values = params![room, time, id, message.kind(), seq, body_at, own, arrived, message.bytes(), late];
+        (nth * values.len() + 1..).zip(values).try_for_each(|(at, value)| statement.raw_bind_parameter(at, value))
     }
+}
+
+/// How many rows one statement inserts. It opens the table and all its indexes only once.
+const ROWS: usize = 64;
+
+/// Inserts rows, and returns those that are new.
+fn insert<'r, 'a>(conn: &Connection, rows: &'r [Row<'a>]) -> Result<Vec<&'r Row<'a>>, StoreError> {
+    static INSERT_ALL: LazyLock<String> = LazyLock::new(|| {
+        format!("INSERT INTO message VALUES {}", vec!["(?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"; ROWS].join(", "))
+    });
+    let mut new = Vec::with_capacity(rows.len());
+    for rows in rows.chunks(ROWS) {
+        if rows.len() == ROWS {
+            let mut statement = conn.prepare_cached(&INSERT_ALL)?;
+            rows.iter().enumerate().try_for_each(|(nth, row)| row.bind(&mut statement, nth))?;
+            match statement.raw_execute() {
+                // One of them is there already, so the statement has inserted none.
+                Err(error) if error.sqlite_error_code() == Some(ErrorCode::ConstraintViolation) => {}
+                inserted => {
+                    inserted?;
+                    new.extend(rows);
+                    continue;
+                }
+            }
+        }
+        let mut statement = conn.prepare_cached(Row::INSERT)?;
+        for row in rows {
+            new.extend(row.insert(&mut statement)?.then_some(row));
+        }
+    }
+    Ok(new)
 }
 
 /// Several commits merged into one. Rows that come and go between them are never written, and rows are inserted in the
@@ -102,18 +143,14 @@ pub(super) fn apply<'a>(conn: &Connection, jobs: impl Iterator<Item = &'a Commit
     merged.rows.sort_by_key(|row| (row.room, row.message.key()));
     let mut changes: BTreeMap<RoomNo, Checksums> = BTreeMap::new();
 
-    let mut insert = conn.prepare_cached(Row::INSERT)?;
     let mut grown: BTreeMap<(RoomNo, AuthorId), usize> = BTreeMap::new();
-    for row in &merged.rows {
-        let Row { room, message, own, is_outgoing, .. } = *row;
-        if row.insert(&mut insert)? {
-            changes.entry(room).or_default().message(&message.key());
-            *grown.entry((room, message.author())).or_default() += message.bytes().len();
-            if is_outgoing {
-                mail::enqueue(conn, "outbox", (room, message.key()))?;
-            } else if message.kind() == kind::ENVELOPE && !own {
-                mail::enqueue(conn, "unopened", (room, message.key()))?;
-            }
+    for &Row { room, message, own, is_outgoing, .. } in insert(conn, &merged.rows)? {
+        changes.entry(room).or_default().message(&message.key());
+        *grown.entry((room, message.author())).or_default() += message.bytes().len();
+        if is_outgoing {
+            mail::enqueue(conn, "outbox", (room, message.key()))?;
+        } else if message.kind() == kind::ENVELOPE && !own {
+            mail::enqueue(conn, "unopened", (room, message.key()))?;
         }
     }
 

@@ -23,6 +23,19 @@ async fn store() -> (Store, RoomNo) {
 }
 
 #[tokio::test]
+async fn message_that_comes_again_in_a_large_commit_counts_once() {
+    let (store, room) = store().await;
+    let messages: Vec<Message> = (0..200).map(|seq| said(0, seq, 10 + seq, Content::Text("hello"))).collect();
+    save(&store, room, vec![messages[100].clone()]).await.unwrap();
+    save(&store, room, messages.clone()).await.unwrap();
+    assert_eq!(store.holds(room, messages.iter().map(Message::key).collect()).await.unwrap(), [true; 200]);
+    assert_eq!(
+        store.size(room).await.unwrap(),
+        messages.iter().map(|message| message.bytes().len() as u64).sum::<u64>()
+    );
+}
+
+#[tokio::test]
 async fn an_authors_last_reaction_holds() {
     let (store, room) = store().await;
     let target = said(0, 0, 10, Content::Text("hello"));
