@@ -85,5 +85,5 @@ pub use node::config::Config;
 pub use node::error::StartError;
 pub use node::verification::Verification;
 pub use node::{Builder, LineCount, Node, SeenRoom, StoredRoom, inspect};
-pub use room::{ExportPage, MAX_CARRY_PAGE, Room};
+pub use room::{ExportPage, MAX_BATCH, MAX_CARRY_PAGE, Room};
 pub use util::restart;

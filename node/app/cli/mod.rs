@@ -215,7 +215,7 @@ async fn serve(
     };
     // A daemon reports warnings itself, and so does another process whose node this command only uses.
     let shows_warnings = verb != Verb::Daemon && (client.attached_to().is_none() || !args.connect.is_empty());
-    let warnings = if shows_warnings { Some(client.events().await) } else { None };
+    let warnings = if shows_warnings { Some(client.notices().await) } else { None };
     let mut context = Context::new(client, args.clone(), printer);
     let work = async {
         context.warn().await?;

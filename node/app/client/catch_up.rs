@@ -18,7 +18,7 @@ const STUCK: Duration = Duration::from_secs(60);
 /// failed, and why.
 pub(crate) async fn wait(node: &Client, name: &RoomName, alone: Duration) -> Result<(), String> {
     // Another process's node reports its state only to programs that want its events.
-    let _events = node.events().await;
+    let _notices = node.notices().await;
     let (mut state, mut since) = (SyncState::Alone, Instant::now());
     loop {
         let info = node.room_info(name);

@@ -58,7 +58,8 @@ impl Clock {
 
     /// Hours and minutes.
     pub(crate) fn time(&self, millis: u64) -> String {
-        timestamp(millis).to_zoned(self.0()).strftime("%H:%M").to_string()
+        let time = self.0().to_datetime(timestamp(millis));
+        format!("{:02}:{:02}", time.hour(), time.minute())
     }
 
     /// The day, hours and minutes.

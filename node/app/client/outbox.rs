@@ -21,6 +21,10 @@ use super::slash::Command;
 
 /// How many posts may be on their way to the disk, and how many more may wait. The room signs some while the disk takes others.
 const WINDOW: usize = 1024;
+/// How many texts that wait together are posted in one request.
+const BATCH: usize = 256;
+/// A longer text is posted alone. So a batch is within the limits of the room and of the socket, even if it is all escapes.
+const SHORT: usize = 512;
 
 /// A post or command that is done.
 #[derive(Debug)]
@@ -51,7 +55,11 @@ pub(crate) struct Outbox {
     nick: Option<String>,
     waiting: VecDeque<Turn>,
     /// Either posts, or one command.
-    running: FuturesOrdered<BoxFuture<'static, Finished>>,
+    running: FuturesOrdered<BoxFuture<'static, Vec<Finished>>>,
+    /// What is done, and not yet returned.
+    finished: VecDeque<Finished>,
+    /// How many posts are running or finished.
+    posts: usize,
     /// How many commands wait or run.
     commands: usize,
     command_runs: bool,
@@ -61,7 +69,7 @@ pub(crate) struct Outbox {
 
 impl Outbox {
     pub(crate) fn new(node: Client) -> Self {
-        let (waiting, running) = Default::default();
+        let (waiting, running, finished) = Default::default();
         Self {
             node,
             opens_rooms: false,
@@ -70,6 +78,8 @@ impl Outbox {
             nick: None,
             waiting,
             running,
+            finished,
+            posts: 0,
             commands: 0,
             command_runs: false,
             revision_runs: false,
@@ -83,10 +93,9 @@ impl Outbox {
         self.start_command(None, opening);
     }
 
-    /// Adds a post. The caller must check [`Self::is_full`] first.
+    /// Adds a post. The caller must check [`Self::is_full`] first. It starts in [`Self::next`], together with its neighbours.
     pub(crate) fn post(&mut self, number: u64, room: RoomName, post: Post) {
         self.waiting.push_back(Turn::Post { number, room, post });
-        self.start_due();
     }
 
     pub(crate) fn command(&mut self, from: Option<RoomName>, command: Command) {
@@ -105,7 +114,11 @@ impl Outbox {
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.waiting.is_empty() && self.running.is_empty() && self.transfers.is_empty()
+        self.waiting.is_empty() && self.is_idle() && self.transfers.is_empty()
+    }
+
+    fn is_idle(&self) -> bool {
+        self.running.is_empty() && self.finished.is_empty()
     }
 
     /// Gives other nodes this long to get the messages and small files that were sent.
@@ -122,14 +135,18 @@ impl Outbox {
 
     /// Waits until the oldest post or command is done. Returns `None` if there is none. Cancel safe.
     pub(crate) async fn next(&mut self) -> Option<Finished> {
-        // Only now, so that the caller could react to the last result first.
-        self.start_due();
-        let mut finished = tokio::select! {
-            biased;
-            Some(reports) = self.transfers.next(), if !self.transfers.is_empty() => Finished::Transfer(reports),
-            Some(finished) = self.running.next() => finished,
-            else => return None,
-        };
+        if self.finished.is_empty() {
+            // Only now, so that the caller could react to the last result first.
+            self.start_due();
+            self.finished = tokio::select! {
+                biased;
+                Some(reports) = self.transfers.next(), if !self.transfers.is_empty() => [Finished::Transfer(reports)].into(),
+                Some(finished) = self.running.next() => finished.into(),
+                else => return None,
+            };
+        }
+        let mut finished = self.finished.pop_front()?;
+        self.posts -= usize::from(matches!(finished, Finished::Post { .. }));
         if let Finished::Command { from, outcome } = &mut finished {
             if let Some(action) = outcome.transfer.take() {
                 self.transfers.start(&self.node, from.clone(), action);
@@ -141,14 +158,15 @@ impl Outbox {
     }
 
     fn start_due(&mut self) {
-        self.revision_runs &= !self.running.is_empty();
+        self.revision_runs &= !self.is_idle();
         while !self.command_runs && !self.revision_runs {
+            let is_idle = self.is_idle();
             let is_due = |turn: &mut Turn| match turn {
-                Turn::Post { post, .. } if !post.is_revision() => self.running.len() < WINDOW,
-                Turn::Post { .. } | Turn::Command { .. } => self.running.is_empty(),
+                Turn::Post { post, .. } if !post.is_revision() => self.posts < WINDOW,
+                Turn::Post { .. } | Turn::Command { .. } => is_idle,
             };
             match self.waiting.pop_front_if(is_due) {
-                Some(Turn::Post { number, room, post }) => self.start_post(number, room, post),
+                Some(Turn::Post { number, room, post }) => self.start_posts(number, room, post),
                 Some(Turn::Command { from, command }) => {
                     // The user means the file, which has no line yet.
                     if matches!(command, Command::Post(Post::Retraction { .. }))
@@ -170,27 +188,57 @@ impl Outbox {
 
     fn start_command(&mut self, from: Option<RoomName>, running: impl Future<Output = Outcome> + Send + 'static) {
         self.command_runs = true;
-        self.running.push_back(running.map(|outcome| Finished::Command { from, outcome }).boxed());
+        self.running.push_back(running.map(|outcome| vec![Finished::Command { from, outcome }]).boxed());
     }
 
-    fn start_post(&mut self, number: u64, room: RoomName, post: Post) {
+    /// Starts a post, and if it is a short text, those that wait behind it for the same room.
+    fn start_posts(&mut self, number: u64, room: RoomName, post: Post) {
         self.revision_runs = post.is_revision();
+        let most = if is_short_text(&post) && self.node.knows_tokens() { BATCH } else { 1 };
+        let mut posts = vec![(number, post)];
+        let fits =
+            |turn: &mut Turn| matches!(turn, Turn::Post { room: its, post, .. } if *its == room && is_short_text(post));
+        while posts.len() < most
+            && let Some(Turn::Post { number, post, .. }) = self.waiting.pop_front_if(fits)
+        {
+            posts.push((number, post));
+        }
+        self.posts += posts.len();
         let (node, opens_rooms) = (self.node.clone(), self.opens_rooms);
         let posting = async move {
             // Only the node knows for certain whether the room is open.
             let must_open = opens_rooms && node.room(&room).is_none();
             let opening = || async { node.open_room(&node.resolve(&room, Vec::new()).await?).await };
             let open = if must_open { Box::pin(opening()).await } else { Ok(Room::new(node.clone(), room.clone())) };
-            let result = match open {
-                Ok(open) => open.post(post.clone()).await,
+            let posted = match open {
+                Ok(open) => post_all(&open, &posts).await,
                 Err(problem) => Err(problem),
             };
-            Finished::Post { number, room, post, result }
+            let mut lines = posted.map(Vec::into_iter);
+            let finished = posts.into_iter().map(|(number, post)| {
+                let result = lines.as_mut().map(Iterator::next).map_err(|problem| problem.clone());
+                Finished::Post { number, room: room.clone(), post, result }
+            });
+            finished.collect()
         };
         // Posts take effect in the order of their first polls, which is the order in which they are pushed. With tokio's
         // cooperative budget used up, a first poll could return before the room has seen the post.
         self.running.push_back(tokio::task::unconstrained(posting).boxed());
     }
+}
+
+fn is_short_text(post: &Post) -> bool {
+    matches!(post, Post::Text { text } if (1..=SHORT).contains(&text.len()))
+}
+
+/// Posts one post of any kind, or several texts. Returns their lines.
+async fn post_all(room: &Room, posts: &[(u64, Post)]) -> Result<Vec<Message>, Problem> {
+    if let [(_, post)] = posts {
+        return Ok(room.post(post.clone()).await?.into_iter().collect());
+    }
+    let texts =
+        posts.iter().filter_map(|(_, post)| if let Post::Text { text } = post { Some(text.clone()) } else { None });
+    room.post_texts(texts.collect()).await
 }
 
 #[cfg(test)]

@@ -61,7 +61,7 @@ pub(crate) async fn open_as(node: &Client, name: &RoomName, nick: Option<&str>) 
     let room = node.open_room(name).await?;
     if let Some(nick) = nick {
         // Another program's node tells the user's name in the room only to clients that want its events.
-        let _events = node.events().await;
+        let _notices = node.notices().await;
         if node.room_info(name).is_none_or(|info| info.nick.as_deref() != Some(nick)) {
             room.post(Post::Nick { nick: nick.into() }).await?;
         }

@@ -2,10 +2,11 @@
 
 pub(super) mod fold;
 
+use std::borrow::Cow;
 use std::collections::{BTreeSet, HashMap};
 
 use distchat_node::{
-    AuthorId, ByteSize, Event, Imported, Key, Line, Member, Page, PeerId, PeerInfo, RoomName, RoomState,
+    AuthorId, Body, ByteSize, Event, Imported, Key, Line, Member, Page, PeerId, PeerInfo, RoomName, RoomState,
 };
 
 use self::fold::{Future, Shown, name};
@@ -403,7 +404,11 @@ fn who_what(line: &Line) -> String {
         nick = format!("{nick} {}", line.author.short());
     }
     let (before, after) = if line.body.is_action() { ("* ", " ") } else { ("<", "> ") };
-    [before, &nick, after, &visible(&line.body.to_string()), &marks(line)].concat()
+    let body = match &line.body {
+        Body::Text(text) => Cow::Borrowed(text.as_str()),
+        body => Cow::Owned(body.to_string()),
+    };
+    [before, &nick, after, &visible(&body), &marks(line)].concat()
 }
 
 /// Returns what stands behind the text of a line.

@@ -50,6 +50,13 @@ fn is_mark(c: char) -> bool {
     !c.is_ascii() && c.general_category_group() == GeneralCategoryGroup::Mark
 }
 
+/// Whether nothing in the text must be escaped.
+fn is_plain(text: &str) -> bool {
+    // Without an early exit, the compiler tests many bytes at once.
+    let is_printable_ascii = text.bytes().fold(true, |all, byte| all & matches!(byte, b' '..=b'~'));
+    is_printable_ascii || !text.chars().any(hidden) && !has_excess_marks(text)
+}
+
 /// Whether any character of the text has more marks than it may have.
 fn has_excess_marks(text: &str) -> bool {
     let mut marks = 0;
@@ -111,7 +118,7 @@ fn region_tags(text: &str) -> Option<&str> {
 
 /// Returns the text without anything that controls a terminal or is invisible. What is spelling or part of an emoji stays.
 pub(crate) fn visible(text: &str) -> Cow<'_, str> {
-    if !text.chars().any(hidden) && !has_excess_marks(text) {
+    if is_plain(text) {
         return Cow::Borrowed(text);
     }
     // A name or a message must not vanish altogether.
@@ -196,7 +203,7 @@ impl Hidden {
 /// Escapes JSON text: writes as `\uXXXX` what a terminal would obey, not show, or stack up. The value stays the same,
 /// because such characters occur only within strings, where a serializer escapes no more than the lowest 32.
 pub(crate) fn json(text: String) -> String {
-    if !text.chars().any(hidden) && !has_excess_marks(&text) {
+    if is_plain(&text) {
         return text;
     }
     let mut escaped = String::with_capacity(text.len() + 16);

@@ -100,7 +100,6 @@ pub(crate) fn target(message: &Message) -> Option<Key> {
 
 /// Checks a post, and returns the kind and body of its message.
 pub(crate) fn encode(post: &Post) -> Result<(u32, Vec<u8>), RoomError> {
-    let filled = |text: &str| if text.is_empty() { Err(RoomError::Empty) } else { Ok(text.as_bytes().to_vec()) };
     let about = |to: &Key, rest: &[u8]| [&to.to_bytes(), rest].concat();
     Ok(match post {
         Post::Text { text } => (kind::TEXT, filled(text)?),
@@ -114,6 +113,11 @@ pub(crate) fn encode(post: &Post) -> Result<(u32, Vec<u8>), RoomError> {
         Post::Pin { to, pinned } => (PIN, about(to, if *pinned { PINNED } else { "0" }.as_bytes())),
         Post::Record { kind, body } => (record(*kind), body.clone()),
     })
+}
+
+/// Returns the bytes of a text that must not be empty.
+pub(crate) fn filled(text: &str) -> Result<Vec<u8>, RoomError> {
+    if text.is_empty() { Err(RoomError::Empty) } else { Ok(text.as_bytes().to_vec()) }
 }
 
 /// Reads the body of a line, and what it quotes.

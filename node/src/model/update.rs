@@ -3,7 +3,7 @@
 use std::{
     collections::VecDeque,
     pin::Pin,
-    sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard},
+    sync::{Arc, Mutex, OnceLock, PoisonError, RwLock, RwLockReadGuard},
     task::{Context, Poll},
 };
 
@@ -120,6 +120,20 @@ impl Update {
             _ => None,
         }
     }
+
+    /// Whether it is about the node, a room or a peer, and not about what people write.
+    fn is_notice(&self) -> bool {
+        use Event::{Message, Named, Reacted, Receipt, Topic};
+        !matches!(
+            self,
+            Self::Line { .. }
+                | Self::Record { .. }
+                | Self::Revised { .. }
+                | Self::Shared { .. }
+                | Self::Presence { .. }
+                | Self::Event(Message { .. } | Named { .. } | Reacted { .. } | Receipt { .. } | Topic { .. })
+        )
+    }
 }
 
 /// A [`Stream`] of what happens from the moment at which it was made. Nothing waits for a slow reader: it misses items, and
@@ -158,25 +172,32 @@ impl<T> std::fmt::Debug for Subscription<T> {
 /// Distributes events to all readers. Nothing waits for a slow reader: it misses events, and is told how many.
 #[derive(Debug)]
 pub(crate) struct EventHub {
-    channel: RwLock<Option<broadcast::Sender<Update>>>,
+    channels: RwLock<Option<Channels>>,
     /// The warnings so far, until the first reader takes them. It can subscribe only once the node has started.
     early: Mutex<Option<VecDeque<Update>>>,
     /// Each subscriber holds a clone.
     subscribers: Arc<()>,
 }
 
+/// A channel takes megabytes, so it is made for its first reader.
+#[derive(Debug, Default)]
+struct Channels {
+    all: OnceLock<broadcast::Sender<Update>>,
+    notices: OnceLock<broadcast::Sender<Update>>,
+}
+
 impl EventHub {
     pub(crate) fn new() -> Self {
         Self {
-            channel: RwLock::new(Some(broadcast::Sender::new(EVENT_BUFFER))),
+            channels: RwLock::new(Some(Channels::default())),
             early: Mutex::new(Some(VecDeque::new())),
             subscribers: Arc::default(),
         }
     }
 
-    /// The channel to the readers, or `None` after the end.
-    fn channel(&self) -> RwLockReadGuard<'_, Option<broadcast::Sender<Update>>> {
-        self.channel.read().unwrap_or_else(PoisonError::into_inner)
+    /// The channels to the readers, or `None` after the end.
+    fn channels(&self) -> RwLockReadGuard<'_, Option<Channels>> {
+        self.channels.read().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Whether anybody wants complete lines and their changes. They cost queries.
@@ -184,25 +205,43 @@ impl EventHub {
         Arc::strong_count(&self.subscribers) > 1
     }
 
+    /// Whether anybody would get a line.
+    pub(crate) fn has_readers(&self) -> bool {
+        self.channels().as_ref().and_then(|channels| channels.all.get()).is_some_and(|all| all.receiver_count() > 0)
+    }
+
     /// Returns a reader of all updates. The first one also gets the warnings so far.
     pub(crate) fn subscribe(&self) -> Subscription<Update> {
-        self.reader(Some(self.subscribers.clone()), true)
+        self.reader(|channels| &channels.all, Some(self.subscribers.clone()), true)
     }
 
     /// Like [`Self::subscribe`], but leaves the warnings to another reader.
     pub(crate) fn subscribe_to_lines(&self) -> Subscription<Update> {
-        self.reader(Some(self.subscribers.clone()), false)
+        self.reader(|channels| &channels.all, Some(self.subscribers.clone()), false)
     }
 
     /// Like [`Self::subscribe`], for a reader that needs only the bodies of new lines.
     pub(crate) fn listen(&self) -> Subscription<Update> {
-        self.reader(None, true)
+        self.reader(|channels| &channels.all, None, true)
     }
 
-    fn reader(&self, subscriber: Option<Arc<()>>, takes_warnings: bool) -> Subscription<Update> {
+    /// Like [`Self::subscribe`], for a reader that needs only notices.
+    pub(crate) fn subscribe_to_notices(&self) -> Subscription<Update> {
+        self.reader(|channels| &channels.notices, None, true)
+    }
+
+    fn reader(
+        &self,
+        channel: fn(&Channels) -> &OnceLock<broadcast::Sender<Update>>,
+        subscriber: Option<Arc<()>>,
+        takes_warnings: bool,
+    ) -> Subscription<Update> {
         let mut early = self.early.lock().unwrap_or_else(PoisonError::into_inner);
         // After the end, the reader gets a channel that is closed already.
-        let receiver = self.channel().as_ref().map_or_else(|| broadcast::channel(1).1, broadcast::Sender::subscribe);
+        let receiver = match &*self.channels() {
+            Some(channels) => channel(channels).get_or_init(|| broadcast::Sender::new(EVENT_BUFFER)).subscribe(),
+            None => broadcast::channel(1).1,
+        };
         let updates = stream::unfold((receiver, subscriber), async |(mut receiver, subscriber)| {
             let update = match receiver.recv().await {
                 Ok(update) => update,
@@ -224,14 +263,15 @@ impl EventHub {
             } else {
                 tracing::warn!(%code, "{message}");
             }
-        } else if let Some(channel) = &*self.channel() {
+        } else if let Some(Channels { all, notices }) = &*self.channels() {
             // It is no error if there are no readers.
-            channel.send(update).ok();
+            notices.get().filter(|_| update.is_notice()).and_then(|notices| notices.send(update.clone()).ok());
+            all.get().and_then(|all| all.send(update).ok());
         }
     }
 
-    /// Closes the channel: readers get the events so far, and then learn that no more will follow.
+    /// Closes the channels: readers get the events so far, and then learn that no more will follow.
     pub(crate) fn end(&self) {
-        *self.channel.write().unwrap_or_else(PoisonError::into_inner) = None;
+        *self.channels.write().unwrap_or_else(PoisonError::into_inner) = None;
     }
 }

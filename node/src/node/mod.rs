@@ -365,6 +365,12 @@ impl Node {
         self.hub().subscribe()
     }
 
+    /// Like [`Node::subscribe`], without lines, records, names, topics, reactions, receipts and presence. So it costs nothing
+    /// while a long history arrives, and misses no warning meanwhile.
+    pub fn subscribe_to_notices(&self) -> Subscription<Update> {
+        self.hub().subscribe_to_notices()
+    }
+
     pub(crate) fn hub(&self) -> &EventHub {
         &self.0.shared.events
     }

@@ -85,10 +85,10 @@ impl Room {
             }
         };
         let post = |reply| {
-            let poster = Poster { token, reply };
+            let poster = Poster { count: 1, token, reply };
             Command::PostAs { signer: signer.clone(), prev, kind, body: body.clone(), poster }
         };
-        let message = self.call(post).await?;
+        let message = self.only(self.call(post).await?)?;
         // A repeated token returns an earlier message.
         *known = Some(prev.max(Some((message.key(), message.seq()))));
         Ok(message)

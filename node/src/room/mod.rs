@@ -10,6 +10,7 @@ mod lines;
 mod opening;
 mod own_posts;
 mod pausing;
+mod posting;
 pub(crate) mod presence;
 mod quarantine;
 mod shared;
@@ -27,9 +28,6 @@ use crate::{
     model::{
         error::RoomError,
         event::{FingerprintInfo, Member, Receipt, RoomInfo, RoomState, Statistics},
-        kinds::{self, Role},
-        line::Line,
-        post::{Post, PostToken, Posted},
     },
     store::Store,
 };
@@ -44,9 +42,9 @@ pub(crate) use lines::{Detail, Overlay};
 pub(crate) use opening::glance;
 pub(crate) use own_posts::OwnPosts;
 pub(crate) use pausing::stand_in;
+pub use posting::MAX_BATCH;
 pub(crate) use shared::Shared;
 pub(crate) use sleep::Wakes;
-use slot::Poster;
 pub(crate) use slot::{Command, Slot};
 pub(crate) use task::run;
 
@@ -95,96 +93,6 @@ impl Room {
     /// Has a conversation enter at the other author's peers. `asked`: one of them wants that.
     pub(crate) async fn greet(&self, asked: bool) -> Result<(), RoomError> {
         self.call(|reply| Command::Greet { asked, reply }).await
-    }
-
-    /// Writes something for everybody who is in the room now, or enters it later. Returns once it is on this node's disk.
-    /// From then on it is never lost, whether or not a peer is there.
-    ///
-    /// Calls take effect in the order in which they are first polled, except those that a crash of the room interrupts.
-    ///
-    /// ```
-    /// # #[tokio::main]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// use distchat_node::{Node, Page, Post};
-    ///
-    /// let node = Node::builder().memory(true).offline(true).start().await?;
-    /// let room = node.open_room(&"general".parse()?).await?;
-    /// let question = room.post(&Post::text("lunch?")).await?;
-    /// room.post(&Post::Reaction { to: question.key, emoji: "🍕".into() }).await?;
-    /// assert_eq!(room.lines(Page::Newest(1)).await?[0].reactions[0].emoji, "🍕");
-    /// # node.shutdown().await;
-    /// # Ok(())
-    /// # }
-    /// ```
-    ///
-    /// # Errors
-    /// If the post is invalid or longer than [`crate::MAX_BODY`] bytes (in a conversation [`crate::MAX_DIRECT_BODY`]), of
-    /// which a key takes [`crate::KEY_LEN`]. If the room has failed, is paused or was left, or the message could not be stored.
-    /// In all these cases nothing was written.
-    pub async fn post(&self, post: &Post) -> Result<Posted, RoomError> {
-        Ok(self.posted(&self.post_message(post, None).await?))
-    }
-
-    /// Like [`Room::post`], for a caller that may not learn the result, and then tries again with the same token. If a post
-    /// with this token is in the room, returns that, also after a restart. The tokens of a profile's latest 16,384 such posts
-    /// are known.
-    ///
-    /// # Errors
-    /// As for [`Room::post`].
-    pub async fn post_once(&self, post: &Post, token: PostToken) -> Result<Posted, RoomError> {
-        Ok(self.posted(&self.post_message(post, Some(token)).await?))
-    }
-
-    fn posted(&self, message: &distchat_crdt::Message) -> Posted {
-        let line = Role::of(message.kind()).is_line().then(|| (&self.own_line(message)).into());
-        Posted { key: message.key(), line }
-    }
-
-    /// Shows a line that was just posted here.
-    pub(crate) fn own_line(&self, message: &distchat_crdt::Message) -> Line {
-        let (key, author) = (message.key(), message.author());
-        let (body, quote) = kinds::decode(message.kind(), key, author, message.body());
-        let nick = self.slot.status.borrow().own_nick.clone().unwrap_or_else(|| author.short());
-        Line { quote, own: true, ..Line::new(key, author, nick, message.seq(), body) }
-    }
-
-    pub(crate) async fn post_message(
-        &self,
-        post: &Post,
-        token: Option<PostToken>,
-    ) -> Result<distchat_crdt::Message, RoomError> {
-        let (kind, body) = kinds::encode(post)?;
-        if !matches!(post, Post::Nick { .. } | Post::Retraction { .. }) {
-            self.check_writable()?;
-        }
-        self.post_body(kind, body, token).await
-    }
-
-    /// Fails if users must not write here.
-    pub(crate) fn check_writable(&self) -> Result<(), RoomError> {
-        self.slot.access.refusal().map_or(Ok(()), |why| Err(self.slot.paused(why.to_owned())))
-    }
-
-    pub(crate) fn check_length(&self, body: &[u8]) -> Result<(), RoomError> {
-        let max = self.slot.access.max_body();
-        if body.len() > max { Err(RoomError::TooLong { len: body.len(), max }) } else { Ok(()) }
-    }
-
-    pub(crate) async fn post_body(
-        &self,
-        kind: u32,
-        body: Vec<u8>,
-        token: Option<PostToken>,
-    ) -> Result<distchat_crdt::Message, RoomError> {
-        self.check_length(&body)?;
-        let message =
-            self.call(|reply| Command::Post { kind, body: body.clone(), poster: Poster { token, reply } }).await?;
-        if matches!(Role::of(kind), Role::Name) {
-            // After this, the room's status has the new name, which the next line is returned with. If this fails, the
-            // name was changed all the same.
-            let _ = self.catch_up().await;
-        }
-        Ok(message)
     }
 
     /// Returns the authors who have written here or are here now, at most `at_most`: first this node's author, then

@@ -143,15 +143,17 @@ pub(crate) struct RoomPeer {
 /// Where the answer to a command goes.
 pub(super) type Reply<T> = oneshot::Sender<Result<T, RoomError>>;
 
-/// The caller that waits for a message to be on disk.
+/// The caller that waits for its messages to be on disk.
 pub(crate) struct Poster {
+    /// How many they are. They follow each other in one commit.
+    pub(super) count: usize,
     pub(super) token: Option<PostToken>,
-    pub(super) reply: Reply<Message>,
+    pub(super) reply: Reply<Vec<Message>>,
 }
 
 /// A request from the room's users to its task.
 pub(crate) enum Command {
-    Post { kind: u32, body: Vec<u8>, poster: Poster },
+    Post { kind: u32, bodies: Vec<Vec<u8>>, poster: Poster },
     PostAs { signer: Arc<Keypair>, prev: Tip, kind: u32, body: Vec<u8>, poster: Poster },
     Lines { page: Page, detail: Detail, reply: Reply<Vec<Line>> },
     Changed(Key),

@@ -1,11 +1,16 @@
 //! The tokens of the latest posts, by which a repeated post is recognised. A token is stored in its message's transaction.
+//! That of several messages is stored with the last one.
 
 use std::collections::HashSet;
 
 use distchat_crdt::{Key, Message};
 use rusqlite::{Connection, OptionalExtension, params};
 
-use super::{RoomNo, Store, error::StoreError, rows::RoomReader};
+use super::{
+    RoomNo, Store,
+    error::StoreError,
+    rows::{RoomReader, at, read_key},
+};
 use crate::model::post::{MAX_TOKENS, PostToken};
 
 pub(super) fn add(conn: &Connection, room: RoomNo, tokens: &[(PostToken, Key)]) -> Result<(), StoreError> {
@@ -32,14 +37,30 @@ impl Store {
         .await
     }
 
-    /// Returns the message that was posted with a token, once all commits that were submitted before are done.
-    pub(crate) async fn posted_with(&self, room: RoomNo, token: PostToken) -> Result<Option<Message>, StoreError> {
+    /// Returns the `count` messages that were posted with a token, once all commits that were submitted before are done.
+    pub(crate) async fn posted_with(
+        &self,
+        room: RoomNo,
+        token: PostToken,
+        count: usize,
+    ) -> Result<Vec<Message>, StoreError> {
         let suspects = self.0.suspects.clone();
         self.on_writer(move |conn| {
-            let query = "SELECT time, id, bytes FROM post_token CROSS JOIN message USING (room, time, id)
-                WHERE room = ? AND token = ?";
             let reader = RoomReader { conn, room, suspects: &suspects };
-            Ok(conn.query_row(query, params![room.0, token.0], |row| Ok(reader.message(row, 2))).optional()?.flatten())
+            let last = "SELECT time, id FROM post_token WHERE room = ? AND token = ?";
+            let mut next = conn.query_row(last, params![room.0, token.0], read_key).optional()?;
+            let mut read =
+                conn.prepare_cached("SELECT time, id, bytes FROM message WHERE room = ? AND time = ? AND id = ?")?;
+            let mut messages = Vec::new();
+            while let Some(key) = next.filter(|_| messages.len() < count)
+                && let Some(Some(message)) =
+                    read.query_row(at(room, &key), |row| Ok(reader.message(row, 2))).optional()?
+            {
+                next = message.prev();
+                messages.push(message);
+            }
+            messages.reverse();
+            Ok(messages)
         })
         .await
     }

@@ -426,6 +426,22 @@ fn posts_under_way_when_the_service_is_killed_are_stored_once() {
 }
 
 #[test]
+fn lines_of_all_lengths_are_posted_and_reported_in_order() {
+    let machine = Machine::loopback();
+    let _service = daemon(machine.chat("ann"));
+    // In a request, a control character takes six bytes.
+    let text = |number: usize| format!("{number:04}{}", "\u{1}".repeat(if number % 700 == 699 { 600 } else { 508 }));
+    let texts: Vec<String> = (0..1500).map(text).collect();
+    let sent = machine.chat("ann").options(["send", "general", "--lines"]).run(texts.join("\n").as_bytes());
+    assert_eq!(sent.code, Some(0), "{:?}", sent.stderr);
+    let history = machine.chat("ann").options(["history", "general", "-n", "2000"]).run(b"");
+    for output in [sent.stdout, history.stdout] {
+        let shown = output.iter().map(|line| serde_json::from_str::<Value>(line).unwrap()["text"].clone());
+        assert!(shown.eq(texts.iter().map(String::as_str)));
+    }
+}
+
+#[test]
 fn concurrent_scripts_post_everything_in_order() {
     let machine = Machine::loopback();
     let daemon = daemon(machine.chat("ann"));

@@ -1,8 +1,8 @@
 //! Lines and their changes, records, and posts that are repeated.
 
 use distchat_node::{
-    Body, Change, Delivery, FileState, GuestId, Key, Line, Node, Page, Post, PostToken, Room, StateChange,
-    Subscription, Update,
+    Body, Change, Delivery, Event, FileState, GuestId, Key, Line, MAX_BATCH, MAX_BODY, Node, Page, Post, PostToken,
+    Room, RoomError, RoomState, StateChange, Subscription, Update,
 };
 use distchat_tests::PATIENCE;
 
@@ -170,6 +170,63 @@ async fn repeated_token_posts_once_also_at_once_and_after_a_restart() {
         node.shutdown().await;
     }
     assert!(keys[0] == keys[1] && keys[0][0] == keys[0][1], "{keys:?}");
+}
+
+#[tokio::test]
+async fn texts_are_posted_all_or_none_and_once() {
+    let (directory, token) = (tempfile::tempdir().unwrap(), PostToken::random());
+    let texts = ["one", "two", "three"];
+    for run in 1..=2 {
+        let node = start_at("alice", Some(directory.path())).await;
+        let room = node.open_room(&"general".parse().unwrap()).await.unwrap();
+        let long = "x".repeat(MAX_BODY + 1);
+        assert_eq!(room.post_texts(&["lost", ""], None).await, Err(RoomError::Empty));
+        let refused = room.post_texts(&["lost", &long], None).await;
+        assert_eq!(refused, Err(RoomError::TooLong { len: long.len(), max: MAX_BODY }));
+        let refused = room.post_texts(&vec!["lost"; 2000], None).await;
+        assert!(matches!(refused, Err(RoomError::TooLong { max: MAX_BATCH, .. })), "{refused:?}");
+        assert_eq!(room.post_texts(&[""; 0], None).await, Ok(Vec::new()));
+
+        // All three share a commit.
+        let (before, after) = (Post::text("before"), Post::text("after"));
+        let (_, posted, _) = tokio::join!(room.post(&before), room.post_texts(&texts, Some(token)), room.post(&after));
+        let lines = room.lines(Page::Newest(99)).await.unwrap();
+        let stored: Vec<&str> = lines.iter().map(|line| line.body.text()).collect();
+        assert_eq!(stored, ["before", "one", "two", "three", "after", "before", "after"][..3 + 2 * run]);
+        assert!(posted.unwrap().iter().map(|posted| posted.key).eq(lines[1..4].iter().map(|line| line.key)));
+        node.shutdown().await;
+    }
+}
+
+#[tokio::test]
+async fn notices_leave_out_what_people_write() {
+    let node = start("alice").await;
+    let mut notices = node.subscribe_to_notices();
+    let room = node.open_room(&"general".parse().unwrap()).await.unwrap();
+    let to = post(&room, Post::text("hello")).await;
+    post(&room, Post::Reaction { to, emoji: "👍".into() }).await;
+    post(&room, Post::Edit { to, text: "hi".into() }).await;
+    node.shutdown().await;
+    let mut states = Vec::new();
+    while let Some(notice) = notices.next().await {
+        match notice {
+            Update::Event(Event::Room { state, .. }) => states.push(state),
+            other => panic!("{other:?}"),
+        }
+    }
+    assert_eq!(states.first(), Some(&RoomState::Open));
+}
+
+#[tokio::test]
+async fn line_is_late_behind_one_that_nobody_has_watched() {
+    let ((alice, at_alice), (bob, at_bob)) = (open("alice").await, open("bob").await);
+    let old = post(&at_bob, Post::text("old")).await;
+    while post(&at_alice, Post::text("new")).await < old {}
+    at_alice.lines(Page::Newest(1)).await.unwrap();
+    let mut changes = at_alice.subscribe();
+    alice.connect(bob.listeners().remove(0)).await.unwrap();
+    let line = added(&mut changes).await;
+    assert_eq!((line.key, line.late), (old, true));
 }
 
 #[tokio::test]

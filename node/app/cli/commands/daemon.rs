@@ -9,7 +9,7 @@ use distchat_node::{Event, Update};
 
 /// Runs until a signal ends it. Prints only that it runs, and what a person should know.
 pub(super) async fn run(context: &mut Context) -> Result<(), Failure> {
-    let mut events = context.client.events().await;
+    let mut events = context.client.notices().await;
     let outcome = session::open(context.client.clone(), context.args.rooms.clone(), None, false).await;
     context
         .say(&Report::Ready {

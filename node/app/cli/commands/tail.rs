@@ -48,16 +48,18 @@ pub(crate) struct Tail {
 
 impl Tail {
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
-        // Subscribe before reading anything, so that no message is missed in between.
-        let events = context.client.events().await;
+        // Subscribe before reading anything, so that no message is missed in between. But what --sync fetches is history.
+        let early = if self.catch_up.sync { None } else { Some(context.client.events().await) };
         let (room, caught_up) = if self.follow && !self.catch_up.sync {
             // It need not be stored here yet: somebody may begin to write in it.
             (context.client.visit_room(&self.target).await?, Ok(()))
         } else {
             self.catch_up.open(context, &self.target).await?
         };
-        // What was fetched meanwhile is history, and not to be followed.
-        let events = if self.catch_up.sync { context.client.events().await } else { events };
+        let events = match early {
+            Some(events) => events,
+            None => context.client.events().await,
+        };
         let mut printed = Printed::default();
         match self.since {
             Some(since) => {

@@ -26,8 +26,9 @@ pub(super) fn decoded(text: &str) -> impl Iterator<Item = (char, Range<usize>)> 
     let mut at = 0;
     let all = std::iter::from_fn(move || {
         let rest = text.get(at..)?;
-        let (c, length) =
-            escaped_char(rest).or_else(|| markup(rest)).or_else(|| rest.chars().next().map(|c| (c, c.len_utf8())))?;
+        let first = rest.chars().next()?;
+        let escaped = first.is_ascii_punctuation().then(|| escaped_char(rest).or_else(|| markup(rest))).flatten();
+        let (c, length) = escaped.unwrap_or((first, first.len_utf8()));
         at += length;
         Some((c, at - length..at))
     });

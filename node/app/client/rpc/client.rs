@@ -15,7 +15,7 @@ use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
-use super::events::Events;
+use super::events::{Events, Subscribe};
 use super::operation::{Effect, Operation};
 use super::operations::{ClientSession, TABLES};
 use super::problem::Problem;
@@ -341,10 +341,19 @@ impl Client {
 
     /// Returns the events from now on.
     pub(crate) async fn events(&self) -> Events {
+        self.events_by(Node::subscribe).await
+    }
+
+    /// Like [`Client::events`], for a reader that needs only [notices](Node::subscribe_to_notices).
+    pub(crate) async fn notices(&self) -> Events {
+        self.events_by(Node::subscribe_to_notices).await
+    }
+
+    async fn events_by(&self, subscribe: Subscribe) -> Events {
         if let Some(kept) = lock(&self.0.kept_events).take() {
             return kept;
         }
-        let events = Events::of(self.0.behind.subscribe());
+        let events = Events::of(self.0.behind.subscribe(), subscribe);
         // The result does not matter: a node in this process needs no such request, and a node that comes back gets it
         // again.
         let _ = self.watch().await;

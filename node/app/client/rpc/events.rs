@@ -1,6 +1,6 @@
 //! The events of the node, whichever process runs it, and notices that the node has gone or is back.
 
-use distchat_node::{Event, Subscription, Update};
+use distchat_node::{Event, Node, Subscription, Update};
 use tokio::sync::{broadcast, watch};
 
 use super::client::Behind;
@@ -15,10 +15,14 @@ pub(crate) enum Notification {
     Back,
 }
 
+/// How to subscribe to a node in this process. One in another process sends everything.
+pub(super) type Subscribe = fn(&Node) -> Subscription<Update>;
+
 /// The node's events from the moment at which this was created.
 #[derive(Debug)]
 pub(crate) struct Events {
     behind: watch::Receiver<Behind>,
+    subscribe: Subscribe,
     source: Source,
 }
 
@@ -33,9 +37,9 @@ enum Source {
 }
 
 impl Events {
-    pub(super) fn of(mut behind: watch::Receiver<Behind>) -> Self {
-        let source = Source::of(&mut behind);
-        Self { behind, source }
+    pub(super) fn of(mut behind: watch::Receiver<Behind>, subscribe: Subscribe) -> Self {
+        let source = Source::of(&mut behind, subscribe);
+        Self { behind, subscribe, source }
     }
 
     /// Returns the next event, or `None` once there is no node any more. Cancel safe.
@@ -55,7 +59,7 @@ impl Events {
                         self.source = Source::Nowhere;
                         continue;
                     }
-                    self.source = Source::of(&mut self.behind);
+                    self.source = Source::of(&mut self.behind, self.subscribe);
                     if !matches!(self.source, Source::Nowhere) {
                         return Some(Notification::Back);
                     }
@@ -67,9 +71,9 @@ impl Events {
 }
 
 impl Source {
-    fn of(behind: &mut watch::Receiver<Behind>) -> Self {
+    fn of(behind: &mut watch::Receiver<Behind>, subscribe: Subscribe) -> Self {
         match &*behind.borrow_and_update() {
-            Behind::Here(session) | Behind::Coming(session, _) => Self::Here(session.node.subscribe()),
+            Behind::Here(session) | Behind::Coming(session, _) => Self::Here(subscribe(&session.node)),
             Behind::There(remote) => Self::There(remote.happens.subscribe()),
             Behind::Nowhere(_) => Self::Nowhere,
         }

@@ -46,9 +46,17 @@ impl Room {
         {
             tracing::warn!(%problem, "the old text may stay in the chat's input history");
         }
-        // Only another process's node can end between a post and its answer.
-        let token = token.or_else(|| self.client.local_session().is_none().then(PostToken::random));
-        self.store_post(post, token).await
+        self.store_post(post, token.or_else(|| self.token())).await
+    }
+
+    /// Posts all of the texts or none. A released node cannot do that.
+    pub(crate) async fn post_texts(&self, texts: Vec<String>) -> Result<Vec<Message>, Problem> {
+        self.store_texts(texts, self.token()).await
+    }
+
+    /// Only another process's node can end between a post and its answer.
+    fn token(&self) -> Option<PostToken> {
+        self.client.local_session().is_none().then(PostToken::random)
     }
 
     /// Erases an own line from the chat's input history. Its text cannot be read any more once it is changed.

@@ -52,8 +52,12 @@ impl Feed {
 
         // `None` stands for the next of the lines.
         let (mut lines, mut updates) = (Vec::new(), Vec::new());
+        let is_read = shared.events.has_readers();
         for message in &messages {
-            if Role::of(message.kind()).is_line() {
+            if !is_read && message.kind() == kind::TEXT && Some(message.key()) > self.last_target {
+                // No service follows plain texts.
+                self.view.passed(message.key(), horizon);
+            } else if Role::of(message.kind()).is_line() {
                 lines.push(self.view.arrived(message, commit, horizon));
                 updates.push(None);
             } else {
@@ -87,7 +91,8 @@ impl Feed {
         {
             shared.mail.notify_one();
         }
-        shared.presence.have_written(&slot.id, lines.iter().map(|line| line.author));
+        let posted = messages.iter().filter(|message| Role::of(message.kind()).is_line());
+        shared.presence.have_written(&slot.id, posted.map(|message| message.author()));
         let of_line = |change| Update::Line { room: slot.name.clone(), change };
         let mut added = lines.into_iter().map(|line| of_line(Change::Added(line.into())));
         updates

@@ -193,10 +193,15 @@ impl View {
         let delay = (key < commit.frontier.key).then(|| delay(key, commit.arrived_ms));
         let mut shown = self.show(Raw { key, author, seq: message.seq(), kind, body, delay }, horizon);
         shown.late = !shown.future && key < self.newest_shown;
-        if !shown.future {
+        self.passed(key, horizon);
+        shown
+    }
+
+    /// Notes that a line has become part of the room.
+    pub(in crate::room) fn passed(&mut self, key: Key, horizon: Timestamp) {
+        if key.time <= horizon {
             self.newest_shown = self.newest_shown.max(key);
         }
-        shown
     }
 
     /// Shows a message from the store.

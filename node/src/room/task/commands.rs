@@ -27,10 +27,10 @@ impl Task {
         self.update_pause().await?;
         if let Command::Post { poster, .. } | Command::PostAs { poster, .. } = &command
             && let Some(token) = poster.token
-            && let Some(message) = self.posted_with(token).await?
+            && let Some(messages) = self.posted_with(token, poster.count).await?
         {
             if let Command::Post { poster, .. } | Command::PostAs { poster, .. } = command {
-                poster.reply.send(Ok(message)).ok();
+                poster.reply.send(Ok(messages)).ok();
             }
             return Ok(());
         }
@@ -40,12 +40,15 @@ impl Task {
             command.refuse(why);
             return Ok(());
         }
-        if let Command::Post { kind, body, poster } = command {
+        if let Command::Post { kind, bodies, poster } = command {
             let named_ms = Some(self.shared.state.read().named_ms);
             if std::mem::replace(&mut self.introduced, named_ms) != named_ms && !matches!(Role::of(kind), Role::Name) {
                 self.introduce();
             }
-            self.to_post.push(((kind, body), Some(poster)));
+            self.to_post.extend(bodies.into_iter().map(|body| ((kind, body), None)));
+            if let Some((_, waiting)) = self.to_post.last_mut() {
+                *waiting = Some(poster);
+            }
             return Ok(());
         }
         // A caller that has written something before must see it in the answer.
@@ -107,8 +110,8 @@ impl Task {
         Ok(())
     }
 
-    /// Notes a token. Returns the message that was posted with it before, if there is one.
-    async fn posted_with(&mut self, token: PostToken) -> Result<Option<Message>, RoomFailure> {
+    /// Notes a token. Returns the messages that were posted with it before, if there are any.
+    async fn posted_with(&mut self, token: PostToken, count: usize) -> Result<Option<Vec<Message>>, RoomFailure> {
         if self.tokens.as_ref().is_none_or(|tokens| tokens.len() > 2 * MAX_TOKENS) {
             self.post_waiting().await?;
             self.tokens = Some(self.shared.store.tokens(self.slot.number).await?);
@@ -118,7 +121,8 @@ impl Task {
         }
         // The first attempt may still be on its way to the disk, or was refused.
         self.post_waiting().await?;
-        Ok(self.shared.store.posted_with(self.slot.number, token).await?)
+        let messages = self.shared.store.posted_with(self.slot.number, token, count).await?;
+        Ok(Some(messages).filter(|messages| !messages.is_empty()))
     }
 
     /// Handles everything that the store has written so far.

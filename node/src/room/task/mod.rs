@@ -42,7 +42,7 @@ use crate::{
     store::{Frontier, Loaded, StoreError},
 };
 
-/// How many waiting inputs are handled in one go, before users and peers hear of the results.
+/// How many waiting inputs or posts are handled in one go, before users and peers hear of the results.
 const AT_ONCE: usize = 256;
 
 pub(super) struct Task {
@@ -234,7 +234,9 @@ impl Task {
     /// Handles everything else that is waiting, so that the store and the users get the results in one go.
     async fn drain(&mut self, mailbox: &mut Mailbox) -> Result<(), RoomFailure> {
         for _ in 0..AT_ONCE {
-            if let Ok(command) = mailbox.commands.try_recv() {
+            if self.to_post.len() >= AT_ONCE {
+                break;
+            } else if let Ok(command) = mailbox.commands.try_recv() {
                 self.command(*command).await?;
             } else if !self.replica.is_behind()
                 && let Ok(input) = mailbox.inputs.try_recv()

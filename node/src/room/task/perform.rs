@@ -17,7 +17,7 @@ use crate::{
     store::{CommitJob, Frontier},
 };
 
-/// The caller that waits for a message to be on disk, if any.
+/// The caller that waits for a message to be on disk, if any. One that has several waits at the last.
 pub(super) type Waiting = Option<Poster>;
 
 impl Task {
@@ -125,9 +125,10 @@ impl Task {
             if let Some((imported, reply)) = imported {
                 reply.send(result.clone().map(|()| imported)).ok();
             }
-            for (waiting, message) in waiting.into_iter().zip(&posted.messages) {
-                if let Some(waiting) = waiting {
-                    waiting.reply.send(result.clone().map(|()| message.clone())).ok();
+            for (waiting, end) in waiting.into_iter().zip(1_usize..) {
+                if let Some(Poster { count, reply, .. }) = waiting {
+                    let messages = posted.messages.get(end.saturating_sub(count)..end).unwrap_or_default();
+                    reply.send(result.clone().map(|()| messages.to_vec())).ok();
                 }
             }
         };

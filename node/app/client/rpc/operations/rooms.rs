@@ -52,6 +52,13 @@ operations! {
         })
     }
 
+    /// Posts all of the texts or none.
+    #[operation("post-texts", Once, answer = "messages")]
+    fn store_texts(&self, room: RoomName, texts: Vec<String>, token: Option<PostToken>) -> Vec<Message> {
+        let posted = self.kept_room(room)?.post_texts(&texts, token).await?;
+        Ok(posted.into_iter().filter_map(|posted| posted.line).collect())
+    }
+
     #[operation("post-as", Once, answer = "key")]
     fn post_as(&self, room: RoomName, guest: GuestId, post: Post, token: Option<PostToken>) -> Key {
         Ok(self.kept_room(room)?.post_as(guest, &post, token).await?)

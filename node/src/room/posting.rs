@@ -1,0 +1,152 @@
+//! Posting in a room.
+
+use distchat_crdt::{Message, kind};
+
+use super::{Command, Room, slot::Poster};
+use crate::model::{
+    error::RoomError,
+    kinds::{self, Role},
+    line::Line,
+    post::{Post, PostToken, Posted},
+};
+
+/// How many bytes [`Room::post_texts`] takes at once. Each text counts as its bytes and 200 more, for its signature and
+/// references.
+pub const MAX_BATCH: usize = 256 << 10;
+const OVERHEAD: usize = 200;
+
+impl Room {
+    /// Writes something for everybody who is in the room now, or enters it later. Returns once it is on this node's disk.
+    /// From then on it is never lost, whether or not a peer is there.
+    ///
+    /// Calls take effect in the order in which they are first polled, except those that a crash of the room interrupts.
+    ///
+    /// ```
+    /// # #[tokio::main]
+    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    /// use distchat_node::{Node, Page, Post};
+    ///
+    /// let node = Node::builder().memory(true).offline(true).start().await?;
+    /// let room = node.open_room(&"general".parse()?).await?;
+    /// let question = room.post(&Post::text("lunch?")).await?;
+    /// room.post(&Post::Reaction { to: question.key, emoji: "🍕".into() }).await?;
+    /// assert_eq!(room.lines(Page::Newest(1)).await?[0].reactions[0].emoji, "🍕");
+    /// # node.shutdown().await;
+    /// # Ok(())
+    /// # }
+    /// ```
+    ///
+    /// # Errors
+    /// If the post is invalid or longer than [`crate::MAX_BODY`] bytes (in a conversation [`crate::MAX_DIRECT_BODY`]), of
+    /// which a key takes [`crate::KEY_LEN`]. If the room has failed, is paused or was left, or the message could not be stored.
+    /// In all these cases nothing was written.
+    pub async fn post(&self, post: &Post) -> Result<Posted, RoomError> {
+        Ok(self.posted(&self.post_message(post, None).await?))
+    }
+
+    /// Like [`Room::post`], for a caller that may not learn the result, and then tries again with the same token. If a post
+    /// with this token is in the room, returns that, also after a restart. The tokens of a profile's latest 16,384 such posts
+    /// are known.
+    ///
+    /// # Errors
+    /// As for [`Room::post`].
+    pub async fn post_once(&self, post: &Post, token: PostToken) -> Result<Posted, RoomError> {
+        Ok(self.posted(&self.post_message(post, Some(token)).await?))
+    }
+
+    /// Posts several texts, all or none, which costs less than posting each. With a token this is like [`Room::post_once`].
+    ///
+    /// ```
+    /// # #[tokio::main]
+    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    /// # let node = distchat_node::Node::builder().memory(true).offline(true).start().await?;
+    /// # let room = node.open_room(&"general".parse()?).await?;
+    /// let posted = room.post_texts(&["one", "two"], None).await?;
+    /// assert!(posted[0].key < posted[1].key);
+    /// # node.shutdown().await;
+    /// # Ok(())
+    /// # }
+    /// ```
+    ///
+    /// # Errors
+    /// As for [`Room::post`], and if the texts exceed [`MAX_BATCH`].
+    pub async fn post_texts(
+        &self,
+        texts: &[impl AsRef<str>],
+        token: Option<PostToken>,
+    ) -> Result<Vec<Posted>, RoomError> {
+        let len = texts.iter().map(|text| text.as_ref().len() + OVERHEAD).sum();
+        if len > MAX_BATCH {
+            return Err(RoomError::TooLong { len, max: MAX_BATCH });
+        }
+        let bodies = texts.iter().map(|text| kinds::filled(text.as_ref())).collect::<Result<Vec<_>, _>>()?;
+        self.check_writable()?;
+        let messages = self.post_bodies(kind::TEXT, bodies, token).await?;
+        Ok(messages.iter().map(|message| self.posted(message)).collect())
+    }
+
+    fn posted(&self, message: &Message) -> Posted {
+        let line = Role::of(message.kind()).is_line().then(|| (&self.own_line(message)).into());
+        Posted { key: message.key(), line }
+    }
+
+    /// Shows a line that was just posted here.
+    pub(crate) fn own_line(&self, message: &Message) -> Line {
+        let (key, author) = (message.key(), message.author());
+        let (body, quote) = kinds::decode(message.kind(), key, author, message.body());
+        let nick = self.slot.status.borrow().own_nick.clone().unwrap_or_else(|| author.short());
+        Line { quote, own: true, ..Line::new(key, author, nick, message.seq(), body) }
+    }
+
+    pub(crate) async fn post_message(&self, post: &Post, token: Option<PostToken>) -> Result<Message, RoomError> {
+        let (kind, body) = kinds::encode(post)?;
+        if !matches!(post, Post::Nick { .. } | Post::Retraction { .. }) {
+            self.check_writable()?;
+        }
+        self.post_body(kind, body, token).await
+    }
+
+    /// Fails if users must not write here.
+    pub(crate) fn check_writable(&self) -> Result<(), RoomError> {
+        self.slot.access.refusal().map_or(Ok(()), |why| Err(self.slot.paused(why.to_owned())))
+    }
+
+    pub(crate) fn check_length(&self, body: &[u8]) -> Result<(), RoomError> {
+        let max = self.slot.access.max_body();
+        if body.len() > max { Err(RoomError::TooLong { len: body.len(), max }) } else { Ok(()) }
+    }
+
+    pub(crate) async fn post_body(
+        &self,
+        kind: u32,
+        body: Vec<u8>,
+        token: Option<PostToken>,
+    ) -> Result<Message, RoomError> {
+        let message = self.only(self.post_bodies(kind, vec![body], token).await?)?;
+        if matches!(Role::of(kind), Role::Name) {
+            // After this, the room's status has the new name, which the next line is returned with. If this fails, the
+            // name was changed all the same.
+            let _ = self.catch_up().await;
+        }
+        Ok(message)
+    }
+
+    async fn post_bodies(
+        &self,
+        kind: u32,
+        bodies: Vec<Vec<u8>>,
+        token: Option<PostToken>,
+    ) -> Result<Vec<Message>, RoomError> {
+        bodies.iter().try_for_each(|body| self.check_length(body))?;
+        let count = bodies.len();
+        if count == 0 {
+            return Ok(Vec::new());
+        }
+        self.call(|reply| Command::Post { kind, bodies: bodies.clone(), poster: Poster { count, token, reply } }).await
+    }
+
+    /// Returns the message of a single post.
+    pub(super) fn only(&self, mut messages: Vec<Message>) -> Result<Message, RoomError> {
+        messages.pop().ok_or_else(|| RoomError::Crashed(self.slot.name.clone()))
+    }
+}
