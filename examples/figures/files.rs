@@ -2,11 +2,11 @@
 
 use std::{
     fs::{self, File},
-    io::{self, Read},
-    net::TcpStream,
+    io::{self, Read, Write},
+    net::{TcpListener, TcpStream},
     path::Path,
     process::{Command, Stdio},
-    thread::sleep,
+    thread::{self, sleep},
     time::{Duration, Instant},
 };
 
@@ -18,6 +18,8 @@ use crate::slow_link::{Link, raw_tcp};
 const PATIENCE: Duration = Duration::from_secs(1800);
 /// The pause between the messages that are timed.
 const PAUSE: Duration = Duration::from_millis(50);
+/// How much a plain copy reads at once.
+const BUFFER: usize = 1 << 20;
 
 /// One host fetches a file from another. A link of 0 kbit/s has no limit.
 pub(crate) fn pair(empty: &Path, bytes: u64, Link { kilobits, round_trip_ms, .. }: Link) -> Result<()> {
@@ -33,7 +35,7 @@ pub(crate) fn pair(empty: &Path, bytes: u64, Link { kilobits, round_trip_ms, .. 
 
     let (mut busy, start, cpu) = (Vec::new(), Instant::now(), cpu_of(&chats));
     fetcher.send("/get");
-    let (held, saved) = std::thread::scope(|scope| {
+    let (held, saved) = thread::scope(|scope| {
         let done = scope.spawn(|| (wait(fetcher, "held", "source", start), wait(fetcher, "saved", "source", start)));
         // On a link without a limit, the messages would only take processor time from the transfer.
         while kilobits > 0 && !done.is_finished() {
@@ -84,6 +86,40 @@ pub(crate) fn class(empty: &Path, bytes: u64, Link { kilobits, joiners, .. }: Li
     }
     if let [one, all] = times[..] {
         println!("  one host {one:.1?}; {joiners} at once {all:.1?}: a ratio of {:.2}", all.div_duration_f64(one));
+    }
+    Ok(())
+}
+
+/// Gets a file through a daemon, and then with a node of the command's own. A plain copy is made before and after each.
+pub(crate) fn get(empty: &Path, bytes: u64) -> Result<()> {
+    skip::namespaces_available().map_err(Error::msg)?;
+    let (lan, source, saved) = (Lan::new(2), empty.join("source"), empty.join("saved"));
+    let launch = |host: usize, name: &str| lan.host(host).chat("user").data_dir(empty.join(name));
+    let sender = launch(0, "sender").room("general").start();
+    share(std::slice::from_ref(&sender), &source, bytes)?;
+
+    let mut before = plain_copy(&lan, &source, &saved)?;
+    for name in ["attached", "on its own"] {
+        let daemon = (name == "attached").then(|| launch(1, name).room("general").options(["daemon"]).start());
+        if daemon.is_some() {
+            let chat = launch(1, name).room("general").start();
+            let start = Instant::now();
+            while chat.ask("/files", "files")["files"][0].is_null() {
+                ensure!(start.elapsed() < PATIENCE, "the daemon does not learn of the file");
+                sleep(PAUSE);
+            }
+        }
+        let mut get = launch(1, name).plain().options(["get", "general", "source", "-o"]).options([&saved]).command();
+        let start = Instant::now();
+        let (status, took) = (get.stdout(Stdio::null()).stderr(Stdio::null()).status()?, start.elapsed());
+        ensure!(status.success() && saved.metadata()?.len() == bytes, "get: {status}");
+        drop(daemon);
+        fs::remove_file(&saved)?;
+        fs::remove_dir_all(empty.join(name))?;
+        let after = plain_copy(&lan, &source, &saved)?;
+        let ratio = took.div_duration_f64((before + after) / 2);
+        println!("  {name}: {took:.2?}, {ratio:.1} times a plain copy ({before:.2?} before, {after:.2?} after)");
+        before = after;
     }
     Ok(())
 }
@@ -161,4 +197,27 @@ fn scp(lan: &Lan, empty: &Path, source: &Path) -> Result<(Duration, Duration)> {
     ensure!(is_up && status?.success(), "scp has failed");
     File::open(empty.join("copy"))?.sync_all()?;
     Ok((copied, start.elapsed()))
+}
+
+/// Returns how long it takes until the second host has the file on disk.
+fn plain_copy(lan: &Lan, source: &Path, target: &Path) -> Result<Duration> {
+    let listener = lan.on(0, || TcpListener::bind((&*lan.address(0), 0)))?;
+    let address = listener.local_addr()?;
+    let mut stream = lan.on(1, || TcpStream::connect(address))?;
+    // What was removed before must not be written meanwhile.
+    File::open(target.with_file_name("."))?.sync_all()?;
+    let start = Instant::now();
+    thread::scope(|scope| {
+        let sending = scope.spawn(|| io::copy(&mut File::open(source)?, &mut listener.accept()?.0));
+        let mut file = File::create(target)?;
+        let mut buffer = vec![0; BUFFER];
+        while let length @ 1.. = stream.read(&mut buffer)? {
+            file.write_all(&buffer[..length])?;
+        }
+        file.sync_all()?;
+        sending.join().ok().context("the sender has crashed")?.map_err(Error::from)
+    })?;
+    let took = start.elapsed();
+    fs::remove_file(target)?;
+    Ok(took)
 }

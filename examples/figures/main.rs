@@ -27,8 +27,10 @@
 //! | `crowd` | `--hosts` programs start together on a LAN: first message, idle traffic and CPU, a newcomer |
 //! | `file` | a host fetches `--megabytes` from another, over a link of `--kbit` (0: no limit); so does `scp` or raw TCP |
 //! | `file-class` | `--joiners` hosts fetch `--megabytes` at once, each on a link of `--kbit` |
+//! | `get` | `distchat get` saves `--megabytes`, through a daemon and on its own; so does plain TCP |
+//! | `idle` | wake-ups of each front end, alone on a LAN |
 //!
-//! The last five need root, for network namespaces. `--round-trip` needs the programs of Debian's package `vde2`.
+//! The last seven need root, for network namespaces. `--round-trip` needs the programs of Debian's package `vde2`.
 
 #![allow(clippy::print_stdout, reason = "it prints figures")]
 
@@ -41,6 +43,8 @@ mod echo;
 mod fetch;
 mod files;
 mod history;
+#[cfg(unix)]
+mod idle;
 mod joiner;
 mod least;
 mod machine;
@@ -59,7 +63,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail};
 use tokio::task::block_in_place;
 
-const ROWS: [&str; 18] = [
+const ROWS: [&str; 20] = [
     "latency",
     "broadcasts",
     "joiner",
@@ -78,6 +82,8 @@ const ROWS: [&str; 18] = [
     "crowd",
     "file",
     "file-class",
+    "get",
+    "idle",
 ];
 
 /// The command line's options.
@@ -164,6 +170,11 @@ async fn main() -> Result<()> {
                 }
                 "file" => block_in_place(|| files::pair(&empty, options.megabytes * 1_000_000, options.link))?,
                 "file-class" => block_in_place(|| files::class(&empty, options.megabytes * 1_000_000, options.link))?,
+                "get" => block_in_place(|| files::get(&empty, options.megabytes * 1_000_000))?,
+                #[cfg(not(unix))]
+                "idle" => println!("  skipped: needs the pseudo-terminals of Unix"),
+                #[cfg(unix)]
+                "idle" => block_in_place(idle::run)?,
                 _ => block_in_place(|| crowd::run(options.hosts))?,
             }
             std::fs::remove_dir_all(&empty)?;

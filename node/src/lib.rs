@@ -57,7 +57,7 @@ pub use distchat_crdt::{
     private::{MAX_DIRECT_BODY, safety_code},
     sync::{Imported, MAX_LOOKED_UP, SyncState},
 };
-pub use files::{AUTO_FETCH, Files, MAX_READ, Upload};
+pub use files::{AUTO_FETCH, CopyOnDisk, CopyReader, Files, MAX_READ, Upload};
 pub use libp2p::{Multiaddr, PeerId};
 pub use model::error::{NickError, RoomError, SearchError};
 pub use model::event::{

@@ -299,6 +299,8 @@ impl Session {
     async fn step(&mut self) -> Option<Stop> {
         let ticking = self.printer.needs_tick() || !self.synced.is_empty() || self.requests.is_holding();
         let (pending, takes_input) = (self.printer.stdout.is_pending(), self.takes_input());
+        // A hint is about peers. The list of another process's node can change without an event.
+        let may_hint = self.hint.is_some() && (self.node.attached_to().is_some() || !self.node.peers().is_empty());
         tokio::select! {
             () = self.signals.recv() => return Some(Stop::Asked),
             sent = self.printer.stdout.send(), if pending => return sent.err().map(Stop::Closed),
@@ -310,7 +312,7 @@ impl Session {
             Some(finished) = self.outbox.next() => return self.see_to_finished(finished),
             input = self.stdin.next(), if takes_input => self.see_to_inputs(input),
             report = maybe(&mut self.missing) => report.iter().for_each(|report| self.printer.say(report)),
-            report = maybe(&mut self.hint) => report.iter().for_each(|report| self.printer.say(report)),
+            report = maybe(&mut self.hint), if may_hint => report.iter().for_each(|report| self.printer.say(report)),
             text = maybe(&mut self.solitude) => text.into_iter().for_each(|text| self.printer.say(&Report::Notice(text.into()))),
             never = maybe(&mut self.receipts) => match never {},
             _ = self.ticks.tick(), if ticking && !pending => {

@@ -126,6 +126,14 @@ impl FileCopy {
         self.state().role.is_finished() && ranges::covers(&self.held(), &(0..self.id.content.size))
     }
 
+    /// Blocks.
+    pub(super) fn path(&self) -> Option<PathBuf> {
+        match &*lock(&self.location) {
+            Location::Disk(path) => std::path::absolute(path).ok(),
+            Location::Memory(_) | Location::Removed => None,
+        }
+    }
+
     fn open(&self, create: bool) -> io::Result<Blob> {
         Ok(Blob { medium: lock(&self.location).open(OpenOptions::new().create(create))?, content: self.id.content })
     }

@@ -4,10 +4,7 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use distchat_crdt::{
     AuthorId, Key,
-    file::{
-        BLOCK,
-        wire::{MAX_RANGE, Request, Response},
-    },
+    file::wire::{MAX_RANGE, Request, Response},
 };
 use futures::future::join_all;
 
@@ -15,6 +12,7 @@ use super::{
     Service, Upload, blob,
     copy::{CopyId, Role},
     lock, ranges,
+    reader::{CopyOnDisk, blocks_at},
     wants::Job,
 };
 use crate::{
@@ -166,15 +164,22 @@ impl Files {
     /// If there is no such file, or these bytes are not here or damaged.
     pub async fn read(&self, key: Key, offset: u64) -> Result<Vec<u8>, FileError> {
         let id = self.id(&self.file(key).await?);
-        if offset >= id.content.size {
-            return Ok(Vec::new());
-        }
-        let start = offset / BLOCK * BLOCK;
-        let range = start..id.content.size.min(start + MAX_READ as u64);
+        let Some(range) = blocks_at(offset, id.content.size) else { return Ok(Vec::new()) };
+        let start = range.start;
         let copy = self.service.catalog.get(&id).ok_or(FileError::NotHeld)?;
         let mut bytes = self.service.read(copy, range, blob::Blob::read).await?;
         bytes.drain(..(offset - start) as usize);
         Ok(bytes)
+    }
+
+    /// Returns this node's copy of a file, for a [`CopyReader`](super::CopyReader). `None` if it has none on disk.
+    ///
+    /// # Errors
+    /// If there is no such file.
+    pub async fn on_disk(&self, key: Key) -> Result<Option<CopyOnDisk>, FileError> {
+        let Some(copy) = self.service.catalog.get(&self.id(&self.file(key).await?)) else { return Ok(None) };
+        let held = ranges::list(&copy.held()).collect();
+        self.service.blocking(move |_| Ok(copy.path().map(|path| CopyOnDisk { path, held }))).await
     }
 
     /// Asks the peers in the room, and returns the other authors whose nodes say that they hold all of a file.

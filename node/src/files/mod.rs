@@ -13,6 +13,7 @@ mod handle;
 mod medium;
 mod plan;
 mod ranges;
+mod reader;
 mod reconcile;
 mod scheduler;
 mod serve;
@@ -38,6 +39,7 @@ use self::{
 };
 pub use self::{
     handle::{Files, MAX_READ},
+    reader::{CopyOnDisk, CopyReader},
     upload::Upload,
 };
 use crate::{

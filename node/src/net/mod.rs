@@ -46,6 +46,7 @@ use distchat_crdt::{
 use libp2p::{Multiaddr, PeerId};
 use tokio::sync::{mpsc, oneshot, watch};
 
+use crate::util::poller::Poller;
 pub use counters::Counters;
 pub(crate) use discovery::address_book::AddressBook;
 pub use discovery::address_book::Remembered;
@@ -92,6 +93,8 @@ pub(crate) struct NetConfig {
     pub(crate) presence: Option<mpsc::Sender<Heard>>,
     /// Without a gate, no room is guarded.
     pub(crate) gate: Option<Gate>,
+    /// Looks for changes of the run directory and the interfaces.
+    pub(crate) poller: Poller,
 }
 
 /// What the network task puts into a room's inbox.

@@ -1,21 +1,19 @@
 //! Watching the disk: testing whether a failing one works again, noticing a replaced history, and warning the user.
 
-use std::{sync::Arc, time::Duration};
+use std::sync::Arc;
 
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-use crate::util::backoff::Backoff;
+use crate::util::{backoff::Backoff, poller::Poller};
 use crate::{model::event::Event, room::Shared, store::StoreError};
 
-/// How often the history's files are looked for, apart from each commit.
-const PLACE_INTERVAL: Duration = Duration::from_secs(1);
-
 /// Has the history saved soon after its files were replaced, even if nothing is written, and warns the user. Never returns.
-pub(crate) async fn watch_place(shared: &Shared) {
+pub(crate) async fn watch_place(shared: &Shared, poller: &Poller) {
     let mut told = None;
     while shared.store.has_place() {
-        sleep(PLACE_INTERVAL).await;
+        let (is_displaced, was_displaced) = (shared.store.displacement_check(), told.is_some());
+        poller.until(move || (was_displaced || is_displaced()).then_some(())).await;
         let displaced = shared.store.check_place().await.err().filter(StoreError::is_displaced);
         if let Some(error) = displaced.as_ref().filter(|_| displaced != told) {
             let message = format!("{error}. Until then no new messages are accepted; stored ones can be read");

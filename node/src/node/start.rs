@@ -32,7 +32,7 @@ use crate::{
     net::{self, AddressBook, DEFAULT_PORT, Gate, NetConfig, NetEvent, presence::Heard},
     room::{ChangedRooms, Shared, Wakes, presence},
     store::{self, Store},
-    util::saved::Saved,
+    util::{poller::Poller, saved::Saved},
 };
 
 /// How many network events, requests for files, frames of presence, and orders to the supervisor may wait.
@@ -58,6 +58,7 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
     let run_dir = config.same_machine.then(|| config.run_dir.clone().unwrap_or_else(default_run_dir));
     // The default profile returns to the default port once that is free again. Others keep the port that they had.
     let ports = [(config.profile == DEFAULT_PROFILE).then_some(DEFAULT_PORT), book.port(), Some(DEFAULT_PORT)];
+    let poller = Poller::default();
     let net_config = NetConfig {
         listen: config.listen,
         ports: ports.into_iter().flatten().collect(),
@@ -68,6 +69,7 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
         files: Some(file_requests),
         presence: Some(heard),
         gate: (home_guard != HomeGuard::Off).then(Gate::default),
+        poller: poller.clone(),
     };
     let (net_events, net_event_receiver) = mpsc::channel(QUEUE);
     let stop_network = CancellationToken::new();
@@ -113,7 +115,7 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
     let tasks = Tasks {
         supervisor: tokio::spawn(supervisor),
         network: tokio::spawn(watcher),
-        disk: tokio::spawn(watch_disk(shared.clone(), rooms.clone(), stop.clone())),
+        disk: tokio::spawn(watch_disk(shared.clone(), rooms.clone(), poller, stop.clone())),
         presence: tokio::spawn(tell_presence(shared.clone(), heard_receiver, rooms.clone(), stop.clone())),
         saver: tokio::spawn(save(shared.clone(), book.clone(), homes.clone(), stop_network.clone())),
     };
@@ -232,7 +234,7 @@ async fn watch_network(
 }
 
 /// Watches the disk. Whenever it works again, lets the sleeping rooms go on; those that are awake see it themselves.
-async fn watch_disk(shared: Arc<Shared>, rooms: Arc<Mutex<Registry>>, stop: CancellationToken) {
+async fn watch_disk(shared: Arc<Shared>, rooms: Arc<Mutex<Registry>>, poller: Poller, stop: CancellationToken) {
     let mut disk = shared.store.disk();
     let resume = async {
         while disk.changed().await.is_ok() {
@@ -243,7 +245,7 @@ async fn watch_disk(shared: Arc<Shared>, rooms: Arc<Mutex<Registry>>, stop: Canc
     };
     tokio::select! {
         () = disk::watch(shared.clone(), stop) => {}
-        () = disk::watch_place(&shared) => {}
+        () = disk::watch_place(&shared, &poller) => {}
         () = resume => {}
     }
 }

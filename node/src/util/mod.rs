@@ -2,6 +2,7 @@
 
 pub(crate) mod backoff;
 pub(crate) mod durable;
+pub(crate) mod poller;
 pub(crate) mod private;
 pub mod restart;
 pub(crate) mod saved;

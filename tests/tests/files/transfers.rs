@@ -72,6 +72,48 @@ fn transfer_resumes_after_kills_and_a_cut_cable() {
 }
 
 #[test]
+fn large_file_is_saved_during_its_fetch_unless_that_stalls() {
+    const SIZE: usize = 45_000_000;
+    let Some(lan) = skip::lan_or_skip(2) else { return };
+    let _link = lan.slow_link(0, 60_000, 0);
+    let start = |host, name| lan.host(host).chat(name).room("general").start();
+    let (mut ann, bob) = (start(0, "ann"), start(1, "bob"));
+    let to = folder(bob.launch(), "in");
+    for (name, size) in [("stalls.iso", SIZE), ("flows.iso", SIZE + 1)] {
+        share(ann.launch(), "general", name, size);
+        wait_file(&bob, name);
+        let getting = Chat::start(getting(bob.launch(), "general", name));
+        let grows = |part: &String| to.join(part).join("content").metadata().is_ok_and(|content| content.len() > 0);
+        eventually("saving begins", || names(&to).iter().any(grows));
+        assert!(!to.join(name).exists());
+        if size == SIZE {
+            ann.kill9();
+            wait_event(&getting, "no_holder");
+            assert_eq!(names(&to), [""; 0]);
+            ann.restart();
+        }
+        assert_saved(&wait_event(&getting, "saved"), size);
+    }
+    assert_eq!(names(&to), ["flows.iso", "stalls.iso"]);
+}
+
+#[test]
+fn saved_content_does_not_pass_through_the_node() {
+    if !cfg!(target_os = "linux") {
+        return eprintln!("skipped: needs Linux");
+    }
+    let ann = Machine::loopback().chat("ann").room("general").start();
+    share(ann.launch(), "general", "image.iso", LARGE);
+    let read = || {
+        let counts = fs::read_to_string(format!("/proc/{}/io", ann.pid())).unwrap();
+        counts.lines().find_map(|line| line.strip_prefix("rchar: ")).unwrap().parse::<usize>().unwrap()
+    };
+    let before = read();
+    get(ann.launch(), "general", "image.iso", LARGE);
+    assert!(read() - before < LARGE / 4, "{} bytes", read() - before);
+}
+
+#[test]
 fn partial_holder_serves_what_it_has() {
     let machine = Machine::loopback();
     let (mut ann, bob) = pair(&machine, &["general"]);

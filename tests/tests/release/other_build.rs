@@ -118,6 +118,26 @@ fn shares_a_private_room_a_conversation_and_a_file() {
 
 #[test]
 #[ignore = "`.ci/full` runs it with a release"]
+fn each_gets_a_file_through_the_node_of_the_other() {
+    let machine = Machine::loopback();
+    let this = machine.chat("ann").options(["--linger", "0"]);
+    if !has_private_rooms(&other(this.clone())) {
+        return;
+    }
+    let content: Vec<u8> = (0..700_000_u32).flat_map(u32::to_le_bytes).collect();
+    for (host, client, name) in [(other(this.clone()), this.clone(), "one"), (this.clone(), other(this), "two")] {
+        let host = host.room("general").start();
+        host.wait_for("the room", PATIENCE, |event| is_room(event, "general", "open"));
+        let shared = client.clone().options(["share", "general", "--as", name]).run(&content);
+        assert_eq!(shared.code, Some(0), "{shared:?}");
+        let saved = machine.directory().join(name);
+        succeeds(client, &["get", "general", name, "-o", saved.to_str().unwrap()]);
+        assert!(std::fs::read(saved).unwrap() == content);
+    }
+}
+
+#[test]
+#[ignore = "`.ci/full` runs it with a release"]
 fn chat_keeps_the_state_beside_a_released_node() {
     let machine = Machine::loopback();
     let launch = machine.chat("ann").options(["--linger", "0"]);

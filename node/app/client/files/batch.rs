@@ -9,7 +9,8 @@ use distchat_node::{AuthorId, FileError, FileState, Key, SharedFile};
 use tokio::time::Instant;
 
 use super::find::Wanted;
-use super::get::{self, Mode, NO_HOLDER, Saved, Target};
+use super::get::{self, Mode, Saved, Target};
+use super::pieces::NO_HOLDER;
 use super::report::FileReport;
 use super::{Progress, blocking, extract, part, some};
 use crate::client::report::Report;

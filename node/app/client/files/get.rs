@@ -1,23 +1,19 @@
 //! Fetches one file, and saves or unpacks it.
 
 use std::fs::File;
-use std::io::{self, Cursor, ErrorKind, Read, Write};
+use std::io::{self, Cursor, ErrorKind, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use bao_tree::blake3::Hasher;
-use distchat_node::{FileError, FileState, SharedFile};
+use distchat_node::SharedFile;
+use futures::TryFutureExt;
 use tokio::sync::mpsc;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use super::part::{self, Part};
+use super::pieces::{Piece, Pieces, Stop};
 use super::{Progress, blocking, extract, secrets};
 use crate::client::rpc::{Problem, Room};
-
-/// How often the fetch is looked at.
-const POLL_INTERVAL: Duration = Duration::from_millis(40);
-/// After how long without a holder the user is told. A node that has just started has not met its peers yet.
-pub(super) const NO_HOLDER: Duration = Duration::from_secs(3);
 
 /// Where a file is saved.
 #[derive(Clone, Debug)]
@@ -91,8 +87,7 @@ impl Target {
             (unpacked.folder, unpacked.name, unpacked.left_out)
         } else {
             let (path, mut file) = part.file(Path::new("content"), 0o666)?;
-            content.copy_to(&mut file)?;
-            file.sync_all()?;
+            content.save_to(&mut file)?;
             (path, name.clone(), Vec::new())
         };
         let place = |path: PathBuf| {
@@ -118,36 +113,49 @@ pub(super) fn is_copy(path: &Path, file: &SharedFile) -> bool {
         && hash().is_some_and(|hash| hash == file.root.0)
 }
 
-/// The content of a file, as it comes from the node. Reading blocks, and fails if the content is cut off.
+/// The content of a file, as it comes from the node. Reading blocks, and fails if the content is cut off. Only
+/// [`Content::save_to`] takes the pieces in any order.
 struct Content {
-    pieces: mpsc::Receiver<Vec<u8>>,
+    pieces: mpsc::Receiver<Piece>,
     piece: Cursor<Vec<u8>>,
     /// How many bytes are still to come.
     left: u64,
 }
 
 impl Content {
-    fn next(&mut self) -> io::Result<Option<Vec<u8>>> {
+    fn next(&mut self) -> io::Result<Option<Piece>> {
         if self.left == 0 {
             return Ok(None);
         }
         let piece = self.pieces.blocking_recv().ok_or_else(|| io::Error::other("the transfer has ended"))?;
-        self.left = self.left.saturating_sub(piece.len() as u64);
+        self.left = self.left.saturating_sub(piece.1.len() as u64);
         Ok(Some(piece))
     }
 
     fn copy_to(&mut self, to: &mut impl Write) -> io::Result<()> {
-        while let Some(piece) = self.next()? {
+        while let Some((_, piece)) = self.next()? {
             to.write_all(&piece)?;
         }
         to.flush()
+    }
+
+    fn save_to(&mut self, file: &mut File) -> io::Result<()> {
+        while let Some((offset, piece)) = self.next()? {
+            file.seek(SeekFrom::Start(offset))?;
+            file.write_all(&piece)?;
+            // This has Linux begin to write the piece, so the sync finds little to do. It is only advice.
+            #[cfg(target_os = "linux")]
+            let _ =
+                rustix::fs::fadvise(&*file, offset, (piece.len() as u64).try_into().ok(), rustix::fs::Advice::DontNeed);
+        }
+        file.sync_all()
     }
 }
 
 impl Read for Content {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         if self.piece.position() == self.piece.get_ref().len() as u64 {
-            self.piece = Cursor::new(self.next()?.unwrap_or_default());
+            self.piece = Cursor::new(self.next()?.unwrap_or_default().1);
         }
         self.piece.read(buffer)
     }
@@ -161,16 +169,34 @@ pub(super) async fn get(
     target: &Target,
     mode: Mode,
     patient_until: Instant,
-    mut progress: impl FnMut(Progress) -> Result<(), Problem>,
+    progress: impl FnMut(Progress) -> Result<(), Problem>,
 ) -> Result<Saved, Problem> {
     // A folder that cannot be written to is an error before the fetch, which may take hours.
     target.check().await?;
-    fetch(room, file, patient_until, &mut progress).await?;
+    let mut pieces = Pieces::new(room, file, patient_until, progress);
+    let mut in_any_order = mode != Mode::Extract && !matches!(target, Target::Stdout);
+    loop {
+        pieces.fetch(in_any_order).await?;
+        match save(&mut pieces, file, target, mode).await {
+            Ok(saved) => return Ok(saved),
+            Err(Stop::Failed(problem)) => return Err(problem),
+            Err(Stop::Stalled) => in_any_order = false,
+        }
+    }
+}
+
+/// Writes the pieces as they come. If they stop, nothing stays in the target.
+async fn save(
+    pieces: &mut Pieces<'_, impl FnMut(Progress) -> Result<(), Problem>>,
+    file: &SharedFile,
+    target: &Target,
+    mode: Mode,
+) -> Result<Saved, Stop> {
     // It stays here, since the program may end without waiting for the thread that writes.
     let part = in_target(target, Target::begin).await?;
-    let (sender, pieces) = mpsc::channel(1);
+    let (sender, receiver) = mpsc::channel(2);
     let (writer, copy, to) = (part.as_ref().map(Part::writer), file.clone(), target.clone());
-    let mut content = Content { pieces, piece: Cursor::default(), left: file.size };
+    let mut content = Content { pieces: receiver, piece: Cursor::default(), left: file.size };
     let writing = blocking(move || {
         let (name, extracts) = (&copy.name, mode == Mode::Extract);
         let written = match writer {
@@ -188,56 +214,12 @@ pub(super) async fn get(
             _ => unwritable(to.path())(error),
         })
     });
-    let reading = async {
-        let mut done = 0;
-        while done < file.size {
-            let piece = match room.read_file(file.key, done).await {
-                Err(problem) if [FileError::Damaged.code(), FileError::NotHeld.code()].contains(&&*problem.code) => {
-                    fetch(room, file, Instant::now() + NO_HOLDER, &mut progress).await?;
-                    continue;
-                }
-                read => read?.0,
-            };
-            done += piece.len() as u64;
-            // The writer has failed, or has reached the end of the archive.
-            if sender.send(piece).await.is_err() {
-                break;
-            }
-            progress(Progress::Saving(done))?;
-        }
-        Ok(())
-    };
-    let saved = tokio::try_join!(writing, Box::pin(reading));
+    let saved = tokio::try_join!(writing.map_err(Stop::Failed), Box::pin(pieces.send(sender)));
     blocking(move || {
         part.iter().for_each(Part::remove);
-        saved.map(|(saved, ())| saved)
+        Ok(saved.map(|(saved, ())| saved))
     })
-    .await
-}
-
-/// Waits until the node holds the file.
-async fn fetch(
-    room: &Room,
-    file: &SharedFile,
-    mut patient_until: Instant,
-    progress: &mut impl FnMut(Progress) -> Result<(), Problem>,
-) -> Result<(), Problem> {
-    room.fetch_file(file.key).await?;
-    loop {
-        match room.files_among(vec![file.key]).await?.pop().ok_or(FileError::Unknown)?.state {
-            FileState::Held => return Ok(()),
-            FileState::Failed { code, message } => return Err(Problem { code: code.into(), message }),
-            // The node may be another one by now.
-            FileState::Remote => room.fetch_file(file.key).await?,
-            FileState::Waiting { .. } if Instant::now() > patient_until => progress(Progress::NoHolder)?,
-            FileState::Waiting { .. } => {}
-            state => {
-                patient_until = Instant::now() + NO_HOLDER;
-                progress(Progress::Fetching(state))?;
-            }
-        }
-        sleep(POLL_INTERVAL).await;
-    }
+    .await?
 }
 
 async fn in_target<T: Send + 'static>(

@@ -9,6 +9,7 @@ pub(crate) mod get;
 pub(crate) mod part;
 pub(crate) mod paths;
 pub(crate) mod pattern;
+mod pieces;
 mod plan;
 pub(crate) mod report;
 pub(crate) mod secrets;

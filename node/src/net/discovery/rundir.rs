@@ -21,13 +21,11 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, warn};
 
-use crate::util::{private, time::ticker};
+use crate::util::{poller::Poller, private};
 
-/// How often the directory is read.
-const POLL: Duration = Duration::from_millis(500);
 /// How long to wait after the directory was unusable. Somebody may repair it, or its disk.
 const LEFT_ALONE: Duration = Duration::from_secs(10);
-/// How often unchanged results are sent again.
+/// How often unchanged neighbours are reported again.
 const REPEAT: Duration = Duration::from_secs(30);
 /// How many files are read.
 const MAX_ENTRIES: usize = 256;
@@ -58,10 +56,18 @@ pub(crate) async fn run(
     me: PeerId,
     listening: watch::Receiver<Vec<Multiaddr>>,
     events: mpsc::Sender<RunDirEvent>,
+    poller: Poller,
     shutdown: CancellationToken,
 ) {
     for _ in 0..RESTARTS {
-        let once = tokio::spawn(watch_dir(dir.clone(), me, listening.clone(), events.clone(), shutdown.clone()));
+        let once = tokio::spawn(watch_dir(
+            dir.clone(),
+            me,
+            listening.clone(),
+            events.clone(),
+            poller.clone(),
+            shutdown.clone(),
+        ));
         match once.await {
             Ok(()) => return,
             Err(error) => warn!(%error, "the run directory's task crashed"),
@@ -78,17 +84,24 @@ async fn watch_dir(
     me: PeerId,
     mut listening: watch::Receiver<Vec<Multiaddr>>,
     events: mpsc::Sender<RunDirEvent>,
+    poller: Poller,
     shutdown: CancellationToken,
 ) {
     let mut files = Files { dir, me, lock: None, written: Vec::new() };
     let mut last: Option<(Neighbours, Instant)> = None;
     // Why the directory cannot be used.
     let mut unusable: Option<String> = None;
-    let mut poll = ticker(POLL);
     loop {
+        let due = async {
+            match &last {
+                _ if unusable.is_some() => sleep(LEFT_ALONE).await,
+                Some((known, at)) => poller.until(files.change_check(known.clone(), *at + REPEAT)).await,
+                None => {}
+            }
+        };
         tokio::select! {
             () = shutdown.cancelled() => break,
-            _ = poll.tick() => {}
+            () = due => {}
             changed = listening.changed() => if changed.is_err() { break },
         }
         let addresses = listening.borrow_and_update().clone();
@@ -119,7 +132,6 @@ async fn watch_dir(
             Err(Unusable(why)) => {
                 // This node's file may be damaged or gone, so it must be written again.
                 files.written.clear();
-                poll.reset_after(LEFT_ALONE);
                 if unusable.as_ref() == Some(&why) {
                     continue;
                 }
@@ -174,6 +186,17 @@ struct Files {
 impl Files {
     fn path(&self, peer: &PeerId, extension: &str) -> PathBuf {
         self.dir.join(format!("{peer}.{extension}"))
+    }
+
+    /// Returns a check for whether this node's files are gone, or the neighbours are to be reported. It writes no file, so it
+    /// may still run when these are removed.
+    fn change_check(&self, known: Neighbours, repeat_at: Instant) -> impl FnMut() -> Option<()> + Send + use<> {
+        let files = Self { dir: self.dir.clone(), me: self.me, lock: None, written: Vec::new() };
+        move || {
+            let is_listed = ["lock", "addr"].iter().all(|extension| files.path(&files.me, extension).exists());
+            let is_repeated = !known.is_empty() && repeat_at <= Instant::now();
+            (is_repeated || !is_listed || !files.others().is_ok_and(|others| others == known)).then_some(())
+        }
     }
 
     /// Makes sure that this node's files exist and contain these addresses.

@@ -46,6 +46,9 @@ const BULK: usize = 4 * 1024;
 /// How many streams gossipsub opens or accepts on a connection before it gives up (libp2p-gossipsub 0.50, `handler.rs`).
 const MAX_STREAMS: usize = 5;
 
+/// How long gossipsub's heartbeat goes on after a connection has ended: until the back-offs of its mesh are over.
+const HEARTBEAT_LINGERS: Duration = Duration::from_secs(90);
+
 /// What to do with a received frame.
 pub(in crate::net) enum Taken {
     /// A room must judge it.
@@ -79,6 +82,8 @@ pub(in crate::net) struct Gossip {
     links: BTreeSet<PeerId>,
     control: Control,
     gated: Option<Gated>,
+    /// From when on gossipsub is not polled, unless there is a connection.
+    rests_at: Instant,
 }
 
 impl Gossip {
@@ -100,6 +105,7 @@ impl Gossip {
             links: BTreeSet::new(),
             control: Control::new(Instant::now()),
             gated: gate.map(Gated::new),
+            rests_at: Instant::now(),
         })
     }
 
@@ -323,6 +329,7 @@ impl NetworkBehaviour for Gossip {
             FromSwarm::ConnectionClosed(ConnectionClosed { peer_id, connection_id, remaining_established, .. }) => {
                 self.paces.remove(connection_id);
                 self.portions.closed(*connection_id);
+                self.rests_at = Instant::now() + HEARTBEAT_LINGERS;
                 if *remaining_established == 0 {
                     self.members.remove(peer_id);
                     self.links.remove(peer_id);
@@ -357,6 +364,9 @@ impl NetworkBehaviour for Gossip {
     }
 
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<ToSwarm<gossipsub::Event, THandlerInEvent<Self>>> {
+        if self.paces.is_empty() && self.rests_at <= Instant::now() {
+            return Poll::Pending;
+        }
         if let Some((peer, id, event)) = self.portions.next() {
             self.noted.read(peer);
             self.inner.on_connection_handler_event(peer, id, event);

@@ -9,7 +9,10 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-use crate::net::discovery::mdns::{self, MdnsContext};
+use crate::{
+    net::discovery::mdns::{self, MdnsContext},
+    util::poller::Poller,
+};
 
 /// How many addresses are returned at most.
 const MAX_FOUND: usize = 256;
@@ -25,6 +28,7 @@ pub async fn browse(time: Duration) -> Vec<(PeerId, Multiaddr)> {
     let ((found, mut batches), (events, _)) = (mpsc::channel(MAX_FOUND), mpsc::channel(1));
     let shutdown = CancellationToken::new();
     let discovery = mdns::run(MdnsContext {
+        poller: Poller::default(),
         me: PeerId::random(),
         listeners,
         peers,

@@ -122,6 +122,10 @@ impl Listeners {
         }
     }
 
+    pub(super) fn is_retrying(&self) -> bool {
+        self.slots.iter().any(|slot| slot.retry.is_some())
+    }
+
     pub(super) fn reported(&mut self, listener: ListenerId, address: Multiaddr) {
         let slot = self.slots.iter_mut().find(|slot| slot.listener == Some(listener));
         if let Some((slot, chosen)) = slot.zip(port(&address)) {

@@ -16,6 +16,7 @@ mod requests;
 mod shutdown;
 pub(super) mod start;
 mod supervision;
+mod upkeep;
 
 use std::{
     collections::BTreeMap,
@@ -34,8 +35,17 @@ use tokio_util::sync::CancellationToken;
 use tracing::debug;
 
 use self::{
-    away::Notices, behaviour::Behaviour, dialling::Dials, files::FileRequests, listeners::Listeners,
-    other_versions::VersionWarnings, peers::Peers, probes::Probes, requests::Answer, supervision::Supervised,
+    away::Notices,
+    behaviour::Behaviour,
+    dialling::Dials,
+    files::FileRequests,
+    listeners::Listeners,
+    other_versions::VersionWarnings,
+    peers::Peers,
+    probes::Probes,
+    requests::Answer,
+    supervision::Supervised,
+    upkeep::{Every, Upkeep},
 };
 use super::{
     Command, Judged, NetEvent,
@@ -60,18 +70,16 @@ const BATCH: usize = 256;
 /// How many frames are published at a time. The connections must then have their turn, because the queue for each peer
 /// ([`QUEUE`]) has no space for more.
 const PUBLISHED: usize = QUEUE / 4;
-/// How often the task does its periodic work.
-const TICK: Duration = Duration::from_secs(1);
 /// To how many peers gossip is forwarded because they may be the only link to others.
 const MAX_LINKS: usize = 32;
-/// After how many ticks the counters are logged, if they have changed.
-const LOG_COUNTERS: u64 = 60;
+/// How often the counters are logged, if they have changed.
+const LOG_COUNTERS: Duration = Duration::from_secs(60);
 /// How soon delivery to a room whose inbox was full is tried again.
 const RETRY: Duration = Duration::from_millis(2);
-/// After how many ticks unchanged members are reviewed: discovery may have found or lost them. In a crowd that is costly.
-const REVIEW_MEMBERS: u64 = 10;
-/// After how many ticks member records are refreshed.
-const REFRESH_MEMBERS: u64 = 300;
+/// How often unchanged members are reviewed: discovery may have found or lost them. In a crowd that is costly.
+const REVIEW_MEMBERS: Duration = Duration::from_secs(10);
+/// How often member records are refreshed.
+const REFRESH_MEMBERS: Duration = Duration::from_secs(300);
 /// How often peers are sent changes of member records.
 const MEMBER_UPDATES: Duration = Duration::from_millis(250);
 /// How often due rooms are woken.
@@ -97,6 +105,8 @@ struct Task {
     ends: Teardown,
     /// When this node last published a frame.
     published: Option<Instant>,
+    /// Whether the run directory has been read before.
+    has_listing: bool,
     supervised: Arc<Supervised>,
     out: Outputs,
 }
@@ -144,8 +154,9 @@ impl Task {
     async fn run(mut self, inputs: &mut Inputs) {
         let mut commands = Vec::with_capacity(BATCH);
         let mut judged = Vec::with_capacity(BATCH);
-        let mut tick = ticker(TICK);
-        let mut ticks = 0_u64;
+        let mut upkeep = Upkeep::new(Instant::now());
+        let [mut review, mut refresh, mut log] =
+            [REVIEW_MEMBERS, REFRESH_MEMBERS, LOG_COUNTERS].map(|period| Every::new(Instant::now(), period));
         let mut logged = Counters::default();
         let mut retry = ticker(RETRY);
         let mut wake = ticker(WAKE);
@@ -155,6 +166,7 @@ impl Task {
             let has_member_updates = self.supervised.members().is_busy();
             let dial_at = self.dialer.deadline(Instant::now());
             let publish_at = self.publish_at();
+            let needs_upkeep = self.peers.all().next().is_some() || self.listeners.is_retrying();
             tokio::select! {
                 () = inputs.shutdown.cancelled() => break,
                 event = self.swarm.select_next_some() => self.on_swarm_event(event),
@@ -186,17 +198,17 @@ impl Task {
                     }
                 }
                 () = sleep_until(dial_at.unwrap_or_else(Instant::now).into()), if dial_at.is_some() => {}
-                _ = tick.tick() => {
-                    if self.rooms.entered.take_changed() || ticks.is_multiple_of(REVIEW_MEMBERS) {
+                () = upkeep.due(needs_upkeep) => {
+                    let now = Instant::now();
+                    if self.rooms.entered.take_changed() | review.take(now) {
                         self.review_members();
                     }
-                    self.maintain(Instant::now());
-                    self.listeners.retry(&mut self.swarm, Instant::now());
-                    ticks += 1;
-                    if ticks.is_multiple_of(REFRESH_MEMBERS) {
+                    self.maintain(now);
+                    self.listeners.retry(&mut self.swarm, now);
+                    if refresh.take(now) {
                         self.refresh_members();
                     }
-                    if ticks.is_multiple_of(LOG_COUNTERS) {
+                    if log.take(now) {
                         self.out.log_counters(&mut logged);
                     }
                 }
@@ -345,6 +357,7 @@ impl Task {
             RunDirEvent::Unusable(why) => self.out.warn("run-dir-unusable", why),
             RunDirEvent::Neighbours(neighbours) => {
                 let now = Instant::now();
+                let are_older = !std::mem::replace(&mut self.has_listing, true);
                 let own: Vec<_> = self.listeners.addresses().filter_map(super::address::ip).collect();
                 for (peer, addresses) in neighbours {
                     // Use only addresses that lead back to this machine. Loopback is preferred, because it works without any
@@ -356,6 +369,7 @@ impl Task {
                             self.dialer.seen(now, Source::Machine, peer, address);
                         }
                     }
+                    self.dialer.listed(now, &peer, are_older);
                 }
             }
         }

@@ -88,10 +88,12 @@ pub(crate) async fn start(
     let (publisher, publications) = publish_queue::queue();
     let (run_dir_in, run_dir_events) = mpsc::channel(LISTINGS);
     let (found_in, found) = mpsc::channel(FINDS);
-    let dir = run_dir.map(|dir| rundir::run(dir, me, listeners.clone(), run_dir_in, shutdown.clone()));
+    let poller = supervised.config.poller.clone();
+    let dir = run_dir.map(|dir| rundir::run(dir, me, listeners.clone(), run_dir_in, poller.clone(), shutdown.clone()));
     let mdns = supervised.config.mdns.then(|| {
         mdns::run(mdns::MdnsContext {
             me,
+            poller,
             listeners: listeners.clone(),
             peers: peers.clone(),
             found: found_in,
@@ -149,6 +151,7 @@ pub(super) async fn task(
         listeners: Listeners::new(supervised.clone()),
         ends,
         published: None,
+        has_listing: false,
         supervised: supervised.clone(),
         out: out.clone(),
     });

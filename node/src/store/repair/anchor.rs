@@ -185,6 +185,12 @@ impl Store {
         self.on_writer_once(move |conn| anchor.check(conn)).await
     }
 
+    /// Returns a function that says whether a file of the history is out of place. It blocks, and keeps nothing open.
+    pub(crate) fn displacement_check(&self) -> impl Fn() -> bool + Send + use<> {
+        let anchor = Arc::downgrade(&self.0.anchor);
+        move || anchor.upgrade().is_some_and(|anchor| anchor.displaced().is_some())
+    }
+
     /// Whether the history has files that could be replaced.
     pub(crate) fn has_place(&self) -> bool {
         !self.0.anchor.files.is_empty()

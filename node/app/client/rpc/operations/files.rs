@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use distchat_node::{AuthorId, FileStatus, Files, GuestId, Key, RoomName, SharedFile, Upload};
+use distchat_node::{AuthorId, CopyOnDisk, FileStatus, Files, GuestId, Key, RoomName, SharedFile, Upload};
 
 use super::ClientSession;
 use crate::client::rpc::wire::PAGE;
@@ -106,6 +106,11 @@ operations! {
     #[operation("read-file", Read, answer = "bytes")]
     fn read_file(&self, room: RoomName, key: Key, offset: u64) -> Bytes {
         Ok(Bytes(self.files(room)?.read(key, offset).await?))
+    }
+
+    #[operation("file-on-disk", Read, answer = "copy")]
+    fn file_on_disk(&self, room: RoomName, key: Key) -> Option<CopyOnDisk> {
+        Ok(self.files(room)?.on_disk(key).await?)
     }
 
     #[operation("file-holders", Read, answer = "authors")]

@@ -35,6 +35,8 @@ const BRIEF: Duration = Duration::from_secs(1);
 const REFUSED_PAUSE: Duration = Duration::from_secs(60);
 /// How long the node with the higher peer id waits for the other one to dial.
 pub(super) const WAIT: Duration = Duration::from_secs(3);
+/// How long a node that has just started on this machine is left to finish its own dial.
+pub(super) const NEWCOMER: Duration = Duration::from_millis(250);
 /// The first and the longest pause between attempts.
 const PAUSE: (Duration, Duration) = (Duration::from_millis(500), Duration::from_secs(5));
 /// How long a peer is remembered of which nothing is heard, and how long a peer that was connected is assumed to be at the
@@ -156,6 +158,12 @@ impl FoundPeers {
         found.pause = PAUSE.0;
     }
 
+    pub(super) fn listed(&mut self, now: Instant, peer: &PeerId, is_older: bool) {
+        if let Some(found) = self.peers.get_mut(peer) {
+            found.next = if is_older { now } else { found.next.max(now + NEWCOMER) };
+        }
+    }
+
     pub(super) fn connected(&mut self, now: Instant, peer: &PeerId, address: &Multiaddr) {
         self.penalties.host_answered(address);
         if let Some(found) = self.peers.get_mut(peer) {
@@ -244,7 +252,7 @@ impl FoundPeers {
         let idle = self.peers.iter().filter(|(peer, found)| found.idle(peer, connected));
         let due = idle.filter_map(|(peer, found)| {
             let (at, address, sure) = self.ready(now, found, connected.len())?;
-            let rank = (!sure, (!sure).then(|| self.penalties.rank(&address.address)), at);
+            let rank = (!sure, (!sure).then(|| self.penalties.rank(ip(&address.address))), at);
             (at <= now).then(|| (rank, *peer, address.address.clone(), sure))
         });
         let (_, peer, address, sure) = due.min_by_key(|(rank, ..)| *rank)?;
@@ -293,8 +301,8 @@ impl FoundPeers {
 
     /// Makes room for another peer at this address. Returns false if that is impossible. Connected peers stay, and so do
     /// those announced by this machine. Of the others, the first to be forgotten are those that were never connected; among
-    /// these, those on the host with the most peers; then those with the most failed dials; then those that were announced
-    /// longest ago.
+    /// these, those on the host with the most peers; then those with the most failed dials; then those whose host would be
+    /// dialled last, so that a flood cannot push out a peer that waits for its turn; then those announced longest ago.
     fn make_room(&mut self, source: Source, address: &Multiaddr, connected: &BTreeSet<PeerId>) -> bool {
         let mut on_host: BTreeMap<IpAddr, usize> = BTreeMap::new();
         let announced_host =
@@ -311,8 +319,9 @@ impl FoundPeers {
         let evictable = idle().filter_map(|(peer, found)| Some((peer, found, announced_host(found)?)));
         let evictable = evictable.filter(|(.., host)| full.is_none_or(|full| full == *host));
         let crowd = |host: &IpAddr| on_host.get(host).copied().unwrap_or_default();
-        let evicted = evictable
-            .max_by_key(|(_, found, host)| (found.met.is_none(), crowd(host), found.vain, Reverse(found.seen)));
+        let evicted = evictable.max_by_key(|(_, found, host)| {
+            (found.met.is_none(), crowd(host), found.vain, self.penalties.rank(Some(*host)), Reverse(found.seen))
+        });
         let evicted = evicted.map(|(peer, ..)| *peer);
         self.dropped += 1;
         evicted.is_some_and(|peer| self.peers.remove(&peer).is_some())

@@ -176,6 +176,13 @@ impl Dialer {
         self.found.seen(now, source, peer, address, &self.connected, &mut self.random);
     }
 
+    /// Notes whether a peer that was [seen](Self::seen) in the run directory was there before this node. The younger of two
+    /// nodes dials, because it reads the directory as it starts, and the older one only once a second.
+    pub(crate) fn listed(&mut self, now: Instant, peer: &PeerId, is_older: bool) {
+        self.due = None;
+        self.found.listed(now, peer, is_older);
+    }
+
     /// Whether the peer was announced by the network or this machine.
     pub(crate) fn has_found(&self, peer: &PeerId) -> bool {
         self.found.has(peer)

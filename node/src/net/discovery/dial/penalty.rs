@@ -56,9 +56,9 @@ impl Penalties {
         entry(&mut self.hosts, now, host);
     }
 
-    /// Returns the rank of this address's host. The host with the lowest rank is tried first.
-    pub(super) fn rank(&self, address: &Multiaddr) -> (u32, Reverse<Option<Instant>>) {
-        let host = ip(address).and_then(|ip| self.hosts.get(&ip));
+    /// Returns the rank of a host. The host with the lowest rank is tried first.
+    pub(super) fn rank(&self, host: Option<IpAddr>) -> (u32, Reverse<Option<Instant>>) {
+        let host = host.and_then(|ip| self.hosts.get(&ip));
         (host.map_or(0, |penalty| penalty.failures), Reverse(host.map(|penalty| penalty.until)))
     }
 
@@ -153,7 +153,7 @@ mod tests {
             penalties.failed(now, &addr(1, port), &mut random);
         }
         assert!(penalties.until(&addr(1, 77)) > Some(now + PAUSE.0));
-        assert_eq!(penalties.rank(&addr(1, 77)).0, 9);
+        assert_eq!(penalties.rank(ip(&addr(1, 77))).0, 9);
         penalties.answered(&addr(1, 77));
         assert_eq!(penalties.until(&addr(1, 77)), None);
         assert!(penalties.until(&addr(1, 1)).is_some(), "another port, at which nobody answered");
@@ -170,7 +170,7 @@ mod tests {
             penalties.failed(now, &addr(host, 1), &mut random);
         }
         assert_eq!((penalties.hosts.len(), penalties.ports.len()), (MAX, MAX));
-        assert_eq!(penalties.rank(&addr(1, 1)).0, 9);
+        assert_eq!(penalties.rank(ip(&addr(1, 1))).0, 9);
         penalties.forget(now + PAUSE.1 + FORGET);
         assert_eq!((penalties.hosts.len(), penalties.ports.len()), (0, 0));
     }

@@ -1,5 +1,5 @@
 use super::{
-    found::{FORGET, MAX_ADDRESSES, MAX_KNOWN, MAX_ON_HOST, MAX_UNSURE, WAIT},
+    found::{FORGET, MAX_ADDRESSES, MAX_KNOWN, MAX_ON_HOST, MAX_UNSURE, NEWCOMER, WAIT},
     *,
 };
 
@@ -44,6 +44,17 @@ fn the_lower_id_dials_at_once_and_the_higher_one_waits() {
     assert_eq!(dialer.next(now), None);
     assert_eq!(dialer.deadline(now), Some(now + WAIT));
     assert_eq!(dialer.next(now + WAIT).unwrap().target, Target::Found(lower));
+}
+
+#[test]
+fn younger_node_on_a_machine_dials_first() {
+    let (mut dialer, now, younger, older) = setup();
+    for (peer, port) in [(younger, 1), (older, 2)] {
+        dialer.seen(now, Source::Machine, peer, &addr(&format!("/ip4/127.0.0.1/tcp/{port}")));
+        dialer.listed(now, &peer, peer == older);
+    }
+    assert_eq!(dialer.next(now).unwrap().target, Target::Found(older));
+    assert_eq!(dialer.deadline(now), Some(now + NEWCOMER));
 }
 
 #[test]
@@ -135,14 +146,23 @@ fn host_announced_for_hundreds_of_peers_is_dialled_a_few_times() {
 fn a_crowd_of_forged_hosts_does_not_keep_an_honest_one_waiting() {
     // Before and after all the forged hosts have been tried.
     for comes in [5, 60] {
-        let waited = wait_in_a_crowd(comes);
+        let waited = wait_in_a_crowd(comes, false);
         assert!(waited.is_some_and(|waited| waited <= 4 * SECOND), "{waited:?} after {comes} s");
     }
 }
 
+#[test]
+fn peer_that_waits_for_its_dial_is_not_evicted_by_forged_hosts() {
+    for comes in 5..12 {
+        let waited = wait_in_a_crowd(comes, true);
+        assert!(waited.is_some_and(|waited| waited <= WAIT + 4 * SECOND), "{waited:?} after {comes} s");
+    }
+}
+
 /// Returns how long it takes until a peer is dialled that comes this many seconds after 250 forged hosts.
-fn wait_in_a_crowd(comes: u32) -> Option<Duration> {
-    let (mut dialer, start, peer, _) = setup();
+fn wait_in_a_crowd(comes: u32, is_lower: bool) -> Option<Duration> {
+    let (mut dialer, start, higher, lower) = setup();
+    let peer = if is_lower { lower } else { higher };
     let mut under_way: Vec<(Instant, Dial)> = Vec::new();
     let (comes, mut reached) = (10 * comes, None);
     for tenth in 0..comes + 300 {
@@ -169,6 +189,9 @@ fn wait_in_a_crowd(comes: u32) -> Option<Duration> {
             under_way.push((now, dial));
         }
         assert!(under_way.len() <= MAX_UNSURE);
+        if is_lower && reached.is_some() {
+            break;
+        }
     }
     reached
 }

@@ -11,7 +11,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use libp2p::{Multiaddr, PeerId};
+use libp2p::{Multiaddr, PeerId, multiaddr::Protocol};
 
 use crate::util::token_bucket::{Rate, TokenBucket};
 
@@ -42,16 +42,16 @@ pub(super) struct AnnouncementCache {
 #[derive(Debug)]
 struct Host {
     packets: TokenBucket,
-    /// The announced addresses, and when each was last reported.
-    known: BTreeMap<(PeerId, Multiaddr), Known>,
-    /// The addresses to be reported.
-    new: VecDeque<(PeerId, Multiaddr)>,
+    /// What it has announced, the least recent first. A flood fills this list for every host, so its entries are small.
+    known: VecDeque<Known>,
     last_seen: Instant,
 }
 
 #[derive(Debug)]
 struct Known {
-    last_seen: Instant,
+    /// An address that ends in the peer's id, which takes half the memory of the two apart.
+    record: Multiaddr,
+    /// `None` while it waits to be reported.
     passed_on: Option<Instant>,
 }
 
@@ -72,8 +72,7 @@ impl AnnouncementCache {
         }
         let host = self.hosts.entry(from).or_insert_with(|| Host {
             packets: TokenBucket::full(PACKETS_OF_ONE, now),
-            known: BTreeMap::new(),
-            new: VecDeque::new(),
+            known: VecDeque::new(),
             last_seen: now,
         });
         host.last_seen = now;
@@ -83,23 +82,16 @@ impl AnnouncementCache {
     /// Records that a host, which was [admitted](Self::admits), announces this peer at this address.
     pub(super) fn insert(&mut self, now: Instant, from: IpAddr, peer: PeerId, address: Multiaddr) {
         let Some(host) = self.hosts.get_mut(&from) else { return };
-        let has_turn = !host.new.is_empty();
-        let record = (peer, address);
-        if let Some(known) = host.known.get_mut(&record) {
-            known.last_seen = now;
-            let lately = known.passed_on.is_none_or(|at| now.saturating_duration_since(at) < AGAIN);
-            if lately {
-                return;
-            }
-            known.passed_on = None;
-        } else {
-            if host.known.len() >= MAX_ADDRESSES {
-                host.forget_one();
-            }
-            host.known.insert(record.clone(), Known { last_seen: now, passed_on: None });
+        let has_turn = host.has_news();
+        let record = address.with(Protocol::P2p(peer));
+        let at = host.known.iter().position(|known| known.record == record);
+        let mut known = at.and_then(|at| host.known.remove(at)).unwrap_or(Known { record, passed_on: None });
+        known.passed_on.take_if(|at| now.saturating_duration_since(*at) >= AGAIN);
+        if host.known.len() >= MAX_ADDRESSES {
+            host.known.pop_front();
         }
-        host.new.push_back(record);
-        if !has_turn {
+        host.known.push_back(known);
+        if !has_turn && host.has_news() {
             self.turns.push_back(from);
         }
     }
@@ -112,14 +104,14 @@ impl AnnouncementCache {
         }
         self.turns.pop_front();
         let host = self.hosts.get_mut(&turn)?;
-        let record = host.new.pop_front()?;
-        if !host.new.is_empty() {
+        let known = host.known.iter_mut().find(|known| known.passed_on.is_none())?;
+        known.passed_on = Some(now);
+        let mut address = known.record.clone();
+        if host.has_news() {
             self.turns.push_back(turn);
         }
-        if let Some(known) = host.known.get_mut(&record) {
-            known.passed_on = Some(now);
-        }
-        Some(record)
+        let Some(Protocol::P2p(peer)) = address.pop() else { return None };
+        Some((peer, address))
     }
 
     /// When [`Self::next`] may have a result.
@@ -132,14 +124,14 @@ impl AnnouncementCache {
     /// Makes sure that known peers are reported again when they are next announced. The earlier report was lost, or its
     /// receiver has forgotten it.
     pub(super) fn forget_passed_on(&mut self) {
-        for Host { known, new, .. } in self.hosts.values_mut() {
-            known.retain(|record, _| new.contains(record));
+        for host in self.hosts.values_mut() {
+            host.known.retain(|known| known.passed_on.is_none());
         }
     }
 
     /// Forgets hosts that are silent.
     pub(super) fn forget(&mut self, now: Instant) {
-        self.hosts.retain(|_, host| !host.new.is_empty() || now.saturating_duration_since(host.last_seen) < FORGET);
+        self.hosts.retain(|_, host| host.has_news() || now.saturating_duration_since(host.last_seen) < FORGET);
     }
 
     /// Makes room for another host. Returns false if all known hosts still have results to report.
@@ -147,20 +139,15 @@ impl AnnouncementCache {
         if self.hosts.len() < MAX_HOSTS {
             return true;
         }
-        let idle = self.hosts.iter().filter(|(_, host)| host.new.is_empty());
+        let idle = self.hosts.iter().filter(|(_, host)| !host.has_news());
         let longest = idle.min_by_key(|(_, host)| host.last_seen).map(|(ip, _)| *ip);
         longest.is_some_and(|ip| self.hosts.remove(&ip).is_some())
     }
 }
 
 impl Host {
-    /// Forgets the address that was announced longest ago.
-    fn forget_one(&mut self) {
-        let longest = self.known.iter().min_by_key(|(_, known)| known.last_seen).map(|(record, _)| record.clone());
-        if let Some(record) = longest {
-            self.known.remove(&record);
-            self.new.retain(|new| *new != record);
-        }
+    fn has_news(&self) -> bool {
+        self.known.iter().any(|known| known.passed_on.is_none())
     }
 }
 
@@ -230,8 +217,8 @@ mod tests {
         }
         assert!(admitted < 2 * MAX_HOSTS, "{admitted}");
         assert!(cache.hosts.len() <= MAX_HOSTS);
-        assert_eq!(cache.turns.len(), cache.hosts.values().filter(|host| !host.new.is_empty()).count());
-        assert!(cache.hosts.values().all(|host| host.known.len() <= MAX_ADDRESSES && host.new.len() <= MAX_ADDRESSES));
+        assert_eq!(cache.turns.len(), cache.hosts.values().filter(|host| host.has_news()).count());
+        assert!(cache.hosts.values().all(|host| host.known.len() <= MAX_ADDRESSES));
         let mut later = start + Duration::from_secs(10);
         while !cache.turns.is_empty() {
             later += Duration::from_secs(1);

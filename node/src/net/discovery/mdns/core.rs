@@ -50,6 +50,8 @@ pub(super) struct Core {
 #[derive(Debug)]
 struct State {
     schedule: SendSchedule,
+    /// Draws the schedule's delays. Links that begin together get the same seed, so on a quiet network one wake-up serves all.
+    delays: StdRng,
     /// The addresses at which this node can be reached on the link.
     own: Vec<Multiaddr>,
     /// The id of the last question, by which the node recognises its own questions.
@@ -76,10 +78,12 @@ impl Core {
     /// Sets the links to be served.
     pub(super) fn links(&mut self, now: Instant, links: &[Link]) {
         self.links.retain(|link, _| links.contains(link));
+        let seed = self.random.random();
         for link in links {
             if !self.links.contains_key(link) {
-                let (own, schedule) = (own(&self.listening, link), SendSchedule::new(now, &mut self.random));
-                self.links.insert(link.clone(), State { schedule, own, asked: 0, enumerated: false });
+                let mut delays = StdRng::seed_from_u64(seed);
+                let (own, schedule) = (own(&self.listening, link), SendSchedule::new(now, &mut delays));
+                self.links.insert(link.clone(), State { schedule, delays, own, asked: 0, enumerated: false });
             }
         }
     }
@@ -91,7 +95,7 @@ impl Core {
             let own = own(&self.listening, link);
             if state.own != own {
                 state.own = own;
-                state.schedule.announce(now, &mut self.random);
+                state.schedule.announce(now, &mut state.delays);
             }
         }
     }
@@ -107,8 +111,10 @@ impl Core {
     /// Begins discovery anew on all links, and reports known peers again when they are heard again.
     pub(super) fn begin(&mut self, now: Instant) {
         self.cache.forget_passed_on();
+        let seed = self.random.random();
         for link in self.links.values_mut() {
-            link.schedule.begin(now, &mut self.random);
+            link.delays = StdRng::seed_from_u64(seed);
+            link.schedule.begin(now, &mut link.delays);
         }
     }
 
@@ -124,12 +130,12 @@ impl Core {
         let peers = self.connected.len();
         match wire::parse(packet, &self.name) {
             Some(Packet::Asks(id)) if from == on.address && id == state.asked => {}
-            Some(Packet::Asks(_)) => state.schedule.on_question(now, peers, &mut self.random),
+            Some(Packet::Asks(_)) => state.schedule.on_question(now, peers, &mut state.delays),
             Some(parsed @ (Packet::Browses | Packet::Enumerates)) => {
                 state.enumerated |= parsed == Packet::Enumerates;
-                state.schedule.answer(now, peers, &mut self.random);
+                state.schedule.answer(now, peers, &mut state.delays);
             }
-            Some(Packet::Resolves) => state.schedule.announce(now, &mut self.random),
+            Some(Packet::Resolves) => state.schedule.announce(now, &mut state.delays),
             Some(Packet::Announces(announced)) => {
                 state.schedule.on_answer(announced.iter().any(|(peer, _)| self.connected.contains(peer)));
                 // Two hosts that both have IPv4 meet over that, so that they do not connect twice.
@@ -160,7 +166,7 @@ impl Core {
     /// Returns the next thing to do now, if any.
     pub(super) fn next(&mut self, now: Instant) -> Option<Output> {
         for (link, state) in &mut self.links {
-            while let Some(say) = state.schedule.next(now, self.connected.len(), &mut self.random) {
+            while let Some(say) = state.schedule.next(now, self.connected.len(), &mut state.delays) {
                 self.cache.forget(now);
                 let packet = match say {
                     Outgoing::Question => {

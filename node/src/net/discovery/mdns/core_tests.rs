@@ -157,6 +157,24 @@ fn a_crowd_of_forged_hosts_hides_nobody() {
 }
 
 #[test]
+fn quiet_links_send_at_the_same_moments() {
+    let (start, links) = (Instant::now(), [link(ANN), Link { medium: Medium::Broadcast, ..link(ANN) }]);
+    let mut ann = Core::new(start, PeerId::random(), 1);
+    ann.listening(start, vec![tcp(ANN, 4001)]);
+    ann.links(start, &links);
+    let mut now = start;
+    for round in 0..40 {
+        if round == 20 {
+            ann.begin(now);
+        }
+        now = ann.deadline(now).unwrap();
+        let sent: Vec<_> = std::iter::from_fn(|| ann.next(now)).collect();
+        let on = |link: &Link| sent.iter().filter(|sent| matches!(sent, Output::Send(on, _) if on == link)).count();
+        assert!(on(&links[0]) > 0 && on(&links[0]) == on(&links[1]), "{sent:?}");
+    }
+}
+
+#[test]
 fn isolated_node_queries_again() {
     let start = Instant::now();
     let mut nodes = [(ANN, node(start, ANN, 1)), (BOB, node(start, BOB, 2))];

@@ -4,9 +4,13 @@ use std::{
     future::poll_fn,
     io,
     net::SocketAddr,
-    sync::Arc,
+    pin::pin,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
     task::Poll,
-    time::{Duration, Instant, SystemTime},
+    time::{Instant, SystemTime},
 };
 
 use libp2p::{Multiaddr, PeerId};
@@ -35,11 +39,9 @@ use crate::{
         address::{dialable, ip},
         counters::Counting,
     },
-    util::{restart, time::ticker},
+    util::{poller::Poller, restart},
 };
 
-/// How often the machine's interfaces are checked.
-const INTERFACE_POLL: Duration = Duration::from_secs(2);
 /// How many links are served.
 const MAX_LINKS: usize = 96;
 /// How many packets are read from a socket before others have their turn.
@@ -49,6 +51,7 @@ const BATCH: usize = 32;
 #[derive(Clone)]
 pub(crate) struct MdnsContext {
     pub(crate) me: PeerId,
+    pub(crate) poller: Poller,
     pub(crate) listeners: watch::Receiver<Vec<Multiaddr>>,
     pub(crate) peers: watch::Receiver<Vec<(PeerId, Multiaddr)>>,
     pub(crate) found: mpsc::Sender<Vec<Found>>,
@@ -90,7 +93,8 @@ struct Driver {
     links: Vec<Link>,
     /// The links that could not be served.
     failed: Vec<Link>,
-    renewal: Renewal,
+    /// Whether there are such links, for the poller's thread.
+    is_ailing: Arc<AtomicBool>,
     send_failures: SendFailures,
     /// The user has been told that no interface can be used.
     warned: bool,
@@ -104,32 +108,35 @@ struct Port {
 
 impl Driver {
     fn new(around: MdnsContext) -> Self {
-        let now = Instant::now();
         Self {
-            core: Core::new(now, around.me, rand::random()),
+            core: Core::new(Instant::now(), around.me, rand::random()),
             around,
             ports: Vec::new(),
             turn: 0,
             links: Vec::new(),
             failed: Vec::new(),
-            renewal: Renewal::new(now, SystemTime::now()),
+            is_ailing: Arc::default(),
             send_failures: SendFailures::default(),
             warned: false,
         }
     }
 
     async fn run(mut self) {
-        let mut poll = ticker(INTERFACE_POLL);
+        let mut change = pin!(self.change(Renewal::new(Instant::now(), SystemTime::now())));
         let shutdown = self.around.shutdown.clone();
         let mut buffer = vec![0; MAX_PACKET];
         self.note_peers();
+        self.refresh_links(Due::Nothing).await;
         loop {
             let deadline = self.core.deadline(Instant::now());
             tokio::select! {
                 () = shutdown.cancelled() => return,
-                _ = poll.tick() => self.refresh_links().await,
+                (renewal, due) = &mut change => {
+                    self.refresh_links(due).await;
+                    change.set(self.change(renewal));
+                }
                 changed = self.around.listeners.changed() => match changed {
-                    Ok(()) => self.refresh_links().await,
+                    Ok(()) => self.refresh_links(Due::Nothing).await,
                     Err(_) => return,
                 },
                 changed = self.around.peers.changed() => match changed {
@@ -148,21 +155,31 @@ impl Driver {
         self.core.connected(Instant::now(), peers);
     }
 
+    /// Waits until the interfaces differ from the known ones, or something is due.
+    fn change(&self, mut renewal: Renewal) -> impl Future<Output = (Renewal, Due)> + use<> {
+        let MdnsContext { poller, peers, subnets, .. } = self.around.clone();
+        let (is_ailing, mut is_skipped) = (self.is_ailing.clone(), false);
+        let check = move || {
+            let (is_alone, is_ailing) = (peers.borrow().is_empty(), is_ailing.load(Ordering::Relaxed));
+            let due = renewal.due(Instant::now(), SystemTime::now(), is_alone, is_ailing);
+            // Listing the interfaces is costly where there are many, so only every other check does it.
+            is_skipped = !is_skipped;
+            let has_changed = !is_skipped && current_links().is_ok_and(|links| links != subnets.borrow().0);
+            (has_changed || due != Due::Nothing).then_some((renewal, due))
+        };
+        async move { poller.until(check).await }
+    }
+
     /// Checks the interfaces, and serves those that there are.
-    async fn refresh_links(&mut self) {
-        match spawn_blocking(if_addrs::get_if_addrs).await.map_err(io::Error::other).flatten() {
-            Ok(interfaces) => {
-                let mut links = links(interfaces);
-                links.truncate(MAX_LINKS);
+    async fn refresh_links(&mut self, due: Due) {
+        match spawn_blocking(current_links).await.map_err(io::Error::other).flatten() {
+            Ok(links) => {
                 self.send_failures.watch(links.iter().filter(|link| link.essential).map(|link| &link.interface));
                 self.around.subnets.send_replace(Subnets(links.clone()));
                 self.links = links;
             }
             Err(error) => debug!(%error, "the system does not tell its interfaces"),
         }
-        let alone = self.around.peers.borrow().is_empty();
-        let ailing = self.missing().next().is_some();
-        let due = self.renewal.due(Instant::now(), SystemTime::now(), alone, ailing);
         if due != Due::Nothing {
             self.around.counting.mdns_renewed.add();
         }
@@ -198,6 +215,7 @@ impl Driver {
             }
         }
         self.failed = self.missing().cloned().collect();
+        self.is_ailing.store(!self.failed.is_empty(), Ordering::Relaxed);
         if let Some(error) = failure
             && self.ports.is_empty()
             && !std::mem::replace(&mut self.warned, true)
@@ -239,8 +257,8 @@ impl Driver {
 
     /// Does what is due. All results are passed on together, so that the best of a peer's addresses can be chosen.
     fn perform(&mut self) {
-        let mut found = Vec::new();
-        while let Some(output) = self.core.next(Instant::now()) {
+        let (now, mut found) = (Instant::now(), Vec::new());
+        while let Some(output) = self.core.next(now) {
             match output {
                 Output::Send(link, packet) => self.send(&link, &packet),
                 Output::Found(peer, address) => found.push((peer, address)),
@@ -299,6 +317,13 @@ async fn receive(ports: &[Port], turn: &mut usize, buffer: &mut [u8]) -> (usize,
         Poll::Pending
     })
     .await
+}
+
+/// Blocks.
+fn current_links() -> io::Result<Vec<Link>> {
+    let mut links = links(if_addrs::get_if_addrs()?);
+    links.truncate(MAX_LINKS);
+    Ok(links)
 }
 
 /// Returns all links that use the same socket as this one.

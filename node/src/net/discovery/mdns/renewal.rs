@@ -22,7 +22,7 @@ pub(super) enum Due {
 }
 
 /// Keeps track of the time since the last checks and repairs.
-#[derive(Debug)]
+#[derive(Clone, Copy, Debug)]
 pub(super) struct Renewal {
     looked: (Instant, SystemTime),
     alone_since: Option<Instant>,

@@ -1,0 +1,115 @@
+//! One thread that looks once a second for changes of which the system does not tell: in files, and in interfaces.
+//!
+//! A timer of the runtime with a blocking task behind it wakes threads four or five times. This wakes one thread once, for all
+//! checks of a node together, and the runtime only when one of them has found something.
+
+use std::{
+    fmt,
+    panic::{AssertUnwindSafe, catch_unwind, resume_unwind},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    thread,
+    time::Duration,
+};
+
+use tokio::sync::oneshot;
+
+const PERIOD: Duration = Duration::from_secs(1);
+
+/// Returns whether it is to be run again.
+type Check = Box<dyn FnMut() -> bool + Send>;
+
+/// A handle to the thread, which runs only while somebody waits.
+#[derive(Clone, Default)]
+pub(crate) struct Poller(Arc<Mutex<State>>);
+
+#[derive(Default)]
+struct State {
+    /// The checks that the thread takes over in its next round.
+    added: Vec<Check>,
+    is_running: bool,
+}
+
+impl fmt::Debug for Poller {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Poller").finish_non_exhaustive()
+    }
+}
+
+impl Poller {
+    /// Calls `check` once a second until it returns something. It may block for a moment. If it panics, so does this. If this is
+    /// cancelled, `check` is dropped in the next round.
+    pub(crate) async fn until<T: Send + 'static>(&self, mut check: impl FnMut() -> Option<T> + Send + 'static) -> T {
+        let (sender, found) = oneshot::channel();
+        let mut sender = Some(sender);
+        self.state().added.push(Box::new(move || {
+            let Some(waiting) = sender.take().filter(|waiting| !waiting.is_closed()) else { return false };
+            match catch_unwind(AssertUnwindSafe(&mut check)).transpose() {
+                // This fails if the caller has just stopped waiting.
+                Some(result) => drop(waiting.send(result)),
+                None => sender = Some(waiting),
+            }
+            sender.is_some()
+        }));
+        while let Err(error) = self.start() {
+            tracing::warn!(%error, "changes of files and interfaces are not noticed until a thread can be started");
+            tokio::time::sleep(10 * PERIOD).await;
+        }
+        found.await.unwrap_or_else(|closed| Err(Box::new(closed))).unwrap_or_else(|panic| resume_unwind(panic))
+    }
+
+    fn start(&self) -> std::io::Result<()> {
+        let mut state = self.state();
+        if !state.is_running {
+            let poller = self.clone();
+            thread::Builder::new().name("poller".to_owned()).spawn(move || poller.run())?;
+            state.is_running = true;
+        }
+        Ok(())
+    }
+
+    fn run(&self) {
+        let mut checks = Vec::new();
+        loop {
+            thread::sleep(PERIOD);
+            let mut state = self.state();
+            checks.append(&mut state.added);
+            if checks.is_empty() {
+                state.is_running = false;
+                return;
+            }
+            drop(state);
+            checks.retain_mut(|check| check());
+        }
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::FutureExt;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn panic_reaches_its_caller_and_other_checks_go_on() {
+        let (poller, mut calls) = (Poller::default(), 0);
+        let panicking = AssertUnwindSafe(poller.until::<()>(|| panic!("as the test wants"))).catch_unwind();
+        let counting = poller.until(move || {
+            calls += 1;
+            (calls == 2).then_some(calls)
+        });
+        let (panicked, counted) = tokio::join!(panicking, counting);
+        assert!(panicked.is_err());
+        assert_eq!(counted, 2);
+    }
+
+    #[tokio::test]
+    async fn cancelled_check_is_dropped() {
+        let (held, dropped) = oneshot::channel::<()>();
+        assert!(Poller::default().until(move || held.is_closed().then_some(())).now_or_never().is_none());
+        assert!(dropped.await.is_err());
+    }
+}
