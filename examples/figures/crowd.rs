@@ -1,4 +1,4 @@
-//! Many hosts of one LAN start together, each with the real program, and then have nothing to say.
+//! Many hosts of one LAN start together, each with the real program, have nothing to say for a minute, and then a little.
 
 use std::{
     thread::sleep,
@@ -11,9 +11,11 @@ use distchat_tests::{Chat, Lan, binary, gauge, is, is_message, skip};
 /// For how long no connection may have been opened before the hosts count as idle.
 const SETTLE: Duration = Duration::from_secs(20);
 const MEASURE: Duration = Duration::from_secs(60);
+/// How many messages are posted in the second minute, each by another host.
+const MESSAGES: u32 = 6;
 const PATIENCE: Duration = Duration::from_secs(300);
 
-/// Measures the start, the idle time, and a newcomer.
+/// Measures the start, the idle time, single messages, and a newcomer.
 pub(crate) fn run(hosts: usize) -> Result<()> {
     skip::namespaces_available().map_err(Error::msg)?;
     let lan = Lan::new(hosts + 1);
@@ -48,10 +50,57 @@ pub(crate) fn run(hosts: usize) -> Result<()> {
         before.disconnects,
         after.connects.saturating_sub(after.disconnects) / hosts,
     );
+    talk(&chats)?;
     let start = Instant::now();
     greeted(&Chat::start(launch(hosts)));
     println!("  a newcomer shows that message {:.2?} after its start", start.elapsed());
     Ok(())
+}
+
+/// Measures what a message costs: the traffic of a minute with messages, less that of the idle minute after it. Each has one
+/// ping of each connection.
+fn talk(chats: &[Chat]) -> Result<()> {
+    let (began, before) = (Instant::now(), unicast_bytes(chats)?);
+    let mut times = Vec::new();
+    for (n, author) in (1..=MESSAGES).zip(chats.iter().cycle().step_by(7)) {
+        let text = format!("message {n}, which is about as long as a line of a chat usually is");
+        let marks: Vec<_> = chats.iter().map(Chat::mark).collect();
+        let start = Instant::now();
+        author.say(&text);
+        for (chat, mark) in chats.iter().zip(marks) {
+            chat.wait_from(mark, &text, PATIENCE, |event| is_message(event, &text));
+        }
+        times.push(start.elapsed());
+        sleep((MEASURE * n / MESSAGES).saturating_sub(began.elapsed()));
+    }
+    let between = unicast_bytes(chats)?;
+    sleep((2 * MEASURE).saturating_sub(began.elapsed()));
+    let bytes = (between - before) as f64 - (unicast_bytes(chats)? - between) as f64;
+    times.sort();
+    println!(
+        "  one message: {:.0} B received by each; everywhere after {:.0?} (median of {times:.0?})",
+        bytes / f64::from(MESSAGES) / chats.len() as f64,
+        times[times.len() / 2],
+    );
+    Ok(())
+}
+
+/// Sums what the hosts have received, with all headers. Discovery is left out, because it varies by more than the messages cost.
+fn unicast_bytes(chats: &[Chat]) -> Result<u64> {
+    const ETHERNET_HEADER: u64 = 14;
+    let mut bytes = 0;
+    for chat in chats {
+        let read = |name: &str| std::fs::read_to_string(format!("/proc/{}/net/{name}", chat.pid()));
+        let tables = read("netstat")? + &read("snmp")?;
+        // A line of names is followed by a line of values.
+        let cells = || tables.lines().zip(tables.lines().skip(1)).flat_map(|(a, b)| a.split(' ').zip(b.split(' ')));
+        let count = |name: &str| -> Result<u64> {
+            Ok(cells().find(|cell| cell.0 == name).with_context(|| format!("Linux counts no {name}"))?.1.parse()?)
+        };
+        bytes +=
+            count("InOctets")? + ETHERNET_HEADER * count("InSegs")? - count("InMcastOctets")? - count("InBcastOctets")?;
+    }
+    Ok(bytes)
 }
 
 /// Counts the peers that have been in this state, over all hosts.

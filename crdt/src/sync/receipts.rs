@@ -113,6 +113,11 @@ impl Receipts {
         all == 0 || (!self.overflowed && self.confirmed.values().any(|confirmed| *confirmed == all))
     }
 
+    /// Whether this author's node has confirmed all messages written here.
+    pub(super) fn has_all(&self, author: &AuthorId) -> bool {
+        !self.overflowed && self.confirmed.get(author) == Some(&self.said.len())
+    }
+
     /// Notes that somebody wants to know about the messages written here since the start, and about these others.
     pub(super) fn watch(&mut self, now: Duration, keys: Vec<Key>) {
         self.watched_until = now + WATCH;
@@ -179,14 +184,19 @@ impl Receipts {
         self.confirmed.get(author).copied().unwrap_or(of_new)
     }
 
-    /// When to ask again. `None` if nobody wants to know, or none of these peers could confirm anything more.
+    /// When to ask again. `None` if nobody wants to know, or none of these peers could confirm anything more. No peer is
+    /// asked before the time that `from` returns for it.
     pub(super) fn deadline<'a>(
         &self,
         now: Duration,
-        mut peers: impl Iterator<Item = (&'a Peer, AuthorId)>,
+        peers: impl Iterator<Item = (&'a Peer, AuthorId)>,
+        from: impl Fn(&Peer) -> Duration,
     ) -> Option<Duration> {
-        let is_open = |(peer, author)| !self.asked.contains(peer) && self.is_open(&author);
-        (now < self.watched_until && peers.any(is_open)).then_some(self.next)
+        if now >= self.watched_until {
+            return None;
+        }
+        let open = peers.filter(|(peer, author)| !self.asked.contains(peer) && self.is_open(author));
+        open.map(|(peer, _)| from(peer).max(self.next)).min()
     }
 
     /// Notes that the peers are asked now.

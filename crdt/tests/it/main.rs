@@ -9,6 +9,7 @@
 //! - `laws`: property tests of what holds for every room, message and frame
 //! - `oracle`: another implementation of set reconciliation finds the same differences
 //! - `besieged`: an honest peer is heard among many identities of one attacker
+//! - `crowd`: what a message and a lost frame cost where all are connected to all
 //! - `relaying`: which gossip frames are relayed
 //! - `liars`: single kinds of lies, and that they do no lasting harm
 //! - `cuts`: peers that name ever more pieces to fetch
@@ -22,6 +23,7 @@
 
 mod api;
 mod besieged;
+mod crowd;
 mod cuts;
 mod endless;
 mod exchange;

@@ -84,6 +84,10 @@ pub struct World {
     pub requests: usize,
     /// Whether gossip is delivered.
     pub gossip: bool,
+    /// The hosts to which it is not.
+    pub deaf: BTreeSet<usize>,
+    /// Whether each replica is told that its peers are a crowd.
+    pub crowd: bool,
     /// How long a read from disk takes.
     pub read_time: Duration,
     /// Hosts that request nothing except to enter, what they answer instead of the truth, and how much later their
@@ -109,6 +113,8 @@ impl World {
             bytes: 0,
             requests: 0,
             gossip: true,
+            deaf: BTreeSet::new(),
+            crowd: false,
             read_time: Duration::from_micros(100),
             liars: Vec::new(),
             twist: None,
@@ -263,6 +269,10 @@ impl World {
             }
             return;
         }
+        if self.crowd && matches!(input, Input::Tick) {
+            let peers: Vec<Peer> = self.hosts.iter().map(|host| host.peer.clone()).collect();
+            self.hosts[host].replica.set_crowd(peers);
+        }
         let now = self.now(host);
         let outputs = self.hosts[host].replica.handle(now, input);
         for output in outputs {
@@ -352,7 +362,7 @@ impl World {
             Output::Publish { frame } => {
                 let from = self.hosts[host].peer.clone();
                 for there in self.hosts[host].connected.clone() {
-                    if self.gossip {
+                    if self.gossip && !self.deaf.contains(&there) {
                         let input = Input::Frame { peer: from.clone(), ticket: 0, bytes: frame.clone() };
                         self.schedule(there, LATENCY, Event::Input(input));
                     }

@@ -290,6 +290,11 @@ impl Network {
         self.members.roster().present(handle, crate::util::time::now_ms())
     }
 
+    /// The peers of that room that are connected to everybody, if it is large.
+    pub(crate) fn crowd(&self, handle: u32) -> Option<Arc<std::collections::BTreeSet<PeerId>>> {
+        self.members.roster().crowd(handle)
+    }
+
     /// Joins a room's topic. The inbox is told of every connected peer at once, unless the room is asleep. Returns the
     /// handle with which peers address this room in their requests.
     ///

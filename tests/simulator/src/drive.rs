@@ -56,6 +56,21 @@ impl World {
         self.schedule_tick(host);
     }
 
+    /// Tells a replica which of its peers are connected to all its other peers. Unlike a node, this does so in small rooms,
+    /// too, because most runs have few hosts.
+    fn set_crowd(&mut self, host: usize) {
+        let Some(own) = &self.hosts[host].process else { return };
+        let reaches_all = |peer: usize| {
+            let Some(process) = &self.hosts[peer].process else { return false };
+            own.connected.keys().all(|other| *other == peer || process.connected.contains_key(other))
+        };
+        let crowd = own.connected.iter().filter(|(peer, _)| reaches_all(**peer));
+        let crowd: Vec<Peer> = crowd.map(|(peer, incarnation)| peer_of(*peer, *incarnation)).collect();
+        if let Some(replica) = self.hosts[host].process.as_mut().and_then(|process| process.replica.as_mut()) {
+            replica.set_crowd(crowd);
+        }
+    }
+
     fn schedule_tick(&mut self, host: usize) {
         let now = self.now;
         let Some(process) = &mut self.hosts[host].process else { return };
@@ -80,6 +95,7 @@ impl World {
         process.tick_at = None;
         let due = process.replica.as_ref().and_then(|replica| replica.next_deadline());
         if due.is_some_and(|due| process.started + due <= now) {
+            self.set_crowd(at.0);
             self.input(at.0, Input::Tick);
         } else {
             self.schedule_tick(at.0);

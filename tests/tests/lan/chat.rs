@@ -147,3 +147,24 @@ fn message_shows_the_nick_it_was_posted_under() {
     let nicks: Vec<_> = history.iter().map(|message| message.nick.as_str()).collect();
     assert_eq!(nicks, ["Ann of Green Gables", "Anne with an e"]);
 }
+
+#[test]
+fn crowd_forwards_gossip_to_a_member_that_the_author_no_longer_reaches() {
+    const HOSTS: usize = 11;
+    let Some(lan) = skip::lan_or_skip(HOSTS) else { return };
+    let chats: Vec<_> = (0..HOSTS).map(|host| lan.host(host).chat("user").start()).collect();
+    chats.iter().for_each(|chat| chat.wait_peers(HOSTS - 1));
+    chats[0].say("before");
+    chats.iter().for_each(|chat| drop(chat.wait_text("before")));
+    let frames = || chats[1].ask("/counters", "counters")["gossip_received"].as_u64().unwrap();
+
+    // For some seconds, everybody still takes the two to be connected.
+    lan.split(&[0], &[1]);
+    let before = frames();
+    for n in 0..20 {
+        chats[0].say(&format!("after {n}"));
+        chats[1].wait_text(&format!("after {n}"));
+    }
+    // Anti-entropy would bring the messages, too, but no frames.
+    assert!(frames() >= before + 15);
+}

@@ -61,6 +61,8 @@ pub(super) struct PeerState {
     pub(super) count: u64,
     /// The fingerprint of the room when both sides were last found to hold the same.
     pub(super) agreed: Option<Fingerprint>,
+    /// A number that is at least that of the last commit at that time, unless a session has begun since.
+    pub(super) agreed_through: Option<u64>,
     /// When the peer last requested nodes or ranges for a session of its own.
     pub(super) asking_at: Option<Duration>,
     /// Until then, the peer is taken to be fetching what it lacks.
@@ -353,7 +355,7 @@ impl Replica {
             if let Some(session) = &state.session {
                 let (fingerprint, unchanged) = session.agreed(&self.room);
                 if unchanged {
-                    state.agreed = Some(root);
+                    (state.agreed, state.agreed_through) = (Some(root), Some(self.next_number));
                 }
                 let (received, sent) = (session.received + helped, session.offers.taken);
                 self.out.push(Output::Synced { peer: peer.clone(), received, sent, fingerprint });

@@ -10,7 +10,7 @@ use crate::{
 
 impl Replica {
     pub(super) fn receipts_deadline(&self) -> Option<Duration> {
-        self.receipts.deadline(self.now.mono, self.peers())
+        self.receipts.deadline(self.now.mono, self.peers(), |peer| self.crowd.asks_from(peer))
     }
 
     pub(super) fn watch_receipts(&mut self, of: &[Key]) {
@@ -27,7 +27,7 @@ impl Replica {
         }
         self.receipts.start_round(self.now.mono);
         let questions = self.peers.iter().filter_map(|(peer, state)| {
-            let entered = state.entered.as_ref()?;
+            let entered = state.entered.as_ref().filter(|_| self.crowd.asks_from(peer) <= self.now.mono)?;
             let (asked, keys) = self.receipts.ask(peer, entered.author, state.last_confirmed)?;
             Some((peer.clone(), asked, Have { handle: entered.handle, keys: List::cut(keys) }))
         });

@@ -3,6 +3,7 @@
 mod asking;
 mod commits;
 mod confirming;
+mod crowd;
 mod debt;
 mod entering;
 pub(super) mod importing;
@@ -20,6 +21,7 @@ use rand::{RngExt, SeedableRng, rngs::StdRng};
 use self::commits::Commits;
 use self::{
     asking::{Asking, PeerState},
+    crowd::Crowd,
     serving::Reading,
 };
 use super::receipts::Receipts;
@@ -70,6 +72,7 @@ pub struct Replica {
     asking: Asking,
     reading: BTreeMap<u64, (Peer, Reading)>,
     receipts: Receipts,
+    crowd: Crowd,
     /// Whether the replica currently accepts no messages. See [`Input::Pause`].
     paused: bool,
     next_number: u64,
@@ -83,7 +86,9 @@ pub struct Replica {
 pub(super) enum Origin {
     /// Written here, for this ticket. The error says why the rest of the input could not be written.
     Posted(Ticket, Option<DecodeError>),
-    /// Relayed by a peer, or requested from it.
+    /// Published or forwarded by a peer.
+    Gossip(Peer),
+    /// Requested from a peer.
     Peer(Peer),
     /// Offered by a peer, which waits for the answer.
     Offer(Peer, Ticket),
@@ -113,6 +118,7 @@ impl Replica {
             rng,
             reading: BTreeMap::new(),
             receipts: Receipts::new(config.said),
+            crowd: Crowd::default(),
             commits: Commits::default(),
         }
     }
@@ -202,6 +208,15 @@ impl Replica {
         }
     }
 
+    /// Sets the peers that are known to be connected to all others of a large room, so that each author's gossip reaches them.
+    ///
+    /// The replica then greets only two of them after a message that came by gossip, instead of all. Call it before each
+    /// [`Input::Tick`]. Without it, there are no such peers.
+    pub fn set_crowd(&mut self, peers: impl IntoIterator<Item = Peer>) {
+        let is_here = |peer: &Peer| self.peers.get(peer).is_some_and(|state| state.handle().is_some());
+        self.crowd.set(&self.me, peers.into_iter().filter(is_here).collect());
+    }
+
     /// How many bytes of the last judged gossip frame were new and authentic, whatever the verdict was.
     pub fn new_in_frame(&self) -> usize {
         self.new_in_frame
@@ -241,6 +256,7 @@ impl Replica {
         }
         let messages =
             if bytes.len() > MAX_GOSSIP { Err(DecodeError::Limit("a frame")) } else { Message::decode_all(bytes) };
+        self.crowd.heard(messages.as_deref().unwrap_or_default());
         let is_run = |messages: &[Message]| messages.windows(2).all(|pair| pair[0].author() == pair[1].author());
         let (verdict, new) = match messages {
             Err(_) => (Verdict::Reject, 0),
@@ -250,7 +266,7 @@ impl Replica {
                 let is_foreign = messages.iter().any(|message| message.room() != self.room_id());
                 (if is_foreign { Verdict::Reject } else { Verdict::Ignore }, 0)
             }
-            Ok(messages) => match self.merge(messages, Origin::Peer(peer.clone())) {
+            Ok(messages) => match self.merge(messages, Origin::Gossip(peer.clone())) {
                 Ok(Gain { messages: 0, .. }) => (Verdict::Ignore, 0),
                 Ok(gain) => {
                     self.asking.heard_at = Some(self.now.mono);
@@ -280,7 +296,7 @@ impl Replica {
         let new = &merge.commit.messages;
         let bytes = new.iter().map(|message| message.bytes().len()).sum();
         let gain = Gain { messages: new.len(), bytes, unvouched: merge.unauthentic_bytes };
-        if let (Origin::Peer(peer), false) = (&origin, merge.commit.claims_added.is_empty()) {
+        if let (Origin::Gossip(peer) | Origin::Peer(peer), false) = (&origin, merge.commit.claims_added.is_empty()) {
             let claims = merge.commit.claims_added.iter().map(|claim| claim.key).collect();
             self.ask_for_claims(peer.clone(), claims);
         }
@@ -293,7 +309,8 @@ impl Replica {
     /// Hands a commit to the store.
     fn commit(&mut self, commit: Commit, origin: Origin) {
         let number = self.number();
-        self.asking.changed(self.now, &mut self.rng);
+        self.crowd.added(self.now.mono, number, &commit.messages, &origin);
+        self.changed();
         self.commits.push(number, commit.messages.clone(), origin);
         self.out.push(Output::Commit { number, commit });
         if Bug::AcknowledgesUnsynced.is_planted() {
@@ -310,11 +327,12 @@ impl Replica {
                 Origin::Posted(ticket, error) => {
                     own.extend_from_slice(&messages);
                     self.receipts.stored(self.now.mono, messages.len());
+                    self.crowd.published(self.now.mono);
                     self.out.push(Output::Said { ticket, messages: messages.clone(), error });
                     None
                 }
                 Origin::Import => None,
-                Origin::Peer(peer) => Some(peer),
+                Origin::Gossip(peer) | Origin::Peer(peer) => Some(peer),
                 Origin::Offer(peer, ticket) => {
                     let response = Response::Offered(u32::try_from(messages.len()).unwrap_or(u32::MAX));
                     self.out.push(Output::Answer { ticket, response });

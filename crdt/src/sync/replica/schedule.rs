@@ -8,6 +8,7 @@ use super::requests::Requests;
 use super::{
     MAX_UNCOMMITTED,
     asking::{Asking, PeerState},
+    crowd::GRACE,
     requests::InFlight,
 };
 use crate::{
@@ -63,17 +64,25 @@ impl Asking {
     pub(super) fn is_idle(&self) -> bool {
         self.in_flight.is_empty() && self.transfer.is_none() && self.hole_asks.is_empty()
     }
-
-    /// Notes that the room has changed, which brings the next round forward.
-    pub(super) fn changed(&mut self, now: Now, rng: &mut StdRng) {
-        if !self.dirty {
-            self.dirty = true;
-            self.next_round = self.next_round.min(now.mono + jittered(BUSY_ROUND, rng));
-        }
-    }
 }
 
 impl Replica {
+    /// Notes that the room has changed, which brings the next round forward.
+    pub(super) fn changed(&mut self) {
+        if !self.asking.dirty {
+            self.asking.dirty = true;
+            // In a crowd, this replica may be the only one that knows that gossip has failed.
+            let wait = if self.crowd.awaits_gossip() { GRACE } else { jittered(BUSY_ROUND, &mut self.rng) };
+            self.asking.next_round = self.asking.next_round.min(self.now.mono + wait);
+        }
+    }
+
+    /// Whether the peer is presumed to hold what this replica holds. See [`super::crowd`].
+    pub(super) fn presumes(&self, peer: &Peer, state: &PeerState) -> bool {
+        let has_own = state.entered.as_ref().is_some_and(|entered| self.receipts.has_all(&entered.author));
+        state.agreed_through.is_some_and(|agreed| self.crowd.presumes(peer, agreed, has_own))
+    }
+
     /// Says hello to a peer, now or as soon as its current session has ended.
     pub(super) fn meet(&mut self, peer: &Peer, first: bool) {
         if let Some(state) = self.peers.get_mut(peer) {
@@ -109,6 +118,8 @@ impl Replica {
         let Some(state) = self.peers.get_mut(peer) else { return };
         state.meet_at = None;
         state.greeted_at = self.now.mono;
+        // Whatever made this hello necessary holds until the two are found equal.
+        state.agreed_through = None;
         // Future-dated messages come last, unless sessions lead nowhere without them: they may vouch for others.
         let careful = state.careful_until > self.now.mono;
         let upper = if (state.nowhere > 0 || careful) && !Bug::OnlyToTheHorizon.is_planted() {
@@ -184,7 +195,7 @@ impl Replica {
     }
 
     /// Says hello to a random peer that may hold something else, or to several if there are many of them. Once there
-    /// are none, quiet rounds say hello to any one peer.
+    /// are none, quiet rounds say hello to any one peer. In a crowd, the neighbours in the ring are greeted in addition.
     ///
     /// Many peers may all belong to one attacker. So if several are greeted, the first is one of those that have been
     /// here longest, and the others are those greeted longest ago. This way every peer is greeted within a bounded
@@ -192,20 +203,26 @@ impl Replica {
     fn start_round(&mut self) {
         let now = self.now.mono;
         let root = self.room.fingerprint();
+        self.crowd.expire(now);
         let (mut able, mut settled): (Vec<Peer>, Vec<Peer>) = (Vec::new(), Vec::new());
         for (peer, state) in &self.peers {
             if state.handle().is_some() && state.session.is_none() && state.avoid_until <= now {
                 let agreed = state.agreed == Some(root) || (Bug::AgreedForEver.is_planted() && state.agreed.is_some());
-                let list = if agreed { &mut settled } else { &mut able };
+                let list = if agreed || self.presumes(peer, state) { &mut settled } else { &mut able };
                 list.push(peer.clone());
             }
         }
-        let was_dirty = std::mem::replace(&mut self.asking.dirty, !able.is_empty());
+        let was_dirty = std::mem::replace(&mut self.asking.dirty, !able.is_empty() || self.crowd.awaits_gossip());
         able.retain(|peer| self.peers.get(peer).is_some_and(|state| state.fetching_until <= now));
-        let mut greeted = able.len().div_ceil(PEERS_A_ROUND);
-        if !self.asking.dirty && !was_dirty {
-            greeted = settled.len().min(1);
-            able = settled;
+        let neighbours: Vec<Peer> = able.extract_if(.., |peer| self.crowd.is_neighbour(peer)).collect();
+        neighbours.iter().for_each(|peer| self.start_session(peer));
+        let greeted = able.len().div_ceil(PEERS_A_ROUND);
+        // A lively crowd has no quiet rounds, and both neighbours may lie.
+        let is_overdue = self.crowd.is_large() && now >= self.crowd.sampled_at + QUIET_ROUND;
+        if !settled.is_empty() && (is_overdue || !(self.asking.dirty || was_dirty)) {
+            self.crowd.sampled_at = now;
+            let at = self.any(&settled);
+            self.start_session(&settled[at]);
         }
         let round = if self.asking.dirty { BUSY_ROUND } else { QUIET_ROUND };
         self.asking.next_round = now + jittered(round, &mut self.rng);

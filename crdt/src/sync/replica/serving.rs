@@ -141,7 +141,7 @@ impl Replica {
             state.count = room.count;
             state.fetching_until = Duration::ZERO;
             if greeting == RoomGreeting::Equal(0) {
-                state.agreed = Some(root);
+                (state.agreed, state.agreed_through) = (Some(root), Some(self.next_number));
             }
         }
         match tail {

@@ -3,7 +3,11 @@
 use serde::{Deserialize, Serialize};
 
 use super::asking::PeerState;
-use crate::{AuthorId, Key, clock::Clocks, sync::Replica};
+use crate::{
+    AuthorId, Key,
+    clock::Clocks,
+    sync::{Peer, Replica},
+};
 
 /// How far a replica is in sync with its peers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -53,19 +57,20 @@ impl Replica {
     /// Whether there is nothing left to do until the next input.
     ///
     /// That is so if every commit is on disk, no request, read or timer is pending, and every peer in the room was
-    /// found to hold the same messages. A settled replica can be dropped and recreated later without loss: a peer whose
-    /// messages come to differ will say hello.
+    /// found to hold the same messages, or is presumed to (see [`Replica::set_crowd`]). A settled replica can be dropped and
+    /// recreated later without loss: a peer whose messages come to differ will say hello.
     pub fn is_settled(&self) -> bool {
         let root = self.room.fingerprint();
-        let settled = |state: &PeerState| {
-            let agrees = state.entered.is_none() || state.agreed == Some(root);
+        let settled = |peer: &Peer, state: &PeerState| {
+            let agrees = state.entered.is_none() || state.agreed == Some(root) || self.presumes(peer, state);
             agrees && state.session.is_none() && state.meets_at().is_none()
         };
         self.commits.last() == 0
             && self.reading.is_empty()
             && self.asking.is_idle()
             && self.receipts_deadline().is_none()
-            && self.peers.values().all(|state| settled(state))
+            && !self.crowd.awaits_gossip()
+            && self.peers.iter().all(|(peer, state)| settled(peer, state))
     }
 
     /// The peers' clock readings, to hand over to a later replica of this room with [`Replica::remember_clocks`].

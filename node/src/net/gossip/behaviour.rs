@@ -30,6 +30,7 @@ use super::{
     author_limits::{AuthorLimits, PublishLimit, author_of},
     chunks::{Chunks, size},
     control::Control,
+    deferred::Deferred,
     gated::Gated,
     gossip_topic, gossipsub,
     read_limit::{COST, ReadLimit, Strangers, USELESS},
@@ -80,6 +81,7 @@ pub(in crate::net) struct Gossip {
     members: BTreeMap<PeerId, PublishLimit>,
     /// The peers that may be the only link to others.
     links: BTreeSet<PeerId>,
+    deferred: Deferred,
     control: Control,
     gated: Option<Gated>,
     /// From when on gossipsub is not polled, unless there is a connection.
@@ -103,6 +105,7 @@ impl Gossip {
             paces: BTreeMap::new(),
             members: BTreeMap::new(),
             links: BTreeSet::new(),
+            deferred: Deferred::default(),
             control: Control::new(Instant::now()),
             gated: gate.map(Gated::new),
             rests_at: Instant::now(),
@@ -189,7 +192,7 @@ impl Gossip {
         let own = self.members.get_mut(&from).filter(|_| is_own);
         let floods = own.is_some_and(|own| own.are_too_many(now, bytes));
         if self.shares.may(now, &author) {
-            let ticket = GossipTicket { id, from, author, is_own, floods, bytes }.into();
+            let ticket = GossipTicket { id, from, topic, author, is_own, floods, bytes }.into();
             return Taken::ForRoom { topic, ticket, frame };
         }
         let times = if floods { OVER_ITS_SHARE } else { 1 };
@@ -203,8 +206,15 @@ impl Gossip {
         self.inner.report_message_validation_result(&ticket.id, &ticket.from, MessageAcceptance::Ignore);
     }
 
-    /// Handles a room's verdict on a frame, of which `new` bytes were new.
-    pub(in crate::net) fn judge(&mut self, ticket: &GossipTicket, verdict: Verdict, new: usize) {
+    /// Handles a room's verdict on a frame, of which `new` bytes were new. `crowd` has the room's peers that are known to be
+    /// connected to all others.
+    pub(in crate::net) fn judge(
+        &mut self,
+        ticket: &GossipTicket,
+        verdict: Verdict,
+        new: usize,
+        crowd: Option<&BTreeSet<PeerId>>,
+    ) {
         let now = Instant::now();
         if new > 0 {
             self.shares.spend(now, ticket.author, new);
@@ -216,8 +226,16 @@ impl Gossip {
         }
         // The author has sent the frame to all its peers. On one LAN these are everybody, so forwarding only multiplies the
         // cost. That is worth it for a person's words; a node that misses a bulk frame gets it by anti-entropy.
-        if verdict == Verdict::Accept && ticket.is_own && ticket.bytes > BULK && self.links.is_empty() {
-            return self.leave(ticket);
+        if verdict == Verdict::Accept && ticket.is_own && self.links.is_empty() {
+            if ticket.bytes > BULK {
+                return self.leave(ticket);
+            }
+            if let Some(crowd) = crowd.filter(|crowd| crowd.contains(&ticket.from))
+                && self.inner.mesh_peers(&gossip_topic(&ticket.topic).hash()).all(|peer| crowd.contains(peer))
+                && self.deferred.add(&ticket.id, ticket.from, crowd.len())
+            {
+                return;
+            }
         }
         // gossipsub forwards a message to its mesh, which a link need not be in, and to "explicit" peers. But with these it
         // would not mesh at all, and would dial them by itself. So the links are explicit only while it forwards.
@@ -372,6 +390,9 @@ impl NetworkBehaviour for Gossip {
             self.inner.on_connection_handler_event(peer, id, event);
             // The next portion follows when everything else has had its turn.
             cx.waker().wake_by_ref();
+        }
+        while let Poll::Ready((id, from)) = self.deferred.poll(cx) {
+            self.inner.report_message_validation_result(&id, &from, MessageAcceptance::Accept);
         }
         self.inner.poll(cx)
     }

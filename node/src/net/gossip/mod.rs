@@ -20,6 +20,7 @@ mod author_rates;
 mod behaviour;
 mod chunks;
 mod control;
+mod deferred;
 mod gated;
 pub(super) mod publish_queue;
 mod read_limit;
@@ -51,6 +52,7 @@ type Gossipsub = Behaviour<topics::Own, topics::SubscriptionFilter>;
 pub(crate) struct GossipTicket {
     pub(super) id: MessageId,
     pub(super) from: PeerId,
+    pub(super) topic: Topic,
     /// The frame's claimed author, whether the sender has entered as this author, and the frame's length.
     author: AuthorId,
     is_own: bool,

@@ -281,7 +281,11 @@ impl Task {
         let gossip = &mut self.swarm.behaviour_mut().gossip;
         for judged in judged {
             match judged {
-                Judged::Read { ticket, verdict, new } => gossip.judge(&ticket, verdict, new),
+                Judged::Read { ticket, verdict, new } => {
+                    let room = self.rooms.of_topic(&ticket.topic);
+                    let crowd = room.and_then(|handle| self.supervised.members().crowd(handle));
+                    gossip.judge(&ticket, verdict, new, crowd.as_deref());
+                }
                 Judged::Unread(ticket) => gossip.leave(&ticket),
             }
         }

@@ -12,6 +12,10 @@
 //! The frames of both sides tell what a stream may carry: it is open from its first frame (`SYN`) until the other side has
 //! closed its direction (`FIN`) or either side has reset the stream (`RST`). Only headers are copied. [`super::unread`]
 //! limits what all streams of a connection may carry together.
+//!
+//! yamux pings whenever a connection is used after 10 s of silence, which costs as much as a chat message. It needs the
+//! round-trip time only to enlarge windows, which are fixed here. It sends no ping while one is unanswered, so the second one is
+//! left out.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -34,6 +38,7 @@ const HEADER: usize = 12;
 /// broken.
 const DATA: u8 = 0;
 const WINDOW_UPDATE: u8 = 1;
+const PING: u8 = 2;
 const GO_AWAY: u8 = 3;
 /// Flags of a stream's frames. The `ACK` flag makes no difference here.
 const SYN: u16 = 1;
@@ -75,12 +80,13 @@ pub(super) struct Frames<S> {
     counting: Arc<Counting>,
     /// The fault after which nothing more is read or written.
     over: Option<Fault>,
+    has_pinged: bool,
 }
 
 impl<S> Frames<S> {
     pub(super) fn new(io: S, unread: Unread, counting: Arc<Counting>) -> Self {
         let (read, written, streams) = (HeaderScanner::default(), HeaderScanner::default(), Streams::default());
-        Self { io, read, written, streams, unread, counting, over: None }
+        Self { io, read, written, streams, unread, counting, over: None, has_pinged: false }
     }
 
     fn goes_on(&self) -> io::Result<()> {
@@ -123,7 +129,13 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Frames<S> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
         let this = &mut *self;
         this.goes_on()?;
+        let header = <[u8; HEADER]>::try_from(buf).ok().filter(|_| this.written.is_between()).map(Frame::of);
+        let is_ping = header.is_some_and(|frame| frame.kind == PING && frame.has(SYN));
+        if is_ping && this.has_pinged {
+            return Poll::Ready(Ok(HEADER));
+        }
         let count = ready!(Pin::new(&mut this.io).poll_write(cx, buf))?;
+        this.has_pinged |= is_ping;
         let result = this.written.follow(buf.get(..count).unwrap_or_default(), |frame| this.streams.went(frame));
         this.record_fault(result);
         // The bytes are already sent, even if a fault was found in them.

@@ -192,3 +192,15 @@ fn yamux_protocol_error_ends_the_connection() {
     wire.goes(&[frame(GO_AWAY, 0, 0, 1)]);
     assert_eq!((wire.comes(&[data(0, 1, 1)]), wire.counted()), (Err(Fault::Unruly), 1));
 }
+
+#[test]
+fn only_the_first_ping_is_sent() {
+    let mut frames = Frames::new(Vec::new(), Unread::default(), Arc::default());
+    let header = |kind, flags, length| [0, kind, 0, flags, 0, 0, 0, 0, 0, 0, 0, length];
+    let (ping, pong, data) = (header(PING, 1, 0), header(PING, 2, 0), header(DATA, 0, 12));
+    // The last is the body of the data frame.
+    for bytes in [ping, ping, pong, data, ping] {
+        block_on(frames.write_all(&bytes)).unwrap();
+    }
+    assert_eq!(frames.io, [ping, pong, data, ping].concat());
+}

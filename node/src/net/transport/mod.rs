@@ -3,6 +3,7 @@
 pub(super) mod frames;
 mod link_local;
 pub(super) mod muxer;
+mod packing;
 mod stall;
 pub(super) mod teardown;
 pub(super) mod unread;

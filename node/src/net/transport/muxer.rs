@@ -25,6 +25,7 @@ use yamux::{Connection, ConnectionError, DEFAULT_CREDIT, Mode};
 use super::{
     MAX_STREAMS,
     frames::Frames,
+    packing::Packing,
     unread::{Stream, Unread},
 };
 use crate::net::counters::Counting;
@@ -45,7 +46,8 @@ impl Muxing {
 
     fn mux<S: AsyncRead + AsyncWrite + Unpin>(self, io: S, mode: Mode) -> Ready<io::Result<Muxer<S>>> {
         let unread = Unread::default();
-        let connection = Connection::new(Frames::new(io, unread.clone(), self.counting), settings(), mode);
+        let connection =
+            Connection::new(Packing::new(Frames::new(io, unread.clone(), self.counting)), settings(), mode);
         ready(Ok(Muxer { connection, unread, arrived: VecDeque::new(), waiting: None }))
     }
 }
@@ -90,7 +92,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> OutboundConnectionUpgrade<S> for Muxing 
 
 /// A connection that carries streams.
 pub(super) struct Muxer<S> {
-    connection: Connection<Frames<S>>,
+    connection: Connection<Packing<Frames<S>>>,
     unread: Unread,
     /// Streams opened by the other side that were not accepted yet. yamux counts them towards its limit.
     arrived: VecDeque<Stream>,

@@ -127,7 +127,11 @@ pub(crate) async fn run(slot: Arc<Slot>, shared: Arc<Shared>) -> Result<(), Room
             Some(read) = task.reads.next() => task.handle(read).await?,
             Some(command) = mailbox.commands.recv() => task.command(*command).await?,
             Some(input) = mailbox.inputs.recv(), if !task.replica.is_behind() => task.input(input).await?,
-            () = sleep_until(deadline) => task.handle(Input::Tick).await?,
+            () = sleep_until(deadline) => {
+                let crowd = task.shared.network.crowd(task.slot.handle());
+                task.replica.set_crowd(crowd.iter().flat_map(|crowd| crowd.iter()).map(peer_of));
+                task.handle(Input::Tick).await?;
+            }
             () = sleep_until(sleeps_at) => if task.fall_asleep(mailbox) {
                 return Ok(());
             },

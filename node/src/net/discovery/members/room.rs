@@ -15,6 +15,8 @@ const LIFETIME_MS: u64 = 24 * 3600 * 1000;
 /// How many peers are watched in any case, and how many if each further one is on another network.
 const WATCHED: usize = 4;
 const MAX_WATCHED: usize = 12;
+/// How many peers make a crowd.
+const CROWD: usize = 9;
 /// How many records a watched peer may relay: more than it can have connections.
 const MAX_RELAYED: usize = 384;
 /// How many records any other peer may relay: of members that its user has connected to by address.
@@ -60,6 +62,8 @@ pub(super) struct Room {
     own: Option<Arc<Record>>,
     /// The peers that have entered. Not a map, because there may be thousands of rooms with one peer each.
     peers: Vec<Neighbour>,
+    /// See [`Room::crowd`]. Computed when it is first needed after a change.
+    crowd: Option<Arc<BTreeSet<PeerId>>>,
 }
 
 #[derive(Debug)]
@@ -81,7 +85,7 @@ struct Neighbour {
 
 impl Room {
     pub(super) fn new(id: RoomId, signer: Arc<dyn Signer>) -> Self {
-        Self { id, signer, nick: String::new(), own: None, peers: Vec::new() }
+        Self { id, signer, nick: String::new(), own: None, peers: Vec::new(), crowd: None }
     }
 
     /// Returns whether the nick has changed.
@@ -246,8 +250,39 @@ impl Room {
         relayed.chain(direct).map(present).collect()
     }
 
+    /// The peers to which all watched peers are connected, too, if they are many. They are taken to be connected to everybody.
+    pub(super) fn crowd(&mut self) -> Option<Arc<BTreeSet<PeerId>>> {
+        if self.peers.len() < CROWD {
+            return None;
+        }
+        let crowd = self.crowd.get_or_insert_with(|| {
+            let mut crowd: BTreeSet<PeerId> =
+                self.peers.iter().flat_map(|other| &other.record).map(|it| it.peer).collect();
+            for watched in self.peers.iter().filter(|neighbour| neighbour.watched) {
+                let relayed: BTreeSet<&PeerId> = watched.relayed.iter().map(|record| &record.peer).collect();
+                crowd.retain(|peer| *peer == watched.peer || relayed.contains(peer));
+            }
+            Arc::new(crowd)
+        });
+        (crowd.len() >= CROWD).then(|| Arc::clone(crowd))
+    }
+
+    /// Watches the peer with the next id in place of another on its network. Otherwise the watched peers would be those that
+    /// came first. If these are wired servers, they reach clients that cannot reach each other, and those would seem a crowd.
+    fn watch_next(&mut self) {
+        let Some(me) = self.own.as_ref().filter(|_| self.peers.len() >= CROWD).map(|own| own.peer) else { return };
+        let distance = |other: &Neighbour| (other.peer < me, other.peer);
+        let known = self.peers.iter().enumerate().filter(|(_, other)| other.network.is_some());
+        let Some((new, next)) = known.clone().min_by_key(|(_, other)| distance(other)) else { return };
+        let replaceable = known.filter(|(_, other)| !next.watched && other.watched && other.network == next.network);
+        if let Some((old, _)) = replaceable.max_by_key(|(_, other)| distance(other)) {
+            (self.peers[old].watched, self.peers[new].watched) = (false, true);
+        }
+    }
+
     /// Watches a few peers, and one on each further network: these know members that this node does not.
     fn choose_watched(&mut self) {
+        self.crowd = None;
         let watched = self.peers.iter().filter(|neighbour| neighbour.watched);
         let mut networks: Vec<Option<IpAddr>> = watched.map(|neighbour| neighbour.network).collect();
         for neighbour in self.peers.iter_mut().filter(|neighbour| !neighbour.watched && neighbour.network.is_some()) {
@@ -256,6 +291,7 @@ impl Room {
                 networks.push(neighbour.network);
             }
         }
+        self.watch_next();
     }
 
     fn get(&mut self, peer: &PeerId) -> Option<&mut Neighbour> {

@@ -145,6 +145,11 @@ impl Roster {
         self.rooms.get(&handle).map(|room| room.present(now_ms)).unwrap_or_default()
     }
 
+    /// The peers of a large room that are connected to everybody.
+    pub(crate) fn crowd(&mut self, handle: u32) -> Option<Arc<BTreeSet<PeerId>>> {
+        self.rooms.get_mut(&handle)?.crowd()
+    }
+
     /// All relayed records.
     pub(crate) fn relayed(&self) -> impl Iterator<Item = &Arc<Record>> {
         self.rooms.values().flat_map(Room::relayed)

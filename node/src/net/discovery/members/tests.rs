@@ -88,6 +88,29 @@ fn hub_relays_arrivals_changes_and_departures() {
 }
 
 #[test]
+fn crowd_has_the_peers_that_everybody_is_connected_to() {
+    let mut group = Group::new(13);
+    (0..12).for_each(|a| (0..a).for_each(|b| group.connect(a, b)));
+    group.connect(0, 12);
+    group.settle();
+    assert_eq!(group.nodes[1].1.crowd(1).unwrap().len(), 11);
+    let leaf = group.nodes[12].0;
+    assert!(group.nodes[0].1.crowd(1).is_none_or(|crowd| !crowd.contains(&leaf)));
+}
+
+#[test]
+fn isolated_clients_of_several_servers_are_no_crowd() {
+    let mut group = Group::new(25);
+    group.nodes.sort_by_key(|(peer, _)| *peer);
+    let servers = [0, 5, 10, 15, 20];
+    servers.iter().for_each(|a| servers.iter().filter(|b| *b < a).for_each(|b| group.connect(*a, *b)));
+    group.settle();
+    (0..25).filter(|n| n % 5 != 0).for_each(|client| servers.iter().for_each(|server| group.connect(*server, client)));
+    group.settle();
+    assert!(group.nodes.iter_mut().all(|(_, roster)| roster.crowd(1).is_none()));
+}
+
+#[test]
 fn hub_relays_more_records_than_fit_a_frame() {
     let mut group = Group::new(60);
     (1..60).for_each(|n| group.connect(0, n));

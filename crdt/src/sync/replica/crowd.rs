@@ -1,0 +1,113 @@
+//! Which peers of a crowd need not be greeted after a message.
+//!
+//! Where everybody is connected to everybody, an author's gossip reaches all. If every replica then greeted every peer, a
+//! message would cost each of them as many hellos as it has peers. So a replica *presumes* that such a peer has what gossip
+//! has brought here. Three checks remain:
+//!
+//! - The crowd forms a ring, in the order of the peer ids. A replica presumes nothing of its two neighbours.
+//! - An author presumes nothing of its own messages. It needs a receipt or a greeting from each peer.
+//! - Nothing is presumed of a message that gossip has not brought here, because others may lack it, too.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+use super::Origin;
+use crate::{Key, Message, sync::Peer};
+
+/// By how much sync may overtake gossip without showing that gossip has failed.
+pub(super) const GRACE: Duration = Duration::from_millis(500);
+/// How many messages may wait for their gossip. With more, it has failed.
+const MAX_UNHEARD: usize = 64;
+/// How long gossip is given to reach a crowd, for each of its peers, before they are asked for receipts.
+const SPREADING: Duration = Duration::from_millis(2);
+
+#[derive(Debug, Default)]
+pub(super) struct Crowd {
+    /// This replica's neighbours in the ring, and the other peers of the crowd.
+    neighbours: Vec<Peer>,
+    distant: BTreeSet<Peer>,
+    /// The messages that sync has brought before gossip did: when, and in which commit.
+    unheard: BTreeMap<Key, (Duration, u64)>,
+    /// The last commit with a message that gossip has not brought, and the last one with an own message.
+    missed: u64,
+    posted: u64,
+    /// Until then, distant peers are not asked for receipts. They would answer that they lack what is on its way.
+    spreading_until: Duration,
+    /// When a peer was last greeted without a reason to think that it holds something else.
+    pub(super) sampled_at: Duration,
+}
+
+impl Crowd {
+    /// Sets the peers of the crowd.
+    pub(super) fn set(&mut self, me: &Peer, mut peers: BTreeSet<Peer>) {
+        let next = peers.range(me..).next().or(peers.first()).cloned();
+        let previous = peers.range(..me).next_back().or(peers.last()).cloned();
+        self.neighbours = next.into_iter().chain(previous).filter(|peer| peers.remove(peer)).collect();
+        self.distant = peers;
+    }
+
+    pub(super) fn is_neighbour(&self, peer: &Peer) -> bool {
+        self.neighbours.contains(peer)
+    }
+
+    /// Whether anything is presumed of any peer.
+    pub(super) fn is_large(&self) -> bool {
+        !self.distant.is_empty()
+    }
+
+    /// Notes the messages of a commit.
+    pub(super) fn added(&mut self, now: Duration, number: u64, messages: &[Message], origin: &Origin) {
+        let may_come = self.is_large() && self.unheard.len() + messages.len() <= MAX_UNHEARD;
+        match origin {
+            Origin::Gossip(_) => {}
+            Origin::Posted(..) => self.posted = number,
+            Origin::Peer(_) | Origin::Offer(..) if may_come => {
+                self.unheard.extend(messages.iter().map(|message| (message.key(), (now, number))));
+            }
+            Origin::Peer(_) | Origin::Offer(..) | Origin::Import => {
+                self.missed = number;
+                self.unheard.clear();
+            }
+        }
+    }
+
+    /// Notes the messages of a gossip frame.
+    pub(super) fn heard(&mut self, messages: &[Message]) {
+        if self.awaits_gossip() {
+            messages.iter().for_each(|message| _ = self.unheard.remove(&message.key()));
+        }
+    }
+
+    pub(super) fn awaits_gossip(&self) -> bool {
+        !self.unheard.is_empty()
+    }
+
+    /// Stops waiting for gossip that is overdue.
+    pub(super) fn expire(&mut self, now: Duration) {
+        for (_, (_, number)) in self.unheard.extract_if(.., |_, (at, _)| *at + GRACE <= now) {
+            self.missed = self.missed.max(number);
+        }
+    }
+
+    /// Whether a peer is presumed to have everything that was added after the commit `agreed`. `has_own` tells whether it has
+    /// confirmed all own messages.
+    pub(super) fn presumes(&self, peer: &Peer, agreed: u64, has_own: bool) -> bool {
+        self.distant.contains(peer) && agreed >= self.missed && (agreed >= self.posted || has_own)
+    }
+
+    /// Notes that own messages are published now.
+    pub(super) fn published(&mut self, now: Duration) {
+        let time = SPREADING * u32::try_from(self.distant.len()).unwrap_or(u32::MAX);
+        // An author who keeps posting must get receipts, too.
+        if now >= self.spreading_until + time {
+            self.spreading_until = now + time;
+        }
+    }
+
+    /// From when on a peer may be asked for receipts.
+    pub(super) fn asks_from(&self, peer: &Peer) -> Duration {
+        if self.distant.contains(peer) { self.spreading_until } else { Duration::ZERO }
+    }
+}

@@ -1,0 +1,84 @@
+//! What a message costs where everybody is connected to everybody, and how soon a lost frame is made up for there.
+
+use std::time::Duration;
+
+use distchat_crdt::sync::Input;
+
+use crate::world::World;
+
+/// The longest time between two rounds of a room that has changed, and a little more.
+const ROUND: Duration = Duration::from_millis(2600);
+
+/// Hosts that have all met. The ring has the order of their numbers.
+fn crowd(hosts: usize) -> World {
+    let mut world = World::new(hosts);
+    world.crowd = true;
+    world.connect_all();
+    world.run_for(Duration::from_secs(6));
+    world.requests = 0;
+    world
+}
+
+#[test]
+fn message_costs_each_host_as_much_in_a_larger_crowd() {
+    for hosts in [12, 48] {
+        let mut world = crowd(hosts);
+        world.say(0, "hello");
+        world.run_for(Duration::from_secs(20));
+        assert!(world.all_equal());
+        assert!(world.requests <= 2 * hosts + 2, "{} requests of {hosts} hosts", world.requests);
+    }
+}
+
+#[test]
+fn receipts_of_a_crowd_replace_the_hellos_of_the_author() {
+    let mut world = crowd(30);
+    world.say(0, "hello");
+    world.input(0, Input::WatchReceipts { of: Vec::new() });
+    world.run_for(Duration::from_millis(200));
+    assert_eq!(world.hosts[0].receipts.len(), 29);
+    world.run_for(Duration::from_secs(20));
+    assert!(world.requests <= 2 * 30 + 8, "{} requests", world.requests);
+    assert!(world.hosts.iter().all(|host| host.replica.is_settled()));
+}
+
+#[test]
+fn lost_frame_is_made_up_for_within_a_round() {
+    let mut world = crowd(30);
+    for host in [1, 7, 20, 29] {
+        world.deaf = [host].into();
+        world.say(0, "hello");
+        world.run_until_equal(ROUND);
+        world.run_for(Duration::from_secs(40));
+    }
+}
+
+#[test]
+fn frame_that_most_of_a_crowd_lose_is_made_up_for_within_three_rounds() {
+    for deaf in [10..20, 1..30] {
+        let mut world = crowd(30);
+        world.deaf = deaf.collect();
+        world.say(0, "hello");
+        world.run_until_equal(3 * ROUND);
+    }
+}
+
+#[test]
+fn author_finds_a_peer_whose_neighbours_are_silent() {
+    let mut world = crowd(30);
+    (world.liars, world.deaf) = (vec![9, 11], [10].into());
+    world.say(0, "hello");
+    world.run_until_equal(Duration::from_secs(45));
+}
+
+#[test]
+fn sync_that_overtakes_gossip_costs_no_further_hellos() {
+    let mut world = crowd(30);
+    world.deaf = [15].into();
+    world.say(0, "hello");
+    world.run_until_equal(ROUND);
+    let (peer, bytes) = (world.hosts[0].peer.clone(), world.hosts[0].stored[0].bytes().to_vec());
+    world.input(15, Input::Frame { peer, ticket: 0, bytes });
+    world.run_for(Duration::from_secs(18));
+    assert!(world.hosts[15].synced.len() <= 29 + 4, "{} sessions", world.hosts[15].synced.len());
+}

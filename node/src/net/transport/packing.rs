@@ -1,0 +1,124 @@
+//! Sends yamux's short frames in few packets.
+//!
+//! yamux (0.14) flushes after every frame, so a short request leaves in four packets, each with 84 bytes of headers and a
+//! system call on both sides. But it always reads when it has nothing more to write. So the flush waits until then.
+
+use std::{
+    io,
+    pin::Pin,
+    task::{Context, Poll, ready},
+};
+
+use futures::{AsyncRead, AsyncWrite};
+
+/// This many bytes fill a packet, and are flushed at once. A long Noise message would be unreadable for long on a slow link.
+const PACKET: usize = 1200;
+
+/// A connection whose short writes are flushed by the next read.
+pub(super) struct Packing<S> {
+    io: S,
+    unflushed: usize,
+}
+
+impl<S> Packing<S> {
+    pub(super) fn new(io: S) -> Self {
+        Self { io, unflushed: 0 }
+    }
+}
+
+impl<S: AsyncWrite + Unpin> Packing<S> {
+    fn flush(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        ready!(Pin::new(&mut self.io).poll_flush(cx))?;
+        self.unflushed = 0;
+        Poll::Ready(Ok(()))
+    }
+}
+
+impl<S: AsyncRead + AsyncWrite + Unpin> AsyncRead for Packing<S> {
+    fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut [u8]) -> Poll<io::Result<usize>> {
+        // Reading must not wait for the flush: the other side may be waiting for its own.
+        if self.unflushed > 0
+            && let Poll::Ready(Err(error)) = Self::flush(&mut self, cx)
+        {
+            return Poll::Ready(Err(error));
+        }
+        Pin::new(&mut self.io).poll_read(cx, buf)
+    }
+}
+
+impl<S: AsyncWrite + Unpin> AsyncWrite for Packing<S> {
+    fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
+        let count = ready!(Pin::new(&mut self.io).poll_write(cx, buf))?;
+        self.unflushed += count;
+        Poll::Ready(Ok(count))
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        if (1..PACKET).contains(&self.unflushed) { Poll::Ready(Ok(())) } else { Self::flush(&mut self, cx) }
+    }
+
+    fn poll_close(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.io).poll_close(cx)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{
+        sync::{Arc, Mutex},
+        task::Waker,
+    };
+
+    use yamux::{Config, Connection, Mode};
+
+    use super::*;
+
+    /// Receives nothing, and notes how many bytes each flush sends.
+    struct Wire(usize, Arc<Mutex<Vec<usize>>>);
+
+    impl AsyncRead for Wire {
+        fn poll_read(self: Pin<&mut Self>, _: &mut Context<'_>, _: &mut [u8]) -> Poll<io::Result<usize>> {
+            Poll::Pending
+        }
+    }
+
+    impl AsyncWrite for Wire {
+        fn poll_write(mut self: Pin<&mut Self>, _: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
+            self.0 += buf.len();
+            Poll::Ready(Ok(buf.len()))
+        }
+
+        fn poll_flush(mut self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
+            let bytes = std::mem::take(&mut self.0);
+            self.1.lock().unwrap().extend((bytes > 0).then_some(bytes));
+            Poll::Ready(Ok(()))
+        }
+
+        fn poll_close(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+            self.poll_flush(cx)
+        }
+    }
+
+    /// Returns the packets in which yamux sends frames of these lengths.
+    fn packets(frames: &[usize]) -> Vec<usize> {
+        let (packets, mut cx) = (Arc::default(), Context::from_waker(Waker::noop()));
+        let mut yamux = Connection::new(Packing::new(Wire(0, Arc::clone(&packets))), Config::default(), Mode::Client);
+        let Poll::Ready(Ok(mut stream)) = yamux.poll_new_outbound(&mut cx) else { panic!("no stream") };
+        for length in frames {
+            assert!(Pin::new(&mut stream).poll_write(&mut cx, &vec![0; *length]).is_ready());
+        }
+        assert!(yamux.poll_next_inbound(&mut cx).is_pending());
+        packets.lock().unwrap().clone()
+    }
+
+    #[test]
+    fn short_frames_share_a_packet() {
+        // The first header is a ping.
+        assert_eq!(packets(&[10, 20, 30]), [4 * 12 + 60]);
+    }
+
+    #[test]
+    fn long_frames_leave_one_by_one() {
+        assert_eq!(packets(&[2000, 2000, 10]), [2024, 2012, 22]);
+    }
+}
