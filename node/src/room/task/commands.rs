@@ -169,6 +169,8 @@ impl Task {
     }
 
     async fn import(&mut self, messages: &[Vec<u8>], reply: Reply<Imported>) -> Result<(), RoomFailure> {
+        // What its caller has posted before counts as shown.
+        self.catch_up().await?;
         // An import counts as catching up, like an offer from a peer. This ends when the room is found equal to a
         // peer's.
         let (frontier, last_commit) = (self.frontier, self.commits.last());
