@@ -22,7 +22,7 @@
 //! | `page` | the web page in Chromium, on `--messages`: first screen, typing in a busy room, scrolling |
 //! | `guests` | 100 guests of the web page send 50 messages a second |
 //! | `delivery` | the time from one program's input to another one's output, on a LAN |
-//! | `writer` | one of five programs on a LAN writes `--messages` lines: in line mode, with `send --lines`, and in Elixir |
+//! | `writer` | one of five programs on a LAN writes `--lines`: in line mode, with `send --lines`, and in Elixir |
 //! | `slow-link` | `--joiners` nodes fetch `--messages` over one link of `--kbit` and `--round-trip` ms; so does raw TCP |
 //! | `crowd` | `--hosts` programs start together on a LAN: first message, idle traffic and CPU, a newcomer |
 //! | `file` | a host fetches `--megabytes` from another, over a link of `--kbit` (0: no limit); so does `scp` or raw TCP |
@@ -30,7 +30,7 @@
 //! | `get` | `distchat get` saves `--megabytes`, through a daemon and on its own; so does plain TCP |
 //! | `idle` | wake-ups of each front end, alone on a LAN |
 //!
-//! The last seven need root, for network namespaces. `--round-trip` needs the programs of Debian's package `vde2`.
+//! `headlines` stands for the rows and sizes of the README. The last eight rows need root, for network namespaces. `--round-trip` needs the programs of Debian's package `vde2`.
 
 #![allow(clippy::print_stdout, reason = "it prints figures")]
 
@@ -86,11 +86,16 @@ const ROWS: [&str; 20] = [
     "idle",
 ];
 
+/// The rows of the README's figures.
+const HEADLINES: [&str; 4] = ["delivery", "writer", "fetch", "get"];
+
 /// The command line's options.
 struct Options {
     rows: Vec<String>,
     /// How many messages the histories have that rows start from.
     messages: usize,
+    /// How many lines the row `writer` posts.
+    lines: usize,
     /// How often a row is measured.
     times: usize,
     keep: Option<PathBuf>,
@@ -102,12 +107,21 @@ struct Options {
 impl Options {
     fn parse(mut args: impl Iterator<Item = String>) -> Result<Self> {
         let link = slow_link::Link { kilobits: 10_000, round_trip_ms: 0, joiners: 1 };
-        let mut options =
-            Self { rows: Vec::new(), messages: 100_000, times: 1, keep: None, link, hosts: 60, megabytes: 20 };
+        let mut options = Self {
+            rows: Vec::new(),
+            messages: 100_000,
+            lines: 100_000,
+            times: 1,
+            keep: None,
+            link,
+            hosts: 60,
+            megabytes: 20,
+        };
         while let Some(arg) = args.next() {
             let mut value = || args.next().with_context(|| format!("{arg} wants a value"));
             match &*arg {
                 "--messages" => options.messages = value()?.parse().context("--messages takes a number")?,
+                "--lines" => options.lines = value()?.parse().context("--lines takes a number")?,
                 "--times" => options.times = value()?.parse().context("--times takes a number")?,
                 "--kbit" => options.link.kilobits = value()?.parse().context("--kbit takes a number")?,
                 "--round-trip" => {
@@ -117,6 +131,10 @@ impl Options {
                 "--hosts" => options.hosts = value()?.parse().context("--hosts takes a number")?,
                 "--megabytes" => options.megabytes = value()?.parse().context("--megabytes takes a number")?,
                 "--keep" => options.keep = Some(value()?.into()),
+                "headlines" => {
+                    (options.messages, options.megabytes) = (1_000_000, 500);
+                    options.rows.extend(HEADLINES.map(str::to_owned));
+                }
                 row if ROWS.contains(&row) => options.rows.push(arg),
                 other => bail!("{other} is no row: there are {}", ROWS.join(", ")),
             }
@@ -163,7 +181,7 @@ async fn main() -> Result<()> {
                 }
                 "guests" => block_in_place(|| web::guests(&empty))?,
                 "delivery" => block_in_place(delivery::run)?,
-                "writer" => block_in_place(|| writer::run(&empty, options.messages))?,
+                "writer" => block_in_place(|| writer::run(&empty, options.lines))?,
                 "slow-link" => {
                     let history = history::of(kept, options.messages).await?;
                     block_in_place(|| slow_link::run(&history, &empty, options.link))?;
