@@ -1,23 +1,31 @@
-//! Nodes catch up over a slow link, and raw TCP carries the same bytes over it.
+//! Hosts with the real program catch up over a slow link, and raw TCP carries the same bytes over it.
 
 use std::{
     fs,
-    io::{self, Read, Write},
+    io::{self, BufRead, BufReader, Read, Write},
     net::{TcpListener, TcpStream},
     path::Path,
+    process::{Child, Stdio},
+    sync::mpsc,
     thread,
     time::{Duration, Instant},
 };
 
 use anyhow::{Context, Error, Result, anyhow, ensure};
-use distchat_node::{Config, Node, Room};
-use distchat_tests::{Lan, skip};
-use tokio::runtime::Runtime;
+use distchat_tests::{Lan, binary, is, skip};
+use serde_json::Value;
 
-/// How often the joiners are looked at.
-const GLANCE: Duration = Duration::from_millis(10);
-/// The pause between live messages.
-const PAUSE: Duration = Duration::from_secs(2);
+/// How often the joiners are asked how much they hold.
+const GLANCE: Duration = Duration::from_millis(50);
+/// When the first live message is posted.
+const FIRST: Duration = Duration::from_secs(4);
+/// The pause between live messages: at least, and for each joiner, since each copy takes a share of the link.
+const PAUSE: (Duration, Duration) = (Duration::from_secs(2), Duration::from_millis(500));
+/// What every live message says.
+const LIVE: &str = "a live message";
+/// The events that answer the commands used here.
+const ANSWERS: [&str; 3] = ["rooms", "fingerprint", "counters"];
+const PATIENCE: Duration = Duration::from_secs(900);
 
 /// The link of the node that holds the history. All joiners share it.
 #[derive(Clone, Copy)]
@@ -27,33 +35,65 @@ pub(crate) struct Link {
     pub(crate) joiners: usize,
 }
 
-/// A node on a host. Its runtime's threads are in the host's namespace.
+/// The program on a host, in line mode with JSON.
 struct Host {
-    node: Node,
-    room: Room,
-    runtime: Runtime,
+    child: Child,
+    /// The answers to commands.
+    answers: mpsc::Receiver<Value>,
+    /// When it showed each live message.
+    shown: mpsc::Receiver<Instant>,
 }
 
 impl Host {
     fn start(lan: &Lan, host: usize, data: &Path) -> Result<Self> {
-        let (profile, data_dir) = (format!("node{host}"), Some(data.to_owned()));
-        let config = Config { profile, data_dir, mdns: false, same_machine: false, ..Config::default() };
-        lan.on(host, || {
-            let runtime = Runtime::new()?;
-            let node = runtime.block_on(Node::start(config))?;
-            let room = runtime.block_on(node.open_room(&"general".parse()?))?;
-            Ok(Self { node, room, runtime })
-        })
+        let launch = lan.host(host).chat(&format!("node{host}")).data_dir(data).room("general").options(["--no-mdns"]);
+        let mut child = launch.command().stderr(Stdio::null()).spawn()?;
+        let output = BufReader::with_capacity(1 << 16, child.stdout.take().context("no output")?);
+        let ((answer, answers), (show, shown)) = (mpsc::sync_channel(1), mpsc::sync_channel(1));
+        thread::spawn(move || {
+            // Parsing every line of a long history would take the CPU from the nodes.
+            let wanted = |line: &String| line.contains(LIVE) || ANSWERS.iter().any(|kind| line.contains(kind));
+            for line in output.lines().map_while(Result::ok).filter(wanted) {
+                let event: Value = serde_json::from_str(&line)?;
+                if ANSWERS.iter().any(|kind| is(&event, kind)) {
+                    answer.send(event)?;
+                } else if is(&event, "message") && event["own"] == false {
+                    show.send(Instant::now())?;
+                }
+            }
+            anyhow::Ok(())
+        });
+        Ok(Self { child, answers, shown })
     }
 
-    fn has(&self, text: &str) -> Result<bool> {
-        Ok(self.runtime.block_on(self.room.messages(1))?.iter().any(|message| message.text == text))
+    fn send(&self, line: &str) -> Result<()> {
+        Ok(self.child.stdin.as_ref().context("no input")?.write_all(format!("{line}\n").as_bytes())?)
+    }
+
+    /// Types a command, and returns the number at this JSON pointer in its answer.
+    fn ask(&self, command: &str, pointer: &str) -> Result<u64> {
+        self.send(command)?;
+        let answer = self.answers.recv_timeout(PATIENCE)?;
+        answer.pointer(pointer).and_then(Value::as_u64).with_context(|| format!("no {pointer} in {answer}"))
+    }
+
+    fn messages(&self) -> Result<u64> {
+        self.ask("/rooms", "/rooms/0/messages")
+    }
+}
+
+impl Drop for Host {
+    fn drop(&mut self) {
+        // It may have ended by itself.
+        let _ = self.child.kill().and_then(|()| self.child.wait());
     }
 }
 
 /// Lets joiners with empty histories in `empty` fetch a copy of `history`.
 pub(crate) fn run(history: &Path, empty: &Path, link: Link) -> Result<()> {
     skip::namespaces_available().map_err(Error::msg)?;
+    // This may build the program, which must not be timed.
+    binary::distchat();
     let lan = Lan::new(1 + link.joiners);
     let _link = lan.slow_link(0, link.kilobits, link.round_trip_ms);
     // Otherwise they would fetch from each other, too.
@@ -66,14 +106,14 @@ pub(crate) fn run(history: &Path, empty: &Path, link: Link) -> Result<()> {
     }
     let hosts = (0..=link.joiners).map(|host| Host::start(&lan, host, empty)).collect::<Result<Vec<_>>>()?;
     let (took, mut live) = catch_up(&lan, &hosts)?;
-    let charges: u64 = hosts.iter().map(|host| host.node.counters().charged).sum();
-    hosts.iter().for_each(|host| host.runtime.block_on(host.node.shutdown()));
+    let charges = hosts.iter().map(|host| host.ask("/counters", "/charged")).sum::<Result<u64>>()?;
+    drop(hosts);
 
     let bytes = crate::least::bytes(&empty.join("node1/history.sqlite3"))?;
     let raw = raw_tcp(&lan, link.joiners, bytes)?;
     live.sort();
     println!(
-        "  {} kbit/s, {} ms, {} x {:.2} MB: {took:.1?}; raw TCP {raw:.1?}: {:.0} %; a live message {:.2?}, at most {:.2?}; {charges} charges",
+        "  {} kbit/s, {} ms, {} x {:.2} MB: {took:.1?}; raw TCP {raw:.1?}: {:.0} %; a live message {:.2?}, at most {:.2?} of {}; {charges} charges",
         link.kilobits,
         link.round_trip_ms,
         link.joiners,
@@ -81,6 +121,7 @@ pub(crate) fn run(history: &Path, empty: &Path, link: Link) -> Result<()> {
         100. * raw.div_duration_f64(took),
         live.get(live.len() / 2).copied().unwrap_or_default(),
         live.last().copied().unwrap_or_default(),
+        live.len(),
     );
     Ok(())
 }
@@ -88,25 +129,35 @@ pub(crate) fn run(history: &Path, empty: &Path, link: Link) -> Result<()> {
 /// Returns how long all joiners took from dialling, and how long each message said meanwhile took to reach them all.
 fn catch_up(lan: &Lan, hosts: &[Host]) -> Result<(Duration, Vec<Duration>)> {
     let (holder, joiners) = hosts.split_first().context("no hosts")?;
-    let messages = holder.runtime.block_on(holder.room.fingerprint())?.messages;
+    let messages = holder.ask("/fingerprint", "/messages")?;
+    // An answer shows that the program has started.
+    joiners.iter().try_for_each(|joiner| joiner.messages().map(drop))?;
     let start = Instant::now();
     for joiner in joiners {
-        joiner.runtime.block_on(joiner.node.connect(format!("/ip4/{}/tcp/7650", lan.address(0)).parse()?))?;
+        joiner.send(&format!("/connect /ip4/{}/tcp/7650", lan.address(0)))?;
     }
-    let (mut live, mut said, mut due) = (Vec::new(), None::<Instant>, start + 2 * PAUSE);
-    while joiners.iter().any(|joiner| joiner.room.info().messages < messages + live.len() as u64) {
-        ensure!(start.elapsed() < Duration::from_secs(900), "the joiners are stuck");
-        let text = format!("live {}", live.len());
-        if let Some(at) = said {
-            if joiners.iter().try_fold(true, |all, joiner| anyhow::Ok(all && joiner.has(&text)?))? {
-                live.push(at.elapsed());
-                (said, due) = (None, Instant::now() + PAUSE * joiners.len() as u32);
-            }
-        } else if Instant::now() >= due {
-            said = Some(Instant::now());
-            holder.runtime.block_on(holder.room.broadcast(&text))?;
-        }
+    let (mut live, mut due) = (Vec::new(), start + FIRST);
+    // When the message that is under way was posted, and when joiners showed it.
+    let (mut posted, mut shown) = (None::<Instant>, Vec::new());
+    let mut behind: Vec<&Host> = joiners.iter().collect();
+    while posted.is_some() || !behind.is_empty() {
+        ensure!(start.elapsed() < PATIENCE, "the joiners are stuck");
         thread::sleep(GLANCE);
+        // The count includes the live messages. The first joiner that is behind is enough to go on.
+        while let Some(joiner) = behind.last()
+            && joiner.messages()? >= messages + live.len() as u64 + u64::from(posted.is_some())
+        {
+            behind.pop();
+        }
+        shown.extend(joiners.iter().filter_map(|joiner| joiner.shown.try_recv().ok()));
+        if let Some((at, last)) = posted.zip(shown.iter().max()).filter(|_| shown.len() == joiners.len()) {
+            live.push(*last - at);
+            (posted, due) = (None, Instant::now() + PAUSE.0.max(PAUSE.1 * joiners.len() as u32));
+            shown.clear();
+        } else if posted.is_none() && !behind.is_empty() && Instant::now() >= due {
+            posted = Some(Instant::now());
+            holder.send(LIVE)?;
+        }
     }
     Ok((start.elapsed(), live))
 }

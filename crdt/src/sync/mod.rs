@@ -77,6 +77,7 @@ mod window;
 mod wire;
 
 pub use io::{Input, Output, Ticket, Verdict};
+pub use page_limit::FetchNumbers;
 pub use peer::Peer;
 pub use proof::{proof, sign_peer, verify_peer};
 pub use receipts::{MAX_LOOKED_UP, MAX_RECEIPTS};

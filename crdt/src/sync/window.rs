@@ -6,7 +6,7 @@
 
 use std::{collections::VecDeque, time::Duration};
 
-use super::{MAX_PAGE, Request, Response, RoomGreeting, answer::SUMMARY_LEN};
+use super::{FetchNumbers, MAX_PAGE, Request, Response, RoomGreeting, answer::SUMMARY_LEN};
 use crate::MAX_MESSAGE;
 
 /// The shortest page. A request and its framing cost some 500 bytes.
@@ -50,6 +50,8 @@ pub(super) struct Window {
     oversize: usize,
     /// How many bytes have been delivered in either direction.
     delivered: usize,
+    /// The numbers of the last request, and of the last one that was answered with a page.
+    numbers: FetchNumbers,
     sent: VecDeque<Sent>,
 }
 
@@ -57,6 +59,7 @@ pub(super) struct Window {
 #[derive(Debug)]
 struct Sent {
     id: u64,
+    number: u32,
     at: Duration,
     offered: usize,
     limit: usize,
@@ -94,13 +97,18 @@ impl Window {
         (self.longest.saturating_sub(self.target()) * 4).min(MAX_SLACK)
     }
 
-    pub(super) fn sent(&mut self, now: Duration, id: u64, request: &Request) {
+    /// Notes a request, and numbers it if it is a fetch.
+    pub(super) fn sent(&mut self, now: Duration, id: u64, request: &mut Request) {
         if self.sent.len() >= MAX_SENT {
             self.sent.pop_front();
         }
+        self.numbers.own = self.numbers.own.wrapping_add(1);
+        if let Request::Fetch(fetch) = request {
+            fetch.number(self.numbers);
+        }
         let offered = if let Request::Offer(offer) = request { offer.messages.len() } else { 0 };
         let (limit, window, delivered) = (self.page(), self.bytes, self.delivered);
-        self.sent.push_back(Sent { id, at: now, offered, limit, window, delivered });
+        self.sent.push_back(Sent { id, number: self.numbers.own, at: now, offered, limit, window, delivered });
     }
 
     /// Takes an answer as a sample, even if its session is over: the link has carried it.
@@ -108,6 +116,9 @@ impl Window {
         let Some(sent) = self.sent.iter().position(|sent| sent.id == id).and_then(|at| self.sent.remove(at)) else {
             return;
         };
+        if matches!(response, Response::Page(_)) {
+            self.numbers.acknowledged = sent.number;
+        }
         let took = now.saturating_sub(sent.at);
         self.round_trip = Some(self.round_trip.map_or(took, |shortest| shortest.min(took)));
         let bytes = sent.offered + length(response);

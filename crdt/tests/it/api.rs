@@ -191,6 +191,10 @@ fn fetch_reads_page_limit_from_its_last_item() {
     let mut limit = Key::MIN;
     limit.id.0[..4].copy_from_slice(&8192_u32.to_be_bytes());
     assert_eq!((fetch(Key::MIN).page_limit(), fetch(limit).page_limit()), (MAX_PAGE, 8192));
+    assert_eq!(fetch(limit).numbers(), None, "as the released askers send it");
+    limit.id.0[4..12].copy_from_slice(&[0, 0, 0, 7, 0, 0, 1, 0]);
+    let numbers = fetch(limit).numbers().unwrap();
+    assert_eq!((fetch(limit).page_limit(), numbers.own, numbers.acknowledged), (8192, 7, 256));
 }
 
 #[test]

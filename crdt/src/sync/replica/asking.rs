@@ -120,11 +120,11 @@ pub(super) struct Asking {
 }
 
 impl Replica {
-    pub(super) fn ask(&mut self, peer: &Peer, what: InFlight, request: Request) {
+    pub(super) fn ask(&mut self, peer: &Peer, what: InFlight, mut request: Request) {
         let id = self.number();
         let mut until = self.now.mono + ANSWER_TIME;
         if let Some(state) = self.peers.get_mut(peer) {
-            state.window.sent(self.now.mono, id, &request);
+            state.window.sent(self.now.mono, id, &mut request);
             until += state.window.slack();
         }
         self.asking.in_flight.add(id, peer.clone(), until, what);

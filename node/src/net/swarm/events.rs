@@ -142,6 +142,7 @@ impl Task {
             }
             End::Last { ready, address } => {
                 self.inbound.disconnected(&peer);
+                self.pacer.disconnected(&peer).for_each(|reply| self.send_reply(reply));
                 self.supervised.gate().inspect(|gate| gate.retain(|other| *other != peer));
                 self.dialer.disconnected(now, peer);
                 self.supervised.members().disconnected(&peer);

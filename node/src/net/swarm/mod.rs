@@ -43,7 +43,7 @@ use self::{
     other_versions::VersionWarnings,
     peers::Peers,
     probes::Probes,
-    requests::Answer,
+    requests::{Answer, Reply},
     supervision::Supervised,
     upkeep::{Every, Upkeep},
 };
@@ -60,7 +60,7 @@ use super::{
         publish_queue::{Publication, Publications},
     },
     limits::budget::{Offence, Offences, REFUSED},
-    sync::{inbound::Inbound, outbound::Outbound, routing::Rooms},
+    sync::{inbound::Inbound, outbound::Outbound, pacer::Pacer, routing::Rooms},
     transport::teardown::Teardown,
 };
 use crate::util::time::ticker;
@@ -94,6 +94,7 @@ struct Task {
     dials: Dials,
     outbound: Outbound<OutboundRequestId>,
     inbound: Inbound,
+    pacer: Pacer<Reply>,
     /// Peers' requests that rooms are answering.
     answers: FuturesUnordered<BoxFuture<'static, Answer>>,
     offences: Offences,
@@ -167,6 +168,7 @@ impl Task {
             let dial_at = self.dialer.deadline(Instant::now());
             let publish_at = self.publish_at();
             let needs_upkeep = self.peers.all().next().is_some() || self.listeners.is_retrying();
+            let page_at = self.pacer.deadline();
             tokio::select! {
                 () = inputs.shutdown.cancelled() => break,
                 event = self.swarm.select_next_some() => self.on_swarm_event(event),
@@ -188,6 +190,7 @@ impl Task {
                 Some(done) = self.probed.working.next() => self.answer_probe(done),
                 Some(served) = self.files.serving.next() => self.answer_file(served),
                 _ = retry.tick(), if self.rooms.waiting() => self.rooms.flush(),
+                () = sleep_until(page_at.unwrap_or_else(Instant::now).into()), if page_at.is_some() => self.send_paced(),
                 _ = wake.tick(), if self.rooms.are_due() => self.rooms.wake_due(),
                 _ = member_updates.tick(), if has_member_updates => self.send_member_updates(),
                 Some(resolved) = self.dials.resolving.next() => self.on_resolved(resolved),

@@ -20,6 +20,7 @@ use crate::net::{
         codec::{Incoming, Malformed},
         inbound::Grant,
         outbound::Turn,
+        pacer::PageId,
         routing::{Merged, Outgoing, PATIENCE, Part, merge, split},
     },
 };
@@ -30,7 +31,11 @@ pub(super) struct Answer {
     channel: ResponseChannel<Response>,
     response: Response,
     grant: Grant,
+    page: Option<PageId>,
 }
+
+/// A response that is accounted for, and ready to be sent.
+pub(super) type Reply = (InboundRequestId, ResponseChannel<Response>, Response);
 
 impl Task {
     /// Sends the rooms' requests to peers.
@@ -90,11 +95,14 @@ impl Task {
 
     /// Passes a peer's request to the rooms, or answers "busy" if there are too many.
     fn ask(&mut self, peer: PeerId, id: InboundRequestId, request: Request, channel: ResponseChannel<Response>) {
+        let page = self.pacer.asked(Instant::now(), peer, &request);
+        self.send_paced();
         let Some((grant, space)) = self.inbound.admit(Instant::now(), peer, &request) else {
             self.out.counting.busy.add();
             self.respond(channel, Response::Refused(Refusal::Busy));
             return;
         };
+        let space = space.min(self.pacer.space(&peer, &request));
         if self.rooms.entered.any(&peer) {
             self.swarm.behaviour_mut().gossip.entered(peer);
         }
@@ -105,14 +113,31 @@ impl Task {
             _ => self.rooms.ask(peer, request, space),
         };
         self.answers
-            .push(Box::pin(async move { Answer { id, channel, response: asked.answer(PATIENCE).await, grant } }));
+            .push(Box::pin(async move { Answer { id, channel, response: asked.answer(PATIENCE).await, grant, page } }));
     }
 
-    pub(super) fn send_answer(&mut self, Answer { id, channel, response, grant }: Answer) {
+    pub(super) fn send_answer(&mut self, Answer { id, channel, response, grant, page }: Answer) {
         let response = self.inbound.settle(Instant::now(), grant, id, response);
         if response == Response::Refused(Refusal::Busy) {
             self.out.counting.busy.add();
         }
+        match page.and_then(|id| self.pacer.page(id, &response)) {
+            Some(page) => {
+                self.pacer.add(Instant::now(), page, (id, channel, response));
+                self.send_paced();
+            }
+            None => self.send_reply((id, channel, response)),
+        }
+    }
+
+    /// Sends the pages that need not wait any longer.
+    pub(super) fn send_paced(&mut self) {
+        while let Some(reply) = self.pacer.next(Instant::now()) {
+            self.send_reply(reply);
+        }
+    }
+
+    pub(super) fn send_reply(&mut self, (id, channel, response): Reply) {
         if !self.respond(channel, response) {
             self.inbound.failed(&id);
         }

@@ -1,6 +1,10 @@
 //! Starts the network task: keys, listeners, and the first addresses.
 
-use std::{io, sync::Arc, time::Duration};
+use std::{
+    io,
+    sync::Arc,
+    time::{Duration, Instant},
+};
 
 use futures::{StreamExt, future::join_all, stream::FuturesUnordered};
 use libp2p::{Multiaddr, Swarm, Transport, core::upgrade, identity::Keypair};
@@ -31,7 +35,7 @@ use crate::net::{
     entered::Entered,
     gossip::publish_queue,
     limits::{budget::Offences, handshakes::Handshakes},
-    sync::{inbound::Inbound, outbound::Outbound, routing::Rooms},
+    sync::{inbound::Inbound, outbound::Outbound, pacer::Pacer, routing::Rooms},
     transport::{self, teardown::Teardown},
 };
 
@@ -142,6 +146,7 @@ pub(super) async fn task(
         dials: Dials::default(),
         outbound: Outbound::new(),
         inbound: Inbound::default(),
+        pacer: Pacer::new(Instant::now()),
         answers: FuturesUnordered::new(),
         offences: Offences::default(),
         version_warnings: VersionWarnings::default(),

@@ -7,6 +7,7 @@ pub(super) mod inbound;
 pub(super) mod inbox;
 mod long_reads;
 pub(super) mod outbound;
+pub(super) mod pacer;
 pub(super) mod routing;
 mod send_buffer;
 pub(super) mod short_frames;

@@ -1,0 +1,219 @@
+//! Paces the pages of peers that share a slow link.
+//!
+//! An asker's window cannot shrink below one page, nor TCP's below a few packets. So many askers overflow the queue of a
+//! link that they share, and a new message waits for TCP's retransmission timeouts. Only the answerer sees all of them. It
+//! sends their short pages in turn, with a *gap* between any two. The gap grows when a page is acknowledged late, and
+//! shrinks when one is early.
+//!
+//! A peer whose pages are early time after time is not behind that queue. It earns *credit*: pages that need not wait.
+
+use std::{
+    collections::{BTreeMap, VecDeque},
+    time::{Duration, Instant},
+};
+
+use distchat_crdt::sync::{Request, Response};
+use libp2p::PeerId;
+
+/// The shortest page that askers ask for. The gap is that after a page of this length.
+const PAGE: usize = 8 * 1024;
+/// The longest page that is paced. An asker that wants more has room to shrink its own window.
+const MAX_PACED: usize = 2 * PAGE;
+/// The shortest page whose time can be compared with that of others.
+const MIN_TIMED: usize = PAGE * 3 / 4;
+/// From how many fetching peers on pages are held.
+const CROWD: usize = 3;
+/// A peer that has acknowledged a page this quickly is not behind a slow link.
+const FAST: Duration = Duration::from_millis(20);
+/// How much longer than its peer's quickest a page should take. Beyond that it is late.
+const QUEUE: Duration = Duration::from_millis(80);
+/// By what part of the gap one page changes the gap, and moves the next turn. Without the latter the queue would swing.
+const GAP_STEP: f64 = 0.015;
+const TURN_STEP: f64 = 0.15;
+/// The gap at first, which is about 1 Mbit/s, and at least and at most.
+const FIRST_GAP: Duration = Duration::from_millis(70);
+const GAPS: (Duration, Duration) = (Duration::from_millis(1), Duration::from_secs(2));
+/// How much of a delay, such as a late timer, is made up for by the next page.
+const CATCH_UP: Duration = Duration::from_millis(20);
+/// The credit of a new peer, after a late page, and the most: as many short pages as an asker requests at a time.
+const NEW_CREDIT: i8 = -2;
+const LATE_CREDIT: i8 = -8;
+const MAX_CREDIT: i8 = 4;
+/// How long a page is held at most. Askers wait 15 s.
+const MAX_HOLD: Duration = Duration::from_secs(4);
+/// For how long after its last page a peer counts as fetching.
+const FETCHING: Duration = Duration::from_secs(5);
+/// How many unacknowledged pages of a peer are remembered.
+const MAX_SENT: usize = 16;
+
+/// Identifies the page that answers a fetch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct PageId {
+    peer: PeerId,
+    handle: u32,
+    number: u32,
+}
+
+/// A page that is paced.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Page {
+    id: PageId,
+    bytes: usize,
+}
+
+/// Holds a `T` for each page. Their number is limited by [`super::send_buffer`].
+#[derive(Debug)]
+pub(crate) struct Pacer<T> {
+    flows: BTreeMap<PeerId, Flow<T>>,
+    gap: Duration,
+    /// When the next turn is.
+    turn: Instant,
+}
+
+/// The pages to one peer.
+#[derive(Debug)]
+struct Flow<T> {
+    held: VecDeque<(Instant, Page, T)>,
+    /// The pages that are not acknowledged yet.
+    sent: VecDeque<(Instant, Page)>,
+    /// When the last page was sent.
+    served: Option<Instant>,
+    /// When the last page was acknowledged.
+    acknowledged: Instant,
+    /// The shortest time from sending a page to its acknowledgement.
+    quickest: Option<Duration>,
+    /// How many pages may be under way out of turn. If negative, that many must be early first.
+    credit: i8,
+    /// Whether pacing does nothing for this peer.
+    is_exempt: bool,
+}
+
+impl<T> Pacer<T> {
+    pub(crate) fn new(now: Instant) -> Self {
+        Self { flows: BTreeMap::new(), gap: FIRST_GAP, turn: now }
+    }
+
+    /// Takes the acknowledgement in a request. Returns the id of the page that it asks for, if it is a numbered fetch.
+    pub(crate) fn asked(&mut self, now: Instant, peer: PeerId, request: &Request) -> Option<PageId> {
+        let Request::Fetch(fetch) = request else { return None };
+        let (numbers, handle) = (fetch.numbers()?, fetch.handle);
+        self.acknowledged(now, PageId { peer, handle, number: numbers.acknowledged });
+        Some(PageId { peer, handle, number: numbers.own })
+    }
+
+    /// How long the answer to a request may be. One long page would overflow the queue by itself.
+    pub(crate) fn space(&self, peer: &PeerId, request: &Request) -> usize {
+        let is_short = matches!(request, Request::Fetch(fetch) if fetch.page_limit() <= MAX_PACED);
+        let waits = self.flows.get(peer).is_some_and(|flow| !flow.is_exempt && flow.credit <= 0);
+        if is_short && waits && self.is_crowded() { PAGE } else { usize::MAX }
+    }
+
+    fn acknowledged(&mut self, now: Instant, id: PageId) {
+        let is_holding = self.deadline().is_some();
+        let Some(flow) = self.flows.get_mut(&id.peer).filter(|flow| !flow.is_exempt) else { return };
+        let Some(at) = flow.sent.iter().position(|(_, sent)| sent.id == id) else { return };
+        let Some((sent, page)) = flow.sent.drain(..=at).next_back() else { return };
+        let took = now - sent;
+        // The time behind the peer's own previous page says nothing about the others.
+        let alone = now - sent.max(std::mem::replace(&mut flow.acknowledged, now));
+        if page.bytes < MIN_TIMED {
+            return;
+        }
+        let quickest = flow.quickest.map_or(took, |quickest| quickest.min(took));
+        let is_first = flow.quickest.replace(quickest).is_none();
+        let is_late = alone > quickest + QUEUE;
+        if is_late {
+            flow.credit = LATE_CREDIT;
+        } else if took < quickest + QUEUE / 2 {
+            flow.credit = (flow.credit + 1).min(MAX_CREDIT);
+        }
+        // If pages are late although they are too far apart to meet, a longer gap would not help.
+        flow.is_exempt = took < FAST || (is_late && self.gap > alone * 3 / 2);
+        if is_holding && !is_first {
+            // The limit keeps one retransmission from counting as a long queue.
+            let queued = if is_late { (alone - quickest).min(2 * QUEUE) } else { (took - quickest).min(QUEUE) };
+            self.adjust(queued.div_duration_f64(QUEUE) - 1.);
+        }
+    }
+
+    /// Adjusts the pace to a page that was early (down to -1) or late (up to 1).
+    fn adjust(&mut self, lateness: f64) {
+        self.gap = self.gap.mul_f64(1. + lateness * GAP_STEP).clamp(GAPS.0, GAPS.1);
+        let shift = self.gap.mul_f64(lateness.abs() * TURN_STEP);
+        self.turn = if lateness > 0. { self.turn + shift } else { self.turn.checked_sub(shift).unwrap_or(self.turn) };
+    }
+
+    /// Returns the page in a response, if it is to be paced. A peer begins to be paced with a page that has cuts: those call
+    /// for another fetch, which will acknowledge it.
+    pub(crate) fn page(&self, id: PageId, response: &Response) -> Option<Page> {
+        let Response::Page(page) = response else { return None };
+        let is_fetching = !page.cuts.is_empty() || self.flows.contains_key(&id.peer);
+        let bytes = page.messages.len();
+        (is_fetching && bytes <= MAX_PACED).then_some(Page { id, bytes })
+    }
+
+    /// Adds a page, which [`Self::next`] returns when it may be sent.
+    pub(crate) fn add(&mut self, now: Instant, page: Page, item: T) {
+        self.flows.retain(|_, flow| !flow.held.is_empty() || flow.served.is_some_and(|at| now < at + FETCHING));
+        if self.flows.is_empty() {
+            *self = Self::new(now);
+        }
+        self.flows.entry(page.id.peer).or_insert_with(|| Flow::new(now)).held.push_back((now, page, item));
+    }
+
+    /// When to call [`Self::next`] again, if any page is held.
+    pub(crate) fn deadline(&self) -> Option<Instant> {
+        let oldest = self.flows.values().filter_map(|flow| flow.held.front()).map(|(since, ..)| *since).min()?;
+        Some(self.turn.min(oldest + MAX_HOLD))
+    }
+
+    /// Returns a page that may be sent now.
+    pub(crate) fn next(&mut self, now: Instant) -> Option<T> {
+        let is_crowded = self.is_crowded();
+        if let Some(flow) = self.flows.values_mut().find(|flow| flow.passes(now, is_crowded)) {
+            return flow.send(now).map(|(_, item)| item);
+        }
+        let waiting = self.flows.values_mut().filter(|flow| now >= self.turn && !flow.held.is_empty());
+        let (page, item) = waiting.min_by_key(|flow| flow.served)?.send(now)?;
+        let gap = self.gap.mul_f64(page.bytes as f64 / PAGE as f64);
+        self.turn = now + gap.saturating_sub((now - self.turn).min(CATCH_UP));
+        Some(item)
+    }
+
+    /// Forgets a peer, and returns its held pages.
+    pub(crate) fn disconnected(&mut self, peer: &PeerId) -> impl Iterator<Item = T> + use<T> {
+        self.flows.remove(peer).into_iter().flat_map(|flow| flow.held).map(|(.., item)| item)
+    }
+
+    fn is_crowded(&self) -> bool {
+        self.flows.values().filter(|flow| !flow.is_exempt).count() >= CROWD
+    }
+}
+
+impl<T> Flow<T> {
+    fn new(now: Instant) -> Self {
+        let (held, sent) = (VecDeque::new(), VecDeque::new());
+        Self { held, sent, served: None, acknowledged: now, quickest: None, credit: NEW_CREDIT, is_exempt: false }
+    }
+
+    /// Whether a page is held that need not wait for its turn.
+    fn passes(&self, now: Instant, is_crowded: bool) -> bool {
+        let has_credit = usize::try_from(self.credit).is_ok_and(|credit| self.sent.len() < credit);
+        let is_free = !is_crowded || self.is_exempt || has_credit;
+        self.held.front().is_some_and(|(since, ..)| is_free || now >= *since + MAX_HOLD)
+    }
+
+    fn send(&mut self, now: Instant) -> Option<(Page, T)> {
+        let (_, page, item) = self.held.pop_front()?;
+        if self.sent.len() == MAX_SENT {
+            self.sent.pop_front();
+        }
+        self.sent.push_back((now, page));
+        self.served = Some(now);
+        Some((page, item))
+    }
+}
+
+#[cfg(test)]
+#[path = "pacer_tests.rs"]
+mod tests;

@@ -1,0 +1,114 @@
+use super::*;
+
+const MS: Duration = Duration::from_millis(1);
+/// How long a page takes on a link. The pacer has to find that out.
+const PAGE_TIME: Duration = Duration::from_millis(100);
+
+/// Peers that fetch without end, two pages at a time, in simulated time.
+struct Fetching {
+    pacer: Pacer<(usize, PageId)>,
+    now: Instant,
+    round_trip: Duration,
+    /// The link of each peer, and until when each link is busy.
+    links: Vec<usize>,
+    busy: BTreeMap<usize, Instant>,
+    /// When the acknowledgement of each page arrives.
+    under_way: Vec<(Instant, usize, PageId)>,
+}
+
+/// What happened during some time.
+struct Outcome {
+    pages: Vec<u32>,
+    longest_queue: Duration,
+}
+
+fn page(peer: PeerId, number: u32) -> Page {
+    Page { id: PageId { peer, handle: 1, number }, bytes: PAGE }
+}
+
+impl Fetching {
+    fn start(links: impl IntoIterator<Item = usize>, round_trip: Duration) -> Self {
+        let (now, links) = (Instant::now(), Vec::from_iter(links));
+        let mut pacer = Pacer::new(now);
+        for index in 0..links.len() {
+            let peer = PeerId::random();
+            for page in [page(peer, 1), page(peer, 2)] {
+                pacer.add(now, page, (index, page.id));
+            }
+        }
+        Self { pacer, now, round_trip, links, busy: BTreeMap::new(), under_way: Vec::new() }
+    }
+
+    fn run(&mut self, seconds: u32) -> Outcome {
+        let mut outcome = Outcome { pages: vec![0; self.links.len()], longest_queue: Duration::ZERO };
+        for _ in 0..seconds * 200 {
+            self.now += 5 * MS;
+            let now = self.now;
+            for (_, index, id) in self.under_way.extract_if(.., |(at, ..)| *at <= now) {
+                outcome.pages[index] += 1;
+                self.pacer.acknowledged(now, id);
+                let next = page(id.peer, id.number + 2);
+                self.pacer.add(now, next, (index, next.id));
+            }
+            while let Some((index, id)) = self.pacer.next(now) {
+                let busy = self.busy.entry(self.links[index]).or_insert(now);
+                *busy = now.max(*busy) + PAGE_TIME;
+                outcome.longest_queue = outcome.longest_queue.max(*busy - now);
+                self.under_way.push((*busy + self.round_trip, index, id));
+            }
+        }
+        outcome
+    }
+}
+
+#[test]
+fn shared_link_stays_busy_with_a_short_queue() {
+    for round_trip in [Duration::ZERO, 300 * MS] {
+        let mut fetching = Fetching::start([0; 10], round_trip);
+        fetching.run(30);
+        let Outcome { pages, longest_queue } = fetching.run(30);
+        assert!(pages.iter().sum::<u32>() >= 285, "{pages:?} of 300");
+        assert!(pages.iter().all(|pages| *pages >= 15), "{pages:?}");
+        assert!(longest_queue <= 3 * PAGE_TIME, "{longest_queue:?}");
+    }
+}
+
+#[test]
+fn separate_links_are_not_slowed() {
+    let mut fetching = Fetching::start(0..10, 300 * MS);
+    fetching.run(5);
+    // Two pages in each 400 ms.
+    let pages = fetching.run(40).pages;
+    assert!(pages.iter().all(|pages| *pages >= 198), "{pages:?}");
+}
+
+#[test]
+fn peer_on_its_own_link_passes_a_crowd() {
+    let mut fetching = Fetching::start([1].into_iter().chain([0; 10]), 300 * MS);
+    fetching.run(10);
+    let pages = fetching.run(40).pages;
+    assert!(pages[0] >= 198, "{pages:?}");
+}
+
+#[test]
+fn two_peers_are_never_held() {
+    let mut fetching = Fetching::start([0; 2], Duration::ZERO);
+    for _ in 0..5 {
+        fetching.run(1);
+        assert!(fetching.pacer.deadline().is_none());
+    }
+}
+
+#[test]
+fn peers_that_acknowledge_nothing_hold_nobody_for_long() {
+    let now = Instant::now();
+    let mut pacer = Pacer::new(now);
+    let peers: Vec<PeerId> = (0..100).map(|_| PeerId::random()).collect();
+    peers.iter().for_each(|peer| pacer.add(now, page(*peer, 1), *peer));
+    let sent: Vec<PeerId> = std::iter::from_fn(|| pacer.next(now)).collect();
+    assert_eq!(sent.len(), 1);
+    let gone = peers.iter().find(|peer| !sent.contains(peer)).unwrap();
+    assert_eq!(Vec::from_iter(pacer.disconnected(gone)), [*gone]);
+    assert_eq!(pacer.deadline(), Some(now + FIRST_GAP));
+    assert_eq!(std::iter::from_fn(|| pacer.next(now + MAX_HOLD)).count(), 98);
+}
