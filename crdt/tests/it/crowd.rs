@@ -82,3 +82,14 @@ fn sync_that_overtakes_gossip_costs_no_further_hellos() {
     world.run_for(Duration::from_secs(18));
     assert!(world.hosts[15].synced.len() <= 29 + 4, "{} sessions", world.hosts[15].synced.len());
 }
+
+#[test]
+fn replica_that_awaits_gossip_is_settled_once_it_is_alone() {
+    let mut world = crowd(12);
+    world.deaf = [5].into();
+    world.say(0, "hello");
+    world.run_until_equal(ROUND);
+    (0..12).filter(|other| *other != 5).for_each(|other| world.cut(5, other));
+    world.run_for(Duration::from_secs(60));
+    assert!(world.hosts[5].replica.is_settled());
+}

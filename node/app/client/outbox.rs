@@ -194,7 +194,7 @@ impl Outbox {
     /// Starts a post, and if it is a short text, those that wait behind it for the same room.
     fn start_posts(&mut self, number: u64, room: RoomName, post: Post) {
         self.revision_runs = post.is_revision();
-        let most = if is_short_text(&post) && self.node.knows_tokens() { BATCH } else { 1 };
+        let most = if is_short_text(&post) && self.node.knows_tokens() { BATCH.min(WINDOW - self.posts) } else { 1 };
         let mut posts = vec![(number, post)];
         let fits =
             |turn: &mut Turn| matches!(turn, Turn::Post { room: its, post, .. } if *its == room && is_short_text(post));

@@ -69,7 +69,8 @@ impl Room {
     /// ```
     ///
     /// # Errors
-    /// As for [`Room::post`], and if the texts exceed [`MAX_BATCH`].
+    /// As for [`Room::post`], if the texts exceed [`MAX_BATCH`], and if the token was used for other texts. After
+    /// [`RoomError::Clock`], the first texts may be stored.
     pub async fn post_texts(
         &self,
         texts: &[impl AsRef<str>],
@@ -82,6 +83,9 @@ impl Room {
         let bodies = texts.iter().map(|text| kinds::filled(text.as_ref())).collect::<Result<Vec<_>, _>>()?;
         self.check_writable()?;
         let messages = self.post_bodies(kind::TEXT, bodies, token).await?;
+        if !messages.iter().map(Message::body).eq(texts.iter().map(|text| text.as_ref().as_bytes())) {
+            return Err(RoomError::Store("this token was used for other texts: take a new one".to_owned()));
+        }
         Ok(messages.iter().map(|message| self.posted(message)).collect())
     }
 

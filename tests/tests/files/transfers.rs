@@ -1,5 +1,7 @@
 //! Transfers between hosts that come and go.
 
+use std::io::Read;
+
 use distchat_tests::{Lan, Machine, skip};
 
 use super::*;
@@ -111,6 +113,18 @@ fn saved_content_does_not_pass_through_the_node() {
     let before = read();
     get(ann.launch(), "general", "image.iso", LARGE);
     assert!(read() - before < LARGE / 4, "{} bytes", read() - before);
+}
+
+#[test]
+fn file_that_is_deleted_while_it_is_saved_fails() {
+    let ann = Machine::loopback().chat("ann").room("general").start();
+    share(ann.launch(), "general", "image.iso", 2 * LARGE);
+    let mut getting =
+        command(ann.launch(), &["get", "general", "-o", "-", "image.iso"]).plain().command().spawn().unwrap();
+    getting.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
+    run(ann.launch(), &["delete", "general"]);
+    let output = getting.wait_with_output().unwrap();
+    assert!(!output.status.success() && output.stdout.len() < 2 * LARGE - 1, "{:?}", output.status);
 }
 
 #[test]

@@ -194,6 +194,8 @@ async fn texts_are_posted_all_or_none_and_once() {
         let stored: Vec<&str> = lines.iter().map(|line| line.body.text()).collect();
         assert_eq!(stored, ["before", "one", "two", "three", "after", "before", "after"][..3 + 2 * run]);
         assert!(posted.unwrap().iter().map(|posted| posted.key).eq(lines[1..4].iter().map(|line| line.key)));
+        let refused = room.post_texts(&["one", "two", "three", "four"], Some(token)).await.unwrap_err();
+        assert!(refused.to_string().contains("token"), "{refused}");
         node.shutdown().await;
     }
 }

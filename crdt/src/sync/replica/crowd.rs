@@ -93,8 +93,8 @@ impl Crowd {
 
     /// Whether a peer is presumed to have everything that was added after the commit `agreed`. `has_own` tells whether it has
     /// confirmed all own messages.
-    pub(super) fn presumes(&self, peer: &Peer, agreed: u64, has_own: bool) -> bool {
-        self.distant.contains(peer) && agreed >= self.missed && (agreed >= self.posted || has_own)
+    pub(super) fn presumes(&self, peer: &Peer, agreed: u64, has_own: impl FnOnce() -> bool) -> bool {
+        self.distant.contains(peer) && agreed >= self.missed && (agreed >= self.posted || has_own())
     }
 
     /// Notes that own messages are published now.

@@ -79,7 +79,14 @@ impl Replica {
 
     /// Whether the peer is presumed to hold what this replica holds. See [`super::crowd`].
     pub(super) fn presumes(&self, peer: &Peer, state: &PeerState) -> bool {
-        let has_own = state.entered.as_ref().is_some_and(|entered| self.receipts.has_all(&entered.author));
+        // A receipt names an author, who may have several nodes.
+        let is_only = |author| self.peers().filter(|(_, other)| *other == author).count() == 1;
+        let has_own = || {
+            state
+                .entered
+                .as_ref()
+                .is_some_and(|entered| self.receipts.has_all(&entered.author) && is_only(entered.author))
+        };
         state.agreed_through.is_some_and(|agreed| self.crowd.presumes(peer, agreed, has_own))
     }
 

@@ -69,7 +69,7 @@ impl Replica {
             && self.reading.is_empty()
             && self.asking.is_idle()
             && self.receipts_deadline().is_none()
-            && !self.crowd.awaits_gossip()
+            && (self.peers.is_empty() || !self.crowd.awaits_gossip())
             && self.peers.iter().all(|(peer, state)| settled(peer, state))
     }
 

@@ -33,7 +33,7 @@ pub(super) type Piece = (u64, Vec<u8>);
 
 /// Why not all pieces were sent.
 pub(super) enum Stop {
-    /// The fetch waits, for nobody knows how long.
+    /// The fetch waits, or has become slow.
     Stalled,
     Failed(Problem),
 }
@@ -82,13 +82,15 @@ impl<'a, P: FnMut(Progress) -> Result<(), Problem>> Pieces<'a, P> {
     /// Sends each piece once, after [`Self::fetch`]. The last one is sent only when the node holds all. Ends early if the
     /// receiver has failed, or has reached the end of an archive.
     pub(super) async fn send(&mut self, to: mpsc::Sender<Piece>) -> Result<(), Stop> {
-        let mut sent = BTreeSet::new();
+        let (mut sent, until) = (BTreeSet::new(), Instant::now() + Duration::from_secs(6 * HEAD_START));
         while self.fetch != Fetch::Held && !to.is_closed() {
             if self.send_arrived(&to, &mut sent).await < ROUND {
                 sleep(POLL_INTERVAL).await;
             }
-            if self.follow_fetch().await? == Fetch::Stalled {
-                return Err(Stop::Stalled);
+            match self.follow_fetch().await? {
+                Fetch::Stalled => return Err(Stop::Stalled),
+                Fetch::GoesOn if Instant::now() > until => return Err(Stop::Stalled),
+                _ => {}
             }
         }
         if self.copy.is_none() && self.file.size > PIECE {
@@ -100,6 +102,10 @@ impl<'a, P: FnMut(Progress) -> Result<(), Problem>> Pieces<'a, P> {
                 continue;
             }
             let Ok(place) = to.reserve().await else { break };
+            if offset + PIECE >= self.file.size {
+                // An open copy can still be read when its file is deleted.
+                self.state().await?;
+            }
             let bytes = self.read(offset).await?;
             done += bytes.len() as u64;
             place.send((offset, bytes));
@@ -108,9 +114,13 @@ impl<'a, P: FnMut(Progress) -> Result<(), Problem>> Pieces<'a, P> {
         Ok(())
     }
 
+    async fn state(&mut self) -> Result<FileState, Problem> {
+        Ok(self.room.files_among(vec![self.file.key]).await?.pop().ok_or(FileError::Unknown)?.state)
+    }
+
     /// Asks how far the fetch has come, and reports that.
     async fn follow_fetch(&mut self) -> Result<Fetch, Problem> {
-        let state = self.room.files_among(vec![self.file.key]).await?.pop().ok_or(FileError::Unknown)?.state;
+        let state = self.state().await?;
         let left = |done| self.file.size.saturating_sub(done);
         self.fetch = match state {
             FileState::Held => Fetch::Held,

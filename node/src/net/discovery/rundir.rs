@@ -188,7 +188,7 @@ impl Files {
         self.dir.join(format!("{peer}.{extension}"))
     }
 
-    /// Returns a check for whether this node's files are gone, or the neighbours are to be reported. It writes no file, so it
+    /// Returns a check for whether this node's files are gone, or the neighbours are to be reported. It creates no file, so it
     /// may still run when these are removed.
     fn change_check(&self, known: Neighbours, repeat_at: Instant) -> impl FnMut() -> Option<()> + Send + use<> {
         let files = Self { dir: self.dir.clone(), me: self.me, lock: None, written: Vec::new() };

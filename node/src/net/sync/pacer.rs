@@ -73,6 +73,8 @@ pub(crate) struct Pacer<T> {
 /// The pages to one peer.
 #[derive(Debug)]
 struct Flow<T> {
+    /// The room that it fetches from.
+    handle: u32,
     held: VecDeque<(Instant, Page, T)>,
     /// The pages that are not acknowledged yet.
     sent: VecDeque<(Instant, Page)>,
@@ -143,11 +145,12 @@ impl<T> Pacer<T> {
         self.turn = if lateness > 0. { self.turn + shift } else { self.turn.checked_sub(shift).unwrap_or(self.turn) };
     }
 
-    /// Returns the page in a response, if it is to be paced. A peer begins to be paced with a page that has cuts: those call
-    /// for another fetch, which will acknowledge it.
+    /// Returns the page in a response, if it is to be paced. In each room, pacing begins with a page that has cuts: those call
+    /// for another fetch, which will acknowledge it. Nothing acknowledges the page of a room that needs only one.
     pub(crate) fn page(&self, id: PageId, response: &Response) -> Option<Page> {
         let Response::Page(page) = response else { return None };
-        let is_fetching = !page.cuts.is_empty() || self.flows.contains_key(&id.peer);
+        let is_fetching =
+            !page.cuts.is_empty() || self.flows.get(&id.peer).is_some_and(|flow| flow.handle == id.handle);
         let bytes = page.messages.len();
         (is_fetching && bytes <= MAX_PACED).then_some(Page { id, bytes })
     }
@@ -158,7 +161,9 @@ impl<T> Pacer<T> {
         if self.flows.is_empty() {
             *self = Self::new(now);
         }
-        self.flows.entry(page.id.peer).or_insert_with(|| Flow::new(now)).held.push_back((now, page, item));
+        let flow = self.flows.entry(page.id.peer).or_insert_with(|| Flow::new(now));
+        flow.handle = page.id.handle;
+        flow.held.push_back((now, page, item));
     }
 
     /// When to call [`Self::next`] again, if any page is held.
@@ -193,7 +198,16 @@ impl<T> Pacer<T> {
 impl<T> Flow<T> {
     fn new(now: Instant) -> Self {
         let (held, sent) = (VecDeque::new(), VecDeque::new());
-        Self { held, sent, served: None, acknowledged: now, quickest: None, credit: NEW_CREDIT, is_exempt: false }
+        Self {
+            handle: 0,
+            held,
+            sent,
+            served: None,
+            acknowledged: now,
+            quickest: None,
+            credit: NEW_CREDIT,
+            is_exempt: false,
+        }
     }
 
     /// Whether a page is held that need not wait for its turn.

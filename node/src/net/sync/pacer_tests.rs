@@ -112,3 +112,13 @@ fn peers_that_acknowledge_nothing_hold_nobody_for_long() {
     assert_eq!(pacer.deadline(), Some(now + FIRST_GAP));
     assert_eq!(std::iter::from_fn(|| pacer.next(now + MAX_HOLD)).count(), 98);
 }
+
+#[test]
+fn only_page_of_another_room_is_not_paced() {
+    let (now, peer) = (Instant::now(), PeerId::random());
+    let mut pacer = Pacer::new(now);
+    pacer.add(now, page(peer, 1), ());
+    let (messages, cuts, lacks) = Default::default();
+    let last = Response::Page(distchat_crdt::sync::Page { done: 1, messages, cuts, lacks });
+    assert_eq!([1, 2].map(|handle| pacer.page(PageId { peer, handle, number: 2 }, &last).is_some()), [true, false]);
+}

@@ -115,6 +115,11 @@ impl Room {
         self.peers.iter().filter(concerned).map(|other| other.peer)
     }
 
+    /// The peers that have not been told yet whether they are watched.
+    pub(super) fn untold(&self) -> Vec<PeerId> {
+        self.peers.iter().filter(|other| other.watched != other.sent_watch).map(|other| other.peer).collect()
+    }
+
     pub(super) fn enter(&mut self, peer: PeerId) {
         match self.get(&peer) {
             // Its room is a new one, which has none of the records.
@@ -208,7 +213,8 @@ impl Room {
         }
         let gone: BTreeSet<PeerId> = update.gone.iter().filter_map(|peer| PeerId::from_bytes(peer).ok()).collect();
         neighbour.relayed.retain(|record| !update.reset && !gone.contains(&record.peer));
-        let most = if neighbour.watched { MAX_RELAYED } else { MAX_INTRODUCED };
+        // It relays until it is told that it is not watched any more.
+        let most = if neighbour.watched || neighbour.sent_watch { MAX_RELAYED } else { MAX_INTRODUCED };
         for record in records {
             match record {
                 Some(record) if record.peer == peer => {

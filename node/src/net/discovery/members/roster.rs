@@ -209,9 +209,10 @@ impl Roster {
         let channel = self.channels.get_mut(&peer).filter(|channel| channel.checks < CHECKS)?;
         channel.checks += update.records.len().max(1);
         let space = MAX_RELAYED.saturating_sub(self.relayed);
-        let applied = self.rooms.get_mut(&handle)?.apply((peer, channel.network), update, &self.verifier, space);
+        let room = self.rooms.get_mut(&handle)?;
+        let applied = room.apply((peer, channel.network), update, &self.verifier, space);
+        room.untold().into_iter().chain([peer]).for_each(|peer| self.mark(handle, peer));
         self.relayed += applied.relayed.len();
-        self.mark(handle, peer);
         if applied.changed.is_some() {
             self.changed(handle, self.introduced.contains(&peer));
         }
