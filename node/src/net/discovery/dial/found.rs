@@ -68,6 +68,8 @@ struct Found {
     seen: Instant,
     /// When the peer was last connected.
     met: Option<Instant>,
+    /// On which host, if that is known.
+    met_on: Option<IpAddr>,
     /// How many connections in a row ended at once.
     refusals: u32,
     dialing: bool,
@@ -139,6 +141,7 @@ impl FoundPeers {
             pause: PAUSE.0,
             seen: now,
             met: connected.contains(&peer).then_some(now),
+            met_on: None,
             refusals: 0,
             dialing: false,
             dialled_at: None,
@@ -168,7 +171,7 @@ impl FoundPeers {
         self.penalties.host_answered(address);
         if let Some(found) = self.peers.get_mut(peer) {
             found.seen = now;
-            found.met = Some(now);
+            (found.met, found.met_on) = (Some(now), ip(address));
             found.pause = PAUSE.0;
             found.tried = 0;
             found.vain = 0;
@@ -336,7 +339,9 @@ impl Found {
     /// Whether the peer is at this address, judging only by what this node knows for itself.
     fn is_sure(&self, now: Instant, address: &Address) -> bool {
         let lately = self.met.is_some_and(|met| now.saturating_duration_since(met) < FORGET);
-        address.source == Source::Machine || (address.reached && lately)
+        // Otherwise dials to a program that has ended would hold up those to the next one on its host.
+        let was_there = address.reached || self.met_on.is_some_and(|host| ip(&address.address) == Some(host));
+        address.source == Source::Machine || (was_there && lately)
     }
 
     fn take(&mut self, address: &Multiaddr) -> Option<Address> {

@@ -220,6 +220,22 @@ fn a_restart_on_the_same_host_is_found_at_once() {
 }
 
 #[test]
+fn dials_to_a_program_that_has_ended_do_not_hold_up_the_next_one() {
+    let (mut dialer, now, next, ended) = setup();
+    let addresses = [addr("/ip4/10.0.0.1/tcp/1"), addr("/ip4/10.0.0.1/udp/1/quic-v1")];
+    addresses.iter().for_each(|address| dialer.seen(now, Source::Network, ended, address));
+    // It has dialled this node, so none of its addresses was reached.
+    dialer.connected(now, ended, &addr("/ip4/10.0.0.1/tcp/50000"));
+    dialer.disconnected(now + 2 * SECOND, ended);
+    let later = now + 10 * SECOND;
+    let refused = dialer.next(later).unwrap();
+    dialer.failed(later, &refused.target, &refused.address, Failure::Unreachable);
+    assert_eq!(dialer.next(later).unwrap().address, addresses[1]);
+    dialer.seen(later, Source::Network, next, &addresses[0]);
+    assert_eq!(dialer.next(later).unwrap().target, Target::Found(next));
+}
+
+#[test]
 fn peers_and_addresses_are_bounded_and_the_largest_host_is_evicted() {
     let (mut dialer, now, higher, _) = setup();
     let mut known = Vec::new();
