@@ -57,7 +57,7 @@ impl Host {
                 let event: Value = serde_json::from_str(&line)?;
                 if ANSWERS.iter().any(|kind| is(&event, kind)) {
                     answer.send(event)?;
-                } else if is(&event, "message") && event["own"] == false {
+                } else if event["text"] == LIVE && event["own"] == false {
                     show.send(Instant::now())?;
                 }
             }
