@@ -22,7 +22,6 @@ use futures::{StreamExt, stream::FuturesOrdered};
 use crate::{
     cores::Apart,
     machine,
-    talk::line,
     typist::{Typed, Typist},
 };
 
@@ -224,4 +223,9 @@ fn print(what: &str, typed: &Typed) {
         let [p50, p90, p99, most] = [50, 90, 99, 100].map(|percent| machine::percentile(times, percent));
         println!("    {} {what}: p50 {p50:.1?}, p90 {p90:.1?}, p99 {p99:.1?}, max {most:.1?}", times.len());
     }
+}
+
+/// The text of the line with this number.
+fn line(number: usize) -> String {
+    format!("line {number}, and it goes on to be about as long as lines are in a chat")
 }

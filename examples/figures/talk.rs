@@ -139,11 +139,6 @@ pub(crate) async fn talk(nodes: &[Member], count: usize) -> Result<()> {
     Ok(())
 }
 
-/// The text of the line with this number.
-pub(crate) fn line(number: usize) -> String {
-    format!("line {number}, and it goes on to be about as long as lines are in a chat")
-}
-
 /// Posts real chat lines.
 pub(crate) async fn say(room: &Room, count: usize) -> Result<()> {
     let mut pending = FuturesOrdered::new();
