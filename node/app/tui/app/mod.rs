@@ -276,7 +276,8 @@ impl App {
         // Counts come in rounds, so that a busy room does not keep the others waiting.
         let may_count = self.counting == 0;
         for room in self.rooms.iter_mut().filter(|room| room.is_open()) {
-            if may_count
+            // The first position cannot wait: another front end would begin at a later line, which then counts as read.
+            if (may_count || self.state.read(&room.name).is_none())
                 && self.counting < COUNTS
                 && let Some(count) = room.begin_count(&self.state)
             {

@@ -8,8 +8,8 @@ use crate::client::execute::Outcome;
 use crate::client::report::Report;
 use crate::client::slash::Command;
 use crate::client::testing::room_name;
-use crate::tui::app::Effect;
 use crate::tui::app::done::Done;
+use crate::tui::app::{Effect, Request};
 
 fn enter(scene: &mut Scene, line: &str) {
     scene.types(line);
@@ -103,4 +103,16 @@ fn quotes_lists_and_code_are_drawn_and_the_selected_line_names_who_reacted() {
     }
     scene.key(KeyCode::Up, KeyModifiers::CONTROL);
     scene.shows("+ 1 bob·");
+}
+
+#[test]
+fn first_position_does_not_wait_for_a_slow_count() {
+    let mut scene = Scene::new(80, 24).with_history([message(0, 2, "first")]);
+    scene.comes(message(1, 2, "second"));
+    scene.app.want();
+    let counts = std::mem::take(&mut scene.app.effects);
+    assert!(counts.iter().any(|effect| matches!(effect, Effect::Request(Request::Count { .. }))), "{counts:?}");
+    scene.open("rust");
+    scene.settle();
+    assert_eq!(scene.state.read(&room_name("rust")), Some(distchat_node::Key::MIN));
 }

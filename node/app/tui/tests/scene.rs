@@ -37,7 +37,7 @@ pub(super) struct Scene {
     pub(super) shown: Buffer,
     pub(super) history: BTreeMap<RoomName, BTreeMap<Key, Line>>,
     /// The node's state.
-    state: ProfileState,
+    pub(super) state: ProfileState,
     pub(super) members: Vec<Member>,
     pub(super) sync: SyncState,
     pub(super) missing: u64,

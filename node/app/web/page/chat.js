@@ -244,6 +244,8 @@ export class Chat {
   }
 
   async #keepUpToDate() {
+    // In a room that was never seen, only what comes after the first count is unread.
+    await this.#recount();
     for (let tick = 1; ; tick++) {
       await sleep(TICK_MS);
       this.#transcript?.followZone();
