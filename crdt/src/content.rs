@@ -31,6 +31,10 @@ pub mod kind {
     pub const FILE: u32 = 10;
     /// The body is a [`crate::private::Moved`]. It counts only in a private room.
     pub const MOVED: u32 = 11;
+    /// The body is a decision of the user, for their other devices. It counts only in the author's own room.
+    pub const DECISION: u32 = 13;
+    /// The body is a [`crate::device::Retired`].
+    pub const RETIRED: u32 = 14;
 }
 
 /// The parsed content of a message body. Texts are raw, so code that displays them must escape them.

@@ -133,6 +133,11 @@ fixed_bytes!(
     32
 );
 fixed_bytes!(
+    /// The random id of one of an author's devices.
+    DeviceId,
+    16
+);
+fixed_bytes!(
     /// A message's id: SHA-256 over all its bytes, including the signature.
     MessageId,
     32

@@ -15,6 +15,7 @@
 //! | [`Commit`], [`Snapshot`] | what a store writes, and what it loads |
 //! | [`bundle`] | a room's messages in a file |
 //! | [`private`] | names that cannot be guessed, the keys of conversations, envelopes and invitations |
+//! | [`device`] | the code that links a device, and the retirement of a key |
 //!
 //! ```
 //! use std::sync::Arc;
@@ -47,6 +48,7 @@ pub mod bundle;
 mod cbor;
 pub mod clock;
 mod content;
+pub mod device;
 pub mod file;
 mod id;
 pub mod index;
@@ -68,7 +70,7 @@ pub use author::AuthorLog;
 pub use batch::{Claim, Commit, Snapshot};
 pub use cbor::CborError;
 pub use content::{Content, kind};
-pub use id::{AuthorId, FileRoot, Fingerprint, MessageId, RoomId, Signature, Topic};
+pub use id::{AuthorId, DeviceId, FileRoot, Fingerprint, MessageId, RoomId, Signature, Topic};
 pub use key::{KEY_LEN, Key, Timestamp};
 pub use message::{DecodeError, Draft, MAX_BODY, MAX_MESSAGE, MAX_SEEN, MIN_MESSAGE, Message, SEQ_LIMIT, VERSION};
 pub use name::{MAX_ROOM_NAME, RoomName, RoomNameError, RoomRef};

@@ -157,6 +157,11 @@ impl RoomName {
         self.0.starts_with("dm/")
     }
 
+    /// Whether this is `dm/me`, the alias of the user's notes to themselves.
+    pub fn is_notes(&self) -> bool {
+        &*self.0 == "dm/me"
+    }
+
     /// Whether this is the full name of a private room or a conversation.
     pub fn is_secret(&self) -> bool {
         private::label(self).is_some()

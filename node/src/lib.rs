@@ -51,14 +51,16 @@ mod util;
 #[doc(no_inline)]
 pub use compat::{Events, FILE_MARK, GUEST_MARK, Updates};
 pub use distchat_crdt::{
-    AuthorId, FileRoot, Fingerprint, KEY_LEN, Key, MAX_BODY, MessageId, RoomId, RoomName, RoomNameError, RoomRef,
-    Timestamp, Topic, bundle,
+    AuthorId, DeviceId, FileRoot, Fingerprint, KEY_LEN, Key, MAX_BODY, MessageId, RoomId, RoomName, RoomNameError,
+    RoomRef, Timestamp, Topic, bundle,
+    device::LinkCode,
     file::MAX_FILE,
     private::{MAX_DIRECT_BODY, safety_code},
     sync::{Imported, MAX_LOOKED_UP, SyncState},
 };
 pub use files::{AUTO_FETCH, CopyOnDisk, CopyReader, Files, MAX_READ, Upload};
 pub use libp2p::{Multiaddr, PeerId};
+pub use model::devices::{Device, DeviceError, DeviceKind, LinkState, Retirement};
 pub use model::error::{NickError, RoomError, SearchError};
 pub use model::event::{
     Event, FingerprintInfo, Form, Member, Message, PeerInfo, Reaction, Receipt, RoomInfo, RoomState, RoomTopic,
@@ -84,6 +86,6 @@ pub use net::{ConnectError, Counters, DEFAULT_PORT, Remembered, probe};
 pub use node::config::Config;
 pub use node::error::StartError;
 pub use node::verification::Verification;
-pub use node::{Builder, LineCount, Node, SeenRoom, StoredRoom, inspect};
+pub use node::{Builder, LineCount, LinkOffer, Linked, Node, SeenRoom, StoredRoom, inspect};
 pub use room::{ExportPage, MAX_BATCH, MAX_CARRY_PAGE, Room};
 pub use util::restart;

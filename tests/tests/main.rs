@@ -4,6 +4,7 @@
 //! | folder | what it tests |
 //! | --- | --- |
 //! | `cli` | the program without a terminal: commands, options, lines and JSON |
+//! | `devices` | one person with several devices: linking, clones, retiring a key |
 //! | `disk` | profiles and histories: permissions, kills, power cuts, damage |
 //! | `files` | sharing and fetching files |
 //! | `hostile` | peers that break the rules |
@@ -36,6 +37,8 @@ macro_rules! skipped {
 
 mod cli;
 mod common;
+#[cfg(target_os = "linux")]
+mod devices;
 mod disk;
 #[cfg(target_os = "linux")]
 mod files;
@@ -62,4 +65,4 @@ mod web;
 #[cfg(not(unix))]
 skipped!("skipped: needs the signals, terminals or sockets of Unix": tui);
 #[cfg(not(target_os = "linux"))]
-skipped!("skipped: needs /proc or LD_PRELOAD of Linux": files, hostile, pins, private, slips, state, web);
+skipped!("skipped: needs /proc or LD_PRELOAD of Linux": devices, files, hostile, pins, private, slips, state, web);

@@ -37,6 +37,13 @@ impl Conversation {
         Some(Self { name, cipher: XChaCha20Poly1305::new(&Key::from(key)) })
     }
 
+    /// Returns the full name of the room that only the author with this Ed25519 seed can derive.
+    pub fn own_room(seed: &[u8; 32]) -> Option<RoomName> {
+        let mut secret = [0; SECRET_LEN];
+        Hkdf::<Sha256>::new(None, seed).expand(b"distchat/1/own-room\0", &mut secret).ok()?;
+        super::name(&RoomName::parse(CONVERSATION).ok()?, &secret)
+    }
+
     /// The room's full name.
     pub fn name(&self) -> &RoomName {
         &self.name

@@ -108,9 +108,10 @@ impl Receipts {
         self.next = self.next.min(now + PATIENCE);
     }
 
-    pub(super) fn delivered(&self) -> bool {
+    pub(super) fn delivered(&self, counts: impl Fn(&AuthorId) -> bool) -> bool {
         let all = self.said.len();
-        all == 0 || (!self.overflowed && self.confirmed.values().any(|confirmed| *confirmed == all))
+        let has_all = |(author, confirmed): (&AuthorId, &usize)| *confirmed == all && counts(author);
+        all == 0 || (!self.overflowed && self.confirmed.iter().any(has_all))
     }
 
     /// Whether this author's node has confirmed all messages written here.

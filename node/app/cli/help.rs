@@ -24,6 +24,7 @@ Examples:
   distchat share general photo.jpg         share a file; `get general photo.jpg` saves it
   distchat private team                    make p/team, which only invited people can read
   distchat web --guests general            chat in the browser; guests scan a QR code
+  distchat link                            show a code that makes another computer you, too
   distchat backup chat.backup              save the whole profile; `restore` brings it back
   distchat daemon --room general           run a node for chats and commands to use
 

@@ -139,8 +139,15 @@ async fn start(
         _ => {}
     }
     let front_end = args.verb.as_ref().map_or(FrontEnd::Chat, Verb::front_end);
+    let mut prepared = args.clone();
+    if let Some(Verb::Link(link)) = &mut prepared.verb {
+        tokio::select! {
+            fetched = link.fetch_key(config(args), &diagnostics) => fetched?,
+            () = signals.recv() => return args.verb.as_ref().map_or(Ok(()), Verb::interrupted),
+        }
+    }
     // This runs in a task of its own, since it may wait for the disk, and a signal must end the program at once.
-    let starting = tokio::spawn(open(args.clone(), front_end));
+    let starting = tokio::spawn(open(prepared, front_end));
     let client = tokio::select! {
         client = starting => client,
         () = signals.recv() => return args.verb.as_ref().map_or(Ok(()), Verb::interrupted),
@@ -165,14 +172,8 @@ async fn start(
 /// Returns the options with the node's names for their rooms.
 async fn open(mut args: Args, front_end: FrontEnd) -> Result<(Client, Args), Failure> {
     let connect = args.connect.clone();
-    let config = Builder::from(config(&args)).conversations(true).envelopes(!args.no_envelopes);
-    let config = config.home_guard(match args.home_networks {
-        _ if args.any_network || args.no_mdns => HomeGuard::Off,
-        true => HomeGuard::On,
-        false => HomeGuard::Undecided,
-    });
-    let config =
-        config.file_quota(args.file_quota).fetch_files_up_to(if args.keep_files { u64::MAX } else { AUTO_FETCH });
+    // Nothing of a thief must arrive before the last good messages are named.
+    let config = builder(&args).offline(matches!(args.verb, Some(Verb::Retire(_))));
     let client = match front_end {
         FrontEnd::Daemon => Client::start(config, front_end).await?,
         FrontEnd::Chat | FrontEnd::Command => Client::open(config, front_end).await?,
@@ -243,6 +244,17 @@ async fn show_warnings(events: Option<Events>, diagnostics: &Diagnostics) -> Inf
         }
     }
     std::future::pending().await
+}
+
+/// Returns all settings of the node.
+fn builder(args: &Args) -> Builder {
+    let guard = match args.home_networks {
+        _ if args.any_network || args.no_mdns => HomeGuard::Off,
+        true => HomeGuard::On,
+        false => HomeGuard::Undecided,
+    };
+    let builder = Builder::from(config(args)).conversations(true).envelopes(!args.no_envelopes).home_guard(guard);
+    builder.file_quota(args.file_quota).fetch_files_up_to(if args.keep_files { u64::MAX } else { AUTO_FETCH })
 }
 
 /// Returns the library's configuration.

@@ -12,7 +12,7 @@ use super::question::{addressee, switch};
 use super::report::{COPIES_STAY, Report};
 use super::rpc::{Client, Problem, Room};
 use super::slash::{self, Command, DefaultTarget};
-use super::{counts, files, homes, profile, search};
+use super::{counts, devices, files, homes, profile, search};
 
 /// What a command starts from.
 #[derive(Clone)]
@@ -104,6 +104,7 @@ async fn try_to(context: &Context, command: Command, outcome: &mut Outcome) -> R
         }
         Command::Private(action) => in_private(context, action, outcome).await?,
         Command::Home(action) => reports.push(home(context, action).await?),
+        Command::Device(action) => reports.push(Report::Device(devices::run(&context.node, action).await?)),
         Command::File(action) => outcome.transfer = Some(action),
         Command::Topic => {
             let room = context.room(None)?;

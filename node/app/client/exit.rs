@@ -1,5 +1,7 @@
 //! The exit codes of the node's errors.
 
+use distchat_node::DeviceError;
+
 use super::rpc::{OpenError, Problem};
 use crate::process::exit::{ADDRESS, DAMAGED, Failure, IN_USE, NOTHING, UNEXPECTED, USAGE};
 
@@ -16,12 +18,23 @@ impl From<Problem> for Failure {
             "not-public" | "any-network" => USAGE,
             "no-such-file" | "no-such-home" | "no-network" => NOTHING,
             "wrong-bytes" | "wrong-size" | "source-changed" => DAMAGED,
+            "bad-code" | "profile-used" | "retired" | "link-expired" | "link-refused" => USAGE,
+            "link-not-found" | "no-link" | "no-such-device" => NOTHING,
             "listen" => ADDRESS,
             "attach" | "web-in-use" => IN_USE,
             "unknown-address" | "no-such-room" => NOTHING,
             _ => UNEXPECTED,
         };
         Self { message: problem.message, code }
+    }
+}
+
+impl From<DeviceError> for Failure {
+    fn from(error: DeviceError) -> Self {
+        match error {
+            DeviceError::Start(code, message) => Self { message, code },
+            error => Problem::from(error).into(),
+        }
     }
 }
 

@@ -194,6 +194,8 @@ struct MessageObject<'a> {
     deleted: bool,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pinned: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    retired: bool,
 }
 
 #[derive(Serialize)]
@@ -247,6 +249,7 @@ fn message<'a>(room: &'a RoomName, line: &Line) -> MessageObject<'a> {
         edited: line.edited,
         deleted: line.body.is_deleted(),
         pinned: line.pinned,
+        retired: line.retired,
     }
 }
 
@@ -297,6 +300,7 @@ pub(crate) fn render(report: &Report) -> Vec<OutputLine> {
             }
         }
         Report::Home(home) => return vec![encode(&home.json())],
+        Report::Device(device) => return vec![encode(&device.json())],
         Report::Private(private) => return vec![encode(&private.json())],
         Report::File(file) => return vec![encode(&file.json())],
         Report::Web { url, guest_url, phone_url } => {

@@ -2,6 +2,7 @@
 
 pub(crate) mod catch_up;
 pub(crate) mod counts;
+pub(crate) mod devices;
 pub(crate) mod emoji;
 pub(crate) mod execute;
 mod exit;

@@ -13,6 +13,7 @@ use distchat_node::{
 use serde::Serialize;
 
 use super::clock;
+use super::devices::report::DeviceReport;
 use super::files::report::FileReport;
 use super::homes::report::HomeReport;
 use super::private::report::Private;
@@ -38,6 +39,8 @@ pub(crate) enum Report {
     Private(Private),
     /// Something about home networks.
     Home(HomeReport),
+    /// Something about the user's devices.
+    Device(DeviceReport),
     /// Something about a file.
     File(Box<FileReport>),
     /// A message that a command has sent, and that is on this machine's disk.
@@ -187,9 +190,9 @@ pub(crate) fn clock_off(offset_ms: i64) -> String {
     format!("this computer's clock is about {about} {direction} the clocks of other nodes; if it is wrong, set it")
 }
 
-/// Returns the warning about an author who writes from two places.
+/// Returns the notice about an author whose messages have two branches.
 pub(crate) fn forked(room: &RoomName, author: &str) -> String {
-    format!("{author} writes to {room} from two places, or from a restored backup; all messages are shown")
+    format!("{author} writes to {room} from more than one device, or from a restored backup; all messages are shown")
 }
 
 /// Returns the warning about events that came too fast.

@@ -2,10 +2,10 @@
 
 use std::borrow::Cow;
 
-use distchat_node::{Key, Line, Multiaddr, Page, Post, RoomName, Trust};
+use distchat_node::{Key, Line, LinkCode, Multiaddr, Page, Post, RoomName, Trust};
 
 use super::{
-    address, emoji, files, homes,
+    address, devices, emoji, files, homes,
     private::{Action, invitees::Invitees, secret},
     rpc::Problem,
 };
@@ -69,7 +69,7 @@ pub(crate) const COMMANDS: &[Slash] = &[
         arg.none(Command::Post(Post::Pin { to: TARGET, pinned: false }))
     }),
     slash("/pins", "list the pinned messages of the room", |arg| arg.none(Command::Lines(Page::Pinned))),
-    slash("/msg WHO [TEXT]", "write to one person, by name or key", |arg| {
+    slash("/msg WHO [TEXT]", "write to one person, by name or key; or to `me`", |arg| {
         let (who, text) = arg.given("a name or a key")?.split_once(char::is_whitespace).unwrap_or((arg.text, ""));
         let to = RoomName::direct(who).map_err(|error| error.to_string())?;
         let text = text.trim_start().to_owned();
@@ -145,6 +145,16 @@ pub(crate) const COMMANDS: &[Slash] = &[
     }),
     slash("/unblock WHO", "take them again", |arg| {
         Ok(Command::Private(Action::Unblock(arg.given("a name or a key")?.into())))
+    }),
+    slash("/devices", "list your devices, and copies of this profile", |arg| {
+        devices::Action::parse(arg.text).map(Command::Device)
+    }),
+    slash("/link [yes|no]", "show a code that makes another device yours; answer it", |arg| {
+        devices::Action::parse_link(arg.text).map(Command::Device)
+    }),
+    slash("/retire", "what to do if a device is lost", |_| {
+        let how = "To go ahead, stop everything that uses this profile, and run `distchat retire`.";
+        Ok(Command::Explain(format!("{} {how}", devices::RETIRING.lines().next().unwrap_or_default())))
     }),
     slash("/rooms", "list the open rooms", |arg| arg.none(Command::Rooms)),
     slash("/peers", "list the connected peers", |arg| arg.none(Command::Peers)),
@@ -275,6 +285,7 @@ pub(crate) enum Command {
     Post(Post),
     Private(Action),
     Home(homes::Action),
+    Device(devices::Action),
     File(files::Action),
     /// Show the topic.
     Topic,
@@ -366,10 +377,10 @@ fn parse(text: &str) -> Result<Command, Problem> {
     parsed.map_err(|why| Problem::new("usage", format!("{why}; usage: {}", slash.usage)))
 }
 
-/// Whether a line has an invitation in it, perhaps with a typo. Such a line is not remembered.
+/// Whether a line has an invitation or a link code in it, perhaps with a typo. Such a line is not remembered.
 pub(crate) fn has_secret(line: &str) -> bool {
     let is_accept = line.to_ascii_lowercase().starts_with("/accept") && secret::is_meant(line);
-    is_accept || secret::find(line).is_some() || secret::has_digits(line)
+    is_accept || secret::find(line).is_some() || secret::has_digits(line) || LinkCode::find(line).is_some()
 }
 
 /// Returns the target of a post, if it has yet to be chosen.

@@ -93,6 +93,7 @@ impl TextView {
             Report::Revised { .. } => {}
             Report::Private(private) => lines.extend(with_notice(private.text(self.run))),
             Report::Home(home) => lines.extend(with_notice(home.text(self.run))),
+            Report::Device(device) => lines.extend(with_notice(device.text(self.run, &self.clock))),
             Report::File(file) => lines.extend(with_notice(file.text(&self.clock))),
             Report::Catalogue { rooms } if rooms.is_empty() => lines.push(notice("there are no rooms")),
             Report::Catalogue { rooms } => lines.extend(rooms.iter().map(|row| OutputLine::Data(self::row(row)))),
@@ -281,7 +282,7 @@ impl TextView {
                 self.ahead_ms = *offset_ms;
                 lines.push(error(&report::clock_off(*offset_ms)));
             }
-            Event::Forked { room, author } => lines.push(error(&report::forked(room, &self.who(*author)))),
+            Event::Forked { room, author } => lines.push(notice(&report::forked(room, &self.who(*author)))),
             Event::Lagged { missed } => lines.push(error(&report::lagged(*missed))),
             Event::Warning { message, .. } => lines.push(error(message)),
         }
@@ -413,7 +414,7 @@ fn who_what(line: &Line) -> String {
 
 /// Returns what stands behind the text of a line.
 pub(crate) fn marks(line: &Line) -> String {
-    [(line.edited, " (edited)"), (line.pinned, " (pinned)")]
+    [(line.edited, " (edited)"), (line.pinned, " (pinned)"), (line.retired, " (by a retired key)")]
         .into_iter()
         .filter_map(|(is, mark)| is.then_some(mark))
         .collect()
@@ -471,7 +472,7 @@ fn member(member: &Member) -> String {
         line += &format!(", refers to messages missing here: {}", member.missing);
     }
     if member.forked {
-        line += ", writes from two places";
+        line += ", writes from more than one device";
     }
     line
 }

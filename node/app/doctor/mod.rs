@@ -39,7 +39,7 @@ mod show;
 use std::{collections::BTreeSet, net::IpAddr};
 
 use distchat_node::{
-    Config, Multiaddr, PeerId, inspect,
+    Config, Device, Multiaddr, PeerId, inspect,
     probe::{Link, Prober, links},
 };
 use tokio::task::spawn_blocking;
@@ -59,6 +59,7 @@ struct Machine {
     routes: Routes,
     files: Result<Option<Files>, String>,
     neighbours: Result<Vec<(PeerId, Vec<Multiaddr>)>, String>,
+    clones: Vec<Device>,
 }
 
 /// Examines everything that `config` uses, and returns the findings, worst first. Reports each step to `progress`, as
@@ -116,6 +117,10 @@ pub(crate) async fn examine(config: Config, progress: &mut (dyn FnMut(&str) + Se
         files,
         neighbours: Some(machine.neighbours.map(|neighbours| neighbours.len())),
     }));
+    findings.extend(machine.clones.iter().map(|clone| {
+        let cause = "the profile was copied, with a disk image or from a backup, and both copies have run";
+        Finding::warning("clone", clone.clone_warning()).cause(cause).fix(clone.clone_remedy())
+    }));
     findings.extend(held.iter().map(|peer| {
         let cause = "rooms of one name on two networks would merge for good";
         Finding::ok("held", report::held(peer)).cause(cause).fix(report::remedy(peer, "distchat ")).with(&peer.address)
@@ -133,6 +138,8 @@ fn observe(config: &Config) -> std::io::Result<Machine> {
         routes,
         files: files::observe(config),
         neighbours: inspect::neighbours(config),
+        // The next start reports a list that cannot be read.
+        clones: config.directory().ok().flatten().and_then(|it| inspect::clones(&it).ok()).unwrap_or_default(),
     })
 }
 

@@ -59,6 +59,7 @@ pub(super) const SOURCES: &[(&str, &[u8])] = sources![
     "panels/account.js",
     "files/viewer.js",
     "panels/alerts.js",
+    "panels/devices.js",
     "panels/drawers.js",
     "panels/guests.js",
     "panels/hint.js",

@@ -21,6 +21,7 @@ pub(super) const TABLES: &[&[Operation<Caller>]] = &[
     guests::OPERATIONS,
     remote::HOSTING,
     remote::PHONES,
+    remote::DEVICES,
     guests::MODERATION,
     guests::SEARCH,
     presence::OPERATIONS,

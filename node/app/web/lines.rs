@@ -67,6 +67,7 @@ pub(super) struct Line {
     deleted: bool,
     edited: bool,
     pinned: bool,
+    retired: bool,
     muted: bool,
     /// How many seconds late it has arrived.
     delay: Option<u64>,
@@ -131,6 +132,7 @@ impl Line {
             deleted: line.body.is_deleted(),
             edited: line.edited,
             pinned: line.pinned,
+            retired: line.retired,
             muted: is_muted(line),
             delay: line.delay.map(|delay| delay.as_secs()),
             reply: line.quote.as_ref().map(quote),

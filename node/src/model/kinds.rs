@@ -34,6 +34,8 @@ pub(crate) const KINDS: &[(u32, Role)] = &[
     (kind::FILE, Role::Line(file)),
     (kind::MOVED, Role::Mail),
     (PIN, Role::Annotation(fold_pins)),
+    (kind::DECISION, Role::Decision),
+    (kind::RETIRED, Role::Retirement),
 ];
 
 /// What the messages of a kind are for.
@@ -54,6 +56,10 @@ pub(crate) enum Role {
     Topic,
     /// Something for the courier of private rooms and conversations.
     Mail,
+    /// Something for the author's other devices.
+    Decision,
+    /// Gives up the author's key.
+    Retirement,
     /// An application's record of this kind.
     Record(u16),
     /// Kept and passed on, but not shown.

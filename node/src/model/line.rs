@@ -60,6 +60,10 @@ pub struct Line {
     /// Whether it is dated more than two minutes ahead of the clock.
     #[serde(default, skip_serializing_if = "is_default")]
     pub future: bool,
+    /// Whether its author's key is [retired](crate::Retirement), and the line or its edit is not known to be from before
+    /// that. A thief may have written it.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub retired: bool,
 }
 
 impl Line {
@@ -84,6 +88,7 @@ impl Line {
             late,
             delay,
             future,
+            retired: false,
         }
     }
 

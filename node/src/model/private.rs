@@ -150,6 +150,9 @@ pub enum PrivateError {
     /// The contact is blocked.
     #[error("{0} is blocked: `unblock` undoes that")]
     Blocked(RoomName),
+    /// The author has given up their key.
+    #[error("the key {} is retired, and gets nothing more: `rebind` moves the name to its owner's new key", .0.short())]
+    Retired(AuthorId),
     /// The conversation's other author is unknown.
     #[error("this conversation is not yours, or its other author is not known in this profile")]
     ForeignConversation,
@@ -193,6 +196,7 @@ impl PrivateError {
             Self::Ambiguous { .. } => "ambiguous-person",
             Self::Key(_) | Self::Guest(_) | Self::NoNamesake { .. } => "bad-key",
             Self::Blocked(_) => "blocked",
+            Self::Retired(_) => "retired",
             Self::ForeignConversation => "foreign-conversation",
             Self::TooManyRequests => "too-many-requests",
             Self::TooManyMembers => "too-many-members",

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 /// An invitation, the full name of a room, or a token. It has no `Display`, and `Debug` leaves it out. It is serialized as it
 /// is, so that it can be stored, and passed to the node.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Secret<T>(T);
 

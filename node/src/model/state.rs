@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use distchat_crdt::{AuthorId, Key, RoomName};
 use serde::{Deserialize, Serialize};
 
-use super::{event::RoomInfo, line::Line};
+use super::{devices::ledger::Agreed, event::RoomInfo, line::Line};
 
-/// The user's name, joined rooms, reading positions and mutes. None of it leaves the profile, except the name.
+/// The user's name, joined rooms, reading positions and mutes. Only the name is for others; the user's devices share the rest.
 ///
 /// A front end keeps a copy of [`crate::Node::state`] current by [applying](Self::apply) each [`crate::Update::State`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,10 +26,10 @@ pub struct ProfileState {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct RoomMarks {
-    read: Option<Key>,
-    muted: BTreeSet<AuthorId>,
+    pub(crate) read: Option<Key>,
+    pub(crate) muted: BTreeSet<AuthorId>,
     /// How many messages a conversation had when it was left.
-    left_at: u64,
+    pub(crate) left_at: u64,
 }
 
 /// A change of one field of the [`ProfileState`].
@@ -125,11 +125,11 @@ impl ProfileState {
     }
 
     /// Whether an open room stays out of the user's list. The node opens conversations by itself, also empty ones, and
-    /// those in which nothing is new since they were left.
+    /// those in which nothing is new since they were left, and the own room.
     pub fn is_hidden(&self, room: &RoomInfo) -> bool {
         room.name.is_conversation()
             && !self.joined.contains(&room.name)
-            && self.rooms.get(&room.name).map_or(0, |marks| marks.left_at) == room.messages
+            && (room.name.is_notes() || self.rooms.get(&room.name).map_or(0, |marks| marks.left_at) == room.messages)
     }
 
     /// Applies a change to this copy, and returns whether that made a difference.
@@ -188,6 +188,8 @@ pub(crate) struct StoredState {
     pub(crate) is_nick_taken_over: bool,
     /// What `chat.cbor` said when it was last taken over.
     pub(crate) taken_over: BTreeMap<String, ReleasedRoom>,
+    #[serde(skip_serializing_if = "Agreed::is_empty")]
+    pub(crate) agreed: Agreed,
 }
 
 /// What the chat of release 0.4 and of the 0.5 preview keeps of a room in `chat.cbor`, apart from the draft.

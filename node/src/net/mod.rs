@@ -15,10 +15,11 @@
 //! * [`swarm`]: the task, its start and its supervision. [`mod@offline`] replaces it in a node without a network.
 //! * [`discovery`] finds peers, [`transport`] connects to them, [`limits`] bounds what they may cost.
 //! * The [`gate`] holds peers back from rooms until the node admits them.
-//! * The protocols: [`gossip`], [`sync`], [`files`], [`presence`], and [`probe`], which tests the network between two nodes.
+//! * The protocols: [`gossip`], [`sync`], [`files`], [`presence`], [`devices`], and [`probe`], which tests the network between two nodes.
 
 mod address;
 mod counters;
+pub(crate) mod devices;
 mod discovery;
 mod entered;
 mod error;
@@ -91,6 +92,8 @@ pub(crate) struct NetConfig {
     pub(crate) files: Option<mpsc::Sender<FileRequest>>,
     /// Where peers' signs of presence go.
     pub(crate) presence: Option<mpsc::Sender<Heard>>,
+    /// Where the requests of the user's other devices go.
+    pub(crate) devices: Option<mpsc::Sender<devices::Asked>>,
     /// Without a gate, no room is guarded.
     pub(crate) gate: Option<Gate>,
     /// Looks for changes of the run directory and the interfaces.
@@ -193,6 +196,11 @@ enum Command {
         peer: PeerId,
         request: file::wire::Request,
         reply: oneshot::Sender<file::wire::Response>,
+    },
+    Device {
+        peer: PeerId,
+        request: devices::Request,
+        reply: oneshot::Sender<devices::Response>,
     },
     Signs {
         handle: u32,
@@ -365,6 +373,11 @@ impl Network {
         request: file::wire::Request,
     ) -> Option<file::wire::Response> {
         self.ask(|reply| Command::File { peer, request, reply }).await
+    }
+
+    /// Like [`Network::request_file`], in the protocol for devices.
+    pub(crate) async fn ask_device(&self, peer: PeerId, request: devices::Request) -> Option<devices::Response> {
+        self.ask(|reply| Command::Device { peer, request, reply }).await
     }
 
     /// Sends signs of presence to those of these peers that have entered the room with this (own) handle, and know such signs.

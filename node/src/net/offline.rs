@@ -67,6 +67,7 @@ fn take(command: Command, last: &mut u32, book: &AddressBook, members: &Members)
         // These concern peers, and there are none.
         Command::Request(_)
         | Command::File { .. }
+        | Command::Device { .. }
         | Command::Signs { .. }
         | Command::Charge { .. }
         | Command::Admit { .. } => {}

@@ -1,7 +1,9 @@
 //! The key with which this node's author signs.
 
 use aws_lc_rs::signature::{Ed25519KeyPair, KeyPair};
-use distchat_crdt::{AuthorId, Signature, Signer, private::Conversation};
+use distchat_crdt::{AuthorId, RoomName, Signature, Signer, private::Conversation};
+
+use crate::model::secret::Secret;
 
 /// Makes the same signatures as [`distchat_crdt::Keypair`], but faster: signing limits how fast one author can write.
 pub(crate) struct AuthorKey {
@@ -19,6 +21,16 @@ impl AuthorKey {
 
     pub(super) fn conversation(&self, other: AuthorId) -> Option<Conversation> {
         Conversation::between(&self.seed, self.author, other)
+    }
+
+    /// The full name of the own room.
+    pub(super) fn own_room(&self) -> Option<RoomName> {
+        Conversation::own_room(&self.seed)
+    }
+
+    /// Only for a device that the user has agreed to link.
+    pub(super) fn seed(&self) -> Secret<[u8; 32]> {
+        self.seed.into()
     }
 }
 

@@ -24,8 +24,11 @@ use std::{io, path::Path, time::Duration};
 
 use libp2p::{Multiaddr, PeerId};
 
-use super::config::{Config, default_run_dir};
-use crate::{net, store};
+use super::{
+    config::{Config, default_run_dir},
+    devices::DeviceBook,
+};
+use crate::{model::devices::Device, net, store};
 
 /// The state of a history.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -64,6 +67,14 @@ pub fn history(path: &Path, patience: Duration) -> History {
 /// [`io::ErrorKind::InvalidData`] means that the history needs the repair that the start of a node gives it.
 pub fn copy_history(path: &Path, to: &Path, goes_on: impl FnMut(u64, u64) -> bool + Send) -> io::Result<bool> {
     store::copy(path, to, goes_on)
+}
+
+/// Returns the clones that the profile in a directory has met in the last week. Blocks.
+///
+/// # Errors
+/// If its list of devices cannot be read.
+pub fn clones(profile: &Path) -> io::Result<Vec<Device>> {
+    DeviceBook::clones_in(profile)
 }
 
 /// Returns the nodes of this user on this machine, with their addresses. Blocks for a moment.

@@ -4,6 +4,7 @@ mod addresses;
 mod author_key;
 mod builder;
 pub(crate) mod config;
+mod devices;
 mod disk;
 pub(crate) mod error;
 mod homes;
@@ -34,7 +35,9 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-use self::{config::Config, error::StartError, homes::HomeNetworks, private::Private, profile::Profile};
+use self::{
+    config::Config, devices::Devices, error::StartError, homes::HomeNetworks, private::Private, profile::Profile,
+};
 use crate::{
     files::{self, Files},
     model::{
@@ -49,6 +52,7 @@ use crate::{
     room::{self, Overlay, Room, Shared, Slot},
 };
 pub use builder::Builder;
+pub use devices::{LinkOffer, Linked};
 use registry::{MAX_ROOMS, Registry};
 pub use rooms::{LineCount, SeenRoom, StoredRoom};
 
@@ -67,6 +71,7 @@ struct Inner {
     book: AddressBook,
     homes: HomeNetworks,
     private: Private,
+    devices: Devices,
     files: Arc<files::Service>,
     /// The open rooms. The monitors of network and disk have them, too.
     rooms: Arc<Mutex<Registry>>,
@@ -388,6 +393,7 @@ impl Node {
                     node.0.files.stop().await;
                     node.stop_private().await;
                     node.review_homes().await;
+                    node.stop_devices().await;
                     node.0.end(tasks).await;
                 };
                 if AssertUnwindSafe(end).catch_unwind().await.is_err() {

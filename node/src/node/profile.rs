@@ -244,13 +244,18 @@ fn load_key(dir: &Path, history_exists: bool, warnings: &mut Vec<String>) -> Res
                 warnings.push(format!("the key {} was missing: you are now a new author", path.display()));
             }
             let seed = new_seed().map_err(failed)?;
-            let digits: String = seed.iter().map(|byte| format!("{byte:02x}")).collect();
-            durable::write(&path, format!("{digits}\n").as_bytes()).map_err(failed)?;
+            write_key(dir, &seed).map_err(failed)?;
             seed
         }
         Err(error) => return Err(failed(error)),
     };
     AuthorKey::from_seed(seed).map(Arc::new).map_err(failed)
+}
+
+/// Replaces the key in one step. The caller holds the lock.
+pub(super) fn write_key(dir: &Path, seed: &[u8; 32]) -> io::Result<()> {
+    let digits: String = seed.iter().map(|byte| format!("{byte:02x}")).collect();
+    durable::write(&dir.join("key"), format!("{digits}\n").as_bytes())
 }
 
 fn new_seed() -> io::Result<[u8; 32]> {

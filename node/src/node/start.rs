@@ -17,6 +17,7 @@ use tokio_util::sync::CancellationToken;
 use super::{
     Builder, Inner, Node, Tasks,
     config::{DEFAULT_PROFILE, default_run_dir},
+    devices::{DeviceBook, Devices},
     disk,
     error::{StartError, StartErrorKind},
     homes::{HomeBook, HomeNetworks},
@@ -30,7 +31,7 @@ use crate::{
     files::{self, Catalog},
     model::{event::Event, home::HomeGuard, post::check_nick, state::StoredState, update::EventHub},
     net::{self, AddressBook, DEFAULT_PORT, Gate, NetConfig, NetEvent, presence::Heard},
-    room::{ChangedRooms, Shared, Wakes, presence},
+    room::{ChangedRooms, OwnPeers, Retirements, Shared, Wakes, presence},
     store::{self, Store},
     util::{poller::Poller, saved::Saved},
 };
@@ -45,7 +46,7 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
     }
     let (memory, name, data_dir) = (config.memory, config.profile.clone(), config.data_dir.clone());
     let opened = tokio::task::spawn_blocking(move || open(memory, &name, data_dir, files.quota)).await;
-    let (profile, store, book, homes, aliases, state, catalog, warnings) =
+    let (profile, store, book, homes, aliases, devices, state, catalog, warnings) =
         opened.map_err(|_| StartErrorKind::Thread)??;
     state.edit(|stored| {
         stored.configured_nick = config.nick.map(|nick| nick.trim().to_owned());
@@ -53,7 +54,11 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
     });
     let (file_requests, file_request_receiver) = mpsc::channel(QUEUE);
     let (heard, heard_receiver) = mpsc::channel(QUEUE);
+    let (device_requests, device_request_receiver) = mpsc::channel(QUEUE);
     let events = EventHub::new();
+    let verifier = Arc::new(Zip215::new(rand::random()));
+    // A history that cannot be read is reported when a room is opened, which also reads its retirements.
+    let retirements = Retirements::of(&store.retirements(None).await.unwrap_or_default(), &*verifier);
 
     let run_dir = config.same_machine.then(|| config.run_dir.clone().unwrap_or_else(default_run_dir));
     // The default profile returns to the default port once that is free again. Others keep the port that they had.
@@ -68,6 +73,7 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
         run_dir,
         files: Some(file_requests),
         presence: Some(heard),
+        devices: Some(device_requests),
         gate: (home_guard != HomeGuard::Off).then(Gate::default),
         poller: poller.clone(),
     };
@@ -86,14 +92,16 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
         }
     };
 
-    let default_nick = (config.profile != DEFAULT_PROFILE)
-        .then(|| config.profile.chars().take(crate::model::limits::MAX_NICK).collect());
+    let default_nick = devices.default_nick(
+        (config.profile != DEFAULT_PROFILE)
+            .then(|| config.profile.chars().take(crate::model::limits::MAX_NICK).collect()),
+    );
     let shared = Arc::new(Shared {
         store,
         network,
         events,
         signer: profile.key().clone(),
-        verifier: Arc::new(Zip215::new(rand::random())),
+        verifier,
         epoch: Instant::now(),
         wakes: Wakes::default().into(),
         clock_warnings: Mutex::default(),
@@ -102,6 +110,8 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
         default_nick,
         room_limit: config.room_limit,
         pins: Arc::default(),
+        own_peers: OwnPeers::default(),
+        retirements,
         mail: Notify::new(),
         changed_files: ChangedRooms::default(),
         presence: presence::Presence::default(),
@@ -125,6 +135,7 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
         author: profile.key().author(),
         warnings: [profile.warnings(), &warnings].concat(),
         private: Private::new(aliases, profile.key().clone(), conversations, !no_envelopes),
+        devices: Devices::new(devices, device_request_receiver),
         files: files::Service::start(shared.clone(), files, catalog, file_request_receiver),
         locked: Mutex::new(Some(profile)),
         shared,
@@ -145,11 +156,12 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
     node.0.shared.overlay.get_or_init(|| Arc::<Inner>::downgrade(&node.0));
     node.start_homes();
     node.resume_private().await;
+    node.start_devices().await;
     Ok(node)
 }
 
 /// What a profile holds, and warnings about it.
-type Opened = (Profile, Store, AddressBook, HomeBook, Directory, Saved<StoredState>, Catalog, Vec<String>);
+type Opened = (Profile, Store, AddressBook, HomeBook, Directory, DeviceBook, Saved<StoredState>, Catalog, Vec<String>);
 
 /// Opens the profile and its history. This blocks.
 fn open(memory: bool, name: &str, data_dir: Option<PathBuf>, file_quota: u64) -> Result<Opened, StartError> {
@@ -161,10 +173,11 @@ fn open(memory: bool, name: &str, data_dir: Option<PathBuf>, file_quota: u64) ->
     };
     let (book, addresses_lost) = AddressBook::load(profile.dir());
     let (homes, homes_lost) = HomeBook::load(profile.dir(), profile.is_new());
+    let (devices, devices_lost) = DeviceBook::load(profile.dir(), name, profile.key().author());
     let (state, state_lost) = super::state::load(profile.dir());
     let (catalog, unlisted) = Catalog::load(profile.dir(), file_quota);
-    warnings.extend([lost, addresses_lost, homes_lost, state_lost].into_iter().flatten().chain(unlisted));
-    Ok((profile, store, book, homes, directory, state, catalog, warnings))
+    warnings.extend([lost, addresses_lost, homes_lost, devices_lost, state_lost].into_iter().flatten().chain(unlisted));
+    Ok((profile, store, book, homes, directory, devices, state, catalog, warnings))
 }
 
 /// Saves the profile's state until `stop`. If that fails, users get a warning.

@@ -1,6 +1,6 @@
 //! What a room is called, and who may enter it and write in it.
 
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, PoisonError, atomic::AtomicBool};
 
 use distchat_crdt::{AuthorId, MAX_BODY, RoomName, private::MAX_DIRECT_BODY};
 
@@ -23,12 +23,15 @@ pub(crate) struct Access {
     pub(crate) nick: Option<String>,
     /// The name that the other author of a conversation has in other rooms. It stands in until they write one here.
     pub(crate) partner_nick: Option<String>,
+    /// Whether anything but decisions and names was posted here. Only that is worth waiting for another device.
+    pub(super) has_notes: AtomicBool,
 }
 
 impl Access {
     pub(crate) fn new(name: RoomName, full_name: Secret<RoomName>) -> Self {
         let standing = Standing::Accepted.into();
-        Self { name, full_name, pair: None, standing, is_replaced: false, nick: None, partner_nick: None }
+        let (pair, is_replaced, nick, partner_nick, has_notes) = Default::default();
+        Self { name, full_name, pair, standing, is_replaced, nick, partner_nick, has_notes }
     }
 
     pub(crate) fn between(self, own: AuthorId, partner: AuthorId, standing: Standing) -> Self {
@@ -38,6 +41,11 @@ impl Access {
     /// The other author, if this is a conversation.
     pub(crate) fn partner(&self) -> Option<AuthorId> {
         self.pair.map(|[_, partner]| partner)
+    }
+
+    /// Whether this is the own room: the user's conversation with themselves.
+    pub(crate) fn is_own_room(&self) -> bool {
+        self.pair.is_some_and(|[own, partner]| own == partner)
     }
 
     /// Whether an author may enter, and their messages are shown.

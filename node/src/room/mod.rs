@@ -3,6 +3,7 @@
 mod access;
 mod changed_files;
 mod clock;
+mod devices;
 mod export;
 mod failure;
 mod guest;
@@ -13,6 +14,7 @@ mod pausing;
 mod posting;
 pub(crate) mod presence;
 mod quarantine;
+mod retirements;
 mod shared;
 mod sleep;
 mod slot;
@@ -33,6 +35,7 @@ use crate::{
 };
 pub(crate) use access::Access;
 pub(crate) use changed_files::{ChangedRooms, FileChange};
+pub(crate) use devices::{OwnPeer, OwnPeers};
 pub use export::{ExportPage, MAX_CARRY_PAGE};
 pub(crate) use failure::RoomFailure;
 pub(crate) use lines::view::shown;
@@ -43,6 +46,7 @@ pub(crate) use opening::glance;
 pub(crate) use own_posts::OwnPosts;
 pub(crate) use pausing::stand_in;
 pub use posting::MAX_BATCH;
+pub(crate) use retirements::Retirements;
 pub(crate) use shared::Shared;
 pub(crate) use sleep::Wakes;
 pub(crate) use slot::{Command, Slot};
@@ -112,7 +116,8 @@ impl Room {
         self.call(|reply| Command::Fingerprint { reply }).await
     }
 
-    /// Whether some peer has confirmed that it has on disk every message written here since the node started.
+    /// Whether another author has confirmed that they have on disk every message written here since the node started. For
+    /// notes to oneself another device counts, if there is one.
     ///
     /// This call makes the node ask its peers for receipts during the next seconds.
     ///

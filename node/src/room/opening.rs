@@ -9,6 +9,7 @@ use super::{
     lines::reader::Reader,
     lines::view::View,
     quarantine,
+    retirements::Vouched,
     shared::Shared,
     sleep::{Asleep, Resumed},
     slot::{Command, Mailbox, Slot},
@@ -55,9 +56,10 @@ pub(super) async fn open(
     let own = shared.signer.author();
     let withheld = shared.store.withheld(slot.number).await?;
     let mut view = View::without(withheld, own, shared.store.nicks(slot.number).await?, Key::MIN);
-    if let Some(partner) = slot.access.partner() {
+    if let Some(partner) = slot.access.partner().filter(|partner| *partner != own) {
         view.bind(partner, slot.name.label());
     }
+    view.vouched = Box::pin(Vouched::load(&slot, &shared)).await?;
     let mut aside = VecDeque::new();
     let load = shared.store.load(slot.number, own);
     tokio::pin!(load);

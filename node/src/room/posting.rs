@@ -1,5 +1,7 @@
 //! Posting in a room.
 
+use std::sync::atomic::Ordering;
+
 use distchat_crdt::{Message, kind};
 
 use super::{Command, Room, slot::Poster};
@@ -112,7 +114,17 @@ impl Room {
 
     /// Fails if users must not write here.
     pub(crate) fn check_writable(&self) -> Result<(), RoomError> {
-        self.slot.access.refusal().map_or(Ok(()), |why| Err(self.slot.paused(why.to_owned())))
+        let retired = &self.shared.retirements;
+        let refusal = match self.slot.access.partner() {
+            _ if retired.has(&self.shared.signer.author()) => {
+                Some("your key is retired; write from the profile with the new key, or `distchat retire` makes one")
+            }
+            Some(partner) if retired.has(&partner) => {
+                Some("this person has retired the key; `contacts` shows the new one, and `rebind` moves the name to it")
+            }
+            _ => self.slot.access.refusal(),
+        };
+        refusal.map_or(Ok(()), |why| Err(self.slot.paused(why.to_owned())))
     }
 
     pub(crate) fn check_length(&self, body: &[u8]) -> Result<(), RoomError> {
@@ -135,7 +147,7 @@ impl Room {
         Ok(message)
     }
 
-    async fn post_bodies(
+    pub(crate) async fn post_bodies(
         &self,
         kind: u32,
         bodies: Vec<Vec<u8>>,
@@ -146,6 +158,7 @@ impl Room {
         if count == 0 {
             return Ok(Vec::new());
         }
+        self.slot.access.has_notes.fetch_or(![kind::DECISION, kind::NICK].contains(&kind), Ordering::Relaxed);
         self.call(|reply| Command::Post { kind, bodies: bodies.clone(), poster: Poster { count, token, reply } }).await
     }
 

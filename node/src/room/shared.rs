@@ -10,7 +10,8 @@ use distchat_crdt::{AuthorId, Signer, Verifier, clock::Now};
 use tokio::{sync::Notify, time::Instant};
 
 use super::{
-    ChangedRooms, Overlay, clock::ClockWarnings, lines::view::View, presence::Presence, sleep::Wakes, slot::Slot,
+    ChangedRooms, Overlay, OwnPeers, Retirements, clock::ClockWarnings, lines::view::View, presence::Presence,
+    sleep::Wakes, slot::Slot,
 };
 use crate::{
     model::{state::StoredState, update::EventHub},
@@ -43,6 +44,8 @@ pub(crate) struct Shared {
     /// How many bytes of messages a room may hold.
     pub(crate) room_limit: u64,
     pub(crate) pins: Arc<Pins>,
+    pub(crate) own_peers: OwnPeers,
+    pub(crate) retirements: Retirements,
     /// Wakes the courier: there may be a direct message to send, an envelope to open, or an invitation to report.
     pub(crate) mail: Notify,
     pub(crate) changed_files: ChangedRooms,

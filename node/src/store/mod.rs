@@ -6,6 +6,7 @@
 mod about;
 mod apply;
 mod authors;
+mod devices;
 mod disk;
 mod error;
 mod files;

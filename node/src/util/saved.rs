@@ -74,6 +74,11 @@ impl<T: Clone + Default + Serialize + DeserializeOwned + Send + 'static> Saved<T
         self.value.borrow()
     }
 
+    /// Returns a receiver that learns of each change.
+    pub(crate) fn changes(&self) -> watch::Receiver<T> {
+        self.value.subscribe()
+    }
+
     /// Changes the value. Both this and `edit` return whether it has changed.
     pub(crate) fn edit(&self, edit: impl FnOnce(&mut T) -> bool) -> bool {
         self.edit_within(Duration::ZERO, edit)

@@ -142,6 +142,28 @@ fn travelling_laptop_merges_nothing_and_colleagues_still_talk() {
 }
 
 #[test]
+fn device_in_another_home_does_not_merge_its_flatmates_room() {
+    let Some(sites) = Sites::new(Ip::V4) else { return };
+    let (mut ann, bob) = sites.office();
+    // The router's host stands in for a computer in the flat, which gets nothing of the room when it is linked.
+    let (flatmate, at_home) = (sites.stranger(), sites.launch(CAFE, "ann"));
+    ann.send("/leave general");
+    ann.stop();
+    sites.go(LAPTOP, CAFE);
+    crate::devices::link(ann.launch(), &at_home);
+    let at_home = at_home.start();
+    wait_held(&at_home, &flatmate);
+    ann.restart();
+    at_home.wait_text("office secret?");
+    assert_apart(&at_home, &flatmate);
+    let list = at_home.ask("/here list", "homes");
+    assert!(list["homes"].as_array().unwrap().len() == 1 && list["homes"] != list["here"], "{list}");
+    sites.go(LAPTOP, OFFICE);
+    talk(&ann, &bob, "back in the office");
+    assert!(!texts(&bob.history()).contains(&"cafe chatter"));
+}
+
+#[test]
 fn ipv6_networks_are_told_apart() {
     let Some(sites) = Sites::new(Ip::V6) else { return };
     let (mut ann, eve) = sites.cafe();

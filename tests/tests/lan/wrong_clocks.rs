@@ -187,7 +187,7 @@ fn three_wrong_clocks_outvote_two_while_present_and_lose_nothing() {
         assert_eq!(history.len(), 18, "{clock}: all is kept");
         // This has a price: what the two said while they were outvoted and what they say now are separate branches.
         for chat in &company.honest {
-            chat.wait_told("from two places", PATIENCE);
+            chat.wait_told("from more than one device", PATIENCE);
         }
     }
 }

@@ -34,12 +34,12 @@ fn objects(finished: &Finished) -> Vec<Value> {
 
 /// Returns the texts of a room's history.
 #[track_caller]
-fn texts(launch: &Launch, room: &str) -> Vec<String> {
+pub(crate) fn texts(launch: &Launch, room: &str) -> Vec<String> {
     let messages = run(launch, &["history", room, "-n", "10000"]);
     messages.iter().map(|message| message["text"].as_str().unwrap().to_owned()).collect()
 }
 
-fn author(launch: &Launch) -> String {
+pub(crate) fn author(launch: &Launch) -> String {
     run(launch, &["id"])[0]["author"].as_str().unwrap().to_owned()
 }
 
@@ -48,7 +48,7 @@ pub(crate) fn wait_event(chat: &Chat, kind: &str) -> Arc<Value> {
 }
 
 /// Waits for a message, and returns its room.
-fn room_of(chat: &Chat, text: &str) -> String {
+pub(crate) fn room_of(chat: &Chat, text: &str) -> String {
     chat.wait_for(text, PATIENCE, |event| is_message(event, text))["room"].as_str().unwrap().to_owned()
 }
 

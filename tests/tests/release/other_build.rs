@@ -47,6 +47,26 @@ fn shares_a_room() {
     assert_eq!(converged(&[&ann, &bob], &reported([&ann, &bob]), PATIENCE).len(), 4002);
 }
 
+#[cfg(target_os = "linux")]
+#[test]
+#[ignore = "`.ci/full` runs it with another build"]
+fn sees_two_devices_as_one_person() {
+    let Some(lan) = lan() else { return };
+    let launches = ["ann", "laptop"].map(|name| lan.host(0).chat(name).room("general"));
+    crate::devices::link(&launches[0], &launches[1]);
+    let (bob, [desk, laptop]) = (other(lan.host(1).chat("bob")).room("general").start(), launches.map(Launch::start));
+    for (device, text) in [(&desk, "from the desk"), (&laptop, "from the laptop")] {
+        device.say(text);
+        assert_eq!(bob.wait_text(text).author, desk.author());
+    }
+    assert_eq!(bob.ask("/who", "members")["members"].as_array().unwrap().len(), 2);
+    if has_private_rooms(bob.launch()) {
+        desk.ask(&format!("/unblock {}", bob.author()), "contact");
+        bob.send(&format!("/msg {} for both", desk.author()));
+        assert_eq!(desk.wait_text("for both").id, laptop.wait_text("for both").id);
+    }
+}
+
 #[test]
 #[ignore = "`.ci/full` runs it with another build"]
 fn command_runs_beside_its_daemon() {

@@ -20,7 +20,7 @@ fn nick_in(launch: &Launch, room: &str) -> String {
 }
 
 /// Starts `distchat web` without `--room`, and opens its page.
-fn page(machine: &Machine, launch: Launch) -> (Chat, Browser) {
+pub(crate) fn page(machine: &Machine, launch: Launch) -> (Chat, Browser) {
     let server = Chat::start(launch.options(["web", "--no-open", "--port", "0"]));
     let event = server.wait_for("its URL", PATIENCE, |event| is(event, "web"));
     let mut browser = Browser::open(machine, event["url"].as_str().unwrap(), (1280, 800));

@@ -180,7 +180,12 @@ impl Replica {
 
     /// Whether some author's node has confirmed that it has on disk every message written here since the start.
     pub fn delivered(&self) -> bool {
-        self.receipts.delivered()
+        self.receipts.delivered(|_| true)
+    }
+
+    /// Like [`Replica::delivered`], but the other devices of this node's author do not count.
+    pub fn delivered_to_others(&self) -> bool {
+        self.receipts.delivered(|author| *author != self.room.own_author())
     }
 
     /// The authors whose nodes have confirmed that they have a message on disk, or `None` if this room does not hold

@@ -1,7 +1,8 @@
 //! The vectors of private rooms and conversations.
 
 use distchat_crdt::{
-    Keypair, Signer,
+    Key, Keypair, RoomId, Signer,
+    device::{LinkCode, Retired, Side},
     private::{self, Conversation, Invitation},
 };
 
@@ -13,7 +14,18 @@ pub fn all() -> Vec<Vector> {
     let invitation = Invitation { room: new, replaces: Invitation::mark(&old), invited: vec![bob] };
     assert_eq!(Invitation::read(&invitation.body()).as_ref(), Some(&invitation));
     let conversation = Conversation::between(&[1; 32], ann, bob).unwrap();
+    let (code, general) = (LinkCode::new([7; 16]), RoomId::of(&"general".parse().unwrap()));
+    let proof = |side| code.proof(side, b"new", b"old").unwrap().0;
     vec![
+        Vector::new("own-room").note("of author 1").word("name", Conversation::own_room(&[1; 32]).unwrap().as_str()),
+        Vector::new("link")
+            .note("the secret is 16 bytes 07, and \"new\" and \"old\" stand in for the peer ids")
+            .word("code", code.reveal())
+            .hex("proof-new", &proof(Side::New))
+            .hex("proof-old", &proof(Side::Old)),
+        Vector::new("retired")
+            .note("author 1 offers author 2 in \"general\", and the one tip is 40 bytes 00")
+            .hex("body", &Retired::body(&general, ann, &Keypair::from_seed([2; 32]), &[Key::MIN])),
         Vector::new("private-room").note("the secret is 17 bytes 07").word("name", old.as_str()),
         Vector::new("conversation")
             .note("of authors 1 and 2")

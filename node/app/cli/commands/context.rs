@@ -19,11 +19,13 @@ pub(crate) struct Context {
     pub(crate) client: Client,
     pub(crate) args: Args,
     pub(super) printer: Printer,
+    /// Stdin, from the first question on. It reads ahead, so all questions share it.
+    answers: Option<Stdin>,
 }
 
 impl Context {
     pub(crate) fn new(client: Client, args: Args, printer: Printer) -> Self {
-        Self { client, args, printer }
+        Self { client, args, printer, answers: None }
     }
 
     /// Tells the user something, and waits until the text is on its way. So a command never runs ahead of a slow
@@ -66,11 +68,17 @@ impl Context {
 
     /// Asks a question, and fails with the text `otherwise` unless the answer is yes.
     pub(super) async fn confirm(&mut self, question: &str, otherwise: &str) -> Result<(), Failure> {
+        let is_agreed = self.agrees(question).await?;
+        is_agreed.then_some(()).ok_or_else(|| Failure::usage(format!("{otherwise}: answer y, or give --yes")))
+    }
+
+    /// Asks a question, and returns whether the answer is yes.
+    pub(super) async fn agrees(&mut self, question: &str) -> Result<bool, Failure> {
         self.notice(format!("{question} [y/N]")).await?;
-        match stdin(LONGEST)?.next().await {
-            Some(Input::Line(answer)) if matches!(&*answer.trim().to_lowercase(), "y" | "yes") => Ok(()),
-            _ => Err(Failure::usage(format!("{otherwise}: answer y, or give --yes"))),
-        }
+        let mut answers = self.answers.take().map_or_else(|| stdin(LONGEST), Ok)?;
+        let answer = answers.next().await;
+        self.answers = Some(answers);
+        Ok(matches!(answer, Some(Input::Line(answer)) if matches!(&*answer.trim().to_lowercase(), "y" | "yes")))
     }
 
     /// Shows the warnings about the profile. If another program runs the node, that one has shown them.

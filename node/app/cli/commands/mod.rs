@@ -8,6 +8,7 @@ mod catch_up;
 mod completions;
 mod context;
 mod daemon;
+mod devices;
 mod doctor;
 mod export;
 mod files;
@@ -47,6 +48,9 @@ pub(crate) enum Verb {
     Get(files::Get),
     #[command(flatten)]
     Private(private::Verb),
+    Link(devices::Link),
+    Devices(devices::Devices),
+    Retire(devices::Retire),
     Export(export::Export),
     Import(import::Import),
     Backup(backup::Backup),
@@ -157,6 +161,9 @@ impl Verb {
             Self::Files(list) => list.run(context).await,
             Self::Get(get) => get.run(context).await,
             Self::Private(verb) => verb.run(context).await,
+            Self::Link(link) => link.run(context).await,
+            Self::Devices(devices) => devices.run(context).await,
+            Self::Retire(retire) => Box::pin(retire.run(context)).await,
             Self::Rooms(rooms) => rooms.run(context).await,
             Self::Peers(peers) => peers.run(context).await,
             Self::Here(here) => here.run(context).await,

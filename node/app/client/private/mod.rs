@@ -105,7 +105,10 @@ pub(crate) async fn run(node: &Client, current: Option<&RoomName>, action: Actio
         }
         Action::Rebind { name, key } => rebind(node, name, key).await?,
         Action::Contacts => {
-            Private::Contacts { contacts: node.contacts().await?, invitations: node.invitations().await? }
+            let list = Private::Contacts { contacts: node.contacts().await?, invitations: node.invitations().await? };
+            let retired =
+                retired(node).await.into_iter().map(|(contact, offered)| Private::Retired { contact, offered });
+            return Ok([list].into_iter().chain(retired).collect());
         }
     };
     reports.push(report);
@@ -196,7 +199,8 @@ pub(crate) async fn catch_up(node: &Client, room: &RoomName, alone: Duration) ->
     Ok(failure.map(|why| format!("{why}: whoever has joined lately may be missing here, and then needs an `invite`")))
 }
 
-/// Returns the other members of a room and those who are invited to it, without those with these names or keys.
+/// Returns the other members of a room and those who are invited to it, without retired keys and those with these
+/// names or keys.
 pub(crate) async fn remaining(node: &Client, room: &RoomName, removed: &[String]) -> Result<Vec<Member>, Problem> {
     let mut members = node.open_room(room).await?.members(MEMBERS).await?;
     members.retain(|member| !member.own);
@@ -225,6 +229,7 @@ pub(crate) async fn remaining(node: &Client, room: &RoomName, removed: &[String]
             _ => return Err(PrivateError::Ambiguous { who: who.clone(), authors }.into()),
         }
     }
+    gone.extend(node.retirements().await.unwrap_or_default().iter().map(|retirement| retirement.author));
     members.retain(|member| !gone.contains(&member.author));
     Ok(members)
 }
@@ -233,6 +238,14 @@ pub(crate) async fn remaining(node: &Client, room: &RoomName, removed: &[String]
 pub(crate) async fn replace(node: &Client, room: RoomName, members: Vec<Member>) -> Result<Vec<Private>, Problem> {
     let room = node.replace_private(room, members.iter().map(|member| member.author).collect()).await?;
     Ok(vec![Private::Moved { room, members }])
+}
+
+/// Returns the contacts whose key is retired, with the keys that each offers. A node of an older release knows of none.
+pub(crate) async fn retired(node: &Client) -> Vec<(Contact, Vec<AuthorId>)> {
+    let retirements = node.retirements().await.unwrap_or_default();
+    let contacts = if retirements.is_empty() { Vec::new() } else { node.contacts().await.unwrap_or_default() };
+    let offered = |contact: &Contact| Some(retirements.iter().find(|it| it.author == contact.author)?.offered.clone());
+    contacts.into_iter().filter_map(|contact| offered(&contact).map(|offered| (contact, offered))).collect()
 }
 
 /// Returns the requests. One under the name of another contact has that as its namesake.

@@ -46,6 +46,11 @@ pub(crate) enum Private {
         contacts: Vec<Contact>,
         invitations: Vec<Invitation>,
     },
+    /// A contact has retired their key, and these keys are offered in its place.
+    Retired {
+        contact: Contact,
+        offered: Vec<AuthorId>,
+    },
     /// These members would move on to a successor.
     Remaining {
         room: RoomName,
@@ -141,6 +146,13 @@ impl Private {
                 "there are no conversations yet".to_owned()
             }
             Self::Contact(_) | Self::Contacts { .. } => return None,
+            Self::Retired { contact, .. } if nick(contact) != contact.room.label() => {
+                format!("{} has a retired key", contact.room)
+            }
+            Self::Retired { contact, offered } => {
+                let key = if let [key] = offered[..] { key.short() } else { "KEY".to_owned() };
+                format!("{}{}", retired(contact, offered), rebind_hint(run, nick(contact), &key))
+            }
             Self::Remaining { .. } => "check that the removed person has no second key in this list".to_owned(),
             Self::Moved { room, members } if members.is_empty() => format!("you are alone in the new {room}"),
             Self::Moved { room, members } => {
@@ -180,6 +192,7 @@ impl Private {
                 let invitations: Value = invitations.iter().map(invitation).collect();
                 ("contacts", json!({"contacts": contacts, "invitations": invitations}))
             }
+            Self::Retired { contact, offered } => ("retired", json!({"contact": contact, "offered": offered})),
             Self::Remaining { room, members: all } => ("remaining", json!({"room": room, "members": members(all)})),
             Self::Moved { room, members: all } => ("moved", json!({"room": room, "members": members(all)})),
             Self::MovedOn(moved) => {
@@ -211,6 +224,16 @@ fn word(conversation: &RoomName) -> &str {
 pub(crate) fn nick(contact: &Contact) -> &str {
     let label = contact.room.label();
     label.strip_suffix(&format!("-{}", contact.author.short())).unwrap_or(label)
+}
+
+/// Says that a contact's key is retired, and which keys are offered.
+pub(crate) fn retired(contact: &Contact, offered: &[AuthorId]) -> String {
+    let keys = list(offered.iter().map(AuthorId::short));
+    let offer = match offered {
+        [_] => format!("It offers the key {keys}, as a thief could, too"),
+        _ => format!("The keys {keys} are rivals for its place, so one may be a thief's"),
+    };
+    format!("{} has retired this key, and gets nothing more. {offer}", who(contact))
 }
 
 fn rebind_hint(run: &str, name: &str, key: &str) -> String {

@@ -4,7 +4,7 @@
 
 use std::ops::Range;
 
-use distchat_node::RoomName;
+use distchat_node::{LinkCode, RoomName};
 
 use super::mail::{self, is_dash, is_invisible, is_tilde};
 use crate::client::rpc::{Client, Problem};
@@ -81,7 +81,11 @@ pub(crate) fn hide(text: &str) -> String {
         hidden.extend(text.get(done..digits.start).into_iter().flat_map(|between| [between, "…"]));
         done = done.max(digits.end);
     }
-    hidden + text.get(done..).unwrap_or_default()
+    hidden += text.get(done..).unwrap_or_default();
+    while let Some(digits) = LinkCode::find(&hidden) {
+        hidden.replace_range(digits, "…");
+    }
+    hidden
 }
 
 /// Refuses a mangled invitation as the name of a public room, unless the profile has that room already.

@@ -1,21 +1,26 @@
-//! Alerts: what stays on the screen until the user decides about it. These are held peers, moves of a private room, and
-//! the question whether an older profile wants home networks.
+//! Alerts: what stays on the screen until the user decides about it. These are held peers, moves of a private room, a
+//! device that asks for the key, clones, retired keys, and the question whether an older profile wants home networks.
 
 use std::collections::BTreeMap;
 
-use distchat_node::{HeldPeer, HomeGuard, Move, RoomName};
+use distchat_node::{AuthorId, Contact, Device, DeviceKind, HeldPeer, HomeGuard, LinkState, Move, RoomName};
 
 use super::Question;
+use crate::client::devices::report::asking;
 use crate::client::homes::{self, report::networks, report::who};
 use crate::client::nearby;
-use crate::client::private::report::{moved_on, moved_on_briefly, person};
+use crate::client::private::{
+    self,
+    report::{moved_on, moved_on_briefly, nick, person, retired},
+};
 use crate::client::rpc::{Client, Problem};
 use crate::client::slash::{self, Command, Typed};
 
 /// How many held peers or moves a question names.
 const NAMED: usize = 3;
-/// The title of the questions that appear by themselves.
+/// The titles of the questions that appear by themselves.
 pub(crate) const HOME: &str = "home network";
+pub(crate) const LINK: &str = "new device";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Alert {
@@ -63,6 +68,12 @@ pub(crate) async fn all(node: &Client, current: Option<&RoomName>) -> Vec<Alert>
     alerts.extend(held.iter().map(|(room, peers)| of_held(node, room, peers)));
     alerts.extend(kept_out);
     alerts.extend((node.home_guard().await == Ok(HomeGuard::Undecided)).then(undecided));
+    if let Ok(Some(LinkState::Asking { name, host })) = node.link_state().await {
+        alerts.push(link(&name, &host));
+    }
+    let devices = node.devices().await.unwrap_or_default();
+    alerts.extend(devices.iter().find(|device| device.kind == DeviceKind::Clone && device.online).map(clone));
+    alerts.extend(private::retired(node).await.iter().map(|(contact, offered)| retirement(contact, offered)));
     alerts
 }
 
@@ -147,6 +158,43 @@ fn moved(room: RoomName, moves: &[Move]) -> Alert {
     answers.push((format!("stay in this {room}, and do not ask again (/dismiss)"), "/dismiss".to_owned()));
     let summary = named().map(moved_on_briefly).collect::<Vec<_>>().join("; ");
     Alert { title: "moved", room: Some(room), summary, text: lines.join("\n"), hint, answers, is_new: false }
+}
+
+fn link(name: &str, host: &str) -> Alert {
+    let answers = [("refuse", "/link no"), ("give it my key", "/link yes")];
+    let answers = answers.map(|(label, line)| (format!("{label} ({line})"), line.to_owned())).into();
+    let (summary, text) = (format!("{name} asks for your key"), asking(name, host));
+    Alert { title: LINK, room: None, summary, text, hint: "/link yes or no", answers, is_new: true }
+}
+
+fn clone(clone: &Device) -> Alert {
+    let accept = |id| ("it is mine: share everything with it".to_owned(), format!("/devices accept {id}"));
+    Alert {
+        title: "a copy of your profile",
+        room: None,
+        summary: format!("{} has your key, but was not linked", clone.name),
+        text: format!("{}.\nWhat to do: {}.", clone.clone_warning(), clone.clone_remedy()),
+        hint: "/devices",
+        answers: clone.id.map(accept).into_iter().collect(),
+        is_new: false,
+    }
+}
+
+fn retirement(contact: &Contact, offered: &[AuthorId]) -> Alert {
+    let name = nick(contact);
+    let rebind = |key: &AuthorId| {
+        (format!("{name} has told me that {} is theirs", key.short()), format!("/rebind {name} {key}"))
+    };
+    let rivals = if offered.len() > 1 { ", and rival keys claim to replace it" } else { "" };
+    Alert {
+        title: "retired key",
+        room: Some(contact.room.clone()),
+        summary: format!("this key is retired{rivals}"),
+        text: format!("{}.", retired(contact, offered)),
+        hint: "/contacts",
+        answers: offered.iter().filter(|_| name == contact.room.label()).map(rebind).collect(),
+        is_new: false,
+    }
 }
 
 fn kept_out(room: &RoomName, text: String) -> Alert {

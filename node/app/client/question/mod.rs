@@ -81,6 +81,7 @@ pub(crate) fn audience(room: &RoomName) -> String {
     match room.to_ref() {
         RoomRef::Public(_) => format!("{room}, which is open to the LAN"),
         RoomRef::Private(_) | RoomRef::Secret => format!("{room}, which all who are ever invited can read"),
+        RoomRef::Direct(_) if room.is_notes() => format!("{room}, which only your devices have"),
         RoomRef::Direct(_) => format!("{room}, which the two of you can read"),
     }
 }

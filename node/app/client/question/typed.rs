@@ -1,6 +1,6 @@
-//! Lines that a user hardly means to post: an invitation, and a private command that is not read as a command.
+//! Lines that a user hardly means to post: an invitation, a link code, and a private command that is not read as a command.
 
-use distchat_node::{Post, RoomName};
+use distchat_node::{LinkCode, Post, RoomName};
 
 use super::{Question, audience};
 use crate::client::private::{Action, secret};
@@ -8,8 +8,10 @@ use crate::client::slash::{self, Command, Typed};
 
 /// Returns the question about a line, if it needs one. `command` is what the line would do, unless it is invalid.
 pub(crate) fn check(line: &str, command: Option<&Command>, room: Option<&RoomName>) -> Option<Question> {
-    let question =
-        invitation(line, command).or_else(|| stray_command(command?)).or_else(|| garbled_command(line, command?))?;
+    let question = invitation(line, command)
+        .or_else(|| link_code(line, command?))
+        .or_else(|| stray_command(command?))
+        .or_else(|| garbled_command(line, command?))?;
     Some(match (command.filter(|command| is_published(command)), room) {
         (Some(command), Some(room)) => {
             question.answer(format!("send it anyway, to {}", audience(room)), command.clone()).holding(line)
@@ -52,6 +54,13 @@ fn invitation(line: &str, command: Option<&Command>) -> Option<Question> {
     );
     let accept = Command::Private(Action::Accept(Some(room.as_str().to_owned().into())));
     Some(Question::new("invitation", text).answer(format!("accept it, and join {room}"), accept))
+}
+
+fn link_code(line: &str, command: &Command) -> Option<Question> {
+    let is_sent = is_published(command) || matches!(command, Command::Private(Action::Message { .. }));
+    let text = "This is the code that links a device. Whoever has it can ask for your key.\n\
+                Give it to `distchat link` on the new device.";
+    (is_sent && LinkCode::find(line).is_some()).then(|| Question::new("link code", text))
 }
 
 /// `/dm/bob hi` and `/msg, bob hi` pass for paths, and so are texts.

@@ -3,7 +3,9 @@
 use std::borrow::Cow;
 use std::fmt;
 
-use distchat_node::{ConnectError, FileError, HomeError, PrivateError, RoomError, SearchError, VerifyError};
+use distchat_node::{
+    ConnectError, DeviceError, FileError, HomeError, PrivateError, RoomError, SearchError, VerifyError,
+};
 use serde::{Deserialize, Serialize};
 
 /// Why a request failed.
@@ -39,4 +41,4 @@ macro_rules! problem_from {
         }
     )+};
 }
-problem_from!(FileError, HomeError, PrivateError, RoomError, SearchError, ConnectError, VerifyError);
+problem_from!(DeviceError, FileError, HomeError, PrivateError, RoomError, SearchError, ConnectError, VerifyError);

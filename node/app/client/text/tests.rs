@@ -165,7 +165,7 @@ fn errors_are_shown() {
     let mut view = view();
     for (event, expect) in [
         (Event::Lagged { missed: 7 }, "7 events"),
-        (Event::Forked { room: room_name("general"), author: author(7) }, "two places"),
+        (Event::Forked { room: room_name("general"), author: author(7) }, "more than one device"),
         (Event::ClockOff { offset_ms: -3_600_000 }, "60 minutes"),
         (Event::Warning { code: "mdns".into(), message: "mDNS is off".to_owned() }, "mDNS is off"),
     ] {

@@ -1,13 +1,22 @@
 //! Shows the node's alerts: as a row below the transcript, and once as a question. Calls a user who does not look.
 
-use distchat_node::{AuthorId, RoomName};
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use distchat_node::{AuthorId, Line, RoomName};
 
 use super::{App, Effect, Request};
 use crate::client::question::Question;
 use crate::client::question::alert::{self, Alert};
 use crate::client::slash::Command;
-use crate::process::escape::visible;
+use crate::process::escape::{visible, visible_start};
 use crate::tui::throttle::Throttle;
+
+/// A line that arrives so late may have been read on another device. It waits for that one's reading position.
+const OLD_MS: u64 = 5_000;
+const POSITION_MS: u64 = 2_000;
+/// How many such lines wait: the newest.
+const WAITING: usize = 64;
 
 #[derive(Debug, Default)]
 pub(in crate::tui) struct Alerts {
@@ -16,6 +25,10 @@ pub(in crate::tui) struct Alerts {
     /// Whether something has happened that may have changed them since they were last requested.
     is_stale: bool,
     pub(super) throttle: Throttle,
+    /// Whether the user may have other devices.
+    pub(super) has_own_room: bool,
+    /// Lines of which the user is notified at a time, unless they are read by then.
+    waiting: VecDeque<(u64, RoomName, Arc<Line>)>,
 }
 
 impl Alerts {
@@ -37,6 +50,34 @@ impl App {
         if self.alerts.throttle.admits(author, self.now) {
             self.effects.push(Effect::Notify { title, text });
         }
+    }
+
+    /// Notifies the user of a line that is for them.
+    pub(super) fn notify_of(&mut self, room: &RoomName, line: Arc<Line>) {
+        if !self.alerts.has_own_room || line.key.time.millis() + OLD_MS > self.now {
+            return self.notify_of_now(room, &line);
+        }
+        let waiting = &mut self.alerts.waiting;
+        waiting.drain(..(waiting.len() + 1).saturating_sub(WAITING));
+        waiting.push_back((self.now + POSITION_MS, room.clone(), line));
+    }
+
+    pub(super) fn notify_of_waiting(&mut self) {
+        let now = self.now;
+        while let Some((_, name, line)) = self.alerts.waiting.pop_front_if(|(due, ..)| *due <= now) {
+            if self
+                .room_named(&name)
+                .is_some_and(|room| room.read < Some(line.key) || line.delay.is_some() && room.unread > 0)
+            {
+                self.notify_of_now(&name, &line);
+            }
+        }
+    }
+
+    fn notify_of_now(&mut self, name: &RoomName, line: &Line) {
+        let Some(room) = self.room_named(name) else { return };
+        let title = format!("{} in {}", room.names.called(line), visible(name.as_str()));
+        self.notify(line.author, title, visible_start(&line.body.to_string(), 200));
     }
 
     pub(super) fn load_alerts(&mut self) {
@@ -62,8 +103,10 @@ impl App {
         let is_present = |question: &Question| {
             alerts.iter().any(|alert| (alert.title, &alert.room) == (question.title, &question.room))
         };
-        self.questions.retain(|asked| asked.question.title != alert::HOME || is_present(&asked.question));
-        let was_asked = |alert: &Alert| before.iter().any(|old| old.is_new && old.room == alert.room);
+        self.questions
+            .retain(|asked| ![alert::HOME, alert::LINK].contains(&asked.question.title) || is_present(&asked.question));
+        let was_asked =
+            |alert: &Alert| before.iter().any(|old| old.is_new && (old.title, &old.room) == (alert.title, &alert.room));
         for alert in alerts.iter().filter(|alert| alert.is_new && !was_asked(alert)) {
             self.effects.extend(alert.room.clone().map(Request::KeepHeld).map(Effect::Request));
             self.ask(alert.room.clone(), alert.question());

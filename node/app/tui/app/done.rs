@@ -5,6 +5,7 @@ use distchat_node::{Contact, Found, Indexing, Line, Page, Post, ProfileState, Ro
 use super::popup::Popup;
 use super::status::thousands;
 use super::{App, Effect, Request};
+use crate::client::devices::report::{DeviceReport, how_to_link};
 use crate::client::execute::Outcome;
 use crate::client::files::report::FileReport;
 use crate::client::private::report::Private;
@@ -196,6 +197,11 @@ impl App {
             Report::Question(question) => self.ask(question.room.as_ref().or(from).cloned(), (**question).clone()),
             Report::Lines { room, page, lines } if !lines.is_empty() => self.show_lines(room, page, lines),
             Report::Private(private) => return self.show_private(private),
+            // It can be copied there, and does not stay among the notices.
+            Report::Device(DeviceReport::Code(code)) => {
+                let rows = [code.expose(), "", &how_to_link(), "Any key returns to the chat, which then asks you."];
+                self.effects.push(Effect::Bare(rows.map(str::to_owned).into()));
+            }
             Report::File(file) => {
                 let (FileReport::List { room, .. }, (rows, None)) = (&**file, file.text(&self.clock)) else {
                     return false;

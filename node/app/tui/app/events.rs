@@ -8,7 +8,7 @@ use super::{App, Request};
 use crate::client::private::report::Private;
 use crate::client::question::Question;
 use crate::client::report::{self, Report};
-use crate::process::escape::{visible, visible_start};
+use crate::process::escape::visible_start;
 use crate::tui::transcript::notes::Note;
 
 impl App {
@@ -105,7 +105,7 @@ impl App {
             }
             Event::Forked { room, author } => {
                 let who = self.who(&room, author);
-                self.notice(&report::forked(&room, &who), true);
+                self.notice(&report::forked(&room, &who), false);
             }
             // The screen shows the current state, not a list of events. So loading it again recovers everything that
             // was missed.
@@ -200,9 +200,7 @@ impl App {
             room.count_new(mentioned);
         }
         if mentioned && !looking {
-            let title = format!("{} in {}", room.names.called(&message), visible(name.as_str()));
-            let text = visible_start(&message.body.to_string(), 200);
-            self.notify(message.author, title, text);
+            self.notify_of(name, message);
         }
     }
 

@@ -220,6 +220,7 @@ impl App {
     pub(super) fn set_status(&mut self, infos: Vec<RoomInfo>, peers: usize, now: u64) {
         self.now = now;
         self.peers = peers;
+        self.alerts.has_own_room = infos.iter().any(|info| info.name.is_notes());
         // There may be thousands, and they are nearly always in the same order in both lists.
         let mut at = 0;
         let mut due = Vec::new();
@@ -302,6 +303,7 @@ impl App {
     /// Requests what is updated once a second.
     pub(super) fn tick(&mut self) {
         self.poll_alerts();
+        self.notify_of_waiting();
         let Some(room) = self.room_mut().filter(|room| room.is_open()) else { return };
         let (name, names_stale) = (room.name.clone(), std::mem::take(&mut room.names_stale));
         let keys = room.transcript.unsettled();

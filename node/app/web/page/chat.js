@@ -21,6 +21,8 @@ import { Typing } from "./typing.js";
 
 const AUDIENCE = { public: "Open to the LAN", private: "Private", direct: "Only the two of you" };
 const TICK_MS = 400;
+/** A line of this age waits so long for its notification. The terminal has the same times. */
+const [OLD_MS, POSITION_MS] = [5000, 2000];
 
 /** @type {(room: Room) => string} */
 function describe({ kind, peers, sync, state }) {
@@ -199,7 +201,20 @@ export class Chat {
     const isForMe = (/** @type {Line} */ line) =>
       kind === "direct" || isFor(line, { me: this.#state.me, nick: info?.nick });
     if (news.length) this.#positions.arrived(room, news, isForMe);
-    if (room !== this.room || !isAttended()) notify(room, news.filter(isForMe), (key) => this.open(room, key));
+    if (room !== this.room || !isAttended()) void this.#notify(room, news.filter(isForMe));
+  }
+
+  /**
+   * Lines that arrive late may have been read on another device, whose position comes a moment later.
+   * @type {(room: string, lines: Line[]) => Promise<void>}
+   */
+  async #notify(room, lines) {
+    if (!this.#state.guest && lines.some((line) => Date.now() - line.time > OLD_MS)) {
+      await sleep(POSITION_MS);
+      const { read, unread } = (await this.#positions.update(room)) ?? {};
+      lines = lines.filter((line) => line.key > (read ?? "") || (line.delay !== null && unread));
+    }
+    notify(room, lines, (key) => this.open(room, key));
   }
 
   #showState() {

@@ -32,6 +32,7 @@ function begin(state) {
   onClick("show-network", async () => (await import("./panels/network.js")).showNetwork(chat.room));
   onClick("show-guests", async () => (await import("./panels/guests.js")).showGuests(chat.room));
   onClick("show-phone", async () => (await import("./panels/phone.js")).showPhone());
+  onClick("show-devices", async () => (await import("./panels/devices.js")).showDevices(chat.command));
   onClick("theme", switchTheme);
   offerNotifications();
   byId("search").addEventListener("submit", (event) => {

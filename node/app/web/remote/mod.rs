@@ -1,5 +1,7 @@
-//! How other devices reach the page: the ports, the listener for guests, a TLS proxy, and the owner's phones.
+//! How other devices reach the page: the ports, the listener for guests, a TLS proxy, and the owner's phones. And the
+//! owner's devices with a node of their own.
 
+mod devices;
 pub(super) mod hosting;
 pub(super) mod phones;
 pub(super) mod ports;
@@ -7,5 +9,6 @@ pub(super) mod ports;
 use super::calls::Caller;
 use crate::client::rpc::Operation;
 
+pub(super) const DEVICES: &[Operation<Caller>] = devices::OPERATIONS;
 pub(super) const HOSTING: &[Operation<Caller>] = hosting::OPERATIONS;
 pub(super) const PHONES: &[Operation<Caller>] = phones::OPERATIONS;

@@ -16,6 +16,7 @@ use libp2p::{
 use super::away::{self, AwayCodec};
 use crate::net::{
     counters::Counting,
+    devices::{self, DevicesCodec},
     discovery::members::{self, MembersCodec},
     entered::Entered,
     files::{FileCodec, REQUESTS_PER_PEER},
@@ -61,6 +62,7 @@ pub(super) struct Behaviour {
     pub(super) away: request_response::Behaviour<AwayCodec>,
     pub(super) files: request_response::Behaviour<FileCodec>,
     pub(super) presence: request_response::Behaviour<PresenceCodec>,
+    pub(super) devices: request_response::Behaviour<DevicesCodec>,
     identify: identify::Behaviour,
     ping: ping::Behaviour,
 }
@@ -91,6 +93,7 @@ impl Behaviour {
             away: requests(away::PROTOCOL, SHORT_TIMEOUT, SHORT_REQUESTS),
             files: requests(StreamProtocol::new(FILE_PROTOCOL), REQUEST_TIMEOUT, file_streams),
             presence: requests(StreamProtocol::new(presence::wire::PROTOCOL), SHORT_TIMEOUT, PRESENCE_REQUESTS),
+            devices: requests(devices::PROTOCOL, SHORT_TIMEOUT, SHORT_REQUESTS),
             identify: identify::Behaviour::new(identify),
             ping: ping::Behaviour::new(ping::Config::new().with_interval(PING_INTERVAL).with_timeout(PING_TIMEOUT)),
         })

@@ -93,6 +93,7 @@ impl Task {
             BehaviourEvent::Members(event) => self.on_members(event),
             BehaviourEvent::Away(event) => self.on_away(event),
             BehaviourEvent::Files(event) => self.on_files(event),
+            BehaviourEvent::Devices(event) => self.on_devices(event),
             BehaviourEvent::Presence(event) => self.on_presence(event),
             BehaviourEvent::Echo(event) => self.on_echo(event),
             BehaviourEvent::Sync(event) => self.on_sync(event),

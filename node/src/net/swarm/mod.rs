@@ -2,6 +2,7 @@
 
 mod away;
 pub(super) mod behaviour;
+mod devices;
 mod dialling;
 mod events;
 mod files;
@@ -37,6 +38,7 @@ use tracing::debug;
 use self::{
     away::Notices,
     behaviour::Behaviour,
+    devices::DeviceRequests,
     dialling::Dials,
     files::FileRequests,
     listeners::Listeners,
@@ -101,6 +103,7 @@ struct Task {
     version_warnings: VersionWarnings,
     probed: Probes,
     files: FileRequests,
+    devices: DeviceRequests,
     notices: Notices,
     listeners: Listeners,
     ends: Teardown,
@@ -189,6 +192,7 @@ impl Task {
                 Some(answer) = self.answers.next(), if !self.answers.is_empty() => self.send_answer(answer),
                 Some(done) = self.probed.working.next() => self.answer_probe(done),
                 Some(served) = self.files.serving.next() => self.answer_file(served),
+                Some(served) = self.devices.serving.next() => self.answer_device(served),
                 _ = retry.tick(), if self.rooms.waiting() => self.rooms.flush(),
                 () = sleep_until(page_at.unwrap_or_else(Instant::now).into()), if page_at.is_some() => self.send_paced(),
                 _ = wake.tick(), if self.rooms.are_due() => self.rooms.wake_due(),
@@ -228,6 +232,7 @@ impl Task {
             match command {
                 Command::Request(request) => requests.push(request),
                 Command::File { peer, request, reply } => self.request_file(peer, request, reply),
+                Command::Device { peer, request, reply } => self.ask_device(peer, request, reply),
                 Command::Signs { handle, peers, signs } => self.send_signs(handle, &peers, &signs),
                 Command::Charge { peer, offence } => self.charge(peer, offence),
                 Command::Connect { address, reason, done } => {

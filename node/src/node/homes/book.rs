@@ -6,7 +6,10 @@ use distchat_crdt::{AuthorId, Topic};
 use libp2p::Multiaddr;
 use serde::{Deserialize, Serialize};
 
-use crate::{model::home::NetworkId, util::saved::Saved};
+use crate::{
+    model::{devices::ledger::Agreed, home::NetworkId},
+    util::saved::Saved,
+};
 
 const FILE: &str = "homes.cbor";
 /// How many of each are remembered. Beyond that, the oldest is forgotten.
@@ -24,6 +27,8 @@ pub(in crate::node) struct Content {
     pub(super) rooms: BTreeMap<Topic, RoomEntry>,
     /// Who has answered first at each address that the user gave.
     pub(super) answered: Vec<(Multiaddr, AuthorId)>,
+    #[serde(skip_serializing_if = "Agreed::is_empty")]
+    pub(super) agreed: Agreed,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

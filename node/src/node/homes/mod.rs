@@ -5,6 +5,7 @@
 //! against an accident, not against an attacker.
 
 mod book;
+mod decisions;
 mod review;
 mod rules;
 mod survey;
@@ -161,8 +162,12 @@ impl Node {
 
     /// Opens a stored room only for an envelope. It holds back strangers even if the user has not chosen yet.
     pub(super) async fn open_carrier(&self, room: &RoomName) -> Result<Room, RoomError> {
-        self.0.homes.review.lock().await.rules.carriers.extend(public_topic(room).ok());
+        self.guard_carrier(room).await;
         self.open_room(room).await
+    }
+
+    pub(super) async fn guard_carrier(&self, room: &RoomName) {
+        self.0.homes.review.lock().await.rules.carriers.extend(public_topic(room).ok());
     }
 
     pub(super) fn start_homes(&self) {

@@ -52,6 +52,8 @@ impl Rules {
         let book = &node.0.homes.book;
         let (topic, networks) = match arrival {
             Arrival::Import(topic) => (*topic, survey.networks()),
+            // The user takes their devices anywhere.
+            Arrival::Peer { author, .. } if *author == node.author() => return true,
             Arrival::Peer { topic, author, route, is_away } => {
                 book.edit_room(*topic, |entry| entry.add_author(*author));
                 match survey.place(route) {
@@ -75,7 +77,7 @@ impl Rules {
                 }
             }
         };
-        let is_first = book.room(&topic).stage != Stage::Settled || self.awaits_lan(&topic);
+        let is_first = !node.is_linked() && (book.room(&topic).stage != Stage::Settled || self.awaits_lan(&topic));
         book.edit_room(topic, |entry| {
             entry.stage = entry.stage.max(Stage::Shared);
             for network in networks.iter().flatten() {
@@ -102,13 +104,14 @@ impl Rules {
             return Ok(Verdict::Admit);
         }
         let is_alone = node.is_alone_in(slot).await?;
-        if matches!(place, Place::On(_)) && (is_alone || self.awaits_lan(&topic)) {
+        if matches!(place, Place::On(_)) && (is_alone || (self.awaits_lan(&topic) && !node.is_linked())) {
             return Ok(Verdict::Admit);
         }
         let Some(author) = candidate.author else { return Ok(Verdict::Wait) };
         // Colleagues behind a router open new rooms together, too.
         let is_colleague = || book.read(|book| book.rooms.values().any(|other| other.authors.contains(&author)));
-        let is_known = entry.authors.contains(&author)
+        let is_known = author == node.author()
+            || entry.authors.contains(&author)
             || (is_alone && is_colleague())
             || shared.network.gate().is_some_and(|gate| gate.is_vouched(topic, author))
             || shared.store.has_author(slot.number, author).await?;
@@ -122,10 +125,10 @@ impl Rules {
 
 impl Node {
     /// Whether a room was never shared with another host. That may have happened while the guard was off, or through
-    /// another profile on this host, so its messages count, too.
+    /// another profile on this host, so its messages count, too. A linked device cannot know what the others have shared.
     pub(super) async fn is_alone_in(&self, slot: &Slot) -> Result<bool, RoomError> {
         let (entry, own) = (self.0.homes.book.room(&slot.id.topic()), self.author());
-        if entry.stage != Stage::Alone {
+        if entry.stage != Stage::Alone || self.is_linked() {
             return Ok(false);
         }
         let is_from_elsewhere =

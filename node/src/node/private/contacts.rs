@@ -25,6 +25,7 @@ const REQUESTS: usize = 128;
 
 #[derive(PartialEq)]
 enum FoundBy {
+    Me,
     AliasOrKey,
     NickInRoom,
     NickInConversation,
@@ -33,18 +34,22 @@ enum FoundBy {
 impl Node {
     /// The other authors of this profile's conversations, by alias.
     pub fn contacts(&self) -> Vec<Contact> {
-        self.0.private.directory.read().contacts().collect()
+        self.0.private.directory.read().contacts().filter(|contact| contact.author != self.author()).collect()
     }
 
     /// Finds a person by key, by at least 8 first digits of a known key, by the alias of a conversation, or by nick.
     ///
-    /// A nick is bound to its key at first use, and means that key until [`Node::rebind`]. Nothing is sent.
+    /// A nick is bound to its key at first use, and means that key until [`Node::rebind`]. Nothing is sent. `me` is the user
+    /// themselves, whose conversation only their own devices have.
     ///
     /// # Errors
     /// If nobody fits or several do, the key is not valid, or the contact cannot be saved.
     pub async fn contact(&self, who: &str) -> Result<Contact, PrivateError> {
         let (who, directory, everybody) = (bare(who), &self.0.private.directory, self.people(None).await?);
         let (nick, (author, found_by)) = (alias_for(who), self.look_up(who, &everybody)?);
+        if found_by == FoundBy::Me {
+            return self.own_contact().await;
+        }
         let mut contact = self.add_contact(author, Standing::Accepted).await?;
         if found_by != FoundBy::AliasOrKey && nick.as_ref() != Some(&contact.room) {
             self.edit_partner(&contact.room, |partner| partner.called.clone_from(&nick)).await?;
@@ -74,7 +79,7 @@ impl Node {
     pub async fn find_person(&self, who: &str) -> Result<Person, PrivateError> {
         let everybody = self.people(None).await?;
         let (author, found_by) = self.look_up(bare(who), &everybody)?;
-        let contact = self.0.private.directory.read().contact_of(author);
+        let contact = self.0.private.directory.read().contact_of(author).filter(|_| author != self.author());
         let is_accepted = contact.as_ref().is_some_and(|contact| contact.standing == Standing::Accepted);
         if found_by == FoundBy::NickInConversation && !is_accepted {
             return Err(unknown(bare(who)));
@@ -90,12 +95,15 @@ impl Node {
     fn look_up(&self, who: &str, everybody: &People) -> Result<(AuthorId, FoundBy), PrivateError> {
         let nick = alias_for(who);
         let alias = nick.clone().or_else(|| RoomName::direct(who).ok());
-        if let Some(contact) = alias.and_then(|alias| self.0.private.directory.read().contact_called(&alias)) {
-            return Ok((contact.author, FoundBy::AliasOrKey));
+        match alias.as_ref().and_then(|alias| self.0.private.directory.read().contact_called(alias)) {
+            Some(contact) if contact.author != self.author() => return Ok((contact.author, FoundBy::AliasOrKey)),
+            None if !alias.is_some_and(|alias| alias.is_notes()) => {}
+            _ => return Ok((self.author(), FoundBy::Me)),
         }
         if is_key(who) {
             let contacts = self.contacts().into_iter().map(|contact| contact.author);
-            let known = everybody.authors().chain(contacts).chain(self.0.shared.pins.authors());
+            let offered = self.retirements().into_iter().flat_map(|retirement| retirement.offered);
+            let known = everybody.authors().chain(contacts).chain(offered).chain(self.0.shared.pins.authors());
             let digits = who.to_ascii_lowercase();
             let fitting = known.chain(AuthorId::from_hex(who)).filter(|author| author.to_string().starts_with(&digits));
             return Ok((the_one(who, fitting.collect())?, FoundBy::AliasOrKey));
@@ -183,7 +191,7 @@ impl Node {
     /// Returns an author's contact, and adds it with this standing if it is new.
     pub(super) async fn add_contact(&self, author: AuthorId, standing: Standing) -> Result<Contact, PrivateError> {
         let private = &self.0.private;
-        if let Some(contact) = private.directory.read().contact_of(author) {
+        if let Some(contact) = private.directory.read().contact_of(author).filter(|_| author != self.author()) {
             return Ok(contact);
         }
         let known = self.people(Some(author)).await?.in_rooms();
@@ -209,8 +217,7 @@ impl Node {
                 Some(nick) => format!("{nick}-{}", author.short()),
                 None => format!("dm/{}", author.short()),
             };
-            let trust = Trust::Unverified;
-            let partner = Some(Partner { author, standing, trust, called: None, former: Vec::new() });
+            let (trust, partner) = (Trust::Unverified, Some(Partner::new(author, standing)));
             let room = entries.add(&wanted, Entry { joined: false, partner, ..Entry::joined(full_name) });
             Ok(Contact { author, room, standing, trust, namesakes: namesakes.into_iter().collect() })
         };

@@ -10,14 +10,16 @@ use std::{
     collections::BTreeMap,
     io::ErrorKind,
     path::{Path, PathBuf},
-    sync::{Arc, Mutex, PoisonError},
+    sync::Arc,
 };
 
 use distchat_crdt::{AuthorId, Key, RoomName};
 use serde::{Deserialize, Serialize};
+use tokio::sync::watch;
 
 use crate::{
     model::{
+        devices::ledger::Agreed,
         error::RoomError,
         lookalike::look,
         private::{Contact, Standing, Trust},
@@ -93,10 +95,18 @@ pub(super) struct Partner {
     pub(super) former: Vec<AuthorId>,
 }
 
+impl Partner {
+    pub(super) fn new(author: AuthorId, standing: Standing) -> Self {
+        Self { author, standing, trust: Trust::Unverified, called: None, former: Vec::new() }
+    }
+}
+
 /// The entries by alias.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub(super) struct Entries {
+pub(in crate::node) struct Entries {
     pub(super) rooms: BTreeMap<RoomName, Entry>,
+    #[serde(default, skip_serializing_if = "Agreed::is_empty")]
+    pub(super) agreed: Agreed,
 }
 
 impl Entries {
@@ -120,9 +130,12 @@ impl Entries {
         found.and_then(|(alias, entry)| contact(alias, entry))
     }
 
-    /// Whether an alias is in use, or one that looks like it.
+    /// Whether an alias is in use, or one that looks like it. That of the own room always is.
     pub(super) fn is_taken(&self, alias: &RoomName) -> bool {
         let wanted = look(alias.as_str());
+        if wanted == look("dm/me") {
+            return true;
+        }
         let called = self.rooms.values().filter_map(|entry| entry.partner.as_ref()?.called.as_ref());
         self.rooms.keys().chain(called).any(|taken| look(taken.as_str()) == wanted)
     }
@@ -154,7 +167,7 @@ fn redacted(full_name: &RoomName) -> RoomName {
 
 #[derive(Clone, Debug)]
 pub(in crate::node) struct Directory {
-    entries: Arc<Mutex<Arc<Entries>>>,
+    entries: watch::Sender<Arc<Entries>>,
     /// Held during a change.
     file: Arc<tokio::sync::Mutex<File>>,
 }
@@ -183,11 +196,20 @@ impl Directory {
             None => (Entries::default(), None),
         };
         let file = Arc::new(path.map_or(File::InMemory, File::At).into());
-        Ok((Self { entries: Arc::new(Mutex::new(Arc::new(entries))), file }, warning))
+        Ok((Self { entries: watch::Sender::new(Arc::new(entries)), file }, warning))
     }
 
     pub(super) fn read(&self) -> Arc<Entries> {
-        self.entries.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.entries.borrow().clone()
+    }
+
+    /// Returns a receiver that learns of each change.
+    pub(in crate::node) fn changes(&self) -> watch::Receiver<Arc<Entries>> {
+        self.entries.subscribe()
+    }
+
+    pub(in crate::node) fn is_empty(&self) -> bool {
+        self.read().rooms.is_empty()
     }
 
     /// Returns what users call a room. Only a full name changes.
@@ -230,7 +252,7 @@ impl Directory {
                 File::InMemory => {}
                 File::Closed => return Err(RoomError::Closed),
             }
-            *entries.lock().unwrap_or_else(PoisonError::into_inner) = Arc::new(after);
+            entries.send_replace(Arc::new(after));
             Ok(())
         });
         written.await.unwrap_or(Err(RoomError::Closed)).map(|()| result)

@@ -2,12 +2,15 @@
 //!
 //! The [`directory`] has their aliases. [`rooms`] and [`contacts`] are what users do with them. [`rebinding`] moves a
 //! name to another key. [`successors`] replace rooms, and [`moves`] tell the other members of that. Two tasks run
-//! conversations: the [`reception`] learns who the peers are, and the [`courier`] sends and opens envelopes.
+//! conversations: the [`reception`] learns who the peers are, and the [`courier`] sends and opens envelopes. The user's devices share
+//! the [`own_room`], and in it the [`decisions`] about all of this.
 
 mod contacts;
 mod courier;
+mod decisions;
 mod directory;
 mod moves;
+mod own_room;
 mod people;
 mod rebinding;
 mod reception;
@@ -57,6 +60,14 @@ impl Private {
         let (outbox, reported_before, tasks, stop) = Default::default();
         Self { directory, key, conversations, envelopes, outbox, reported_before, tasks, stop }
     }
+
+    pub(super) fn has_conversations(&self) -> bool {
+        self.conversations
+    }
+
+    pub(super) fn key(&self) -> &AuthorKey {
+        &self.key
+    }
 }
 
 impl Node {
@@ -72,6 +83,9 @@ impl Node {
         let name = directory.alias(name);
         match name.to_ref() {
             RoomRef::Public(_) => Ok(name),
+            RoomRef::Secret if self.0.private.key.own_room().as_ref() == Some(&name) => {
+                Ok(self.own_contact().await?.room)
+            }
             RoomRef::Secret if name.label() == CONVERSATION => self.restore_conversation(&name, authors).await,
             RoomRef::Secret => Ok(Box::pin(self.add_private(name)).await?),
             _ if directory.read().rooms.contains_key(&name) => Ok(name),

@@ -58,19 +58,25 @@ impl Node {
     /// [`crate::Trust`]. Nothing is sent.
     ///
     /// # Errors
-    /// If the author does not go by the nick and has not had it before, the author is blocked, or the change cannot be saved.
+    /// If the author does not go by the nick, has not had it before and was not offered by its retired key,
+    /// the author is blocked, or the change cannot be saved.
     pub async fn rebind(&self, nick: &str, author: AuthorId) -> Result<Contact, PrivateError> {
         let nick = nick.trim().trim_start_matches('@');
         let unknown = || PrivateError::UnknownPerson(nick.chars().take(64).collect());
         let name = alias_for(nick.strip_prefix("dm/").unwrap_or(nick)).ok_or_else(unknown)?;
         let holder = self.0.private.directory.read().contact_called(&name).map(|contact| contact.author);
+        if name.is_notes() || holder == Some(self.author()) {
+            return Err(PrivateError::Key(self.author()));
+        }
         let everybody = self.people(None).await?;
         let called = everybody.in_rooms().called(&name);
         if holder.is_none() && !called.contains(&author) {
             return Err(unknown());
         }
         let has_had_it = self.0.private.directory.read().has_had(&name, author);
-        if !has_had_it && !everybody.called(&name).contains(&author) {
+        let retirement = holder.and_then(|holder| self.0.shared.retirements.get(&holder));
+        let is_offered = retirement.is_some_and(|retirement| retirement.offered.contains(&author));
+        if !has_had_it && !is_offered && !everybody.called(&name).contains(&author) {
             return Err(PrivateError::NoNamesake { nick: name.label().to_owned(), author });
         }
         self.invitee(author).await?;

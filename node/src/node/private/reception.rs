@@ -66,7 +66,10 @@ impl Reception {
     async fn take(&mut self, input: NetInput) {
         match input {
             NetInput::PeerUp { peer } => self.introduce(peer, 1),
-            NetInput::PeerDown { peer } => self.node.0.shared.pins.retain(|pinned| *pinned != peer),
+            NetInput::PeerDown { peer } => {
+                self.node.0.shared.pins.retain(|pinned| *pinned != peer);
+                self.node.0.shared.own_peers.gone(&peer);
+            }
             NetInput::Request { peer, request: Request::Enter(enter), reply, .. } => {
                 self.asked(peer, &enter, reply).await
             }
@@ -133,6 +136,9 @@ impl Reception {
         let conversation = private.key.conversation(enter.author).filter(|_| private.conversations);
         let pin = (enter.author, conversation.map(|with| RoomId::of(with.name()).topic()));
         shared.pins.pin(peer, pin);
+        if enter.author == self.node.author() {
+            shared.own_peers.changed.notify_one();
+        }
         Some(pin)
     }
 

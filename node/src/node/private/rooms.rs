@@ -133,6 +133,7 @@ impl Node {
             let has_left = known.is_some_and(|entry| entry.was_left_before(key));
             if from.author != message.author()
                 || from.standing == Standing::Blocked
+                || self.0.shared.retirements.has(&from.author)
                 || entries.rooms.get(&from.room).is_some_and(|entry| entry.declined.contains(&key))
                 || (known.is_some() && !is_back && !has_left)
             {
@@ -200,6 +201,9 @@ impl Node {
     }
 
     pub(super) async fn invitee(&self, author: AuthorId) -> Result<Contact, PrivateError> {
+        if self.0.shared.retirements.has(&author) {
+            return Err(PrivateError::Retired(author));
+        }
         let contact = self.add_contact(author, Standing::Accepted).await?;
         if contact.standing == Standing::Blocked { Err(PrivateError::Blocked(contact.room)) } else { Ok(contact) }
     }
@@ -209,7 +213,9 @@ impl Node {
         to: &Contact,
         invitation: &private::Invitation,
     ) -> Result<(), PrivateError> {
-        self.join(&to.room).await?.post_body(kind::INVITATION, invitation.body(), None).await?;
+        let conversation = self.join(&to.room).await?;
+        conversation.check_writable()?;
+        conversation.post_body(kind::INVITATION, invitation.body(), None).await?;
         Ok(())
     }
 }

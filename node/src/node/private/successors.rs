@@ -73,6 +73,12 @@ impl Entries {
 
     /// Relates a room by its name. Older releases choose unrelated names, and send the mark of what it `replaces`.
     pub(super) fn relation(&self, name: &RoomName, replaces: &[u8; 32]) -> Option<Relation> {
+        // Two devices of the user may each have made a successor, and then both are current.
+        if let Some((alias, _)) = self.marked(replaces).filter(|(_, entry)| entry.replaced_ms.is_none())
+            && self.alias_of(name).is_none()
+        {
+            return Some(Relation::Successor(alias.clone()));
+        }
         let by_name = self.current().find_map(|(alias, entry)| {
             Some(match private::moves_between(entry.full_name.expose(), name)? {
                 ..0 => Relation::Predecessor(alias.clone()),
@@ -166,7 +172,8 @@ impl Node {
         }
         let (entries, people) = (directory.read(), self.people(None).await?);
         let is_blocked = |author| entries.contact_of(author).is_some_and(|it| it.standing == Standing::Blocked);
-        authors.retain(|author| *author != self.author() && !is_blocked(*author));
+        let is_retired = |author| self.0.shared.retirements.has(&author);
+        authors.retain(|author| *author != self.author() && !is_blocked(*author) && !is_retired(*author));
         Ok(authors.into_iter().map(|author| people.person(author)).collect())
     }
 
@@ -177,22 +184,7 @@ impl Node {
         let adopting = self.0.in_turn(async move {
             let (alias, old) = node.0.private.directory.change(|entries| entries.adopt(&successor, &replaces)).await?;
             let Some(old) = old else { return Ok((alias, None)) };
-            // The alias keeps its state, and the old room must not show who is muted.
-            for author in node.state().muted(&alias) {
-                if let Err(error) = node.change_state(StateChange::Muted { room: old.clone(), author, muted: true }) {
-                    tracing::warn!(%error, "a mute does not hold in a replaced room");
-                }
-            }
-            let open = node.0.rooms().remove(&alias);
-            if let Some(slot) = &open {
-                node.0.leave_unreported(slot).await;
-            }
-            drop(node.0.rooms().recall(&alias));
-            node.0.shared.events.emit(Update::Replaced { room: alias.clone(), old: old.clone() });
-            if open.is_some() {
-                node.clone().open(old.clone()).await?;
-                node.open(alias.clone()).await?;
-            }
+            node.hand_on_alias(alias.clone(), old.clone()).await?;
             Ok((alias, Some(old)))
         });
         let (alias, old) = adopting.await.unwrap_or(Err(RoomError::Closed))?;
@@ -201,6 +193,27 @@ impl Node {
             self.mark_moved(&self.0.private.directory.full_name(&old), name, Vec::new()).await;
         }
         Ok(alias)
+    }
+
+    /// Lets an alias that has just gone to a successor open that. Its room is `old` now. Must be called in turn.
+    pub(super) async fn hand_on_alias(self, alias: RoomName, old: RoomName) -> Result<(), RoomError> {
+        // The alias keeps its state, and the old room must not show who is muted.
+        for author in self.state().muted(&alias) {
+            if let Err(error) = self.change_state(StateChange::Muted { room: old.clone(), author, muted: true }) {
+                tracing::warn!(%error, "a mute does not hold in a replaced room");
+            }
+        }
+        let open = self.0.rooms().remove(&alias);
+        if let Some(slot) = &open {
+            self.0.leave_unreported(slot).await;
+        }
+        drop(self.0.rooms().recall(&alias));
+        self.0.shared.events.emit(Update::Replaced { room: alias.clone(), old: old.clone() });
+        if open.is_some() {
+            self.clone().open(old).await?;
+            self.open(alias).await?;
+        }
+        Ok(())
     }
 
     /// Takes away the alias of an abandoned rival, so that it can be adopted again.

@@ -3,6 +3,7 @@
 //! A change holds at once, also if the disk is full, and is saved in the background. Aliases and blocks must be on disk
 //! first, so they have a file of their own: see [`super::private`].
 
+mod decisions;
 mod takeover;
 #[cfg(test)]
 mod tests;
@@ -18,7 +19,7 @@ use crate::{
         line::{Change, Line, Page},
         post::check_nick,
         state::{ProfileState, StateChange, StoredState, Unread},
-        update::Update,
+        update::{EventHub, Update},
     },
     util::{saved::Saved, time::now_ms},
 };
@@ -75,6 +76,18 @@ fn apply(stored: &mut StoredState, change: &StateChange) -> Result<bool, RoomErr
     Err(RoomError::Store(refusal))
 }
 
+/// Must be called under the lock, so that copies get the changes in the order in which they were applied.
+fn apply_and_report(stored: &mut StoredState, change: StateChange, events: &EventHub) -> Result<bool, RoomError> {
+    let has_changed = apply(stored, &change)?;
+    if has_changed {
+        events.emit(Update::State(change.clone()));
+        if let StateChange::Muted { room, .. } = change {
+            events.emit(Update::Line { room, change: Change::Reload });
+        }
+    }
+    Ok(has_changed)
+}
+
 impl Node {
     /// Returns a copy of the user's name, joined rooms, reading positions and mutes. They do not affect which rooms the
     /// node opens, or which messages it reports.
@@ -128,14 +141,7 @@ impl Inner {
         let delay = if matches!(change, StateChange::Read { .. }) { READ_DELAY } else { Duration::ZERO };
         let mut result = Ok(false);
         self.shared.state.edit_within(delay, |stored| {
-            result = apply(stored, &change);
-            if result == Ok(true) {
-                // Under the lock, so that copies get the changes in the order in which they were applied.
-                self.shared.events.emit(Update::State(change.clone()));
-                if let StateChange::Muted { room, .. } = change {
-                    self.shared.events.emit(Update::Line { room, change: Change::Reload });
-                }
-            }
+            result = apply_and_report(stored, change, &self.shared.events);
             result == Ok(true)
         });
         result.map(drop)

@@ -48,7 +48,8 @@ impl Feed {
         };
         let is_new = |key: &Key| messages.binary_search_by_key(key, |message| message.key()).is_ok();
         self.last_target = self.last_target.max(targets(Role::has_target).pop_last());
-        let renames_lines = renames_lines(commit, self.view.newest_shown);
+        let retires_key = self.view.vouched.take(slot, shared, &messages).await?;
+        let changes_many = retires_key || renames_lines(commit, self.view.newest_shown);
 
         // `None` stands for the next of the lines.
         let (mut lines, mut updates) = (Vec::new(), Vec::new());
@@ -68,7 +69,7 @@ impl Feed {
         let awaited: BTreeSet<Key> =
             lines.iter().map(|line| line.key).take_while(|key| Some(*key) <= self.last_target).collect();
         let revised = &targets(Role::is_revision) | &awaited;
-        let mut revisions = reader.revise(&mut lines, revised.clone()).await?;
+        let mut revisions = reader.revise(&self.view, &mut lines, revised.clone()).await?;
         revisions.retain(|revision| is_new(&revision.key) || is_new(&revision.to));
 
         let mut changes = Vec::new();
@@ -77,7 +78,7 @@ impl Feed {
             let mut changed = targets(|role| role.has_target() && !role.is_line());
             changed.extend(reader.about(kind::REPLY, &revised).await?.into_values().flatten().map(|reply| reply.key));
             changed.retain(|key| !is_new(key));
-            changes = if renames_lines { vec![Change::Reload] } else { self.changes(reader, changed).await? };
+            changes = if changes_many { vec![Change::Reload] } else { self.changes(reader, changed).await? };
         }
 
         // From here on nothing can panic.
@@ -90,6 +91,9 @@ impl Feed {
             || messages.iter().any(|message| matches!(Role::of(message.kind()), Role::Mail))
         {
             shared.mail.notify_one();
+        }
+        if slot.access.is_own_room() {
+            shared.own_peers.decided.notify_one();
         }
         let posted = messages.iter().filter(|message| Role::of(message.kind()).is_line());
         shared.presence.have_written(&slot.id, posted.map(|message| message.author()));

@@ -39,18 +39,26 @@ impl Reader<'_> {
         let mut stored = self.shared.store.lines(self.slot.number, page, self.horizon).await?;
         stored.retain(|line| self.slot.access.admits(&line.author));
         let mut lines: Vec<Line> = stored.iter().map(|line| view.stored(line, self.horizon)).collect();
-        self.revise(&mut lines, stored.iter().map(|line| line.key).collect()).await?;
+        self.revise(view, &mut lines, stored.iter().map(|line| line.key).collect()).await?;
         Ok(lines)
     }
 
-    /// Reads the revisions that hold for these keys, and applies them to the lines.
-    pub(super) async fn revise(&self, lines: &mut [Line], keys: BTreeSet<Key>) -> Result<Vec<Revision>, StoreError> {
-        if keys.is_empty() {
-            return Ok(Vec::new());
+    /// Reads the revisions that hold for these keys, and applies them to the lines. Marks what a retired key has written.
+    pub(super) async fn revise(
+        &self,
+        view: &View,
+        lines: &mut [Line],
+        keys: BTreeSet<Key>,
+    ) -> Result<Vec<Revision>, StoreError> {
+        let mut revisions = BTreeMap::new();
+        if !keys.is_empty() {
+            revisions = self.shared.store.revisions(self.slot.number, keys, self.horizon).await?;
         }
-        let revisions = self.shared.store.revisions(self.slot.number, keys, self.horizon).await?;
         for line in lines {
-            revisions.get(&line.key).into_iter().for_each(|revision| kinds::fold_revision(line, revision));
+            let revision = revisions.get(&line.key);
+            revision.into_iter().for_each(|revision| kinds::fold_revision(line, revision));
+            let mut written = [line.key].into_iter().chain(revision.map(|revision| revision.key));
+            line.retired = written.any(|key| view.vouched.doubts(&self.shared.retirements, &line.author, key));
         }
         Ok(revisions.into_values().collect())
     }

@@ -18,7 +18,7 @@ use crate::{
         line::Line,
         lookalike::{is_like_a_key, look, look_of_key},
     },
-    room::slot::Unannounced,
+    room::{retirements::Vouched, slot::Unannounced},
     store::{MAX_NAMES, StoredMessage},
 };
 
@@ -72,6 +72,7 @@ pub(in crate::room) struct View {
     bound: Option<(AuthorId, String)>,
     /// The newest message shown that was not future-dated.
     pub(in crate::room) newest_shown: Key,
+    pub(in crate::room) vouched: Vouched,
 }
 
 impl View {
@@ -86,8 +87,8 @@ impl View {
         nicks: Vec<(AuthorId, Key, Vec<u8>)>,
         newest_shown: Key,
     ) -> Self {
-        let mut view =
-            Self { own, names: BTreeMap::new(), users: BTreeMap::new(), withheld, bound: None, newest_shown };
+        let (names, users, bound, vouched) = Default::default();
+        let mut view = Self { own, names, users, withheld, bound, newest_shown, vouched };
         for (author, key, body) in nicks {
             if !view.withheld.contains(&key) {
                 view.names.entry(author).or_default().insert(key, Name::new(&body, &author));

@@ -42,7 +42,9 @@ impl Task {
     async fn report(&mut self, commit: &Unannounced) -> Result<(), RoomFailure> {
         let reader = Reader { slot: &self.slot, shared: &self.shared, horizon: self.horizon() };
         Box::pin(self.feed.announce(&reader, commit)).await?;
-        for author in &commit.forked {
+        // A user with several devices knows that.
+        let is_news = |author: &&_| **author != self.shared.signer.author() || !self.shared.own_peers.are_several();
+        for author in commit.forked.iter().filter(is_news) {
             self.shared.events.emit(Event::Forked { room: self.slot.name.clone(), author: *author });
         }
         self.slot.announced(self.feed.view.newest_shown);

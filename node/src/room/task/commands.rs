@@ -97,7 +97,7 @@ impl Task {
             Command::Delivered { reply } => {
                 self.activity.watched();
                 self.handle(Input::WatchReceipts { of: Vec::new() }).await?;
-                reply.send(Ok(self.replica.delivered())).ok();
+                reply.send(Ok(self.is_delivered())).ok();
             }
             Command::Receipts { of, reply } => {
                 self.handle(Input::WatchReceipts { of: of.clone() }).await?;
@@ -136,10 +136,10 @@ impl Task {
 
     /// The receipt of a message: who has it on disk, of all who could. `None` if it is not here.
     fn receipt_of(&self, key: Key) -> Option<Receipt> {
-        let own = self.shared.signer.author();
+        let counts = |author: &AuthorId| *author != self.shared.signer.author() || self.slot.access.is_own_room();
         let holders = self.replica.holders(key)?;
-        let on: Vec<AuthorId> = holders.filter(|author| *author != own).collect();
-        let here = self.replica.peers().map(|(_, author)| author).filter(|author| *author != own);
+        let on: Vec<AuthorId> = holders.filter(counts).collect();
+        let here = self.replica.peers().map(|(_, author)| author).filter(counts);
         let of = here.chain(on.iter().copied()).collect::<BTreeSet<_>>().len();
         Some(Receipt { on, of, said_before: !self.replica.is_said(key) })
     }

@@ -1,5 +1,7 @@
 //! How a conversation differs from other rooms: it has two authors, and no gossip.
 
+use std::sync::atomic::Ordering;
+
 use distchat_crdt::{
     AuthorId,
     sync::{Input, Refusal, Request, Response},
@@ -13,25 +15,60 @@ use crate::{model::private::Standing, room::RoomFailure};
 const UNANSWERED: u64 = 0;
 
 impl Task {
-    /// Enters this conversation at the other author's peers. An empty one does that only if they have `asked`, so that
-    /// merely opening it makes no request.
+    /// Enters this conversation at the user's other devices, and at the other author's peers. An empty one does the latter
+    /// only if they have `asked`, so that merely opening it makes no request.
     pub(super) async fn greet(&mut self, asked: bool) -> Result<(), RoomFailure> {
-        let Some(partner) = self.slot.access.partner() else { return Ok(()) };
-        if self.slot.access.standing() != Standing::Blocked && (asked || !self.replica.room().index().is_empty()) {
-            for peer in self.shared.pins.peers_of(partner) {
-                self.handle(Input::PeerUp(peer_of(&peer))).await?;
+        let access = &self.slot.access;
+        let Some(partner) = access.partner().filter(|_| access.standing() != Standing::Blocked) else { return Ok(()) };
+        let mut peers = self.shared.own_peers.devices();
+        if !access.is_own_room() && !self.is_cut_off(&partner) && (asked || !self.replica.room().index().is_empty()) {
+            peers.extend(self.shared.pins.peers_of(partner));
+        }
+        for peer in peers {
+            self.handle(Input::PeerUp(peer_of(&peer))).await?;
+        }
+        Ok(())
+    }
+
+    /// Whether this is the other author of a conversation, and has retired their key.
+    fn is_cut_off(&self, author: &AuthorId) -> bool {
+        let access = &self.slot.access;
+        access.partner() == Some(*author) && !access.is_own_room() && self.shared.retirements.has(author)
+    }
+
+    /// Ends the exchange with the peers of a key that was retired after they had entered.
+    pub(super) async fn drop_retired(&mut self) -> Result<(), RoomFailure> {
+        if self.slot.access.partner().is_some_and(|partner| self.is_cut_off(&partner)) {
+            let retired = self.replica.peers().filter(|(_, author)| self.is_cut_off(author));
+            for peer in retired.filter_map(|(peer, _)| peer_id(peer)).collect::<Vec<_>>() {
+                let gone = self.gone(&peer);
+                self.handle(gone).await?;
             }
         }
         Ok(())
     }
 
     /// Returns why a request to enter is refused. Knowing the room is not enough, because an export reveals that.
-    pub(super) fn refusal(&self, request: &Request) -> Option<Response> {
-        let Request::Enter(enter) = request else { return None };
-        if !self.slot.access.admits(&enter.author) {
-            return Some(Response::Refused(Refusal::Denied));
+    pub(super) fn refusal(&self, peer: &PeerId, request: &Request) -> Option<Response> {
+        let (Request::Enter(enter), access) = (request, &self.slot.access) else { return None };
+        let is_own = access.partner().is_some() && enter.author == self.shared.signer.author();
+        Some(Response::Refused(match access.admits(&enter.author) {
+            false => Refusal::Denied,
+            // If it turns out to be a device, this side enters.
+            true if is_own && !self.shared.own_peers.is_device(peer) => Refusal::Unknown,
+            true if self.is_cut_off(&enter.author) => Refusal::Unknown,
+            true if access.standing() == Standing::Blocked => Refusal::Busy,
+            true => return None,
+        }))
+    }
+
+    /// See [`crate::Room::delivered`].
+    pub(super) fn is_delivered(&self) -> bool {
+        if !self.slot.access.is_own_room() {
+            return self.replica.delivered_to_others();
         }
-        (self.slot.access.standing() == Standing::Blocked).then_some(Response::Refused(Refusal::Busy))
+        let is_awaited = self.slot.access.has_notes.load(Ordering::Relaxed) && self.shared.own_peers.are_several();
+        !is_awaited || self.replica.delivered()
     }
 
     pub(super) fn note_entered(&self, peer: PeerId, author: AuthorId) {

@@ -130,6 +130,7 @@ pub(crate) async fn run(slot: Arc<Slot>, shared: Arc<Shared>) -> Result<(), Room
             () = sleep_until(deadline) => {
                 let crowd = task.shared.network.crowd(task.slot.handle());
                 task.replica.set_crowd(crowd.iter().flat_map(|crowd| crowd.iter()).map(peer_of));
+                task.drop_retired().await?;
                 task.handle(Input::Tick).await?;
             }
             () = sleep_until(sleeps_at) => if task.fall_asleep(mailbox) {
@@ -216,17 +217,15 @@ impl Task {
             && self.reads.is_empty()
             && self.to_post.is_empty();
         let sleeps = nobody_waits && self.shared.wakes.are_many_awake() && self.replica.is_settled();
-        sleeps.then(|| self.activity.sleeps_at(self.shared.wakes.are_too_many_awake(), self.replica.delivered()))
+        sleeps.then(|| self.activity.sleeps_at(self.shared.wakes.are_too_many_awake(), self.is_delivered()))
     }
 
     /// Puts the room to sleep until something is put into its mailbox. Returns `false` if something is in it already.
     fn fall_asleep(&self, mailbox: &Mailbox) -> bool {
         let clocks = self.replica.clocks().clone();
         let resumed = Resumed { clocks, synced: self.synced.clone(), frontier: Some(self.frontier) };
-        let asleep = Asleep {
-            awaits_disk: self.awaits_disk(),
-            ..Asleep::of(self.replica.room(), self.replica.delivered(), resumed)
-        };
+        let asleep =
+            Asleep { awaits_disk: self.awaits_disk(), ..Asleep::of(self.replica.room(), self.is_delivered(), resumed) };
         let sleeps = self.slot.sleep_state().fall_asleep(mailbox, asleep);
         if sleeps && self.disk.borrow().is_none() {
             // The disk may have recovered after this task last looked, but before the room fell asleep.
@@ -293,6 +292,7 @@ impl Task {
     async fn input(&mut self, input: NetInput) -> Result<(), RoomFailure> {
         self.activity.heard();
         self.update_pause().await?;
+        self.drop_retired().await?;
         let brings_messages = input.message_bytes() > 0;
         let input = match input {
             NetInput::PeerUp { peer } => return self.peer_up(&peer).await,
@@ -310,7 +310,7 @@ impl Task {
                 Input::Frame { peer: peer_of(&from), ticket: self.tickets.issue(Waiter::Frame(ticket)), bytes: frame }
             }
             NetInput::Request { peer, request, room_for, reply } => {
-                if let Some(refusal) = self.refusal(&request) {
+                if let Some(refusal) = self.refusal(&peer, &request) {
                     // The peer may be gone.
                     reply.send(refusal).ok();
                     return Ok(());

@@ -137,7 +137,7 @@ impl Task {
         let arrived_ms = now.wall_ms;
         // A new name alone is not worth an envelope.
         let is_outgoing = is_own
-            && self.slot.access.partner().is_some()
+            && self.slot.access.partner().is_some_and(|partner| partner != own)
             && commit.messages.iter().any(|message| !matches!(Role::of(message.kind()), Role::Name));
         let job = CommitJob { room, own, commit, arrived_ms, frontier, is_outgoing, tokens, done: Box::new(done) };
         self.shared.store.submit(job).await.map_err(|closed| RoomFailure::Store(closed.into()))
@@ -190,7 +190,7 @@ impl Task {
     /// Reports that another author has on disk what was written here, up to and including one message.
     fn receipt(&self, author: distchat_crdt::AuthorId, through: distchat_crdt::Key) {
         self.slot.confirmed(author, through);
-        if author == self.shared.signer.author() {
+        if author == self.shared.signer.author() && !self.slot.access.is_own_room() {
             // The peer's author is this node's own, at another place or in an earlier process. That does not mean that
             // anybody else has the messages.
             return;

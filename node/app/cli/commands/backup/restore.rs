@@ -40,9 +40,9 @@ impl Restore {
 
         let Verdict { author, problems, rooms, is_fine } = verdict;
         let warning = format!(
-            "before you post in a room, let it catch up (`distchat tail ROOM --sync`), and do not use the original \
-             profile any more: otherwise you are marked as writing from two places, since the backup lacks what you \
-             posted after {}; blocks and private rooms since then are missing, too",
+            "before you post in a room, let it catch up (`distchat tail ROOM --sync`), otherwise your messages \
+             fork, since the backup lacks what you posted after {}; blocks and private rooms since then are missing, too. \
+             If the original profile still runs, each reports the other as a copy",
             backup.time
         );
         reports.push(Report::Damaged { problems });

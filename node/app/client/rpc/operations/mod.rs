@@ -2,6 +2,7 @@
 //!
 //! Operations whose order matters take effect in the order in which their futures are first polled.
 
+mod devices;
 mod files;
 mod homes;
 mod node;
@@ -12,7 +13,7 @@ mod state;
 
 use std::sync::Arc;
 
-use distchat_node::{Node, Room, RoomError, RoomName, Verification};
+use distchat_node::{LinkOffer, Node, Room, RoomError, RoomName, Verification};
 use tokio::sync::Mutex;
 
 pub(crate) use self::files::UPLOAD_PART;
@@ -32,6 +33,7 @@ pub(crate) const TABLES: &[&[Operation<ClientSession>]] = &[
     files::OPERATIONS,
     state::OPERATIONS,
     presence::OPERATIONS,
+    devices::OPERATIONS,
 ];
 
 /// One client's access to the node, with what it keeps from one request to the next.
@@ -42,12 +44,14 @@ pub(crate) struct ClientSession {
     visitor: Visitor,
     verification: Mutex<Option<Verification>>,
     uploads: Uploads,
+    offer: std::sync::Mutex<Option<LinkOffer>>,
 }
 
 impl ClientSession {
     /// `visits` is shared by all clients of the node.
     pub(super) fn new(node: Node, visits: Arc<Visits>) -> Self {
-        Self { node, visitor: visits.visitor(), visits, verification: Mutex::new(None), uploads: Uploads::default() }
+        let (verification, uploads, offer) = Default::default();
+        Self { node, visitor: visits.visitor(), visits, verification, uploads, offer }
     }
 
     /// Ends the client's visits, because it has gone.

@@ -1,4 +1,4 @@
-// What waits for a decision of the owner: held peers, and moves of a private room. Each is a banner above the transcript.
+// What waits for a decision of the owner: held peers, moves of a private room, devices. Each is a banner above the transcript.
 
 import { call } from "../connection.js";
 import { choose } from "../dialogs.js";
@@ -18,7 +18,7 @@ async function decide({ room, title, text, answers }, command) {
 export async function showAlerts(currentRoom, command) {
   const present = await call("alerts", { room: currentRoom() || null });
   // The page opens no dialog by itself, so a new alert of another room is shown, too.
-  const shown = present.filter(({ room, is_new }) => is_new || room === currentRoom());
+  const shown = present.filter(({ room, is_new }) => is_new || room === null || room === currentRoom());
   /** @type {(alert: Alert) => HTMLElement} */
   const banner = (alert) => {
     const ask = async () => {

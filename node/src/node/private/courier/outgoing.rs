@@ -79,6 +79,9 @@ impl Node {
         for (number, name) in rooms {
             let contact = private.directory.contact_in(&private.directory.alias(&name));
             let Some(contact) = contact.filter(|contact| contact.standing != Standing::Blocked) else { continue };
+            if self.0.shared.retirements.has(&contact.author) {
+                continue;
+            }
             // One conversation's failure does not hold up the others.
             if let Err(error) = (Outbox { node: self, number, contact }).work(&mut urgency).await {
                 result = Err(error);

@@ -1,0 +1,125 @@
+//! The code by which two devices find and recognise each other.
+
+use std::fmt;
+
+use data_encoding::HEXLOWER;
+use hkdf::Hkdf;
+use sha2::Sha256;
+
+use crate::{id::sha256, sync::Proof};
+
+const PREFIX: &str = "link";
+const SECRET_LEN: usize = 16;
+/// The secret and its checksum, in hex.
+const DIGITS: usize = 2 * (SECRET_LEN + 2);
+
+/// 128 random bits, written as `link-` and nine groups of four hex digits. `Debug` leaves them out.
+#[derive(Clone, PartialEq, Eq)]
+pub struct LinkCode([u8; SECRET_LEN]);
+
+/// Which device proves that it knows the code.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Side {
+    /// The one that wants the key.
+    New,
+    /// The one that has it.
+    Old,
+}
+
+impl LinkCode {
+    /// The bytes must be random.
+    pub fn new(secret: [u8; SECRET_LEN]) -> Self {
+        Self(secret)
+    }
+
+    /// Reads a code as people copy it: in any case, with any separators, with or without its prefix, and with `o` for `0`
+    /// and `l` or `i` for `1`. Returns `None` for any other typo.
+    pub fn read(text: &str) -> Option<Self> {
+        let text: String = text.chars().filter(|c| c.is_alphanumeric()).collect::<String>().to_lowercase();
+        let digits = text.rsplit_once(PREFIX).map_or(&*text, |(_, digits)| digits);
+        let bytes = HEXLOWER.decode(digits.replace('o', "0").replace(['l', 'i'], "1").as_bytes()).ok()?;
+        let (secret, sum) = bytes.split_first_chunk()?;
+        (sum == checksum(secret)).then_some(Self(*secret))
+    }
+
+    /// Returns where a text has the digits of a code, perhaps with a typo.
+    pub fn find(text: &str) -> Option<std::ops::Range<usize>> {
+        text.to_ascii_lowercase().match_indices("link-").find_map(|(at, prefix)| {
+            let start = at + prefix.len();
+            let rest = text.get(start..)?.bytes().take_while(|byte| byte.is_ascii_alphanumeric() || *byte == b'-');
+            let (length, digits) = (rest.clone().count(), rest.filter(u8::is_ascii_hexdigit).count());
+            (digits >= DIGITS - 4 && length <= 3 * DIGITS / 2).then_some(start..start + length)
+        })
+    }
+
+    /// Returns the code for its user.
+    pub fn reveal(&self) -> String {
+        let bytes = [self.0.as_slice(), &checksum(&self.0)].concat();
+        bytes.chunks(2).fold(PREFIX.to_owned(), |text, group| format!("{text}-{}", HEXLOWER.encode(group)))
+    }
+
+    /// Proves that one side knows the code. The proof holds only between the peers with these ids, so it cannot be passed on.
+    pub fn proof(&self, side: Side, new: &[u8], old: &[u8]) -> Option<Proof> {
+        let tag: &[u8] = if side == Side::New { b"distchat/1/link-new\0" } else { b"distchat/1/link-old\0" };
+        let mut proof = [0; 32];
+        Hkdf::<Sha256>::new(None, &self.0).expand_multi_info(&[tag, new, old], &mut proof).ok()?;
+        Some(Proof(proof))
+    }
+}
+
+impl fmt::Debug for LinkCode {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("LinkCode(..)")
+    }
+}
+
+fn checksum(secret: &[u8; SECRET_LEN]) -> [u8; 2] {
+    let [a, b, ..] = sha256(&[b"distchat/1/link\0", secret]);
+    [a, b]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const CODE: LinkCode = LinkCode([0x10; SECRET_LEN]);
+
+    #[test]
+    fn code_survives_copying_by_hand() {
+        let text = CODE.reveal();
+        for typed in [
+            text.to_uppercase(),
+            text.replace('-', " "),
+            text.replace('-', "\u{2013}\r\n"),
+            text.replace('0', "O").replace('1', "l"),
+            text[5..].to_owned(),
+            format!("distchat link {text}"),
+        ] {
+            assert_eq!(LinkCode::read(&typed), Some(CODE), "{typed}");
+        }
+    }
+
+    #[test]
+    fn every_single_typo_is_refused_but_found() {
+        let text = CODE.reveal();
+        for (at, digit) in text.char_indices().skip(5).filter(|(_, c)| *c != '-') {
+            for typo in
+                "0123456789abcdefx".chars().filter(|typo| *typo != digit).map(String::from).chain([String::new()])
+            {
+                let typed = format!("use {}{typo}{}, please", &text[..at], &text[at + 1..]);
+                let found = LinkCode::find(&typed).unwrap();
+                assert_eq!((LinkCode::read(&typed[found.clone()]), &typed[found.end..]), (None, ", please"), "{typed}");
+            }
+        }
+        assert_eq!(LinkCode::find("a link-local address, and a link-time-optimisation-flag-of-the-compiler"), None);
+    }
+
+    #[test]
+    fn proof_is_bound_to_side_and_peers() {
+        let proof = CODE.proof(Side::New, b"a", b"b");
+        assert!(proof.is_some());
+        for (side, new, old) in [(Side::Old, b"a", b"b"), (Side::New, b"c", b"b"), (Side::New, b"a", b"c")] {
+            assert_ne!(CODE.proof(side, new, old), proof);
+        }
+    }
+}

@@ -1,0 +1,167 @@
+//! `distchat link`: shows a code on a device that has the key, and takes it on one that has not.
+
+use std::io::IsTerminal;
+use std::time::Duration;
+
+use clap::Args;
+use distchat_node::{Builder, Config, DeviceError, DeviceId, LinkCode, LinkState, Linked, RoomName, SyncState};
+use futures::future::join_all;
+use tokio::time::{Instant, sleep};
+
+use crate::cli::args::seconds;
+use crate::cli::commands::context::{Context, stdin};
+use crate::client::catch_up;
+use crate::client::devices::report::DeviceReport;
+use crate::client::report::Report;
+use crate::client::rpc::{Client, Problem};
+use crate::process::diagnostics::Diagnostics;
+use crate::process::escape::visible;
+use crate::process::exit::Failure;
+use crate::process::input::{Input, LONGEST};
+
+const POLL: Duration = Duration::from_millis(25);
+/// How long a refusal is kept, so that the other device learns of it.
+const REFUSING: Duration = Duration::from_millis(500);
+/// How long the node goes on for a new device that stays connected, once nothing is sent to it.
+const QUIET: Duration = Duration::from_secs(10);
+
+/// Make another computer a device of yours.
+///
+/// Without CODE, on a device that you use: shows a code, and asks before your key leaves. With it, on the new one: makes
+/// this unused profile you, with your rooms and conversations.
+#[derive(Args, Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Link {
+    /// The code that the other device shows, or - to read it from stdin
+    code: Vec<String>,
+
+    /// Give the key to the first device that has the code, without asking
+    #[arg(short, long)]
+    yes: bool,
+
+    /// How long to look for the other device
+    #[arg(long, value_name = "SECS", default_value = "30", value_parser = seconds)]
+    timeout: Duration,
+
+    /// The result of [`Link::fetch_key`].
+    #[arg(skip)]
+    linked: Option<Linked>,
+}
+
+impl Link {
+    /// Does what must be done before the profile's node starts: with a code, gets the key.
+    pub(crate) async fn fetch_key(&mut self, config: Config, diagnostics: &Diagnostics) -> Result<(), Failure> {
+        let text = match &self.code[..] {
+            [] => return Ok(()),
+            [dash] if dash == "-" => read_code(diagnostics).await?,
+            words => words.join(" "),
+        };
+        let code = LinkCode::read(&text).ok_or(DeviceError::Code)?;
+        let asking =
+            |name: &str| diagnostics.say(&format!("* the other device asks whether {} gets the key", visible(name)));
+        self.linked = Some(Box::pin(Builder::from(config).link(&code, self.timeout, asking)).await?);
+        Ok(())
+    }
+
+    pub(in crate::cli::commands) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+        match &self.linked {
+            Some(linked) => self.catch_up(context, linked).await,
+            None => self.offer(context).await,
+        }
+    }
+
+    async fn offer(&self, context: &mut Context) -> Result<(), Failure> {
+        let node = context.client.clone();
+        context.say(&Report::Device(DeviceReport::Code(node.offer_link().await?))).await?;
+        let (name, host) = loop {
+            match node.link_state().await? {
+                Some(LinkState::Open) => sleep(POLL).await,
+                Some(LinkState::Asking { name, host }) => break (name, host),
+                _ => return Err(Problem::new("link-expired", "the code has expired, and no key has left").into()),
+            }
+        };
+        context.say(&Report::Device(DeviceReport::Asking { name: name.clone(), host })).await?;
+        if !self.yes
+            && let Err(refusal) = context.confirm("is that your device?", "no key has left").await
+        {
+            node.answer_link(false).await?;
+            sleep(REFUSING).await;
+            return Err(refusal);
+        }
+        for room in node.rooms_for_devices().await? {
+            node.visit_room(&room).await?;
+        }
+        node.answer_link(true).await?;
+        let Some(LinkState::Allowed(id)) = node.link_state().await? else { return Err(DeviceError::Gone.into()) };
+        let until = Instant::now() + self.timeout;
+        while is_connected(&node, id).await?.is_none() {
+            if Instant::now() > until {
+                let why =
+                    format!("{name} has not come back. If it has got the key, it is listed when the two next meet");
+                return Err(Failure::unconfirmed(why));
+            }
+            sleep(POLL).await;
+        }
+        context.mention(&Report::Device(DeviceReport::Linked { name, author: node.author() })).await?;
+        Ok(serve(&node, id).await?)
+    }
+
+    async fn catch_up(&self, context: &mut Context, linked: &Linked) -> Result<(), Failure> {
+        let (node, linger) = (context.client.clone(), context.args.linger);
+        for address in context.args.connect.clone() {
+            node.connect(address, true).await?;
+        }
+        let report = DeviceReport::Linked { name: linked.from.clone(), author: linked.author };
+        context.mention(&Report::Device(report)).await?;
+        for room in &linked.rooms {
+            node.visit_room(room).await?;
+        }
+        // A room that the other device has not opened stays empty for now.
+        let wait =
+            async |rooms: &[RoomName]| join_all(rooms.iter().map(|room| catch_up::wait(&node, room, linger))).await;
+        let private = async {
+            let own = node.contact("me".to_owned()).await?.room;
+            if let Err(why) = catch_up::wait(&node, &own, self.timeout).await {
+                return Err(Failure::unconfirmed(format!("{why}: the rest follows when both devices run")));
+            }
+            node.agree_now().await?;
+            let aliases = node.rooms().into_iter().map(|room| room.name).filter(|room| room.is_alias() && *room != own);
+            wait(&aliases.collect::<Vec<_>>()).await;
+            Ok(())
+        };
+        tokio::join!(private, wait(&linked.rooms)).0
+    }
+}
+
+async fn read_code(diagnostics: &Diagnostics) -> Result<String, Failure> {
+    if std::io::stdin().is_terminal() {
+        diagnostics.say("* paste the code, and press Enter");
+    }
+    let mut stdin = stdin(LONGEST)?;
+    loop {
+        match stdin.next().await {
+            Some(Input::Line(line)) if line.trim().is_empty() => {}
+            Some(Input::Line(line)) => return Ok(line),
+            _ => return Err(DeviceError::Code.into()),
+        }
+    }
+}
+
+/// Returns `None` for a device that is not listed.
+async fn is_connected(node: &Client, id: DeviceId) -> Result<Option<bool>, Problem> {
+    Ok(node.devices().await?.iter().find(|device| device.id == Some(id)).map(|device| device.online))
+}
+
+/// Keeps the node running, and its rooms open, while the new device catches up.
+async fn serve(node: &Client, id: DeviceId) -> Result<(), Problem> {
+    // Another process's node reports its state only to programs that want its events.
+    let (_notices, mut busy) = (node.notices().await, Instant::now());
+    loop {
+        sleep(4 * POLL).await;
+        if node.rooms().iter().any(|room| matches!(room.sync, SyncState::Comparing | SyncState::CatchingUp { .. })) {
+            busy = Instant::now();
+        }
+        if is_connected(node, id).await? != Some(true) || busy.elapsed() >= QUIET {
+            return Ok(());
+        }
+    }
+}

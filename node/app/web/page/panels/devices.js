@@ -1,0 +1,42 @@
+// The user's devices, and linking another one. The code is shown only on request, and only while it works.
+
+import { call } from "../connection.js";
+import { confirm, openDialog, whileOpen } from "../dialogs.js";
+import { button, h, update } from "../dom.js";
+
+/** @import { DeviceRow, Devices, LinkCode } from "../types.js" */
+/** @import { Command } from "./sidebar.js" */
+
+/** @type {(device: DeviceRow, command: Command) => HTMLElement} */
+function row({ text, clone }, command) {
+  /** @type {(warning: string, accept: string) => void} */
+  const decide = (warning, accept) => confirm("A copy of your profile", warning, "It is mine", () => command(accept));
+  return h("li", {}, h("bdi", {}, text), " ", clone && button("Decide", () => decide(clone[0], clone[1])));
+}
+
+/** @type {(command: Command) => Promise<void>} */
+export async function showDevices(command) {
+  const [list, link] = [h("ul", {}), h("div", { class: "stack", role: "status" })];
+  /** @type {LinkCode | null} */
+  let offered = null;
+  /** @type {(allow: boolean) => Promise<void>} */
+  const answer = async (allow) => (await call("answer-link", { allow }), refresh());
+  /** @type {(devices: Devices) => Node[]} */
+  const linking = ({ is_open, asking }) => {
+    if (asking !== null) {
+      const refuse = button("Refuse", () => answer(false), { class: "primary" });
+      const allow = button("Give it my key", () => answer(true));
+      return [h("p", {}, h("bdi", {}, asking)), h("div", { class: "buttons" }, refuse, allow)];
+    }
+    if (is_open && offered) return [h("pre", {}, offered.code), h("p", {}, offered.how)];
+    return [button("Link another device", async () => ((offered = await call("link-code")), refresh()))];
+  };
+  /** @type {() => Promise<void>} */
+  const refresh = async () => {
+    const devices = await call("device-list");
+    update(list, devices.rows, () => devices.rows.map((device) => row(device, command)));
+    update(link, [devices.is_open, devices.asking, offered], () => linking(devices));
+  };
+  const lost = h("small", {}, "If a device is lost, stop this program, and run “distchat retire” for a new key.");
+  await whileOpen(openDialog("Devices", list, link, lost).closed, refresh);
+}

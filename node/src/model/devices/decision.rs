@@ -1,0 +1,104 @@
+//! What the user has decided, as their devices tell each other. PROTOCOL.md specifies the bytes.
+
+use distchat_crdt::{AuthorId, DeviceId, Key, RoomName, Topic};
+use serde::{Deserialize, Serialize};
+
+use crate::model::secret::Secret;
+
+/// The body of a message in the own room: one field has a new value.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Decision {
+    pub(crate) field: Field,
+    /// `None` takes the field's value away.
+    pub(crate) value: Option<Value>,
+    /// The decisions about this field that the user's device had applied.
+    pub(crate) replaces: Vec<Key>,
+}
+
+/// A room, by a name that is the same on all devices. An alias is not.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum RoomKey {
+    Public(RoomName),
+    Private(Topic),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Field {
+    Device(DeviceId),
+    /// The full name of a private room that the user has.
+    Room(Topic),
+    /// The full name of its successor.
+    Replaced(Topic),
+    /// 0 for a request, and 1 once the user has decided about it.
+    Contact(AuthorId),
+    Blocked(AuthorId),
+    /// 1 if verified, and 2 after a mismatch.
+    Trust(AuthorId),
+    /// What a device that is new to a private room or a conversation calls it, if it can. Unset once it is forgotten.
+    Alias(Topic),
+    /// Whether the node opens a private room or a conversation by itself.
+    Member(Topic),
+    Declined(Topic, Key),
+    /// The room, and the mark of a successor.
+    Dismissed(Topic, Topic),
+    /// A subnet of a public room's home, behind the gateway with this hardware address.
+    Home(Topic, Option<String>, String),
+    Nick,
+    TypingOff,
+    Joined(RoomKey),
+    Muted(RoomKey, AuthorId),
+    Read(RoomKey),
+    /// How many messages a conversation had when it was left.
+    LeftAt(RoomKey),
+}
+
+/// The file of the profile that holds a field.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Part {
+    Devices,
+    Directory,
+    Homes,
+    State,
+}
+
+impl Field {
+    pub(crate) fn part(&self) -> Part {
+        match self {
+            Self::Device(_) => Part::Devices,
+            Self::Room(_) | Self::Replaced(_) | Self::Alias(_) | Self::Member(_) => Part::Directory,
+            Self::Contact(_) | Self::Blocked(_) | Self::Trust(_) => Part::Directory,
+            Self::Declined(..) | Self::Dismissed(..) => Part::Directory,
+            Self::Home(..) => Part::Homes,
+            Self::Nick | Self::TypingOff | Self::Joined(_) | Self::Muted(..) => Part::State,
+            Self::Read(_) | Self::LeftAt(_) => Part::State,
+        }
+    }
+
+    /// Whether it changes with every line that the user reads.
+    pub(crate) fn is_position(&self) -> bool {
+        matches!(self, Self::Read(_))
+    }
+
+    /// Whether its value never goes back, so that the greater one is the newer one.
+    pub(super) fn only_grows(&self) -> bool {
+        matches!(self, Self::Device(_) | Self::Room(_) | Self::Contact(_) | Self::Declined(..) | Self::Dismissed(..))
+            || matches!(self, Self::Read(_) | Self::LeftAt(_))
+    }
+
+    /// Whether the greatest of concurrent values holds, and not the last. So a block yields only to what names it.
+    pub(super) fn is_ranked(&self) -> bool {
+        self.only_grows() || matches!(self, Self::Replaced(_) | Self::Blocked(_) | Self::Trust(_))
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Value {
+    Set,
+    Number(u64),
+    Text(String),
+    Key(Key),
+    Name(Secret<RoomName>),
+}

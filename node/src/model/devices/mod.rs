@@ -1,0 +1,158 @@
+//! The data of a person's devices, and of keys that were given up.
+
+pub(crate) mod decision;
+pub(crate) mod ledger;
+
+use distchat_crdt::{AuthorId, DeviceId, Timestamp};
+use serde::{Deserialize, Serialize};
+use thiserror::Error;
+
+use super::{error::RoomError, private::PrivateError};
+
+/// What a machine with the user's key is to this one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum DeviceKind {
+    /// This profile.
+    This,
+    /// It was linked or accepted, and shares conversations, private rooms and decisions.
+    Linked,
+    /// It has got the key by a copy of the profile. It gets none of these from here, but can write as the user.
+    Clone,
+}
+
+/// A machine with the user's key.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Device {
+    /// `None` for this profile until it has met another one. A clone may have the id of this profile.
+    pub id: Option<DeviceId>,
+    /// What it calls itself. The text is raw.
+    pub name: String,
+    /// What it is to this profile.
+    pub kind: DeviceKind,
+    /// Whether it is connected now.
+    pub online: bool,
+    /// When it was last connected to this profile, in milliseconds since 1970.
+    pub seen_ms: Option<u64>,
+}
+
+impl Device {
+    /// Says that this is a clone. The text is raw.
+    pub fn clone_warning(&self) -> String {
+        format!("{} has your key, but was not linked: it runs a copy of this profile, and can write as you", self.name)
+    }
+
+    /// Says what to do about a clone.
+    pub fn clone_remedy(&self) -> String {
+        format!(
+            "if both machines are yours, accept each on the other (here: `distchat devices --accept {}`); if they are two \
+             people's, each runs `distchat retire` for a key of their own",
+            self.id.map(|id| id.short()).unwrap_or_default()
+        )
+    }
+}
+
+/// How far an offer to link a device has come.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum LinkState {
+    /// Nobody has used the code yet.
+    Open,
+    /// A device knows the code, and the user must decide whether it gets the key.
+    Asking {
+        /// What it calls itself. The text is raw.
+        name: String,
+        /// Its IP address.
+        host: String,
+    },
+    /// The user has agreed. The device with this id is listed once it has stored the key and has come back.
+    Allowed(DeviceId),
+    /// The user has refused.
+    Refused,
+    /// The time is up, or there is a newer code. No key has left.
+    Expired,
+}
+
+/// A key that somebody who has it has given up. That may be its owner or a thief.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Retirement {
+    /// The retired key.
+    pub author: AuthorId,
+    /// The time of the earliest such message, as it says.
+    pub time: Timestamp,
+    /// The keys that are offered in its place. If there are several, they are rivals, and at most one is the owner's.
+    pub offered: Vec<AuthorId>,
+}
+
+/// Why something could not be done with a device.
+#[derive(Clone, Debug, PartialEq, Eq, Error)]
+#[non_exhaustive]
+pub enum DeviceError {
+    /// The text is no code.
+    #[error("this is no link code, or it has a typo: it looks like `link-` and nine groups of four digits and letters")]
+    Code,
+    /// The profile has something that linking would destroy.
+    #[error("the profile `{0}` has been used, and linking would replace its key: link a new one, with --name")]
+    Used(String),
+    /// No connected node knows the code.
+    #[error(
+        "no device with this code was found: keep `distchat link` running there, and on another network give --connect"
+    )]
+    NotFound,
+    /// The code was used, or its time is up.
+    #[error("this code has been used, or has expired: `distchat link` on the other device shows a new one")]
+    Expired,
+    /// The user has refused on the other device.
+    #[error("the other device has refused")]
+    Refused,
+    /// The other device went away before it sent the key.
+    #[error("the other device has refused, or has stopped: `distchat link` there shows a new code")]
+    Gone,
+    /// No device waits for an answer.
+    #[error("no device waits to be linked: `link` shows a code for one")]
+    NobodyAsks,
+    /// No clone has this id.
+    #[error("no copy of this profile has that id: `distchat devices` lists them")]
+    NoSuchClone,
+    /// The user's key is retired.
+    #[error("this profile's key is retired: link from the profile with the new key, or run `distchat retire` for one")]
+    Retired,
+    /// The node keeps nothing on disk.
+    #[error("with --memory, no profile is on disk")]
+    InMemory,
+    /// The node could not start. The number is [`crate::StartError::exit_code`].
+    #[error("{1}")]
+    Start(u8, String),
+    /// A room or a conversation refused.
+    #[error(transparent)]
+    Private(#[from] PrivateError),
+}
+
+impl From<RoomError> for DeviceError {
+    fn from(error: RoomError) -> Self {
+        Self::Private(error.into())
+    }
+}
+
+impl DeviceError {
+    /// A short name for programs.
+    pub fn code(&self) -> &'static str {
+        match self {
+            Self::Code => "bad-code",
+            Self::Used(_) => "profile-used",
+            Self::NotFound => "link-not-found",
+            Self::Expired => "link-expired",
+            Self::Refused | Self::Gone => "link-refused",
+            Self::NobodyAsks => "no-link",
+            Self::NoSuchClone => "no-such-device",
+            Self::Retired => "retired",
+            Self::InMemory => "usage",
+            Self::Start(..) => "profile",
+            Self::Private(error) => error.code(),
+        }
+    }
+}

@@ -1,0 +1,74 @@
+//! The frames by which the devices of one person meet, and a new one gets the key. PROTOCOL.md specifies their bytes.
+
+use distchat_crdt::{DeviceId, RoomName, sync::Proof};
+use libp2p::{PeerId, StreamProtocol};
+use serde::{Deserialize, Serialize};
+use tokio::sync::oneshot;
+
+use super::sync::short_frames::ShortFrames;
+use crate::model::secret::Secret;
+
+pub(super) const PROTOCOL: StreamProtocol = StreamProtocol::new("/distchat/devices/1");
+/// How many rooms a [`Grant`] names. With the longest names, they still fit into a frame.
+pub(crate) const MAX_GRANTED_ROOMS: usize = 200;
+
+pub(super) type DevicesCodec = ShortFrames<Request, Response, { 64 * 1024 }>;
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Request {
+    /// Only between peers that have proved the same author.
+    Hello(Identity),
+    /// Asks for the key. The name is sent once the answerer has proved that it knows the code, too.
+    Link { proof: Proof, name: Option<String> },
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Response {
+    /// The asker has not proved the author, or the code.
+    Unknown,
+    Hello(Identity),
+    Link {
+        proof: Proof,
+        outcome: Outcome,
+    },
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Identity {
+    pub(crate) id: DeviceId,
+    /// The same on all devices that were linked from each other, so that they know each other at first sight.
+    pub(crate) group: Option<DeviceId>,
+    pub(crate) name: String,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Outcome {
+    Waiting,
+    Refused,
+    Expired,
+    Granted(Box<Grant>),
+}
+
+/// What makes a profile a device.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Grant {
+    pub(crate) seed: Secret<[u8; 32]>,
+    /// The new device's id.
+    pub(crate) id: DeviceId,
+    pub(crate) from: Identity,
+    /// The name of a user who has not chosen one.
+    pub(crate) nick: Option<String>,
+    /// The public rooms to catch up with.
+    pub(crate) rooms: Vec<RoomName>,
+}
+
+/// A request of a peer. Dropping `reply` answers [`Response::Unknown`].
+#[derive(Debug)]
+pub(crate) struct Asked {
+    pub(crate) peer: PeerId,
+    pub(crate) request: Request,
+    pub(crate) reply: oneshot::Sender<Response>,
+}

@@ -1,0 +1,62 @@
+//! Passes the requests of the protocol for devices between peers and the node.
+
+use std::collections::HashMap;
+
+use futures::{FutureExt, future::BoxFuture, stream::FuturesUnordered};
+use libp2p::{
+    PeerId,
+    request_response::{Event, Message, OutboundRequestId, ResponseChannel},
+};
+use tokio::sync::oneshot;
+use tracing::debug;
+
+use super::Task;
+use crate::net::devices::{Asked, Request, Response};
+
+type Served = (ResponseChannel<Response>, Response);
+
+/// The open requests in both directions. The node's queue and its callers bound their number.
+#[derive(Default)]
+pub(super) struct DeviceRequests {
+    outbound: HashMap<OutboundRequestId, oneshot::Sender<Response>>,
+    pub(super) serving: FuturesUnordered<BoxFuture<'static, Served>>,
+}
+
+impl Task {
+    pub(super) fn ask_device(&mut self, peer: PeerId, request: Request, reply: oneshot::Sender<Response>) {
+        // Otherwise libp2p would dial the peer.
+        if self.peers.is_ready(&peer) {
+            let id = self.swarm.behaviour_mut().devices.send_request(&peer, request);
+            self.devices.outbound.insert(id, reply);
+        }
+    }
+
+    pub(super) fn on_devices(&mut self, event: Event<Request, Response>) {
+        match event {
+            Event::Message { peer, message: Message::Request { request, channel, .. }, .. } => {
+                let (reply, answer) = oneshot::channel();
+                let node = self.supervised.config.devices.as_ref();
+                if node.is_some_and(|node| node.try_send(Asked { peer, request, reply }).is_err()) {
+                    self.out.counting.busy.add();
+                }
+                self.devices.serving.push(answer.map(|answer| (channel, answer.unwrap_or(Response::Unknown))).boxed());
+            }
+            Event::Message { message: Message::Response { request_id, response }, .. } => {
+                // This fails if the caller no longer waits.
+                self.devices.outbound.remove(&request_id).and_then(|reply| reply.send(response).ok());
+            }
+            Event::OutboundFailure { peer, request_id, error, .. } => {
+                debug!(%peer, %error, "a device does not answer");
+                self.devices.outbound.remove(&request_id);
+            }
+            Event::InboundFailure { peer, error, .. } => debug!(%peer, %error, "a device was not answered"),
+            Event::ResponseSent { .. } => {}
+        }
+    }
+
+    pub(super) fn answer_device(&mut self, (channel, response): Served) {
+        if self.swarm.behaviour_mut().devices.send_response(channel, response).is_err() {
+            debug!("a device that has asked is gone");
+        }
+    }
+}

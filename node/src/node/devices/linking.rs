@@ -1,0 +1,188 @@
+//! The side of linking that wants the key.
+//!
+//! The invariant: until the file `key` is replaced, the profile is an unused one. After that it is a device.
+
+use std::{fs, io, path::Path, time::Duration};
+
+use distchat_crdt::{
+    AuthorId, RoomName, Signer,
+    device::{LinkCode, Side},
+};
+use futures::{StreamExt, stream::FuturesUnordered};
+use libp2p::PeerId;
+use tokio::{task::spawn_blocking, time::Instant};
+
+use super::book::{self, DeviceBook};
+use crate::{
+    model::{devices::DeviceError, error::RoomError},
+    net::devices::{Grant, Outcome, Request, Response},
+    node::{
+        Builder, Node,
+        author_key::AuthorKey,
+        config::Config,
+        error::StartError,
+        profile::{self, Profile},
+    },
+    util::durable,
+};
+
+/// How often peers are asked, and for how long each.
+const POLL: Duration = Duration::from_millis(50);
+const ANSWER: Duration = Duration::from_secs(5);
+/// For how long the other device may be silent once it was found.
+const SILENCE: Duration = Duration::from_secs(3);
+/// How the names of the files begin that belong to a profile's key.
+const OF_KEY: [&str; 6] = ["history.", "search.", "private.", "state.", "homes.", "chat.cbor"];
+
+/// A profile that has become a device.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Linked {
+    /// The user's key.
+    pub author: AuthorId,
+    /// What the other device calls itself. The text is raw.
+    pub from: String,
+    /// The public rooms of the other device. Open them to catch up; all others follow by themselves.
+    pub rooms: Vec<RoomName>,
+}
+
+impl From<StartError> for DeviceError {
+    fn from(error: StartError) -> Self {
+        Self::Start(error.exit_code(), error.to_string())
+    }
+}
+
+impl Builder {
+    /// Makes an unused profile a device of the person who has shown this code: see [`Node::offer_link`]. Start its node
+    /// afterwards, with [conversations](Builder::conversations).
+    ///
+    /// The other device must be found within `patience`. Then `asking` is called with the name under which its user is asked.
+    ///
+    /// # Errors
+    /// If the profile is used or in use, the code does not work, or the other side refuses. The profile is then as it was.
+    pub async fn link(
+        self,
+        code: &LinkCode,
+        patience: Duration,
+        asking: impl FnOnce(&str),
+    ) -> Result<Linked, DeviceError> {
+        let config = self.config;
+        if config.memory {
+            return Err(DeviceError::InMemory);
+        }
+        check_unused(&config).await?;
+        let (data_dir, name) = (config.data_dir.clone(), config.profile.clone());
+        let opening = spawn_blocking(move || (Profile::open(data_dir.as_deref(), &name), book::own_name(&name)));
+        let (profile, name) = opening.await.map_err(|_| RoomError::Closed)?;
+        let profile = profile.map_err(StartError::from)?;
+
+        let node = Node::start(Config { memory: true, ..config }).await?;
+        // Its own task shuts it down even if the caller stops waiting.
+        let (done, ended) = tokio::sync::oneshot::channel::<()>();
+        let ending = node.clone();
+        let ending = tokio::spawn(async move { (ended.await.ok(), ending.shutdown().await) });
+        let grant = fetch(&node, code, patience, &name, asking).await;
+        drop(done);
+        let installed = spawn_blocking(move || install(&profile, &*grant?)).await;
+        ending.await.map_err(|_| RoomError::Closed)?;
+        installed.map_err(|_| RoomError::Closed)?
+    }
+}
+
+/// A profile is unused if its history has nothing but its own names, and it knows nobody.
+async fn check_unused(config: &Config) -> Result<(), DeviceError> {
+    let node = Node::start(Config { offline: true, nick: None, ..config.clone() }).await?;
+    let (authors, lines) = (node.0.shared.store.authors(None).await, node.line_counts(None).await);
+    let is_alone = node.0.private.directory.is_empty() && !node.0.devices.book.read().has_others();
+    node.shutdown().await;
+    let knows_others = authors.map_err(RoomError::from)?.iter().any(|(_, author, _)| *author != node.author());
+    if !is_alone || knows_others || lines?.iter().any(|count| count.lines > 0) {
+        return Err(DeviceError::Used(config.profile.clone()));
+    }
+    Ok(())
+}
+
+async fn fetch(
+    node: &Node,
+    code: &LinkCode,
+    patience: Duration,
+    name: &str,
+    asking: impl FnOnce(&str),
+) -> Result<Box<Grant>, DeviceError> {
+    let old = tokio::time::timeout(patience, find(node, code)).await.map_err(|_| DeviceError::NotFound)?;
+    let (mut asking, mut heard) = (Some(asking), Instant::now());
+    while heard.elapsed() < SILENCE {
+        match ask(node, code, old, Some(name)).await {
+            Some(Outcome::Granted(grant)) => return Ok(grant),
+            Some(Outcome::Refused) => return Err(DeviceError::Refused),
+            Some(Outcome::Expired) => return Err(DeviceError::Expired),
+            Some(Outcome::Waiting) => {
+                heard = Instant::now();
+                asking.take().into_iter().for_each(|asking| asking(name));
+            }
+            None => {}
+        }
+        tokio::time::sleep(POLL).await;
+    }
+    Err(DeviceError::Gone)
+}
+
+/// Returns the peer that knows the code.
+async fn find(node: &Node, code: &LinkCode) -> PeerId {
+    let (mut asked, mut answers) = (std::collections::BTreeSet::new(), FuturesUnordered::new());
+    loop {
+        for (peer, _) in node.0.shared.network.peers().into_iter().filter(|(peer, _)| asked.insert(*peer)) {
+            answers.push(async move {
+                let outcome = ask(node, code, peer, None).await;
+                if outcome.is_none() {
+                    tokio::time::sleep(10 * POLL).await;
+                }
+                (peer, outcome)
+            });
+        }
+        tokio::select! {
+            Some((peer, outcome)) = answers.next() => match outcome {
+                Some(_) => return peer,
+                None => _ = asked.remove(&peer),
+            },
+            () = tokio::time::sleep(POLL) => {}
+        }
+    }
+}
+
+/// Returns a peer's answer, if it proves that the peer knows the code.
+async fn ask(node: &Node, code: &LinkCode, peer: PeerId, name: Option<&str>) -> Option<Outcome> {
+    let (new, old) = (node.peer_id().to_bytes(), peer.to_bytes());
+    let request = Request::Link { proof: code.proof(Side::New, &new, &old)?, name: name.map(str::to_owned) };
+    match tokio::time::timeout(ANSWER, node.0.shared.network.ask_device(peer, request)).await.ok()?? {
+        Response::Link { proof, outcome } if Some(proof) == code.proof(Side::Old, &new, &old) => Some(outcome),
+        _ => None,
+    }
+}
+
+/// Blocks.
+fn install(profile: &Profile, grant: &Grant) -> Result<Linked, DeviceError> {
+    let directory = profile.dir().ok_or(DeviceError::InMemory)?;
+    let write = || {
+        let author = AuthorKey::from_seed(*grant.seed.expose())?.author();
+        clear(directory)?;
+        DeviceBook::write_linked(directory, author, grant)?;
+        profile::write_key(directory, grant.seed.expose())?;
+        Ok(author)
+    };
+    let failed = |error: io::Error| RoomError::Store(format!("{} cannot be written: {error}", directory.display()));
+    let rooms = grant.rooms.iter().filter(|room| room.is_public()).cloned().collect();
+    Ok(Linked { author: write().map_err(failed)?, from: book::short_name(&grant.from.name), rooms })
+}
+
+/// Removes what belongs to the unused key. The history goes last: its absence beside other files would pass for a loss.
+fn clear(directory: &Path) -> io::Result<()> {
+    for entry in fs::read_dir(directory)? {
+        let name = entry?.file_name();
+        if name != "history.sqlite3" && OF_KEY.iter().any(|start| name.as_encoded_bytes().starts_with(start.as_bytes()))
+        {
+            durable::remove(&directory.join(name))?;
+        }
+    }
+    durable::remove(&directory.join("history.sqlite3"))
+}

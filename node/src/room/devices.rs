@@ -1,0 +1,70 @@
+//! Which peers are the user's other devices. The node decides that, and conversations let only these in under the own key.
+
+use std::{
+    collections::BTreeMap,
+    sync::{
+        Mutex, MutexGuard, PoisonError,
+        atomic::{AtomicBool, Ordering},
+    },
+};
+
+use distchat_crdt::DeviceId;
+use libp2p::PeerId;
+use tokio::sync::Notify;
+
+/// A connected peer with the user's key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct OwnPeer {
+    pub(crate) id: DeviceId,
+    /// Otherwise it is a clone.
+    pub(crate) is_device: bool,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct OwnPeers {
+    peers: Mutex<BTreeMap<PeerId, OwnPeer>>,
+    are_several: AtomicBool,
+    /// A peer with the user's key has come or gone.
+    pub(crate) changed: Notify,
+    /// There may be decisions to post or to apply.
+    pub(crate) decided: Notify,
+}
+
+impl OwnPeers {
+    pub(crate) fn all(&self) -> BTreeMap<PeerId, OwnPeer> {
+        self.lock().clone()
+    }
+
+    pub(crate) fn devices(&self) -> Vec<PeerId> {
+        self.lock().iter().filter(|(_, own)| own.is_device).map(|(peer, _)| *peer).collect()
+    }
+
+    pub(super) fn is_device(&self, peer: &PeerId) -> bool {
+        self.lock().get(peer).is_some_and(|own| own.is_device)
+    }
+
+    /// Returns whether that is new.
+    pub(crate) fn note(&self, peer: PeerId, own: OwnPeer) -> bool {
+        self.lock().insert(peer, own) != Some(own)
+    }
+
+    pub(crate) fn gone(&self, peer: &PeerId) {
+        if self.lock().remove(peer).is_some() {
+            self.changed.notify_one();
+        }
+    }
+
+    /// Whether the user has another device, connected or not.
+    pub(crate) fn are_several(&self) -> bool {
+        self.are_several.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn set_several(&self, are_several: bool) {
+        self.are_several.store(are_several, Ordering::Relaxed);
+    }
+
+    // The map is consistent at any time, so a poisoned lock can be used.
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<PeerId, OwnPeer>> {
+        self.peers.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

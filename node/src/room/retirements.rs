@@ -1,0 +1,142 @@
+//! The keys that are retired, in any room of this profile, and which of their messages are from before that.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::{Arc, PoisonError, RwLock, RwLockReadGuard},
+};
+
+use distchat_crdt::{AuthorId, Key, Message, Timestamp, Verifier, device::Retired, kind};
+
+use super::{Shared, Slot};
+use crate::{
+    model::{devices::Retirement, event::Event},
+    store::StoreError,
+};
+
+/// How many retired keys are known, and how many claims of each count. Anybody can make up any number.
+const MAX_RETIRED: usize = 4096;
+const MAX_CLAIMS: usize = 8;
+
+fn read(message: &Message, verifier: &dyn Verifier) -> Option<Retired> {
+    (message.kind() == kind::RETIRED)
+        .then(|| Retired::read(&message.room(), message.author(), message.body(), verifier))?
+}
+
+/// The retired keys of all rooms.
+#[derive(Debug, Default)]
+pub(crate) struct Retirements(RwLock<BTreeMap<AuthorId, Retirement>>);
+
+impl Retirements {
+    pub(crate) fn of(messages: &[Message], verifier: &dyn Verifier) -> Self {
+        let all = Self::default();
+        for message in messages {
+            read(message, verifier).and_then(|claim| all.add(message, claim.successor));
+        }
+        all
+    }
+
+    /// Returns the retirement if the offered key is new.
+    fn add(&self, message: &Message, successor: AuthorId) -> Option<Retirement> {
+        let (mut all, author) = (self.0.write().unwrap_or_else(PoisonError::into_inner), message.author());
+        if all.len() >= MAX_RETIRED && !all.contains_key(&author) {
+            tracing::warn!(%author, "too many keys are retired: this one is marked only in its room");
+            return None;
+        }
+        let known = all.entry(author).or_insert(Retirement { author, time: message.time(), offered: Vec::new() });
+        known.time = known.time.min(message.time());
+        let is_new = !known.offered.contains(&successor) && known.offered.len() < MAX_CLAIMS;
+        known.offered.extend(is_new.then_some(successor));
+        is_new.then(|| known.clone())
+    }
+
+    pub(crate) fn all(&self) -> Vec<Retirement> {
+        self.read().values().cloned().collect()
+    }
+
+    pub(crate) fn get(&self, author: &AuthorId) -> Option<Retirement> {
+        self.read().get(author).cloned()
+    }
+
+    pub(crate) fn since(&self, author: &AuthorId) -> Option<Timestamp> {
+        self.read().get(author).map(|retirement| retirement.time)
+    }
+
+    pub(crate) fn has(&self, author: &AuthorId) -> bool {
+        self.since(author).is_some()
+    }
+
+    // The map is consistent at any time, so a poisoned lock can be used.
+    fn read(&self) -> RwLockReadGuard<'_, BTreeMap<AuthorId, Retirement>> {
+        self.0.read().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Of each key that is retired in one room: for each claim, the keys of the messages that precede its tips.
+#[derive(Debug, Default)]
+pub(super) struct Vouched(BTreeMap<AuthorId, BTreeMap<Key, Arc<BTreeSet<Key>>>>);
+
+impl Vouched {
+    pub(super) async fn load(slot: &Slot, shared: &Shared) -> Result<Self, StoreError> {
+        let (mut vouched, claims) = (Self::default(), shared.store.retirements(Some(slot.number)).await?);
+        vouched.take(slot, shared, &claims.iter().collect::<Vec<_>>()).await?;
+        Ok(vouched)
+    }
+
+    /// Takes in messages that are on disk. Returns whether one of them retires a key.
+    pub(super) async fn take(
+        &mut self,
+        slot: &Slot,
+        shared: &Shared,
+        messages: &[&Message],
+    ) -> Result<bool, StoreError> {
+        let mut has_claim = false;
+        for message in messages.iter().filter(|message| slot.access.admits(&message.author())) {
+            let Some(Retired { successor, tips }) = read(message, &*shared.verifier) else { continue };
+            if let Some(retirement) = shared.retirements.add(message, successor) {
+                warn(slot, shared, &retirement);
+            }
+            let claims = self.0.entry(message.author()).or_default();
+            if claims.len() < MAX_CLAIMS {
+                let good = shared.store.ancestry(slot.number, message.author(), tips, Arc::default()).await?;
+                claims.insert(message.key(), good.into());
+                has_claim = true;
+            }
+        }
+        // A history arrives newest first, so the ancestors come after the claim.
+        for (author, claims) in &mut self.0 {
+            for good in claims.values_mut() {
+                let arrived = messages.iter().filter(|it| it.author() == *author && good.contains(&it.key()));
+                let arrived: Vec<Key> = arrived.map(|message| message.key()).collect();
+                if !arrived.is_empty() {
+                    let found = shared.store.ancestry(slot.number, *author, arrived, good.clone()).await?;
+                    Arc::make_mut(good).extend(found);
+                }
+            }
+        }
+        Ok(has_claim)
+    }
+
+    /// Whether a thief may have written this message. Every claim must vouch for it, because any may be the thief's. In a
+    /// room without a claim, only its time can tell.
+    pub(super) fn doubts(&self, all: &Retirements, author: &AuthorId, key: Key) -> bool {
+        match self.0.get(author) {
+            Some(claims) => !claims.values().all(|good| good.contains(&key)),
+            None => all.since(author).is_some_and(|since| key.time > since),
+        }
+    }
+}
+
+/// In other rooms, the line that comes with a first claim tells enough.
+fn warn(slot: &Slot, shared: &Shared, Retirement { author, offered, .. }: &Retirement) {
+    let keys = offered.iter().map(AuthorId::short).collect::<Vec<_>>().join(" and ");
+    let key = author.short();
+    let message = match offered.len() {
+        _ if *author == shared.signer.author() => {
+            format!("your key is retired, in favour of {keys}: this profile can be read, but posts nothing more")
+        }
+        1 if slot.access.partner().is_none() => return,
+        1 => format!("{} has retired the key {key}, and offers {keys}: ask them whether that is theirs", slot.name),
+        _ => format!("{keys} are rivals for the retired key {key}, and one may be a thief's: ask its owner"),
+    };
+    shared.events.emit(Event::Warning { code: "key-retired".into(), message });
+}

@@ -1,0 +1,94 @@
+//! The queries for decisions, and for retired keys.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use distchat_crdt::{AuthorId, Key, Message, kind};
+use rusqlite::params;
+
+use super::{
+    RoomNo, Store,
+    error::StoreError,
+    rows::{RoomReader, at},
+};
+
+/// How many retirements are read, of one room or of all.
+const MAX_RETIREMENTS: i64 = 4096;
+
+impl Store {
+    /// Returns how many decisions a room has up to a key.
+    pub(crate) async fn count_decisions(&self, room: RoomNo, up_to: Key) -> Result<u64, StoreError> {
+        let query = format!(
+            "SELECT count(*) FROM message INDEXED BY message_kind
+            WHERE room = ? AND kind > 5 AND kind = {} AND (+time, +id) <= (?, ?)",
+            kind::DECISION
+        );
+        self.on_reader(move |conn| {
+            Ok(conn.query_row(&query, at(room, &up_to), |row| row.get::<_, i64>(0))?.cast_unsigned())
+        })
+        .await
+    }
+
+    /// Returns the messages that retire a key, of one room or of all.
+    pub(crate) async fn retirements(&self, room: Option<RoomNo>) -> Result<Vec<Message>, StoreError> {
+        let suspects = self.0.suspects.clone();
+        self.on_reader(move |conn| {
+            let mut statement = conn.prepare_cached(&format!(
+                "SELECT time, m.id, bytes, no FROM room CROSS JOIN message AS m INDEXED BY message_kind
+                WHERE no BETWEEN ? AND ? AND m.room = no AND kind > 5 AND kind = {} LIMIT ?",
+                kind::RETIRED
+            ))?;
+            let (first, last) = room.map_or((i64::MIN, i64::MAX), |room| (room.0, room.0));
+            let (mut rows, mut found) = (statement.query(params![first, last, MAX_RETIREMENTS])?, Vec::new());
+            while let Some(row) = rows.next()? {
+                found.extend(RoomReader { conn, room: RoomNo(row.get(3)?), suspects: &suspects }.message(row, 2));
+            }
+            Ok(found)
+        })
+        .await
+    }
+
+    /// Returns these keys, and all that an author's messages among them refer to, also what is not held. The walk ends at keys
+    /// that are `known`.
+    pub(crate) async fn ancestry(
+        &self,
+        room: RoomNo,
+        author: AuthorId,
+        from: Vec<Key>,
+        known: Arc<BTreeSet<Key>>,
+    ) -> Result<BTreeSet<Key>, StoreError> {
+        self.read_room(room, move |reader| {
+            let query = "SELECT time, id, bytes FROM message WHERE room = ? AND time = ? AND id = ?";
+            let mut statement = reader.conn.prepare_cached(query)?;
+            let (mut next, mut found) = (from.clone(), BTreeSet::from_iter(from.iter().copied()));
+            while let Some(key) = next.pop() {
+                let mut rows = statement.query(at(room, &key))?;
+                let message = rows.next()?.and_then(|row| reader.message(row, 2));
+                if let Some(message) = message.filter(|message| message.author() == author) {
+                    next.extend(message.refs().filter(|key| !known.contains(key) && found.insert(*key)));
+                }
+            }
+            Ok(found)
+        })
+        .await
+    }
+
+    /// Returns the own messages up to a key that no other such message refers to, newest first.
+    pub(crate) async fn own_tips(&self, room: RoomNo, up_to: Key) -> Result<Vec<Key>, StoreError> {
+        self.read_room(room, move |reader| {
+            let mut statement = reader.conn.prepare_cached(
+                "SELECT time, id, bytes FROM message WHERE room = ? AND own = 1 AND (time, id) <= (?, ?)
+                ORDER BY time DESC, id DESC",
+            )?;
+            let mut rows = statement.query(at(room, &up_to))?;
+            let (mut tips, mut referred) = (Vec::new(), BTreeSet::new());
+            while let Some(row) = rows.next()? {
+                let Some(message) = reader.message(row, 2) else { continue };
+                tips.extend(Some(message.key()).filter(|key| !referred.contains(key)));
+                referred.split_off(&message.key());
+                referred.extend(message.refs());
+            }
+            Ok(tips)
+        })
+        .await
+    }
+}

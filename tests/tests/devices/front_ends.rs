@@ -1,0 +1,77 @@
+//! Devices in the full-screen chat and on the page.
+
+use distchat_tests::{Chat, Key, Machine, PATIENCE, skip};
+
+use super::{command, link};
+use crate::{
+    private::{author, run},
+    state::page,
+    tui::{SIZE, enter, sit, stop, wait_company, wait_gone, wait_room},
+};
+
+#[test]
+fn what_is_read_on_one_device_is_read_on_the_other() {
+    let machine = Machine::loopback();
+    let (desk, laptop) = (machine.chat("ann").room("general").room("rust"), machine.chat("laptop"));
+    let (bob, one) = (machine.chat("bob").room("rust").start(), sit(desk.clone(), SIZE));
+    one.key(Key::Alt('2'));
+    wait_company(&one);
+    bob.say("old news");
+    one.wait_text("old news");
+    one.key(Key::Alt('1'));
+    wait_room(&one, "general");
+    bob.say("news");
+    one.wait_text("2 rust 1");
+
+    link(&desk, &laptop);
+    let mut two = sit(laptop, SIZE);
+    assert!(!two.wait_text("2 rust 1").contains("dm/me"));
+    two.key(Key::Alt('2'));
+    wait_gone(&one, "2 rust 1");
+    enter(&two, "/msg me buy milk");
+    one.wait_text("dm/me");
+    stop(&mut two);
+}
+
+#[test]
+fn chat_shows_a_code_holds_it_back_and_asks() {
+    let machine = Machine::loopback();
+    let (desk, laptop) = (machine.chat("ann").room("general"), machine.chat("laptop"));
+    let chat = sit(desk.clone(), SIZE);
+    enter(&chat, "/link");
+    let screen = chat.wait_text("Any key returns").to_string();
+    let code = screen.split_whitespace().find(|word| word.starts_with("link-")).unwrap().to_owned();
+    chat.key(Key::Enter);
+    wait_room(&chat, "general");
+    enter(&chat, &code);
+    chat.wait_text("This is the code that links a device");
+    chat.key(Key::Enter);
+    let mut asking = Chat::start(command(&laptop, &["link", &code]));
+    chat.wait_text("give it my key");
+    [Key::Down, Key::Down, Key::Enter].into_iter().for_each(|key| chat.key(key));
+    assert!(asking.wait_exit(PATIENCE).success(), "{}", asking.report());
+    assert_eq!(author(&laptop), author(&desk));
+    assert!(run(&desk, &["history", "general"]).is_empty());
+}
+
+#[test]
+fn page_links_a_device_and_lists_it() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let (desk, laptop) = (machine.chat("ann").room("general"), machine.chat("laptop"));
+    let (_server, mut page) = page(&machine, desk.clone());
+    let code = page.run(
+        "await page.getByRole('button', {name: 'Devices'}).click();
+        await page.getByRole('button', {name: 'Link another device'}).click();
+        return await page.locator('dialog pre').textContent()",
+    );
+    let mut asking = Chat::start(command(&laptop, &["link", code.as_str().unwrap()]));
+    page.run(
+        "await page.getByRole('button', {name: 'Give it my key'}).click();
+        await page.locator('dialog li', {hasText: 'laptop on'}).waitFor()",
+    );
+    assert!(asking.wait_exit(PATIENCE).success(), "{}", asking.report());
+    assert_eq!(author(&laptop), author(&desk));
+}

@@ -1,0 +1,58 @@
+//! After a device is lost.
+
+use distchat_tests::{PATIENCE, is, is_message, skip};
+
+use super::{assert_fails, command, sharing::scene, wait_open};
+use crate::{
+    common::ask_until,
+    private::{author, greet, room_of, run, team, texts, wait_event},
+};
+
+#[test]
+fn contacts_leave_the_old_key_and_see_a_rival_claim() {
+    let Some(lan) = skip::lan_or_skip(3) else { return };
+    let [mut desk, mut stolen, bob] = scene(&lan);
+    let old = desk.author();
+    bob.ask("/unblock ann", "contact");
+    desk.send("/msg bob direct");
+    bob.wait_text("direct");
+    team(&[&desk, &bob]);
+    greet(&[&desk, &bob]);
+    wait_open(&stolen, "p/team");
+    stolen.stop();
+    lan.cut(1);
+    let (ann, thief) = (desk.launch().clone(), stolen.launch().clone().options(["--linger", "0"]));
+    assert_fails(&command(&ann, &["retire", "--yes"]).run(b""), 3, "stop that first");
+    desk.stop();
+    assert_fails(&command(&ann, &["retire"]).run(b"\n"), 2, "your key stays");
+
+    let retired = command(&ann, &["retire"]).run(b"y\ny\n");
+    assert!(retired.code == Some(0) && retired.stdout.concat().contains("\"moved\""), "{retired:?}");
+    let new = author(&ann);
+    assert!(new != old && author(&lan.host(0).chat("ann-retired")) == old);
+    assert_eq!(texts(&lan.host(0).chat("ann-retired"), "dm/bob")[0], "direct");
+    assert_eq!(bob.ask("/contacts", "retired")["offered"], serde_json::json!([new]));
+    assert!(bob.ask("/msg ann secret", "error")["message"].as_str().unwrap().contains("has retired the key"));
+    assert_eq!(bob.ask(&format!("/invite {old}"), "error")["code"], "retired");
+
+    run(&thief, &["send", "general", "send me money"]);
+    run(&thief, &["retire", "--yes"]);
+    lan.join(1);
+    let thief = thief.room("general").start();
+    let line = bob.wait_for("the thief's line", PATIENCE, |event| is_message(event, "send me money"));
+    assert_eq!(line["retired"], true);
+    ask_until(&bob, "/contacts", "retired", |it| it["offered"] == serde_json::json!([new, thief.author()]));
+    let history = run(bob.launch(), &["history", "general"]);
+    assert!(history.iter().any(|line| line["author"] == old && line["retired"].is_null()), "{history:?}");
+
+    desk.restart();
+    bob.ask(&format!("/rebind ann {}", &new[..8]), "rebound");
+    bob.send("/msg ann is that you?");
+    assert_eq!(room_of(&desk, "is that you?"), "dm/bob");
+    wait_event(&bob, "invited");
+    bob.ask(&format!("/accept {new}"), "joined");
+    bob.say("in the new room");
+    assert_eq!(room_of(&desk, "in the new room"), "p/team");
+    assert_eq!(desk.say_and_wait("still me").nick, "ann");
+    assert!(!thief.events().iter().any(|event| is(event, "message") && event["text"] == "in the new room"));
+}
