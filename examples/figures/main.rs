@@ -15,6 +15,7 @@
 //! | `joiner-three` | the same from three peers at once |
 //! | `joiner-death` | the same, and the first of the three shuts down when half of the messages have arrived |
 //! | `fetch` | the program, with an empty profile, fetches `--messages` from a daemon |
+//! | `link` | a new device is linked to a daemon with `--messages`; a plain catch-up for comparison |
 //! | `opening` | a node starts on a room of `--messages`: first screen, fingerprint, memory |
 //! | `search` | queries of every kind over `--messages` lines, and the size of the index |
 //! | `private` | a private room and a conversation against a public room; trying `--messages` envelopes for others |
@@ -47,6 +48,7 @@ mod history;
 mod idle;
 mod joiner;
 mod least;
+mod link;
 mod machine;
 mod opening;
 mod private;
@@ -63,13 +65,14 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail};
 use tokio::task::block_in_place;
 
-const ROWS: [&str; 20] = [
+const ROWS: [&str; 21] = [
     "latency",
     "broadcasts",
     "joiner",
     "joiner-three",
     "joiner-death",
     "fetch",
+    "link",
     "opening",
     "search",
     "private",
@@ -168,6 +171,7 @@ async fn main() -> Result<()> {
                 "joiner-three" => joiner::run(&history::of(kept, options.messages).await?, &empty, 3, false).await?,
                 "joiner-death" => joiner::run(&history::of(kept, options.messages).await?, &empty, 3, true).await?,
                 "fetch" => fetch::run(&history::of(kept, options.messages).await?, &empty).await?,
+                "link" => link::run(&history::of(kept, options.messages).await?, &empty).await?,
                 "opening" => opening::run(&history::of(kept, options.messages).await?).await?,
                 #[cfg(not(unix))]
                 "echo" => println!("  skipped: needs the pseudo-terminals of Unix"),
