@@ -41,6 +41,9 @@ pub(crate) struct Identity {
     /// The same on all devices that were linked from each other, so that they know each other at first sight.
     pub(crate) group: Option<DeviceId>,
     pub(crate) name: String,
+    /// The id that it has left to a clone, when it accepted that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) was: Option<DeviceId>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

@@ -40,7 +40,7 @@ fn chat_shows_a_code_holds_it_back_and_asks() {
     let chat = sit(desk.clone(), SIZE);
     enter(&chat, "/link");
     let screen = chat.wait_text("Any key returns").to_string();
-    let code = screen.split_whitespace().find(|word| word.starts_with("link-")).unwrap().to_owned();
+    let code = screen[screen.find("link-").expect(&screen)..][..49].to_owned();
     chat.key(Key::Enter);
     wait_room(&chat, "general");
     enter(&chat, &code);

@@ -1,6 +1,6 @@
 //! After a device is lost.
 
-use distchat_tests::{PATIENCE, is, is_message, skip};
+use distchat_tests::{Chat, Machine, PATIENCE, is, is_message, skip};
 
 use super::{assert_fails, command, sharing::scene, wait_open};
 use crate::{
@@ -55,4 +55,22 @@ fn contacts_leave_the_old_key_and_see_a_rival_claim() {
     assert_eq!(room_of(&desk, "in the new room"), "p/team");
     assert_eq!(desk.say_and_wait("still me").nick, "ann");
     assert!(!thief.events().iter().any(|event| is(event, "message") && event["text"] == "in the new room"));
+}
+
+#[test]
+fn repeating_an_interrupted_retirement_keeps_the_new_key_and_moves_the_rooms_on() {
+    let machine = Machine::loopback();
+    let ann = machine.chat("ann").options(["--linger", "0"]);
+    run(&ann, &["private", "team"]);
+    run(&ann, &["send", "p/team", "hello"]);
+    let mut first = Chat::start(command(&ann, &["retire"]));
+    first.send("y");
+    let new = wait_event(&first, "key_retired")["new"].clone();
+    wait_event(&first, "remaining");
+    first.kill();
+
+    let again = run(&ann, &["retire", "--yes"]);
+    assert!(again.iter().any(|event| event["event"] == "moved"), "{again:?}");
+    assert_eq!(author(&ann), new);
+    assert_eq!(run(&ann, &["retire", "--yes"])[0]["old"], new);
 }

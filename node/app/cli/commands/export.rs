@@ -89,7 +89,9 @@ impl Export {
         let (path, is_private) = (self.output.clone(), self.target.is_alias());
         let full_name = context.client.full_name(&self.target).await?;
         if is_private {
-            context.notice(format!("an export is not encrypted, and has the secret of {}", self.target)).await?;
+            let more =
+                if self.target.is_notes() { ", and with several devices those of all your private rooms" } else { "" };
+            context.notice(format!("an export is not encrypted, and has the secret of {}{more}", self.target)).await?;
         }
         let part = self.blocking(move || path.map(|path| PartFile::create(path, is_private)).transpose()).await?;
         let to: Box<dyn Write + Send> = match &part {

@@ -165,13 +165,14 @@ fn errors_are_shown() {
     let mut view = view();
     for (event, expect) in [
         (Event::Lagged { missed: 7 }, "7 events"),
-        (Event::Forked { room: room_name("general"), author: author(7) }, "more than one device"),
         (Event::ClockOff { offset_ms: -3_600_000 }, "60 minutes"),
         (Event::Warning { code: "mdns".into(), message: "mDNS is off".to_owned() }, "mDNS is off"),
     ] {
         let lines = shown(&mut view, Report::Event(event));
         assert!(lines[0].starts_with("| * error: ") && lines[0].contains(expect), "{lines:?}");
     }
+    let forked = shown(&mut view, Report::Event(Event::Forked { room: room_name("general"), author: author(7) }));
+    assert!(forked[0].contains("more than one device") && !forked[0].contains("error"), "{forked:?}");
     for (state, expect) in [
         (RoomState::Failed, "/restart general"),
         (RoomState::Restarted, "restarted"),

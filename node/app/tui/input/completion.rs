@@ -95,7 +95,7 @@ mod tests {
         check("", &[]);
         check("hello ", &[]);
         check("/jo", &["/join "]);
-        check("/re", &["/reply ", "/react ", "/remove ", "/rebind ", "/restart "]);
+        check("/re", &["/reply ", "/react ", "/remove ", "/rebind ", "/retire ", "/restart "]);
         check("/join ", &["/join general ", "/join rust "]);
         check("/join r", &["/join rust "]);
         check("/mute an", &["/mute Ana ", "/mute andrea "]);

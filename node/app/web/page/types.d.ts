@@ -4,12 +4,14 @@
 export interface Operations {
   "about": { takes: { room: string }; returns: About };
   "alerts": { takes: { room?: string | null }; returns: Alert[] };
+  "answer-link": { takes: { allow: boolean }; returns: null };
   "begin-hosting": { takes: { room: string }; returns: null };
   "cancel-fetch": { takes: { room: string; key: string }; returns: null };
   "commands": { takes: { room?: string | null }; returns: CommandHelp[] };
   "crash": { takes: { room: string }; returns: null };
   "delete-guest-line": { takes: { room: string; key: string }; returns: null };
   "delete-guest-lines": { takes: { author: string }; returns: null };
+  "device-list": { takes: {}; returns: Devices };
   "emoji": { takes: { room?: string | null }; returns: EmojiGroup[] };
   "end-hosting": { takes: {}; returns: null };
   "fetch": { takes: { room: string; key: string }; returns: null };
@@ -19,6 +21,7 @@ export interface Operations {
   "is-own-guest": { takes: { author: string }; returns: boolean };
   "keep-held": { takes: { room: string }; returns: null };
   "lines": { takes: { room: string; before?: string | null; after?: string | null }; returns: Lines };
+  "link-code": { takes: {}; returns: LinkCode };
   "nearby": { takes: { room?: string | null }; returns: NearbyRoom[] };
   "network": { takes: { room: string }; returns: Network };
   "offered-name": { takes: {}; returns: string | null };
@@ -43,6 +46,8 @@ export type Block = { kind: BlockKind; quoted: boolean; label: string; depth: nu
 export type BlockKind = "text" | "code" | "bullet" | "number";
 export type CommandHelp = { usage: string; help: string };
 export type Delivery = "unknown" | "carried" | { stored: { on: number; of: number } };
+export type DeviceRow = { text: string; clone: [string, string] | null };
+export type Devices = { rows: DeviceRow[]; is_open: boolean; asking: string | null };
 export type EmojiGroup = { title: string; emoji: [string, string, string[]][] };
 export type Excerpt = { key: string; author: string; nick: string; ambiguous: boolean; time: number; text: string };
 export type File = { name: string; size: number; type: string; caption: string; status: FileState };
@@ -54,8 +59,9 @@ export type Hit = { room: string; line: Excerpt };
 export type HostingChoice = { room: string; guests: number };
 export type HostingStatus = { room: string | null; at_start: string | null; choices: HostingChoice[]; is_encrypted: boolean; notices: string[] };
 export type Input = { line: string } | { post: Post };
-export type Line = Excerpt & { markup?: Block[] | null; action: boolean; deleted: boolean; edited: boolean; pinned: boolean; muted: boolean; delay: number | null; reply: Quote | null; file: File | null; reactions: Reactions[]; delivery: Delivery | null; settled: boolean };
+export type Line = Excerpt & { markup?: Block[] | null; action: boolean; deleted: boolean; edited: boolean; pinned: boolean; retired: boolean; muted: boolean; delay: number | null; reply: Quote | null; file: File | null; reactions: Reactions[]; delivery: Delivery | null; settled: boolean };
 export type Lines = { lines: Line[]; more: boolean };
+export type LinkCode = { code: string; how: string };
 export type ListedGuest = { author: string; name: string; online: boolean };
 export type Member = { author: string; nick: string; ambiguous: boolean; online: boolean; guest: boolean };
 export type NearbyRoom = { name: string; peers: number };

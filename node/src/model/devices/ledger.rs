@@ -76,7 +76,11 @@ impl Agreed {
 
     fn news(&self, values: &Values, ledger: &Ledger) -> Vec<Decision> {
         let present = by_field(values);
-        let gone = self.0.keys().filter(|field| !present.contains_key(field)).map(|field| (field, None));
+        // Forgetting a room does not take back that it was replaced.
+        let is_forgotten =
+            |field: &Field| matches!(field, Field::Replaced(room) if !present.contains_key(&Field::Room(*room)));
+        let gone = self.0.keys().filter(|field| !present.contains_key(field) && !is_forgotten(field));
+        let gone = gone.map(|field| (field, None));
         let decide = |(field, value): (&Field, Option<&Value>)| {
             let (base, held) = (self.0.get(field), ledger.get(field));
             let (is_new, replaces) = if field.only_grows() {

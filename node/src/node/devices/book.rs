@@ -39,7 +39,9 @@ pub(super) struct Content {
     author: Option<AuthorId>,
     id: Option<DeviceId>,
     group: Option<DeviceId>,
-    pub(super) is_linked: bool,
+    /// The id that this profile has left to a clone, when it accepted that.
+    was: Option<DeviceId>,
+    is_linked: bool,
     /// The name that the user had on the first device, without having chosen one.
     nick: Option<String>,
     others: BTreeMap<DeviceId, Other>,
@@ -81,7 +83,8 @@ impl Content {
     }
 
     pub(super) fn identity(&mut self) -> Identity {
-        Identity { id: *self.id.get_or_insert_with(random_id), group: self.group, name: self.name.clone() }
+        let id = *self.id.get_or_insert_with(random_id);
+        Identity { id, group: self.group, name: self.name.clone(), was: self.was }
     }
 
     /// Returns the identity with which this profile links another one.
@@ -91,11 +94,17 @@ impl Content {
     }
 
     /// Notes that a peer with the user's key is here. Returns whether it is a device.
-    pub(super) fn meet(&mut self, Identity { id, group, name }: &Identity) -> bool {
-        let is_related = group.is_some() && *group == self.group && self.others.len() < MAX_DEVICES;
+    pub(super) fn meet(&mut self, Identity { id, group, name, was }: &Identity) -> bool {
+        // A copy of this profile has its group, but must be accepted here, too.
+        let is_related = match was {
+            Some(_) if *was == self.id => false,
+            Some(_) if *was == self.was => true,
+            _ => group.is_some() && *group == self.group,
+        };
+        let is_related = is_related && self.others.len() < MAX_DEVICES;
         let is_device = self.id != Some(*id) && (self.others.contains_key(id) || is_related);
         let other = Other { name: short_name(name), seen_ms: Some(now_ms()) };
-        self.clones.retain(|clone, other| clone != id && is_recent(other));
+        self.clones.retain(|clone, known| clone != id && Some(clone) != was.as_ref() && is_recent(known));
         if is_device {
             self.others.insert(*id, other);
         } else {
@@ -114,8 +123,7 @@ impl Content {
     pub(super) fn accept(&mut self, id: DeviceId) -> Option<()> {
         let clone = self.clones.remove(&id)?;
         if self.id == Some(id) {
-            // With the same group, the other machine would take this one for a device without asking its user.
-            (self.id, self.group) = (Some(random_id()), Some(random_id()));
+            self.was = self.id.replace(random_id());
         }
         self.others.insert(id, clone);
         Some(())

@@ -66,9 +66,9 @@ impl Node {
         Ok(())
     }
 
-    /// Whether this profile got its key by linking.
-    pub(super) fn is_linked(&self) -> bool {
-        self.0.devices.book.read().is_linked
+    /// Whether the user has another device, connected or not.
+    pub(super) fn has_devices(&self) -> bool {
+        self.0.devices.book.read().has_others()
     }
 
     pub(super) async fn start_devices(&self) {

@@ -77,9 +77,13 @@ impl Node {
     /// Posts what the user has decided here, and applies what has come from their other devices. The node does this by itself
     /// within a moment. A failure is only logged: the next round tries again.
     pub async fn agree_now(&self) {
-        if self.0.shared.own_peers.are_several()
-            && let Err(error) = Box::pin(self.0.devices.rounds.lock().await.round(self)).await
-        {
+        if !self.0.shared.own_peers.are_several() {
+            return;
+        }
+        // A round holds locks, and must not stop half way with its caller.
+        let node = self.clone();
+        let round = tokio::spawn(async move { Box::pin(node.0.devices.rounds.lock().await.round(&node)).await });
+        if let Err(error) = round.await.unwrap_or(Err(RoomError::Closed.into())) {
             tracing::warn!(%error, "decisions wait for the next round");
         }
     }

@@ -22,7 +22,7 @@ fn author(seed: u8) -> AuthorId {
 }
 
 fn grant(id: u8) -> Grant {
-    let from = Identity { id: DeviceId([0; 16]), group: Some(DeviceId([9; 16])), name: "desk".into() };
+    let from = Identity { id: DeviceId([0; 16]), group: Some(DeviceId([9; 16])), name: "desk".into(), was: None };
     Grant { seed: [1; 32].into(), id: DeviceId([id; 16]), from, nick: None, rooms: vec!["general".parse().unwrap()] }
 }
 
@@ -149,6 +149,33 @@ async fn block_yields_only_to_an_unblock_that_has_seen_it() {
     carry(&two, &one).await;
     assert_eq!(one.contacts()[0].standing, Standing::Accepted);
     tokio::join!(one.shutdown(), two.shutdown());
+}
+
+#[tokio::test]
+async fn removal_reaches_another_device_although_the_old_room_is_forgotten() {
+    let directory = TempDir::new().unwrap();
+    let [one, two] = [device(&directory, 1).await, device(&directory, 2).await];
+    one.create_private(&"team".parse().unwrap()).await.unwrap();
+    let [team, old] = ["p/team", "p/team-old"].map(|alias| RoomName::parse_local(alias).unwrap());
+    carry(&one, &two).await;
+    one.replace_private(&team, &[]).await.unwrap();
+    one.agree_now().await;
+    one.forget_room(&old).await.unwrap();
+    carry(&one, &two).await;
+    assert_eq!(two.0.private.directory.full_name(&team), one.0.private.directory.full_name(&team));
+    tokio::join!(one.shutdown(), two.shutdown());
+}
+
+#[test]
+fn copies_with_one_id_accept_each_other_while_apart() {
+    let mut one = super::book::Content::default();
+    let id = one.identity().id;
+    let mut two = one.clone();
+    assert!(!one.meet(&two.identity()) && !two.meet(&one.identity()));
+    one.accept(id).unwrap();
+    assert!(!two.clone().meet(&one.identity()), "one side has not accepted yet");
+    two.accept(id).unwrap();
+    assert!(one.meet(&two.identity()) && two.meet(&one.identity()));
 }
 
 #[tokio::test]

@@ -77,7 +77,7 @@ impl Rules {
                 }
             }
         };
-        let is_first = !node.is_linked() && (book.room(&topic).stage != Stage::Settled || self.awaits_lan(&topic));
+        let is_first = !node.has_devices() && (book.room(&topic).stage != Stage::Settled || self.awaits_lan(&topic));
         book.edit_room(topic, |entry| {
             entry.stage = entry.stage.max(Stage::Shared);
             for network in networks.iter().flatten() {
@@ -104,7 +104,7 @@ impl Rules {
             return Ok(Verdict::Admit);
         }
         let is_alone = node.is_alone_in(slot).await?;
-        if matches!(place, Place::On(_)) && (is_alone || (self.awaits_lan(&topic) && !node.is_linked())) {
+        if matches!(place, Place::On(_)) && (is_alone || (self.awaits_lan(&topic) && !node.has_devices())) {
             return Ok(Verdict::Admit);
         }
         let Some(author) = candidate.author else { return Ok(Verdict::Wait) };
@@ -125,10 +125,10 @@ impl Rules {
 
 impl Node {
     /// Whether a room was never shared with another host. That may have happened while the guard was off, or through
-    /// another profile on this host, so its messages count, too. A linked device cannot know what the others have shared.
+    /// another profile on this host, so its messages count, too. One of several devices cannot know what the others have shared.
     pub(super) async fn is_alone_in(&self, slot: &Slot) -> Result<bool, RoomError> {
         let (entry, own) = (self.0.homes.book.room(&slot.id.topic()), self.author());
-        if entry.stage != Stage::Alone || self.is_linked() {
+        if entry.stage != Stage::Alone || self.has_devices() {
             return Ok(false);
         }
         let is_from_elsewhere =

@@ -211,8 +211,13 @@ impl Node {
         let (before, warnings) = private.directory.change(follow).await?;
         warnings.into_iter().for_each(|warning| self.warn("alias-differs", warning));
         let after = private.directory.read();
+        // The directory has changed, so no later round would come back to the rooms behind one that fails.
+        let report = |alias: &RoomName, followed: Result<(), RoomError>| match followed {
+            Ok(()) | Err(RoomError::Closed) => {}
+            Err(error) => self.warn("decision-failed", format!("{alias} does not follow your other device: {error}")),
+        };
         for (alias, old) in before.iter().filter(|(alias, old)| after.rooms.get(alias) != Some(old)) {
-            self.follow_in_room(alias, old, &after).await?;
+            report(alias, self.follow_in_room(alias, old, &after).await);
         }
         for (alias, entry) in after.rooms.iter().filter(|(alias, entry)| before.get(alias) != Some(entry)) {
             let old = before.get(alias).filter(|old| old.full_name == entry.full_name);
@@ -225,7 +230,7 @@ impl Node {
             }
             let is_wanted = |entry: &Entry| entry.is_joined() && entry.standing() != Some(Standing::Blocked);
             if is_wanted(entry) && !old.is_some_and(is_wanted) {
-                self.clone().open(alias.clone()).await?;
+                report(alias, self.clone().open(alias.clone()).await.map(drop));
             }
             self.0.shared.mail.notify_one();
         }

@@ -2,6 +2,7 @@
 
 mod link;
 mod retire;
+mod retiring;
 
 use clap::Args;
 

@@ -1,17 +1,17 @@
 //! `distchat retire`: gives up the profile's key for a new one.
 //!
-//! The new key is made in the profile `NAME.next`, while both nodes are offline. Only then do the folders change their names,
-//! so a command that was interrupted can be repeated.
+//! The new key is made in the profile `NAME.next`, while both nodes are offline. Only then do the folders change their names.
+//! From there on, a file in the new profile says what is left to do, so a command that was interrupted can be repeated.
 
-use std::fs;
 use std::path::PathBuf;
 
 use clap::Args;
 use distchat_node::{AuthorId, Builder, Config, DeviceError, Node, RoomName, Timestamp};
 use futures::future::join_all;
+use tokio::task::block_in_place;
 
+use super::retiring::Retiring;
 use crate::cli::commands::context::Context;
-use crate::cli::commands::export::sync_name;
 use crate::client::catch_up;
 use crate::client::devices::{RETIRING, report::DeviceReport};
 use crate::client::moment::Moment;
@@ -46,11 +46,56 @@ impl Retire {
     /// The context's node is offline, unless it is another program's.
     pub(in crate::cli::commands) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
         let config = crate::cli::config(&context.args);
-        directory(&config)?;
+        let here = directory(&config)?;
         if let Some(process) = context.client.attached_to() {
             let message = format!("profile `{}` is in use by process {process}: stop that first", config.profile);
             return Err(Failure { message, code: IN_USE });
         }
+        let next = named(&config, format!("{}.next", config.profile));
+        let there = directory(&next)?;
+        let (made, swapped) = block_in_place(|| (Retiring::read(&there), Retiring::read(&here)));
+        let (made, swapped) = (made?, swapped?);
+        let (needs_swap, is_resumed) = (made.is_some() || swapped.is_none(), made.is_some() || swapped.is_some());
+        let mut retiring = match made.or(swapped) {
+            Some(retiring) => retiring,
+            None => {
+                let old = self.ask(context).await?;
+                context.client.shutdown().await;
+                let (new, rooms) = Box::pin(self.make_successor(context, &config, &next)).await?;
+                block_in_place(|| Retiring::begin(old, new, rooms, &here, &there))?
+            }
+        };
+        context.client.shutdown().await;
+        if needs_swap {
+            block_in_place(|| Retiring::swap(&here, &there))?;
+        }
+        let (old, new, profile) = (retiring.old, retiring.new, retiring.old_profile.clone());
+        context.mention(&Report::Device(DeviceReport::Retired { old, new, profile: profile.clone() })).await?;
+
+        if here.with_file_name(&profile).exists() {
+            context.client = start(context, profile).await?;
+            spread(context).await?;
+            context.client.shutdown().await;
+        }
+        context.client = start(context, config.profile.clone()).await?;
+        spread(context).await?;
+        while let Some(room) = retiring.next_room() {
+            self.move_on(context, room, old).await?;
+            block_in_place(|| retiring.room_is_done(&here))?;
+        }
+        block_in_place(|| Retiring::end(&here))?;
+        if is_resumed {
+            let (old, new) = (old.short(), new.short());
+            let done =
+                format!("this has finished the interrupted retirement of {old}; to give up {new}, too, run it again");
+            context.notice(done).await?;
+        }
+        context.linger().await;
+        Ok(())
+    }
+
+    /// Explains, and returns the key once the user has agreed to retire it.
+    async fn ask(&self, context: &mut Context) -> Result<AuthorId, Failure> {
         for line in RETIRING.lines() {
             context.notice(line.to_owned()).await?;
         }
@@ -58,22 +103,7 @@ impl Retire {
         if !self.yes {
             context.confirm(&format!("retire the key {}?", old.short()), "your key stays as it is").await?;
         }
-        context.client.shutdown().await;
-        let next = named(&config, format!("{}.next", config.profile));
-        let (new, rooms) = Box::pin(self.make_successor(context, &config, &next)).await?;
-        let profile = tokio::task::block_in_place(|| swap(&config, &next))?;
-        context.mention(&Report::Device(DeviceReport::Retired { old, new, profile: profile.clone() })).await?;
-
-        context.client = start(context, profile).await?;
-        spread(context).await?;
-        context.client.shutdown().await;
-        context.client = start(context, config.profile.clone()).await?;
-        spread(context).await?;
-        for room in rooms {
-            self.move_on(context, room, old).await?;
-        }
-        context.linger().await;
-        Ok(())
+        Ok(old)
     }
 
     async fn make_successor(
@@ -102,7 +132,11 @@ impl Retire {
     }
 
     async fn move_on(&self, context: &mut Context, room: RoomName, old: AuthorId) -> Result<(), Failure> {
-        let members = private::remaining(&context.client, &room, &[]).await?;
+        // The user may have forgotten it since an interruption.
+        let members = match private::remaining(&context.client, &room, &[]).await {
+            Ok(members) => members,
+            Err(problem) => return context.notice(format!("the old key still reads {room}: {problem}")).await,
+        };
         if !self.yes {
             context
                 .mention(&Report::Private(Private::Remaining { room: room.clone(), members: members.clone() }))
@@ -125,18 +159,6 @@ impl Retire {
             Err(problem) => context.notice(format!("the old key still reads {room}: {problem}")).await,
         }
     }
-}
-
-/// Gives the new profile the old one's name. Returns the name that the old one has now. Blocks.
-fn swap(config: &Config, next: &Config) -> Result<String, Failure> {
-    let (from, to) = (directory(next)?, directory(config)?);
-    let names = (1..u32::MAX)
-        .map(|n| format!("{}-retired{}", config.profile, if n > 1 { format!("-{n}") } else { String::new() }));
-    let name = names.into_iter().find(|name| !to.with_file_name(name).exists()).unwrap_or_default();
-    let renamed =
-        fs::rename(&to, to.with_file_name(&name)).and_then(|()| fs::rename(&from, &to)).and_then(|()| sync_name(&to));
-    let failed = |error| format!("the new key is in {}, which cannot become {}: {error}", from.display(), to.display());
-    renamed.map(|()| name).map_err(|error| Failure::unexpected(failed(error)))
 }
 
 async fn start(context: &Context, profile: String) -> Result<Client, Failure> {

@@ -1,0 +1,93 @@
+//! A retirement that is under way, in the new profile's `retiring.json`. All of this blocks.
+
+use std::fs::{self, File};
+use std::io::{self, ErrorKind, Write};
+use std::path::{Path, PathBuf};
+
+use distchat_node::{AuthorId, RoomName};
+use serde::{Deserialize, Serialize};
+
+use crate::cli::commands::export::sync_name;
+use crate::process::exit::Failure;
+
+const FILE: &str = "retiring.json";
+/// Without it, members on other networks would not be told.
+const ADDRESSES: &str = "addresses.cbor";
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Retiring {
+    pub(super) old: AuthorId,
+    pub(super) new: AuthorId,
+    pub(super) old_profile: String,
+    /// The aliases of the private rooms that have yet to move on.
+    rooms: Vec<String>,
+}
+
+fn failed(path: &Path) -> impl FnOnce(io::Error) -> Failure {
+    move |error| Failure::unexpected(format!("the retirement is not finished: {}: {error}", path.display()))
+}
+
+/// Returns where a profile goes when its key is retired.
+fn retired(profile: &Path) -> PathBuf {
+    let name = profile.file_name().unwrap_or_default().to_string_lossy();
+    let names = std::iter::once(format!("{name}-retired")).chain((2..u32::MAX).map(|n| format!("{name}-retired-{n}")));
+    names.map(|name| profile.with_file_name(name)).find(|path| !path.exists()).unwrap_or_default()
+}
+
+impl Retiring {
+    pub(super) fn read(profile: &Path) -> Result<Option<Self>, Failure> {
+        let path = profile.join(FILE);
+        match fs::read(&path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+            read => read.and_then(|bytes| Ok(serde_json::from_slice(&bytes)?)).map_err(failed(&path)),
+        }
+    }
+
+    /// Notes that the profile `next` is ready to replace `profile`.
+    pub(super) fn begin(
+        old: AuthorId,
+        new: AuthorId,
+        rooms: Vec<RoomName>,
+        profile: &Path,
+        next: &Path,
+    ) -> Result<Self, Failure> {
+        if profile.join(ADDRESSES).exists() {
+            fs::copy(profile.join(ADDRESSES), next.join(ADDRESSES)).map_err(failed(next))?;
+        }
+        let old_profile = retired(profile).file_name().unwrap_or_default().to_string_lossy().into_owned();
+        let retiring = Self { old, new, old_profile, rooms: rooms.iter().rev().map(RoomName::to_string).collect() };
+        retiring.write(next).map(|()| retiring)
+    }
+
+    /// Moves `profile` aside, and gives `next` its name.
+    pub(super) fn swap(profile: &Path, next: &Path) -> Result<(), Failure> {
+        fs::rename(profile, retired(profile)).map_err(failed(profile))?;
+        fs::rename(next, profile).and_then(|()| sync_name(profile)).map_err(failed(next))
+    }
+
+    pub(super) fn next_room(&self) -> Option<RoomName> {
+        RoomName::parse_local(self.rooms.last()?).ok()
+    }
+
+    pub(super) fn room_is_done(&mut self, profile: &Path) -> Result<(), Failure> {
+        self.rooms.pop();
+        self.write(profile)
+    }
+
+    pub(super) fn end(profile: &Path) -> Result<(), Failure> {
+        let path = profile.join(FILE);
+        fs::remove_file(&path).and_then(|()| sync_name(&path)).map_err(failed(&path))
+    }
+
+    fn write(&self, profile: &Path) -> Result<(), Failure> {
+        let (path, part) = (profile.join(FILE), profile.join(FILE).with_extension("part"));
+        let mut options = File::options();
+        #[cfg(unix)]
+        std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+        let written = options.write(true).create(true).truncate(true).open(&part).and_then(|mut file| {
+            file.write_all(&serde_json::to_vec(self)?)?;
+            file.sync_all()
+        });
+        written.and_then(|()| fs::rename(&part, &path)).and_then(|()| sync_name(&path)).map_err(failed(&path))
+    }
+}
