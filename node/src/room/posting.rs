@@ -116,9 +116,9 @@ impl Room {
     pub(crate) fn check_writable(&self) -> Result<(), RoomError> {
         let retired = &self.shared.retirements;
         let refusal = match self.slot.access.partner() {
-            _ if retired.has(&self.shared.signer.author()) => {
-                Some("your key is retired; write from the profile with the new key, or `distchat retire` makes one")
-            }
+            _ if retired.has(&self.shared.signer.author()) => Some(
+                "your key is retired; write from the profile with the new key, or link a new profile (--name) to that",
+            ),
             Some(partner) if retired.has(&partner) => {
                 Some("this person has retired the key; `contacts` shows the new one, and `rebind` moves the name to it")
             }

@@ -2,7 +2,7 @@
 
 use distchat_tests::{Chat, Machine, PATIENCE, is, is_message, skip};
 
-use super::{assert_fails, command, sharing::scene, wait_open};
+use super::{assert_fails, command, copy_profile, sharing::scene, wait_open};
 use crate::{
     common::ask_until,
     private::{author, greet, room_of, run, team, texts, wait_event},
@@ -61,16 +61,45 @@ fn contacts_leave_the_old_key_and_see_a_rival_claim() {
 fn repeating_an_interrupted_retirement_keeps_the_new_key_and_moves_the_rooms_on() {
     let machine = Machine::loopback();
     let ann = machine.chat("ann").options(["--linger", "0"]);
+    let [invited, blocked] = ["bob", "eve"].map(|name| author(&machine.chat(name)));
     run(&ann, &["private", "team"]);
     run(&ann, &["send", "p/team", "hello"]);
+    run(&ann, &["invite", "p/team", &invited, &blocked]);
+    run(&ann, &["block", &blocked]);
     let mut first = Chat::start(command(&ann, &["retire"]));
     first.send("y");
     let new = wait_event(&first, "key_retired")["new"].clone();
     wait_event(&first, "remaining");
-    first.kill();
+    first.kill9();
 
+    let warned =
+        |text| command(&ann, &["send", "p/team", text]).run(b"").stderr.concat().contains("still reads p/team");
+    assert!(warned("too early"));
     let again = run(&ann, &["retire", "--yes"]);
-    assert!(again.iter().any(|event| event["event"] == "moved"), "{again:?}");
+    let moved = again.iter().find(|event| event["event"] == "moved").unwrap()["members"].to_string();
+    assert!(moved.contains(&invited) && !moved.contains(&blocked), "{again:?}");
+    assert!(!warned("safe"));
     assert_eq!(author(&ann), new);
     assert_eq!(run(&ann, &["retire", "--yes"])[0]["old"], new);
+}
+
+#[test]
+fn key_that_a_thief_offers_is_not_invited() {
+    let machine = Machine::loopback();
+    let [ann, thief] = ["ann", "thief"].map(|name| machine.chat(name).options(["--linger", "0"]));
+    let bob = author(&machine.chat("bob"));
+    run(&ann, &["private", "team"]);
+    run(&ann, &["send", "p/team", "hello"]);
+    run(&ann, &["invite", "p/team", &bob]);
+    copy_profile(&ann, &thief);
+    assert_eq!(command(&thief, &["retire"]).run(b"y\nn\n").code, Some(0));
+    run(&thief, &["send", "p/team", "it is me"]);
+    let bundle = thief.profile_dir().with_extension("bundle");
+    run(&thief, &["export", "p/team", "-o", bundle.to_str().unwrap()]);
+    run(&ann, &["import", bundle.to_str().unwrap()]);
+
+    let retired = command(&ann, &["retire", "--yes"]).run(b"");
+    assert!(retired.code == Some(0) && retired.stderr.concat().contains("retired already"), "{retired:?}");
+    let moved = retired.stdout.iter().find(|line| line.contains("\"moved\"")).unwrap();
+    assert!(moved.contains(&bob) && !moved.contains(&author(&thief)), "{moved}");
 }

@@ -20,7 +20,7 @@ use super::rpc::{Client, Problem};
 /// For how long a chat that starts reminds its user of an invitation.
 const REMINDED_MS: u64 = 30 * 24 * 60 * 60 * 1000;
 /// How many members of a room are looked at. This is more than can move on together.
-const MEMBERS: usize = 10_000;
+pub(crate) const MEMBERS: usize = 10_000;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Action {
@@ -199,15 +199,25 @@ pub(crate) async fn catch_up(node: &Client, room: &RoomName, alone: Duration) ->
     Ok(failure.map(|why| format!("{why}: whoever has joined lately may be missing here, and then needs an `invite`")))
 }
 
-/// Returns the other members of a room and those who are invited to it, without retired keys and those with these
-/// names or keys.
+/// Returns the other members of a room and those who are invited to it, without those with these names or keys.
 pub(crate) async fn remaining(node: &Client, room: &RoomName, removed: &[String]) -> Result<Vec<Member>, Problem> {
-    let mut members = node.open_room(room).await?.members(MEMBERS).await?;
-    members.retain(|member| !member.own);
     let invited = match node.invited(room.clone()).await {
         Err(problem) if problem.code == "node-too-old" => Vec::new(),
         invited => invited?,
     };
+    members_and(node, room, invited, removed).await
+}
+
+/// Like [`remaining`], with these invited persons. Retired keys are left out, and so are the keys that they offer until the
+/// user has accepted them: one may be a thief's.
+pub(crate) async fn members_and(
+    node: &Client,
+    room: &RoomName,
+    invited: Vec<Person>,
+    removed: &[String],
+) -> Result<Vec<Member>, Problem> {
+    let mut members = node.open_room(room).await?.members(MEMBERS).await?;
+    members.retain(|member| !member.own);
     for Person { author, nick, .. } in invited {
         if members.iter().all(|member| member.author != author) {
             let (nick, [nick_shared, online, own, forked]) = (nick.unwrap_or_else(|| author.short()), [false; 4]);
@@ -229,7 +239,13 @@ pub(crate) async fn remaining(node: &Client, room: &RoomName, removed: &[String]
             _ => return Err(PrivateError::Ambiguous { who: who.clone(), authors }.into()),
         }
     }
-    gone.extend(node.retirements().await.unwrap_or_default().iter().map(|retirement| retirement.author));
+    let retirements = node.retirements().await.unwrap_or_default();
+    let contacts = if retirements.is_empty() { Vec::new() } else { node.contacts().await? };
+    let is_accepted = |key: &AuthorId| contacts.iter().any(|it| it.author == *key && it.standing == Standing::Accepted);
+    for retirement in retirements {
+        gone.push(retirement.author);
+        gone.extend(retirement.offered.into_iter().filter(|key| !is_accepted(key)));
+    }
     members.retain(|member| !gone.contains(&member.author));
     Ok(members)
 }

@@ -153,6 +153,7 @@ impl Private {
                 let key = if let [key] = offered[..] { key.short() } else { "KEY".to_owned() };
                 format!("{}{}", retired(contact, offered), rebind_hint(run, nick(contact), &key))
             }
+            Self::Remaining { members, .. } if members.is_empty() => return None,
             Self::Remaining { .. } => "check that the removed person has no second key in this list".to_owned(),
             Self::Moved { room, members } if members.is_empty() => format!("you are alone in the new {room}"),
             Self::Moved { room, members } => {

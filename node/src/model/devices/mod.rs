@@ -119,7 +119,9 @@ pub enum DeviceError {
     #[error("no copy of this profile has that id: `distchat devices` lists them")]
     NoSuchClone,
     /// The user's key is retired.
-    #[error("this profile's key is retired: link from the profile with the new key, or run `distchat retire` for one")]
+    #[error(
+        "this profile's key is retired: show the code on the device with the new key, and link a new profile (--name) here"
+    )]
     Retired,
     /// The node keeps nothing on disk.
     #[error("with --memory, no profile is on disk")]

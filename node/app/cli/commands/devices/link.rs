@@ -107,11 +107,19 @@ impl Link {
 
     async fn catch_up(&self, context: &mut Context, linked: &Linked) -> Result<(), Failure> {
         let (node, linger) = (context.client.clone(), context.args.linger);
+        // Another process's node reports its state only to programs that want its events.
+        let _notices = node.notices().await;
         for address in context.args.connect.clone() {
             node.connect(address, true).await?;
         }
         let report = DeviceReport::Linked { name: linked.from.clone(), author: linked.author };
         context.mention(&Report::Device(report)).await?;
+        // The envelopes in public rooms must find their contacts, or those would be requests, named by their keys.
+        let (own, until) = (node.contact("me".to_owned()).await?.room, Instant::now() + self.timeout);
+        while node.room_info(&own).is_none_or(|info| info.sync != SyncState::InSync) && Instant::now() < until {
+            sleep(POLL).await;
+        }
+        node.agree_now().await?;
         for room in &linked.rooms {
             node.visit_room(room).await?;
         }
@@ -119,8 +127,7 @@ impl Link {
         let wait =
             async |rooms: &[RoomName]| join_all(rooms.iter().map(|room| catch_up::wait(&node, room, linger))).await;
         let private = async {
-            let own = node.contact("me".to_owned()).await?.room;
-            if let Err(why) = catch_up::wait(&node, &own, self.timeout).await {
+            if let Err(why) = catch_up::wait(&node, &own, until.saturating_duration_since(Instant::now())).await {
                 return Err(Failure::unconfirmed(format!("{why}: the rest follows when both devices run")));
             }
             node.agree_now().await?;

@@ -6,18 +6,18 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use distchat_node::{AuthorId, Builder, Config, DeviceError, Node, RoomName, Timestamp};
+use distchat_node::{AuthorId, Builder, Config, DeviceError, Node, Person, RoomName, Standing, Timestamp};
 use futures::future::join_all;
 use tokio::task::block_in_place;
 
-use super::retiring::Retiring;
+use super::retiring::{Pending, Retiring};
 use crate::cli::commands::context::Context;
 use crate::client::catch_up;
 use crate::client::devices::{RETIRING, report::DeviceReport};
 use crate::client::moment::Moment;
 use crate::client::private::{self, report::Private};
 use crate::client::report::Report;
-use crate::client::rpc::{Client, FrontEnd};
+use crate::client::rpc::{Client, FrontEnd, Problem};
 use crate::process::exit::{Failure, IN_USE};
 
 /// Give up your key after a device is lost, and move on to a new one.
@@ -79,8 +79,12 @@ impl Retire {
         }
         context.client = start(context, config.profile.clone()).await?;
         spread(context).await?;
-        while let Some(room) = retiring.next_room() {
-            self.move_on(context, room, old).await?;
+        let mut failed = Vec::new();
+        while let Some((room, invited)) = retiring.next_room() {
+            // The other rooms must move on all the same.
+            if let Err(problem) = self.move_on(context, &room, invited, old).await? {
+                failed.push(format!("{} ({problem})", still_read(&room, old)));
+            }
             block_in_place(|| retiring.room_is_done(&here))?;
         }
         block_in_place(|| Retiring::end(&here))?;
@@ -91,7 +95,7 @@ impl Retire {
             context.notice(done).await?;
         }
         context.linger().await;
-        Ok(())
+        if failed.is_empty() { Ok(()) } else { Err(Failure::unexpected(failed.join("; "))) }
     }
 
     /// Explains, and returns the key once the user has agreed to retire it.
@@ -100,6 +104,12 @@ impl Retire {
             context.notice(line.to_owned()).await?;
         }
         let old = context.client.author();
+        if let Some(earlier) = context.client.retirements().await?.iter().find(|it| it.author == old) {
+            let keys = earlier.offered.iter().map(AuthorId::short).collect::<Vec<_>>().join(" and ");
+            let advice =
+                "if that is yours, do not go on: link a new profile to it. Another key would be shown as its rival";
+            context.notice(format!("this key is retired already, in favour of {keys}; {advice}")).await?;
+        }
         if !self.yes {
             context.confirm(&format!("retire the key {}?", old.short()), "your key stays as it is").await?;
         }
@@ -111,7 +121,7 @@ impl Retire {
         context: &mut Context,
         config: &Config,
         next: &Config,
-    ) -> Result<(AuthorId, Vec<RoomName>), Failure> {
+    ) -> Result<(AuthorId, Vec<Pending>), Failure> {
         let envelopes = !context.args.no_envelopes;
         let offline = async |config: &Config| -> Result<Node, DeviceError> {
             Ok(Builder::from(config.clone()).offline(true).conversations(true).envelopes(envelopes).start().await?)
@@ -119,7 +129,14 @@ impl Retire {
         let (old, new) = (offline(config).await?, offline(next).await?);
         let mut notices = old.subscribe_to_notices();
         let until = self.since.map_or(Timestamp::MAX, |since| Timestamp::from_millis(since.millis()));
-        let rooms = old.retire(&new, until).await;
+        let retire = async {
+            let mut rooms = Vec::new();
+            for room in old.retire(&new, until).await? {
+                rooms.push(Pending { alias: room.to_string(), invited: old.invited(&room).await? });
+            }
+            Ok::<_, DeviceError>(rooms)
+        };
+        let rooms = retire.await;
         tokio::join!(old.shutdown(), new.shutdown());
         while let Some(update) = notices.next().await {
             if let Some(distchat_node::Event::Warning { code, message }) = update.into_event()
@@ -131,34 +148,39 @@ impl Retire {
         Ok((new.author(), rooms?))
     }
 
-    async fn move_on(&self, context: &mut Context, room: RoomName, old: AuthorId) -> Result<(), Failure> {
-        // The user may have forgotten it since an interruption.
-        let members = match private::remaining(&context.client, &room, &[]).await {
+    /// The inner error concerns only this room.
+    async fn move_on(
+        &self,
+        context: &mut Context,
+        room: &RoomName,
+        invited: Vec<Person>,
+        old: AuthorId,
+    ) -> Result<Result<(), Problem>, Failure> {
+        let mut members = match private::members_and(&context.client, room, invited, &[]).await {
             Ok(members) => members,
-            Err(problem) => return context.notice(format!("the old key still reads {room}: {problem}")).await,
+            Err(problem) => return Ok(Err(problem)),
         };
+        // No invitation reaches them.
+        let contacts = context.client.contacts().await?;
+        members
+            .retain(|member| !contacts.iter().any(|it| it.author == member.author && it.standing == Standing::Blocked));
         if !self.yes {
-            context
-                .mention(&Report::Private(Private::Remaining { room: room.clone(), members: members.clone() }))
-                .await?;
-            if !context.agrees("move on with these?").await? {
-                let old = old.short();
-                return context
-                    .notice(format!("the old key still reads {room}: `distchat remove {room} {old}` moves on"))
-                    .await;
+            let remaining = Private::Remaining { room: room.clone(), members: members.clone() };
+            context.mention(&Report::Private(remaining)).await?;
+            if !members.is_empty() && !context.agrees("move on with these?").await? {
+                return context.notice(still_read(room, old)).await.map(Ok);
             }
         }
-        match private::replace(&context.client, room.clone(), members).await {
-            Ok(reports) => {
-                for report in reports {
-                    context.mention(&Report::Private(report)).await?;
-                }
-                Ok(())
-            }
-            // The other rooms must move on all the same.
-            Err(problem) => context.notice(format!("the old key still reads {room}: {problem}")).await,
+        let reports = private::replace(&context.client, room.clone(), members).await;
+        for report in reports.iter().flatten() {
+            context.mention(&Report::Private(report.clone())).await?;
         }
+        Ok(reports.map(drop))
     }
+}
+
+fn still_read(room: &RoomName, old: AuthorId) -> String {
+    format!("the old key still reads {room}: `distchat remove {room} {}` moves on", old.short())
 }
 
 async fn start(context: &Context, profile: String) -> Result<Client, Failure> {

@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 
-use distchat_node::{AuthorId, RoomName};
+use distchat_node::{AuthorId, Person, RoomName};
 use serde::{Deserialize, Serialize};
 
 use crate::cli::commands::export::sync_name;
@@ -19,8 +19,15 @@ pub(super) struct Retiring {
     pub(super) old: AuthorId,
     pub(super) new: AuthorId,
     pub(super) old_profile: String,
-    /// The aliases of the private rooms that have yet to move on.
-    rooms: Vec<String>,
+    rooms: Vec<Pending>,
+}
+
+/// A private room that has yet to move on.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Pending {
+    pub(super) alias: String,
+    /// Their invitations are in the old key's conversations.
+    pub(super) invited: Vec<Person>,
 }
 
 fn failed(path: &Path) -> impl FnOnce(io::Error) -> Failure {
@@ -47,7 +54,7 @@ impl Retiring {
     pub(super) fn begin(
         old: AuthorId,
         new: AuthorId,
-        rooms: Vec<RoomName>,
+        rooms: Vec<Pending>,
         profile: &Path,
         next: &Path,
     ) -> Result<Self, Failure> {
@@ -55,7 +62,7 @@ impl Retiring {
             fs::copy(profile.join(ADDRESSES), next.join(ADDRESSES)).map_err(failed(next))?;
         }
         let old_profile = retired(profile).file_name().unwrap_or_default().to_string_lossy().into_owned();
-        let retiring = Self { old, new, old_profile, rooms: rooms.iter().rev().map(RoomName::to_string).collect() };
+        let retiring = Self { old, new, old_profile, rooms: rooms.into_iter().rev().collect() };
         retiring.write(next).map(|()| retiring)
     }
 
@@ -65,8 +72,9 @@ impl Retiring {
         fs::rename(next, profile).and_then(|()| sync_name(profile)).map_err(failed(next))
     }
 
-    pub(super) fn next_room(&self) -> Option<RoomName> {
-        RoomName::parse_local(self.rooms.last()?).ok()
+    pub(super) fn next_room(&self) -> Option<(RoomName, Vec<Person>)> {
+        let Pending { alias, invited } = self.rooms.last()?;
+        Some((RoomName::parse_local(alias).ok()?, invited.clone()))
     }
 
     pub(super) fn room_is_done(&mut self, profile: &Path) -> Result<(), Failure> {

@@ -4,7 +4,7 @@ use distchat_node::RoomName;
 
 use super::Context;
 use crate::client::homes::{held_in, report::HomeReport};
-use crate::client::private::{report::Private, secret};
+use crate::client::private::{MEMBERS, report::Private, secret};
 use crate::client::question::switch;
 use crate::process::exit::Failure;
 
@@ -42,8 +42,26 @@ pub(in crate::cli::commands) async fn of_text(
     context.notice(format!("this text has an invitation, which everybody who reads {room} can use; {hint}")).await
 }
 
+/// Says that a retired key can read a private room.
+async fn of_retired(context: &mut Context, room: &RoomName) -> Result<(), Failure> {
+    let retirements = context.client.retirements().await.unwrap_or_default();
+    if retirements.is_empty() || !context.client.rooms().iter().any(|open| open.name == *room) {
+        return Ok(());
+    }
+    let members = context.client.visit_room(room).await?.members(MEMBERS).await?;
+    let Some(retired) = members.iter().find(|it| !it.own && retirements.iter().any(|key| key.author == it.author))
+    else {
+        return Ok(());
+    };
+    let key = retired.author.short();
+    context.notice(format!("the retired key {key} still reads {room}: `distchat remove {room} {key}` moves on")).await
+}
+
 /// Says who is held back from a room, or has moved on from it. A node of an older release knows of neither.
 pub(in crate::cli::commands) async fn of_alerts(context: &mut Context, room: &RoomName) -> Result<(), Failure> {
+    if room.is_private() {
+        of_retired(context, room).await?;
+    }
     let texts: Vec<_> = if room.is_alias() {
         let moves = context.client.moves().await.unwrap_or_default().into_iter().filter(|moved| moved.room == *room);
         moves.map(|moved| Private::MovedOn(moved.into()).text("distchat ")).collect()
