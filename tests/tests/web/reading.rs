@@ -155,7 +155,11 @@ fn long_text_unfolds_and_stays_so() {
     let mut ann = Browser::open(&machine, &server.url, DESKTOP);
     let (rows, prose) = ((1..=37).map(|row| format!("row {row}\n")).collect::<String>(), "some words ".repeat(100));
     ann.run(&format!("await say('{prose}'); await say({}); await page.getByText('Show more').waitFor()", js(&rows)));
-    let hidden = "await line('row 37').locator('.text').evaluate((it) => it.scrollHeight - it.clientHeight)";
+    // In one step, because a receipt replaces the element.
+    let hidden = "await page.evaluate(() => {
+        const text = [...log.querySelectorAll('.text')].find((it) => it.textContent.includes('row 37'));
+        return text.scrollHeight - text.clientHeight;
+    })";
     assert!(ann.run(&format!("return {hidden}")).as_u64().unwrap() > 100);
     assert_accessible(&mut ann);
     ann.run("await click('Show more')");
