@@ -39,7 +39,7 @@ const FRAME: Duration = Duration::from_millis(33);
 const REMEMBER: Duration = Duration::from_secs(20);
 /// How long keys wait while a private room is being entered. They are meant for it, but Ctrl-C must work if the node hangs.
 const TYPE_AHEAD: Duration = Duration::from_secs(2);
-/// How long the node may take to accept the last reading positions.
+/// How long the terminal may take to accept the last frame, and the node the last reading positions.
 const SAVING: Duration = Duration::from_secs(1);
 /// How long the node may take to carry out what was typed, and then to stop.
 const STOPPING: Duration = Duration::from_secs(10);
@@ -346,6 +346,7 @@ impl Chat {
     /// Carries out what was typed, stops the node, and restores the terminal.
     async fn finish(mut self) {
         self.app.notice("closing", false);
+        let _ = tokio::time::timeout(SAVING, self.screen.ready()).await;
         // This fails only if the terminal is gone. It is restored all the same.
         let _ = self.draw();
         // If this takes too long, the node must still be stopped.

@@ -21,6 +21,9 @@ pub struct ProfileState {
     /// Whether the user neither tells nor sees who is typing.
     pub typing_off: bool,
     pub(crate) rooms: BTreeMap<RoomName, RoomMarks>,
+    /// The alias of the own room, if an older release has given `dm/me` to a contact. It is set at each start.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) notes: Option<RoomName>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -124,12 +127,18 @@ impl ProfileState {
         self.rooms.get(room).is_some_and(|marks| marks.muted.contains(&author))
     }
 
+    /// Whether a room is the one that only the user's devices have.
+    pub fn is_notes(&self, room: &RoomName) -> bool {
+        self.notes.as_ref().map_or(room.is_notes(), |notes| notes == room)
+    }
+
     /// Whether an open room stays out of the user's list. The node opens conversations by itself, also empty ones, and
     /// those in which nothing is new since they were left, and the own room.
     pub fn is_hidden(&self, room: &RoomInfo) -> bool {
         room.name.is_conversation()
             && !self.joined.contains(&room.name)
-            && (room.name.is_notes() || self.rooms.get(&room.name).map_or(0, |marks| marks.left_at) == room.messages)
+            && (self.is_notes(&room.name)
+                || self.rooms.get(&room.name).map_or(0, |marks| marks.left_at) == room.messages)
     }
 
     /// Applies a change to this copy, and returns whether that made a difference.

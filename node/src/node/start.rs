@@ -50,6 +50,7 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
         opened.map_err(|_| StartErrorKind::Thread)??;
     state.edit(|stored| {
         stored.configured_nick = config.nick.map(|nick| nick.trim().to_owned());
+        stored.state.notes = aliases.notes_alias(profile.key().author()).filter(|alias| !alias.is_notes());
         false
     });
     let (file_requests, file_request_receiver) = mpsc::channel(QUEUE);

@@ -68,6 +68,12 @@ impl Terminal {
         self.wait(&format!("{text:?} on the screen"), |screen| screen.contains(text))
     }
 
+    /// Waits until the bell has rung.
+    pub fn wait_bell(&self) {
+        let rung = self.line().output().wait(PATIENCE, |state| state.raw.contains(&0x07).then_some(()));
+        rung.unwrap_or_else(|unmet| self.unmet("the bell", unmet));
+    }
+
     /// Returns the screen as it is now.
     pub fn screen(&self) -> Screen {
         self.line().output().state().emulator.screen()

@@ -1,5 +1,7 @@
 //! Devices in the full-screen chat and on the page.
 
+use std::time::Duration;
+
 use distchat_tests::{Chat, Key, Machine, PATIENCE, skip};
 
 use super::{command, link};
@@ -31,6 +33,34 @@ fn what_is_read_on_one_device_is_read_on_the_other() {
     enter(&two, "/msg me buy milk");
     one.wait_text("dm/me");
     stop(&mut two);
+}
+
+#[test]
+fn what_was_read_on_one_device_does_not_notify_on_the_other() {
+    let machine = Machine::loopback();
+    let rooms = |name| machine.chat(name).room("general").room("rust").room("go");
+    let (desk, laptop) = (rooms("ann"), rooms("laptop").options(["--notify", "bell"]));
+    let [rust, go] = ["rust", "go"].map(|room| machine.chat(room).room(room).start());
+    let one = sit(desk.clone(), SIZE);
+    for (key, room, bot) in [('3', "go", &go), ('2', "rust", &rust)] {
+        one.key(Key::Alt(key));
+        bot.say(&format!("hello {room}"));
+        one.wait_text(&format!("hello {room}"));
+    }
+    link(&desk, &laptop);
+    rust.say("ann: you read this");
+    one.wait_text("you read this");
+    go.say("ann: you do not read this");
+    one.wait_text("3 go");
+    // A line that has just been written notifies on all devices.
+    std::thread::sleep(Duration::from_secs(6));
+
+    let mut two = sit(laptop, SIZE);
+    two.wait_bell();
+    two.key(Key::Alt('2'));
+    two.wait_text("you read this");
+    stop(&mut two);
+    assert_eq!(two.raw().iter().filter(|byte| **byte == 0x07).count(), 1);
 }
 
 #[test]

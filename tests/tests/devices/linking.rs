@@ -45,6 +45,10 @@ fn used_profile_keeps_its_key() {
     let (before, (_offering, code)) = (author(&used), offer(&old, &["--yes"]));
     assert_fails(&command(&used, &["link", &code]).run(b""), 2, "has been used, and linking would replace its key");
     assert_eq!((author(&used), texts(&used, "general")), (before, vec!["mine".to_owned()]));
+
+    let without_lines = machine.chat("cem");
+    without_lines.clone().room("general").options(["--linger", "0"]).run(b"/topic mine\n");
+    assert_fails(&command(&without_lines, &["link", &code]).run(b""), 2, "has been used");
 }
 
 #[test]

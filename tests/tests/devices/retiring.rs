@@ -6,6 +6,7 @@ use super::{assert_fails, command, copy_profile, sharing::scene, wait_open};
 use crate::{
     common::ask_until,
     private::{author, greet, room_of, run, team, texts, wait_event},
+    tui::{SIZE, sit, stop},
 };
 
 #[test]
@@ -75,6 +76,10 @@ fn repeating_an_interrupted_retirement_keeps_the_new_key_and_moves_the_rooms_on(
     let warned =
         |text| command(&ann, &["send", "p/team", text]).run(b"").stderr.concat().contains("still reads p/team");
     assert!(warned("too early"));
+    let mut chat = sit(ann.clone().room("p/team"), SIZE);
+    chat.wait_text("still reads p/team: /remove it");
+    stop(&mut chat);
+    assert!(command(&machine.chat("ann-retired"), &["id"]).run(b"").stderr.concat().contains("this key is retired"));
     let again = run(&ann, &["retire", "--yes"]);
     let moved = again.iter().find(|event| event["event"] == "moved").unwrap()["members"].to_string();
     assert!(moved.contains(&invited) && !moved.contains(&blocked), "{again:?}");

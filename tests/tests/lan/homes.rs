@@ -1,6 +1,10 @@
 //! Home networks: a laptop that travels, and people who stay where they are.
 
-use distchat_tests::{Browser, Chat, Key, Lan, Launch, PATIENCE, Terminal, is, skip};
+use distchat_tests::{
+    Browser, Chat, Key, Lan, Launch, PATIENCE, Terminal,
+    converge::{converged, reported},
+    is, skip,
+};
 
 use crate::{
     common::{ask_until, talk, texts},
@@ -145,7 +149,7 @@ fn travelling_laptop_merges_nothing_and_colleagues_still_talk() {
 fn device_in_another_home_does_not_merge_its_flatmates_room() {
     let Some(sites) = Sites::new(Ip::V4) else { return };
     let (mut ann, bob) = sites.office();
-    // The router's host stands in for a computer in the flat, which gets nothing of the room when it is linked.
+    // The router's host stands in for a computer in the flat.
     let (flatmate, at_home) = (sites.stranger(), sites.launch(CAFE, "ann"));
     ann.send("/leave general");
     ann.stop();
@@ -154,7 +158,7 @@ fn device_in_another_home_does_not_merge_its_flatmates_room() {
     let at_home = at_home.start();
     wait_held(&at_home, &flatmate);
     ann.restart();
-    at_home.wait_text("office secret?");
+    assert!(texts(&converged(&[&at_home, &ann], &reported([&bob]), PATIENCE)).contains(&"office secret?"));
     assert_apart(&at_home, &flatmate);
     let list = at_home.ask("/here list", "homes");
     assert!(list["homes"].as_array().unwrap().len() == 1 && list["homes"] != list["here"], "{list}");

@@ -46,10 +46,11 @@ fn together_again(what: &str, one: &Chat, other: &Chat) {
     other.say(words.1);
     one.wait_from(marks.0, words.1, PATIENCE, |event| is_message(event, words.1));
     other.wait_from(marks.1, words.0, PATIENCE, |event| is_message(event, words.0));
+    // A live line may overtake what was said meanwhile.
+    converged(&[one, other], &reported([one, other]), PATIENCE);
     let took = since.elapsed();
     eprintln!("{what}: together again after {took:?}");
     assert!(took < SOON, "{what}: it took {took:?}\n{}\n{}", one.report(), other.report());
-    assert_eq!(one.fingerprint(), other.fingerprint());
 }
 
 fn a_cable_out_and_in_again() {

@@ -30,7 +30,7 @@ fn long_history_can_be_read_from_its_start() {
     for _ in 0..30 {
         let before = numbers(&page);
         ann.key(Key::PageDown);
-        page = ann.wait("the next page", |screen| full(&numbers(screen)) && numbers(screen) != before);
+        page = ann.wait("the next page", |screen| full(&numbers(screen)) && numbers(screen)[0] != before[0]);
         let now = numbers(&page);
         // Nothing is left out, and a page is more than a row.
         assert!(now[0] > before[5] && now[0] <= before[before.len() - 1] + 1, "{before:?}, then {now:?}");

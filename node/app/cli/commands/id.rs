@@ -1,7 +1,7 @@
 //! `distchat id`: prints who the user is.
 
 use super::Context;
-use crate::client::report::Report;
+use crate::client::{private, report::Report};
 use crate::process::exit::Failure;
 
 pub(super) async fn run(context: &mut Context) -> Result<(), Failure> {
@@ -12,5 +12,10 @@ pub(super) async fn run(context: &mut Context) -> Result<(), Failure> {
         directory: client.directory().map(ToOwned::to_owned),
         process: client.attached_to(),
     };
-    context.say(&report).await
+    let retired = private::own_retirement(client).await;
+    context.say(&report).await?;
+    match retired {
+        Some(retired) => context.notice(retired).await,
+        None => Ok(()),
+    }
 }

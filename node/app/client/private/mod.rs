@@ -20,7 +20,7 @@ use super::rpc::{Client, Problem};
 /// For how long a chat that starts reminds its user of an invitation.
 const REMINDED_MS: u64 = 30 * 24 * 60 * 60 * 1000;
 /// How many members of a room are looked at. This is more than can move on together.
-pub(crate) const MEMBERS: usize = 10_000;
+const MEMBERS: usize = 10_000;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Action {
@@ -262,6 +262,22 @@ pub(crate) async fn retired(node: &Client) -> Vec<(Contact, Vec<AuthorId>)> {
     let contacts = if retirements.is_empty() { Vec::new() } else { node.contacts().await.unwrap_or_default() };
     let offered = |contact: &Contact| Some(retirements.iter().find(|it| it.author == contact.author)?.offered.clone());
     contacts.into_iter().filter_map(|contact| offered(&contact).map(|offered| (contact, offered))).collect()
+}
+
+/// Returns a retired key that can read an open private room.
+pub(crate) async fn retired_reader(node: &Client, room: &RoomName) -> Option<AuthorId> {
+    let retirements = node.retirements().await.ok().filter(|all| room.is_private() && !all.is_empty())?;
+    node.room_info(room)?;
+    let members = node.visit_room(room).await.ok()?.members(MEMBERS).await.ok()?;
+    let others = members.iter().filter(|member| !member.own);
+    others.map(|member| member.author).find(|author| retirements.iter().any(|it| it.author == *author))
+}
+
+/// Says that the user's own key is retired, if it is.
+pub(crate) async fn own_retirement(node: &Client) -> Option<String> {
+    let retirement = node.retirements().await.ok()?.into_iter().find(|it| it.author == node.author())?;
+    let offered: Vec<String> = retirement.offered.iter().map(AuthorId::short).collect();
+    Some(format!("this key is retired, in favour of {}: this profile posts nothing more", offered.join(" or ")))
 }
 
 /// Returns the requests. One under the name of another contact has that as its namesake.

@@ -21,6 +21,7 @@ const NAMED: usize = 3;
 /// The titles of the questions that appear by themselves.
 pub(crate) const HOME: &str = "home network";
 pub(crate) const LINK: &str = "new device";
+const MOVED: &str = "moved";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Alert {
@@ -49,7 +50,7 @@ impl Alert {
 
     /// Returns the question about a line, if this alert is about a room that others have moved on from.
     pub(crate) fn check(&self, line: &str, command: &Command, room: &RoomName) -> Option<Question> {
-        (self.room.as_ref() == Some(room) && room.is_alias() && command.is_for_readers())
+        (self.title == MOVED && self.room.as_ref() == Some(room) && command.is_for_readers())
             .then(|| self.question().answer("go ahead in this room all the same", command.clone()).holding(line))
     }
 }
@@ -67,6 +68,10 @@ pub(crate) async fn all(node: &Client, current: Option<&RoomName>) -> Vec<Alert>
     let mut alerts = of_moves(node).await;
     alerts.extend(held.iter().map(|(room, peers)| of_held(node, room, peers)));
     alerts.extend(kept_out);
+    // Where somebody has moved on already, that is the remedy.
+    if let Some(room) = current.filter(|room| alerts.iter().all(|alert| alert.room.as_ref() != Some(room))) {
+        alerts.extend(private::retired_reader(node, room).await.map(|key| read_by_retired(room, key)));
+    }
     alerts.extend((node.home_guard().await == Ok(HomeGuard::Undecided)).then(undecided));
     if let Ok(Some(LinkState::Asking { name, host })) = node.link_state().await {
         alerts.push(link(&name, &host));
@@ -157,7 +162,7 @@ fn moved(room: RoomName, moves: &[Move]) -> Alert {
     let hint = if moves.iter().any(is_better) { "/accept or /dismiss" } else { "/dismiss" };
     answers.push((format!("stay in this {room}, and do not ask again (/dismiss)"), "/dismiss".to_owned()));
     let summary = named().map(moved_on_briefly).collect::<Vec<_>>().join("; ");
-    Alert { title: "moved", room: Some(room), summary, text: lines.join("\n"), hint, answers, is_new: false }
+    Alert { title: MOVED, room: Some(room), summary, text: lines.join("\n"), hint, answers, is_new: false }
 }
 
 fn link(name: &str, host: &str) -> Alert {
@@ -193,6 +198,19 @@ fn retirement(contact: &Contact, offered: &[AuthorId]) -> Alert {
         text: format!("{}.", retired(contact, offered)),
         hint: "/contacts",
         answers: offered.iter().filter(|_| name == contact.room.label()).map(rebind).collect(),
+        is_new: false,
+    }
+}
+
+fn read_by_retired(room: &RoomName, key: AuthorId) -> Alert {
+    let summary = format!("the retired key {} still reads {room}", key.short());
+    Alert {
+        title: "retired key",
+        room: Some(room.clone()),
+        text: format!("{summary}. Whoever has that key gets all that is written here."),
+        summary,
+        hint: "/remove it",
+        answers: vec![("move on without it".to_owned(), format!("/remove {key}"))],
         is_new: false,
     }
 }

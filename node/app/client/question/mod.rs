@@ -81,7 +81,8 @@ pub(crate) fn audience(room: &RoomName) -> String {
     match room.to_ref() {
         RoomRef::Public(_) => format!("{room}, which is open to the LAN"),
         RoomRef::Private(_) | RoomRef::Secret => format!("{room}, which all who are ever invited can read"),
-        RoomRef::Direct(_) if room.is_notes() => format!("{room}, which only your devices have"),
+        // An older release may have given this alias to a contact.
+        RoomRef::Direct(_) if room.is_notes() => room.to_string(),
         RoomRef::Direct(_) => format!("{room}, which the two of you can read"),
     }
 }

@@ -220,7 +220,7 @@ impl App {
     pub(super) fn set_status(&mut self, infos: Vec<RoomInfo>, peers: usize, now: u64) {
         self.now = now;
         self.peers = peers;
-        self.alerts.has_own_room = infos.iter().any(|info| info.name.is_notes());
+        self.alerts.has_own_room = infos.iter().any(|info| self.state.is_notes(&info.name));
         // There may be thousands, and they are nearly always in the same order in both lists.
         let mut at = 0;
         let mut due = Vec::new();

@@ -118,7 +118,10 @@ pub(crate) trait Follower {
         let before = self.values();
         let (posted, present) = (by_field(posted), by_field(&before));
         // What the user has changed meanwhile is news in the next round.
-        let is_settled = |field: &&Field| field.only_grows() || posted.get(field) == present.get(field);
+        let is_settled = |field: &&Field| {
+            let (posted, present) = (posted.get(field), present.get(field));
+            if field.only_grows() { posted <= present } else { posted == present }
+        };
         let fields = || ledger.live.keys().filter(|field| field.part() == Self::PART);
         let differs = |(field, value): &(&Field, Option<&Value>)| {
             let present = present.get(field).copied();

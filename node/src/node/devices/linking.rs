@@ -92,11 +92,12 @@ impl Builder {
 /// A profile is unused if its history has nothing but its own names, and it knows nobody.
 async fn check_unused(config: &Config) -> Result<(), DeviceError> {
     let node = Node::start(Config { offline: true, nick: None, ..config.clone() }).await?;
-    let (authors, lines) = (node.0.shared.store.authors(None).await, node.line_counts(None).await);
+    let store = &node.0.shared.store;
+    let (authors, has_written) = (store.authors(None).await, store.has_more_than_names().await);
     let is_alone = node.0.private.directory.is_empty() && !node.0.devices.book.read().has_others();
     node.shutdown().await;
     let knows_others = authors.map_err(RoomError::from)?.iter().any(|(_, author, _)| *author != node.author());
-    if !is_alone || knows_others || lines?.iter().any(|count| count.lines > 0) {
+    if !is_alone || knows_others || has_written.map_err(RoomError::from)? {
         return Err(DeviceError::Used(config.profile.clone()));
     }
     Ok(())

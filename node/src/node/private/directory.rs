@@ -101,6 +101,9 @@ impl Partner {
     }
 }
 
+/// The alias of the own room.
+pub(super) const NOTES: &str = "dm/me";
+
 /// The entries by alias.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(in crate::node) struct Entries {
@@ -133,7 +136,7 @@ impl Entries {
     /// Whether an alias is in use, or one that looks like it. That of the own room always is.
     pub(super) fn is_taken(&self, alias: &RoomName) -> bool {
         let wanted = look(alias.as_str());
-        if wanted == look("dm/me") {
+        if wanted == look(NOTES) {
             return true;
         }
         let called = self.rooms.values().filter_map(|entry| entry.partner.as_ref()?.called.as_ref());
@@ -142,6 +145,12 @@ impl Entries {
 
     /// Adds an entry under the alias `wanted`, with a number behind it if that is taken. Returns the alias.
     pub(super) fn add(&mut self, wanted: &str, entry: Entry) -> RoomName {
+        let alias = self.free_alias(wanted).unwrap_or_else(|| redacted(entry.full_name.expose()));
+        self.rooms.insert(alias.clone(), entry);
+        alias
+    }
+
+    fn free_alias(&self, wanted: &str) -> Option<RoomName> {
         let numbered = (2..=self.rooms.len() * 2 + 2).map(|number| format!("{wanted}-{number}"));
         let mut aliases =
             [wanted.to_owned()].into_iter().chain(numbered).flat_map(|alias| RoomName::parse_local(&alias));
@@ -149,9 +158,7 @@ impl Entries {
         let is_free = |alias: &RoomName| {
             if alias.is_conversation() { self.contact_called(alias).is_none() } else { !self.is_taken(alias) }
         };
-        let alias = aliases.find(is_free).unwrap_or_else(|| redacted(entry.full_name.expose()));
-        self.rooms.insert(alias.clone(), entry);
-        alias
+        aliases.find(is_free)
     }
 }
 
@@ -206,6 +213,12 @@ impl Directory {
     /// Returns a receiver that learns of each change.
     pub(in crate::node) fn changes(&self) -> watch::Receiver<Arc<Entries>> {
         self.entries.subscribe()
+    }
+
+    /// Returns the alias that the own room of this author has, or would get.
+    pub(in crate::node) fn notes_alias(&self, own: AuthorId) -> Option<RoomName> {
+        let entries = self.read();
+        entries.contact_of(own).map(|contact| contact.room).or_else(|| entries.free_alias(NOTES))
     }
 
     pub(in crate::node) fn is_empty(&self) -> bool {

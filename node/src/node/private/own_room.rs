@@ -4,7 +4,7 @@ use distchat_crdt::{RoomName, Signer};
 
 use super::{
     Private,
-    directory::{Entry, Partner},
+    directory::{Entry, NOTES, Partner},
 };
 use crate::{
     model::private::{Contact, PrivateError, Standing, Trust},
@@ -30,7 +30,7 @@ impl Node {
         let partner = Some(Partner { trust: Trust::Verified, ..Partner::new(author, Standing::Accepted) });
         let added = private.directory.change(|entries| {
             if entries.alias_of(&name).is_none() {
-                entries.add("dm/me", Entry { partner, ..Entry::joined(name) });
+                entries.add(NOTES, Entry { partner, ..Entry::joined(name) });
             }
             entries.contact_of(author)
         });
@@ -44,5 +44,36 @@ impl Node {
             Some(room) => room,
             None => self.open_room(&alias).await?,
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use distchat_crdt::Keypair;
+
+    use super::*;
+    use crate::Post;
+
+    #[tokio::test]
+    async fn contact_that_a_release_has_called_me_stays_a_conversation() {
+        let directory = tempfile::TempDir::new().unwrap();
+        let start = async || {
+            Node::builder().data_dir(directory.path()).conversations(true).offline(true).start().await.unwrap()
+        };
+        let (node, other) = (start().await, Keypair::from_seed([2; 32]).author());
+        let name = node.0.private.key.conversation(other).unwrap().name().clone();
+        let entry = Entry { partner: Some(Partner::new(other, Standing::Accepted)), ..Entry::joined(name) };
+        let alias = node.0.private.directory.change(|entries| entries.add(NOTES, entry)).await.unwrap();
+        node.shutdown().await;
+
+        let node = start().await;
+        for (room, is_hidden) in
+            [(node.open_room(&alias).await.unwrap(), false), (node.own_room().await.unwrap(), true)]
+        {
+            room.post(&Post::text("hello")).await.unwrap();
+            assert_eq!(node.state().is_hidden(&room.info()), is_hidden, "{}", room.name());
+        }
+        assert_eq!((alias.as_str(), node.contacts()[0].author), ("dm/me", other));
+        node.shutdown().await;
     }
 }

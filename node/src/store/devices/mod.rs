@@ -28,6 +28,11 @@ impl Store {
         .await
     }
 
+    /// Whether the history has a message that is no name.
+    pub(crate) async fn has_more_than_names(&self) -> Result<bool, StoreError> {
+        self.on_reader(|conn| Ok(conn.prepare("SELECT 1 FROM message WHERE kind <> ?")?.exists([kind::NICK])?)).await
+    }
+
     /// Returns the messages that retire a key, of one room or of all.
     pub(crate) async fn retirements(&self, room: Option<RoomNo>) -> Result<Vec<Message>, StoreError> {
         let suspects = self.0.suspects.clone();

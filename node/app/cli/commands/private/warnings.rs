@@ -1,10 +1,10 @@
 //! Says when a command reaches other people than it was probably meant to. Scripts rely on it, so it is done all the same.
 
-use distchat_node::RoomName;
+use distchat_node::{AuthorId, RoomName};
 
 use super::Context;
 use crate::client::homes::{held_in, report::HomeReport};
-use crate::client::private::{MEMBERS, report::Private, secret};
+use crate::client::private::{report::Private, retired_reader, secret};
 use crate::client::question::switch;
 use crate::process::exit::Failure;
 
@@ -42,25 +42,12 @@ pub(in crate::cli::commands) async fn of_text(
     context.notice(format!("this text has an invitation, which everybody who reads {room} can use; {hint}")).await
 }
 
-/// Says that a retired key can read a private room.
-async fn of_retired(context: &mut Context, room: &RoomName) -> Result<(), Failure> {
-    let retirements = context.client.retirements().await.unwrap_or_default();
-    if retirements.is_empty() || !context.client.rooms().iter().any(|open| open.name == *room) {
-        return Ok(());
-    }
-    let members = context.client.visit_room(room).await?.members(MEMBERS).await?;
-    let Some(retired) = members.iter().find(|it| !it.own && retirements.iter().any(|key| key.author == it.author))
-    else {
-        return Ok(());
-    };
-    let key = retired.author.short();
-    context.notice(format!("the retired key {key} still reads {room}: `distchat remove {room} {key}` moves on")).await
-}
-
-/// Says who is held back from a room, or has moved on from it. A node of an older release knows of neither.
+/// Says who is held back from a room, has moved on from it, or reads it with a retired key. A node of an older release knows
+/// of none.
 pub(in crate::cli::commands) async fn of_alerts(context: &mut Context, room: &RoomName) -> Result<(), Failure> {
-    if room.is_private() {
-        of_retired(context, room).await?;
+    if let Some(key) = retired_reader(&context.client, room).await.as_ref().map(AuthorId::short) {
+        let remedy = format!("`distchat remove {room} {key}` moves on");
+        context.notice(format!("the retired key {key} still reads {room}: {remedy}")).await?;
     }
     let texts: Vec<_> = if room.is_alias() {
         let moves = context.client.moves().await.unwrap_or_default().into_iter().filter(|moved| moved.room == *room);
