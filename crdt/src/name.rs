@@ -97,6 +97,11 @@ impl RoomName {
         Ok(Self(name.into()))
     }
 
+    /// Returns the name that consists of these digits of base 32, at most 64.
+    pub(crate) fn from_digits(digits: &str) -> Self {
+        Self(digits.to_ascii_lowercase().into())
+    }
+
     /// Like [`RoomName::parse`], but also accepts an alias.
     ///
     /// # Errors
@@ -165,6 +170,11 @@ impl RoomName {
     /// Whether this is the full name of a private room or a conversation.
     pub fn is_secret(&self) -> bool {
         private::label(self).is_some()
+    }
+
+    /// The lifetime that the full name of a room that forgets states. An alias states none.
+    pub fn lifetime(&self) -> Option<private::Lifetime> {
+        private::lifetime(self)
     }
 
     /// Returns the normalised name. Unlike `Display` and `Debug`, this includes the secret of a private room.

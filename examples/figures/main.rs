@@ -19,6 +19,7 @@
 //! | `opening` | a node starts on a room of `--messages`: first screen, fingerprint, memory |
 //! | `search` | queries of every kind over `--messages` lines, and the size of the index |
 //! | `private` | a private room and a conversation against a public room; trying `--messages` envelopes for others |
+//! | `forgetting` | a room that forgets: latency, a year on a fast clock, and erasing beside another room; needs libfaketime |
 //! | `echo` | the program on a terminal, from a key to its echo: joining `--messages`, idle, and at 5,000 a second |
 //! | `page` | the web page in Chromium, on `--messages`: first screen, typing in a busy room, scrolling |
 //! | `guests` | 100 guests of the web page send 50 messages a second |
@@ -43,6 +44,8 @@ mod delivery;
 mod echo;
 mod fetch;
 mod files;
+#[cfg(target_os = "linux")]
+mod forgetting;
 mod history;
 #[cfg(unix)]
 mod idle;
@@ -65,7 +68,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail};
 use tokio::task::block_in_place;
 
-const ROWS: [&str; 21] = [
+const ROWS: [&str; 22] = [
     "latency",
     "broadcasts",
     "joiner",
@@ -76,6 +79,7 @@ const ROWS: [&str; 21] = [
     "opening",
     "search",
     "private",
+    "forgetting",
     "echo",
     "page",
     "guests",
@@ -179,6 +183,10 @@ async fn main() -> Result<()> {
                 "echo" => echo::run(&history::of(kept, options.messages).await?, &empty).await?,
                 "search" => search::run(&empty, options.messages).await?,
                 "private" => private::run(&empty, options.messages).await?,
+                #[cfg(not(target_os = "linux"))]
+                "forgetting" => println!("  skipped: needs libfaketime and /proc of Linux"),
+                #[cfg(target_os = "linux")]
+                "forgetting" => forgetting::run(&empty).await?,
                 "page" => {
                     let (short, long) = (history::of(kept, 1000).await?, history::of(kept, options.messages).await?);
                     block_in_place(|| web::page(&short, &long, &empty))?;

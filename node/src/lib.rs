@@ -55,7 +55,7 @@ pub use distchat_crdt::{
     RoomRef, Timestamp, Topic, bundle,
     device::LinkCode,
     file::MAX_FILE,
-    private::{MAX_DIRECT_BODY, safety_code},
+    private::{Lifetime, LifetimeError, MAX_DIRECT_BODY, safety_code},
     sync::{Imported, MAX_LOOKED_UP, SyncState},
 };
 pub use files::{AUTO_FETCH, CopyOnDisk, CopyReader, Files, MAX_READ, Upload};
@@ -86,6 +86,6 @@ pub use net::{ConnectError, Counters, DEFAULT_PORT, Remembered, probe};
 pub use node::config::Config;
 pub use node::error::StartError;
 pub use node::verification::Verification;
-pub use node::{Builder, LineCount, LinkOffer, Linked, Node, SeenRoom, StoredRoom, inspect};
+pub use node::{AuthorUsage, Builder, LineCount, LinkOffer, Linked, Node, RoomUsage, SeenRoom, StoredRoom, inspect};
 pub use room::{ExportPage, MAX_BATCH, MAX_CARRY_PAGE, Room};
 pub use util::restart;

@@ -18,6 +18,7 @@
 //! | `state` | the name, rooms, reading positions and mutes that all front ends share |
 //! | `tui` | the full-screen chat on a pseudo-terminal |
 //! | `web` | the web page in Chromium, and its routes |
+//! | `years` | successors with their history, thinning out, rooms that forget |
 //!
 //! `common` has helpers for several folders, and `random` has numbers for tests that leave something to chance. Tests
 //! that need a network create one (see [`distchat_tests::Lan`]). Where that is not possible, they say so and pass; with
@@ -61,8 +62,10 @@ mod state;
 mod tui;
 #[cfg(target_os = "linux")]
 mod web;
+#[cfg(target_os = "linux")]
+mod years;
 
 #[cfg(not(unix))]
 skipped!("skipped: needs the signals, terminals or sockets of Unix": tui);
 #[cfg(not(target_os = "linux"))]
-skipped!("skipped: needs /proc or LD_PRELOAD of Linux": devices, files, hostile, pins, private, slips, state, web);
+skipped!("skipped: needs /proc or LD_PRELOAD of Linux": devices, files, hostile, pins, private, slips, state, web, years);

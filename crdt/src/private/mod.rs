@@ -1,10 +1,11 @@
 //! Private rooms and conversations.
 //!
 //! A room's name is its key. So a private room is a room whose name cannot be guessed, `LABEL~SECRET`, and a
-//! [`Conversation`] is a private room whose secret two authors compute.
+//! [`Conversation`] is a private room whose secret two authors compute. One that forgets is `LABEL~LIFETIME~SECRET`.
 
 mod conversation;
 mod invitation;
+mod period;
 mod successor;
 
 use data_encoding::BASE32_NOPAD;
@@ -12,7 +13,8 @@ use data_encoding::BASE32_NOPAD;
 use crate::{RoomName, id::sha256};
 pub use conversation::{Conversation, ENVELOPE_CONTENT, MAX_DIRECT_BODY, safety_code};
 pub use invitation::{Invitation, MAX_INVITED};
-pub use successor::{Moved, SUCCESSOR_RANDOM_LEN, moves_between, successor};
+pub use period::{Lifetime, LifetimeError, Period};
+pub use successor::{Moved, SUCCESSOR_RANDOM_LEN, may_follow, moves_between, successor, successor_as};
 
 /// The longest label, in characters.
 pub const MAX_LABEL: usize = 31;
@@ -21,25 +23,55 @@ pub const SECRET_LEN: usize = 17;
 /// The label of all conversations.
 pub const CONVERSATION: &str = "dm";
 
+/// The checksums differ, so that a release that cannot forget takes the invitation to such a room for a typo.
+const KEEPS: &[u8] = b"distchat/1/private\0";
+const FORGETS: &[u8] = b"distchat/1/forgets\0";
+
 /// Returns the name of a private room, or `None` if the label is longer than [`MAX_LABEL`] or an alias.
 pub fn name(label: &RoomName, secret: &[u8; SECRET_LEN]) -> Option<RoomName> {
-    let label = label.as_str();
-    let digits = BASE32_NOPAD.encode(&[secret.as_slice(), &checksum(label, secret)].concat());
-    RoomName::parse(&format!("{label}~{digits}")).ok()
+    name_with(label, None, secret)
+}
+
+/// Like [`name`], for a room that may forget. The lifetime and a `~` count towards the label's length.
+pub fn name_with(label: &RoomName, lifetime: Option<Lifetime>, secret: &[u8; SECRET_LEN]) -> Option<RoomName> {
+    let (head, domain) = match lifetime {
+        Some(lifetime) => (format!("{}~{lifetime}", label.as_str()), FORGETS),
+        None => (label.as_str().to_owned(), KEEPS),
+    };
+    let digits = BASE32_NOPAD.encode(&[secret.as_slice(), &checksum(domain, &head, secret)].concat());
+    RoomName::parse(&format!("{head}~{digits}")).ok()
 }
 
 /// Returns the label of a private room, or `None` if the name is not private.
 pub fn label(name: &RoomName) -> Option<&str> {
-    parts(name).map(|(label, _)| label)
+    Parts::of(name).map(|parts| parts.label)
 }
 
-/// Returns the label and the secret of a private room.
-fn parts(name: &RoomName) -> Option<(&str, [u8; SECRET_LEN])> {
-    let split = name.as_str().rsplit_once('~');
-    let (label, digits) = split.filter(|(label, digits)| !label.is_empty() && digits.len() == 32)?;
-    let bytes = BASE32_NOPAD.decode(digits.to_ascii_uppercase().as_bytes()).ok()?;
-    let (secret, sum) = bytes.split_first_chunk()?;
-    (sum == checksum(label, secret)).then_some((label, *secret))
+/// Returns the lifetime of a room that forgets.
+pub fn lifetime(name: &RoomName) -> Option<Lifetime> {
+    Parts::of(name)?.lifetime
+}
+
+/// What the name of a private room consists of.
+struct Parts<'a> {
+    label: &'a str,
+    lifetime: Option<Lifetime>,
+    secret: [u8; SECRET_LEN],
+}
+
+impl<'a> Parts<'a> {
+    fn of(name: &'a RoomName) -> Option<Self> {
+        let split = name.as_str().rsplit_once('~');
+        let (head, digits) = split.filter(|(head, digits)| !head.is_empty() && digits.len() == 32)?;
+        let bytes = BASE32_NOPAD.decode(digits.to_ascii_uppercase().as_bytes()).ok()?;
+        let (&secret, sum) = bytes.split_first_chunk()?;
+        if sum == checksum(KEEPS, head, &secret) {
+            return Some(Self { label: head, lifetime: None, secret });
+        }
+        let (label, written) = head.rsplit_once('~').filter(|(label, _)| !["", CONVERSATION].contains(label))?;
+        let lifetime = written.parse().ok().filter(|lifetime: &Lifetime| lifetime.to_string() == written)?;
+        (sum == checksum(FORGETS, head, &secret)).then_some(Self { label, lifetime: Some(lifetime), secret })
+    }
 }
 
 /// Reads a private room's name as people pass it on: in any case, and with spaces or line breaks anywhere.
@@ -48,8 +80,8 @@ pub fn read_name(text: &str) -> Option<RoomName> {
     label(&name).is_some_and(|label| label != CONVERSATION).then_some(name)
 }
 
-fn checksum(label: &str, secret: &[u8; SECRET_LEN]) -> [u8; 3] {
-    let [a, b, c, ..] = sha256(&[b"distchat/1/private\0", secret, label.as_bytes()]);
+fn checksum(domain: &[u8], head: &str, secret: &[u8; SECRET_LEN]) -> [u8; 3] {
+    let [a, b, c, ..] = sha256(&[domain, secret, head.as_bytes()]);
     [a, b, c]
 }
 
@@ -80,6 +112,16 @@ mod tests {
                 assert_eq!(read_name(&typed).is_some(), typed == name, "{typed}");
             }
         }
+    }
+
+    #[test]
+    fn lifetime_is_part_of_the_name() {
+        let week = "7d".parse().ok();
+        let name = name_with(&"team".parse().unwrap(), week, &[7; SECRET_LEN]).unwrap();
+        assert_eq!((name.to_string(), lifetime(&name)), ("p/team".to_owned(), week));
+        assert_eq!(read_name(&name.as_str().replace("~7d~", "~9d~")), None);
+        assert_eq!(lifetime(&private("team~7d").unwrap()), None);
+        assert_eq!(lifetime(&successor(&name, &[1; SUCCESSOR_RANDOM_LEN]).unwrap()), week);
     }
 
     #[test]

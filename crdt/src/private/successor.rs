@@ -3,7 +3,7 @@
 //! A successor's secret begins with two bytes of its predecessor's, and a third that counts the moves. So a member
 //! recognises it by its printed invitation alone, without a network. The other 112 bits are random.
 
-use super::{MAX_INVITED, SECRET_LEN, name, parts};
+use super::{MAX_INVITED, Parts, SECRET_LEN, name_with};
 use crate::{AuthorId, RoomName};
 
 /// How many bytes of a successor's secret are random.
@@ -13,18 +13,32 @@ const MAX_MOVES: u8 = 8;
 
 /// Returns the name of a successor, or `None` if the room is not private.
 pub fn successor(room: &RoomName, random: &[u8; SUCCESSOR_RANDOM_LEN]) -> Option<RoomName> {
-    let (label, mut secret) = parts(room)?;
+    successor_as(room, &RoomName::parse(super::label(room)?).ok()?, random)
+}
+
+/// Like [`successor`], with a label of its own. It inherits the lifetime.
+pub fn successor_as(room: &RoomName, label: &RoomName, random: &[u8; SUCCESSOR_RANDOM_LEN]) -> Option<RoomName> {
+    let Parts { lifetime, mut secret, .. } = Parts::of(room)?;
     let [_, _, moves, rest @ ..] = &mut secret;
     (*moves, *rest) = (moves.wrapping_add(1), *random);
-    name(&RoomName::parse(label).ok()?, &secret)
+    name_with(label, lifetime, &secret)
 }
 
 /// Returns how many moves lead from one room to another: less than 0 if `to` is the older one, 0 for rival successors,
 /// and `None` if the names show no relation.
 pub fn moves_between(from: &RoomName, to: &RoomName) -> Option<i8> {
-    let ((from_label, [a, b, from_moves, ..]), (to_label, [c, d, to_moves, ..])) = (parts(from)?, parts(to)?);
-    let moves = to_moves.wrapping_sub(from_moves).cast_signed();
-    ((from_label, a, b) == (to_label, c, d) && moves.unsigned_abs() <= MAX_MOVES).then_some(moves)
+    let (from, to) = (Parts::of(from)?, Parts::of(to)?);
+    moves_by_secret(&from, &to).filter(|moves| from.label == to.label && moves.unsigned_abs() <= MAX_MOVES)
+}
+
+/// Whether a room may be the next successor of another, under any label. The names alone are too weak a sign of that.
+pub fn may_follow(from: &RoomName, to: &RoomName) -> bool {
+    Parts::of(from).zip(Parts::of(to)).is_some_and(|(from, to)| moves_by_secret(&from, &to) == Some(1))
+}
+
+fn moves_by_secret(from: &Parts<'_>, to: &Parts<'_>) -> Option<i8> {
+    let ([a, b, from_moves, ..], [c, d, to_moves, ..]) = (from.secret, to.secret);
+    ((from.lifetime, a, b) == (to.lifetime, c, d)).then(|| to_moves.wrapping_sub(from_moves).cast_signed())
 }
 
 /// The body of a message that says that its author has moved on to a successor. It has no secret.
@@ -52,7 +66,7 @@ impl Moved {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use super::{super::name, *};
 
     #[test]
     fn successors_are_recognised_in_both_directions() {

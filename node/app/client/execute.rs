@@ -125,6 +125,7 @@ async fn try_to(context: &Context, command: Command, outcome: &mut Outcome) -> R
         Command::Rooms => {
             reports.push(Report::Rooms { rooms: context.node.rooms(), current: context.current.clone() });
         }
+        Command::Usage => reports.push(Report::Usage(context.node.usage().await?)),
         Command::Peers => reports.push(peers(&context.node).await),
         Command::Counters => reports.push(Report::Counters(context.node.counters().await?)),
         Command::Connect(address) => connect(context, address, reports).await?,
@@ -176,7 +177,7 @@ impl Context {
             return Err(no_room());
         };
         let closed = || Problem::new("room-not-open", format!("the room {name} is not open; /join {name} opens it"));
-        self.node.room(name).ok_or_else(closed)
+        Ok(self.node.room(name).ok_or_else(closed)?.with_earlier(self.for_people))
     }
 }
 
@@ -198,6 +199,13 @@ async fn post(context: &Context, mut post: Post, outcome: &mut Outcome) -> Resul
 async fn in_private(context: &Context, action: Action, outcome: &mut Outcome) -> Result<(), Problem> {
     if let (Action::Remove { .. }, Some(room)) = (&action, &context.current) {
         outcome.reports.extend(private::catch_up(&context.node, room, FIND_PEERS).await?.map(Report::Notice));
+    }
+    if let (Action::Move(moving), Some(room)) = (&action, &context.current) {
+        outcome.reports.extend(moving.catch_up(&context.node, room, FIND_PEERS).await?.map(Report::Notice));
+        if context.asks && !moving.confirmed {
+            outcome.reports.push(Report::Question(moving.question(&context.node, room).await?.into()));
+            return Ok(());
+        }
     }
     if action == Action::Accept(None)
         && context.asks

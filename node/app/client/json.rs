@@ -196,6 +196,8 @@ struct MessageObject<'a> {
     pinned: bool,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     retired: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    earlier: Option<&'a RoomName>,
 }
 
 #[derive(Serialize)]
@@ -250,6 +252,7 @@ fn message<'a>(room: &'a RoomName, line: &Line) -> MessageObject<'a> {
         deleted: line.body.is_deleted(),
         pinned: line.pinned,
         retired: line.retired,
+        earlier: line.earlier.as_ref(),
     }
 }
 
@@ -300,6 +303,7 @@ pub(crate) fn render(report: &Report) -> Vec<OutputLine> {
             }
         }
         Report::Home(home) => return vec![encode(&home.json())],
+        Report::Usage(rooms) => return vec![encode(&serde_json::json!({"event": "usage", "rooms": rooms}))],
         Report::Device(device) => return vec![encode(&device.json())],
         Report::Private(private) => return vec![encode(&private.json())],
         Report::File(file) => return vec![encode(&file.json())],

@@ -28,3 +28,4 @@ pub(crate) mod slash;
 #[cfg(test)]
 pub(crate) mod testing;
 pub(crate) mod text;
+pub(crate) mod usage;

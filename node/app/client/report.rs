@@ -8,7 +8,7 @@ use std::sync::Arc;
 use distchat_node::bundle::Tally;
 use distchat_node::{
     AuthorId, Change, Counters, Event, FingerprintInfo, Found, Imported, Line, Member, MessageId, Multiaddr, Page,
-    PeerInfo, Receipt, Remembered, Revision, RoomInfo, RoomName, RoomState, RoomTopic, Update,
+    PeerInfo, Receipt, Remembered, Revision, RoomInfo, RoomName, RoomState, RoomTopic, RoomUsage, Update,
 };
 use serde::Serialize;
 
@@ -73,6 +73,8 @@ pub(crate) enum Report {
     Peers { peers: Vec<PeerInfo>, nicks: BTreeMap<AuthorId, String>, listen: Vec<Multiaddr> },
     /// The remembered addresses.
     Addresses(Vec<Remembered>),
+    /// What the rooms take on disk.
+    Usage(Vec<RoomUsage>),
     /// The counters of the network.
     Counters(Counters),
     /// Who is in a room, and who was.

@@ -2,11 +2,11 @@
 
 use std::borrow::Cow;
 
-use distchat_node::{Key, Line, LinkCode, Multiaddr, Page, Post, RoomName, Trust};
+use distchat_node::{Key, Lifetime, Line, LinkCode, Multiaddr, Page, Post, RoomName, Trust};
 
 use super::{
     address, devices, emoji, files, homes,
-    private::{Action, invitees::Invitees, secret},
+    private::{Action, invitees::Invitees, moving::Moving, secret},
     rpc::Problem,
 };
 
@@ -99,8 +99,9 @@ pub(crate) const COMMANDS: &[Slash] = &[
     slash("/unmute WHO", "show a muted member's messages again", |arg| {
         Ok(Command::Unmute(arg.given("a name or a key")?.into()))
     }),
-    slash("/private LABEL", "make a room that only invited people can read", |arg| {
-        Ok(Command::Private(Action::Create(room(arg.given("a label")?)?)))
+    slash("/private LABEL", "make a room for invited people; --keep 7d forgets", |arg| {
+        let (label, lifetime) = label_and_lifetime(arg.given("a label")?)?;
+        Ok(Command::Private(Action::Create(room(label)?, lifetime)))
     }),
     slash("/invite [WHO...]", "invite to this private room, or show the invitation", |arg| {
         Ok(Command::Private(Action::Invite(arg.optional().map(|text| Invitees::Typed(text.into())))))
@@ -115,6 +116,9 @@ pub(crate) const COMMANDS: &[Slash] = &[
         let mut who: Vec<String> = arg.given("a name or a key")?.split_whitespace().map(Into::into).collect();
         let confirmed = who.len() > 1 && who.pop_if(|last| last == "yes").is_some();
         Ok(Command::Private(Action::Remove { who, confirmed }))
+    }),
+    slash("/move LABEL", "go on in a private room; add with or without WHO", |arg| {
+        Moving::parse(arg.given("a label")?).map(|moving| Command::Private(Action::Move(moving)))
     }),
     slash("/dismiss", "stay in this private room, though others have moved on", |arg| {
         arg.none(Command::Private(Action::Dismiss))
@@ -157,6 +161,7 @@ pub(crate) const COMMANDS: &[Slash] = &[
         Ok(Command::Explain(format!("{} {how}", devices::RETIRING.lines().next().unwrap_or_default())))
     }),
     slash("/rooms", "list the open rooms", |arg| arg.none(Command::Rooms)),
+    slash("/usage", "show what each room takes on disk, and who wrote it", |arg| arg.none(Command::Usage)),
     slash("/peers", "list the connected peers", |arg| arg.none(Command::Peers)),
     slash("/counters", "show network counters: received, dropped, refused", |arg| arg.none(Command::Counters)),
     slash("/connect ADDR", "connect to HOST or HOST:PORT, and remember it", |arg| {
@@ -251,6 +256,20 @@ fn room(text: &str) -> Result<RoomName, String> {
     RoomName::parse_local(text).map_err(|error| error.to_string())
 }
 
+/// Reads `LABEL --keep TIME`, in either order. Phones make a dash of two hyphens.
+fn label_and_lifetime(text: &str) -> Result<(&str, Option<Lifetime>), String> {
+    let words: Vec<&str> =
+        text.split(|c: char| c.is_whitespace() || c == '=').filter(|word| !word.is_empty()).collect();
+    let is_keep = |word: &&str| word.trim_start_matches(['-', '–', '—']).eq_ignore_ascii_case("keep");
+    let (label, time) = match &words[..] {
+        [label, keep, time @ ..] if is_keep(keep) => (*label, time),
+        [keep, time @ .., label] if is_keep(keep) && !time.is_empty() => (*label, time),
+        [keep, ..] if is_keep(keep) && keep.len() > 4 => return Err("--keep needs a time, and a label".to_owned()),
+        _ => return Ok((text, None)),
+    };
+    Ok((label, Some(time.concat().parse::<Lifetime>().map_err(|error| error.to_string())?)))
+}
+
 /// A typed line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Typed {
@@ -294,6 +313,7 @@ pub(crate) enum Command {
     Mute(Option<String>),
     Unmute(String),
     Rooms,
+    Usage,
     Peers,
     Counters,
     Connect(Multiaddr),
@@ -331,6 +351,7 @@ impl Command {
                 | Self::Home(homes::Action::Add { .. } | homes::Action::Admit(_))
                 | Self::File(files::Action::Share(_))
                 | Self::Private(Action::Invite(Some(_)) | Action::Remove { confirmed: true, .. })
+                | Self::Private(Action::Move(Moving { confirmed: true, .. }))
         )
     }
 }
@@ -519,6 +540,8 @@ mod tests {
             ("topic whales and ships", Command::Post(Post::Topic { text: "whales and ships".into() })),
             ("search two words", Command::Search("two words".to_owned())),
             ("who", Command::Who),
+            ("private team —keep 7 days", Command::Private(Action::Create(room("team"), "7d".parse().ok()))),
+            ("private --keep=1w team", Command::Private(Action::Create(room("team"), "7d".parse().ok()))),
             ("typing", Command::Typing(None)),
             ("typing OFF", Command::Typing(Some(false))),
             ("mute", Command::Mute(None)),
@@ -565,6 +588,8 @@ mod tests {
             ("history -1", "usage", "not a number"),
             ("nick ", "usage", "usage: /nick NAME"),
             ("crash a b", "usage", "space"),
+            ("private team --keep", "usage", "from 1h"),
+            ("private --keep=7d", "usage", "a label"),
             ("quit now", "usage", "usage: /quit"),
         ] {
             let complaint = parse(line).unwrap_err();

@@ -34,6 +34,8 @@ pub(crate) struct TextView {
     shown: Shown,
     /// The number of missing messages that was reported last.
     missing: HashMap<RoomName, u64>,
+    /// The earlier room in which the last line of a history was written.
+    earlier: Option<RoomName>,
 }
 
 impl TextView {
@@ -48,6 +50,7 @@ impl TextView {
             future: Future::default(),
             shown: Shown::default(),
             missing: HashMap::new(),
+            earlier: None,
         }
     }
 
@@ -82,7 +85,11 @@ impl TextView {
             }
             Report::Event(event) => self.event(event, &mut lines),
             Report::Added { room, line } => self.added(room, line, &mut lines),
-            Report::Line { line, .. } => lines.push(OutputLine::Data(self.dated(line))),
+            Report::Line { line, .. } => {
+                let before = std::mem::replace(&mut self.earlier, line.earlier.clone());
+                lines.extend(divider(before.as_ref(), line.earlier.as_ref()).map(|text| notice(&text)));
+                lines.push(OutputLine::Data(self.dated(line)));
+            }
             Report::Revised { room, revision } if is_recent(revision.key) => {
                 let (who, time) = (self.who(revision.author), self.clock.time(revision.to.time.millis()));
                 lines.push(notice(&match &revision.text {
@@ -93,6 +100,7 @@ impl TextView {
             Report::Revised { .. } => {}
             Report::Private(private) => lines.extend(with_notice(private.text(self.run))),
             Report::Home(home) => lines.extend(with_notice(home.text(self.run))),
+            Report::Usage(rooms) => lines.extend(super::usage::rows(rooms).into_iter().map(OutputLine::Data)),
             Report::Device(device) => lines.extend(with_notice(device.text(self.run, &self.clock))),
             Report::File(file) => lines.extend(with_notice(file.text(&self.clock))),
             Report::Catalogue { rooms } if rooms.is_empty() => lines.push(notice("there are no rooms")),
@@ -318,8 +326,11 @@ impl TextView {
         if asked.is_empty() {
             lines.push(notice(&format!("{room} has no messages yet")));
         }
+        let mut before = None;
         for line in asked {
             if self.is_due(room, line) {
+                let after = line.earlier.as_ref();
+                lines.extend(divider(std::mem::replace(&mut before, after), after).map(|text| notice(&text)));
                 // The user asked for it, so it is shown again.
                 self.shown.insert(line.key.id);
                 lines.push(self.timed(room, line));
@@ -412,6 +423,15 @@ fn who_what(line: &Line) -> String {
     [before, &nick, after, &visible(&body), &marks(line)].concat()
 }
 
+/// Returns what stands between two lines that were written in different rooms of one lineage.
+pub(crate) fn divider(before: Option<&RoomName>, after: Option<&RoomName>) -> Option<String> {
+    match (before, after) {
+        _ if before == after => None,
+        (_, Some(room)) => Some(format!("written in {room}")),
+        (room, None) => room.map(|room| format!("moved on from {room}")),
+    }
+}
+
 /// Returns what stands behind the text of a line.
 pub(crate) fn marks(line: &Line) -> String {
     [(line.edited, " (edited)"), (line.pinned, " (pinned)"), (line.retired, " (by a retired key)")]
@@ -478,11 +498,11 @@ fn member(member: &Member) -> String {
 }
 
 /// Counts messages of all kinds. People would take "messages" for the lines that they see.
-fn entries(n: u64) -> String {
+pub(crate) fn entries(n: u64) -> String {
     if n == 1 { "1 entry".to_owned() } else { format!("{n} entries") }
 }
 
-pub(super) fn count(n: u64, what: &str) -> String {
+pub(crate) fn count(n: u64, what: &str) -> String {
     if n == 1 { format!("1 {what}") } else { format!("{n} {what}s") }
 }
 

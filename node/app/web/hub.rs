@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use axum::extract::ws::Utf8Bytes;
-use distchat_node::{AuthorId, Change, Event, Fingerprint, PeerId, RoomName, RoomState, StateChange, Update};
+use distchat_node::{AuthorId, Change, Event, Fingerprint, Lifetime, PeerId, RoomName, RoomState, StateChange, Update};
 use futures::FutureExt;
 use serde::Serialize;
 use serde_json::json;
@@ -81,11 +81,14 @@ pub(super) struct Hub {
     synced: Mutex<BTreeMap<(PeerId, RoomName), Fingerprint>>,
     /// A copy of the profile's setting.
     typing_off: AtomicBool,
+    /// A copy of the lifetimes of the rooms that forget.
+    lifetimes: Mutex<BTreeMap<RoomName, Lifetime>>,
 }
 
 impl Default for Hub {
     fn default() -> Self {
-        Self { pushes: broadcast::Sender::new(QUEUE), synced: Mutex::default(), typing_off: AtomicBool::new(false) }
+        let (synced, typing_off, lifetimes) = Default::default();
+        Self { pushes: broadcast::Sender::new(QUEUE), synced, typing_off, lifetimes }
     }
 }
 
@@ -96,6 +99,10 @@ impl Hub {
 
     pub(super) fn synced_at(&self, peer: PeerId, room: &RoomName) -> Option<Fingerprint> {
         lock(&self.synced).get(&(peer, room.clone())).copied()
+    }
+
+    pub(super) fn lifetime(&self, room: &RoomName) -> Option<Lifetime> {
+        lock(&self.lifetimes).get(room).copied()
     }
 
     pub(super) fn is_typing_off(&self) -> bool {
@@ -129,6 +136,9 @@ pub(super) async fn run(web: &Web, mut events: Events) {
                 }
                 Notification::Update(Update::State(StateChange::Typing(on))) => {
                     web.hub.typing_off.store(!on, Ordering::Relaxed);
+                }
+                Notification::Update(Update::State(StateChange::Lifetime { .. } | StateChange::Forgotten(_))) => {
+                    load_settings(web).await;
                 }
                 Notification::Update(Update::Presence { room, typing }) => {
                     audiences(web, &room).for_each(|to| web.hub.push(to, &presence::typing(&room, &typing, to)));
@@ -171,7 +181,10 @@ pub(super) async fn run(web: &Web, mut events: Events) {
 
 async fn load_settings(web: &Web) {
     match web.node.profile_state().await {
-        Ok(state) => web.hub.typing_off.store(state.typing_off, Ordering::Relaxed),
+        Ok(state) => {
+            web.hub.typing_off.store(state.typing_off, Ordering::Relaxed);
+            *lock(&web.hub.lifetimes) = state.lifetimes().map(|(room, lifetime)| (room.clone(), lifetime)).collect();
+        }
         Err(problem) => web.hub.notice(&problem.message),
     }
 }

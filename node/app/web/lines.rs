@@ -68,6 +68,8 @@ pub(super) struct Line {
     edited: bool,
     pinned: bool,
     retired: bool,
+    /// The room in which it was written, if the user has moved on from that.
+    earlier: Option<RoomName>,
     muted: bool,
     /// How many seconds late it has arrived.
     delay: Option<u64>,
@@ -133,6 +135,7 @@ impl Line {
             edited: line.edited,
             pinned: line.pinned,
             retired: line.retired,
+            earlier: line.earlier.clone(),
             muted: is_muted(line),
             delay: line.delay.map(|delay| delay.as_secs()),
             reply: line.quote.as_ref().map(quote),

@@ -54,6 +54,8 @@ struct Room {
     sync: SyncState,
     state: RoomState,
     nick: Option<String>,
+    /// For how long it keeps a line, if it forgets.
+    lifetime: Option<String>,
 }
 
 #[derive(Serialize)]
@@ -158,7 +160,8 @@ fn state(web: &Web, user: &User) -> State {
     };
     let room = |RoomInfo { name, peers, sync, state, nick, .. }| {
         let nick = user.guest().map(|guest| guest.name()).or(nick).as_deref().map(escaped);
-        Room { kind: RoomKind::of(&name), name, peers, sync, state, nick }
+        let lifetime = web.hub.lifetime(&name).map(|lifetime| lifetime.to_string());
+        Room { kind: RoomKind::of(&name), lifetime, name, peers, sync, state, nick }
     };
     let rooms = rooms.into_iter().map(room).collect();
     let typing_off = user.guest().is_none() && web.hub.is_typing_off();

@@ -1,5 +1,7 @@
 //! The released calls that [`Room::post`] and [`Room::lines`] generalise.
 
+use std::collections::BTreeMap;
+
 use distchat_crdt::{Key, kind};
 
 use crate::{
@@ -68,7 +70,10 @@ impl Room {
     /// Returns the current reactions to these messages, grouped by message, in the order given.
     pub async fn reactions(&self, to: &[Key]) -> Result<Vec<Reaction>, RoomError> {
         let (slot, keys) = (self.slot(), to.iter().copied().collect());
-        let found = self.store()?.about(slot.number, kind::REACTION, keys, self.info().horizon).await?;
+        let found = match self.lifetime() {
+            Some(_) => self.span().await?.about(kind::REACTION, &keys).await?,
+            None => self.store()?.about(slot.number, kind::REACTION, keys, self.info().horizon).await?,
+        };
         let current = to.iter().filter_map(|key| found.get(key)).flat_map(|all| kinds::current_reactions(all)).cloned();
         let admitted = current.filter(|reaction| slot.access.admits(&reaction.author));
         Ok(admitted.map(|Annotation { key, author, to, text }| Reaction { key, author, to, emoji: text }).collect())
@@ -77,8 +82,12 @@ impl Room {
     /// Returns which of these lines were edited or deleted, in the transcript's order. Messages that are read from the
     /// room have their current text already.
     pub async fn revisions(&self, of: &[Key]) -> Result<Vec<Revision>, RoomError> {
-        let found = self.store()?.revisions(self.slot().number, of.iter().copied().collect(), self.info().horizon);
-        Ok(found.await?.into_values().collect())
+        let mut found = BTreeMap::new();
+        for slot in self.holders()? {
+            let kept = of.iter().copied().filter(|key| *key > slot.access.expired_through()).collect();
+            found.extend(slot.store.revisions(slot.number, kept, self.info().horizon).await?);
+        }
+        Ok(found.into_values().collect())
     }
 
     async fn post_line(&self, post: Post) -> Result<Message, RoomError> {

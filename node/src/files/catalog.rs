@@ -119,6 +119,17 @@ impl Catalog {
         self.remove_now(id)
     }
 
+    /// Removes the copies of a room, and their folder. Blocks.
+    pub(super) fn remove_room(&self, topic: Topic) -> Result<(), FileError> {
+        let _changing = lock(&self.changing);
+        self.in_room(topic, None).iter().try_for_each(|copy| self.remove_now(&copy.id))?;
+        let Some(folder) = &self.folder else { return Ok(()) };
+        match fs::remove_dir_all(folder.join(topic.to_string())) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            removed => Ok(removed.and_then(|()| durable::sync_dir(folder))?),
+        }
+    }
+
     fn remove_now(&self, id: &CopyId) -> Result<(), FileError> {
         let copy = lock(&self.copies).remove(id);
         Ok(copy.map_or(Ok(()), |copy| copy.remove())?)

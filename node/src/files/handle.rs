@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use distchat_crdt::{
-    AuthorId, Key,
+    AuthorId, Key, Topic,
     file::wire::{MAX_RANGE, Request, Response},
 };
 use futures::future::join_all;
@@ -108,14 +108,17 @@ impl Files {
     /// # Errors
     /// If there is no such file, or it does not fit into the quota or on the disk.
     pub async fn fetch(&self, key: Key) -> Result<(), FileError> {
-        let job = Job::new(self.room.slot(), self.file(key).await?, now_ms());
-        let (id, rank_ms) = (job.id, job.rank_ms);
+        let (slot, file) = self.source(key).await?;
         if self.room.slot().access.standing() != Standing::Accepted {
             return Err(FileError::NotAccepted);
         }
-        if id.content.size == 0 {
+        let held = self.id(&file);
+        let is_elsewhere = slot.as_ref().is_none_or(|slot| slot.id.topic() != held.topic);
+        if file.size == 0 || (is_elsewhere && self.service.outcome(&held) == Some(Ok(()))) {
             return Ok(());
         }
+        let job = Job::new(&slot.filter(|slot| !slot.access.is_thinned).ok_or(FileError::NotHeld)?, file, now_ms());
+        let (id, rank_ms) = (job.id, job.rank_ms);
         let ask = move |service: &Service| {
             let is_new = service.catalog.get(&id).is_none();
             if is_new {
@@ -187,11 +190,13 @@ impl Files {
     /// # Errors
     /// If there is no such file.
     pub async fn holders(&self, key: Key) -> Result<Vec<AuthorId>, FileError> {
-        let CopyId { topic, content } = self.id(&self.file(key).await?);
-        if content.size == 0 {
+        let (slot, file) = self.source(key).await?;
+        if file.size == 0 {
             return Ok(self.room.receipt(key).await?.on);
         }
-        let (Service { limits, shared, .. }, peers) = (&*self.service, self.room.slot().status.borrow().peers.clone());
+        let Some(slot) = slot else { return Ok(Vec::new()) };
+        let (topic, content, peers) = (slot.id.topic(), file.content(), slot.status.borrow().peers.clone());
+        let Service { limits, shared, .. } = &*self.service;
         let asked = peers.iter().filter(|peer| peer.author != shared.signer.author()).map(|peer| async move {
             let asking = limits.request(&shared.network, peer.peer, Request { topic, content, range: 0..0 });
             let Ok(Some((Response::Held(held), _))) = tokio::time::timeout(ANSWER, asking).await else { return None };
@@ -201,26 +206,38 @@ impl Files {
     }
 
     fn id(&self, file: &SharedFile) -> CopyId {
-        CopyId { topic: self.room.slot().id.topic(), content: file.content() }
+        self.service.copy_id(self.room.slot(), file.content())
     }
 
     async fn file(&self, key: Key) -> Result<SharedFile, FileError> {
-        Ok(self.among(&[key]).await?.pop().ok_or(FileError::Unknown)?.file)
+        Ok(self.source(key).await?.1)
+    }
+
+    /// Returns a file, and the room in which it is fetched, if that is open.
+    async fn source(&self, key: Key) -> Result<(Option<Arc<Slot>>, SharedFile), FileError> {
+        let (topic, file) = self.stored(Selection::Keys(vec![key])).await?.pop().ok_or(FileError::Unknown)?;
+        let own = Some(self.room.slot()).filter(|slot| slot.id.topic() == topic);
+        Ok((own.cloned().or_else(|| self.service.slot(&topic)), file))
     }
 
     async fn select(&self, selection: Selection) -> Result<Vec<FileStatus>, FileError> {
+        let most = if let Selection::Before(_, count) = selection { count } else { usize::MAX };
+        let status = |(_, file)| FileStatus { state: self.service.state(self.room.slot(), &file), file };
+        Ok(self.stored(selection).await?.into_iter().take(most).map(status).collect())
+    }
+
+    async fn stored(&self, selection: Selection) -> Result<Vec<(Topic, SharedFile)>, FileError> {
         if self.room.slot().stop.is_cancelled() {
             return Err(RoomError::Left(self.room.name().clone()).into());
         }
-        let stored = self.service.stored(self.room.slot(), selection).await?.into_iter();
-        let status = |file| FileStatus { state: self.service.state(self.room.slot(), &file), file };
-        Ok(stored.filter(|stored| !stored.is_deleted).map(|stored| status(stored.file)).collect())
+        let stored = Box::pin(self.service.stored_in_parts(self.room.slot(), selection)).await?.into_iter();
+        Ok(stored.filter(|(_, stored)| !stored.is_deleted).map(|(topic, stored)| (topic, stored.file)).collect())
     }
 }
 
 impl Service {
     pub(crate) fn state(&self, room: &Slot, file: &SharedFile) -> FileState {
-        let id = &CopyId { topic: room.id.topic(), content: file.content() };
+        let id = &self.copy_id(room, file.content());
         let fetching = lock(&self.wants).state(id);
         fetching.unwrap_or_else(|| match self.outcome(id) {
             Some(Ok(())) => FileState::Held,

@@ -27,7 +27,7 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError, Weak},
 };
 
-use distchat_crdt::{Topic, clock::Clocks};
+use distchat_crdt::{AuthorId, Timestamp, Topic, clock::Clocks, file::ContentId};
 use tokio::sync::{Notify, mpsc};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
@@ -45,9 +45,9 @@ pub use self::{
 use crate::{
     model::{error::RoomError, event::Event, file::FileError},
     net::FileRequest,
-    room::{FileChange, Shared, Slot},
-    store::{Selection, StoredFile},
-    util::restart,
+    room::{FileChange, Shared, Slot, Span},
+    store::{RoomNo, Selection, StoredFile},
+    util::{restart, time::now_ms},
 };
 
 /// The size up to which the program fetches files unasked: 5 MB.
@@ -129,10 +129,39 @@ impl Service {
 
     /// Removes all copies of a room that is not open.
     pub(crate) async fn forget(self: &Arc<Self>, topic: Topic) -> Result<(), FileError> {
-        let remove = move |Self { catalog, .. }: &Self| {
-            catalog.in_room(topic, None).iter().try_for_each(|copy| catalog.remove(&copy.id))
-        };
-        self.blocking(remove).await
+        self.blocking(move |service| service.catalog.remove_room(topic)).await
+    }
+
+    /// Removes the copies of the files that only this author has shared in a room that is not open.
+    pub(crate) async fn thin(self: &Arc<Self>, topic: Topic, room: RoomNo, author: AuthorId) -> Result<(), FileError> {
+        for id in self.catalog.in_room(topic, None).iter().map(|copy| copy.id) {
+            let files = self.shared.store.files(room, Selection::Content(id.content), Timestamp::MAX).await;
+            let files = files.map_err(RoomError::from)?;
+            if !files.is_empty() && files.iter().all(|stored| stored.file.author == author) {
+                self.blocking(move |service| service.catalog.remove(&id)).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the sizes of a room's copies that take space.
+    pub(crate) fn sizes(&self, topic: Topic) -> Vec<u64> {
+        let copies = self.catalog.in_room(topic, None).into_iter();
+        copies.filter(|copy| copy.state().is_allocated).map(|copy| copy.id.content.size).collect()
+    }
+
+    /// Returns the copy that stands for some content in a room. It may belong to any of the room's parts.
+    fn copy_id(&self, room: &Slot, content: ContentId) -> CopyId {
+        let own = CopyId { topic: room.id.topic(), content };
+        if room.access.lineage.is_plain() {
+            return own;
+        }
+        let ids: Vec<CopyId> =
+            room.access.lineage.topics(now_ms()).into_iter().map(|topic| CopyId { topic, content }).collect();
+        let whole = ids.iter().find(|id| self.catalog.get(id).is_some_and(|copy| copy.is_whole()));
+        let wanted = || ids.iter().find(|id| lock(&self.wants).state(id).is_some());
+        let begun = || ids.iter().find(|id| lock(&self.wants).failure(id).is_some() || self.catalog.get(id).is_some());
+        whole.or_else(wanted).or_else(begun).copied().unwrap_or(own)
     }
 
     fn slot(&self, topic: &Topic) -> Option<Arc<Slot>> {
@@ -141,10 +170,22 @@ impl Service {
 
     async fn stored(&self, slot: &Slot, selection: Selection) -> Result<Vec<StoredFile>, RoomError> {
         let horizon = Clocks::default().read(self.shared.now()).horizon;
-        let mut stored = self.shared.store.files(slot.number, selection, horizon).await?;
+        let mut stored = slot.store.files(slot.number, selection, horizon).await?;
         // Only an import can bring those of a third author into a conversation.
         stored.iter_mut().for_each(|stored| stored.is_deleted |= !slot.access.admits(&stored.file.author));
         Ok(stored)
+    }
+
+    /// Like [`Self::stored`], for all parts of a room. The topic is that of the room in which each file is fetched: its period,
+    /// so that the copy is erased with that, or else this room. So an earlier room need not be open anywhere.
+    async fn stored_in_parts(&self, slot: &Slot, selection: Selection) -> Result<Vec<(Topic, StoredFile)>, RoomError> {
+        let own = slot.id.topic();
+        if slot.access.lineage.is_plain() || slot.access.period.is_some() {
+            return Ok(self.stored(slot, selection).await?.into_iter().map(|stored| (own, stored)).collect());
+        }
+        let span = Span::of(slot, &self.shared, Clocks::default().read(self.shared.now()).horizon).await?;
+        let files = span.files(&selection).await?.into_iter();
+        Ok(files.map(|(part, stored)| (if part.period.is_some() { part.topic } else { own }, stored)).collect())
     }
 
     /// Returns a verified range. If the copy is damaged there, has it repaired.

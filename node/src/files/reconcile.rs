@@ -47,7 +47,7 @@ pub(super) async fn run(service: Arc<Service>) {
 }
 
 async fn reconcile(service: &Arc<Service>, topic: Topic, change: FileChange) -> Result<(), FileError> {
-    let Some(slot) = service.slot(&topic) else { return Ok(()) };
+    let Some(slot) = service.slot(&topic).filter(|slot| !slot.access.is_anchor()) else { return Ok(()) };
     if change == FileChange::Any {
         let mut ids: BTreeSet<CopyId> = service.catalog.in_room(topic, None).iter().map(|copy| copy.id).collect();
         ids.extend(lock(&service.wants).in_room(topic));
@@ -55,7 +55,7 @@ async fn reconcile(service: &Arc<Service>, topic: Topic, change: FileChange) -> 
             review(service, &slot, id).await?;
         }
     }
-    match service.settings.fetch_up_to > 0 && slot.access.standing() == Standing::Accepted {
+    match service.settings.fetch_up_to > 0 && slot.access.standing() == Standing::Accepted && !slot.access.is_thinned {
         true => fetch_unasked(service, &slot).await,
         false => Ok(()),
     }
@@ -66,7 +66,8 @@ async fn review(service: &Arc<Service>, slot: &Arc<Slot>, id: CopyId) -> Result<
     let _posting = service.posting.lock().await;
     let copy = service.catalog.get(&id);
     let role = copy.as_ref().map(|copy| copy.state().role);
-    let mut files = service.stored(slot, Selection::Content(id.content)).await?;
+    let files = service.stored_in_parts(slot, Selection::Content(id.content)).await?;
+    let mut files: Vec<StoredFile> = files.into_iter().map(|(_, stored)| stored).collect();
     files.retain(|stored| role != Some(Role::Own) || stored.file.author == service.shared.signer.author());
     let has_any = !files.is_empty();
     match (files.into_iter().find(|stored| !stored.is_deleted), copy) {

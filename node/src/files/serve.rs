@@ -33,7 +33,10 @@ pub(super) async fn run(service: Arc<Service>) {
 
 async fn answer(service: &Arc<Service>, request: Request, memory: &Arc<Semaphore>, reads: &Semaphore) -> FileReply {
     let Request { topic, content, range } = request;
-    let Some(copy) = service.catalog.get(&CopyId { topic, content }) else {
+    // Only who holds an earlier room knows the hashes of its files.
+    let successor = service.slot(&topic).filter(|slot| slot.access.lineage.lifetime.is_none());
+    let id = successor.map_or(CopyId { topic, content }, |slot| service.copy_id(&slot, content));
+    let Some(copy) = service.catalog.get(&id) else {
         let other = service.catalog.in_room(topic, Some(content.root)).into_iter().find(|copy| copy.is_whole());
         return other.map_or(Response::Absent, |copy| Response::OtherSize(copy.id.content.size)).into();
     };

@@ -115,6 +115,7 @@ impl Upload {
 
     async fn post(self, blob: Blob) -> Result<SharedFile, FileError> {
         let Self { service, room, manifest, location, guest, .. } = &self;
+        let room = room.current_part().await?;
         let (id, location) = (CopyId { topic: room.slot().id.topic(), content: blob.content }, location.clone());
         let manifest = Manifest { content: id.content, ..manifest.clone() };
         let _posting = service.posting.lock().await;
@@ -126,7 +127,7 @@ impl Upload {
         let body = manifest.body().unwrap_or_default();
         let posted = match guest {
             Some(guest) => room.post_body_as(*guest, kind::FILE, body, None).await,
-            None => room.post_body(kind::FILE, body, None).await,
+            None => room.submit(kind::FILE, vec![body], None, true).await.and_then(|posted| room.only(posted)),
         };
         if posted.is_err() && is_new {
             service.blocking(move |service| service.catalog.remove(&id)).await?;

@@ -64,6 +64,9 @@ pub struct Line {
     /// that. A thief may have written it.
     #[serde(default, skip_serializing_if = "is_default")]
     pub retired: bool,
+    /// The room in which it was written, if that is one from which the user has moved on to this one.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub earlier: Option<RoomName>,
 }
 
 impl Line {
@@ -89,6 +92,7 @@ impl Line {
             delay,
             future,
             retired: false,
+            earlier: None,
         }
     }
 

@@ -2,7 +2,7 @@
 
 use distchat_crdt::{
     AuthorId, Key, RoomName,
-    private::{MAX_INVITED, MAX_LABEL, SECRET_LEN},
+    private::{Lifetime, MAX_INVITED, MAX_LABEL, SECRET_LEN},
 };
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
@@ -78,6 +78,9 @@ pub struct Invitation {
     pub replaces: Option<RoomName>,
     /// Who is invited, as the sender says.
     pub invited: Vec<Person>,
+    /// For how long the room keeps a line, if it forgets.
+    #[serde(default)]
+    pub lifetime: Option<Lifetime>,
 }
 
 /// A successor that another member has made of a private room. All of this is as that member says.
@@ -105,7 +108,9 @@ pub struct Move {
 #[non_exhaustive]
 pub enum PrivateError {
     /// The label is too long, or reserved.
-    #[error("a private room's label has at most {MAX_LABEL} characters, and is not `dm`: choose another")]
+    #[error(
+        "a private room's label has at most {MAX_LABEL} characters, a few less if it forgets, and is not `dm`: choose another"
+    )]
     Label,
     /// The text is no invitation.
     #[error("this is no invitation, or it has a typo: it looks like `team~` and 32 letters and digits")]
@@ -162,6 +167,14 @@ pub enum PrivateError {
     /// An invitation cannot list that many.
     #[error("at most {MAX_INVITED} members can move to a new room together")]
     TooManyMembers,
+    /// Only a room with a successor can be thinned out. Otherwise its peers would send everything again.
+    #[error(
+        "{0} has no successor here, so its peers would send everything again: `move` on first, and then name the old room"
+    )]
+    NotMoved(RoomName),
+    /// The room cannot be thinned out: it forgets, or the author is this node's own.
+    #[error("neither your own messages nor those in a room that forgets can be deleted by author")]
+    NotThinnable,
     /// The node was started without [`crate::Builder::conversations`].
     #[error("this node was started without conversations")]
     Off,
@@ -200,6 +213,8 @@ impl PrivateError {
             Self::ForeignConversation => "foreign-conversation",
             Self::TooManyRequests => "too-many-requests",
             Self::TooManyMembers => "too-many-members",
+            Self::NotMoved(_) => "not-moved",
+            Self::NotThinnable => "not-thinnable",
             Self::Off => "no-conversations",
             Self::Room(error) => error.code(),
         }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use distchat_crdt::{AuthorId, Key, RoomName};
+use distchat_crdt::{AuthorId, Key, RoomName, private::Lifetime};
 use serde::{Deserialize, Serialize};
 
 use super::{devices::ledger::Agreed, event::RoomInfo, line::Line};
@@ -33,6 +33,8 @@ pub(crate) struct RoomMarks {
     pub(crate) muted: BTreeSet<AuthorId>,
     /// How many messages a conversation had when it was left.
     pub(crate) left_at: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    lifetime: Option<Lifetime>,
 }
 
 /// A change of one field of the [`ProfileState`].
@@ -73,6 +75,13 @@ pub enum StateChange {
     Forgotten(RoomName),
     /// Whether the user tells and sees who is typing, in all rooms.
     Typing(bool),
+    /// The node has opened a room, whose lifetime is this. Front ends must not keep on disk what is typed in such a room.
+    Lifetime {
+        /// The room.
+        room: RoomName,
+        /// `None` if it does not forget.
+        lifetime: Option<Lifetime>,
+    },
 }
 
 impl StateChange {
@@ -80,7 +89,7 @@ impl StateChange {
     pub fn room(&self) -> Option<&RoomName> {
         match self {
             Self::Nick(_) | Self::Typing(_) => None,
-            Self::Joined(room) | Self::Forgotten(room) => Some(room),
+            Self::Joined(room) | Self::Forgotten(room) | Self::Lifetime { room, .. } => Some(room),
             Self::Left { room, .. } | Self::Read { room, .. } | Self::Muted { room, .. } => Some(room),
         }
     }
@@ -127,6 +136,16 @@ impl ProfileState {
         self.rooms.get(room).is_some_and(|marks| marks.muted.contains(&author))
     }
 
+    /// The rooms that forget, and for how long each keeps a line.
+    pub fn lifetimes(&self) -> impl Iterator<Item = (&RoomName, Lifetime)> {
+        self.rooms.iter().filter_map(|(room, marks)| Some((room, marks.lifetime?)))
+    }
+
+    /// For how long a room keeps a line, if it forgets.
+    pub fn lifetime(&self, room: &RoomName) -> Option<Lifetime> {
+        self.rooms.get(room)?.lifetime
+    }
+
     /// Whether a room is the one that only the user's devices have.
     pub fn is_notes(&self, room: &RoomName) -> bool {
         self.notes.as_ref().map_or(room.is_notes(), |notes| notes == room)
@@ -161,6 +180,7 @@ impl ProfileState {
             StateChange::Muted { room, author, muted: false } => {
                 self.mark(room, |marks| _ = marks.muted.remove(author))
             }
+            StateChange::Lifetime { room, lifetime } => self.mark(room, |marks| marks.lifetime = *lifetime),
             StateChange::Forgotten(room) => self.unjoin(room) | self.rooms.remove(room).is_some(),
             StateChange::Typing(on) => std::mem::replace(&mut self.typing_off, !on) == *on,
         }

@@ -20,7 +20,11 @@
 //! # }
 //! ```
 
-use std::{io, path::Path, time::Duration};
+use std::{
+    io,
+    path::{Path, PathBuf},
+    time::Duration,
+};
 
 use libp2p::{Multiaddr, PeerId};
 
@@ -55,6 +59,15 @@ pub fn history(path: &Path, patience: Duration) -> History {
         Err(error) if error.is_damage() => History::Damaged(error.to_string()),
         Err(error) => History::Unusable(error.to_string()),
     }
+}
+
+/// Returns the folders of a profile, relative to it, that have lines or files of rooms that forget. Blocks.
+///
+/// # Errors
+/// If the profile cannot be read.
+pub fn expiring(profile: &Path) -> io::Result<Vec<PathBuf>> {
+    let copies = store::PeriodId::all(profile)?.into_iter().map(|id| Path::new("files").join(id.topic.to_string()));
+    Ok(copies.chain([store::PERIODS.into()]).collect())
 }
 
 /// Copies a history to a new file, as it is at one moment, even if a node has it open. The copy keeps the history's version,

@@ -9,6 +9,7 @@ mod disk;
 pub(crate) mod error;
 mod homes;
 pub mod inspect;
+mod periods;
 mod private;
 mod profile;
 mod registry;
@@ -26,7 +27,7 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use distchat_crdt::{AuthorId, RoomId, RoomName, Signer};
+use distchat_crdt::{AuthorId, RoomId, RoomName, Signer, Topic};
 use futures::FutureExt;
 use libp2p::{Multiaddr, PeerId};
 use tokio::{
@@ -49,12 +50,17 @@ use crate::{
         update::{EventHub, Subscription, Update},
     },
     net::{AddressBook, ConnectError, Counters},
-    room::{self, Overlay, Room, Shared, Slot},
+    room::{self, Access, Overlay, OwnPosts, Room, Shared, Slot},
+    store::{RoomNo, Store},
+    util::time::now_ms,
 };
 pub use builder::Builder;
 pub use devices::{LinkOffer, Linked};
 use registry::{MAX_ROOMS, Registry};
-pub use rooms::{LineCount, SeenRoom, StoredRoom};
+pub use rooms::{
+    LineCount, SeenRoom, StoredRoom,
+    usage::{AuthorUsage, RoomUsage},
+};
 
 /// A running node. Cloning is cheap; the node runs until [`Node::shutdown`].
 #[derive(Clone)]
@@ -215,14 +221,26 @@ impl Node {
         if inner.rooms().is_full() {
             return Err(RoomError::TooManyRooms { max: MAX_ROOMS });
         }
-        let Shared { store, network, wakes, .. } = &*inner.shared;
+        let Shared { store, wakes, .. } = &*inner.shared;
         let access = Box::pin(self.access(name)).await?;
+        let (room, lifetime) = (access.name.clone(), access.lineage.lifetime);
+        if lifetime.is_some() {
+            inner.check_forgetting_limit()?;
+        }
+        if inner.shared.state.read().state.lifetime(&room) != lifetime {
+            inner.change_state(StateChange::Lifetime { room, lifetime })?;
+        }
         let number = store.room(access.full_name.expose()).await?;
         let is_long = store.is_long(number).await?;
         let own_posts = inner.rooms().recall(&access.name);
-        let slot = Slot::new(access, number, inner.stop.child_token(), &network.peer_id(), wakes.clone(), own_posts);
+        let slot = inner.new_slot(access, (store.clone(), number), own_posts);
         let sleeps = inner.enter(&slot, wakes.are_many_awake() && !is_long).await?;
         inner.files.watch(&slot);
+        if lifetime.is_some() {
+            // If this fails, the task of the periods tries again, and tells users.
+            Box::pin(inner.open_periods(&slot, now_ms())).await.ok();
+            inner.shared.periods.due.notify_one();
+        }
         let room = inner.handle(slot);
         if !sleeps && !is_long {
             // This is answered once the history is loaded. So the caller sees the room as it is, and so does the next
@@ -250,7 +268,7 @@ impl Node {
 
     /// The open rooms, in the order in which they were opened. A failed room is still open.
     pub fn rooms(&self) -> Vec<RoomInfo> {
-        self.0.rooms().iter().map(|slot| slot.info()).collect()
+        self.0.rooms().iter().filter(|slot| slot.access.period.is_none()).map(|slot| slot.info()).collect()
     }
 
     /// Leaves a room. Its history stays on disk, and is there when the room is opened again. The node does not open it by
@@ -344,7 +362,7 @@ impl Node {
             |(peer_id, address)| PeerInfo { peer_id, author: None, address, rooms: Vec::new(), clock_offset_ms: None };
         let mut peers: Vec<PeerInfo> = self.0.shared.network.peers().into_iter().map(unknown).collect();
         let places: BTreeMap<PeerId, usize> = peers.iter().enumerate().map(|(at, info)| (info.peer_id, at)).collect();
-        for slot in &slots {
+        for slot in slots.iter().filter(|slot| slot.access.period.is_none()) {
             for peer in &slot.status.borrow().peers {
                 if let Some(info) = places.get(&peer.peer).and_then(|at| peers.get_mut(*at)) {
                     info.author = Some(peer.author);
@@ -413,9 +431,22 @@ impl Overlay for Inner {
             status.state = self.files.state(room, &status.file);
         }
     }
+
+    fn successors(&self, room: Topic) -> Vec<RoomName> {
+        let shows = |slot: &&Arc<Slot>| {
+            let is_it = |earlier: &room::Earlier| RoomId::of(earlier.full_name.expose()).topic() == room;
+            slot.access.period.is_none() && slot.access.lineage.earlier.iter().any(is_it)
+        };
+        self.rooms().iter().filter(shows).map(|slot| slot.name.clone()).collect()
+    }
 }
 
 impl Inner {
+    fn new_slot(&self, access: Access, stored: (Store, RoomNo), own_posts: OwnPosts) -> Arc<Slot> {
+        let Shared { network, wakes, .. } = &*self.shared;
+        Slot::new(access, stored, self.stop.child_token(), &network.peer_id(), wakes.clone(), own_posts)
+    }
+
     fn handle(&self, slot: Arc<Slot>) -> Room {
         Room::new(slot, self.shared.clone(), self.restarts.clone())
     }
@@ -483,6 +514,11 @@ impl Inner {
     }
 
     async fn leave_unreported(&self, slot: &Arc<Slot>) {
+        Box::pin(self.close_periods(slot, |_| true)).await;
+        self.leave_slot(slot).await;
+    }
+
+    async fn leave_slot(&self, slot: &Arc<Slot>) {
         if AssertUnwindSafe(self.part_with(slot)).catch_unwind().await.is_err() {
             tracing::error!(room = %slot.name, "the node crashed while leaving a room");
             slot.stop.cancel();
@@ -490,8 +526,10 @@ impl Inner {
         }
         self.shared.network.leave(slot.handle()).await;
         // Callers whose commits are on their way to the disk must learn the result, not that the room was left.
-        self.shared.store.settle().await.ok();
-        self.rooms().remember(slot.name.clone(), slot.take_own_posts());
+        slot.store.settle().await.ok();
+        if slot.access.period.is_none() {
+            self.rooms().remember(slot.name.clone(), slot.take_own_posts());
+        }
         slot.set_state(RoomState::Left);
     }
 
@@ -518,9 +556,12 @@ impl Inner {
         join(tasks.presence, "the task that tells who is typing").await;
         let slots: Vec<Arc<Slot>> = std::mem::take(&mut *self.rooms()).iter().cloned().collect();
         self.shared.store.settle().await.ok();
+        self.shared.periods.close().await;
         for slot in slots {
             slot.set_state(RoomState::Left);
-            self.shared.events.emit(slot.event());
+            if slot.access.period.is_none() {
+                self.shared.events.emit(slot.event());
+            }
         }
         self.stop_network.cancel();
         join(tasks.network, "the network monitor").await;

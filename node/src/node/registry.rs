@@ -32,7 +32,9 @@ impl Registry {
     }
 
     pub(super) fn add(&mut self, slot: Arc<Slot>) {
-        self.add_as(slot.name.clone(), slot);
+        // A period has the alias of its room, which stands for the anchor.
+        let name = if slot.access.period.is_some() { slot.access.full_name.expose() } else { &slot.name };
+        self.add_as(name.clone(), slot);
     }
 
     pub(super) fn add_as(&mut self, name: RoomName, slot: Arc<Slot>) {

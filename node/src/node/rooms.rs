@@ -10,6 +10,7 @@ use crate::model::{error::RoomError, state::StateChange, verify::VerifyError};
 
 #[cfg(test)]
 mod tests;
+pub(super) mod usage;
 
 /// A room in the history.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
@@ -52,6 +53,10 @@ impl Node {
         let rooms = self.0.shared.store.rooms().await?;
         let stored = |(name, messages)| StoredRoom { name: self.0.private.directory.shown(&name), messages };
         let mut rooms: Vec<StoredRoom> = rooms.into_iter().map(stored).collect();
+        for period in self.0.stored_periods(|_| true).await? {
+            let messages: u64 = period.store.rooms().await?.iter().map(|(_, messages)| messages).sum();
+            rooms.iter_mut().filter(|room| room.name == period.room).for_each(|room| room.messages += messages);
+        }
         rooms.sort_by(|a, b| a.name.cmp(&b.name));
         Ok(rooms)
     }
@@ -63,10 +68,17 @@ impl Node {
     pub async fn line_counts(&self, room: Option<&RoomName>) -> Result<Vec<LineCount>, RoomError> {
         let directory = &self.0.private.directory;
         let counts = self.0.shared.store.line_counts(room.map(|room| directory.full_name(room))).await?;
-        Ok(counts
-            .into_iter()
-            .map(|(room, author, lines)| LineCount { room: directory.shown(&room), author, lines })
-            .collect())
+        let count = |(room, author, lines)| LineCount { room: directory.shown(&room), author, lines };
+        let mut counts: Vec<LineCount> = counts.into_iter().map(count).collect();
+        for period in self.0.stored_periods(|alias| room.is_none_or(|room| room == alias)).await? {
+            for (_, author, lines) in period.store.line_counts(None).await? {
+                match counts.iter_mut().find(|count| (&count.room, count.author) == (&period.room, author)) {
+                    Some(count) => count.lines += lines,
+                    None => counts.push(LineCount { room: period.room.clone(), author, lines }),
+                }
+            }
+        }
+        Ok(counts)
     }
 
     /// Leaves a room, deletes its history, its files, its state and its home networks from this profile, and frees the space. Returns whether the profile had it.
@@ -88,8 +100,9 @@ impl Node {
             let topic = RoomId::of(&full_name).topic();
             let files = inner.files.forget(topic).await;
             files.map_err(|error| RoomError::Store(error.to_string()))?;
+            inner.erase_periods(&full_name).await?;
             let had = inner.shared.store.forget(full_name).await?;
-            inner.private.directory.forget(&name).await?;
+            inner.private.directory.forget(&name, topic).await?;
             inner.homes.book.forget_room(topic);
             inner.change_state(StateChange::Forgotten(inner.private.directory.shown(&name)))?;
             Ok(had)
@@ -112,7 +125,12 @@ impl Node {
         let by_topic = |name: RoomName| (RoomId::of(&directory.full_name(&name)).topic(), directory.shown(&name));
         let names: BTreeMap<Topic, RoomName> = names.into_iter().map(by_topic).collect();
         let seen = self.0.shared.network.subscribers().await.map_err(|_| RoomError::Closed)?;
-        let seen = seen.into_iter().map(|(topic, peers)| SeenRoom { topic, name: names.get(&topic).cloned(), peers });
+        let periods: Vec<Topic> = self.0.shared.periods.ids().iter().map(|id| id.topic).collect();
+        let seen = seen.into_iter().filter(|(topic, _)| !periods.contains(topic)).map(|(topic, peers)| SeenRoom {
+            topic,
+            name: names.get(&topic).cloned(),
+            peers,
+        });
         let mut seen: Vec<SeenRoom> = seen.collect();
         seen.sort_by(|a, b| {
             let rank =

@@ -1,15 +1,18 @@
 //! Searching the history.
 
-use distchat_crdt::clock::Clocks;
+use std::cmp::Reverse;
 
-use super::Node;
+use distchat_crdt::{RoomName, Timestamp, clock::Clocks};
+
+use super::{Node, periods::StoredPeriod};
 use crate::{
     model::{
         error::SearchError,
-        search::{Found, Hit, Query},
+        search::{Found, Hit, Indexing, Query},
     },
     room,
-    store::Question,
+    store::{Question, StoredHit},
+    util::time::now_ms,
 };
 
 impl Node {
@@ -52,16 +55,44 @@ impl Node {
         self.find(&Query::new(words), limit).await
     }
 
-    /// Searches like [`Node::search`], with filters.
+    /// Searches like [`Node::search`], with filters. A successor includes its earlier rooms, whose hits have their own names.
     ///
     /// # Errors
     /// As for [`Node::search`].
     pub async fn find(&self, query: &Query, limit: usize) -> Result<Found, SearchError> {
-        let directory = &self.0.private.directory;
-        let rooms = query.rooms.iter().map(|room| directory.full_name(room)).collect();
-        let question = Question::new(&Query { rooms, ..query.clone() })?;
-        let shared = &self.0.shared;
-        let found = shared.store.find(question, limit).await?;
+        let (directory, shared) = (&self.0.private.directory, &self.0.shared);
+        let named: Vec<RoomName> = query.rooms.iter().map(|room| directory.alias(room)).collect();
+        let mut earlier: Vec<_> = named.iter().flat_map(|room| directory.earlier(room)).collect();
+        earlier.retain(|earlier| !named.contains(&earlier.name));
+        let in_rooms = |rooms: &[RoomName], until_ms: Option<u64>| {
+            let (rooms, until_ms) = (
+                rooms.iter().map(|room| directory.full_name(room)).collect(),
+                until_ms.into_iter().chain(query.until_ms).min(),
+            );
+            Question::new(&Query { rooms, until_ms, ..query.clone() })
+        };
+        let mut found = shared.store.find(in_rooms(&named, None)?, limit).await?;
+        for earlier in &earlier {
+            let question = in_rooms(std::slice::from_ref(&earlier.name), Some(earlier.moved_ms + 1))?;
+            found.hits.extend(shared.store.find(question, limit).await?.hits);
+        }
+        let is_wanted =
+            |room: &RoomName| named.is_empty() || named.contains(room) || earlier.iter().any(|it| it.name == *room);
+        let periods = self.0.stored_periods(is_wanted).await.map_err(|error| SearchError::Failed(error.to_string()))?;
+        for StoredPeriod { room, period, store, .. } in periods {
+            // A query may consist of its room alone, and needs some filter then.
+            let more = match store.find(in_rooms(&[], Some(Timestamp::MAX.millis()))?, limit).await {
+                Err(_) if period.expiry_ms() <= now_ms() => continue,
+                more => more?,
+            };
+            let expired = period.expired_through(now_ms());
+            let kept = more.hits.into_iter().filter(|hit| hit.message.key > expired);
+            found.hits.extend(kept.map(|hit| StoredHit { room: room.clone(), ..hit }));
+            let all = found.indexing.into_iter().chain(more.indexing);
+            found.indexing = all.reduce(|sum, it| Indexing { done: sum.done + it.done, of: sum.of + it.of });
+        }
+        found.hits.sort_by_key(|hit| Reverse(hit.message.key));
+        found.hits.truncate(limit);
         let horizon = Clocks::default().read(shared.now()).horizon;
         let is_shown = |room, author| {
             author == self.0.author

@@ -32,7 +32,7 @@ use crate::{
     model::{event::Event, home::HomeGuard, post::check_nick, state::StoredState, update::EventHub},
     net::{self, AddressBook, DEFAULT_PORT, Gate, NetConfig, NetEvent, presence::Heard},
     room::{ChangedRooms, OwnPeers, Retirements, Shared, Wakes, presence},
-    store::{self, Store},
+    store::{self, PeriodStores, Store},
     util::{poller::Poller, saved::Saved},
 };
 
@@ -46,7 +46,7 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
     }
     let (memory, name, data_dir) = (config.memory, config.profile.clone(), config.data_dir.clone());
     let opened = tokio::task::spawn_blocking(move || open(memory, &name, data_dir, files.quota)).await;
-    let (profile, store, book, homes, aliases, devices, state, catalog, warnings) =
+    let (profile, (store, periods), book, homes, aliases, devices, state, catalog, warnings) =
         opened.map_err(|_| StartErrorKind::Thread)??;
     state.edit(|stored| {
         stored.configured_nick = config.nick.map(|nick| nick.trim().to_owned());
@@ -99,6 +99,7 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
     );
     let shared = Arc::new(Shared {
         store,
+        periods,
         network,
         events,
         signer: profile.key().clone(),
@@ -155,6 +156,9 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
         tracing::warn!(%error, "the last name is looked up again at the next start");
     }
     node.0.shared.overlay.get_or_init(|| Arc::<Inner>::downgrade(&node.0));
+    // Even the shortest command erases what has expired. The task tells users if that fails.
+    node.0.turn_periods().await.ok();
+    node.supervise("eraser of rooms that forget", super::periods::run);
     node.start_homes();
     node.resume_private().await;
     node.start_devices().await;
@@ -162,12 +166,23 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
 }
 
 /// What a profile holds, and warnings about it.
-type Opened = (Profile, Store, AddressBook, HomeBook, Directory, DeviceBook, Saved<StoredState>, Catalog, Vec<String>);
+type Opened = (
+    Profile,
+    (Store, PeriodStores),
+    AddressBook,
+    HomeBook,
+    Directory,
+    DeviceBook,
+    Saved<StoredState>,
+    Catalog,
+    Vec<String>,
+);
 
 /// Opens the profile and its history. This blocks.
 fn open(memory: bool, name: &str, data_dir: Option<PathBuf>, file_quota: u64) -> Result<Opened, StartError> {
     let profile = if memory { Profile::in_memory(name)? } else { Profile::open(data_dir.as_deref(), name)? };
     let (directory, lost) = Directory::load(profile.dir())?;
+    let periods = PeriodStores::load(profile.dir(), profile.key().author())?;
     let (store, mut warnings) = match profile.history() {
         Some(path) => store::open(&path, profile.key().author())?,
         None => (Store::open(None)?, Vec::new()),
@@ -178,7 +193,7 @@ fn open(memory: bool, name: &str, data_dir: Option<PathBuf>, file_quota: u64) ->
     let (state, state_lost) = super::state::load(profile.dir());
     let (catalog, unlisted) = Catalog::load(profile.dir(), file_quota);
     warnings.extend([lost, addresses_lost, homes_lost, devices_lost, state_lost].into_iter().flatten().chain(unlisted));
-    Ok((profile, store, book, homes, directory, devices, state, catalog, warnings))
+    Ok((profile, (store, periods), book, homes, directory, devices, state, catalog, warnings))
 }
 
 /// Saves the profile's state until `stop`. If that fails, users get a warning.

@@ -136,7 +136,7 @@ impl Supervisor {
                 tracing::error!(room = %slot.name, failure, "the room crashed too often and stays down");
                 // Commits that were handed to the store before the crash may still succeed, and the store itself
                 // answers their callers. Only after that may all other callers be told that nothing was stored.
-                self.shared.store.settle().await.ok();
+                slot.store.settle().await.ok();
                 slot.set_state(RoomState::Failed);
                 self.shared.network.leave(slot.handle()).await;
                 slot.clear_mailbox().await;
@@ -172,7 +172,7 @@ impl Supervisor {
 
     /// Restarts a failed room on a user's request, and forgets its crashes.
     async fn restart_failed(&mut self, slot: Arc<Slot>) {
-        if slot.info().state != RoomState::Failed || slot.stop.is_cancelled() {
+        if *slot.state.borrow() != RoomState::Failed || slot.stop.is_cancelled() {
             return;
         }
         slot.clear_mailbox().await;

@@ -1,10 +1,17 @@
 //! What a room is called, and who may enter it and write in it.
 
-use std::sync::{Mutex, PoisonError, atomic::AtomicBool};
+use std::sync::{Arc, Mutex, PoisonError, Weak, atomic::AtomicBool};
 
-use distchat_crdt::{AuthorId, MAX_BODY, RoomName, private::MAX_DIRECT_BODY};
+use distchat_crdt::{
+    AuthorId, Key, MAX_BODY, RoomName, Timestamp,
+    private::{MAX_DIRECT_BODY, Period},
+};
 
-use crate::model::{private::Standing, secret::Secret};
+use super::{Earlier, Lineage, Slot};
+use crate::{
+    model::{private::Standing, secret::Secret},
+    util::time::now_ms,
+};
 
 /// How many bytes of a request are taken in before it is accepted. One page more may be on its way by then.
 pub(super) const REQUEST_LIMIT: u64 = 256 * 1024;
@@ -19,6 +26,12 @@ pub(crate) struct Access {
     standing: Mutex<Standing>,
     /// Whether this is a private room that has a successor.
     pub(crate) is_replaced: bool,
+    /// Whether an author's messages were deleted here. Then the room takes nothing in, and has no network.
+    pub(crate) is_thinned: bool,
+    pub(crate) lineage: Arc<Lineage>,
+    /// Which period of a room that forgets this is, and that room's anchor.
+    pub(crate) period: Option<Period>,
+    pub(super) anchor: Weak<Slot>,
     /// The name that this node's author has in other rooms.
     pub(crate) nick: Option<String>,
     /// The name that the other author of a conversation has in other rooms. It stands in until they write one here.
@@ -30,8 +43,52 @@ pub(crate) struct Access {
 impl Access {
     pub(crate) fn new(name: RoomName, full_name: Secret<RoomName>) -> Self {
         let standing = Standing::Accepted.into();
-        let (pair, is_replaced, nick, partner_nick, has_notes) = Default::default();
-        Self { name, full_name, pair, standing, is_replaced, nick, partner_nick, has_notes }
+        let (pair, is_replaced, is_thinned, period, anchor, nick, partner_nick, has_notes) = Default::default();
+        let lineage = Lineage::new(full_name.clone(), Vec::new()).into();
+        Self {
+            name,
+            full_name,
+            pair,
+            standing,
+            is_replaced,
+            is_thinned,
+            lineage,
+            period,
+            anchor,
+            nick,
+            partner_nick,
+            has_notes,
+        }
+    }
+
+    pub(crate) fn after(self, earlier: Vec<Earlier>) -> Self {
+        Self { lineage: Lineage::new(self.full_name.clone(), earlier).into(), ..self }
+    }
+
+    pub(crate) fn of_period(anchor: &Arc<Slot>, period: Period) -> Self {
+        let Self { name, full_name, is_replaced, lineage, .. } = &anchor.access;
+        let (is_replaced, lineage, anchor) = (*is_replaced, lineage.clone(), Arc::downgrade(anchor));
+        Self {
+            is_replaced,
+            lineage,
+            period: Some(period),
+            anchor,
+            ..Self::new(name.clone(), period.name(full_name.expose()).into())
+        }
+    }
+
+    /// Whether this is the anchor of a room that forgets: see [`super::periods`].
+    pub(crate) fn is_anchor(&self) -> bool {
+        self.lineage.lifetime.is_some() && self.period.is_none()
+    }
+
+    /// The place up to which no line is shown.
+    pub(crate) fn expired_through(&self) -> Key {
+        match self.period {
+            Some(period) => period.expired_through(now_ms()),
+            None if self.is_anchor() => Key::last_of(Timestamp::MAX),
+            None => Key::MIN,
+        }
     }
 
     pub(crate) fn between(self, own: AuthorId, partner: AuthorId, standing: Standing) -> Self {

@@ -60,8 +60,16 @@ impl Room {
     /// ```
     ///
     /// # Errors
-    /// As for [`Room::messages`].
+    /// As for [`Room::messages`], and if the room forgets.
     pub async fn export(&self, before: Option<Key>, max_bytes: usize) -> Result<ExportPage, RoomError> {
+        if self.lifetime().is_some() {
+            return Err(RoomError::Store(format!("{} forgets, and so cannot be exported", self.name())));
+        }
+        self.export_slot(before, max_bytes).await
+    }
+
+    /// Of a room that forgets, this exports the anchor.
+    pub(crate) async fn export_slot(&self, before: Option<Key>, max_bytes: usize) -> Result<ExportPage, RoomError> {
         let max_bytes = max_bytes.min(MAX_CARRY_PAGE);
         let (messages, next) = self.store()?.page_down(self.slot.number, before, max_bytes).await?;
         Ok(ExportPage { messages, next })

@@ -81,7 +81,7 @@ impl Room {
             None => {
                 // This waits until all earlier messages are on disk.
                 self.fingerprint().await?;
-                self.shared.store.tip(self.slot.number, signer.author()).await?
+                self.slot.store.tip(self.slot.number, signer.author()).await?
             }
         };
         let post = |reply| {

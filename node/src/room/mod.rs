@@ -7,14 +7,17 @@ mod devices;
 mod export;
 mod failure;
 mod guest;
+mod lineage;
 mod lines;
 mod opening;
 mod own_posts;
 mod pausing;
+mod periods;
 mod posting;
 pub(crate) mod presence;
 mod quarantine;
 mod retirements;
+mod routing;
 mod shared;
 mod sleep;
 mod slot;
@@ -38,10 +41,11 @@ pub(crate) use changed_files::{ChangedRooms, FileChange};
 pub(crate) use devices::{OwnPeer, OwnPeers};
 pub use export::{ExportPage, MAX_CARRY_PAGE};
 pub(crate) use failure::RoomFailure;
-pub(crate) use lines::view::shown;
+pub(crate) use lineage::{Earlier, Lineage};
 #[cfg(test)]
 pub(crate) use lines::view::{CRASHES, CRASHES_OTHERS};
 pub(crate) use lines::{Detail, Overlay};
+pub(crate) use lines::{span::Span, view::shown};
 pub(crate) use opening::glance;
 pub(crate) use own_posts::OwnPosts;
 pub(crate) use pausing::stand_in;
@@ -105,7 +109,13 @@ impl Room {
     /// # Errors
     /// As for [`Room::fingerprint`].
     pub async fn members(&self, at_most: usize) -> Result<Vec<Member>, RoomError> {
-        self.call(|reply| Command::Members { at_most, reply }).await
+        let ask = |room: Self| async move { room.call(|reply| Command::Members { at_most, reply }).await };
+        let own = ask(self.clone()).await?;
+        Ok(if self.slot.access.is_anchor() {
+            periods::members(own, self.ask_periods(ask).await?, at_most)
+        } else {
+            own
+        })
     }
 
     /// Returns the 32-byte fingerprint of the room's messages on disk, and how many these are.
@@ -113,7 +123,9 @@ impl Room {
     /// # Errors
     /// If the room has failed or was left.
     pub async fn fingerprint(&self) -> Result<FingerprintInfo, RoomError> {
-        self.call(|reply| Command::Fingerprint { reply }).await
+        let ask = |room: Self| async move { room.call(|reply| Command::Fingerprint { reply }).await };
+        let own = ask(self.clone()).await?;
+        Ok(if self.slot.access.is_anchor() { periods::fingerprint(own, &self.ask_periods(ask).await?) } else { own })
     }
 
     /// Whether another author has confirmed that they have on disk every message written here since the node started. For
@@ -124,11 +136,15 @@ impl Room {
     /// # Errors
     /// If the room has failed or was left.
     pub async fn delivered(&self) -> Result<bool, RoomError> {
-        // A sleeping room need not be woken if the answer is known.
-        if self.usable().is_ok() && self.slot.sleep_state().sleeps_delivered() {
-            return Ok(true);
-        }
-        self.call(|reply| Command::Delivered { reply }).await
+        let ask = |room: Self| async move {
+            // A sleeping room need not be woken if the answer is known.
+            if room.usable().is_ok() && room.slot.sleep_state().sleeps_delivered() {
+                return Ok(true);
+            }
+            room.call(|reply| Command::Delivered { reply }).await
+        };
+        let own = ask(self.clone()).await?;
+        Ok(!self.ask_periods(ask).await?.contains(&false) && own)
     }
 
     /// Returns which other authors have confirmed that they have a message on disk.
@@ -150,7 +166,12 @@ impl Room {
     /// # Errors
     /// If the room has failed or was left.
     pub async fn receipts(&self, of: &[Key]) -> Result<Vec<Option<Receipt>>, RoomError> {
-        self.call(|reply| Command::Receipts { of: of.to_vec(), reply }).await
+        let ask = |room: Self| async move { room.call(|reply| Command::Receipts { of: of.to_vec(), reply }).await };
+        let mut receipts = ask(self.clone()).await?;
+        for period in self.ask_periods(ask).await? {
+            receipts.iter_mut().zip(period).for_each(|(receipt, found)| *receipt = receipt.take().or(found));
+        }
+        Ok(receipts)
     }
 
     /// Waits until a message is on the disks of at least `others` other authors, however long that takes. Peers may
@@ -233,6 +254,11 @@ impl Room {
     /// # Errors
     /// If the room was left or the node has shut down.
     pub async fn restart(&self) -> Result<(), RoomError> {
+        self.ask_periods(|room| async move { room.restart_slot().await }).await?;
+        self.restart_slot().await
+    }
+
+    async fn restart_slot(&self) -> Result<(), RoomError> {
         let mut state = self.slot.state.subscribe();
         match self.usable() {
             Ok(()) => Ok(()),
@@ -266,7 +292,7 @@ impl Room {
 
     /// The store, for reads that need no task, and so do not wake a sleeping room.
     pub(crate) fn store(&self) -> Result<&Store, RoomError> {
-        self.usable().map(|()| &self.shared.store)
+        self.usable().map(|()| &self.slot.store)
     }
 
     fn usable(&self) -> Result<(), RoomError> {

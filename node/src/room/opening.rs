@@ -26,9 +26,9 @@ const ASIDE: usize = 256;
 /// Reads the summary of a room that is to sleep until something happens in it.
 pub(crate) async fn glance(slot: &Slot, shared: &Shared) -> Result<Asleep, StoreError> {
     let own = shared.signer.author();
-    let withheld = shared.store.withheld(slot.number).await?;
-    let view = View::without(withheld, own, shared.store.nicks(slot.number).await?, Key::MIN);
-    let Loaded { index, snapshot, mended, .. } = shared.store.load(slot.number, own).await?;
+    let withheld = slot.store.withheld(slot.number).await?;
+    let view = View::without(withheld, own, slot.store.nicks(slot.number).await?, Key::MIN);
+    let Loaded { index, snapshot, mended, .. } = slot.store.load(slot.number, own).await?;
     tell(&slot.name, mended.as_ref(), shared);
     let room = Room::restore_indexed(slot.id, own, shared.verifier.clone(), index, snapshot);
     slot.status.send_modify(|status| {
@@ -49,19 +49,19 @@ pub(super) async fn open(
 ) -> Result<(Task, VecDeque<Command>), RoomFailure> {
     // After this, all commits that were on their way are done. So it is known which of them are on disk. A caller that
     // was told that its message is on disk will read it here, with its author's name.
-    shared.store.reload(slot.number).await?;
+    slot.store.reload(slot.number).await?;
     if slot.take_suspicion() {
         quarantine::withhold_crashing(&slot, &shared).await?;
     }
     let own = shared.signer.author();
-    let withheld = shared.store.withheld(slot.number).await?;
-    let mut view = View::without(withheld, own, shared.store.nicks(slot.number).await?, Key::MIN);
+    let withheld = slot.store.withheld(slot.number).await?;
+    let mut view = View::without(withheld, own, slot.store.nicks(slot.number).await?, Key::MIN);
     if let Some(partner) = slot.access.partner().filter(|partner| *partner != own) {
         view.bind(partner, slot.name.label());
     }
     view.vouched = Box::pin(Vouched::load(&slot, &shared)).await?;
     let mut aside = VecDeque::new();
-    let load = shared.store.load(slot.number, own);
+    let load = slot.store.load(slot.number, own);
     tokio::pin!(load);
     let loaded = loop {
         tokio::select! {
@@ -69,7 +69,7 @@ pub(super) async fn open(
             Some(command) = mailbox.commands.recv(), if aside.len() < ASIDE => match *command {
                 Command::Lines { page, detail, reply } => {
                     let horizon = Clocks::default().read(shared.now()).horizon;
-                    let lines = Box::pin(Reader { slot: &slot, shared: &shared, horizon }.page(&view, page, detail)).await;
+                    let lines = Box::pin(Reader::new(&slot, &shared, horizon).page(&view, page, detail)).await;
                     // The caller may have stopped waiting.
                     reply.send(lines.map_err(Into::into)).ok();
                 }

@@ -15,7 +15,7 @@ use crate::model::{
 /// How many bytes [`Room::post_texts`] takes at once. Each text counts as its bytes and 200 more, for its signature and
 /// references.
 pub const MAX_BATCH: usize = 256 << 10;
-const OVERHEAD: usize = 200;
+pub(super) const OVERHEAD: usize = 200;
 
 impl Room {
     /// Writes something for everybody who is in the room now, or enters it later. Returns once it is on this node's disk.
@@ -41,7 +41,7 @@ impl Room {
     /// # Errors
     /// If the post is invalid or longer than [`crate::MAX_BODY`] bytes (in a conversation [`crate::MAX_DIRECT_BODY`]), of
     /// which a key takes [`crate::KEY_LEN`]. If the room has failed, is paused or was left, or the message could not be stored.
-    /// In all these cases nothing was written.
+    /// [`RoomError::Paused`] also refuses an author who has filled more than half of a room that is nine tenths full. In all these cases nothing was written.
     pub async fn post(&self, post: &Post) -> Result<Posted, RoomError> {
         Ok(self.posted(&self.post_message(post, None).await?))
     }
@@ -84,7 +84,7 @@ impl Room {
         }
         let bodies = texts.iter().map(|text| kinds::filled(text.as_ref())).collect::<Result<Vec<_>, _>>()?;
         self.check_writable()?;
-        let messages = self.post_bodies(kind::TEXT, bodies, token).await?;
+        let messages = self.post_for_user(kind::TEXT, bodies, token).await?;
         if !messages.iter().map(Message::body).eq(texts.iter().map(|text| text.as_ref().as_bytes())) {
             return Err(RoomError::Store("this token was used for other texts: take a new one".to_owned()));
         }
@@ -109,7 +109,20 @@ impl Room {
         if !matches!(post, Post::Nick { .. } | Post::Retraction { .. }) {
             self.check_writable()?;
         }
-        self.post_body(kind, body, token).await
+        self.only(self.post_for_user(kind, vec![body], token).await?)
+    }
+
+    /// Posts in the part of the room where it belongs.
+    async fn post_for_user(
+        &self,
+        kind: u32,
+        bodies: Vec<Vec<u8>>,
+        token: Option<PostToken>,
+    ) -> Result<Vec<Message>, RoomError> {
+        match &self.slot.series {
+            Some(series) => Box::pin(self.route(series, kind, bodies, token)).await,
+            None => self.submit(kind, bodies, token, true).await,
+        }
     }
 
     /// Fails if users must not write here.
@@ -132,19 +145,14 @@ impl Room {
         if body.len() > max { Err(RoomError::TooLong { len: body.len(), max }) } else { Ok(()) }
     }
 
+    /// Posts for the node itself. In a room that forgets, this goes to the anchor, and stays.
     pub(crate) async fn post_body(
         &self,
         kind: u32,
         body: Vec<u8>,
         token: Option<PostToken>,
     ) -> Result<Message, RoomError> {
-        let message = self.only(self.post_bodies(kind, vec![body], token).await?)?;
-        if matches!(Role::of(kind), Role::Name) {
-            // After this, the room's status has the new name, which the next line is returned with. If this fails, the
-            // name was changed all the same.
-            let _ = self.catch_up().await;
-        }
-        Ok(message)
+        self.only(self.post_bodies(kind, vec![body], token).await?)
     }
 
     pub(crate) async fn post_bodies(
@@ -153,17 +161,37 @@ impl Room {
         bodies: Vec<Vec<u8>>,
         token: Option<PostToken>,
     ) -> Result<Vec<Message>, RoomError> {
+        self.submit(kind, bodies, token, false).await
+    }
+
+    /// Posts in this very slot. A user may always change their name, and take a line back.
+    pub(crate) async fn submit(
+        &self,
+        kind: u32,
+        bodies: Vec<Vec<u8>>,
+        token: Option<PostToken>,
+        is_users: bool,
+    ) -> Result<Vec<Message>, RoomError> {
         bodies.iter().try_for_each(|body| self.check_length(body))?;
         let count = bodies.len();
         if count == 0 {
             return Ok(Vec::new());
         }
         self.slot.access.has_notes.fetch_or(![kind::DECISION, kind::NICK].contains(&kind), Ordering::Relaxed);
-        self.call(|reply| Command::Post { kind, bodies: bodies.clone(), poster: Poster { count, token, reply } }).await
+        let is_users = is_users && ![kind::NICK, kind::RETRACTION].contains(&kind);
+        let post =
+            |reply| Command::Post { kind, bodies: bodies.clone(), is_users, poster: Poster { count, token, reply } };
+        let messages = self.call(post).await?;
+        if matches!(Role::of(kind), Role::Name) {
+            // After this, the room's status has the new name, which the next line is returned with. If this fails, the
+            // name was changed all the same.
+            let _ = self.catch_up().await;
+        }
+        Ok(messages)
     }
 
     /// Returns the message of a single post.
-    pub(super) fn only(&self, mut messages: Vec<Message>) -> Result<Message, RoomError> {
+    pub(crate) fn only(&self, mut messages: Vec<Message>) -> Result<Message, RoomError> {
         messages.pop().ok_or_else(|| RoomError::Crashed(self.slot.name.clone()))
     }
 }

@@ -22,13 +22,13 @@ pub(super) async fn withhold_crashing(slot: &Slot, shared: &Shared) -> Result<()
     let own = shared.signer.author();
     let mut before = None;
     loop {
-        let (page, next) = shared.store.page_down(slot.number, before, MAX_PAGE).await?;
+        let (page, next) = slot.store.page_down(slot.number, before, MAX_PAGE).await?;
         let room = slot.name.clone();
         let looked = tokio::task::spawn_blocking(move || {
             page.iter().filter_map(|bytes| crashes(&room, own, &Message::decode(bytes).ok()?)).collect::<Vec<_>>()
         });
         for key in looked.await.unwrap_or_default() {
-            shared.store.withhold(slot.number, key).await?;
+            slot.store.withhold(slot.number, key).await?;
             slot.pardon();
             let message = format!(
                 "message {} of room `{}` crashes the program whenever it is displayed: it is no longer shown, but \

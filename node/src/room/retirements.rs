@@ -77,7 +77,7 @@ pub(super) struct Vouched(BTreeMap<AuthorId, BTreeMap<Key, Arc<BTreeSet<Key>>>>)
 
 impl Vouched {
     pub(super) async fn load(slot: &Slot, shared: &Shared) -> Result<Self, StoreError> {
-        let (mut vouched, claims) = (Self::default(), shared.store.retirements(Some(slot.number)).await?);
+        let (mut vouched, claims) = (Self::default(), slot.store.retirements(Some(slot.number)).await?);
         vouched.take(slot, shared, &claims.iter().collect::<Vec<_>>()).await?;
         Ok(vouched)
     }
@@ -97,7 +97,7 @@ impl Vouched {
             }
             let claims = self.0.entry(message.author()).or_default();
             if claims.len() < MAX_CLAIMS {
-                let good = shared.store.ancestry(slot.number, message.author(), tips, Arc::default()).await?;
+                let good = slot.store.ancestry(slot.number, message.author(), tips, Arc::default()).await?;
                 claims.insert(message.key(), good.into());
                 has_claim = true;
             }
@@ -108,7 +108,7 @@ impl Vouched {
                 let arrived = messages.iter().filter(|it| it.author() == *author && good.contains(&it.key()));
                 let arrived: Vec<Key> = arrived.map(|message| message.key()).collect();
                 if !arrived.is_empty() {
-                    let found = shared.store.ancestry(slot.number, *author, arrived, good.clone()).await?;
+                    let found = slot.store.ancestry(slot.number, *author, arrived, good.clone()).await?;
                     Arc::make_mut(good).extend(found);
                 }
             }

@@ -16,7 +16,7 @@ use super::{
 use crate::{
     model::{state::StoredState, update::EventHub},
     net::{Network, Pins},
-    store::Store,
+    store::{PeriodStores, Store},
     util::{
         saved::Saved,
         time::{now_ms, since_boot},
@@ -26,6 +26,7 @@ use crate::{
 /// What all rooms of a node share.
 pub(crate) struct Shared {
     pub(crate) store: Store,
+    pub(crate) periods: PeriodStores,
     pub(crate) network: Network,
     pub(crate) events: EventHub,
     pub(crate) signer: Arc<dyn Signer>,
@@ -67,15 +68,26 @@ impl Shared {
 
     /// The display name of this node's author in a room, or the one that it will use once it writes something.
     pub(super) fn own_nick(&self, slot: &Slot, view: &View) -> Option<String> {
+        // A name that the user has given a room that forgets holds in its later periods.
+        let anchor = slot.anchor();
+        let inherited = anchor.as_ref().and_then(|anchor| anchor.status.borrow().own_nick.clone());
+        let is_introduced = slot.is_introduced() || anchor.is_some_and(|anchor| anchor.is_introduced());
         let (stored, posted) = (self.state.read(), view.own_nick());
         let nick = match &stored.configured_nick {
-            Some(configured) => Some(configured).filter(|_| !slot.is_introduced()),
+            Some(configured) => Some(configured).filter(|_| !is_introduced),
             None => {
                 stored.state.nick.as_ref().filter(|_| posted.is_none_or(|(at, _)| at.time.millis() < stored.named_ms))
             }
         };
         let nick = nick.map(String::as_str).or(posted.map(|(_, nick)| nick));
-        nick.or(slot.access.nick.as_deref()).or(self.default_nick.as_deref()).map(str::to_owned)
+        nick.or(inherited.as_deref())
+            .or(slot.access.nick.as_deref())
+            .or(self.default_nick.as_deref())
+            .map(str::to_owned)
+    }
+
+    pub(super) fn overlay(&self) -> Option<Arc<dyn Overlay>> {
+        self.overlay.get()?.upgrade()
     }
 
     pub(crate) fn now(&self) -> Now {

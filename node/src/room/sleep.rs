@@ -294,7 +294,7 @@ mod tests {
             me,
             Slot::new(
                 crate::room::Access::new(name.clone(), name.into()),
-                number,
+                (store, number),
                 CancellationToken::new(),
                 &me,
                 wakes.clone(),

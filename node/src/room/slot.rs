@@ -24,6 +24,7 @@ use super::{
     Access, Detail,
     guest::{GuestTips, Tip},
     own_posts::OwnPosts,
+    periods::Series,
     sleep::{Asleep, SleepState, Wakes},
 };
 use crate::{
@@ -34,7 +35,7 @@ use crate::{
         post::PostToken,
     },
     net::{self, Doorbell, Inbox, InputSender, Inputs, Network},
-    store::{Frontier, RoomNo},
+    store::{Frontier, RoomNo, Store},
     util::{
         backoff::Backoff,
         restart::{Decision, Intensity},
@@ -50,13 +51,19 @@ const MAX_AHEAD_MS: i64 = 2 * 60 * 1000;
 /// flood from other peers delays a peer's input by no more than what this mailbox holds.
 const INPUTS: usize = 16;
 
+/// The handle of a room that stays off the network.
+const NO_HANDLE: u32 = u32::MAX;
+
 /// A room as the rest of the node knows it. It outlives crashes of the room's task.
 pub(crate) struct Slot {
     pub(crate) name: RoomName,
     pub(crate) id: RoomId,
     pub(crate) access: Access,
-    /// The room's number in the store.
+    /// The history that holds the room, and its number there.
+    pub(crate) store: Store,
     pub(crate) number: RoomNo,
+    /// Only a room with several parts has this.
+    pub(super) series: Option<Box<Series>>,
     commands: mpsc::Sender<Box<Command>>,
     /// Held while a command is given: see [`Slot::give`].
     turn: tokio::sync::Mutex<()>,
@@ -128,6 +135,8 @@ pub(crate) struct Status {
     pub(crate) missing: u64,
     /// How far the horizon is ahead of this computer's clock. Messages dated after the horizon are future-dated.
     pub(crate) horizon_ms: i64,
+    /// How far this computer's clock is off, by those of the peers.
+    pub(crate) clock_off_ms: Option<i64>,
     pub(crate) own_nick: Option<String>,
     pub(crate) peers: Vec<RoomPeer>,
 }
@@ -153,7 +162,7 @@ pub(crate) struct Poster {
 
 /// A request from the room's users to its task.
 pub(crate) enum Command {
-    Post { kind: u32, bodies: Vec<Vec<u8>>, poster: Poster },
+    Post { kind: u32, bodies: Vec<Vec<u8>>, is_users: bool, poster: Poster },
     PostAs { signer: Arc<Keypair>, prev: Tip, kind: u32, body: Vec<u8>, poster: Poster },
     Lines { page: Page, detail: Detail, reply: Reply<Vec<Line>> },
     Changed(Key),
@@ -178,7 +187,7 @@ impl Slot {
     /// in the room while it was open before.
     pub(crate) fn new(
         access: Access,
-        number: RoomNo,
+        (store, number): (Store, RoomNo),
         stop: CancellationToken,
         me: &PeerId,
         wakes: Arc<Wakes>,
@@ -192,6 +201,7 @@ impl Slot {
             sync: SyncState::Alone,
             missing: 0,
             horizon_ms: MAX_AHEAD_MS,
+            clock_off_ms: None,
             own_nick: None,
             peers: Vec::new(),
         };
@@ -200,7 +210,11 @@ impl Slot {
             id,
             sleep_state: Arc::new(SleepState::new(me, id, slot.clone(), wakes)),
             name: access.name.clone(),
+            series: (!access.lineage.is_plain() && access.period.is_none()).then(Box::default),
+            // Users hear of a period's room, and not of the period.
+            opened: AtomicBool::new(access.period.is_some()),
             access,
+            store,
             number,
             commands,
             turn: tokio::sync::Mutex::new(()),
@@ -216,7 +230,6 @@ impl Slot {
             intensity: Mutex::default(),
             backoff: Mutex::default(),
             handle: AtomicU32::new(0),
-            opened: AtomicBool::new(false),
             suspect: AtomicBool::new(false),
             pardoned: AtomicBool::new(false),
             kept: Mutex::new(Kept { unannounced: VecDeque::new(), newest_shown: None, own_posts }),
@@ -316,6 +329,7 @@ impl Slot {
     /// been told that.
     pub(crate) async fn join(&self, network: &Network) {
         let joined = match self.access.partner() {
+            _ if self.access.is_thinned => Ok(NO_HANDLE),
             Some(_) => network.join_directly(self.id.topic(), self.inbox()).await,
             None if self.name.is_alias() => network.join(&self.id, self.inbox()).await,
             None => network.join_guarded(&self.id, self.inbox()).await,
@@ -325,7 +339,16 @@ impl Slot {
         }
     }
 
+    /// The anchor of the room whose period this is.
+    pub(crate) fn anchor(&self) -> Option<Arc<Self>> {
+        self.access.anchor.upgrade()
+    }
+
     pub(crate) fn info(&self) -> RoomInfo {
+        if self.access.is_anchor() { self.with_periods(self.own_info()) } else { self.own_info() }
+    }
+
+    fn own_info(&self) -> RoomInfo {
         let status = self.status.borrow();
         RoomInfo {
             name: self.name.clone(),
@@ -335,20 +358,25 @@ impl Slot {
             fingerprint: status.fingerprint,
             nick: status.own_nick.clone(),
             sync: status.sync,
-            missing: status.missing,
+            missing: if self.access.is_thinned { 0 } else { status.missing },
             horizon: Timestamp::from_millis(now_ms().saturating_add_signed(status.horizon_ms)),
         }
     }
 
     /// The event that reports the room's current state to users.
     pub(crate) fn event(&self) -> event::Event {
-        let info = self.info();
+        let info = self.anchor().map_or_else(|| self.info(), |anchor| anchor.info());
         event::Event::Room {
             room: info.name,
             messages: info.messages,
             fingerprint: info.fingerprint,
             state: info.state,
         }
+    }
+
+    /// Wakes those who wait for a receipt.
+    pub(super) fn note_receipt(&self) {
+        self.anchor().as_deref().unwrap_or(self).receipts.send_modify(|receipts| *receipts += 1);
     }
 
     pub(crate) fn set_state(&self, state: RoomState) {

@@ -140,6 +140,11 @@ impl Store {
         self.newest("name GLOB '*~*'", format!("kind = {}", kind::MOVED)).await
     }
 
+    /// Like [`Self::moves`], with those in public rooms.
+    pub(crate) async fn all_moves(&self) -> Result<Vec<(RoomName, Message)>, StoreError> {
+        self.newest("true", format!("kind = {}", kind::MOVED)).await
+    }
+
     /// Returns the newest messages that meet a condition, of each room that meets one. The kind must be above 5.
     async fn newest(&self, room: &'static str, message: String) -> Result<Vec<(RoomName, Message)>, StoreError> {
         let suspects = self.0.suspects.clone();

@@ -13,6 +13,7 @@ mod files;
 mod guard;
 mod keys;
 mod mail;
+mod periods;
 mod query;
 mod ranges;
 mod reader;
@@ -50,13 +51,14 @@ use self::rows::RoomReader;
 use crate::model::{error::SearchError, post::PostToken};
 pub(crate) use error::{Closed, StoreError};
 pub(crate) use mail::{Place, Stage};
+pub(crate) use periods::{PERIODS, PeriodId, PeriodStores};
 pub(crate) use query::MAX_NAMES;
 pub(crate) use repair::audit::Audit;
 pub(crate) use repair::check::check;
 pub(crate) use repair::copy::copy;
 pub(crate) use repair::mend::Mended;
 pub(crate) use repair::salvage::open;
-pub(crate) use search::{Found, Question};
+pub(crate) use search::{Found, Question, StoredHit};
 
 /// How many jobs may wait for the writer, and for the readers. Further callers wait for a free place.
 const QUEUE: usize = 256;
@@ -139,7 +141,7 @@ pub(crate) struct Store(Arc<Inner>);
 
 struct Inner {
     writer: mpsc::Sender<writer::Task>,
-    /// `None` for a store in memory, whose data can only be reached through the writer's connection.
+    /// `None` for a period, and for a store in memory. These are read through the writer's connection.
     readers: Option<mpsc::Sender<reader::Task>>,
     places: Arc<Semaphore>,
     loading: tokio::sync::Mutex<()>,
@@ -169,10 +171,12 @@ impl Store {
         let mut threads = Vec::new();
 
         let conn = schema::open_writer(path)?;
-        let reading = path.map(|path| [(); READERS].map(|()| schema::open_reader(path)));
+        // A node has six periods open for each room that forgets.
+        let shared_path = path.filter(|path| !path.ends_with(periods::HISTORY));
+        let reading = shared_path.map(|path| [(); READERS].map(|()| schema::open_reader(path)));
         let (writer, queue) = mpsc::channel(QUEUE);
         let (suspects, patience) = (SuspectRooms::default(), guard::Patience::default());
-        let (search, search_thread) = start_search(path, &writer, pace, suspects.clone(), patience.clone())?;
+        let (search, search_thread) = start_search(shared_path, &writer, pace, suspects.clone(), patience.clone())?;
         let disk = Arc::new(disk::Disk::new(None));
         let anchor = Arc::new(Anchor::new(&conn, path, disk.clone()));
         let work = writer::Writer::new(conn, path, disk.clone(), anchor.clone(), patience.clone(), search.clone());

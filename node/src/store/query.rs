@@ -135,6 +135,11 @@ impl Store {
         self.read_room(room, move |reader| page(reader, &IS_LINE, &which, horizon)).await
     }
 
+    /// Returns the newest keys that are pinned in this room, also those of lines in other rooms.
+    pub(crate) async fn pinned(&self, room: RoomNo, horizon: Timestamp) -> Result<Vec<Key>, StoreError> {
+        self.read_room(room, move |reader| pinned(reader, horizon)).await
+    }
+
     /// Returns the oldest messages of a kind after a key.
     pub(crate) async fn of_kind(
         &self,

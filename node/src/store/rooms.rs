@@ -66,6 +66,27 @@ impl Store {
         .await
     }
 
+    /// Returns a room's number, without adding the room.
+    pub(crate) async fn find_room(&self, name: &RoomName) -> Result<Option<RoomNo>, StoreError> {
+        let name = name.clone();
+        self.on_reader(move |conn| {
+            let mut statement = conn.prepare_cached("SELECT no FROM room WHERE name = ?")?;
+            Ok(statement.query_row([name.as_str()], |row| row.get(0)).optional()?.map(RoomNo))
+        })
+        .await
+    }
+
+    /// Returns how many messages and bytes each author has in a room. Call [`Self::size`] first: that counts what is unknown.
+    pub(crate) async fn shares(&self, room: RoomNo) -> Result<Vec<(AuthorId, u64, u64)>, StoreError> {
+        self.on_reader(move |conn| {
+            collect(conn, "SELECT author, count, ifnull(bytes, 0) FROM author WHERE room = ?", [room.0], |row| {
+                let number = |column| row.get::<_, i64>(column).map(i64::cast_unsigned);
+                Ok((AuthorId(row.get(0)?), number(1)?, number(2)?))
+            })
+        })
+        .await
+    }
+
     /// Returns who has written in which room, and under which name last: all authors, or only one.
     pub(crate) async fn authors(
         &self,
@@ -164,12 +185,27 @@ impl Store {
         // The next new room may get this number.
         self.reload(room).await?;
         self.0.suspects.remove(room);
+        self.free_space().await;
+        Ok(true)
+    }
+
+    /// Deletes an author's messages in a room, which must not be open, and frees their space. Returns how many they were.
+    pub(crate) async fn thin(&self, room: RoomNo, author: AuthorId, own: AuthorId) -> Result<u64, StoreError> {
+        let delete = "DELETE FROM message WHERE room = ? AND substr(bytes, 39, 32) = ?";
+        let deleted = self.on_writer(move |conn| Ok(conn.execute(delete, params![room.0, author.0])?)).await?;
+        // The triggers have discarded the room's checksums, so loading it derives everything from the rest.
+        self.load(room, own).await?;
+        self.free_space().await;
+        Ok(deleted as u64)
+    }
+
+    /// Rewrites the history's file, and discards the search index.
+    async fn free_space(&self) {
         self.0.search.reset().await;
         let anchor = self.0.anchor.clone();
         if let Err(error) = self.on_writer_once(move |conn| anchor.shrinking(conn, shrink)).await {
-            tracing::warn!(%error, "the room is deleted, but the history's file keeps its size; new messages reuse the space");
+            tracing::warn!(%error, "the messages are deleted, but the history's file keeps its size; new ones reuse the space");
         }
-        Ok(true)
     }
 }
 

@@ -33,6 +33,10 @@ pub(crate) struct History {
     #[arg(long, value_name = "WHEN", value_parser = Moment::parse)]
     until: Option<Moment>,
 
+    /// With --json, also print the lines of the rooms from which you have moved on to this one
+    #[arg(long)]
+    earlier: bool,
+
     #[command(flatten)]
     catch_up: CatchUp,
 }
@@ -40,6 +44,7 @@ pub(crate) struct History {
 impl History {
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
         let (room, caught_up) = self.catch_up.open(context, &self.target).await?;
+        let room = room.with_earlier(self.earlier || context.printer.is_text());
         let until = self.until.map(Moment::place);
         match self.since {
             Some(since) => show_between(context, &room, since.place(), until, |_| true).await?,

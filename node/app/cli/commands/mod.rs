@@ -32,7 +32,10 @@ use clap::Subcommand;
 use distchat_node::RoomName;
 
 pub(crate) use self::{backup::Job, context::Context};
-use crate::{client::rpc::FrontEnd, process::exit::Failure};
+use crate::{
+    client::{report::Report, rpc::FrontEnd},
+    process::exit::Failure,
+};
 
 /// What to do instead of chatting.
 #[derive(Clone, Debug, PartialEq, Eq, Subcommand)]
@@ -58,6 +61,8 @@ pub(crate) enum Verb {
     Forget(forget::Forget),
     Verify(verify::Verify),
     Rooms(rooms::Rooms),
+    /// Show what each room and its files take on disk, and the largest authors
+    Usage,
     Peers(peers::Peers),
     Here(homes::Here),
     Addresses(addresses::Addresses),
@@ -102,6 +107,7 @@ impl Verb {
             | Self::Private(
                 private::Verb::Invite { target, .. }
                 | private::Verb::Remove { target, .. }
+                | private::Verb::Move { target, .. }
                 | private::Verb::Dismiss { target },
             ) => Some(target),
             _ => None,
@@ -165,6 +171,7 @@ impl Verb {
             Self::Devices(devices) => devices.run(context).await,
             Self::Retire(retire) => Box::pin(retire.run(context)).await,
             Self::Rooms(rooms) => rooms.run(context).await,
+            Self::Usage => context.say(&Report::Usage(context.client.usage().await?)).await,
             Self::Peers(peers) => peers.run(context).await,
             Self::Here(here) => here.run(context).await,
             Self::Addresses(addresses) => addresses.run(context).await,

@@ -95,7 +95,13 @@ impl Send {
             context.notice("the message is a dash: to send stdin, leave out the `-`".to_owned()).await?;
         }
         if let Some(nick) = context.args.nick.clone().filter(|_| context.args.nick_is_new) {
-            let before = room.lines(Page::Newest(LOOK_BACK)).await?.into_iter().rfind(|line| line.own);
+            let before = room
+                .clone()
+                .with_earlier(false)
+                .lines(Page::Newest(LOOK_BACK))
+                .await?
+                .into_iter()
+                .rfind(|line| line.own);
             if before.is_none_or(|before| before.nick != nick.trim()) {
                 let text = format!(
                     "this profile is now called {nick} in {}, also for later messages; --name PROFILE keeps a script apart",

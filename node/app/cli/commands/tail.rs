@@ -56,6 +56,7 @@ impl Tail {
         } else {
             self.catch_up.open(context, &self.target).await?
         };
+        let room = room.with_earlier(false);
         let events = match early {
             Some(events) => events,
             None => context.client.events().await,

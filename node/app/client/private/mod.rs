@@ -3,16 +3,19 @@
 mod invitations;
 pub(crate) mod invitees;
 mod mail;
+pub(crate) mod moving;
 pub(crate) mod report;
 pub(crate) mod secret;
 
 use std::time::Duration;
 
 use distchat_node::{
-    AuthorId, Contact, Invitation, Member, Person, Post, PrivateError, RoomName, Secret, Standing, Trust, safety_code,
+    AuthorId, Contact, Invitation, Lifetime, Member, Person, Post, PrivateError, RoomName, Secret, Standing, Trust,
+    safety_code,
 };
 
 use self::invitees::Invitees;
+use self::moving::Moving;
 use self::report::Private;
 use super::clock;
 use super::rpc::{Client, Problem};
@@ -20,11 +23,11 @@ use super::rpc::{Client, Problem};
 /// For how long a chat that starts reminds its user of an invitation.
 const REMINDED_MS: u64 = 30 * 24 * 60 * 60 * 1000;
 /// How many members of a room are looked at. This is more than can move on together.
-const MEMBERS: usize = 10_000;
+pub(crate) const MEMBERS: usize = 10_000;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Action {
-    Create(RoomName),
+    Create(RoomName, Option<Lifetime>),
     /// Send the invitation to these people, or else show it.
     Invite(Option<Invitees>),
     /// Accept an invitation that is given whole, or the invitation or request that a name or label selects.
@@ -35,6 +38,7 @@ pub(crate) enum Action {
         who: Vec<String>,
         confirmed: bool,
     },
+    Move(Moving),
     /// Stay in the room, although others have moved on.
     Dismiss,
     /// Write in the conversation with this alias.
@@ -63,7 +67,16 @@ pub(crate) async fn run(node: &Client, current: Option<&RoomName>, action: Actio
     };
     let mut reports = Vec::new();
     let report = match action {
-        Action::Create(label) => Private::Joined(node.create_private(label).await?),
+        Action::Create(label, None) => Private::Joined(node.create_private(label).await?),
+        Action::Create(label, Some(lifetime)) => Private::Joined(node.create_forgetting(label, lifetime).await?),
+        Action::Move(moving) => {
+            let room = current.ok_or_else(super::execute::no_room)?;
+            let members = moving.members(node, room).await?;
+            if !moving.confirmed {
+                return Ok(vec![Private::Moving { room: room.clone(), members }]);
+            }
+            return moving.go(node, room, members).await;
+        }
         Action::Invite(None) => {
             let room = node.visit_room(room()?).await?.name().clone();
             Private::Invitation { full_name: node.full_name(&room).await?, room }
@@ -173,7 +186,14 @@ pub(crate) async fn after_joining(node: &Client, reports: &[Private], run: &str)
     let others =
         node.invitations().await.unwrap_or_default().into_iter().rfind(|it| it.replaces.is_none() && is_recent(it));
     let other = others.and_then(|other| Private::Invited(other.into()).text(run).1);
-    alias_warning(node, room).await.into_iter().chain(other.map(|text| format!("still waiting: {text}"))).collect()
+    let lifetime = node.full_name(room).await.ok().and_then(|name| name.lifetime());
+    let forgets =
+        lifetime.map(|lifetime| format!("{room} keeps lines and files for {lifetime}; members can still make copies"));
+    forgets
+        .into_iter()
+        .chain(alias_warning(node, room).await)
+        .chain(other.map(|text| format!("still waiting: {text}")))
+        .collect()
 }
 
 fn is_recent(invitation: &Invitation) -> bool {
@@ -202,7 +222,7 @@ pub(crate) async fn catch_up(node: &Client, room: &RoomName, alone: Duration) ->
 /// Returns the other members of a room and those who are invited to it, without those with these names or keys.
 pub(crate) async fn remaining(node: &Client, room: &RoomName, removed: &[String]) -> Result<Vec<Member>, Problem> {
     let invited = match node.invited(room.clone()).await {
-        Err(problem) if problem.code == "node-too-old" => Vec::new(),
+        Err(problem) if problem.code == "node-too-old" || room.is_public() => Vec::new(),
         invited => invited?,
     };
     members_and(node, room, invited, removed).await
@@ -224,21 +244,7 @@ pub(crate) async fn members_and(
             members.push(Member { author, nick, nick_shared, online, own, forked, messages: 0, missing: 0 });
         }
     }
-    let mut gone = Vec::new();
-    for who in removed {
-        let wanted = who.trim_start_matches('@').to_lowercase();
-        let by_key = |member: &&Member| wanted.len() >= 8 && member.author.to_string().starts_with(&wanted);
-        let by_nick = |member: &&Member| member.nick.to_lowercase().replace(' ', "-") == wanted.replace(' ', "-");
-        let mut authors: Vec<AuthorId> = members.iter().filter(by_key).map(|member| member.author).collect();
-        if authors.is_empty() {
-            authors = members.iter().filter(by_nick).map(|member| member.author).collect();
-        }
-        match authors[..] {
-            [] => return Err(Problem::new("unknown-person", format!("{room} has no other member {who}"))),
-            [author] => gone.push(author),
-            _ => return Err(PrivateError::Ambiguous { who: who.clone(), authors }.into()),
-        }
-    }
+    let mut gone = removed.iter().map(|who| pick(room, &members, who)).collect::<Result<Vec<_>, _>>()?;
     let retirements = node.retirements().await.unwrap_or_default();
     let contacts = if retirements.is_empty() { Vec::new() } else { node.contacts().await? };
     let is_accepted = |key: &AuthorId| contacts.iter().any(|it| it.author == *key && it.standing == Standing::Accepted);
@@ -248,6 +254,22 @@ pub(crate) async fn members_and(
     }
     members.retain(|member| !gone.contains(&member.author));
     Ok(members)
+}
+
+/// Returns the one of these members who has this name or key.
+pub(crate) fn pick(room: &RoomName, members: &[Member], who: &str) -> Result<AuthorId, Problem> {
+    let wanted = who.trim_start_matches('@').to_lowercase();
+    let by_key = |member: &&Member| wanted.len() >= 8 && member.author.to_string().starts_with(&wanted);
+    let by_nick = |member: &&Member| member.nick.to_lowercase().replace(' ', "-") == wanted.replace(' ', "-");
+    let mut authors: Vec<AuthorId> = members.iter().filter(by_key).map(|member| member.author).collect();
+    if authors.is_empty() {
+        authors = members.iter().filter(by_nick).map(|member| member.author).collect();
+    }
+    match authors[..] {
+        [] => Err(Problem::new("unknown-person", format!("{room} has no other member {who}"))),
+        [author] => Ok(author),
+        _ => Err(PrivateError::Ambiguous { who: who.to_owned(), authors }.into()),
+    }
 }
 
 /// Moves on to a successor with these members.

@@ -1,10 +1,10 @@
 //! What users are told about private rooms and conversations, as text and as JSON.
 
-use distchat_node::{AuthorId, Contact, Invitation, Key, Member, Move, Person, RoomName, Standing, Trust};
+use distchat_node::{AuthorId, Contact, Invitation, Key, Lifetime, Member, Move, Person, RoomName, Standing, Trust};
 use serde_json::{Value, json};
 
 use super::secret;
-use crate::client::text::fold::name;
+use crate::client::text::{entries, fold::name};
 use crate::process::escape::visible;
 
 /// How many invited members a notice names.
@@ -56,6 +56,17 @@ pub(crate) enum Private {
         room: RoomName,
         members: Vec<Member>,
     },
+    /// The same for a move, where the members' messages tell who has filled the room.
+    Moving {
+        room: RoomName,
+        members: Vec<Member>,
+    },
+    /// An author's messages in an old room were deleted.
+    Thinned {
+        room: RoomName,
+        author: AuthorId,
+        messages: u64,
+    },
     /// These members were invited to the successor.
     Moved {
         room: RoomName,
@@ -99,6 +110,10 @@ impl Private {
                 let rows = members.iter().map(|member| format!("{}  {}", member.author.short(), name(&member.nick)));
                 [format!("who moves on from {room} with you: {}", members.len())].into_iter().chain(rows).collect()
             }
+            Self::Moving { room, members } => {
+                let heading = format!("who moves on from {room} with you: {}", members.len());
+                [heading].into_iter().chain(members.iter().map(member)).collect()
+            }
             _ => Vec::new(),
         }
     }
@@ -106,8 +121,9 @@ impl Private {
     fn notice(&self, run: &str) -> Option<String> {
         Some(match self {
             Self::Joined(room) => format!("you are in the private room {room}; `{run}invite` lets others in"),
-            Self::Invitation { room, .. } => {
-                format!("whoever has this can read all of {room}, for good; they join with `{run}accept`")
+            Self::Invitation { room, full_name } => {
+                let keeps = full_name.lifetime().map(|it| format!(", which keeps lines for {it}")).unwrap_or_default();
+                format!("whoever has this can read all of {room}{keeps}, for good; they join with `{run}accept`")
             }
             Self::InvitationSent { room, to } => format!("{} is invited to {room}", who(to)),
             Self::Invited(invitation) => {
@@ -155,6 +171,16 @@ impl Private {
             }
             Self::Remaining { members, .. } if members.is_empty() => return None,
             Self::Remaining { .. } => "check that the removed person has no second key in this list".to_owned(),
+            Self::Moving { .. } if run == "/" => {
+                "`with WHO` or `without WHO` chooses others; `yes` at the end moves".to_owned()
+            }
+            Self::Moving { .. } => "--with WHO or --without WHO chooses others".to_owned(),
+            Self::Thinned { room, author, messages } => {
+                format!(
+                    "{messages} messages of {} are deleted from {room}, which stays off the network",
+                    author.short()
+                )
+            }
             Self::Moved { room, members } if members.is_empty() => format!("you are alone in the new {room}"),
             Self::Moved { room, members } => {
                 let names = list(members.iter().map(|member| named(member.author, Some(&member.nick))));
@@ -177,10 +203,15 @@ impl Private {
         let members = |members: &[Member]| -> Value {
             members.iter().map(|member| json!({"author": member.author, "nick": member.nick})).collect()
         };
-        let invitation = |Invitation { key, via, from, label, replaces, invited, .. }: &Invitation| json!({"id": key.id, "via": via, "from": from, "label": label, "replaces": replaces, "invited": invited});
+        let invitation = |Invitation { key, via, from, label, replaces, invited, lifetime, .. }: &Invitation| {
+            let object = json!({"id": key.id, "via": via, "from": from, "label": label, "replaces": replaces, "invited": invited});
+            with_lifetime(object, *lifetime)
+        };
         let (event, mut object) = match self {
             Self::Joined(room) => ("joined", json!({"room": room})),
-            Self::Invitation { room, full_name } => ("invitation", json!({"room": room, "invitation": full_name})),
+            Self::Invitation { room, full_name } => {
+                ("invitation", with_lifetime(json!({"room": room, "invitation": full_name}), full_name.lifetime()))
+            }
             Self::InvitationSent { room, to } => ("invitation_sent", json!({"room": room, "to": to.author})),
             Self::Invited(invited) => ("invited", invitation(invited)),
             Self::Request(contact) => ("request", json!(contact)),
@@ -194,7 +225,12 @@ impl Private {
                 ("contacts", json!({"contacts": contacts, "invitations": invitations}))
             }
             Self::Retired { contact, offered } => ("retired", json!({"contact": contact, "offered": offered})),
-            Self::Remaining { room, members: all } => ("remaining", json!({"room": room, "members": members(all)})),
+            Self::Thinned { room, author, messages } => {
+                ("thinned", json!({"room": room, "author": author, "messages": messages}))
+            }
+            Self::Remaining { room, members: all } | Self::Moving { room, members: all } => {
+                ("remaining", json!({"room": room, "members": members(all)}))
+            }
             Self::Moved { room, members: all } => ("moved", json!({"room": room, "members": members(all)})),
             Self::MovedOn(moved) => {
                 let Move { room, by, left_out, invitation, is_rival, is_earlier, kept, .. } = &**moved;
@@ -214,6 +250,13 @@ impl Private {
         object.as_object_mut().map(|object| object.insert("event".to_owned(), event.into()));
         object
     }
+}
+
+fn with_lifetime(mut object: Value, lifetime: Option<Lifetime>) -> Value {
+    if let Some((fields, lifetime)) = object.as_object_mut().zip(lifetime) {
+        fields.insert("lifetime".to_owned(), json!(lifetime));
+    }
+    object
 }
 
 /// What users type for the other author of a conversation.
@@ -249,6 +292,11 @@ fn who(contact: &Contact) -> String {
 fn named(author: AuthorId, nick: Option<&String>) -> String {
     let key = author.short();
     nick.filter(|nick| **nick != key).map_or(key.clone(), |nick| format!("{} ({key})", name(nick)))
+}
+
+/// Names a member, with the number of their messages.
+pub(crate) fn member(member: &Member) -> String {
+    format!("{} [{}]", named(member.author, Some(&member.nick)), entries(member.messages))
 }
 
 pub(crate) fn person(person: &Person) -> String {
@@ -342,6 +390,9 @@ fn invited(invitation: &Invitation) -> String {
     match &invitation.replaces {
         Some(old) if invitation.invited.is_empty() => format!("{from} invites you to a new room in place of {old}"),
         Some(old) => format!("{from} moves {old} to a new room, and invites only {with}"),
-        None => format!("{from} invites you to the private room {}", invitation.label),
+        None => {
+            let keeps = invitation.lifetime.map(|it| format!(", which keeps lines for {it}")).unwrap_or_default();
+            format!("{from} invites you to the private room {}{keeps}", invitation.label)
+        }
     }
 }

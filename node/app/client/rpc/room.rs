@@ -15,11 +15,18 @@ use crate::client::memory::erase::erase;
 pub(crate) struct Room {
     client: Client,
     name: RoomName,
+    /// Whether [`Self::lines`] leaves out those of earlier rooms.
+    since_move: bool,
 }
 
 impl Room {
     pub(crate) fn new(client: Client, name: RoomName) -> Self {
-        Self { client, name }
+        Self { client, name, since_move: false }
+    }
+
+    /// Says whether lines of earlier rooms are read. A script gets them only if it asks: it may read those rooms, too.
+    pub(crate) fn with_earlier(self, is_wanted: bool) -> Self {
+        Self { since_move: !is_wanted, ..self }
     }
 
     pub(crate) fn name(&self) -> &RoomName {
@@ -72,7 +79,7 @@ impl Room {
     pub(crate) async fn lines(&self, page: Page) -> Result<Vec<Line>, Problem> {
         let (mut next, mut pages) = (Some(page), Vec::new());
         while let Some(page) = next {
-            let lines = match self.line_page(page.clone()).await {
+            let lines = match self.line_page(page.clone(), self.since_move).await {
                 Err(problem) if problem.code == "node-too-old" => Box::pin(self.released_lines(page.clone())).await?,
                 lines => lines?,
             };

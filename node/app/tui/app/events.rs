@@ -32,7 +32,7 @@ impl App {
     }
 
     fn change(&mut self, name: &RoomName, change: Change) {
-        let user = self.own;
+        let (user, forgets) = (self.own, self.state.lifetime(name).is_some());
         match (change, self.room_named(name)) {
             (Change::Added(line), _) => self.added(name, line),
             (Change::Changed(line), Some(room)) => match room.future.get_mut(&line.key) {
@@ -46,7 +46,14 @@ impl App {
                 }
             },
             (Change::Removed(key), Some(room)) => room.transcript.removed(key),
-            (_, room) => room.into_iter().for_each(|room| room.transcript.refresh()),
+            (_, Some(room)) => {
+                room.transcript.refresh();
+                // Unread lines may have expired.
+                if forgets && room.unread > 0 {
+                    room.count_again();
+                }
+            }
+            (_, None) => {}
         }
     }
 

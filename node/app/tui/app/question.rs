@@ -83,7 +83,7 @@ impl App {
             Some(room) if !is_current && room.draft.is_empty() => line.clone_into(&mut room.draft),
             _ if line.is_empty() => {}
             _ => {
-                self.history.add(line);
+                self.history.add(line, room.or(self.current.as_ref()));
                 self.notice("cancelled: nothing was sent", false);
             }
         }

@@ -91,9 +91,11 @@ impl App {
         if let Some(current) = self.current.as_ref().and_then(|name| self.memory.rooms.get_mut(name.as_str())) {
             current.draft = self.editor.text();
         }
-        self.memory.rooms.values_mut().filter(|room| has_secret(&room.draft)).for_each(|room| room.draft.clear());
+        let forgets = |name: &str| self.state.lifetimes().any(|(room, _)| room.as_str() == name);
+        let unkept = self.memory.rooms.iter_mut().filter(|(name, room)| has_secret(&room.draft) || forgets(name));
+        unkept.for_each(|(_, room)| room.draft.clear());
         self.memory.current = self.current.as_ref().map(ToString::to_string);
-        self.memory.typed = self.history.lines().to_vec();
+        self.memory.typed = self.history.lines(|room| !forgets(room.as_str()));
         &self.memory
     }
 
@@ -124,7 +126,7 @@ impl App {
             if self.editor.is_empty() {
                 self.editor.insert(&draft);
             } else {
-                self.history.add(&draft);
+                self.history.add(&draft, Some(name));
             }
         }
     }

@@ -55,7 +55,10 @@ pub(super) fn audience(app: &App, room: &RoomView) -> (&'static str, String, Sty
     let contact = app.contacts.iter().find(|contact| contact.room == room.name);
     match (room.name.to_ref(), contact) {
         (RoomRef::Public(_), _) => ("public", "open to the LAN".to_owned(), plain),
-        (RoomRef::Private(_) | RoomRef::Secret, _) => ("private", "private".to_owned(), theme.good),
+        (RoomRef::Private(_) | RoomRef::Secret, _) => match app.state.lifetime(&room.name) {
+            Some(lifetime) => ("forgets", format!("private, keeps {lifetime}"), theme.good),
+            None => ("private", "private".to_owned(), theme.good),
+        },
         (RoomRef::Direct(_), None) => ("direct", "conversation".to_owned(), theme.good),
         (RoomRef::Direct(_), Some(with)) if with.standing == Standing::Request => {
             ("request", "request: /accept or /block".to_owned(), theme.warning)

@@ -4,7 +4,7 @@ use distchat_node::{AuthorId, Key, Page, Post, RoomName};
 
 use super::{App, Effect, Request, status};
 use crate::client::emoji;
-use crate::client::private::{Action, secret};
+use crate::client::private::{Action, moving::Moving, secret};
 use crate::client::question::{switch, typed};
 use crate::client::report::COPIES_STAY;
 use crate::client::slash::{self, Command, DefaultTarget};
@@ -31,7 +31,7 @@ impl App {
         }
         let text = self.editor.take();
         self.dismiss_notices();
-        self.history.add(&text);
+        self.history.add(&text, self.current.as_ref());
         let (read, room) = (slash::read_typed(emoji::expand(&text)).command(), self.current.clone());
         let command = read.as_ref().ok().and_then(Option::as_ref);
         let open: Vec<RoomName> = self.rooms.iter().map(|room| room.name.clone()).collect();
@@ -152,9 +152,11 @@ impl App {
                 }
             }
             // The next lines are meant for the successor.
-            Command::Private(Action::Remove { confirmed: true, .. }) => (self.astray, self.entering) = (true, true),
+            Command::Private(Action::Remove { confirmed: true, .. } | Action::Move(Moving { confirmed: true, .. })) => {
+                (self.astray, self.entering) = (true, true)
+            }
             Command::Private(
-                Action::Create(_) | Action::Accept(_) | Action::Message { .. } | Action::Rebind { .. },
+                Action::Create(..) | Action::Accept(_) | Action::Message { .. } | Action::Rebind { .. },
             ) => self.entering = true,
             Command::Lines(Page::Newest(ref mut count)) => *count = HISTORY.min(*count),
             _ => {}

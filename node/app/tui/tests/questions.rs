@@ -40,7 +40,7 @@ fn typing_on_does_not_answer() {
     scene.press(KeyCode::Tab);
     scene.press(KeyCode::Enter);
     assert_eq!((scene.posted(), &*scene.app.editor.text()), (vec![], "yes 1 an"));
-    assert_eq!(scene.app.history.lines(), ["x"]);
+    assert_eq!(scene.app.history.lines(|_| true), ["x"]);
 }
 
 #[test]

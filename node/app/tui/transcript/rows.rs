@@ -12,7 +12,7 @@ use super::page::Block;
 use super::styled::{Paragraph, paragraphs};
 use super::{Transcript, files, lateness};
 use crate::client::clock::{self, Clock};
-use crate::client::text::marks;
+use crate::client::text::{divider, marks};
 use crate::process::escape::{visible, visible_start};
 use crate::tui::theme::Theme;
 use crate::tui::wrap::{cells, columns, fit, span_columns, wrap};
@@ -75,7 +75,10 @@ impl Look<'_> {
         }
         match transcript.entries().range(line.key.next()..).next() {
             Some((next, _)) => rows.extend(self.notes(line.key..*next)),
-            None if transcript.is_to_end() => rows.extend(self.notes(line.key..)),
+            None if transcript.is_to_end() => {
+                rows.extend(self.divider(Some(line), None));
+                rows.extend(self.notes(line.key..));
+            }
             None => {}
         }
         Block { rows, lead }
@@ -85,6 +88,9 @@ impl Look<'_> {
     fn lead(&self, transcript: &Transcript, before: Option<&Line>, line: &Line) -> Vec<Row> {
         let is_first = before.is_none() && transcript.is_from_start();
         let mut rows = if is_first { self.notes(..line.key) } else { Vec::new() };
+        if is_first || before.is_some() {
+            rows.extend(self.divider(before, Some(line)));
+        }
         let day = self.clock.date(line.key.time.millis());
         if is_first || before.is_some_and(|before| self.clock.date(before.key.time.millis()) != day) {
             rows.push(self.rule(&clock::day(day), self.theme.day));
@@ -102,6 +108,12 @@ impl Look<'_> {
     pub(crate) fn notes(&self, places: impl RangeBounds<Key>) -> Vec<Row> {
         let row = |note| Row::from(Span::styled(fit(&format!("      · {note}"), self.width), self.theme.dim));
         self.notes.lines(places, self.names).into_iter().map(row).collect()
+    }
+
+    fn divider(&self, before: Option<&Line>, after: Option<&Line>) -> Option<Row> {
+        let [before, after] = [before, after].map(|line| line?.earlier.as_ref());
+        divider(before, after)
+            .map(|text| self.rule(&fit(&visible(&text), self.width.saturating_sub(2)), self.theme.warning))
     }
 
     fn rule(&self, text: &str, style: Style) -> Row {

@@ -57,12 +57,13 @@ pub(in crate::web) async fn download(
         part.as_ref().map(|part| [(header::CONTENT_RANGE, format!("bytes {}-{}/{size}", part.start, part.end - 1))]);
     let range = part.unwrap_or(0..size);
     let name: String = status.file.name.bytes().map(|byte| format!("%{byte:02X}")).collect();
+    let caching = if site.web.hub.lifetime(room.name()).is_some() { "no-store" } else { "private, max-age=600" };
     let headers = [
         (header::CONTENT_TYPE, media_type.to_owned()),
         (header::CONTENT_LENGTH, (range.end - range.start).to_string()),
         (header::CONTENT_DISPOSITION, format!("{how}; filename*=UTF-8''{name}")),
         (header::CONTENT_SECURITY_POLICY, "sandbox; default-src 'none'; style-src 'unsafe-inline'".to_owned()),
-        (header::CACHE_CONTROL, "private, max-age=600".to_owned()),
+        (header::CACHE_CONTROL, caching.to_owned()),
         (header::ACCEPT_RANGES, "bytes".to_owned()),
         (header::ETAG, tag),
     ];

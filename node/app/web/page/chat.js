@@ -25,11 +25,12 @@ const TICK_MS = 400;
 const [OLD_MS, POSITION_MS] = [5000, 2000];
 
 /** @type {(room: Room) => string} */
-function describe({ kind, peers, sync, state }) {
+function describe({ kind, peers, sync, state, lifetime }) {
   const catchingUp = typeof sync === "object" && `catching up: ${sync.catching_up.held} of ${sync.catching_up.of}`;
   const link = peers === 0 ? "no other node" : `${peers} ${peers === 1 ? "peer" : "peers"}`;
   const trouble = ["paused", "failed"].includes(state) && state;
-  return [AUDIENCE[kind], link, trouble || catchingUp || (sync === "in_sync" && "in sync")].filter(Boolean).join(" · ");
+  const audience = lifetime ? `${AUDIENCE[kind]}, keeps ${lifetime}` : AUDIENCE[kind];
+  return [audience, link, trouble || catchingUp || (sync === "in_sync" && "in sync")].filter(Boolean).join(" · ");
 }
 
 export class Chat {
@@ -59,7 +60,10 @@ export class Chat {
         if (isNewLine && isConnected()) this.#transcript?.jump(null);
         this.#outbox.add(this.room, input);
       },
-      lastOwn: () => this.#transcript?.visible.findLast((line) => line.author === state.me && !line.deleted),
+      lastOwn: () =>
+        this.#transcript?.visible.findLast((line) => line.author === state.me && !line.deleted && !line.earlier),
+      // A room that was just entered is not listed yet.
+      forgets: (room) => room.startsWith("p/") && this.#info(room)?.lifetime !== null,
     });
     this.#typing = new Typing(state, this.#remembered, this.command);
     this.#partners = new Partners(this.#remembered, (from, to) => {

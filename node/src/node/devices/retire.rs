@@ -86,7 +86,7 @@ impl Node {
 async fn copy(from: &Room, to: &Room) -> Result<(), RoomError> {
     let mut before = None;
     loop {
-        let page = from.export(before, MAX_CARRY_PAGE).await?;
+        let page = from.export_slot(before, MAX_CARRY_PAGE).await?;
         match to.import(page.messages).await {
             Err(RoomError::Paused { .. }) if from.info().state == to.info().state => return Ok(()),
             imported => _ = imported?,

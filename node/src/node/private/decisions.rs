@@ -46,6 +46,9 @@ impl Entry {
             }
         }
         values.extend(self.successor.clone().map(|successor| (Field::Replaced(topic), Value::Name(successor))));
+        values.extend(
+            self.continues.clone().map(|(room, moved_ms)| (Field::Continues(topic, room), Value::Number(moved_ms))),
+        );
         values.push((Field::Alias(topic), Value::Text(alias.to_string())));
         values.extend(self.joined.then_some((Field::Member(topic), Value::Set)));
         values.extend(self.declined.iter().map(|key| (Field::Declined(topic, *key), Value::Set)));
@@ -155,6 +158,10 @@ impl Following<'_> {
         let rooms = &mut self.entries.rooms;
         match field {
             Field::Member(topic) => rooms.get_mut(aliases.get(topic)?)?.joined = value.is_some(),
+            Field::Continues(topic, room) => {
+                let (Value::Number(moved_ms), true) = (value?, room.is_public()) else { return None };
+                rooms.get_mut(aliases.get(topic)?)?.continues = Some((room.clone(), *moved_ms));
+            }
             Field::Declined(topic, key) => rooms.get_mut(aliases.get(topic)?)?.declined.push(*key),
             Field::Dismissed(topic, mark) => rooms.get_mut(aliases.get(topic)?)?.dismissed.push(mark.0),
             Field::Contact(author) | Field::Blocked(author) | Field::Trust(author) => {

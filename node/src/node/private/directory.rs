@@ -7,13 +7,13 @@
 //! 0.5 preview reads the same file, so it refuses the same authors.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     io::ErrorKind,
     path::{Path, PathBuf},
     sync::Arc,
 };
 
-use distchat_crdt::{AuthorId, Key, RoomName};
+use distchat_crdt::{AuthorId, Key, RoomName, Topic};
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
@@ -54,6 +54,9 @@ pub(in crate::node) struct Entry {
     /// Of a private room: the invitations to it that had come when it was last left. Older releases do not note them.
     #[serde(default)]
     pub(super) invited_before: Option<Vec<Key>>,
+    /// The public room that it continues, and when the user moved, in milliseconds since 1970.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) continues: Option<(RoomName, u64)>,
 }
 
 impl Entry {
@@ -67,6 +70,7 @@ impl Entry {
             dismissed: Vec::new(),
             declined: Vec::new(),
             invited_before: None,
+            continues: None,
         }
     }
 
@@ -110,6 +114,9 @@ pub(in crate::node) struct Entries {
     pub(super) rooms: BTreeMap<RoomName, Entry>,
     #[serde(default, skip_serializing_if = "Agreed::is_empty")]
     pub(super) agreed: Agreed,
+    /// The rooms, also public ones, in which an author's messages were deleted.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) thinned: BTreeSet<Topic>,
 }
 
 impl Entries {
@@ -280,12 +287,12 @@ impl Directory {
     }
 
     /// Removes an entry. That of a blocked or verified contact stays, because the decision outlasts the messages.
-    pub(in crate::node) async fn forget(&self, alias: &RoomName) -> Result<(), RoomError> {
+    pub(in crate::node) async fn forget(&self, alias: &RoomName, topic: Topic) -> Result<(), RoomError> {
         let contact = self.contact_in(alias);
         if contact.is_some_and(|contact| contact.standing == Standing::Blocked || contact.trust != Trust::Unverified) {
             return self.edit(alias, |entry| entry.joined = false).await;
         }
-        self.change(|entries| drop(entries.rooms.remove(alias))).await
+        self.change(|entries| drop((entries.rooms.remove(alias), entries.thinned.remove(&topic)))).await
     }
 
     /// Waits for a change in progress, and refuses further ones.

@@ -1,7 +1,8 @@
 //! Private rooms and conversations.
 //!
 //! The [`directory`] has their aliases. [`rooms`] and [`contacts`] are what users do with them. [`rebinding`] moves a
-//! name to another key. [`successors`] replace rooms, and [`moves`] tell the other members of that. Two tasks run
+//! name to another key. [`successors`] replace rooms, [`moves`] tell the other members of that, and a successor shows the
+//! [`earlier`] ones. Two tasks run
 //! conversations: the [`reception`] learns who the peers are, and the [`courier`] sends and opens envelopes. The user's devices share
 //! the [`own_room`], and in it the [`decisions`] about all of this.
 
@@ -9,6 +10,7 @@ mod contacts;
 mod courier;
 mod decisions;
 mod directory;
+mod earlier;
 mod moves;
 mod own_room;
 mod people;
@@ -90,7 +92,9 @@ impl Node {
             RoomRef::Secret => Ok(Box::pin(self.add_private(name)).await?),
             _ if directory.read().rooms.contains_key(&name) => Ok(name),
             RoomRef::Direct(who) => Ok(self.contact(who).await?.room),
-            RoomRef::Private(_) => Err(PrivateError::UnknownRoom(name)),
+            RoomRef::Private(label) => {
+                directory.read().relabelled(label).ok_or(PrivateError::UnknownRoom(name.clone()))
+            }
         }
     }
 
@@ -111,12 +115,15 @@ impl Node {
 
     /// Finds out what a room that is being opened is, and who may enter it.
     pub(super) async fn access(&self, alias: RoomName) -> Result<Access, RoomError> {
+        let (directory, entries) = (&self.0.private.directory, self.0.private.directory.read());
+        let mut access =
+            Access::new(alias.clone(), directory.full_name(&alias).into()).after(directory.earlier(&alias));
+        access.is_thinned = entries.thinned.contains(&RoomId::of(access.full_name.expose()).topic());
         if !alias.is_alias() {
-            return Ok(Access::new(alias.clone(), alias.into()));
+            return Ok(access);
         }
-        let entry = self.0.private.directory.read().rooms.get(&alias).cloned();
-        let Entry { full_name, replaced_ms, partner, .. } = entry.ok_or_else(|| RoomError::Left(alias.clone()))?;
-        let mut access = Access::new(alias, full_name);
+        let entry = entries.rooms.get(&alias).cloned();
+        let Entry { replaced_ms, partner, .. } = entry.ok_or(RoomError::Left(alias))?;
         access.is_replaced = replaced_ms.is_some();
         access.nick = self.people(Some(self.author())).await?.nick_of(self.author());
         let Some(partner) = partner else { return Ok(access) };

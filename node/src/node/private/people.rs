@@ -22,11 +22,11 @@ struct Sighting {
     nick: String,
 }
 
-pub(super) struct People(Vec<Sighting>);
+pub(in crate::node) struct People(Vec<Sighting>);
 
 impl Node {
     /// Collects all authors, or only one.
-    pub(super) async fn people(&self, only: Option<AuthorId>) -> Result<People, RoomError> {
+    pub(in crate::node) async fn people(&self, only: Option<AuthorId>) -> Result<People, RoomError> {
         let sighting = |room, author, nick: &[u8]| Sighting {
             room,
             author,
@@ -73,7 +73,7 @@ impl People {
         named.max_by_key(|sighting| !sighting.room.is_conversation()).map(|sighting| sighting.nick.clone())
     }
 
-    pub(super) fn person(&self, author: AuthorId) -> Person {
+    pub(in crate::node) fn person(&self, author: AuthorId) -> Person {
         Person { author, nick: self.nick_of(author) }
     }
 

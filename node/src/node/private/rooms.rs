@@ -2,7 +2,7 @@
 
 use distchat_crdt::{
     AuthorId, Key, RoomName, kind,
-    private::{self, CONVERSATION, MAX_INVITED},
+    private::{self, CONVERSATION, Lifetime, MAX_INVITED, Moved},
 };
 
 use super::{directory::Entry, successors::Relation};
@@ -27,9 +27,14 @@ pub(super) struct Pending {
     pub(super) relation: Option<Relation>,
 }
 
-fn new_name(label: &str) -> Result<RoomName, PrivateError> {
-    let label = RoomName::parse(label).ok().filter(|label| label.as_str() != CONVERSATION);
-    label.and_then(|label| private::name(&label, &rand::random())).ok_or(PrivateError::Label)
+/// Reads a label as users give it: `team` or `p/team`.
+pub(super) fn label_of(label: &RoomName) -> Result<RoomName, PrivateError> {
+    let label = RoomName::parse(if label.is_private() { label.label() } else { label.as_str() });
+    label.ok().filter(|label| label.as_str() != CONVERSATION).ok_or(PrivateError::Label)
+}
+
+pub(super) fn new_name(label: &RoomName, lifetime: Option<Lifetime>) -> Result<RoomName, PrivateError> {
+    private::name_with(&label_of(label)?, lifetime, &rand::random()).ok_or(PrivateError::Label)
 }
 
 impl Node {
@@ -38,7 +43,17 @@ impl Node {
     /// # Errors
     /// If the label is too long or `dm`, or the room cannot be opened.
     pub async fn create_private(&self, label: &RoomName) -> Result<Room, PrivateError> {
-        self.enter_private(&new_name(if label.is_private() { label.label() } else { label.as_str() })?, &[0; 32]).await
+        self.enter_private(&new_name(label, None)?, &[0; 32]).await
+    }
+
+    /// Like [`Node::create_private`], for a room that forgets. A line leaves all views when its lifetime is over, and its
+    /// members' disks at most a quarter of that later, or when their nodes next start. The lifetime cannot be changed.
+    ///
+    /// # Errors
+    /// As for [`Node::create_private`], and if 20 such rooms are open.
+    pub async fn create_forgetting(&self, label: &RoomName, lifetime: Lifetime) -> Result<Room, PrivateError> {
+        self.0.check_forgetting_limit()?;
+        self.enter_private(&new_name(label, Some(lifetime))?, &[0; 32]).await
     }
 
     /// Joins a private room by its [full name](Room::full_name). Case, spaces and line breaks do not matter. A successor takes
@@ -64,6 +79,9 @@ impl Node {
             let others = members.into_iter().filter(|member| ![author, self.author()].contains(member));
             invitation.replaces = private::Invitation::mark(old.full_name.expose());
             invitation.invited = [author].into_iter().chain(others).take(MAX_INVITED).collect();
+        }
+        if let Some((public, _)) = entries.rooms.get(room).and_then(|entry| entry.continues.as_ref()) {
+            invitation.replaces = private::Invitation::mark(public);
         }
         self.send_invitation(&self.invitee(author).await?, &invitation).await
     }
@@ -162,6 +180,7 @@ impl Node {
             from: people.person(from.author),
             label: private::label(&content.room).unwrap_or_default().to_owned(),
             replaces: relation.as_ref().and_then(Relation::replaced).cloned(),
+            lifetime: private::lifetime(&content.room),
             invited: content.invited.iter().map(|author| people.person(*author)).collect(),
         };
         Ok(pending.into_iter().map(invitation).collect())
@@ -172,10 +191,20 @@ impl Node {
         self.adopt(&name, &self.replaced_by(&name).await?).await
     }
 
-    /// Returns the mark of the room that a sent invitation to this one says it replaces, or zeros.
+    /// Returns the mark of the room that this one continues, as a sent invitation or that room says, or zeros.
     async fn replaced_by(&self, name: &RoomName) -> Result<[u8; 32], RoomError> {
-        let sent = self.pending().await?.into_iter().find(|it| it.content.room == *name && it.relation.is_some());
-        Ok(sent.map(|sent| sent.content.replaces).unwrap_or_default())
+        if let Some(sent) =
+            self.pending().await?.iter().find(|it| it.content.room == *name && it.content.replaces != [0; 32])
+        {
+            return Ok(sent.content.replaces);
+        }
+        let mark = private::Invitation::mark(name);
+        let leads_here = |(room, message): &(RoomName, distchat_crdt::Message)| {
+            Moved::read(message.body()).is_some_and(|moved| moved.successor == mark)
+                && (room.is_public() || private::may_follow(room, name))
+        };
+        let marked = self.0.shared.store.all_moves().await?.into_iter().find(leads_here);
+        Ok(marked.map(|(room, _)| private::Invitation::mark(&room)).unwrap_or_default())
     }
 
     /// Joins a private room. A newcomer writes their name, so that they are invited to a successor even if they only read.
@@ -216,6 +245,14 @@ impl Node {
         let conversation = self.join(&to.room).await?;
         conversation.check_writable()?;
         conversation.post_body(kind::INVITATION, invitation.body(), None).await?;
+        if let Some(lifetime) = private::lifetime(&invitation.room) {
+            // Older releases drop the invitation without a word.
+            let label = invitation.room.label();
+            let text = format!(
+                "I invite you to {label}, which keeps lines for {lifetime}. Without an invitation beside this, update the program."
+            );
+            conversation.post_body(kind::TEXT, text.into_bytes(), None).await?;
+        }
         Ok(())
     }
 }

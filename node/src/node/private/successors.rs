@@ -10,10 +10,14 @@ use distchat_crdt::{
     private::{self, MAX_INVITED, Moved},
 };
 
-use super::directory::{Entries, Entry};
+use super::{
+    directory::{Entries, Entry},
+    rooms::{label_of, new_name},
+};
 use crate::{
     model::{
         error::RoomError,
+        post::Post,
         private::{Person, PrivateError, Standing},
         state::StateChange,
         update::Update,
@@ -71,8 +75,22 @@ impl Entries {
         self.rooms.iter().find(|(_, entry)| is_it(entry))
     }
 
+    /// Returns the alias of the successor that has got this label by a move, and has taken over another alias.
+    pub(super) fn relabelled(&self, label: &str) -> Option<RoomName> {
+        let is_it = |(_, entry): &(&RoomName, &Entry)| {
+            let name = entry.full_name.expose();
+            name.label() == label
+                && self.earlier(name).iter().any(|it| it.name.is_private() && it.full_name.expose().label() != label)
+        };
+        let found: Vec<_> = self.current().filter(is_it).collect();
+        if let [(alias, _)] = found[..] { Some(alias.clone()) } else { None }
+    }
+
     /// Relates a room by its name. Older releases choose unrelated names, and send the mark of what it `replaces`.
     pub(super) fn relation(&self, name: &RoomName, replaces: &[u8; 32]) -> Option<Relation> {
+        // No room takes over the alias of one with another lifetime: what is written out of habit would stay.
+        let is_alike = |(_, old): (_, &Entry)| private::lifetime(old.full_name.expose()) == private::lifetime(name);
+        let replaces = if self.marked(replaces).is_some_and(is_alike) { replaces } else { &[0; 32] };
         // Two devices of the user may each have made a successor, and then both are current.
         if let Some((alias, _)) = self.marked(replaces).filter(|(_, entry)| entry.replaced_ms.is_none())
             && self.alias_of(name).is_none()
@@ -97,13 +115,18 @@ impl Entries {
     }
 
     /// Gives a room an alias, unless it has one. Returns it, and the new alias of the room that had it until now.
-    fn adopt(&mut self, name: &RoomName, replaces: &[u8; 32]) -> (RoomName, Option<RoomName>) {
+    fn adopt(
+        &mut self,
+        name: &RoomName,
+        replaces: &[u8; 32],
+        public: Option<RoomName>,
+    ) -> (RoomName, Option<RoomName>) {
         if let Some(alias) = self.alias_of(name) {
             return (alias.clone(), None);
         }
         let (new, replaced_ms) = (Entry::joined(name.clone()), Some(now_ms()));
         match self.relation(name, replaces) {
-            None => (self.add(&name.to_string(), new), None),
+            None => (self.add(&name.to_string(), Entry { continues: public.zip(replaced_ms), ..new }), None),
             Some(Relation::Predecessor(alias)) => {
                 (self.add(&format!("{alias}-old"), Entry { replaced_ms, ..new }), None)
             }
@@ -121,13 +144,39 @@ impl Node {
     /// Moves on from a private room with these members only: creates a successor, and invites them to it.
     ///
     /// The successor takes over the alias. The old room stays readable as `p/LABEL-old`, and refuses new lines. Its members
-    /// are told who is left out: see [`Node::moves`].
+    /// are told who is left out: see [`Node::moves`]. The successor has its topic and its lifetime, and shows its lines and files
+    /// to those who hold it.
     ///
     /// # Errors
     /// If the room is not private or has a successor, a member is blocked, or there are too many: then nothing has changed.
     /// If something cannot be stored, members may lack their invitation, and [`Node::invite`] sends one.
     pub async fn replace_private(&self, room: &RoomName, members: &[AuthorId]) -> Result<Room, PrivateError> {
-        let old = self.private_name(room)?;
+        self.move_room(
+            room,
+            &RoomName::parse(self.private_name(room)?.label()).map_err(|_| PrivateError::Label)?,
+            members,
+        )
+        .await
+    }
+
+    /// Like [`Node::replace_private`], with a new label, and also for a public room. That keeps its name and stays writable,
+    /// and the successor is `p/LABEL`. The room may be full.
+    ///
+    /// # Errors
+    /// As for [`Node::replace_private`], and if the label is not valid.
+    pub async fn move_room(
+        &self,
+        room: &RoomName,
+        label: &RoomName,
+        members: &[AuthorId],
+    ) -> Result<Room, PrivateError> {
+        let (old, new) = if room.is_public() {
+            (room.clone(), new_name(label, None)?)
+        } else {
+            let old = self.private_name(room)?;
+            let new = private::successor_as(&old, &label_of(label)?, &rand::random());
+            (old, new.ok_or(PrivateError::Label)?)
+        };
         if members.len() > MAX_INVITED {
             return Err(PrivateError::TooManyMembers);
         }
@@ -137,18 +186,26 @@ impl Node {
         for author in members.iter().filter(|author| **author != self.author()) {
             invitees.push(self.invitee(*author).await?);
         }
-        let mut left_out: BTreeSet<AuthorId> = self.invited(room).await?.iter().map(|person| person.author).collect();
-        left_out.extend(self.people(None).await?.in_room(room));
+        let mut left_out = self.people(None).await?.in_room(room);
+        if room.is_private() {
+            left_out.extend(self.invited(room).await?.iter().map(|person| person.author));
+        }
         left_out.retain(|author| *author != self.author() && !members.contains(author));
         let invitation = private::Invitation {
-            room: private::successor(&old, &rand::random()).ok_or(PrivateError::Label)?,
+            room: new,
             replaces: private::Invitation::mark(&old),
             invited: invitees.iter().map(|contact| contact.author).collect(),
         };
+        let topic = old_room.topic().await?.and_then(|topic| topic.current().map(str::to_owned));
         let successor = self.enter_private(&invitation.room, &invitation.replaces).await?;
         self.mark_moved(&old, &invitation.room, left_out.into_iter().collect()).await;
         for invitee in &invitees {
             self.send_invitation(invitee, &invitation).await?;
+        }
+        if let Some(text) = topic
+            && let Err(error) = successor.post(&Post::Topic { text }).await
+        {
+            self.warn("topic-unsent", format!("the new room lacks the topic of the old one: {error}"));
         }
         Ok(successor)
     }
@@ -181,8 +238,12 @@ impl Node {
     pub(super) async fn adopt(&self, name: &RoomName, replaces: &[u8; 32]) -> Result<RoomName, RoomError> {
         let relation = self.0.private.directory.read().relation(name, replaces);
         let (node, successor, replaces) = (self.clone(), name.clone(), *replaces);
+        let is_continued = |room: &RoomName| room.is_public() && private::Invitation::mark(room) == replaces;
+        let stored = if replaces == [0; 32] { Vec::new() } else { self.0.shared.store.rooms().await? };
+        let public = stored.into_iter().map(|(room, _)| room).find(is_continued);
         let adopting = self.0.in_turn(async move {
-            let (alias, old) = node.0.private.directory.change(|entries| entries.adopt(&successor, &replaces)).await?;
+            let (alias, old) =
+                node.0.private.directory.change(|entries| entries.adopt(&successor, &replaces, public)).await?;
             let Some(old) = old else { return Ok((alias, None)) };
             node.hand_on_alias(alias.clone(), old.clone()).await?;
             Ok((alias, Some(old)))
@@ -238,13 +299,17 @@ impl Node {
             let mut names: Vec<String> = left_out.iter().take(NAMED).map(name).collect();
             names.extend((left_out.len() > NAMED).then(|| "others".to_owned()));
             let text = match names.join(", ").as_str() {
+                _ if old.is_public() => "I have moved on to a private room, with those whom I have invited.".to_owned(),
                 "" => "I have moved on to a new room, and no longer write here.".to_owned(),
                 names => format!("I have moved on to a new room without {names}, who can still read this one."),
             };
             let moved = Moved { successor: private::Invitation::mark(successor), left_out };
             room.post_body(kind::MOVED, moved.body(), None).await?;
-            // Older releases show only this.
-            room.post_body(kind::TEXT, text.into_bytes(), None).await
+            // Older releases show only this. They are in no room that forgets.
+            if room.lifetime().is_none() {
+                room.post_body(kind::TEXT, text.into_bytes(), None).await?;
+            }
+            Ok::<_, RoomError>(())
         };
         if let Err(error) = marking.await {
             self.warn("move-unmarked", format!("only its invitation tells the others of the new room: {error}"));

@@ -36,10 +36,21 @@ impl Feed {
         reader: &Reader<'_>,
         commit: &Unannounced,
     ) -> Result<(), StoreError> {
-        let Reader { slot, shared, horizon } = *reader;
+        let Reader { slot, shared, horizon, .. } = *reader;
         let is_shown =
             |message: &&Message| slot.access.admits(&message.author()) && !self.view.is_withheld(&message.key());
         let mut messages: Vec<&Message> = commit.commit.messages.iter().filter(is_shown).collect();
+        if slot.access.lineage.lifetime.is_some() {
+            // Only periods have lines, and the oldest one holds some that have expired.
+            let expired = slot.access.expired_through();
+            let is_content =
+                |message: &Message| !matches!(Role::of(message.kind()), Role::Name | Role::Mail | Role::Retirement);
+            let place = |message: &Message| match Role::of(message.kind()).is_line() {
+                true => message.key(),
+                false => kinds::target(message).unwrap_or(message.key()),
+            };
+            messages.retain(|message| !is_content(message) || place(message) > expired);
+        }
         // In the order of acceptance, a voucher comes before what it vouches for. Users read the transcript's order.
         messages.sort_unstable_by_key(|message| message.key());
         let targets = |wanted: fn(Role) -> bool| -> BTreeSet<Key> {
@@ -77,6 +88,13 @@ impl Feed {
             reader.complete(&self.view, &mut lines, &awaited).await?;
             let mut changed = targets(|role| role.has_target() && !role.is_line());
             changed.extend(reader.about(kind::REPLY, &revised).await?.into_values().flatten().map(|reply| reply.key));
+            if !revised.is_empty()
+                && slot.access.period.is_some()
+                && let Some(span) = reader.span().await?
+            {
+                // As for quotes: see `Reader::complete`.
+                changed.extend(Box::pin(span.replies(&revised)).await.unwrap_or_default());
+            }
             changed.retain(|key| !is_new(key));
             changes = if changes_many { vec![Change::Reload] } else { self.changes(reader, changed).await? };
         }
@@ -95,8 +113,13 @@ impl Feed {
         if slot.access.is_own_room() {
             shared.own_peers.decided.notify_one();
         }
+        let id = slot.anchor().map_or(slot.id, |anchor| anchor.id);
+        if revisions.iter().any(|revision| revision.deleted) || (slot.access.is_replaced && !lines.is_empty()) {
+            let successors = shared.overlay().map(|overlay| overlay.successors(id.topic())).unwrap_or_default();
+            successors.into_iter().for_each(|room| shared.events.emit(Update::Line { room, change: Change::Reload }));
+        }
         let posted = messages.iter().filter(|message| Role::of(message.kind()).is_line());
-        shared.presence.have_written(&slot.id, posted.map(|message| message.author()));
+        shared.presence.have_written(&id, posted.map(|message| message.author()));
         let of_line = |change| Update::Line { room: slot.name.clone(), change };
         let mut added = lines.into_iter().map(|line| of_line(Change::Added(line.into())));
         updates
@@ -119,7 +142,16 @@ impl Feed {
             1..=MAX_CHANGED => {}
             _ => return Ok(vec![Change::Reload]),
         }
-        let lines = reader.page(&self.view, Page::These(keys.iter().copied().collect()), Detail::Full).await?;
+        let page = Page::These(keys.iter().copied().collect());
+        let mut lines = reader.page(&self.view, page.clone(), Detail::Full).await?;
+        if lines.len() < keys.len()
+            && let Some(span) = reader.span().await?
+        {
+            let Ok(all) = Box::pin(span.page(&page, Detail::Full, lines)).await else {
+                return Ok(vec![Change::Reload]);
+            };
+            lines = all;
+        }
         lines.iter().for_each(|line| _ = keys.remove(&line.key));
         Ok(lines
             .into_iter()

@@ -1,15 +1,18 @@
 //! The lines of a room.
 //!
 //! The [`reader`] folds stored messages into lines, with the names of the [`view`]. The [`feed`] follows the room's commits,
-//! and reports how the lines change. Both take what a kind means from [`crate::model::kinds`].
+//! and reports how the lines change. Both take what a kind means from [`crate::model::kinds`]. A [`span`] reads a room that has
+//! several parts.
 
 pub(super) mod feed;
 pub(super) mod reader;
+pub(super) mod span;
 pub(super) mod view;
 
-use distchat_crdt::Key;
+use distchat_crdt::{Key, RoomName, Topic};
 use futures::{StreamExt, future::ready};
 
+use self::span::Span;
 use super::{Command, Room, Slot};
 use crate::{
     model::{
@@ -26,6 +29,9 @@ use crate::{
 /// Adds to a line what only the node knows, and no message says.
 pub(crate) trait Overlay: Send + Sync {
     fn apply(&self, room: &Slot, line: &mut Line);
+
+    /// Returns the open rooms that show lines of this one, as an earlier room.
+    fn successors(&self, room: Topic) -> Vec<RoomName>;
 }
 
 /// How much is folded into lines.
@@ -37,7 +43,7 @@ pub(crate) enum Detail {
 }
 
 impl Room {
-    /// Reads lines, in the transcript's order.
+    /// Reads lines, in the transcript's order. A successor also has those of its [earlier](Line::earlier) rooms.
     ///
     /// ```
     /// # #[tokio::main]
@@ -60,7 +66,18 @@ impl Room {
     /// # Errors
     /// If the room has failed or was left, or the history cannot be read.
     pub async fn lines(&self, page: Page) -> Result<Vec<Line>, RoomError> {
-        let mut lines = self.read_lines(&page, Detail::Full).await?;
+        self.with_delivery(&page, self.read_parts(&page, Detail::Full, true).await?).await
+    }
+
+    /// Like [`Room::lines`], without those of earlier rooms.
+    ///
+    /// # Errors
+    /// As for [`Room::lines`].
+    pub async fn lines_since_move(&self, page: Page) -> Result<Vec<Line>, RoomError> {
+        self.with_delivery(&page, self.read_lines(&page, Detail::Full).await?).await
+    }
+
+    async fn with_delivery(&self, page: &Page, mut lines: Vec<Line>) -> Result<Vec<Line>, RoomError> {
         let own: Vec<Key> = lines.iter().filter(|line| line.own).map(|line| line.key).collect();
         if matches!(page, Page::These(_)) && !own.is_empty() {
             let (receipts, carried) = (self.receipts(&own).await?, self.carried().await?);
@@ -101,8 +118,14 @@ impl Room {
     /// # Errors
     /// As for [`Room::lines`].
     pub async fn topic(&self) -> Result<Option<RoomTopic>, RoomError> {
-        let topic = self.store()?.topic(self.slot.number, self.info().horizon).await?;
-        Ok(topic.filter(|topic| self.slot.access.admits(&topic.author)))
+        let (horizon, mut topics) = (self.info().horizon, Vec::new());
+        for slot in self.holders()? {
+            let topic = slot.store.topic(slot.number, horizon).await?;
+            topics.extend(
+                topic.filter(|topic| slot.access.admits(&topic.author) && topic.key > slot.access.expired_through()),
+            );
+        }
+        Ok(topics.into_iter().max_by_key(|topic| topic.key))
     }
 
     /// Returns the oldest [records](crate::Post::Record) of a kind after a place, at most `oldest`, in the room's order.
@@ -111,13 +134,42 @@ impl Room {
     /// # Errors
     /// As for [`Room::lines`].
     pub async fn records(&self, kind: u16, after: Key, oldest: usize) -> Result<Vec<Record>, RoomError> {
-        let stored = self.store()?.of_kind(self.slot.number, kinds::record(kind), after, oldest).await?.into_iter();
-        let admitted = stored.filter(|stored| self.slot.access.admits(&stored.author));
+        let mut stored = Vec::new();
+        for slot in self.holders()? {
+            let after = after.max(slot.access.expired_through());
+            stored.extend(slot.store.of_kind(slot.number, kinds::record(kind), after, oldest).await?);
+        }
+        stored.sort_by_key(|stored| stored.key);
+        let admitted = stored.into_iter().take(oldest).filter(|stored| self.slot.access.admits(&stored.author));
         Ok(admitted.map(|stored| Record { key: stored.key, author: stored.author, kind, body: stored.body }).collect())
     }
 
     pub(crate) async fn read_lines(&self, page: &Page, detail: Detail) -> Result<Vec<Line>, RoomError> {
-        self.call(|reply| Command::Lines { page: page.clone(), detail, reply }).await
+        self.read_parts(page, detail, false).await
+    }
+
+    async fn read_parts(&self, page: &Page, detail: Detail, with_earlier: bool) -> Result<Vec<Line>, RoomError> {
+        let lineage = &self.slot.access.lineage;
+        let own = match lineage.lifetime {
+            Some(_) => Vec::new(),
+            None => self.call(|reply| Command::Lines { page: page.clone(), detail, reply }).await?,
+        };
+        if lineage.lifetime.is_none() && (lineage.earlier.is_empty() || !with_earlier) {
+            return Ok(own);
+        }
+        loop {
+            let span = self.span().await?;
+            let span = if with_earlier { span } else { span.own() };
+            match Box::pin(span.page(page, detail, own.clone())).await {
+                Err(_) if span.is_outdated() => {}
+                lines => return Ok(lines?),
+            }
+        }
+    }
+
+    pub(crate) async fn span(&self) -> Result<Span<'_>, RoomError> {
+        self.usable()?;
+        Ok(Box::pin(Span::of(&self.slot, &self.shared, self.info().horizon)).await?)
     }
 
     /// Returns the own messages that another node carries in an envelope.

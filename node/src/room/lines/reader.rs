@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use distchat_crdt::{Key, Timestamp};
 
-use super::{Detail, view::View};
+use super::{Detail, span::Span, view::View};
 use crate::{
     model::{
         kinds::{self, Annotation, KINDS, Role},
@@ -12,7 +12,7 @@ use crate::{
         post::Revision,
     },
     room::{Shared, Slot},
-    store::StoreError,
+    store::{RoomNo, Store, StoreError},
 };
 
 /// Reads a room as of one moment.
@@ -21,9 +21,24 @@ pub(in crate::room) struct Reader<'a> {
     pub(in crate::room) shared: &'a Shared,
     /// Messages dated later than this are future-dated.
     pub(in crate::room) horizon: Timestamp,
+    /// Where the messages are. A [`Span`] reads other rooms than the slot's.
+    pub(in crate::room) store: &'a Store,
+    pub(in crate::room) number: RoomNo,
 }
 
-impl Reader<'_> {
+impl<'a> Reader<'a> {
+    pub(in crate::room) fn new(slot: &'a Slot, shared: &'a Shared, horizon: Timestamp) -> Self {
+        Self { slot, shared, horizon, store: &slot.store, number: slot.number }
+    }
+
+    /// Returns all parts of the room, if it has several.
+    pub(super) async fn span(&self) -> Result<Option<Span<'a>>, StoreError> {
+        if self.slot.access.lineage.is_plain() {
+            return Ok(None);
+        }
+        Box::pin(Span::of(self.slot, self.shared, self.horizon)).await.map(Some)
+    }
+
     pub(in crate::room) async fn page(&self, view: &View, page: Page, detail: Detail) -> Result<Vec<Line>, StoreError> {
         let only_pinned = page == Page::Pinned;
         let mut lines = self.bare(view, page).await?;
@@ -36,8 +51,9 @@ impl Reader<'_> {
     }
 
     async fn bare(&self, view: &View, page: Page) -> Result<Vec<Line>, StoreError> {
-        let mut stored = self.shared.store.lines(self.slot.number, page, self.horizon).await?;
-        stored.retain(|line| self.slot.access.admits(&line.author));
+        let mut stored = self.store.lines(self.number, page, self.horizon).await?;
+        let expired = self.slot.access.expired_through();
+        stored.retain(|line| self.slot.access.admits(&line.author) && line.key > expired);
         let mut lines: Vec<Line> = stored.iter().map(|line| view.stored(line, self.horizon)).collect();
         self.revise(view, &mut lines, stored.iter().map(|line| line.key).collect()).await?;
         Ok(lines)
@@ -52,7 +68,7 @@ impl Reader<'_> {
     ) -> Result<Vec<Revision>, StoreError> {
         let mut revisions = BTreeMap::new();
         if !keys.is_empty() {
-            revisions = self.shared.store.revisions(self.slot.number, keys, self.horizon).await?;
+            revisions = self.store.revisions(self.number, keys, self.horizon).await?;
         }
         for line in lines {
             let revision = revisions.get(&line.key);
@@ -71,21 +87,21 @@ impl Reader<'_> {
         keys: &BTreeSet<Key>,
     ) -> Result<(), StoreError> {
         for (kind, role) in KINDS {
-            let Role::Annotation(fold) = role else { continue };
-            let found = self.about(*kind, keys).await?;
-            for line in lines.iter_mut() {
-                found.get(&line.key).into_iter().for_each(|annotations| fold(line, annotations));
+            if let Role::Annotation(fold) = role {
+                fold_annotations(lines, *fold, &self.about(*kind, keys).await?);
             }
         }
-        let quoted: Vec<Key> = lines.iter().filter_map(|line| Some(line.quote.as_ref()?.key)).collect();
-        let mut quoted = if quoted.is_empty() { Vec::new() } else { self.bare(view, Page::These(quoted)).await? };
-        if let Some(overlay) = self.shared.overlay.get().and_then(std::sync::Weak::upgrade) {
-            lines.iter_mut().chain(&mut quoted).for_each(|line| overlay.apply(self.slot, line));
+        let mut keys = quoted_keys(lines);
+        let mut quoted = if keys.is_empty() { Vec::new() } else { self.bare(view, Page::These(keys.clone())).await? };
+        keys.retain(|key| quoted.binary_search_by_key(key, |line| line.key).is_err());
+        if !keys.is_empty()
+            && let Some(span) = self.span().await?
+        {
+            // A period may be erased meanwhile. The reply is shown all the same.
+            quoted.extend(Box::pin(span.elsewhere(keys)).await.unwrap_or_default());
+            quoted.sort_by_key(|line| line.key);
         }
-        for quote in lines.iter_mut().filter_map(|line| line.quote.as_mut()) {
-            let at = quoted.binary_search_by_key(&quote.key, |line| line.key).ok();
-            quote.line = at.and_then(|at| quoted.get(at)).cloned().map(Box::new);
-        }
+        fold_quotes(self.slot, self.shared, lines, quoted);
         Ok(())
     }
 
@@ -98,8 +114,33 @@ impl Reader<'_> {
         if keys.is_empty() {
             return Ok(BTreeMap::new());
         }
-        let mut found = self.shared.store.about(self.slot.number, kind, keys.clone(), self.horizon).await?;
+        let mut found = self.store.about(self.number, kind, keys.clone(), self.horizon).await?;
         found.values_mut().for_each(|all| all.retain(|each| self.slot.access.admits(&each.author)));
         Ok(found)
+    }
+}
+
+pub(super) fn fold_annotations(
+    lines: &mut [Line],
+    fold: fn(&mut Line, &[Annotation]),
+    found: &BTreeMap<Key, Vec<Annotation>>,
+) {
+    for line in lines {
+        found.get(&line.key).into_iter().for_each(|annotations| fold(line, annotations));
+    }
+}
+
+pub(super) fn quoted_keys(lines: &[Line]) -> Vec<Key> {
+    lines.iter().filter_map(|line| Some(line.quote.as_ref()?.key)).collect()
+}
+
+/// Adds the quoted lines, which are in order, and what the node knows.
+pub(super) fn fold_quotes(slot: &Slot, shared: &Shared, lines: &mut [Line], mut quoted: Vec<Line>) {
+    if let Some(overlay) = shared.overlay() {
+        lines.iter_mut().chain(&mut quoted).for_each(|line| overlay.apply(slot, line));
+    }
+    for quote in lines.iter_mut().filter_map(|line| line.quote.as_mut()) {
+        let at = quoted.binary_search_by_key(&quote.key, |line| line.key).ok();
+        quote.line = at.and_then(|at| quoted.get(at)).cloned().map(Box::new);
     }
 }

@@ -40,7 +40,7 @@ impl Task {
     }
 
     async fn report(&mut self, commit: &Unannounced) -> Result<(), RoomFailure> {
-        let reader = Reader { slot: &self.slot, shared: &self.shared, horizon: self.horizon() };
+        let reader = Reader::new(&self.slot, &self.shared, self.horizon());
         Box::pin(self.feed.announce(&reader, commit)).await?;
         // A user with several devices knows that.
         let is_news = |author: &&_| **author != self.shared.signer.author() || !self.shared.own_peers.are_several();
@@ -60,7 +60,7 @@ impl Task {
     }
 
     pub(super) fn reader(&self) -> Reader<'_> {
-        Reader { slot: &self.slot, shared: &self.shared, horizon: self.horizon() }
+        Reader::new(&self.slot, &self.shared, self.horizon())
     }
 
     fn horizon(&self) -> Timestamp {

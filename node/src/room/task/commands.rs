@@ -40,7 +40,11 @@ impl Task {
             command.refuse(why);
             return Ok(());
         }
-        if let Command::Post { kind, bodies, poster } = command {
+        if let Command::Post { kind, bodies, is_users, poster } = command {
+            if is_users && let Some(why) = self.why_crowding(&bodies).await? {
+                poster.reply.send(Err(why)).ok();
+                return Ok(());
+            }
             let named_ms = Some(self.shared.state.read().named_ms);
             if std::mem::replace(&mut self.introduced, named_ms) != named_ms && !matches!(Role::of(kind), Role::Name) {
                 self.introduce();
@@ -114,14 +118,14 @@ impl Task {
     async fn posted_with(&mut self, token: PostToken, count: usize) -> Result<Option<Vec<Message>>, RoomFailure> {
         if self.tokens.as_ref().is_none_or(|tokens| tokens.len() > 2 * MAX_TOKENS) {
             self.post_waiting().await?;
-            self.tokens = Some(self.shared.store.tokens(self.slot.number).await?);
+            self.tokens = Some(self.slot.store.tokens(self.slot.number).await?);
         }
         if self.tokens.get_or_insert_default().insert(token) {
             return Ok(None);
         }
         // The first attempt may still be on its way to the disk, or was refused.
         self.post_waiting().await?;
-        let messages = self.shared.store.posted_with(self.slot.number, token, count).await?;
+        let messages = self.slot.store.posted_with(self.slot.number, token, count).await?;
         Ok(Some(messages).filter(|messages| !messages.is_empty()))
     }
 

@@ -17,6 +17,7 @@ use std::{
 
 use distchat_crdt::{
     AuthorId, Fingerprint, Key, Room,
+    clock::Clock,
     sync::{Imported, Input, Peer, Replica, ReplicaConfig, Request, Response},
 };
 use futures::{StreamExt, future::BoxFuture, stream::FuturesUnordered};
@@ -25,6 +26,7 @@ use tokio::{sync::watch, time::Instant};
 use self::{
     activity::Activity,
     commits::{Commits, Written},
+    pausing::Size,
     perform::{Waiting, peer_id},
     tickets::{Tickets, Waiter},
 };
@@ -70,8 +72,7 @@ pub(super) struct Task {
     activity: Activity,
     /// Why the disk cannot be written to, if it cannot.
     disk: watch::Receiver<Option<StoreError>>,
-    /// How many bytes of messages the room holds, including those on their way to the disk.
-    size: u64,
+    size: Size,
     /// Whether the room accepts no new messages.
     paused: bool,
     /// The tokens that may have been used here. They are read for the first post that has one.
@@ -92,9 +93,9 @@ pub(crate) async fn run(slot: Arc<Slot>, shared: Arc<Shared>) -> Result<(), Room
     }
     let opened = opening::open(slot.clone(), shared, mailbox).await;
     let (mut task, early) = opened.map_err(RoomFailure::while_loading)?;
-    task.size = task.shared.store.size(slot.number).await.map_err(RoomFailure::Loading)?;
+    task.size.all = task.slot.store.size(slot.number).await.map_err(RoomFailure::Loading)?;
     let mut written = task.commits.watch();
-    task.feed.last_target = task.shared.store.last_target(slot.number).await.map_err(RoomFailure::Loading)?;
+    task.feed.last_target = task.slot.store.last_target(slot.number).await.map_err(RoomFailure::Loading)?;
     task.announce_left_over().await?;
     for (peer, _) in task.shared.network.peers() {
         task.peer_up(&peer).await?;
@@ -109,7 +110,7 @@ pub(crate) async fn run(slot: Arc<Slot>, shared: Arc<Shared>) -> Result<(), Room
     }
     task.post_waiting().await?;
     task.show_status();
-    let store = task.shared.store.clone();
+    let store = task.slot.store.clone();
     let damaged = store.wait_for_damage(task.slot.number, task.shared.signer.author());
     tokio::pin!(damaged);
     loop {
@@ -164,7 +165,7 @@ impl Task {
     /// Creates a task from what the store holds. `view` has the authors' names.
     pub(super) fn new(slot: Arc<Slot>, shared: Arc<Shared>, loaded: Loaded, mut view: View) -> Self {
         let Loaded { index, snapshot, frontier, .. } = loaded;
-        let disk = shared.store.disk();
+        let disk = slot.store.disk();
         let author = shared.signer.author();
         let room = Room::restore_indexed(slot.id, author, shared.verifier.clone(), index, snapshot);
         let forked = room.authors().iter().filter(|(_, log)| log.is_forked()).map(|(author, _)| *author).collect();
@@ -203,7 +204,7 @@ impl Task {
             importing: None,
             activity: Activity::new(),
             disk,
-            size: 0,
+            size: Size::default(),
             paused: false,
             tokens: None,
             of_guests: BTreeSet::new(),
@@ -284,6 +285,7 @@ impl Task {
 
     async fn peer_up(&mut self, peer: &libp2p::PeerId) -> Result<(), RoomFailure> {
         match self.slot.access.partner() {
+            _ if self.slot.access.is_thinned => Ok(()),
             Some(_) => self.greet(false).await,
             None => self.handle(Input::PeerUp(peer_of(peer))).await,
         }
@@ -356,14 +358,24 @@ impl Task {
         });
         let peers = peers.collect();
         let own_nick = self.own_nick();
-        if self.announced_nick.as_ref() != Some(&own_nick) && self.slot.access.partner().is_none() {
+        let is_announced = self.slot.access.partner().is_none() && !self.slot.access.is_thinned;
+        if self.announced_nick.as_ref() != Some(&own_nick) && is_announced {
             let nick = self.announced_nick.insert(own_nick.clone()).as_deref().unwrap_or_default();
             self.shared.network.introduce(self.slot.handle(), self.slot.id, self.shared.signer.clone(), nick);
         }
         let (sync, missing) = (self.replica.sync_state(), room.missing());
-        let horizon = self.replica.clock(now).horizon.millis();
-        let horizon_ms = i64::try_from(i128::from(horizon) - i128::from(now.wall_ms)).unwrap_or(0);
-        self.slot.status.send_replace(Status { messages, fingerprint, sync, missing, horizon_ms, own_nick, peers });
+        let Clock { horizon, off_ms: clock_off_ms, .. } = self.replica.clock(now);
+        let horizon_ms = i64::try_from(i128::from(horizon.millis()) - i128::from(now.wall_ms)).unwrap_or(0);
+        self.slot.status.send_replace(Status {
+            messages,
+            fingerprint,
+            sync,
+            missing,
+            horizon_ms,
+            clock_off_ms,
+            own_nick,
+            peers,
+        });
         self.tell_clock(now);
     }
 }

@@ -1,12 +1,30 @@
 //! Decides whether a room is paused, and why: see [`crate::room::pausing`].
 
-use distchat_crdt::sync::Input;
+use distchat_crdt::{AuthorId, Message, sync::Input};
 
 use super::Task;
 use crate::{
     model::{error::RoomError, event::Event, private::Standing},
-    room::{RoomFailure, access::REQUEST_LIMIT},
+    room::{RoomFailure, access::REQUEST_LIMIT, posting::OVERHEAD},
 };
+
+/// How many bytes of messages a room holds, including those on their way to the disk.
+#[derive(Default)]
+pub(super) struct Size {
+    pub(super) all: u64,
+    /// Those of this node's author. They are read once the room is nearly full.
+    own: Option<u64>,
+}
+
+impl Size {
+    pub(super) fn add(&mut self, messages: &[Message], own: AuthorId) {
+        for message in messages {
+            let bytes = message.bytes().len() as u64;
+            self.all += bytes;
+            self.own.iter_mut().filter(|_| message.author() == own).for_each(|own| *own += bytes);
+        }
+    }
+}
 
 impl Task {
     /// Checks whether the room must pause or can go on. If that has changed, tells the replica and the users.
@@ -17,6 +35,7 @@ impl Task {
             let outputs = self.replica.handle(self.shared.now(), Input::Pause(paused));
             self.perform(outputs, Vec::new()).await?;
             if self.is_full()
+                && !self.slot.access.is_thinned
                 && let Some(why) = self.why_paused()
             {
                 // Users are warned about the disk only once, not for each room.
@@ -36,17 +55,46 @@ impl Task {
     }
 
     fn is_full(&self) -> bool {
-        self.size >= self.shared.room_limit || self.is_full_request()
+        self.size.all >= self.shared.room_limit || self.is_full_request() || self.slot.access.is_thinned
     }
 
     fn is_full_request(&self) -> bool {
-        self.size >= REQUEST_LIMIT && self.slot.access.standing() == Standing::Request
+        self.size.all >= REQUEST_LIMIT && self.slot.access.standing() == Standing::Request
+    }
+
+    /// Returns why the user must not add these bodies, if they would take the last tenth of a room from its other authors.
+    pub(super) async fn why_crowding(&mut self, bodies: &[Vec<u8>]) -> Result<Option<RoomError>, RoomFailure> {
+        let weight = |body: &Vec<u8>| (body.len() + OVERHEAD) as u64;
+        let (limit, own) = (self.shared.room_limit, self.shared.signer.author());
+        let waiting: u64 = self.to_post.iter().map(|((_, body), _)| weight(body)).sum();
+        let (before, new) = (self.size.all + waiting, bodies.iter().map(weight).sum::<u64>());
+        if (before < limit - limit / 10 && before + new < limit)
+            || self.replica.room().authors().keys().all(|it| *it == own)
+        {
+            return Ok(None);
+        }
+        if self.size.own.is_none() {
+            self.slot.store.settle().await?;
+            let shares = self.slot.store.shares(self.slot.number).await?;
+            self.size.own = Some(shares.iter().filter(|(author, ..)| *author == own).map(|(.., bytes)| bytes).sum());
+        }
+        let why = format!(
+            "you have written more than half of it, and the last tenth of its {} is left to the others; `move` goes on in a \
+             new room, and a room made with `private --keep` does not fill up",
+            in_units(limit)
+        );
+        Ok((2 * (self.size.own.unwrap_or(0) + waiting + new) > before + new).then(|| self.slot.paused(why)))
     }
 
     /// Why the room is paused, if it is.
     pub(super) fn why_paused(&self) -> Option<RoomError> {
         if !self.paused {
             return None;
+        }
+        if self.slot.access.is_thinned {
+            let why =
+                "it was thinned out, and stays off the network; write in its successor, or `forget` all of it first";
+            return Some(self.slot.paused(why.into()));
         }
         if self.is_full_request() {
             return Some(
@@ -57,7 +105,7 @@ impl Task {
             let limit = in_units(self.shared.room_limit);
             let why = format!(
                 "it has reached this node's limit for a room, {limit}; its messages stay, and a larger --room-limit \
-                 lets it accept new ones"
+                 lets it accept new ones; `usage` shows who has filled it, and `move` goes on in a new room"
             );
             return Some(self.slot.paused(why));
         }

@@ -3,9 +3,9 @@
 use std::sync::{Arc, PoisonError, atomic::Ordering};
 
 use distchat_crdt::{
-    Commit,
+    Commit, Fingerprint,
     clock::Now,
-    sync::{Imported, Input, Output, Peer, Ticket},
+    sync::{Imported, Input, Output, Peer, SyncState, Ticket},
 };
 use libp2p::PeerId;
 
@@ -63,15 +63,14 @@ impl Task {
                 Output::Publish { frame } => self.publish(&frame),
                 Output::Entered { peer, author } => self.entered(&peer, author),
                 Output::Receipt { author, through } => self.receipt(author, through),
-                Output::Holds { .. } => self.slot.receipts.send_modify(|receipts| *receipts += 1),
+                Output::Holds { .. } => self.slot.note_receipt(),
                 Output::Synced { peer, received, sent, fingerprint } => {
                     self.caught_up();
                     // Sync rounds never end, so users are only told what is new.
                     let news = received + sent > 0 || self.synced.get(&peer) != Some(&fingerprint);
                     self.synced.insert(peer.clone(), fingerprint);
                     if let Some(peer_id) = peer_id(&peer).filter(|_| news) {
-                        let room = self.slot.name.clone();
-                        self.shared.events.emit(Event::Synced { room, peer_id, received, sent, fingerprint });
+                        self.tell_synced(peer_id, (received, sent), fingerprint);
                     }
                 }
                 Output::Offence { peer, why } => {
@@ -101,7 +100,7 @@ impl Task {
         let now = self.shared.now();
         self.activity.stored();
         let commit = Arc::new(commit);
-        self.size += commit.messages.iter().map(|message| message.bytes().len() as u64).sum::<u64>();
+        self.size.add(&commit.messages, self.shared.signer.author());
         let waiting: Vec<Waiting> = waiting.drain(..commit.messages.len().min(waiting.len())).collect();
         let tokens = waiting.iter().zip(&commit.messages);
         let tokens = tokens.filter_map(|(waiting, message)| Some((waiting.as_ref()?.token?, message.key()))).collect();
@@ -140,7 +139,7 @@ impl Task {
             && self.slot.access.partner().is_some_and(|partner| partner != own)
             && commit.messages.iter().any(|message| !matches!(Role::of(message.kind()), Role::Name));
         let job = CommitJob { room, own, commit, arrived_ms, frontier, is_outgoing, tokens, done: Box::new(done) };
-        self.shared.store.submit(job).await.map_err(|closed| RoomFailure::Store(closed.into()))
+        self.slot.store.submit(job).await.map_err(|closed| RoomFailure::Store(closed.into()))
     }
 
     /// Handles the replica's verdict on an import.
@@ -170,7 +169,7 @@ impl Task {
     }
 
     fn read(&mut self, id: u64, keys: Vec<distchat_crdt::Key>, max_bytes: usize) {
-        let store = self.shared.store.clone();
+        let store = self.slot.store.clone();
         let (room, name) = (self.slot.number, self.slot.name.clone());
         self.reads.push(Box::pin(async move {
             let bodies = store.read(room, keys, max_bytes).await.unwrap_or_else(|error| {
@@ -179,6 +178,18 @@ impl Task {
             });
             Input::Read { id, bodies }
         }));
+    }
+
+    fn tell_synced(&mut self, peer_id: PeerId, (received, sent): (u64, u64), mut fingerprint: Fingerprint) {
+        if self.slot.access.lineage.lifetime.is_some() {
+            self.show_status();
+            let whole = self.slot.anchor().as_ref().unwrap_or(&self.slot).info();
+            if received + sent == 0 && whole.sync != SyncState::InSync {
+                return;
+            }
+            fingerprint = whole.fingerprint;
+        }
+        self.shared.events.emit(Event::Synced { room: self.slot.name.clone(), peer_id, received, sent, fingerprint });
     }
 
     /// Marks the room as caught up. The messages on disk have been shown. Those still on their way to the disk keep the
@@ -195,7 +206,7 @@ impl Task {
             // anybody else has the messages.
             return;
         }
-        self.slot.receipts.send_modify(|receipts| *receipts += 1);
+        self.slot.note_receipt();
         self.shared.events.emit(Event::Receipt { room: self.slot.name.clone(), author, through });
     }
 

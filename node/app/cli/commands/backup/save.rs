@@ -51,7 +51,12 @@ impl Backup {
         let lack =
             history.is_none().then(|| Report::Notice("the profile has no history, so the backup has none".to_owned()));
         let mut sources = Vec::from_iter(history.map(|copy| (PathBuf::from(HISTORY), copy)));
-        self.list(&job.directory, Path::new(""), &mut sources)?;
+        // A backup would keep what a room is to forget. Peers still have it.
+        let expiring = || inspect::expiring(&job.directory).map_err(|error| unread(&job.directory, &error));
+        let before = expiring()?;
+        self.list(&job.directory, Path::new(""), &before, &mut sources)?;
+        let after = expiring()?;
+        sources.retain(|(name, _)| after.iter().all(|folder| !name.starts_with(folder)));
 
         let size = sources.iter().filter_map(|(_, path)| path.metadata().ok()).map(|metadata| metadata.len()).sum();
         let advance = job.advance(Progress::bytes("writing the backup", Some(size)));
@@ -126,17 +131,23 @@ impl Backup {
     }
 
     /// Adds the files of one of the profile's folders, each with its name within the profile and its path.
-    fn list(&self, profile: &Path, folder: &Path, found: &mut Vec<(PathBuf, PathBuf)>) -> Result<(), Failure> {
+    fn list(
+        &self,
+        profile: &Path,
+        folder: &Path,
+        skipped: &[PathBuf],
+        found: &mut Vec<(PathBuf, PathBuf)>,
+    ) -> Result<(), Failure> {
         let path = profile.join(folder);
         let failed = |error: io::Error| unread(&path, &error);
         for entry in fs::read_dir(&path).map_err(failed)? {
             let entry = entry.map_err(failed)?;
             let (name, kind) = (folder.join(entry.file_name()), entry.file_type().map_err(failed)?);
-            if is_left_out(&name) || self.no_files && name == Path::new(FILES) {
+            if is_left_out(&name) || skipped.contains(&name) || self.no_files && name == Path::new(FILES) {
                 continue;
             }
             if kind.is_dir() {
-                self.list(profile, &name, found)?;
+                self.list(profile, &name, skipped, found)?;
             } else if kind.is_file() {
                 found.push((name, entry.path()));
             } else {

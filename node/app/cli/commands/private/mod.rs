@@ -4,10 +4,10 @@ mod pasted;
 pub(super) mod warnings;
 
 use clap::Subcommand;
-use distchat_node::RoomName;
+use distchat_node::{Lifetime, RoomName};
 
 use super::context::Context;
-use crate::client::private::{self, Action, invitees::Invitees, report::Private};
+use crate::client::private::{self, Action, invitees::Invitees, moving::Moving, report::Private};
 use crate::client::report::Report;
 use crate::process::exit::Failure;
 
@@ -18,6 +18,9 @@ pub(crate) enum Verb {
         /// At most 31 characters
         #[arg(value_parser = RoomName::parse_local)]
         label: RoomName,
+        /// Erase lines and files after this time, such as 12h or 7d; this cannot be changed later
+        #[arg(long, value_name = "TIME")]
+        keep: Option<Lifetime>,
     },
     /// Print the invitation to a private room, or send it to people
     Invite {
@@ -45,6 +48,24 @@ pub(crate) enum Verb {
         /// Names or keys
         #[arg(required = true)]
         who: Vec<String>,
+        /// Do not ask
+        #[arg(short, long)]
+        yes: bool,
+    },
+    /// Go on from any room in a new private one, with the people whom you confirm
+    Move {
+        /// The room, which may be public or full
+        #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
+        target: RoomName,
+        /// The new room's label; the successor of a private room also keeps its name
+        #[arg(value_parser = RoomName::parse_local)]
+        label: RoomName,
+        /// Invite only these members: names or keys
+        #[arg(long, value_name = "WHO", num_args = 1.., value_delimiter = ',', conflicts_with = "without")]
+        with: Vec<String>,
+        /// Invite all members but these
+        #[arg(long, value_name = "WHO", num_args = 1.., value_delimiter = ',')]
+        without: Vec<String>,
         /// Do not ask
         #[arg(short, long)]
         yes: bool,
@@ -80,7 +101,11 @@ pub(crate) enum Verb {
 impl Verb {
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
         match self.clone() {
-            Self::Private { label } => act(context, None, Action::Create(label)).await,
+            Self::Private { label, keep } => act(context, None, Action::Create(label, keep)).await,
+            Self::Move { target, label, with, without, yes } => {
+                let with = (!with.is_empty()).then_some(with);
+                move_on(context, &target, &Moving { label, with, without, confirmed: yes }).await
+            }
             Self::Invite { target, who } if who.is_empty() => act(context, Some(&target), Action::Invite(None)).await,
             Self::Invite { target, who } => {
                 act(context, Some(&target), Action::Invite(Some(Invitees::Listed(who)))).await?;
@@ -144,6 +169,23 @@ async fn remove(context: &mut Context, room: RoomName, who: &[String], yes: bool
         context.confirm("move on with these?", &format!("{room} stays as it is")).await?;
     }
     let reports = private::replace(&context.client, room, members).await?;
+    tell(context, reports).await?;
+    context.linger().await;
+    Ok(())
+}
+
+async fn move_on(context: &mut Context, room: &RoomName, moving: &Moving) -> Result<(), Failure> {
+    context.check_stored(room).await?;
+    if let Some(warning) = moving.catch_up(&context.client, room, context.args.linger).await? {
+        context.notice(warning).await?;
+    }
+    warnings::of_alerts(context, room).await?;
+    let members = moving.members(&context.client, room).await?;
+    if !moving.confirmed {
+        tell(context, vec![Private::Moving { room: room.clone(), members: members.clone() }]).await?;
+        context.confirm("move on with these?", &format!("{room} stays as it is")).await?;
+    }
+    let reports = moving.go(&context.client, room, members).await?;
     tell(context, reports).await?;
     context.linger().await;
     Ok(())

@@ -1,7 +1,8 @@
 //! The operations on the whole node. Most correspond to a method of [`distchat_node::Node`].
 
 use distchat_node::{
-    AuthorId, Counters, Found, GuestId, LineCount, Multiaddr, Query, Remembered, RoomName, SeenRoom, StoredRoom,
+    AuthorId, Counters, Found, GuestId, LineCount, Multiaddr, Query, Remembered, RoomName, RoomUsage, SeenRoom,
+    StoredRoom,
 };
 use serde::{Deserialize, Serialize};
 
@@ -52,6 +53,11 @@ operations! {
     #[operation("stored-rooms", Read)]
     fn stored_rooms(&self) -> Vec<StoredRoom> {
         Ok(self.node.stored_rooms().await?)
+    }
+
+    #[operation("usage", Read)]
+    fn usage(&self) -> Vec<RoomUsage> {
+        Ok(self.node.usage().await?)
     }
 
     #[operation("seen-rooms", Read)]

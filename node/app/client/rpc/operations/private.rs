@@ -1,6 +1,6 @@
 //! The operations on private rooms and conversations. Most correspond to a method of [`distchat_node::Node`].
 
-use distchat_node::{AuthorId, Contact, Invitation, Key, Move, Person, RoomName, Secret, Trust};
+use distchat_node::{AuthorId, Contact, Invitation, Key, Lifetime, Move, Person, RoomName, Secret, Trust};
 
 use super::ClientSession;
 use crate::client::rpc::{Problem, operations};
@@ -21,6 +21,12 @@ operations! {
     #[operation("create-private", Once, answer = "room")]
     fn create_private(&self, label: RoomName) -> RoomName {
         Ok(self.node.create_private(&label).await?.name().clone())
+    }
+
+    /// This is no option of `create-private`, which an older node would ignore.
+    #[operation("create-forgetting", Once, answer = "room")]
+    fn create_forgetting(&self, label: RoomName, lifetime: Lifetime) -> RoomName {
+        Ok(self.node.create_forgetting(&label, lifetime).await?.name().clone())
     }
 
     #[operation("invite", Once)]
@@ -51,6 +57,21 @@ operations! {
     #[operation("replace-private", Once, answer = "room")]
     fn replace_private(&self, room: RoomName, members: Vec<AuthorId>) -> RoomName {
         Ok(self.node.replace_private(&room, &members).await?.name().clone())
+    }
+
+    #[operation("move-room", Once, answer = "room")]
+    fn move_room(&self, room: RoomName, label: RoomName, members: Vec<AuthorId>) -> RoomName {
+        Ok(self.node.move_room(&room, &label, &members).await?.name().clone())
+    }
+
+    #[operation("check-thinnable", Read)]
+    fn check_thinnable(&self, room: RoomName) {
+        Ok(self.node.check_thinnable(&room)?)
+    }
+
+    #[operation("thin-room", Idempotent, answer = "deleted")]
+    fn thin_room(&self, room: RoomName, author: AuthorId) -> u64 {
+        Ok(self.node.thin_room(&room, author).await?)
     }
 
     #[operation("invited", Idempotent, answer = "persons")]

@@ -64,9 +64,9 @@ operations! {
         Ok(self.kept_room(room)?.post_as(guest, &post, token).await?)
     }
 
-    /// Returns at most [`PAGE`] lines.
+    /// Returns at most [`PAGE`] lines. With `since_move`, those of earlier rooms are left out.
     #[operation("lines", Read)]
-    fn line_page(&self, room: RoomName, page: Page) -> Vec<Line> {
+    fn line_page(&self, room: RoomName, page: Page, #[serde(default)] since_move: bool) -> Vec<Line> {
         let page = match page {
             Page::Newest(count) => Page::Newest(count.min(PAGE)),
             Page::Before(key, count) => Page::Before(key, count.min(PAGE)),
@@ -76,7 +76,8 @@ operations! {
             }
             page => page,
         };
-        Ok(self.room(room)?.lines(page).await?)
+        let room = self.room(room)?;
+        Ok(if since_move { room.lines_since_move(page).await? } else { room.lines(page).await? })
     }
 
     #[operation("topic", Read)]

@@ -25,6 +25,7 @@ const touchScreen = matchMedia("(pointer: coarse)");
 export class Composer {
   #input = /** @type {HTMLTextAreaElement} */ (byId("text"));
   #remembered;
+  #forgets;
   #room = "";
   /** Whether the input holds a draft that has returned, and was not touched since. */
   #isRestored = false;
@@ -39,10 +40,11 @@ export class Composer {
 
   /**
    * @param {Remembered} remembered
-   * @param {{send: (input: Input) => void, lastOwn: () => Line | undefined}} actions
+   * @param {{send: (input: Input) => void, lastOwn: () => Line | undefined, forgets: (room: string) => boolean}} actions
    */
   constructor(remembered, actions) {
     this.#remembered = remembered;
+    this.#forgets = actions.forgets;
     this.#input.addEventListener("input", () => (this.#changed(), void attempt(() => this.#complete())));
     this.#input.addEventListener("keydown", (event) => {
       // Safari ends the composition before its Enter arrives, and marks that key only by this code.
@@ -130,7 +132,7 @@ export class Composer {
 
   /** @type {(room: string, text: string) => void} */
   #keep(room, text) {
-    if (hasSecret(text)) this.#secrets.set(room, text);
+    if (hasSecret(text) || (text && this.#forgets(room))) this.#secrets.set(room, text);
     else this.#secrets.delete(room);
     this.#input.toggleAttribute("data-unsaved", this.#secrets.size + this.#parked.size > 0);
     this.#remembered.set(`draft ${room}`, this.#secrets.has(room) ? "" : text);

@@ -18,14 +18,21 @@ const withoutHash = (name) => name.replace(/^#(?=.)/, "");
 
 /** @type {(room: string, command: Command) => Promise<void>} */
 export async function showJoin(room, command) {
+  const times = { "": "for good", "1h": "for an hour", "1d": "for a day", "7d": "for a week", "30d": "for 30 days" };
+  const keep = h("select", { id: "keep" }, ...Object.entries(times).map(([value, text]) => h("option", { value }, text)));
   const choices = {
-    Join: (/** @type {string} */ name) =>
-      command(name.includes("~") || hasSecret(name) ? `/accept ${name}` : `/join ${withoutHash(name)}`),
-    "Create as private": (/** @type {string} */ name) => command(`/private ${name}`),
+    Join: (/** @type {string} */ name) => {
+      if (name.includes("~") || hasSecret(name)) return command(`/accept ${name}`);
+      if (keep.value) throw new Error("Only a new private room can forget: choose “Create as private”.");
+      return command(`/join ${withoutHash(name)}`);
+    },
+    "Create as private": (/** @type {string} */ name) =>
+      command(keep.value ? `/private ${name} --keep ${keep.value}` : `/private ${name}`),
   };
   const note = "Anybody on this network can join a room by its name. A private room needs an invitation.";
   const nearby = h("section", { id: "nearby", hidden: true });
-  const close = ask("Join or create a room", "Its name, or an invitation", choices, h("small", {}, note), nearby);
+  const more = [h("label", {}, "A new private room keeps its messages ", keep), h("small", {}, note), nearby];
+  const close = ask("Join or create a room", "Its name, or an invitation", choices, ...more);
   /** @type {(room: NearbyRoom) => HTMLElement} */
   const entry = ({ name, peers }) => {
     const join = button(h("bdi", {}, name), async () => (await command(`/join ${name}`), close()), { class: "entry" });

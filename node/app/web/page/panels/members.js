@@ -39,6 +39,10 @@ export function showMembers({ room, kind, me, isGuest }, members, command) {
     button("Set the topic", () =>
       ask("Topic", "The new topic, or - for none", { Set: (text) => command(`/topic ${text}`) }),
     ),
+    kind !== "direct" &&
+      button("Move to a new room", () =>
+        ask("Move to a new private room", "Its label", { "Choose people": (label) => command(`/move ${label}`) }),
+      ),
     button("Leave", () =>
       confirm(`Leave ${room}?`, "Its history stays on this computer.", "Leave", () => command("/leave")),
     ),

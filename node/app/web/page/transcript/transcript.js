@@ -302,7 +302,10 @@ export class Transcript {
   #separate({ line, element }, before) {
     const isNew = line.key === this.#firstNew;
     const isNewDay = !before || new Date(before.time).toDateString() !== new Date(line.time).toDateString();
-    const rule = [isNew && "New", isNewDay && day(line.time)].filter(Boolean).join(" · ");
+    const isOtherRoom = (before?.earlier ?? null) !== line.earlier;
+    const move = isOtherRoom && (line.earlier ? `Written in ${line.earlier}` : `Moved on from ${before?.earlier}`);
+    const rule = [isNew && "New", move, isNewDay && day(line.time)].filter(Boolean).join(" · ");
+    if (line.earlier) element.dataset.end = `Moved on from ${line.earlier}`;
     if (rule) element.dataset.rule = rule;
     else delete element.dataset.rule;
     const isSameTalk =

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use distchat_crdt::{
     AuthorId, Key, RoomId, RoomName, kind,
-    private::ENVELOPE_CONTENT,
+    private::{ENVELOPE_CONTENT, lifetime},
     sync::{MAX_LOOKED_UP, MAX_PAGE},
 };
 use tokio::time::Instant;
@@ -180,7 +180,9 @@ impl Outbox<'_> {
     /// Returns the common room with the most peers, of those that take messages.
     async fn carrier(&self, may_open: bool) -> Result<Option<Room>, RoomError> {
         let people = self.node.people(Some(self.contact.author)).await?.in_rooms();
-        let common = || people.rooms_of(self.contact.author);
+        // An envelope would stay in the anchor of a room that forgets.
+        let keeps = |name: &&RoomName| lifetime(&self.node.0.private.directory.full_name(name)).is_none();
+        let common = || people.rooms_of(self.contact.author).filter(keeps);
         let takes_messages = |room: &Room| !matches!(room.info().state, RoomState::Paused | RoomState::Failed);
         let open = common().filter_map(|name| self.node.room(name)).filter(takes_messages);
         let stored = common().filter(|name| may_open && self.node.room(name).is_none() && self.may_open(name));

@@ -1,0 +1,136 @@
+//! A room that forgets: its latency, a year of use on a clock that runs fast, and what erasing costs another room.
+
+use std::{
+    fs,
+    path::Path,
+    time::{Duration, Instant},
+};
+
+use anyhow::{Context, Result, ensure};
+use distchat_examples::{connect, local};
+use distchat_node::Builder;
+use distchat_tests::{Chat, Machine, PATIENCE, clock::Clock, gauge, is, is_message};
+use tokio::task::block_in_place;
+
+use crate::{machine::percentile, talk::arrival};
+
+/// The rooms take turns this often, so that both meet the same noise.
+const PINGS: usize = 2000;
+/// A quarter of 7 days, and how many of these a year has.
+const PERIOD_SECONDS: u64 = 42 * 60 * 60;
+const PERIODS: u64 = 209;
+/// How many lines each of two members posts in a period.
+const LINES: usize = 100;
+/// What the period holds whose erasing is timed.
+const LARGE_LINES: usize = 100_000;
+const LARGE_FILE: usize = 200_000_000;
+
+pub(crate) async fn run(disk: &Path) -> Result<()> {
+    latency(disk).await?;
+    block_in_place(|| year(disk).and_then(|()| erasing(disk)))
+}
+
+async fn latency(disk: &Path) -> Result<()> {
+    let start = async |name| anyhow::Ok(Builder::from(local(name)?).data_dir(disk).start().await?);
+    let (ann, bob, label) = (start("ann").await?, start("bob").await?, "team".parse()?);
+    connect(&ann, &bob).await?;
+    let rooms = [ann.create_private(&label).await?, ann.create_forgetting(&label, "7d".parse()?).await?];
+    for room in &rooms {
+        bob.accept(room.full_name().as_str()).await?;
+        room.on_disks(room.broadcast("hello").await?.key, 1).await?;
+    }
+    let (mut events, mut times) = (bob.events(), [const { Vec::new() }; 2]);
+    for ping in 0..2 * PINGS {
+        let (text, begun) = (format!("ping {ping}"), Instant::now());
+        rooms[ping % 2].broadcast(&text).await?;
+        times[ping % 2].push(arrival(&mut events, &text).await.context("bob has shut down")? - begun);
+    }
+    let [keeps, forgets] = times.map(|mut times| percentile(&mut times, 50));
+    println!(
+        "  a message: {forgets:.2?}, in an ordinary private room {keeps:.2?}, a ratio of {:.2}",
+        forgets.div_duration_f64(keeps)
+    );
+    tokio::join!(ann.shutdown(), bob.shutdown());
+    Ok(())
+}
+
+/// Starts two programs that share `general`, and a room that keeps lines for a week.
+fn pair(machine: &Machine, disk: &Path) -> Result<([Chat; 2], Clock)> {
+    fs::create_dir(disk)?;
+    let clock = Clock::new(disk);
+    let chats = ["ann", "bob"].map(|name| machine.chat(name).data_dir(disk).room("general").set_by(&clock).start());
+    chats[0].ask("/private team --keep 7d", "joined");
+    let invitation = chats[0].ask("/invite", "invitation")["invitation"].as_str().context("no invitation")?.to_owned();
+    chats[1].ask(&format!("/accept {invitation}"), "joined");
+    Ok((chats, clock))
+}
+
+fn year(disk: &Path) -> Result<()> {
+    let machine = Machine::loopback();
+    let (chats, clock) = pair(&machine, &disk.join("year"))?;
+    for period in 1..=PERIODS {
+        clock.set(&format!("+{}", period * PERIOD_SECONDS));
+        for (from, to) in [(&chats[0], &chats[1]), (&chats[1], &chats[0])] {
+            // After a jump of the clock, posts are refused until the peer's is heard.
+            let (first, until) = (format!("first {period} {}", from.pid()), Instant::now() + PATIENCE);
+            loop {
+                let mark = from.mark();
+                from.say(&first);
+                if is(
+                    &from.wait_from(mark, &first, PATIENCE, |it| is_message(it, &first) || it["code"] == "room-paused"),
+                    "message",
+                ) {
+                    break;
+                }
+                ensure!(Instant::now() < until, "posts stay refused");
+                std::thread::sleep(Duration::from_millis(20));
+            }
+            let (mark, text) =
+                (to.mark(), |line| format!("line {line} of {period}, about as long as what people write"));
+            (1..LINES).for_each(|line| from.say(&text(line)));
+            to.wait_from(mark, "the last line", PATIENCE, |it| is_message(it, &text(LINES - 1)) && it["own"] == false);
+        }
+        if [17, 52, 104, PERIODS].contains(&period) {
+            let (disk, memory) =
+                (size(&chats[0].launch().profile_dir()) as f64 / 1e6, gauge::rss(chats[0].pid()) as f64 / 1e6);
+            println!("  day {}: {disk:.1} MB on disk, {memory:.1} MB in memory", period * 7 / 4);
+        }
+    }
+    Ok(())
+}
+
+fn erasing(disk: &Path) -> Result<()> {
+    let machine = Machine::loopback();
+    let ([ann, mut bob], clock) = pair(&machine, &disk.join("erasing"))?;
+    bob.stop();
+    let command = |words: &[&str], input: &[u8]| ann.launch().clone().without_rooms().options(words).run(input).code;
+    let lines: String =
+        (0..LARGE_LINES).map(|line| format!("line {line}, about as long as what people write\n")).collect();
+    ensure!(command(&["send", "p/team", "--lines"], lines.as_bytes()) == Some(0));
+    ensure!(command(&["share", "p/team", "--as", "large"], &vec![7; LARGE_FILE]) == Some(0));
+    ann.send("/join general");
+    let longest = |phase: &str| {
+        let (begun, mut longest) = (Instant::now(), Duration::ZERO);
+        for ping in (0..).take_while(|_| begun.elapsed() < Duration::from_secs(6)) {
+            let (text, mark, posted) = (format!("{phase} {ping}"), ann.mark(), Instant::now());
+            ann.say(&text);
+            ann.wait_from(mark, &text, PATIENCE, |event| is_message(event, &text));
+            longest = longest.max(posted.elapsed());
+        }
+        longest
+    };
+    let (before, profile) = (longest("before"), ann.launch().profile_dir());
+    let full = size(&profile);
+    clock.set(&format!("+{}", 5 * PERIOD_SECONDS));
+    let meanwhile = longest("meanwhile");
+    ensure!(size(&profile) + LARGE_FILE as u64 / 2 < full, "nothing was erased");
+    println!("  the slowest post in another room: {meanwhile:.0?} while a large period is erased, {before:.0?} before");
+    Ok(())
+}
+
+fn size(path: &Path) -> u64 {
+    match fs::read_dir(path) {
+        Ok(entries) => entries.flatten().map(|entry| size(&entry.path())).sum(),
+        Err(_) => path.metadata().map_or(0, |metadata| metadata.len()),
+    }
+}

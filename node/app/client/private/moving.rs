@@ -1,0 +1,115 @@
+//! Moving on from any room to a private one, with the people whom the user confirms.
+
+use std::time::Duration;
+
+use distchat_node::{Member, PrivateError, RoomName, Standing};
+
+use super::report::{Private, member};
+use super::{Action, pick, remaining};
+use crate::client::catch_up;
+use crate::client::question::Question;
+use crate::client::rpc::{Client, Problem};
+use crate::client::slash::Command;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Moving {
+    pub(crate) label: RoomName,
+    /// Names or keys. `None` stands for all members.
+    pub(crate) with: Option<Vec<String>>,
+    pub(crate) without: Vec<String>,
+    pub(crate) confirmed: bool,
+}
+
+impl Moving {
+    /// Parses what follows `/move`.
+    pub(crate) fn parse(text: &str) -> Result<Self, String> {
+        let mut words: Vec<&str> = text.split([' ', '\t', ',']).filter(|word| !word.is_empty()).collect();
+        let confirmed = words.len() > 1 && words.pop_if(|last| *last == "yes").is_some();
+        let names = |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect();
+        let (label, with, without) = match &words[..] {
+            [label] if !["with", "without"].contains(label) => (label, None, Vec::new()),
+            [label, "with", who @ ..] if !who.is_empty() => (label, Some(names(who)), Vec::new()),
+            [label, "without", who @ ..] if !who.is_empty() => (label, None, names(who)),
+            _ => return Err("/move takes one label, and then perhaps `with` or `without` and names".to_owned()),
+        };
+        Ok(Self { label: RoomName::parse_local(label).map_err(|error| error.to_string())?, with, without, confirmed })
+    }
+
+    /// Lets the room catch up, so that its newest members are known. Returns a warning if it cannot.
+    pub(crate) async fn catch_up(
+        &self,
+        node: &Client,
+        room: &RoomName,
+        alone: Duration,
+    ) -> Result<Option<String>, Problem> {
+        if room.is_conversation() {
+            return Err(Problem::new("not-private", "a conversation cannot move: `private LABEL` makes a new room"));
+        }
+        if self.label.is_conversation() || self.label.is_secret() {
+            return Err(PrivateError::Label.into());
+        }
+        node.open_room(room).await?;
+        let is_full = node.room_info(room).is_some_and(|info| info.state == distchat_node::RoomState::Paused);
+        let failure = if is_full || self.with.is_some() { None } else { catch_up::wait(node, room, alone).await.err() };
+        Ok(failure
+            .map(|why| format!("{why}: whoever has joined lately may be missing here, and then needs an `invite`")))
+    }
+
+    /// Returns who is to be invited. Guests cannot be, and those who are blocked are not.
+    pub(crate) async fn members(&self, node: &Client, room: &RoomName) -> Result<Vec<Member>, Problem> {
+        let (mut members, contacts) = (remaining(node, room, &self.without).await?, node.contacts().await?);
+        if let Some(with) = &self.with {
+            let chosen = with.iter().map(|who| pick(room, &members, who)).collect::<Result<Vec<_>, _>>()?;
+            members.retain(|member| chosen.contains(&member.author));
+        }
+        let is_blocked =
+            |it: &Member| contacts.iter().any(|c| c.author == it.author && c.standing == Standing::Blocked);
+        members.retain(|member| !member.is_guest() && !is_blocked(member));
+        Ok(members)
+    }
+
+    /// Returns the question for a person. Its answer names the keys, so that nobody who enters meanwhile is invited unseen.
+    pub(crate) async fn question(&self, node: &Client, room: &RoomName) -> Result<Question, Problem> {
+        let members = self.members(node, room).await?;
+        let names = if members.is_empty() {
+            "nobody".to_owned()
+        } else {
+            Vec::from_iter(members.iter().map(member)).join(", ")
+        };
+        let label = self.label.label();
+        let text = format!(
+            "{room} goes on as a private room, with: {names}.\nTo choose others: `/move {label} without WHO`, or `/move {label} \
+             with WHO`."
+        );
+        let with = Some(members.iter().map(|member| member.author.to_string()).collect());
+        let confirmed = Self { label: self.label.clone(), with, without: Vec::new(), confirmed: true };
+        Ok(Question::new("move", text).answer("move on with these", Command::Private(Action::Move(confirmed))))
+    }
+
+    pub(crate) async fn go(
+        &self,
+        node: &Client,
+        room: &RoomName,
+        members: Vec<Member>,
+    ) -> Result<Vec<Private>, Problem> {
+        let authors = members.iter().map(|member| member.author).collect();
+        let new = node.move_room(room.clone(), self.label.clone(), authors).await?;
+        let joined = room.is_public().then(|| Private::Joined(new.clone()));
+        Ok(joined.into_iter().chain([Private::Moved { room: new, members }]).collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn stray_word_moves_nobody() {
+        let parsed = Moving::parse("team without bot, eve yes").unwrap();
+        assert_eq!((parsed.with, parsed.without, parsed.confirmed), (None, vec!["bot".into(), "eve".into()], true));
+        assert!(!Moving::parse("yes").unwrap().confirmed);
+        for text in ["team bot yes", "team with yes", "team without", "without bot", "without yes"] {
+            assert!(Moving::parse(text).is_err(), "{text}");
+        }
+    }
+}

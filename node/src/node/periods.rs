@@ -1,0 +1,174 @@
+//! The task that opens and erases the periods of rooms that forget.
+//!
+//! The invariant: only this computer's clock decides, and erasing records nothing. So no peer can have anything erased, and
+//! after a wrong clock the periods are fetched again.
+
+use std::{sync::Arc, time::Duration};
+
+use distchat_crdt::{
+    RoomName,
+    private::{self, Period},
+};
+use futures::future::try_join_all;
+
+use super::{Inner, Node, open_slots};
+use crate::{
+    model::{error::RoomError, line::Change, update::Update},
+    room::{Access, OwnPosts, Slot},
+    store::{PeriodId, RoomNo, Store},
+    util::time::now_ms,
+};
+
+/// How often the clock is looked at while there are periods. A timer would notice neither a suspend nor a clock that is set.
+const TICK: Duration = Duration::from_secs(2);
+/// How many rooms that forget may be open. Each has six histories, with two threads and four files each.
+const MAX_FORGETTING: usize = 20;
+
+/// A stored period of a room, open or not.
+pub(super) struct StoredPeriod {
+    pub(super) room: RoomName,
+    pub(super) id: PeriodId,
+    pub(super) period: Period,
+    pub(super) store: Store,
+    pub(super) number: RoomNo,
+}
+
+pub(super) async fn run(node: Node) {
+    let (stores, mut last_ms, mut failure) = (&node.0.shared.periods, now_ms(), None);
+    loop {
+        let (inner, now_ms) = (node.0.clone(), now_ms());
+        let error = node.0.in_turn(async move { inner.turn_periods().await }).await.unwrap_or(Ok(())).err();
+        if let Some(error) = error.as_ref().filter(|it| **it != RoomError::Closed && error != failure) {
+            node.warn(
+                "periods-failed",
+                format!("a room that forgets cannot open or erase a part of its history: {error}"),
+            );
+        }
+        for slot in node.0.anchors().into_iter().filter(|_| node.0.shared.events.has_readers()) {
+            if node.0.has_changed(&slot, last_ms, now_ms).await {
+                node.0.shared.events.emit(Update::Line { room: slot.name.clone(), change: Change::Reload });
+            }
+        }
+        (last_ms, failure) = (now_ms, error);
+        tokio::select! {
+            () = stores.due.notified() => {}
+            () = tokio::time::sleep(TICK), if !stores.ids().is_empty() => {}
+        }
+    }
+}
+
+impl Inner {
+    fn anchors(&self) -> Vec<Arc<Slot>> {
+        open_slots(&self.rooms).into_iter().filter(|slot| slot.access.is_anchor()).collect()
+    }
+
+    pub(super) fn check_forgetting_limit(&self) -> Result<(), RoomError> {
+        let why = || format!("{MAX_FORGETTING} rooms that forget are open, which is the limit: leave one first");
+        if self.anchors().len() < MAX_FORGETTING { Ok(()) } else { Err(RoomError::Store(why())) }
+    }
+
+    /// Whether a room shows other lines at one time than at another.
+    async fn has_changed(&self, anchor: &Arc<Slot>, before_ms: u64, now_ms: u64) -> bool {
+        let period_at = |time| anchor.access.lineage.lifetime.map(|lifetime| lifetime.period_at(time));
+        let (room, is_other_period) = (self.handle(anchor.clone()), period_at(before_ms) != period_at(now_ms));
+        // A room that cannot be read reports that to whoever reads it.
+        let Ok(span) = room.span().await else { return false };
+        is_other_period || now_ms < before_ms || span.has_expired_since(before_ms).await.unwrap_or(false)
+    }
+
+    /// Opens, closes and erases periods as the clock says. One failure holds up nothing else. Must be called in turn.
+    pub(super) async fn turn_periods(&self) -> Result<(), RoomError> {
+        let (now_ms, anchors, mut result) = (now_ms(), self.anchors(), Ok(()));
+        for anchor in &anchors {
+            let is_due = |period| {
+                anchor.access.lineage.lifetime.is_some_and(|it| it.periods_at(now_ms).any(|due| due == period))
+            };
+            self.close_periods(anchor, |period| !is_due(period)).await;
+        }
+        // Erasing comes first, because it frees space.
+        for id in self.shared.periods.ids().into_iter().take_while(|id| id.expiry_ms <= now_ms) {
+            result = result.and(self.erase_period(id).await);
+        }
+        for anchor in &anchors {
+            result = result.and(self.open_periods(anchor, now_ms).await);
+            for slot in anchor.periods() {
+                if slot.store.disk().borrow().is_some() && slot.store.try_disk().await.is_ok() {
+                    slot.disk_works(&self.shared.events);
+                }
+            }
+        }
+        result
+    }
+
+    /// Must be called in turn.
+    pub(super) async fn open_periods(&self, anchor: &Arc<Slot>, now_ms: u64) -> Result<(), RoomError> {
+        let Some(lifetime) = anchor.access.lineage.lifetime.filter(|_| !self.stop.is_cancelled()) else {
+            return Ok(());
+        };
+        let open = anchor.periods();
+        let missing =
+            lifetime.periods_at(now_ms).rev().filter(|it| open.iter().all(|slot| slot.access.period != Some(*it)));
+        let stores = missing.map(|period| async move {
+            Ok::<_, RoomError>((
+                period,
+                self.shared.periods.get_or_add(anchor.access.full_name.expose(), period).await?,
+            ))
+        });
+        for (period, stored) in try_join_all(stores).await? {
+            let slot = self.new_slot(Access::of_period(anchor, period), stored, OwnPosts::default());
+            self.enter(&slot, false).await?;
+            self.files.watch(&slot);
+            anchor.set_period(period, Some(slot));
+        }
+        Ok(())
+    }
+
+    /// Must be called in turn.
+    pub(super) async fn close_periods(&self, anchor: &Slot, is_over: impl Fn(Period) -> bool) {
+        for slot in anchor.periods() {
+            if let Some(period) = slot.access.period.filter(|period| is_over(*period)) {
+                anchor.set_period(period, None);
+                self.rooms().remove(slot.access.full_name.expose());
+                self.leave_slot(&slot).await;
+            }
+        }
+    }
+
+    /// The folder of the history goes last: as long as it is there, the next start knows that there is something to erase.
+    async fn erase_period(&self, id: PeriodId) -> Result<(), RoomError> {
+        self.files.forget(id.topic).await.map_err(|error| match error {
+            crate::FileError::Room(error) => error,
+            error => RoomError::Store(error.to_string()),
+        })?;
+        Ok(self.shared.periods.erase(id).await?)
+    }
+
+    /// Erases the periods of a room that is not open, if it forgets.
+    pub(super) async fn erase_periods(&self, full_name: &RoomName) -> Result<(), RoomError> {
+        for period in private::lifetime(full_name).into_iter().flat_map(|lifetime| lifetime.periods_at(now_ms())) {
+            self.erase_period(PeriodId::of(full_name, period)).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns the unexpired periods of the rooms that `is_wanted` selects by their aliases.
+    pub(super) async fn stored_periods(
+        &self,
+        is_wanted: impl Fn(&RoomName) -> bool,
+    ) -> Result<Vec<StoredPeriod>, RoomError> {
+        let mut found = Vec::new();
+        for (room, name) in self.private.directory.forgetting().into_iter().filter(|(room, _)| is_wanted(room)) {
+            for period in private::lifetime(&name).into_iter().flat_map(|lifetime| lifetime.periods_at(now_ms())) {
+                let (stored, id) = (self.shared.periods.get(&name, period).await?, PeriodId::of(&name, period));
+                found.extend(stored.map(|(store, number)| StoredPeriod {
+                    room: room.clone(),
+                    id,
+                    period,
+                    store,
+                    number,
+                }));
+            }
+        }
+        Ok(found)
+    }
+}

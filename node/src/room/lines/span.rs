@@ -1,0 +1,263 @@
+//! Reads lines across the parts of a [lineage](crate::room::lineage), from their stores. No room's task takes part, so earlier
+//! rooms need not be open, and a task can read its other parts.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use distchat_crdt::{AuthorId, Key, Timestamp, kind};
+
+use super::{
+    Detail,
+    reader::{Reader, fold_annotations, fold_quotes, quoted_keys},
+    view::View,
+};
+use crate::{
+    model::{
+        kinds::{self, Annotation, KINDS, Role},
+        line::{Line, Page},
+    },
+    room::{Shared, Slot, lineage::Part},
+    store::{RoomNo, Selection, StoreError, StoredFile, StoredMessage},
+    util::time::now_ms,
+};
+
+/// The parts of a room as of one moment.
+pub(crate) struct Span<'a> {
+    slot: &'a Slot,
+    shared: &'a Shared,
+    horizon: Timestamp,
+    now_ms: u64,
+    parts: Vec<Part>,
+    /// The number of the room itself in the profile's history. It tells who is a member.
+    number: Option<RoomNo>,
+}
+
+impl<'a> Span<'a> {
+    pub(crate) async fn of(slot: &'a Slot, shared: &'a Shared, horizon: Timestamp) -> Result<Self, StoreError> {
+        let (lineage, now_ms) = (&slot.access.lineage, now_ms());
+        let (parts, number) =
+            (lineage.parts(shared, now_ms).await?, shared.store.find_room(lineage.full_name.expose()).await?);
+        Ok(Self { slot, shared, horizon, now_ms, parts, number })
+    }
+
+    /// Leaves out the earlier rooms.
+    pub(crate) fn own(mut self) -> Self {
+        self.parts.retain(|part| part.earlier.is_none());
+        self
+    }
+
+    /// Whether a part has expired since this was made, so that reading it may have failed.
+    pub(super) fn is_outdated(&self) -> bool {
+        self.parts.iter().filter_map(|part| part.period).any(|period| period.expiry_ms() <= now_ms())
+    }
+
+    /// Returns a page of the whole room. `own` is that page of the slot's own part.
+    pub(super) async fn page(&self, page: &Page, detail: Detail, own: Vec<Line>) -> Result<Vec<Line>, StoreError> {
+        let mut wanted = page.clone();
+        if *page == Page::Pinned {
+            let mut keys = Vec::new();
+            for part in &self.parts {
+                keys.extend(part.store.pinned(part.number, part.horizon(self.horizon)).await?);
+            }
+            wanted = Page::These(keys);
+        }
+        let mut lines = self.bare(&wanted, &own, |part| part.topic != self.slot.id.topic()).await?;
+        if detail == Detail::Full {
+            self.complete(&mut lines).await?;
+        }
+        lines.retain(|line| line.pinned || *page != Page::Pinned);
+        lines.extend(own);
+        lines.sort_by_key(|line| line.key);
+        Ok(cut(page, lines))
+    }
+
+    /// Returns these lines of the other parts, with only their edits.
+    pub(super) async fn elsewhere(&self, keys: Vec<Key>) -> Result<Vec<Line>, StoreError> {
+        self.bare(&Page::These(keys), &[], |part| part.topic != self.slot.id.topic()).await
+    }
+
+    /// Returns the part that shows a line.
+    pub(in crate::room) async fn part_of(&self, key: Key) -> Result<Option<&Part>, StoreError> {
+        for part in &self.parts {
+            if !self.select(part, &Page::These(vec![key])).await?.is_empty() {
+                return Ok(Some(part));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns the files among the lines, the newest first.
+    pub(crate) async fn files(&self, selection: &Selection) -> Result<Vec<(&Part, StoredFile)>, StoreError> {
+        let mut files = Vec::new();
+        for part in &self.parts {
+            let selection = match (selection, &part.earlier) {
+                (Selection::Before(key, count), Some(earlier)) => {
+                    Selection::Before(key.iter().copied().chain([earlier.last_place()]).min(), *count)
+                }
+                _ => selection.clone(),
+            };
+            let mut stored = part.store.files(part.number, selection, self.horizon).await?;
+            let shown = self.select(part, &Page::These(stored.iter().map(|stored| stored.file.key).collect())).await?;
+            stored.retain(|stored| shown.binary_search_by_key(&stored.file.key, |line| line.key).is_ok());
+            files.extend(stored.into_iter().map(|stored| (part, stored)));
+        }
+        files.sort_by_key(|(_, stored)| std::cmp::Reverse(stored.file.key));
+        Ok(files)
+    }
+
+    /// Returns the messages of a kind whose target is one of these keys, by target.
+    pub(crate) async fn about(
+        &self,
+        kind: u32,
+        keys: &BTreeSet<Key>,
+    ) -> Result<BTreeMap<Key, Vec<Annotation>>, StoreError> {
+        let mut found = BTreeMap::<Key, Vec<Annotation>>::new();
+        for part in self.parts.iter().filter(|_| !keys.is_empty()) {
+            for (target, all) in part.store.about(part.number, kind, keys.clone(), part.horizon(self.horizon)).await? {
+                found.entry(target).or_default().extend(all);
+            }
+        }
+        found.values_mut().for_each(|all| all.sort_by_key(|each| each.key));
+        Ok(found)
+    }
+
+    /// Whether a line that was shown at an earlier time has expired since.
+    pub(crate) async fn has_expired_since(&self, since_ms: u64) -> Result<bool, StoreError> {
+        for part in &self.parts {
+            let (from, through) = (part.expired_through(since_ms), part.expired_through(self.now_ms));
+            if from < through {
+                let next = part.store.lines(part.number, Page::After(from, 1), self.horizon).await?;
+                if next.first().is_some_and(|line| line.key <= through) {
+                    return Ok(true);
+                }
+            }
+        }
+        Ok(false)
+    }
+
+    /// Returns the lines of some parts that are on a page beside `others`, in order.
+    async fn bare(
+        &self,
+        page: &Page,
+        others: &[Line],
+        is_read: impl Fn(&Part) -> bool,
+    ) -> Result<Vec<Line>, StoreError> {
+        let mut found = Vec::new();
+        for part in self.parts.iter().filter(|part| is_read(part)) {
+            found.push((part, self.select(part, page).await?));
+        }
+        let stored = found.iter().flat_map(|(_, stored)| stored).map(|stored| stored.key);
+        let keys: BTreeSet<Key> = stored.chain(others.iter().map(|line| line.key)).collect();
+        let keys = cut(page, Vec::from_iter(keys));
+        let mut lines = Vec::new();
+        for (part, mut stored) in found {
+            stored.retain(|stored| keys.binary_search(&stored.key).is_ok());
+            if !stored.is_empty() {
+                lines.extend(self.fold(part, &stored).await?);
+            }
+        }
+        lines.sort_by_key(|line| line.key);
+        Ok(lines)
+    }
+
+    /// Returns a page of the messages that one part shows as lines.
+    async fn select(&self, part: &Part, page: &Page) -> Result<Vec<StoredMessage>, StoreError> {
+        let expired = part.expired_through(self.now_ms);
+        let last = part.earlier.as_ref().map_or(Key::last_of(Timestamp::MAX), |earlier| earlier.last_place());
+        let (mut next, count) = match *page {
+            Page::Newest(count) => (Some(Page::Before(last, count)), count),
+            Page::Before(key, count) => (Some(Page::Before(key.min(last), count)), count),
+            Page::After(key, count) => (Some(Page::After(key.max(expired), count)), count),
+            Page::These(_) | Page::Pinned => (Some(page.clone()), usize::MAX),
+        };
+        let (mut shown, mut members) = (Vec::new(), BTreeMap::new());
+        while let Some(page) = next.take().filter(|_| shown.len() < count) {
+            let mut stored = part.store.lines(part.number, page.clone(), self.horizon).await?;
+            stored.retain(|line| expired < line.key && line.key <= last);
+            next = match (page, stored.first().zip(stored.last()).filter(|_| stored.len() == count)) {
+                (Page::Before(..), Some((first, _))) => Some(Page::Before(first.key, count)),
+                (Page::After(..), Some((_, last))) => Some(Page::After(last.key, count)),
+                _ => None,
+            };
+            for line in stored {
+                if self.is_shown(part, &line, &mut members).await? {
+                    shown.push(line);
+                }
+            }
+        }
+        Ok(shown)
+    }
+
+    /// Of an earlier room, the successor shows what was held at the move. Anybody there can give a line an old date, so what
+    /// arrives later counts only from those who have come along.
+    async fn is_shown(
+        &self,
+        part: &Part,
+        line: &StoredMessage,
+        members: &mut BTreeMap<AuthorId, bool>,
+    ) -> Result<bool, StoreError> {
+        let Some(earlier) = part.earlier.as_ref().filter(|earlier| line.arrived_ms > earlier.moved_ms) else {
+            return Ok(true);
+        };
+        let Some(number) = self.number.filter(|_| line.key.time.millis() <= earlier.moved_ms) else { return Ok(false) };
+        let is_member = match members.get(&line.author) {
+            Some(known) => *known,
+            None => self.shared.store.has_author(number, line.author).await?,
+        };
+        Ok(*members.entry(line.author).or_insert(is_member))
+    }
+
+    async fn fold(&self, part: &Part, stored: &[StoredMessage]) -> Result<Vec<Line>, StoreError> {
+        let Part { store, number, .. } = part;
+        let mut nicks = store.nicks(*number).await?;
+        // Somebody may take the name of a member who has not written in this period.
+        if let Some(room) = self.number.filter(|_| part.period.is_some() && part.earlier.is_none()) {
+            nicks.extend(self.shared.store.nicks(room).await?);
+        }
+        let view = View::without(store.withheld(*number).await?, self.shared.signer.author(), nicks, Key::MIN);
+        let earlier = part.earlier.as_ref().map(|earlier| &earlier.name);
+        let line = |stored| Line { earlier: earlier.cloned(), ..view.stored(stored, self.horizon) };
+        let mut lines: Vec<Line> = stored.iter().map(line).collect();
+        let keys: BTreeSet<Key> = stored.iter().map(|line| line.key).collect();
+        let reader =
+            Reader { store, number: *number, ..Reader::new(self.slot, self.shared, part.horizon(self.horizon)) };
+        reader.revise(&view, &mut lines, keys.clone()).await?;
+        if earlier.is_some() {
+            // Taking a line back counts after the move, too.
+            let revisions = store.revisions(*number, keys, self.horizon).await?;
+            for line in &mut lines {
+                let retraction = revisions.get(&line.key).filter(|revision| revision.deleted);
+                retraction.into_iter().for_each(|retraction| kinds::fold_revision(line, retraction));
+            }
+        }
+        Ok(lines)
+    }
+
+    async fn complete(&self, lines: &mut [Line]) -> Result<(), StoreError> {
+        let keys = lines.iter().map(|line| line.key).collect();
+        for (kind, role) in KINDS {
+            if let Role::Annotation(fold) = role {
+                fold_annotations(lines, *fold, &self.about(*kind, &keys).await?);
+            }
+        }
+        let quoted = quoted_keys(lines);
+        let quoted =
+            if quoted.is_empty() { Vec::new() } else { self.bare(&Page::These(quoted), &[], |_| true).await? };
+        fold_quotes(self.slot, self.shared, lines, quoted);
+        Ok(())
+    }
+
+    /// Returns the replies in any part that quote these lines.
+    pub(super) async fn replies(&self, lines: &BTreeSet<Key>) -> Result<Vec<Key>, StoreError> {
+        Ok(self.about(kind::REPLY, lines).await?.into_values().flatten().map(|reply| reply.key).collect())
+    }
+}
+
+/// Keeps as many of sorted items as a page asks for.
+fn cut<T>(page: &Page, mut items: Vec<T>) -> Vec<T> {
+    match *page {
+        Page::Newest(count) | Page::Before(_, count) => drop(items.drain(..items.len().saturating_sub(count))),
+        Page::After(_, count) => items.truncate(count),
+        Page::These(_) | Page::Pinned => {}
+    }
+    items
+}

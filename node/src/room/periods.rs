@@ -1,0 +1,140 @@
+//! A room that forgets, as its users see it.
+//!
+//! The room of its full name is the *anchor*. It stays, and has no lines: only the members' names, moves and retirements. Its
+//! peers tell whether the clock is right, also when that is so wrong that no period is in common. All else is in the periods,
+//! each an ordinary room with a slot of its own.
+
+use std::{cmp::Reverse, collections::BTreeMap, sync::Arc};
+
+use distchat_crdt::{
+    AuthorId,
+    private::{Lifetime, Period},
+    sync::SyncState,
+};
+use futures::future::join_all;
+use tokio::sync::watch;
+
+use super::{Room, Slot, routing::Routing};
+use crate::{
+    model::{
+        error::RoomError,
+        event::{FingerprintInfo, Member, RoomInfo, RoomState},
+    },
+    util::time::now_ms,
+};
+
+/// What the slot of a room with several parts has in addition.
+#[derive(Default)]
+pub(super) struct Series {
+    pub(super) periods: watch::Sender<BTreeMap<Period, Arc<Slot>>>,
+    /// Held while a post is routed, so that posts keep their order.
+    pub(super) routing: tokio::sync::Mutex<Routing>,
+}
+
+impl Slot {
+    /// The open periods, the oldest first.
+    pub(crate) fn periods(&self) -> Vec<Arc<Self>> {
+        self.series.iter().flat_map(|series| Vec::from_iter(series.periods.borrow().values().cloned())).collect()
+    }
+
+    /// Adds a period that was opened, or takes away one that is to be closed.
+    pub(crate) fn set_period(&self, period: Period, slot: Option<Arc<Self>>) {
+        if let Some(series) = &self.series {
+            series.periods.send_modify(|periods| match slot {
+                Some(slot) => drop(periods.insert(period, slot)),
+                None => drop(periods.remove(&period)),
+            });
+        }
+    }
+
+    /// Adds the periods to the anchor's summary.
+    pub(super) fn with_periods(&self, mut whole: RoomInfo) -> RoomInfo {
+        let (periods, mut prints) = (self.periods(), vec![whole.fingerprint]);
+        let current = self.access.lineage.lifetime.map(|lifetime| lifetime.period_at(now_ms()));
+        if whole.sync == SyncState::InSync && periods.iter().all(|slot| slot.access.period != current) {
+            whole.sync = SyncState::Comparing;
+        }
+        for slot in periods {
+            let part = slot.info();
+            (whole.messages, whole.missing) = (whole.messages + part.messages, whole.missing + part.missing);
+            whole.sync = both(whole.sync, part.sync);
+            prints.extend((part.messages > 0).then_some(part.fingerprint));
+            if slot.access.period == current {
+                whole.nick = part.nick.or(whole.nick);
+                if matches!(part.state, RoomState::Paused | RoomState::Failed) && whole.state != RoomState::Left {
+                    whole.state = part.state;
+                }
+            }
+        }
+        RoomInfo { fingerprint: Period::fingerprint(prints), ..whole }
+    }
+}
+
+/// How far a room is in sync if one more period counts.
+fn both(whole: SyncState, period: SyncState) -> SyncState {
+    use SyncState::{Alone, CatchingUp, Comparing, InSync};
+    match (whole, period) {
+        (CatchingUp { held, of }, CatchingUp { held: more, of: of_more }) => {
+            CatchingUp { held: held + more, of: of + of_more }
+        }
+        (Alone, _) | (CatchingUp { .. }, _) | (InSync, InSync) => whole,
+        (_, CatchingUp { .. }) => period,
+        _ => Comparing,
+    }
+}
+
+impl Room {
+    /// For how long the room keeps a line, if it forgets.
+    pub fn lifetime(&self) -> Option<Lifetime> {
+        self.slot.access.lineage.lifetime
+    }
+
+    pub(crate) fn part(&self, slot: Arc<Slot>) -> Self {
+        Self { slot, ..self.clone() }
+    }
+
+    /// Returns the slots that hold what users write here.
+    pub(crate) fn holders(&self) -> Result<Vec<Arc<Slot>>, RoomError> {
+        self.usable()?;
+        Ok(if self.slot.access.is_anchor() { self.slot.periods() } else { vec![self.slot.clone()] })
+    }
+
+    /// Asks all open periods, the oldest first. One that is closed meanwhile has expired.
+    pub(super) async fn ask_periods<T, F>(&self, ask: impl Fn(Self) -> F) -> Result<Vec<T>, RoomError>
+    where
+        F: Future<Output = Result<T, RoomError>>,
+    {
+        let answers = join_all(self.slot.periods().into_iter().map(|slot| ask(self.part(slot)))).await;
+        answers.into_iter().filter(|answer| !matches!(answer, Err(RoomError::Left(_)))).collect()
+    }
+}
+
+pub(super) fn fingerprint(anchor: FingerprintInfo, periods: &[FingerprintInfo]) -> FingerprintInfo {
+    let all = || [&anchor].into_iter().chain(periods.iter().filter(|period| period.messages > 0));
+    let fingerprint = Period::fingerprint(all().map(|part| part.fingerprint));
+    FingerprintInfo {
+        messages: all().map(|it| it.messages).sum(),
+        missing: all().map(|it| it.missing).sum(),
+        fingerprint,
+    }
+}
+
+/// Merges the members of the anchor with those of its periods, in the order of [`Room::members`].
+pub(super) fn members(anchor: Vec<Member>, periods: Vec<Vec<Member>>, at_most: usize) -> Vec<Member> {
+    let mut all: BTreeMap<AuthorId, Member> = anchor.into_iter().map(|member| (member.author, member)).collect();
+    for member in periods.into_iter().flatten() {
+        let Some(known) = all.get_mut(&member.author) else {
+            all.insert(member.author, member);
+            continue;
+        };
+        (known.messages, known.missing) = (known.messages + member.messages, known.missing + member.missing);
+        (known.online, known.forked) = (known.online || member.online, known.forked || member.forked);
+        if member.messages > 0 && member.nick != known.nick && !known.own {
+            (known.nick, known.nick_shared) = (member.nick, member.nick_shared);
+        }
+    }
+    let mut all: Vec<Member> = all.into_values().collect();
+    all.sort_by_key(|member| Reverse((member.own, member.online, member.messages)));
+    all.truncate(at_most);
+    all
+}

@@ -1,0 +1,140 @@
+//! Which part of a room gets a post.
+//!
+//! What is about a line of a period goes to that period, and is erased with it. Nothing goes to an earlier room, which those
+//! who were left out still read.
+
+use std::{
+    collections::{BTreeMap, HashMap},
+    pin::pin,
+    sync::Arc,
+    time::Duration,
+};
+
+use distchat_crdt::{Key, Message, kind, private::Period};
+use futures::FutureExt;
+use tokio::task::unconstrained;
+
+use super::{Room, Slot, periods::Series};
+use crate::{
+    model::{error::RoomError, kinds::Role, post::PostToken},
+    util::time::now_ms,
+};
+
+/// How long a post waits for its period to be opened, after the clock has jumped.
+const OPENING: Duration = Duration::from_secs(20);
+
+#[derive(Default)]
+pub(super) struct Routing {
+    /// Whether the anchor is known to have the user's name.
+    is_named: bool,
+    /// The tokens of the periods before this one, so that a repeated post goes where the first one went.
+    tokens: Option<(Period, HashMap<PostToken, Period>)>,
+}
+
+impl Room {
+    pub(super) async fn route(
+        &self,
+        series: &Series,
+        kind: u32,
+        bodies: Vec<Vec<u8>>,
+        token: Option<PostToken>,
+    ) -> Result<Vec<Message>, RoomError> {
+        let mut routing = unconstrained(series.routing.lock()).await;
+        let role = Role::of(kind);
+        let target = bodies.first().and_then(|body| body.first_chunk()).map(Key::from_bytes);
+        let part = match target.filter(|_| role.has_target() && !role.is_line()) {
+            Some(target) => self.part_for(target, role).await?,
+            None => self.part_with(token, &mut routing).await?,
+        };
+        if self.slot.access.is_anchor() {
+            self.name_in_anchor(kind, &bodies, &mut routing).await?;
+        }
+        // The first poll takes the post's place in its queue.
+        let mut posting = pin!(part.submit(kind, bodies, token, true));
+        let posted = unconstrained(&mut posting).now_or_never();
+        drop(routing);
+        match posted {
+            Some(posted) => posted,
+            None => posting.await,
+        }
+    }
+
+    /// Returns the part for something new.
+    pub(crate) async fn current_part(&self) -> Result<Self, RoomError> {
+        let (Some(lifetime), Some(series)) = (self.lifetime(), &self.slot.series) else { return Ok(self.clone()) };
+        self.usable()?;
+        let is_off = |slot: &Slot| {
+            let status = slot.status.borrow();
+            (!status.peers.is_empty())
+                .then(|| status.clock_off_ms.is_some_and(|off| off.unsigned_abs() > lifetime.period_ms() / 4))
+        };
+        // A period that was just opened has heard the peers' clocks last.
+        if is_off(&self.slot) == Some(true) && self.slot.periods().iter().all(|slot| is_off(slot) != Some(false)) {
+            let why = "this computer's clock differs too much from those of the others for a room that forgets: set the wrong one";
+            return Err(self.slot.paused(why.to_owned()));
+        }
+        let current = |periods: &BTreeMap<Period, Arc<Slot>>| periods.get(&lifetime.period_at(now_ms())).cloned();
+        if let Some(slot) = current(&series.periods.borrow()) {
+            return Ok(self.part(slot));
+        }
+        self.shared.periods.due.notify_one();
+        let mut periods = series.periods.subscribe();
+        let opened = tokio::time::timeout(OPENING, periods.wait_for(|periods| current(periods).is_some())).await;
+        let slot = opened.ok().and_then(Result::ok).and_then(|periods| current(&periods));
+        let why = "its history for the present time cannot be opened; check that the disk has space";
+        slot.map(|slot| self.part(slot)).ok_or_else(|| self.slot.paused(why.to_owned()))
+    }
+
+    /// Returns the part for an edit, a retraction, a reaction or a pin.
+    async fn part_for(&self, target: Key, role: Role) -> Result<Self, RoomError> {
+        let span = self.span().await?;
+        let part = span.part_of(target).await?;
+        match part.map(|part| (&part.earlier, part.period)) {
+            Some((Some(earlier), _)) if role.is_revision() => {
+                let why =
+                    format!("this line was written in {0}: it can only be deleted, after `/join {0}`", earlier.name);
+                Err(RoomError::Store(why))
+            }
+            Some((None, Some(period))) => self.open_period(period).ok_or_else(expired),
+            None if self.slot.access.is_anchor() => Err(expired()),
+            _ => self.current_part().await,
+        }
+    }
+
+    async fn part_with(&self, token: Option<PostToken>, routing: &mut Routing) -> Result<Self, RoomError> {
+        let current = self.current_part().await?;
+        let Some((token, period)) = token.zip(current.slot.access.period) else { return Ok(current) };
+        if routing.tokens.as_ref().is_none_or(|(read_in, _)| *read_in != period) {
+            let mut tokens = HashMap::new();
+            for slot in self.slot.periods() {
+                let Some(other) = slot.access.period.filter(|other| *other != period) else { continue };
+                // A period that cannot be read any more has expired.
+                tokens
+                    .extend(slot.store.tokens(slot.number).await.unwrap_or_default().into_iter().map(|it| (it, other)));
+            }
+            routing.tokens = Some((period, tokens));
+        }
+        let used = routing.tokens.as_ref().and_then(|(_, tokens)| self.open_period(*tokens.get(&token)?));
+        Ok(used.unwrap_or(current))
+    }
+
+    fn open_period(&self, period: Period) -> Option<Self> {
+        self.slot.periods().into_iter().find(|slot| slot.access.period == Some(period)).map(|slot| self.part(slot))
+    }
+
+    /// Whoever writes stays a member when their lines have expired, and so is invited to a successor.
+    async fn name_in_anchor(&self, kind: u32, bodies: &[Vec<u8>], routing: &mut Routing) -> Result<(), RoomError> {
+        let own = self.shared.signer.author();
+        if kind == kind::NICK {
+            self.post_bodies(kind, bodies.to_vec(), None).await?;
+        } else if !routing.is_named && !self.slot.store.has_author(self.slot.number, own).await? {
+            self.post_body(kind::NICK, self.info().nick.unwrap_or_else(|| own.short()).into_bytes(), None).await?;
+        }
+        routing.is_named = true;
+        Ok(())
+    }
+}
+
+fn expired() -> RoomError {
+    RoomError::Store("this line has expired, or is not here".to_owned())
+}

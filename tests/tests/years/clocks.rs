@@ -1,0 +1,38 @@
+//! Wrong clocks in a room that forgets.
+
+use distchat_tests::{Machine, PATIENCE, skip};
+
+use super::{Minutes, forgetting_team, is_on_disk, say_after_jump};
+use crate::{files::eventually, private::texts};
+
+#[test]
+fn lying_peers_erase_nothing_and_a_corrected_clock_fetches_again() {
+    if !skip::clocks_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let right = Minutes::new(&machine, "right");
+    let wrong = right.copy(&machine, "wrong");
+    let ann = right.chat(&machine, "ann").start();
+    let mut liars = ["bob", "cem", "dan"].map(|name| wrong.chat(&machine, name).start());
+    forgetting_team(&[&ann, &liars[0], &liars[1], &liars[2]]);
+    ann.say("zqkept");
+    liars.iter().for_each(|liar| drop(liar.wait_text("zqkept")));
+
+    wrong.set(365 * 24 * 60);
+    for liar in &mut liars {
+        liar.restart();
+        assert!(!is_on_disk(liar.launch(), "zqkept"));
+    }
+    ann.wait_for("the warning", PATIENCE, |event| event["code"] == "clock-off");
+    assert!(texts(ann.launch(), "p/team").contains(&"zqkept".to_owned()));
+    let refused = ann.ask("this would be dated wrongly", "error");
+    assert!(refused["message"].as_str().unwrap().contains("clock"), "{refused}");
+
+    wrong.set(2);
+    for liar in &liars {
+        eventually("it is back", || texts(liar.launch(), "p/team").contains(&"zqkept".to_owned()));
+    }
+    say_after_jump(&ann, "all is well", "all is well");
+    liars[0].wait_text("all is well");
+}

@@ -1,0 +1,160 @@
+//! Rooms that forget.
+
+use std::fs;
+
+use distchat_tests::{Machine, is_message, skip};
+
+use super::{
+    Minutes, assert_refused, files, forgetting_team, found, get, is_on_disk, line, say_after_jump, share, size, whole,
+};
+use crate::{
+    common::ask_until,
+    devices::link,
+    files::eventually,
+    private::{room_of, run, texts, wait_event},
+};
+
+#[test]
+fn no_byte_is_left_after_a_lifetime_and_a_quarter() {
+    if !skip::clocks_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let time = Minutes::new(&machine, "time");
+    let [ann, mut off, mut killed] = ["ann", "off", "killed"].map(|name| time.chat(&machine, name).start());
+    let invitation = forgetting_team(&[&ann, &off, &killed]);
+    ann.say("zqline");
+    share(ann.launch(), "p/team", "zqname.txt", b"zqcontent");
+    let launches = [&ann, &off, &killed].map(|chat| chat.launch().clone());
+    let words = ["zqline", "zqname", "zqcontent"];
+    eventually("all have all", || launches.iter().all(|launch| words.iter().all(|word| is_on_disk(launch, word))));
+    assert_eq!(
+        (found(off.launch(), "p/team", "zqline"), get(off.launch(), "p/team", "zqname.txt")),
+        (1, b"zqcontent".into())
+    );
+    let (backup, bundle) = (machine.directory().join("backup"), machine.directory().join("bundle"));
+    run(ann.launch(), &["backup", backup.to_str().unwrap()]);
+    assert!(!String::from_utf8_lossy(&fs::read(&backup).unwrap()).contains("zq"));
+    assert_refused(ann.launch(), &["export", "p/team", "-o", bundle.to_str().unwrap()], "cannot be exported");
+    off.stop();
+    killed.kill9();
+    // A kill while erasing leaves any part of a period's folder. Nor must the list of rooms be needed.
+    let profile = killed.launch().profile_dir();
+    files(&profile.join("periods"))
+        .iter()
+        .filter(|file| file.ends_with("period.sqlite3"))
+        .for_each(|file| fs::remove_file(file).unwrap());
+    fs::remove_file(profile.join("private.cbor")).unwrap();
+
+    time.set(10);
+    ann.say_and_wait("zqlater");
+    time.set(40);
+    ann.say_and_wait("young");
+    time.set(65);
+    assert_eq!(texts(ann.launch(), "p/team"), ["zqlater", "young"]);
+    assert_eq!(found(ann.launch(), "p/team", "zqline"), 0);
+    assert_refused(ann.launch(), &["get", "p/team", "zqname.txt"], "zqname");
+    let new = time.chat(&machine, "new").start();
+    new.ask(&format!("/accept {invitation}"), "joined");
+    ["zqlater", "young"].iter().for_each(|text| drop(new.wait_text(text)));
+    assert!(!new.events().iter().any(|event| is_message(event, "zqline")));
+    assert_eq!(texts(new.launch(), "p/team"), ["zqlater", "young"]);
+
+    time.set(75);
+    [&off, &killed].iter().for_each(|chat| drop(run(chat.launch(), &["id"])));
+    for launch in launches.iter().chain([new.launch()]) {
+        eventually("nothing is left", || words.iter().chain(&["zqlater"]).all(|word| !is_on_disk(launch, word)));
+    }
+    assert_eq!(texts(ann.launch(), "p/team"), ["young"]);
+}
+
+#[test]
+fn edits_replies_reactions_and_a_second_device_work_across_periods() {
+    if !skip::clocks_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let time = Minutes::new(&machine, "time");
+    let [ann, bob] = ["ann", "bob"].map(|name| time.chat(&machine, name).start());
+    forgetting_team(&[&ann, &bob]);
+    let first = ann.say_and_wait("zqfirst");
+    bob.wait_text("zqfirst");
+    let laptop = time.chat(&machine, "laptop");
+    link(ann.launch(), &laptop);
+    let laptop = laptop.start();
+
+    time.set(35);
+    say_after_jump(&bob, "/reply an answer", "an answer");
+    assert_eq!(room_of(&laptop, "an answer"), "p/team");
+    bob.send("/react 👍");
+    run(laptop.launch(), &["edit", "p/team", "--id", &first.id, "zqedited"]);
+    for chat in [&ann, &bob, &laptop] {
+        eventually("the edit", || line(chat.launch(), "p/team", "zqedited").is_some());
+        assert_eq!(line(chat.launch(), "p/team", "an answer").unwrap()["reply_to"], first.id.as_str());
+    }
+    ask_until(&ann, "/fingerprint", "fingerprint", |it| {
+        it["fingerprint"] == bob.ask("/fingerprint", "fingerprint")["fingerprint"]
+    });
+    assert!(is_on_disk(ann.launch(), "👍"));
+
+    time.set(76);
+    for chat in [&ann, &bob, &laptop] {
+        eventually("they go with their line", || {
+            ["zqfirst", "zqedited", "👍"].iter().all(|it| !is_on_disk(chat.launch(), it))
+        });
+        assert_eq!(texts(chat.launch(), "p/team"), ["an answer"]);
+    }
+    assert_eq!(line(laptop.launch(), "p/team", "an answer").unwrap()["nick"], "bob");
+}
+
+#[test]
+fn successor_inherits_the_lifetime_and_a_silent_member() {
+    if !skip::clocks_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let time = Minutes::new(&machine, "time");
+    let [ann, mut bob, mut eve] = ["ann", "bob", "eve"].map(|name| time.chat(&machine, name).start());
+    forgetting_team(&[&ann, &bob, &eve]);
+    [&mut bob, &mut eve].into_iter().for_each(distchat_tests::Chat::stop);
+    time.set(200);
+    ann.say_and_wait("zqbefore");
+    assert_eq!(ann.ask("/remove eve yes", "moved")["members"][0]["nick"], "bob");
+    bob.restart();
+    eventually("the invitation", || bob.ask("/contacts", "contacts")["invitations"][0]["lifetime"] == "1h");
+    bob.ask("/accept", "joined");
+    bob.say("zqafter");
+    ann.wait_text("zqafter");
+    eventually("the old line", || whole(bob.launch(), "p/team").len() == 2);
+    time.set(280);
+    for launch in [ann.launch(), bob.launch()] {
+        eventually("both are erased", || !is_on_disk(launch, "zqbefore") && !is_on_disk(launch, "zqafter"));
+    }
+}
+
+#[test]
+fn disk_use_stays_the_same_and_forget_leaves_nothing() {
+    if !skip::clocks_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let time = Minutes::new(&machine, "time");
+    let mut ann = time.chat(&machine, "ann").options(["--linger", "0"]).start();
+    forgetting_team(&[&ann]);
+    let (profile, mut sizes) = (ann.launch().profile_dir(), Vec::new());
+    for period in 1..=24 {
+        time.set(15 * period + 1);
+        ann.say_and_wait(&format!("zq{period:02} {}", "x".repeat(10_000)));
+        if period % 12 == 0 {
+            ann.stop();
+            sizes.push(size(&profile));
+            ann.restart();
+            ann.send("/join p/team");
+            wait_event(&ann, "room");
+        }
+    }
+    assert!(sizes[1] <= sizes[0] + 20_000, "{sizes:?}");
+    assert_eq!(fs::read_dir(profile.join("periods")).unwrap().count(), 6);
+    run(ann.launch(), &["forget", "p/team", "--yes"]);
+    assert!(files(&profile.join("periods")).is_empty());
+}

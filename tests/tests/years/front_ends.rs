@@ -1,0 +1,96 @@
+//! Earlier rooms and lifetimes in the full-screen chat and on the page.
+
+use distchat_tests::{Key, Machine, skip};
+
+use super::{Minutes, forgetting_team, is_on_disk, say_after_jump};
+use crate::{
+    files::eventually,
+    private::{greet, wait_event},
+    state::page,
+    tui::{SIZE, enter, sit, stop, wait_gone, wait_room},
+};
+
+#[test]
+fn chat_asks_before_a_move_and_quotes_across_the_divider() {
+    let machine = Machine::loopback();
+    let bob = machine.chat("bob").room("general").start();
+    let mut ann = sit(machine.chat("ann").room("general"), SIZE);
+    bob.say("an old question");
+    ann.wait_text("an old question");
+    enter(&ann, "/move team");
+    ann.wait_text("move on with these");
+    ann.key(Key::Char('1'));
+    wait_room(&ann, "p/team");
+    assert!(ann.wait_text("moved on from general").contains("an old question"));
+    enter(&ann, "/reply a new answer");
+    ann.wait_text("↪ bob: an old question");
+    wait_event(&bob, "invited");
+    stop(&mut ann);
+}
+
+#[test]
+fn chat_counts_across_periods_drops_expired_lines_and_keeps_no_draft() {
+    if !skip::clocks_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let time = Minutes::new(&machine, "time");
+    let [mut ann, bob] = ["ann", "bob"].map(|name| time.chat(&machine, name).start());
+    forgetting_team(&[&ann, &bob]);
+    ann.stop();
+    let mut chat = sit(ann.launch().clone(), SIZE);
+    enter(&chat, "/join p/team");
+    chat.wait_text("private, keeps 1h");
+    enter(&chat, "zqtyped");
+    bob.wait_text("zqtyped");
+    chat.type_text("zqdraft");
+    chat.key(Key::Alt('1'));
+    wait_room(&chat, "ann");
+    bob.say("one");
+    chat.wait_text("p/team 1");
+    time.set(35);
+    say_after_jump(&bob, "two", "two");
+    chat.wait_text("p/team 2");
+    time.set(70);
+    chat.wait_text("p/team 1");
+    chat.key(Key::Alt('2'));
+    chat.wait_text("two");
+    wait_gone(&chat, "zqtyped");
+    time.set(76);
+    eventually("the line is erased", || !is_on_disk(ann.launch(), "zqtyped"));
+    stop(&mut chat);
+    assert!(!is_on_disk(ann.launch(), "zqtyped") && !is_on_disk(ann.launch(), "zqdraft"));
+}
+
+#[test]
+fn page_moves_a_room_and_makes_one_that_forgets() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let bob = machine.chat("bob").room("general").start();
+    greet(&[&bob]);
+    let (_server, mut ann) = page(&machine, machine.chat("ann").room("general"));
+    ann.run(
+        "await line('hello from').waitFor();
+        await click('Move to a new room');
+        await page.getByLabel('Its label').fill('team');
+        await click('Choose people');
+        await page.locator('dialog').getByText('bob').waitFor();
+        await click('move on with these');
+        await page.locator('#room-name', {hasText: 'p/team'}).waitFor();
+        await say('a new line');
+        await page.locator('.line[data-rule*=\"Moved on from general\"]', {hasText: 'a new line'}).waitFor();
+        await page.locator('.line[data-rule*=\"Written in general\"]', {hasText: 'hello from'}).waitFor()",
+    );
+    let stored = ann.run(
+        "await page.locator('#join').click();
+        await page.getByLabel('Its name, or an invitation').fill('ops');
+        await page.locator('#keep').selectOption('7d');
+        await click('Create as private');
+        await page.locator('#room-state', {hasText: 'keeps 7d'}).waitFor();
+        await page.locator('#text').fill('zqdraft');
+        return await page.evaluate(() => JSON.stringify({...localStorage}))",
+    );
+    assert!(!stored.to_string().contains("zqdraft"), "{stored}");
+}

@@ -1,0 +1,130 @@
+//! Rooms that are used for years: successors with their history, thinning out, and rooms that forget.
+
+mod clocks;
+mod forgetting;
+mod front_ends;
+mod moving;
+mod thinning;
+
+use std::{
+    fs,
+    path::{Path, PathBuf},
+    time::{SystemTime, UNIX_EPOCH},
+};
+
+use distchat_tests::{Chat, Finished, Launch, Machine, PATIENCE, clock::Clock, is, is_message};
+use serde_json::Value;
+
+use crate::{
+    files::eventually,
+    private::{greet, run},
+};
+
+const MINUTE: i64 = 60;
+
+fn attempt(launch: &Launch, words: &[&str]) -> Finished {
+    launch.clone().without_rooms().options(words).run(b"")
+}
+
+#[track_caller]
+fn assert_refused(launch: &Launch, words: &[&str], why: &str) {
+    let finished = attempt(launch, words);
+    assert!(finished.code != Some(0) && finished.stderr.concat().contains(why), "{finished:?}");
+}
+
+/// Returns the lines of a room with those of its earlier rooms.
+#[track_caller]
+fn whole(launch: &Launch, room: &str) -> Vec<Value> {
+    run(launch, &["history", room, "--earlier", "-n", "10000"])
+}
+
+#[track_caller]
+fn line(launch: &Launch, room: &str, text: &str) -> Option<Value> {
+    whole(launch, room).into_iter().find(|line| line["text"] == text)
+}
+
+#[track_caller]
+fn found(launch: &Launch, room: &str, word: &str) -> usize {
+    let finished = attempt(launch, &["search", word, "--room", room]);
+    serde_json::from_str::<Value>(&finished.stdout[0]).unwrap()["messages"].as_array().unwrap().len()
+}
+
+#[track_caller]
+fn share(launch: &Launch, room: &str, name: &str, content: &[u8]) {
+    let shared = launch.clone().without_rooms().options(["share", room, "--as", name]).run(content);
+    assert_eq!(shared.code, Some(0), "{shared:?}");
+}
+
+#[track_caller]
+fn get(launch: &Launch, room: &str, name: &str) -> Vec<u8> {
+    let saved = launch.profile_dir().with_extension(name);
+    run(launch, &["get", room, name, "-o", saved.to_str().unwrap()]);
+    fs::read(saved).unwrap()
+}
+
+/// Returns the files below a folder. Some may be gone by the time they are read.
+fn files(folder: &Path) -> Vec<PathBuf> {
+    let entries = fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
+    entries.flat_map(|path| if path.is_dir() { files(&path) } else { vec![path] }).collect()
+}
+
+fn size(folder: &Path) -> u64 {
+    files(folder).iter().filter_map(|file| file.metadata().ok()).map(|metadata| metadata.len()).sum()
+}
+
+/// Whether a word is in any file of a profile.
+fn is_on_disk(launch: &Launch, word: &str) -> bool {
+    let has_it = |bytes: Vec<u8>| bytes.windows(word.len()).any(|window| window == word.as_bytes());
+    files(&launch.profile_dir()).iter().filter_map(|file| fs::read(file).ok()).any(has_it)
+}
+
+/// A clock that counts minutes from the start of a period of a room that keeps lines for an hour.
+#[derive(Clone)]
+struct Minutes {
+    clock: Clock,
+    offset: i64,
+}
+
+impl Minutes {
+    fn new(machine: &Machine, name: &str) -> Self {
+        let (folder, now) = (machine.directory().join(name), SystemTime::now().duration_since(UNIX_EPOCH).unwrap());
+        fs::create_dir(&folder).unwrap();
+        let minutes = Self { clock: Clock::new(&folder), offset: -(now.as_secs().cast_signed() % (15 * MINUTE)) };
+        minutes.set(1);
+        minutes
+    }
+
+    /// Another clock that shows the same.
+    fn copy(&self, machine: &Machine, name: &str) -> Self {
+        let copy = Self { offset: self.offset, ..Self::new(machine, name) };
+        copy.set(1);
+        copy
+    }
+
+    fn set(&self, minute: i64) {
+        self.clock.set(&format!("{:+}", self.offset + minute * MINUTE));
+    }
+
+    fn chat(&self, machine: &Machine, name: &str) -> Launch {
+        machine.chat(name).room(name).set_by(&self.clock)
+    }
+}
+
+/// Makes `p/team`, which keeps lines for an hour, on the first chat, and lets the others join. Returns its invitation.
+fn forgetting_team(chats: &[&Chat]) -> String {
+    chats[0].ask("/private team --keep 1h", "joined");
+    let invitation = run(chats[0].launch(), &["invite", "p/team"])[0]["invitation"].as_str().unwrap().to_owned();
+    chats[1..].iter().for_each(|chat| drop(chat.ask(&format!("/accept {invitation}"), "joined")));
+    greet(chats);
+    invitation
+}
+
+/// Posts a line after all clocks have jumped. It is refused until the node has heard that of its peers.
+fn say_after_jump(chat: &Chat, typed: &str, text: &str) {
+    eventually(text, || {
+        let mark = chat.mark();
+        chat.send(typed);
+        let is_end = |event: &Value| is_message(event, text) || event["code"] == "room-paused";
+        is(&chat.wait_from(mark, text, PATIENCE, is_end), "message")
+    });
+}

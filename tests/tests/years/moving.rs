@@ -1,0 +1,117 @@
+//! A successor shows the rooms before it.
+
+use distchat_tests::{Chat, Machine, is_message};
+
+use super::{assert_refused, attempt, found, get, line, share, whole};
+use crate::{
+    files::eventually,
+    private::{greet, room_of, run, team, texts, wait_event},
+};
+
+/// Waits for an invitation to a successor, and accepts it.
+fn follow(chat: &Chat) {
+    eventually("an invitation", || !chat.ask("/contacts", "contacts")["invitations"].as_array().unwrap().is_empty());
+    chat.ask("/accept", "joined");
+}
+
+#[test]
+fn member_reads_searches_quotes_and_fetches_through_three_rooms() {
+    let machine = Machine::loopback();
+    let [ann, bob, eve, fay] = ["ann", "bob", "eve", "fay"].map(|name| machine.chat(name).room(name).start());
+    team(&[&ann, &bob, &eve, &fay]);
+    greet(&[&ann, &bob, &eve, &fay]);
+    // It is too large to be fetched unasked.
+    let large = b"plan".repeat(1_500_000);
+    share(ann.launch(), "p/team", "first.bin", &large);
+    ann.send("/topic whales");
+    eve.say_and_wait("ahoy one");
+    ann.wait_text("ahoy one");
+    ann.send("/pin");
+    eventually("the pin", || line(bob.launch(), "p/team", "ahoy one").is_some_and(|line| line["pinned"] == true));
+
+    ann.ask("/remove eve yes", "moved");
+    [&bob, &fay].into_iter().for_each(follow);
+    fay.say("ahoy two");
+    [&ann, &bob].iter().for_each(|chat| drop(chat.wait_text("ahoy two")));
+    share(ann.launch(), "p/team", "second.txt", b"second");
+    eventually("the file", || attempt(bob.launch(), &["files", "p/team"]).stdout.concat().contains("second.txt"));
+    eve.send("/edit ahoy forged");
+    eve.say("too late");
+    assert_eq!(room_of(&bob, "too late"), "p/team-old");
+    ann.ask("/remove fay yes", "moved");
+    follow(&bob);
+    ann.say("ahoy three");
+    bob.wait_text("ahoy three");
+
+    let launch = bob.launch();
+    let mut lines = whole(launch, "p/team");
+    lines.retain(|line| ["ahoy", "too "].iter().any(|start| line["text"].as_str().unwrap().starts_with(start)));
+    let shown: Vec<_> = lines.iter().map(|line| (line["text"].as_str().unwrap(), line["earlier"].as_str())).collect();
+    assert_eq!(shown, [("ahoy one", Some("p/team-old")), ("ahoy two", Some("p/team-old-2")), ("ahoy three", None)]);
+    assert_eq!(texts(launch, "p/team"), ["ahoy three"], "a script gets what it got before");
+    assert!(texts(launch, "p/team-old").contains(&"too late".to_owned()));
+    assert_eq!(found(launch, "p/team", "ahoy"), 3);
+    assert!(attempt(launch, &["pins", "p/team"]).stdout.concat().contains("ahoy one"));
+    run(ann.launch(), &["forget", "p/team-old-2", "--from", "fay", "--yes"]);
+    assert_eq!((get(launch, "p/team", "first.bin"), get(launch, "p/team", "second.txt")), (large, b"second".into()));
+
+    let old = lines[0]["id"].as_str().unwrap();
+    run(launch, &["unpin", "p/team", "--id", old]);
+    eventually("no pin", || line(ann.launch(), "p/team", "ahoy one").unwrap()["pinned"].is_null());
+    assert!(
+        attempt(eve.launch(), &["pins", "p/team"]).stdout.concat().contains("ahoy"),
+        "nothing goes to the old room"
+    );
+    assert!([&eve, &fay].iter().all(|chat| !chat.events().iter().any(|event| is_message(event, "ahoy three"))));
+
+    let dan = machine.chat("dan").room("dan").start();
+    ann.ask(&format!("/invite {}", dan.author()), "invitation_sent");
+    follow(&dan);
+    dan.wait_text("ahoy three");
+    assert_eq!(whole(dan.launch(), "p/team").len(), 1);
+    assert_refused(dan.launch(), &["get", "p/team", "first.bin"], "first.bin");
+    let topic = || dan.launch().clone().without_rooms().room("p/team").plain().run(b"/topic\n").stderr.concat();
+    eventually("the topic", || topic().contains("whales"));
+}
+
+#[test]
+fn public_room_goes_on_as_a_private_one() {
+    let machine = Machine::loopback();
+    let [ann, bob, eve] = ["ann", "bob", "eve"].map(|name| machine.chat(name).room("general").start());
+    greet(&[&ann, &bob, &eve]);
+    eve.say("in public");
+    [&ann, &bob].iter().for_each(|chat| drop(chat.wait_text("in public")));
+    let unconfirmed = attempt(ann.launch(), &["move", "general", "team"]);
+    assert!(unconfirmed.code == Some(2) && unconfirmed.stdout.concat().contains(&eve.author()), "{unconfirmed:?}");
+    assert_refused(ann.launch(), &["move", "general", "team", "--without", "eev", "--yes"], "no other member eev");
+
+    assert_eq!(ann.ask("/move team without eve yes", "moved")["members"][0]["author"], bob.author());
+    wait_event(&bob, "invited");
+    assert_eq!(bob.ask("/accept", "joined")["room"], "p/team");
+    eve.say("still public");
+    assert_eq!(room_of(&bob, "still public"), "general");
+    bob.say("in private");
+    assert_eq!(room_of(&ann, "in private"), "p/team");
+    run(ann.launch(), &["send", "general", "it stays writable"]);
+    eve.wait_text("it stays writable");
+    for launch in [ann.launch(), bob.launch()] {
+        assert_eq!(line(launch, "p/team", "in public").unwrap()["earlier"], "general");
+        assert!(line(launch, "p/team", "still public").is_none());
+    }
+    assert!(!eve.events().iter().any(|event| is_message(event, "in private")));
+}
+
+#[test]
+fn successor_with_another_label_has_both_names() {
+    let machine = Machine::loopback();
+    let [ann, bob] = ["ann", "bob"].map(|name| machine.chat(name).room(name).start());
+    team(&[&ann, &bob]);
+    greet(&[&ann, &bob]);
+    run(ann.launch(), &["move", "p/team", "crew", "--yes"]);
+    run(ann.launch(), &["send", "p/crew", "by the label"]);
+    run(ann.launch(), &["send", "p/team", "by the alias"]);
+    follow(&bob);
+    assert_eq!([room_of(&bob, "by the label"), room_of(&bob, "by the alias")], ["p/team"; 2]);
+    let old = line(ann.launch(), "p/team", &format!("hello from {}", ann.author())).unwrap();
+    assert_refused(ann.launch(), &["edit", "p/team", "--id", old["id"].as_str().unwrap(), "x"], "/join p/team-old");
+}
