@@ -44,8 +44,6 @@ mod delivery;
 mod echo;
 mod fetch;
 mod files;
-#[cfg(target_os = "linux")]
-mod forgetting;
 mod history;
 #[cfg(unix)]
 mod idle;
@@ -186,7 +184,7 @@ async fn main() -> Result<()> {
                 #[cfg(not(target_os = "linux"))]
                 "forgetting" => println!("  skipped: needs libfaketime and /proc of Linux"),
                 #[cfg(target_os = "linux")]
-                "forgetting" => forgetting::run(&empty).await?,
+                "forgetting" => private::forgetting::run(&empty).await?,
                 "page" => {
                     let (short, long) = (history::of(kept, 1000).await?, history::of(kept, options.messages).await?);
                     block_in_place(|| web::page(&short, &long, &empty))?;

@@ -28,4 +28,3 @@ pub(crate) mod slash;
 #[cfg(test)]
 pub(crate) mod testing;
 pub(crate) mod text;
-pub(crate) mod usage;

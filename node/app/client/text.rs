@@ -1,6 +1,7 @@
 //! Formats reports as plain lines for people: for a program behind a pipe, and for commands in the chat.
 
 pub(super) mod fold;
+mod usage;
 
 use std::borrow::Cow;
 use std::collections::{BTreeSet, HashMap};
@@ -100,7 +101,7 @@ impl TextView {
             Report::Revised { .. } => {}
             Report::Private(private) => lines.extend(with_notice(private.text(self.run))),
             Report::Home(home) => lines.extend(with_notice(home.text(self.run))),
-            Report::Usage(rooms) => lines.extend(super::usage::rows(rooms).into_iter().map(OutputLine::Data)),
+            Report::Usage(rooms) => lines.extend(usage::rows(rooms).into_iter().map(OutputLine::Data)),
             Report::Device(device) => lines.extend(with_notice(device.text(self.run, &self.clock))),
             Report::File(file) => lines.extend(with_notice(file.text(&self.clock))),
             Report::Catalogue { rooms } if rooms.is_empty() => lines.push(notice("there are no rooms")),

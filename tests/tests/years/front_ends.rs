@@ -84,7 +84,7 @@ fn page_moves_a_room_and_makes_one_that_forgets() {
         await page.locator('.line[data-rule*=\"Written in general\"]', {hasText: 'hello from'}).waitFor()",
     );
     let stored = ann.run(
-        "await page.locator('#join').click();
+        "await page.locator('#add-room').click();
         await page.getByLabel('Its name, or an invitation').fill('ops');
         await page.locator('#keep').selectOption('7d');
         await click('Create as private');

@@ -1,9 +1,9 @@
 //! The vectors of private rooms and conversations.
 
 use distchat_crdt::{
-    Key, Keypair, RoomId, Signer,
+    Fingerprint, Key, Keypair, RoomId, Signer,
     device::{LinkCode, Retired, Side},
-    private::{self, Conversation, Invitation},
+    private::{self, Conversation, Invitation, Lifetime, Period},
 };
 
 use super::Vector;
@@ -16,6 +16,8 @@ pub fn all() -> Vec<Vector> {
     let conversation = Conversation::between(&[1; 32], ann, bob).unwrap();
     let (code, general) = (LinkCode::new([7; 16]), RoomId::of(&"general".parse().unwrap()));
     let proof = |side| code.proof(side, b"new", b"old").unwrap().0;
+    let week: Lifetime = "7d".parse().unwrap();
+    let forgetting = private::name_with(&"team".parse().unwrap(), Some(week), &[7; 17]).unwrap();
     vec![
         Vector::new("own-room").note("of author 1").word("name", Conversation::own_room(&[1; 32]).unwrap().as_str()),
         Vector::new("link")
@@ -27,6 +29,12 @@ pub fn all() -> Vec<Vector> {
             .note("author 1 offers author 2 in \"general\", and the one tip is 40 bytes 00")
             .hex("body", &Retired::body(&general, ann, &Keypair::from_seed([2; 32]), &[Key::MIN])),
         Vector::new("private-room").note("the secret is 17 bytes 07").word("name", old.as_str()),
+        Vector::new("forgetting-room")
+            .note("the secret is 17 bytes 07; the period is that of millisecond 1,790,000,000,000")
+            .word("name", forgetting.as_str())
+            .word("period", week.period_at(1_790_000_000_000).name(&forgetting).as_str())
+            .note("of an anchor with 32 bytes 01, and one period with 32 bytes 02")
+            .hex("fingerprint", &Period::fingerprint([1, 2].map(|byte| Fingerprint([byte; 32]))).0),
         Vector::new("conversation")
             .note("of authors 1 and 2")
             .word("name", conversation.name().as_str())

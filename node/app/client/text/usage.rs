@@ -2,12 +2,12 @@
 
 use distchat_node::{AuthorUsage, ByteSize, RoomUsage};
 
-use super::private::report::person;
-use super::text::{count, entries};
+use super::{count, entries};
+use crate::client::private::report::person;
 use crate::process::escape::visible;
 
 /// Returns a row for each room and each of its largest authors, and the sum. They are escaped.
-pub(crate) fn rows(rooms: &[RoomUsage]) -> Vec<String> {
+pub(super) fn rows(rooms: &[RoomUsage]) -> Vec<String> {
     let mut rows = Vec::new();
     for RoomUsage { room, messages, bytes, files, file_bytes, lifetime, authors, .. } in rooms {
         let files = (*files > 0).then(|| format!(", {} in {}", ByteSize(*file_bytes), count(*files, "file")));

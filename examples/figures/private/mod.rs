@@ -1,5 +1,8 @@
 //! What privacy costs: a private room and a conversation against a public room, and envelopes that are for others.
 
+#[cfg(target_os = "linux")]
+pub(crate) mod forgetting;
+
 use std::{
     path::Path,
     sync::Arc,
