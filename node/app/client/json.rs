@@ -228,7 +228,7 @@ struct ImportedObject<'a> {
     imported: &'a Imported,
 }
 
-fn message<'a>(room: &'a RoomName, line: &Line) -> MessageObject<'a> {
+fn message<'a>(room: &'a RoomName, line: &'a Line) -> MessageObject<'a> {
     let message = Message::from(line);
     MessageObject {
         room,
