@@ -197,7 +197,7 @@ struct MessageObject<'a> {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     retired: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
-    earlier: Option<&'a RoomName>,
+    earlier: Option<RoomName>,
 }
 
 #[derive(Serialize)]
@@ -228,7 +228,7 @@ struct ImportedObject<'a> {
     imported: &'a Imported,
 }
 
-fn message<'a>(room: &'a RoomName, line: &'a Line) -> MessageObject<'a> {
+fn message<'a>(room: &'a RoomName, line: &Line) -> MessageObject<'a> {
     let message = Message::from(line);
     MessageObject {
         room,
@@ -252,7 +252,7 @@ fn message<'a>(room: &'a RoomName, line: &'a Line) -> MessageObject<'a> {
         deleted: line.body.is_deleted(),
         pinned: line.pinned,
         retired: line.retired,
-        earlier: line.earlier.as_ref(),
+        earlier: line.earlier.clone(),
     }
 }
 

@@ -31,7 +31,7 @@ export function renderToolbar(line, reader) {
     button("React", () => reader.pickEmoji(line)),
     button("Reply", () => reader.compose("reply", line)),
     button(line.pinned ? "Unpin" : "Pin", () => reader.post({ do: "pin", to: line.key, pinned: !line.pinned })),
-    isOwn && button("Edit", () => reader.compose("edit", line)),
+    isOwn && !line.earlier && button("Edit", () => reader.compose("edit", line)),
     isOwn && button("Delete", () => reader.askToDelete(line)),
   );
   if (!isOwn && !reader.isGuest && reader.kind !== "private" && reader.kind !== "direct")
