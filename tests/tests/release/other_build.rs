@@ -53,8 +53,12 @@ fn shares_a_room() {
 fn sees_two_devices_as_one_person() {
     let Some(lan) = lan() else { return };
     let launches = ["ann", "laptop"].map(|name| lan.host(0).chat(name).room("general"));
+    let (bob, desk) = (other(lan.host(1).chat("bob")).room("general").start(), launches[0].clone().start());
+    // The room gets its home first. With several devices, one without a home holds strangers back.
+    desk.say("before linking");
+    bob.wait_text("before linking");
     crate::devices::link(&launches[0], &launches[1]);
-    let (bob, [desk, laptop]) = (other(lan.host(1).chat("bob")).room("general").start(), launches.map(Launch::start));
+    let laptop = launches[1].clone().start();
     for (device, text) in [(&desk, "from the desk"), (&laptop, "from the laptop")] {
         device.say(text);
         assert_eq!(bob.wait_text(text).author, desk.author());
