@@ -94,6 +94,8 @@ pub(crate) struct NetConfig {
     pub(crate) presence: Option<mpsc::Sender<Heard>>,
     /// Where the requests of the user's other devices go.
     pub(crate) devices: Option<mpsc::Sender<devices::Asked>>,
+    /// Whether a reception is going to join.
+    pub(crate) has_reception: bool,
     /// Without a gate, no room is guarded.
     pub(crate) gate: Option<Gate>,
     /// Looks for changes of the run directory and the interfaces.

@@ -75,6 +75,8 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
         files: Some(file_requests),
         presence: Some(heard),
         devices: Some(device_requests),
+        // A peer's gate learns this node's author from the reception, too.
+        has_reception: conversations || home_guard != HomeGuard::Off,
         gate: (home_guard != HomeGuard::Off).then(Gate::default),
         poller: poller.clone(),
     };

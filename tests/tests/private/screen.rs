@@ -108,6 +108,8 @@ fn edited_and_deleted_text_leaves_screen_and_quotes() {
     ann.wait_text("only your own messages");
     let again = sit(machine.chat("ann").room("general"), SIZE);
     again.wait_text("at ten (edited)");
+    // The refused command may have been kept as a draft.
+    again.key(Key::Ctrl('u'));
     enter(&again, "/delete");
     again.wait_text("stays on members' disks");
     ann.wait("the retraction", |screen| screen.contains("↪ ann: (deleted)") && !screen.contains("at ten"));

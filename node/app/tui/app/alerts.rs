@@ -14,7 +14,7 @@ use crate::tui::throttle::Throttle;
 
 /// A line that arrives so late may have been read on another device. It waits for that one's reading position.
 const OLD_MS: u64 = 5_000;
-const POSITION_MS: u64 = 2_000;
+const POSITION_MS: u64 = 5_000;
 /// How many such lines wait: the newest.
 const WAITING: usize = 64;
 

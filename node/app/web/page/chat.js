@@ -22,7 +22,7 @@ import { Typing } from "./typing.js";
 const AUDIENCE = { public: "Open to the LAN", private: "Private", direct: "Only the two of you" };
 const TICK_MS = 400;
 /** A line of this age waits so long for its notification. The terminal has the same times. */
-const [OLD_MS, POSITION_MS] = [5000, 2000];
+const [OLD_MS, POSITION_MS] = [5000, 5000];
 
 /** @type {(room: Room) => string} */
 function describe({ kind, peers, sync, state }) {

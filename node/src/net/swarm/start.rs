@@ -141,7 +141,7 @@ pub(super) async fn task(
         .with_max_negotiating_inbound_streams(transport::MAX_STREAMS);
     let mut task = Box::new(Task {
         swarm: Swarm::new(transport, behaviour, me, settings),
-        rooms: Rooms::new(entered.clone()),
+        rooms: Rooms::new(entered.clone(), supervised.config.has_reception),
         peers: Peers::default(),
         dialer: Dialer::new(me, rand::random()),
         dials: Dials::default(),

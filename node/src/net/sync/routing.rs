@@ -51,6 +51,8 @@ pub(crate) struct Rooms {
     urgent: BTreeSet<u32>,
     /// How many gossip frames were displaced by others since this was last read.
     displaced: u64,
+    /// Whether the reception has yet to join. A peer introduces itself only once, unless it is told to try again.
+    awaits_reception: bool,
 }
 
 #[derive(Debug)]
@@ -62,8 +64,8 @@ struct Room {
 }
 
 impl Rooms {
-    pub(crate) fn new(entered: Entered) -> Self {
-        Self { entered, ..Self::default() }
+    pub(crate) fn new(entered: Entered, awaits_reception: bool) -> Self {
+        Self { entered, awaits_reception, ..Self::default() }
     }
 
     /// Adds a room and tells it of the connected peers. Each topic has one room. If there is an earlier one, it is left over
@@ -89,6 +91,7 @@ impl Rooms {
     /// Adds a room again under its previous handle, after a crash of the network task.
     pub(crate) fn rejoin(&mut self, handle: u32, topic: Topic, inbox: Inbox) {
         self.last = self.last.max(handle);
+        self.awaits_reception &= topic != RECEPTION;
         self.topics.insert(topic, handle);
         self.rooms.insert(handle, Room { topic, inbox, backlog: VecDeque::new(), fair: FairQueue::default() });
     }
@@ -264,7 +267,8 @@ impl Rooms {
     /// Answers an enter as if its room were not open.
     pub(crate) fn ask_reception(&mut self, peer: PeerId, request: Request, room_for: usize) -> Asked {
         let asked = self.of_topic(&RECEPTION).map(|reception| self.ask_one(reception, peer, request, room_for));
-        Asked::One(asked.unwrap_or(Slot::Refused(Refusal::Unknown)))
+        let refusal = if self.awaits_reception { Refusal::Busy } else { Refusal::Unknown };
+        Asked::One(asked.unwrap_or(Slot::Refused(refusal)))
     }
 
     fn ask_one(&mut self, handle: u32, peer: PeerId, request: Request, room_for: usize) -> Slot {

@@ -1,6 +1,6 @@
 use distchat_crdt::{
-    AuthorId, Fingerprint, Timestamp,
-    sync::{Have, RoomHello},
+    AuthorId, Fingerprint, Signature, Timestamp,
+    sync::{Enter, Have, Proof, RoomHello},
 };
 
 use tokio::sync::mpsc;
@@ -32,6 +32,20 @@ fn greeting(clock: u64, counts: &[u64]) -> Response {
 fn joined(rooms: &mut Rooms, topic: u8, space: usize) -> (u32, Inputs) {
     let (inbox, inputs) = inbox(space);
     (rooms.join(Topic([topic; 32]), inbox, std::iter::empty()), inputs)
+}
+
+#[test]
+fn enter_before_the_reception_has_joined_is_asked_to_try_again() {
+    let (topic, proof, signature) = (Topic([7; 32]), Proof([0; 32]), Signature([0; 64]));
+    let enter = Request::Enter(Enter { topic, handle: 1, proof, author: AUTHOR, signature });
+    let ask = |rooms: &mut Rooms| rooms.ask(PeerId::random(), enter.clone(), PAGE);
+    assert!(matches!(ask(&mut Rooms::default()), Asked::One(Slot::Refused(Refusal::Unknown))));
+
+    let mut rooms = Rooms::new(Entered::default(), true);
+    assert!(matches!(ask(&mut rooms), Asked::One(Slot::Refused(Refusal::Busy))));
+    let (inbox, _inputs) = inbox(1);
+    rooms.join(RECEPTION, inbox, std::iter::empty());
+    assert!(matches!(ask(&mut rooms), Asked::One(Slot::Waiting(_))));
 }
 
 #[test]

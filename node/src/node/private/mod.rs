@@ -152,7 +152,6 @@ impl Node {
                 self.warn(error.code(), format!("{alias} cannot be opened: {error}"));
             }
         }
-        // A peer's gate learns this node's author from the reception, too.
         if private.conversations || self.0.shared.network.gate().is_some() {
             self.supervise("reception of direct messages", reception::run);
         }

@@ -23,9 +23,10 @@ use crate::{
 
 /// How many inputs may wait here. Further ones wait in the network, in one queue for each peer.
 const INPUTS: usize = 16;
-/// How often an introduction is sent to a peer that does not answer, and the pause in between.
+/// How often an introduction is sent to a peer that does not answer, and to one that is busy, as it is while it starts.
 const TRIES: u64 = 5;
-const PAUSE: Duration = Duration::from_secs(1);
+const TRIES_IF_BUSY: u64 = 120;
+const PAUSE: Duration = Duration::from_millis(500);
 /// Beyond so many pins, those of peers that left without having identified themselves are removed.
 const PINS: usize = 1024;
 
@@ -74,7 +75,10 @@ impl Reception {
                 self.asked(peer, &enter, reply).await
             }
             NetInput::Response { response: Err(RequestError::Gone), .. } => {}
-            NetInput::Response { peer, id, response: Err(_) | Ok(Response::Refused(Refusal::Busy)) } if id < TRIES => {
+            NetInput::Response { peer, id, response: Err(_) } if id < TRIES => {
+                self.again.insert(peer, id + 1);
+            }
+            NetInput::Response { peer, id, response: Ok(Response::Refused(Refusal::Busy)) } if id < TRIES_IF_BUSY => {
                 self.again.insert(peer, id + 1);
             }
             NetInput::Response { .. }
