@@ -31,7 +31,7 @@ pub fn moves_between(from: &RoomName, to: &RoomName) -> Option<i8> {
     moves_by_secret(&from, &to).filter(|moves| from.label == to.label && moves.unsigned_abs() <= MAX_MOVES)
 }
 
-/// Whether a room may be the next successor of another, under any label. The names alone are too weak a sign of that.
+/// Whether a room may be the next successor of another, under any label. Of unrelated rooms, one pair in 16 million is.
 pub fn may_follow(from: &RoomName, to: &RoomName) -> bool {
     Parts::of(from).zip(Parts::of(to)).is_some_and(|(from, to)| moves_by_secret(&from, &to) == Some(1))
 }

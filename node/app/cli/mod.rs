@@ -25,6 +25,7 @@ use crate::process::diagnostics::Diagnostics;
 use crate::process::escape::visible;
 use crate::process::exit::Failure;
 use crate::process::input::{ENDLESS, Stdin};
+use crate::process::open_files;
 use crate::process::output::{self, Output};
 use crate::process::signals::Signals;
 use crate::tui;
@@ -80,6 +81,7 @@ fn try_main() -> Result<(), Failure> {
     if let Some(text) = settings.args.verb.as_ref().and_then(Verb::answer) {
         return output::print(&text);
     }
+    open_files::raise_limit();
     let mut args = settings.args;
     if let Some(notice) = home::expand_all(&mut args) {
         let _ = writeln!(std::io::stderr(), "* {}", visible(&notice));

@@ -343,6 +343,7 @@ pub(crate) async fn find_target(
     let is_it = |line: &&Line| {
         fits(line) && !(skips_muted && line.muted) && id.is_none_or(|id| line.key.id.to_string().starts_with(id))
     };
+    let room = &room.clone().with_earlier(id.is_some() || !post.is_revision());
     let mut page = room.lines(among).await?;
     loop {
         match (page.iter().rfind(is_it), page.first().filter(|_| looks_further)) {

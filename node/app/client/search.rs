@@ -1,6 +1,6 @@
 //! The argument of `/search`: words, and filters such as `in:general`, `from:ana`, `since:1d` and `until:today`.
 
-use distchat_node::{Found, GUEST_MARK, Hit, Member, Query, RoomName, SearchError};
+use distchat_node::{Found, GUEST_MARK, Hit, Member, Page, Query, RoomName, SearchError};
 
 use super::moment::Moment;
 use super::rpc::{Client, Problem, Room};
@@ -24,6 +24,20 @@ pub(crate) async fn run(node: &Client, text: &str) -> Result<Found, Problem> {
         None => return Ok(found),
     }
     Ok(node.find(query, FOUND).await.unwrap_or(found))
+}
+
+/// Like [`run`], for a user who goes to a hit. One that the current room shows counts as in that room, so that a reply does
+/// not go to an earlier room.
+pub(crate) async fn from_room(node: &Client, current: Option<&RoomName>, text: &str) -> Result<Found, Problem> {
+    let mut found = run(node, text).await?;
+    let Some(room) = current.filter(|room| room.is_private()).and_then(|room| node.room(room)) else {
+        return Ok(found);
+    };
+    let shown = room.lines(Page::These(found.hits.iter().map(|hit| hit.message.key).collect())).await?;
+    for hit in found.hits.iter_mut().filter(|hit| shown.iter().any(|line| line.key == hit.message.key)) {
+        hit.room = room.name().clone();
+    }
+    Ok(found)
 }
 
 /// Searches for somebody who may know of this room only. Neither hits nor errors depend on any other.

@@ -5,6 +5,7 @@ mod encoding;
 pub(crate) mod escape;
 pub(crate) mod exit;
 pub(crate) mod input;
+pub(crate) mod open_files;
 pub(crate) mod output;
 pub(crate) mod priority;
 pub(crate) mod private;

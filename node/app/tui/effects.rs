@@ -70,7 +70,8 @@ pub(super) async fn answer(node: Client, current: Option<RoomName>, request: Req
         Request::Contacts => Done::Contacts(node.contacts().await.ok()?),
         Request::Alerts => Done::Alerts(alert::all(&node, current.as_ref()).await),
         Request::Search(words) => {
-            search::run(&node, &words).await.map_or_else(failed, |found| Done::Found { words, found })
+            let found = search::from_room(&node, current.as_ref(), &words).await;
+            found.map_or_else(failed, |found| Done::Found { words, found })
         }
     })
 }

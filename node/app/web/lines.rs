@@ -212,8 +212,8 @@ operations! {
     }
 
     #[operation("search", Read, page = Owner)]
-    fn search(&self, words: String) -> Found {
-        let found = crate::client::search::run(&self.web.node, &words).await?;
+    fn search(&self, words: String, #[serde(default)] current: Option<RoomName>) -> Found {
+        let found = crate::client::search::from_room(&self.web.node, current.as_ref(), &words).await?;
         let hits = found.hits.into_iter().map(|hit| Hit::new(&hit.room, &hit.message.into()));
         Ok(Found { hits: hits.collect(), indexing: found.indexing.is_some() })
     }

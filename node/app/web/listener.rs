@@ -23,9 +23,8 @@ use tokio::task::JoinSet;
 
 use super::access::Audience;
 use super::lock;
+use crate::process::open_files;
 
-/// How many files the process asks to have open. Systems start it with 256 or 1,024.
-const FILES: u64 = 4096;
 /// How many connections the system keeps waiting.
 const BACKLOG: u32 = 2048;
 /// After how long without a whole request a connection ends.
@@ -73,23 +72,7 @@ impl Listener {
 /// Returns how many connections a listener has at most. Further ones wait. The node keeps half of the files that may be open.
 pub(super) fn places(audience: Audience) -> usize {
     let eighths = if audience == Audience::Guests { 3 } else { 1 };
-    usize::try_from(raise_file_limit().min(FILES) * eighths / 8).unwrap_or(usize::MAX)
-}
-
-/// Returns the limit that holds afterwards.
-#[cfg(unix)]
-fn raise_file_limit() -> u64 {
-    use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
-
-    let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
-    let (current, wanted) = (current.unwrap_or(FILES), maximum.unwrap_or(FILES).min(FILES));
-    let is_raised = current < wanted && setrlimit(Resource::Nofile, Rlimit { current: Some(wanted), maximum }).is_ok();
-    if is_raised { wanted } else { current }
-}
-
-#[cfg(not(unix))]
-fn raise_file_limit() -> u64 {
-    FILES
+    usize::try_from(open_files::raise_limit() * eighths / 8).unwrap_or(usize::MAX)
 }
 
 /// Answers the requests of a connection, until it ends or becomes a WebSocket.

@@ -3,13 +3,13 @@
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use distchat_crdt::{
-    AuthorId, Key, Topic,
+    AuthorId, Key,
     file::wire::{MAX_RANGE, Request, Response},
 };
 use futures::future::join_all;
 
 use super::{
-    Service, Upload, blob,
+    FileInPart, Service, Upload, blob,
     copy::{CopyId, Role},
     lock, ranges,
     reader::{CopyOnDisk, blocks_at},
@@ -22,7 +22,7 @@ use crate::{
         private::Standing,
     },
     room::{Room, Slot},
-    store::Selection,
+    store::{Selection, StoredFile},
     util::time::now_ms,
 };
 
@@ -215,23 +215,27 @@ impl Files {
 
     /// Returns a file, and the room in which it is fetched, if that is open.
     async fn source(&self, key: Key) -> Result<(Option<Arc<Slot>>, SharedFile), FileError> {
-        let (topic, file) = self.stored(Selection::Keys(vec![key])).await?.pop().ok_or(FileError::Unknown)?;
-        let own = Some(self.room.slot()).filter(|slot| slot.id.topic() == topic);
-        Ok((own.cloned().or_else(|| self.service.slot(&topic)), file))
+        let found = self.stored(Selection::Keys(vec![key])).await?.pop().ok_or(FileError::Unknown)?;
+        let own = Some(self.room.slot()).filter(|slot| slot.id.topic() == found.source);
+        Ok((own.cloned().or_else(|| self.service.slot(&found.source)), found.stored.file))
     }
 
     async fn select(&self, selection: Selection) -> Result<Vec<FileStatus>, FileError> {
         let most = if let Selection::Before(_, count) = selection { count } else { usize::MAX };
-        let status = |(_, file)| FileStatus { state: self.service.state(self.room.slot(), &file), file };
+        let status = |FileInPart { stored: StoredFile { file, .. }, earlier, .. }| FileStatus {
+            state: self.service.state(self.room.slot(), &file),
+            file,
+            earlier,
+        };
         Ok(self.stored(selection).await?.into_iter().take(most).map(status).collect())
     }
 
-    async fn stored(&self, selection: Selection) -> Result<Vec<(Topic, SharedFile)>, FileError> {
+    async fn stored(&self, selection: Selection) -> Result<Vec<FileInPart>, FileError> {
         if self.room.slot().stop.is_cancelled() {
             return Err(RoomError::Left(self.room.name().clone()).into());
         }
         let stored = Box::pin(self.service.stored_in_parts(self.room.slot(), selection)).await?.into_iter();
-        Ok(stored.filter(|(_, stored)| !stored.is_deleted).map(|(topic, stored)| (topic, stored.file)).collect())
+        Ok(stored.filter(|found| !found.stored.is_deleted).collect())
     }
 }
 

@@ -27,7 +27,7 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError, Weak},
 };
 
-use distchat_crdt::{AuthorId, Timestamp, Topic, clock::Clocks, file::ContentId};
+use distchat_crdt::{AuthorId, RoomId, RoomName, Timestamp, Topic, clock::Clocks, file::ContentId};
 use tokio::sync::{Notify, mpsc};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
@@ -46,7 +46,7 @@ use crate::{
     model::{error::RoomError, event::Event, file::FileError},
     net::FileRequest,
     room::{FileChange, Shared, Slot, Span},
-    store::{RoomNo, Selection, StoredFile},
+    store::{Selection, StoredFile},
     util::{restart, time::now_ms},
 };
 
@@ -82,6 +82,15 @@ pub(crate) struct Service {
     posting: tokio::sync::Mutex<()>,
     tasks: TaskTracker,
     stop: CancellationToken,
+}
+
+/// A file in one of a room's parts.
+struct FileInPart {
+    stored: StoredFile,
+    /// The room in which it is fetched: its period, so that the copy is erased with that, or else the newest room. So an
+    /// earlier room need not be open anywhere.
+    source: Topic,
+    earlier: Option<RoomName>,
 }
 
 impl Service {
@@ -132,16 +141,32 @@ impl Service {
         self.blocking(move |service| service.catalog.remove_room(topic)).await
     }
 
-    /// Removes the copies of the files that only this author has shared in a room that is not open.
-    pub(crate) async fn thin(self: &Arc<Self>, topic: Topic, room: RoomNo, author: AuthorId) -> Result<(), FileError> {
-        for id in self.catalog.in_room(topic, None).iter().map(|copy| copy.id) {
-            let files = self.shared.store.files(room, Selection::Content(id.content), Timestamp::MAX).await;
-            let files = files.map_err(RoomError::from)?;
-            if !files.is_empty() && files.iter().all(|stored| stored.file.author == author) {
-                self.blocking(move |service| service.catalog.remove(&id)).await?;
+    /// Removes the copies of the files that were shared in a room that is not open: of all, or of those that only this author
+    /// has shared. `holders` are the rooms through which they may have been fetched. All names are full ones.
+    pub(crate) async fn remove_shared(
+        self: &Arc<Self>,
+        room: &RoomName,
+        author: Option<AuthorId>,
+        holders: &[RoomName],
+    ) -> Result<(), FileError> {
+        for holder in holders {
+            for id in self.catalog.in_room(RoomId::of(holder).topic(), None).iter().map(|copy| copy.id) {
+                let sharers = self.sharers(room, id.content).await?;
+                let is_meant =
+                    !sharers.is_empty() && sharers.iter().all(|it| author.is_none_or(|author| *it == author));
+                if is_meant && (holder == room || self.sharers(holder, id.content).await?.is_empty()) {
+                    self.end(&id, Err(FileError::Unknown));
+                    self.blocking(move |service| service.catalog.remove(&id)).await?;
+                }
             }
         }
         Ok(())
+    }
+
+    async fn sharers(&self, room: &RoomName, content: ContentId) -> Result<Vec<AuthorId>, RoomError> {
+        let Some(number) = self.shared.store.find_room(room).await? else { return Ok(Vec::new()) };
+        let files = self.shared.store.files(number, Selection::Content(content), Timestamp::MAX).await?;
+        Ok(files.iter().map(|stored| stored.file.author).collect())
     }
 
     /// Returns the sizes of a room's copies that take space.
@@ -176,16 +201,20 @@ impl Service {
         Ok(stored)
     }
 
-    /// Like [`Self::stored`], for all parts of a room. The topic is that of the room in which each file is fetched: its period,
-    /// so that the copy is erased with that, or else this room. So an earlier room need not be open anywhere.
-    async fn stored_in_parts(&self, slot: &Slot, selection: Selection) -> Result<Vec<(Topic, StoredFile)>, RoomError> {
+    /// Like [`Self::stored`], for all parts of a room.
+    async fn stored_in_parts(&self, slot: &Slot, selection: Selection) -> Result<Vec<FileInPart>, RoomError> {
         let own = slot.id.topic();
         if slot.access.lineage.is_plain() || slot.access.period.is_some() {
-            return Ok(self.stored(slot, selection).await?.into_iter().map(|stored| (own, stored)).collect());
+            let files = self.stored(slot, selection).await?.into_iter();
+            return Ok(files.map(|stored| FileInPart { stored, source: own, earlier: None }).collect());
         }
         let span = Span::of(slot, &self.shared, Clocks::default().read(self.shared.now()).horizon).await?;
-        let files = span.files(&selection).await?.into_iter();
-        Ok(files.map(|(part, stored)| (if part.period.is_some() { part.topic } else { own }, stored)).collect())
+        let files = span.files(&selection).await?.into_iter().map(|(part, stored)| FileInPart {
+            stored,
+            source: if part.period.is_some() { part.topic } else { own },
+            earlier: part.earlier.as_ref().map(|earlier| earlier.name.clone()),
+        });
+        Ok(files.collect())
     }
 
     /// Returns a verified range. If the copy is damaged there, has it repaired.

@@ -67,7 +67,7 @@ async fn review(service: &Arc<Service>, slot: &Arc<Slot>, id: CopyId) -> Result<
     let copy = service.catalog.get(&id);
     let role = copy.as_ref().map(|copy| copy.state().role);
     let files = service.stored_in_parts(slot, Selection::Content(id.content)).await?;
-    let mut files: Vec<StoredFile> = files.into_iter().map(|(_, stored)| stored).collect();
+    let mut files: Vec<StoredFile> = files.into_iter().map(|found| found.stored).collect();
     files.retain(|stored| role != Some(Role::Own) || stored.file.author == service.shared.signer.author());
     let has_any = !files.is_empty();
     match (files.into_iter().find(|stored| !stored.is_deleted), copy) {

@@ -53,7 +53,8 @@ impl Job {
     }
 
     pub(super) fn update(&self, state: FileState) -> Update {
-        Update::Transfer { room: self.slot.name.clone(), status: FileStatus { file: self.file.clone(), state }.into() }
+        let status = FileStatus { file: self.file.clone(), state, earlier: None };
+        Update::Transfer { room: self.slot.name.clone(), status: status.into() }
     }
 }
 

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use distchat_crdt::{
-    AuthorId, FileRoot, Key,
+    AuthorId, FileRoot, Key, RoomName,
     file::{ContentId, Manifest, safe_name},
 };
 use serde::{Deserialize, Serialize};
@@ -90,6 +90,9 @@ pub struct FileStatus {
     /// Its state.
     #[serde(flatten)]
     pub state: FileState,
+    /// In a list of files: the room in which it was shared, if the user has moved on from that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub earlier: Option<RoomName>,
 }
 
 /// Why a file could not be shared, fetched or read.

@@ -167,6 +167,9 @@ pub enum PrivateError {
     /// An invitation cannot list that many.
     #[error("at most {MAX_INVITED} members can move to a new room together")]
     TooManyMembers,
+    /// A successor cannot have this label, because the alias means another room.
+    #[error("{0} is another room here: choose another label")]
+    LabelTaken(RoomName),
     /// Only a room with a successor can be thinned out. Otherwise its peers would send everything again.
     #[error(
         "{0} has no successor here, so its peers would send everything again: `move` on first, and then name the old room"
@@ -200,7 +203,7 @@ impl PrivateError {
     /// A short name for programs.
     pub fn code(&self) -> &'static str {
         match self {
-            Self::Label => "bad-label",
+            Self::Label | Self::LabelTaken(_) => "bad-label",
             Self::Invitation => "bad-invitation",
             Self::NoInvitation => "no-invitation",
             Self::NotPrivate(_) => "not-private",

@@ -224,7 +224,7 @@ impl Node {
         let Shared { store, wakes, .. } = &*inner.shared;
         let access = Box::pin(self.access(name)).await?;
         let (room, lifetime) = (access.name.clone(), access.lineage.lifetime);
-        if lifetime.is_some() {
+        if lifetime.is_some() && !access.is_replaced {
             inner.check_forgetting_limit()?;
         }
         if inner.shared.state.read().state.lifetime(&room) != lifetime {
@@ -432,12 +432,12 @@ impl Overlay for Inner {
         }
     }
 
-    fn successors(&self, room: Topic) -> Vec<RoomName> {
+    fn successors(&self, room: Topic) -> Vec<Arc<Slot>> {
         let shows = |slot: &&Arc<Slot>| {
             let is_it = |earlier: &room::Earlier| RoomId::of(earlier.full_name.expose()).topic() == room;
             slot.access.period.is_none() && slot.access.lineage.earlier.iter().any(is_it)
         };
-        self.rooms().iter().filter(shows).map(|slot| slot.name.clone()).collect()
+        self.rooms().iter().filter(shows).cloned().collect()
     }
 }
 

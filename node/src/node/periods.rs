@@ -13,7 +13,7 @@ use futures::future::try_join_all;
 
 use super::{Inner, Node, open_slots};
 use crate::{
-    model::{error::RoomError, line::Change, update::Update},
+    model::{error::RoomError, event::Event, line::Change, update::Update},
     room::{Access, OwnPosts, Slot},
     store::{PeriodId, RoomNo, Store},
     util::time::now_ms,
@@ -21,7 +21,7 @@ use crate::{
 
 /// How often the clock is looked at while there are periods. A timer would notice neither a suspend nor a clock that is set.
 const TICK: Duration = Duration::from_secs(2);
-/// How many rooms that forget may be open. Each has six histories, with two threads and four files each.
+/// How many rooms that forget may be open, without replaced ones. Each has six histories, with two threads and four files each.
 const MAX_FORGETTING: usize = 20;
 
 /// A stored period of a room, open or not.
@@ -64,7 +64,8 @@ impl Inner {
 
     pub(super) fn check_forgetting_limit(&self) -> Result<(), RoomError> {
         let why = || format!("{MAX_FORGETTING} rooms that forget are open, which is the limit: leave one first");
-        if self.anchors().len() < MAX_FORGETTING { Ok(()) } else { Err(RoomError::Store(why())) }
+        let current = self.anchors().iter().filter(|slot| !slot.access.is_replaced).count();
+        if current < MAX_FORGETTING { Ok(()) } else { Err(RoomError::Store(why())) }
     }
 
     /// Whether a room shows other lines at one time than at another.
@@ -151,24 +152,23 @@ impl Inner {
         Ok(())
     }
 
-    /// Returns the unexpired periods of the rooms that `is_wanted` selects by their aliases.
-    pub(super) async fn stored_periods(
-        &self,
-        is_wanted: impl Fn(&RoomName) -> bool,
-    ) -> Result<Vec<StoredPeriod>, RoomError> {
+    /// Returns the unexpired periods of the rooms that `is_wanted` selects by their aliases. One that cannot be opened is left
+    /// out with a warning, so that commands on other rooms go on.
+    pub(super) async fn stored_periods(&self, is_wanted: impl Fn(&RoomName) -> bool) -> Vec<StoredPeriod> {
         let mut found = Vec::new();
         for (room, name) in self.private.directory.forgetting().into_iter().filter(|(room, _)| is_wanted(room)) {
             for period in private::lifetime(&name).into_iter().flat_map(|lifetime| lifetime.periods_at(now_ms())) {
-                let (stored, id) = (self.shared.periods.get(&name, period).await?, PeriodId::of(&name, period));
-                found.extend(stored.map(|(store, number)| StoredPeriod {
-                    room: room.clone(),
-                    id,
-                    period,
-                    store,
-                    number,
-                }));
+                let (room, id) = (room.clone(), PeriodId::of(&name, period));
+                match self.shared.periods.get(&name, period).await {
+                    Ok(Some((store, number))) => found.push(StoredPeriod { room, id, period, store, number }),
+                    Ok(None) => {}
+                    Err(error) => self.shared.events.emit(Event::Warning {
+                        code: "periods-failed".into(),
+                        message: format!("a part of {room} is left out: {error}"),
+                    }),
+                }
             }
         }
-        Ok(found)
+        found
     }
 }

@@ -53,7 +53,7 @@ impl Node {
         let rooms = self.0.shared.store.rooms().await?;
         let stored = |(name, messages)| StoredRoom { name: self.0.private.directory.shown(&name), messages };
         let mut rooms: Vec<StoredRoom> = rooms.into_iter().map(stored).collect();
-        for period in self.0.stored_periods(|_| true).await? {
+        for period in self.0.stored_periods(|_| true).await {
             let messages: u64 = period.store.rooms().await?.iter().map(|(_, messages)| messages).sum();
             rooms.iter_mut().filter(|room| room.name == period.room).for_each(|room| room.messages += messages);
         }
@@ -70,7 +70,7 @@ impl Node {
         let counts = self.0.shared.store.line_counts(room.map(|room| directory.full_name(room))).await?;
         let count = |(room, author, lines)| LineCount { room: directory.shown(&room), author, lines };
         let mut counts: Vec<LineCount> = counts.into_iter().map(count).collect();
-        for period in self.0.stored_periods(|alias| room.is_none_or(|room| room == alias)).await? {
+        for period in self.0.stored_periods(|alias| room.is_none_or(|room| room == alias)).await {
             for (_, author, lines) in period.store.line_counts(None).await? {
                 match counts.iter_mut().find(|count| (&count.room, count.author) == (&period.room, author)) {
                     Some(count) => count.lines += lines,
@@ -98,7 +98,8 @@ impl Node {
             drop(inner.rooms().recall(&name));
             let full_name = inner.private.directory.full_name(&name);
             let topic = RoomId::of(&full_name).topic();
-            let files = inner.files.forget(topic).await;
+            let later = inner.private.directory.later(&full_name);
+            let files = inner.files.remove_shared(&full_name, None, &later).await.and(inner.files.forget(topic).await);
             files.map_err(|error| RoomError::Store(error.to_string()))?;
             inner.erase_periods(&full_name).await?;
             let had = inner.shared.store.forget(full_name).await?;

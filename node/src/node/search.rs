@@ -78,8 +78,9 @@ impl Node {
         }
         let is_wanted =
             |room: &RoomName| named.is_empty() || named.contains(room) || earlier.iter().any(|it| it.name == *room);
-        let periods = self.0.stored_periods(is_wanted).await.map_err(|error| SearchError::Failed(error.to_string()))?;
-        for StoredPeriod { room, period, store, .. } in periods {
+        // An anchor shows no lines, whoever writes there.
+        found.hits.retain(|hit| hit.room.lifetime().is_none());
+        for StoredPeriod { room, period, store, .. } in self.0.stored_periods(is_wanted).await {
             // A query may consist of its room alone, and needs some filter then.
             let more = match store.find(in_rooms(&[], Some(Timestamp::MAX.millis()))?, limit).await {
                 Err(_) if period.expiry_ms() <= now_ms() => continue,

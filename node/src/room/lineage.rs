@@ -20,6 +20,8 @@ pub(crate) struct Earlier {
     pub(crate) full_name: Secret<RoomName>,
     /// When the user moved, in milliseconds since 1970.
     pub(crate) moved_ms: u64,
+    /// What has arrived by then counts as held at the move. That is later if the user has moved on another device.
+    pub(crate) held_ms: u64,
 }
 
 impl Earlier {

@@ -10,7 +10,7 @@ use distchat_crdt::{AuthorId, Key, Message, Timestamp, Verifier, device::Retired
 use super::{Shared, Slot};
 use crate::{
     model::{devices::Retirement, event::Event},
-    store::StoreError,
+    store::{RoomNo, Store, StoreError},
 };
 
 /// How many retired keys are known, and how many claims of each count. Anybody can make up any number.
@@ -82,6 +82,27 @@ impl Vouched {
         Ok(vouched)
     }
 
+    /// Like [`Self::load`], for a room that has no task.
+    pub(super) async fn read(store: &Store, room: RoomNo, shared: &Shared) -> Result<Self, StoreError> {
+        let mut vouched = Self::default();
+        for message in store.retirements(Some(room)).await? {
+            if let Some(Retired { tips, .. }) = read(&message, &*shared.verifier) {
+                vouched.add(store, room, &message, tips).await?;
+            }
+        }
+        Ok(vouched)
+    }
+
+    /// Returns whether the claim counts.
+    async fn add(&mut self, store: &Store, room: RoomNo, claim: &Message, tips: Vec<Key>) -> Result<bool, StoreError> {
+        let claims = self.0.entry(claim.author()).or_default();
+        if claims.len() >= MAX_CLAIMS {
+            return Ok(false);
+        }
+        claims.insert(claim.key(), store.ancestry(room, claim.author(), tips, Arc::default()).await?.into());
+        Ok(true)
+    }
+
     /// Takes in messages that are on disk. Returns whether one of them retires a key.
     pub(super) async fn take(
         &mut self,
@@ -95,12 +116,7 @@ impl Vouched {
             if let Some(retirement) = shared.retirements.add(message, successor) {
                 warn(slot, shared, &retirement);
             }
-            let claims = self.0.entry(message.author()).or_default();
-            if claims.len() < MAX_CLAIMS {
-                let good = slot.store.ancestry(slot.number, message.author(), tips, Arc::default()).await?;
-                claims.insert(message.key(), good.into());
-                has_claim = true;
-            }
+            has_claim |= self.add(&slot.store, slot.number, message, tips).await?;
         }
         // A history arrives newest first, so the ancestors come after the claim.
         for (author, claims) in &mut self.0 {

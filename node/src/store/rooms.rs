@@ -1,6 +1,6 @@
 //! Whole rooms: their lines and authors, and deleting them.
 
-use distchat_crdt::{AuthorId, KEY_LEN, Key, RoomName};
+use distchat_crdt::{AuthorId, KEY_LEN, Key, RoomName, kind};
 use rusqlite::{Connection, OptionalExtension, Row, Transaction, TransactionBehavior, params};
 
 use super::{
@@ -190,9 +190,13 @@ impl Store {
     }
 
     /// Deletes an author's messages in a room, which must not be open, and frees their space. Returns how many they were.
+    /// The first retirements stay, or the key would count as good again.
     pub(crate) async fn thin(&self, room: RoomNo, author: AuthorId, own: AuthorId) -> Result<u64, StoreError> {
-        let delete = "DELETE FROM message WHERE room = ? AND substr(bytes, 39, 32) = ?";
-        let deleted = self.on_writer(move |conn| Ok(conn.execute(delete, params![room.0, author.0])?)).await?;
+        let delete =
+            "DELETE FROM message WHERE room = ?1 AND substr(bytes, 39, 32) = ?2 AND id NOT IN (SELECT id FROM message
+            WHERE room = ?1 AND substr(bytes, 39, 32) = ?2 AND kind = ?3 ORDER BY time LIMIT 8)";
+        let deleted =
+            self.on_writer(move |conn| Ok(conn.execute(delete, params![room.0, author.0, kind::RETIRED])?)).await?;
         // The triggers have discarded the room's checksums, so loading it derives everything from the rest.
         self.load(room, own).await?;
         self.free_space().await;

@@ -158,3 +158,17 @@ fn disk_use_stays_the_same_and_forget_leaves_nothing() {
     run(ann.launch(), &["forget", "p/team", "--yes"]);
     assert!(files(&profile.join("periods")).is_empty());
 }
+
+#[test]
+fn period_that_cannot_be_opened_stops_no_other_room() {
+    let machine = Machine::loopback();
+    let ann = machine.chat("ann").options(["--linger", "0"]);
+    run(&ann, &["private", "team", "--keep", "30d"]);
+    run(&ann, &["send", "general", "hello"]);
+    let mut periods = files(&ann.profile_dir().join("periods"));
+    periods.retain(|file| file.ends_with("period.sqlite3"));
+    fs::remove_file(&periods[0]).unwrap();
+    fs::create_dir(&periods[0]).unwrap();
+    assert_eq!(texts(&ann, "general"), ["hello"]);
+    assert_eq!(found(&ann, "general", "hello"), 1);
+}

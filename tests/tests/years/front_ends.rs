@@ -5,7 +5,7 @@ use distchat_tests::{Key, Machine, skip};
 use super::{Minutes, forgetting_team, is_on_disk, say_after_jump};
 use crate::{
     files::eventually,
-    private::{greet, wait_event},
+    private::{greet, run, texts, wait_event},
     state::page,
     tui::{SIZE, enter, sit, stop, wait_gone, wait_room},
 };
@@ -24,8 +24,31 @@ fn chat_asks_before_a_move_and_quotes_across_the_divider() {
     assert!(ann.wait_text("moved on from general").contains("an old question"));
     enter(&ann, "/reply a new answer");
     ann.wait_text("↪ bob: an old question");
+    enter(&ann, "/search old question");
+    ann.wait_text("found: old question");
+    ann.key(Key::Enter);
+    enter(&ann, "/reply a private answer");
+    ann.wait_text("a private answer");
+    assert_eq!(texts(&machine.chat("ann"), "p/team"), ["a new answer", "a private answer"]);
     wait_event(&bob, "invited");
     stop(&mut ann);
+}
+
+#[test]
+fn chat_saves_nothing_typed_in_a_room_that_was_forgotten_meanwhile() {
+    let machine = Machine::loopback();
+    let launch = machine.chat("ann").room("general");
+    let mut chat = sit(launch.clone(), SIZE);
+    enter(&chat, "/private team --keep 1h");
+    chat.wait_text("private, keeps 1h");
+    enter(&chat, "zqtyped");
+    eventually("the line", || texts(&launch, "p/team") == ["zqtyped"]);
+    chat.type_text("zqdraft");
+    chat.wait_text("zqdraft");
+    run(&launch, &["forget", "p/team", "--yes"]);
+    wait_gone(&chat, "keeps 1h");
+    stop(&mut chat);
+    assert!(!is_on_disk(&launch, "zqtyped") && !is_on_disk(&launch, "zqdraft"));
 }
 
 #[test]

@@ -2,8 +2,9 @@
 
 use distchat_tests::{Chat, Machine, is_message};
 
-use super::{assert_refused, attempt, found, get, line, share, whole};
+use super::{assert_refused, attempt, found, get, is_on_disk, line, share, whole};
 use crate::{
+    devices::link,
     files::eventually,
     private::{greet, room_of, run, team, texts, wait_event},
 };
@@ -114,4 +115,91 @@ fn successor_with_another_label_has_both_names() {
     assert_eq!([room_of(&bob, "by the label"), room_of(&bob, "by the alias")], ["p/team"; 2]);
     let old = line(ann.launch(), "p/team", &format!("hello from {}", ann.author())).unwrap();
     assert_refused(ann.launch(), &["edit", "p/team", "--id", old["id"].as_str().unwrap(), "x"], "/join p/team-old");
+}
+
+#[test]
+fn label_of_another_room_is_refused() {
+    let machine = Machine::loopback();
+    let ann = machine.chat("ann").room("general").start();
+    for label in ["team", "ops"] {
+        run(ann.launch(), &["private", label]);
+    }
+    run(ann.launch(), &["move", "p/ops", "crew", "--yes"]);
+    for (room, label) in [("general", "team"), ("p/ops", "team"), ("p/team", "crew")] {
+        assert_refused(ann.launch(), &["move", room, label], "is another room here");
+    }
+    assert_eq!(run(ann.launch(), &["private", "crew"])[0]["room"], "p/crew-2");
+}
+
+#[test]
+fn new_label_takes_over_the_alias_by_a_printed_invitation_and_after_a_missed_move() {
+    let machine = Machine::loopback();
+    let [mut ann, mut bob, cem] = ["ann", "bob", "cem"].map(|name| machine.chat(name).room(name).start());
+    team(&[&ann, &bob, &cem]);
+    greet(&[&ann, &bob, &cem]);
+    bob.stop();
+    run(ann.launch(), &["move", "p/team", "crew", "--yes"]);
+    let printed = run(ann.launch(), &["invite", "p/team"]).remove(0);
+    run(ann.launch(), &["move", "p/team", "band", "--yes"]);
+    let last = run(ann.launch(), &["invite", "p/team"]).remove(0);
+    eventually("both invitations", || {
+        let invitations = cem.ask("/contacts", "contacts")["invitations"].as_array().unwrap().clone();
+        invitations.iter().any(|it| it["label"] == "band" && it["replaces"] == "p/team")
+    });
+    ann.stop();
+    let alone = bob.launch().clone().options(["--offline"]);
+    for (launch, invitation) in [(&alone, printed), (cem.launch(), last)] {
+        assert_eq!(run(launch, &["accept", invitation["invitation"].as_str().unwrap()])[0]["room"], "p/team");
+        assert_eq!(line(launch, "p/team", &format!("hello from {}", ann.author())).unwrap()["earlier"], "p/team-old");
+    }
+}
+
+#[test]
+fn script_gets_the_files_since_the_move_first_and_old_copies_go_with_their_room() {
+    let machine = Machine::loopback();
+    let start = |name| machine.chat(name).room(name).env("DISTCHAT_AUTO_FETCH", "0").start();
+    let (ann, bob) = (start("ann"), start("bob"));
+    team(&[&ann, &bob]);
+    greet(&[&ann, &bob]);
+    share(bob.launch(), "p/team", "plan.txt", b"old plan");
+    for word in ["zqdeleted", "zqthinned"] {
+        share(bob.launch(), "p/team", &format!("{word}.txt"), format!("{word} content").as_bytes());
+    }
+    let listed = |launch| run(launch, &["files", "p/team"])[0]["files"].as_array().unwrap().clone();
+    eventually("the files", || listed(ann.launch()).len() == 3);
+    run(ann.launch(), &["move", "p/team", "team", "--yes"]);
+    follow(&bob);
+    share(ann.launch(), "p/team", "plan.txt", b"new plan");
+    assert_eq!(get(ann.launch(), "p/team", "plan.txt"), b"new plan");
+    assert_refused(bob.launch(), &["delete", "p/team"], "p/team has no");
+
+    for word in ["zqdeleted", "zqthinned"] {
+        assert_eq!(get(ann.launch(), "p/team", &format!("{word}.txt")), format!("{word} content").as_bytes());
+    }
+    let old = listed(ann.launch()).into_iter().find(|file| file["name"] == "zqdeleted.txt").unwrap();
+    assert_eq!(old["earlier"], "p/team-old");
+    run(bob.launch(), &["delete", "p/team-old", "--id", old["id"].as_str().unwrap()]);
+    eventually("the deleted file is gone", || !is_on_disk(ann.launch(), "zqdeleted content"));
+    assert!(is_on_disk(ann.launch(), "zqthinned content"));
+    run(ann.launch(), &["forget", "p/team-old", "--from", "bob", "--yes"]);
+    assert!(!is_on_disk(ann.launch(), "zqthinned content") && is_on_disk(ann.launch(), "new plan"));
+}
+
+#[test]
+fn device_that_is_linked_after_a_move_shows_the_same_earlier_lines() {
+    let machine = Machine::loopback();
+    let [ann, eve] = ["ann", "eve"].map(|name| machine.chat(name).room(name).start());
+    team(&[&ann, &eve]);
+    greet(&[&ann, &eve]);
+    ann.ask("/remove eve yes", "moved");
+    eve.say("too late");
+    ann.wait_text("too late");
+    let laptop = machine.chat("laptop");
+    link(ann.launch(), &laptop);
+    let laptop = laptop.start();
+    eventually("the old room", || texts(laptop.launch(), "p/team-old").contains(&"too late".to_owned()));
+    let ids = |launch| Vec::from_iter(whole(launch, "p/team").iter().map(|line| line["id"].clone()));
+    assert!(line(laptop.launch(), "p/team", &format!("hello from {}", eve.author())).is_some());
+    assert!(line(laptop.launch(), "p/team", "too late").is_none());
+    assert!(ids(laptop.launch()).iter().all(|id| ids(ann.launch()).contains(id)));
 }

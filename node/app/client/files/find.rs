@@ -60,9 +60,10 @@ impl Listing {
     pub(crate) fn wanted(&self, words: &[String], all: bool) -> Result<Wanted, Problem> {
         let mut wanted = Wanted { files: Vec::new(), is_several: all || words.len() > 1 };
         if words.is_empty() {
-            let newest = self.all().min_by_key(|status| status.file.author == self.own);
+            let files = since_move(self.all().collect());
+            let newest = files.iter().copied().min_by_key(|status| status.file.author == self.own);
             let newest = newest.ok_or_else(|| Problem::new("no-such-file", format!("{} has no files", self.room)))?;
-            wanted.files = if all { self.all().cloned().collect() } else { vec![newest.clone()] };
+            wanted.files = if all { files.into_iter().cloned().collect() } else { vec![newest.clone()] };
         }
         for word in words {
             if let Some(status) = self.named(word)? {
@@ -127,12 +128,13 @@ impl Listing {
 
     fn matching(&self, word: &str) -> Vec<FileStatus> {
         let Some(pattern) = Pattern::in_word(word) else { return Vec::new() };
-        self.all().filter(|status| pattern.matches(&status.file.name)).cloned().collect()
+        let matching = self.all().filter(|status| pattern.matches(&status.file.name));
+        since_move(matching.collect()).into_iter().cloned().collect()
     }
 
     /// Finds the newest file with this name, or with an id that begins with these digits.
     fn named(&self, word: &str) -> Result<Option<&FileStatus>, Problem> {
-        let found = self.candidates(word);
+        let found = since_move(self.candidates(word));
         let Some((newest, older)) = found.split_first() else { return Ok(None) };
         // Anybody can share something else under the same name.
         if older.iter().any(|other| other.file.author != newest.file.author && other.file.root != newest.file.root) {
@@ -176,6 +178,14 @@ impl Listing {
         };
         Problem::new("no-such-file", format!("{} has no file {word}{but}; `files` lists them", self.room))
     }
+}
+
+/// Leaves out the files of earlier rooms, unless there are no others. So a script gets what it got before these were listed.
+fn since_move(mut files: Vec<&FileStatus>) -> Vec<&FileStatus> {
+    if files.iter().any(|status| status.earlier.is_none()) {
+        files.retain(|status| status.earlier.is_none());
+    }
+    files
 }
 
 /// Returns the folder that the end of `/get` is: one that exists, or a path. A mistyped name must not become one. Blocks.

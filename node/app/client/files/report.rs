@@ -65,8 +65,11 @@ impl FileReport {
                 ("saved", room, object(file), json!({"path": path.to_string_lossy(), "existed": true}))
             }
             Self::List { room, files, .. } => {
-                let files: Value =
-                    files.iter().map(|status| merge([object(&status.file), json!(status.state)])).collect();
+                let listed = |FileStatus { file, state, earlier, .. }: &FileStatus| {
+                    let earlier = earlier.as_ref().map_or(json!({}), |room| json!({"earlier": room}));
+                    merge([object(file), json!(state), earlier])
+                };
+                let files: Value = files.iter().map(listed).collect();
                 ("files", room, json!({"files": files}), json!({}))
             }
         };

@@ -57,6 +57,7 @@ impl Moving {
 
     /// Returns who is to be invited. Guests cannot be, and those who are blocked are not.
     pub(crate) async fn members(&self, node: &Client, room: &RoomName) -> Result<Vec<Member>, Problem> {
+        node.check_move(room.clone(), self.label.clone()).await?;
         let (mut members, contacts) = (remaining(node, room, &self.without).await?, node.contacts().await?);
         if let Some(with) = &self.with {
             let chosen = with.iter().map(|who| pick(room, &members, who)).collect::<Result<Vec<_>, _>>()?;

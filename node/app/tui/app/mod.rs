@@ -15,7 +15,7 @@ mod status;
 mod typed;
 mod typing;
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 use distchat_node::{AuthorId, Contact, Key, Post, ProfileState, RoomInfo, RoomName, StateChange};
 
@@ -140,6 +140,8 @@ pub(super) struct App {
     unopened: VecDeque<RoomName>,
     /// The drafts, including those of rooms that are not open.
     pub(super) memory: Memory,
+    /// The rooms that have had a lifetime in this run. The state drops that when a room is forgotten.
+    forgetting: BTreeSet<RoomName>,
     pub(super) text: TextView,
     /// Whether a private room is being entered. What is typed meanwhile must not go to the room on the screen.
     pub(super) entering: bool,
@@ -188,6 +190,7 @@ impl App {
             state: ProfileState::default(),
             unopened: VecDeque::new(),
             memory: Memory::default(),
+            forgetting: BTreeSet::new(),
             entering: false,
             astray: false,
             came_from: None,
@@ -305,6 +308,7 @@ impl App {
         self.poll_alerts();
         self.notify_of_waiting();
         for (name, lifetime) in self.state.lifetimes() {
+            self.forgetting.insert(name.clone());
             let room = self.rooms.iter_mut().find(|room| room.name == *name);
             room.and_then(|room| room.topic.take_if(|topic| topic.key.time.millis() + lifetime.millis() <= self.now));
         }

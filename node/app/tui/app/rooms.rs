@@ -91,7 +91,8 @@ impl App {
         if let Some(current) = self.current.as_ref().and_then(|name| self.memory.rooms.get_mut(name.as_str())) {
             current.draft = self.editor.text();
         }
-        let forgets = |name: &str| self.state.lifetimes().any(|(room, _)| room.as_str() == name);
+        self.forgetting.extend(self.state.lifetimes().map(|(room, _)| room.clone()));
+        let forgets = |name: &str| self.forgetting.iter().any(|room| room.as_str() == name);
         let unkept = self.memory.rooms.iter_mut().filter(|(name, room)| has_secret(&room.draft) || forgets(name));
         unkept.for_each(|(_, room)| room.draft.clear());
         self.memory.current = self.current.as_ref().map(ToString::to_string);

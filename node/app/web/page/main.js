@@ -41,7 +41,8 @@ function begin(state) {
       (await import("./panels/search.js")).search(
         /** @type {HTMLInputElement} */ (byId("words")).value,
         (room, key) => chat.jump(room, key),
-        state.guest ? chat.room : undefined,
+        chat.room,
+        Boolean(state.guest),
       ),
     );
   });

@@ -31,6 +31,8 @@ pub(crate) enum Field {
     Room(Topic),
     /// The full name of its successor.
     Replaced(Topic),
+    /// When it got that, in milliseconds since 1970.
+    MovedAt(Topic),
     /// When the user moved from this public room to a private one, in milliseconds since 1970.
     Continues(Topic, RoomName),
     /// 0 for a request, and 1 once the user has decided about it.
@@ -71,7 +73,7 @@ impl Field {
             Self::Device(_) => Part::Devices,
             Self::Room(_) | Self::Replaced(_) | Self::Alias(_) | Self::Member(_) => Part::Directory,
             Self::Contact(_) | Self::Blocked(_) | Self::Trust(_) => Part::Directory,
-            Self::Declined(..) | Self::Dismissed(..) | Self::Continues(..) => Part::Directory,
+            Self::Declined(..) | Self::Dismissed(..) | Self::MovedAt(_) | Self::Continues(..) => Part::Directory,
             Self::Home(..) => Part::Homes,
             Self::Nick | Self::TypingOff | Self::Joined(_) | Self::Muted(..) => Part::State,
             Self::Read(_) | Self::LeftAt(_) => Part::State,
@@ -86,7 +88,7 @@ impl Field {
     /// Whether its value never goes back, so that the greater one is the newer one.
     pub(super) fn only_grows(&self) -> bool {
         matches!(self, Self::Device(_) | Self::Room(_) | Self::Contact(_) | Self::Declined(..) | Self::Dismissed(..))
-            || matches!(self, Self::Read(_) | Self::LeftAt(_) | Self::Continues(..))
+            || matches!(self, Self::Read(_) | Self::LeftAt(_) | Self::MovedAt(_) | Self::Continues(..))
     }
 
     /// Whether the greatest of concurrent values holds, and not the last. So a block yields only to what names it.

@@ -45,6 +45,8 @@ impl Entry {
                 values.extend(trust.map(|(number, _)| (Field::Trust(*author), Value::Number(*number))));
             }
         }
+        let moved_ms = self.replaced_ms.filter(|_| self.successor.is_some());
+        values.extend(moved_ms.map(|moved_ms| (Field::MovedAt(topic), Value::Number(moved_ms))));
         values.extend(self.successor.clone().map(|successor| (Field::Replaced(topic), Value::Name(successor))));
         values.extend(
             self.continues.clone().map(|(room, moved_ms)| (Field::Continues(topic, room), Value::Number(moved_ms))),
@@ -110,7 +112,12 @@ impl Following<'_> {
             is_due.then(|| (alias.clone(), entry.clone(), successor.clone()))
         });
         let Some((alias, old, successor)) = next else { return false };
-        let old = Entry { replaced_ms: Some(now_ms()), successor: Some(successor.clone()), ..old };
+        let moved_ms = match ledger.get(&Field::MovedAt(old.topic())) {
+            Some(Value::Number(moved_ms)) => *moved_ms,
+            _ => now_ms(),
+        };
+        let old = Entry { replaced_ms: Some(moved_ms), followed_ms: Some(now_ms()), ..old };
+        let old = Entry { successor: Some(successor.clone()), ..old };
         let mut known = aliases.get(&topic(successor.expose()));
         // The user has come back to a rival that they had abandoned.
         let is_back = |alias: &mut &RoomName| {
@@ -160,7 +167,8 @@ impl Following<'_> {
             Field::Member(topic) => rooms.get_mut(aliases.get(topic)?)?.joined = value.is_some(),
             Field::Continues(topic, room) => {
                 let (Value::Number(moved_ms), true) = (value?, room.is_public()) else { return None };
-                rooms.get_mut(aliases.get(topic)?)?.continues = Some((room.clone(), *moved_ms));
+                let entry = rooms.get_mut(aliases.get(topic)?)?;
+                (entry.continues, entry.followed_ms) = (Some((room.clone(), *moved_ms)), Some(now_ms()));
             }
             Field::Declined(topic, key) => rooms.get_mut(aliases.get(topic)?)?.declined.push(*key),
             Field::Dismissed(topic, mark) => rooms.get_mut(aliases.get(topic)?)?.dismissed.push(mark.0),
@@ -283,6 +291,7 @@ impl Node {
         });
         let inherit = |entries: &mut Entries| {
             inherited.for_each(|(alias, entry)| _ = entries.rooms.entry(alias.clone()).or_insert(entry));
+            entries.thinned.extend(&theirs.thinned);
             entries.current().filter(|(_, entry)| entry.joined).map(|(alias, _)| alias.clone()).collect()
         };
         self.0.private.directory.change(inherit).await

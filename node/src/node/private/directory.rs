@@ -57,6 +57,9 @@ pub(in crate::node) struct Entry {
     /// The public room that it continues, and when the user moved, in milliseconds since 1970.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) continues: Option<(RoomName, u64)>,
+    /// When this device learned from another one that the user has moved from this room, or to it from a public one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) followed_ms: Option<u64>,
 }
 
 impl Entry {
@@ -71,6 +74,7 @@ impl Entry {
             declined: Vec::new(),
             invited_before: None,
             continues: None,
+            followed_ms: None,
         }
     }
 
@@ -143,7 +147,7 @@ impl Entries {
     /// Whether an alias is in use, or one that looks like it. That of the own room always is.
     pub(super) fn is_taken(&self, alias: &RoomName) -> bool {
         let wanted = look(alias.as_str());
-        if wanted == look(NOTES) {
+        if wanted == look(NOTES) || (alias.is_private() && self.relabelled(alias.label()).is_some()) {
             return true;
         }
         let called = self.rooms.values().filter_map(|entry| entry.partner.as_ref()?.called.as_ref());

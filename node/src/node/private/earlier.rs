@@ -11,6 +11,8 @@ use crate::{
 
 /// How many earlier rooms a successor shows. Each page of lines is looked up in all.
 const MAX_EARLIER: usize = 64;
+/// How long a device may take to get what the user held on another one when they moved.
+const CATCHING_UP_MS: u64 = 24 * 60 * 60 * 1000;
 
 impl Entries {
     /// Returns the rooms that have led to this one, the nearest first.
@@ -18,14 +20,14 @@ impl Entries {
         let (mut found, mut next) = (Vec::<Earlier>::new(), vec![room]);
         while let Some(later) = next.pop() {
             let entry = self.alias_of(later).and_then(|alias| self.rooms.get(alias));
-            let public =
-                entry.and_then(|entry| entry.continues.as_ref()).map(|(name, moved_ms)| (name, name, *moved_ms));
+            let public = entry.and_then(|it| it.continues.as_ref().map(|(name, moved_ms)| (name, name, *moved_ms, it)));
             let private = self
                 .predecessors(later)
-                .filter_map(|(alias, it)| Some((alias, it.full_name.expose(), it.replaced_ms?)));
-            for (name, full_name, moved_ms) in private.chain(public) {
+                .filter_map(|(alias, it)| Some((alias, it.full_name.expose(), it.replaced_ms?, it)));
+            for (name, full_name, moved_ms, entry) in private.chain(public) {
                 if found.len() < MAX_EARLIER && full_name != room && found.iter().all(|it| it.name != *name) {
-                    found.push(Earlier { name: name.clone(), full_name: full_name.clone().into(), moved_ms });
+                    let held_ms = entry.followed_ms.map_or(moved_ms, |followed| followed + CATCHING_UP_MS);
+                    found.push(Earlier { name: name.clone(), full_name: full_name.clone().into(), moved_ms, held_ms });
                     next.push(full_name);
                 }
             }
@@ -44,6 +46,13 @@ impl Directory {
     /// Returns the rooms that have led to the one with this alias.
     pub(in crate::node) fn earlier(&self, alias: &RoomName) -> Vec<Earlier> {
         if alias.is_private() { self.read().earlier(&self.full_name(alias)) } else { Vec::new() }
+    }
+
+    /// Returns the full names of the rooms that show the lines of this one, open or not.
+    pub(in crate::node) fn later(&self, full_name: &RoomName) -> Vec<RoomName> {
+        let entries = self.read();
+        let shows = |later: &&RoomName| entries.earlier(later).iter().any(|it| it.full_name.expose() == full_name);
+        entries.rooms.values().map(|entry| entry.full_name.expose()).filter(shows).cloned().collect()
     }
 
     /// Returns the alias and the full name of each room that forgets.
@@ -96,14 +105,16 @@ impl Node {
             inner.leave_unreported(slot).await;
         }
         let deleting = async {
-            inner.files.thin(topic, number, author).await.map_err(|error| RoomError::Store(error.to_string()))?;
+            let holders = [inner.private.directory.later(&full_name), vec![full_name.clone()]].concat();
+            let removed = inner.files.remove_shared(&full_name, Some(author), &holders).await;
+            removed.map_err(|error| RoomError::Store(error.to_string()))?;
             Ok(inner.shared.store.thin(number, author, self.author()).await?)
         };
         let deleted = deleting.await;
         if open.is_some() {
             self.clone().open(room.clone()).await?;
         }
-        for room in inner.successors(topic).into_iter().chain([room]) {
+        for room in inner.successors(topic).iter().map(|slot| slot.name.clone()).chain([room]) {
             inner.shared.events.emit(Update::Line { room, change: Change::Reload });
         }
         deleted

@@ -141,9 +141,13 @@ impl Node {
     /// Leaves out invitations to rooms that their members have moved on from.
     pub(super) async fn pending(&self) -> Result<Vec<Pending>, RoomError> {
         let (directory, mut pending) = (&self.0.private.directory, Vec::new());
-        for (conversation, message) in self.0.shared.store.invitations(false).await? {
+        let received = self.0.shared.store.invitations(false).await?;
+        let contents = received.iter().filter_map(|(_, message)| private::Invitation::read(message.body()));
+        let moves = contents.map(|it| (private::Invitation::mark(&it.room), it.replaces)).collect();
+        for (conversation, message) in received {
             let (from, entries) = (directory.contact_in(&directory.alias(&conversation)), directory.read());
-            let Some((from, content)) = from.zip(private::Invitation::read(message.body())) else { continue };
+            let Some((from, mut content)) = from.zip(private::Invitation::read(message.body())) else { continue };
+            content.replaces = entries.before_skipped(content.replaces, &moves);
             // The user may be invited back.
             let abandoned_ms = entries.abandoned(&content.room).and_then(|(_, entry)| entry.replaced_ms);
             let is_back = abandoned_ms.is_some_and(|abandoned| message.key().time.millis() > abandoned);

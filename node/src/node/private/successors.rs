@@ -3,7 +3,7 @@
 //! The invariant: however a successor is joined, it takes over its predecessor's alias. So nothing is written to the old
 //! room out of habit.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use distchat_crdt::{
     AuthorId, RoomName, kind,
@@ -29,6 +29,8 @@ use crate::{
 
 /// How many of those who are left out the text for older releases names.
 const NAMED: usize = 20;
+/// How many moves in a row a member may miss, and still have the last one take over the alias.
+const MAX_SKIPPED: usize = 8;
 
 /// What a private room that is new to this profile is to the one with this alias.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -75,6 +77,17 @@ impl Entries {
         self.rooms.iter().find(|(_, entry)| is_it(entry))
     }
 
+    /// Returns the mark of the room before those successors that the user has skipped. `moves` has what each one replaces.
+    pub(super) fn before_skipped(&self, mut mark: [u8; 32], moves: &BTreeMap<[u8; 32], [u8; 32]>) -> [u8; 32] {
+        for _ in 0..MAX_SKIPPED {
+            match moves.get(&mark).filter(|before| **before != [0; 32] && self.marked(&mark).is_none()) {
+                Some(before) => mark = *before,
+                None => break,
+            }
+        }
+        mark
+    }
+
     /// Returns the alias of the successor that has got this label by a move, and has taken over another alias.
     pub(super) fn relabelled(&self, label: &str) -> Option<RoomName> {
         let is_it = |(_, entry): &(&RoomName, &Entry)| {
@@ -98,7 +111,8 @@ impl Entries {
             return Some(Relation::Successor(alias.clone()));
         }
         let by_name = self.current().find_map(|(alias, entry)| {
-            Some(match private::moves_between(entry.full_name.expose(), name)? {
+            let old = entry.full_name.expose();
+            Some(match private::moves_between(old, name).or(private::may_follow(old, name).then_some(1))? {
                 ..0 => Relation::Predecessor(alias.clone()),
                 0 => Relation::Rival(alias.clone()),
                 1.. => Relation::Successor(alias.clone()),
@@ -151,25 +165,20 @@ impl Node {
     /// If the room is not private or has a successor, a member is blocked, or there are too many: then nothing has changed.
     /// If something cannot be stored, members may lack their invitation, and [`Node::invite`] sends one.
     pub async fn replace_private(&self, room: &RoomName, members: &[AuthorId]) -> Result<Room, PrivateError> {
-        self.move_room(
-            room,
-            &RoomName::parse(self.private_name(room)?.label()).map_err(|_| PrivateError::Label)?,
-            members,
-        )
-        .await
+        let label = RoomName::parse(self.private_name(room)?.label()).map_err(|_| PrivateError::Label)?;
+        self.move_room(room, &label, members).await
     }
 
-    /// Like [`Node::replace_private`], with a new label, and also for a public room. That keeps its name and stays writable,
-    /// and the successor is `p/LABEL`. The room may be full.
+    /// Fails if [`Node::move_room`] would refuse this label.
     ///
     /// # Errors
-    /// As for [`Node::replace_private`], and if the label is not valid.
-    pub async fn move_room(
-        &self,
-        room: &RoomName,
-        label: &RoomName,
-        members: &[AuthorId],
-    ) -> Result<Room, PrivateError> {
+    /// If the label is not valid, or `p/LABEL` means another room.
+    pub fn check_move(&self, room: &RoomName, label: &RoomName) -> Result<(), PrivateError> {
+        self.successor_name(room, label).map(drop)
+    }
+
+    /// Returns the full names of a room, and of a new successor.
+    fn successor_name(&self, room: &RoomName, label: &RoomName) -> Result<(RoomName, RoomName), PrivateError> {
         let (old, new) = if room.is_public() {
             (room.clone(), new_name(label, None)?)
         } else {
@@ -177,6 +186,26 @@ impl Node {
             let new = private::successor_as(&old, &label_of(label)?, &rand::random());
             (old, new.ok_or(PrivateError::Label)?)
         };
+        let alias = RoomName::parse_local(&new.to_string()).map_err(|_| PrivateError::Label)?;
+        let is_own = alias == *room || (old.is_secret() && old.label() == new.label());
+        if !is_own && self.0.private.directory.read().is_taken(&alias) {
+            return Err(PrivateError::LabelTaken(alias));
+        }
+        Ok((old, new))
+    }
+
+    /// Like [`Node::replace_private`], with a new label, and also for a public room. That keeps its name and stays writable,
+    /// and the successor is `p/LABEL`. The room may be full.
+    ///
+    /// # Errors
+    /// As for [`Node::replace_private`] and [`Node::check_move`].
+    pub async fn move_room(
+        &self,
+        room: &RoomName,
+        label: &RoomName,
+        members: &[AuthorId],
+    ) -> Result<Room, PrivateError> {
+        let (old, new) = self.successor_name(room, label)?;
         if members.len() > MAX_INVITED {
             return Err(PrivateError::TooManyMembers);
         }

@@ -55,7 +55,7 @@ impl Node {
     /// If the history cannot be read or the node has shut down.
     pub async fn usage(&self) -> Result<Vec<RoomUsage>, RoomError> {
         let (store, people, mut all) = (&self.0.shared.store, self.people(None).await?, Vec::new());
-        let periods = self.0.stored_periods(|_: &RoomName| true).await?;
+        let periods = self.0.stored_periods(|_: &RoomName| true).await;
         for (name, _) in store.rooms().await? {
             let Some(number) = store.find_room(&name).await? else { continue };
             let room = self.0.private.directory.shown(&name);

@@ -100,7 +100,8 @@ impl Feed {
         }
 
         // From here on nothing can panic.
-        if revisions.iter().any(|revision| revision.deleted) {
+        let has_deletion = revisions.iter().any(|revision| revision.deleted);
+        if has_deletion {
             shared.changed_files.mark(slot.id.topic(), FileChange::Any);
         } else if lines.iter().any(|line| matches!(line.body, Body::File(_))) {
             shared.changed_files.mark(slot.id.topic(), FileChange::Shared);
@@ -114,9 +115,13 @@ impl Feed {
             shared.own_peers.decided.notify_one();
         }
         let id = slot.anchor().map_or(slot.id, |anchor| anchor.id);
-        if revisions.iter().any(|revision| revision.deleted) || (slot.access.is_replaced && !lines.is_empty()) {
-            let successors = shared.overlay().map(|overlay| overlay.successors(id.topic())).unwrap_or_default();
-            successors.into_iter().for_each(|room| shared.events.emit(Update::Line { room, change: Change::Reload }));
+        if has_deletion || (slot.access.is_replaced && !lines.is_empty()) {
+            for successor in shared.overlay().map(|overlay| overlay.successors(id.topic())).unwrap_or_default() {
+                if has_deletion {
+                    shared.changed_files.mark(successor.id.topic(), FileChange::Any);
+                }
+                shared.events.emit(Update::Line { room: successor.name.clone(), change: Change::Reload });
+            }
         }
         let posted = messages.iter().filter(|message| Role::of(message.kind()).is_line());
         shared.presence.have_written(&id, posted.map(|message| message.author()));

@@ -9,7 +9,9 @@ pub(super) mod reader;
 pub(super) mod span;
 pub(super) mod view;
 
-use distchat_crdt::{Key, RoomName, Topic};
+use std::sync::Arc;
+
+use distchat_crdt::{Key, Topic};
 use futures::{StreamExt, future::ready};
 
 use self::span::Span;
@@ -31,7 +33,7 @@ pub(crate) trait Overlay: Send + Sync {
     fn apply(&self, room: &Slot, line: &mut Line);
 
     /// Returns the open rooms that show lines of this one, as an earlier room.
-    fn successors(&self, room: Topic) -> Vec<RoomName>;
+    fn successors(&self, room: Topic) -> Vec<Arc<Slot>>;
 }
 
 /// How much is folded into lines.

@@ -15,7 +15,7 @@ use crate::{
         kinds::{self, Annotation, KINDS, Role},
         line::{Line, Page},
     },
-    room::{Shared, Slot, lineage::Part},
+    room::{Shared, Slot, lineage::Part, retirements::Vouched},
     store::{RoomNo, Selection, StoreError, StoredFile, StoredMessage},
     util::time::now_ms,
 };
@@ -199,6 +199,9 @@ impl<'a> Span<'a> {
             return Ok(true);
         };
         let Some(number) = self.number.filter(|_| line.key.time.millis() <= earlier.moved_ms) else { return Ok(false) };
+        if line.arrived_ms <= earlier.held_ms {
+            return Ok(true);
+        }
         let is_member = match members.get(&line.author) {
             Some(known) => *known,
             None => self.shared.store.has_author(number, line.author).await?,
@@ -213,7 +216,10 @@ impl<'a> Span<'a> {
         if let Some(room) = self.number.filter(|_| part.period.is_some() && part.earlier.is_none()) {
             nicks.extend(self.shared.store.nicks(room).await?);
         }
-        let view = View::without(store.withheld(*number).await?, self.shared.signer.author(), nicks, Key::MIN);
+        let mut view = View::without(store.withheld(*number).await?, self.shared.signer.author(), nicks, Key::MIN);
+        if stored.iter().any(|line| self.shared.retirements.has(&line.author)) {
+            view.vouched = Vouched::read(store, *number, self.shared).await?;
+        }
         let earlier = part.earlier.as_ref().map(|earlier| &earlier.name);
         let line = |stored| Line { earlier: earlier.cloned(), ..view.stored(stored, self.horizon) };
         let mut lines: Vec<Line> = stored.iter().map(line).collect();

@@ -59,6 +59,11 @@ operations! {
         Ok(self.node.replace_private(&room, &members).await?.name().clone())
     }
 
+    #[operation("check-move", Read)]
+    fn check_move(&self, room: RoomName, label: RoomName) {
+        Ok(self.node.check_move(&room, &label)?)
+    }
+
     #[operation("move-room", Once, answer = "room")]
     fn move_room(&self, room: RoomName, label: RoomName, members: Vec<AuthorId>) -> RoomName {
         Ok(self.node.move_room(&room, &label, &members).await?.name().clone())

@@ -19,7 +19,11 @@ const withoutHash = (name) => name.replace(/^#(?=.)/, "");
 /** @type {(room: string, command: Command) => Promise<void>} */
 export async function showJoin(room, command) {
   const times = { "": "for good", "1h": "for an hour", "1d": "for a day", "7d": "for a week", "30d": "for 30 days" };
-  const keep = h("select", { id: "keep" }, ...Object.entries(times).map(([value, text]) => h("option", { value }, text)));
+  const keep = h(
+    "select",
+    { id: "keep" },
+    ...Object.entries(times).map(([value, text]) => h("option", { value }, text)),
+  );
   const choices = {
     Join: (/** @type {string} */ name) => {
       if (name.includes("~") || hasSecret(name)) return command(`/accept ${name}`);

@@ -12,12 +12,12 @@ const when = timeFormat({ dateStyle: "medium", timeStyle: "short" });
 
 /**
  * Searches all rooms, or for a guest only theirs.
- * @type {(words: string, jump: (room: string, key: string) => unknown, only?: string) => Promise<void>}
+ * @type {(words: string, jump: (room: string, key: string) => unknown, room: string, isGuest: boolean) => Promise<void>}
  */
-export async function search(words, jump, only) {
-  const { hits, indexing } = only
-    ? { hits: await call("search-room", { room: only, words }), indexing: false }
-    : await call("search", { words });
+export async function search(words, jump, room, isGuest) {
+  const { hits, indexing } = isGuest
+    ? { hits: await call("search-room", { room, words }), indexing: false }
+    : await call("search", { words, current: room || null });
   const note = indexing ? "Older messages are still being indexed." : hits.length === 0 && "Nothing was found.";
   showHits(`Search: ${words}`, hits, jump, note && h("p", {}, note));
 }
