@@ -19,7 +19,7 @@ fn chat_asks_before_a_move_and_quotes_across_the_divider() {
     ann.wait_text("an old question");
     enter(&ann, "/move team");
     ann.wait_text("move on with these");
-    ann.key(Key::Char('1'));
+    [Key::Down, Key::Enter].into_iter().for_each(|key| ann.key(key));
     wait_room(&ann, "p/team");
     assert!(ann.wait_text("moved on from general").contains("an old question"));
     enter(&ann, "/reply a new answer");

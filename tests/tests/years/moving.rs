@@ -30,13 +30,16 @@ fn member_reads_searches_quotes_and_fetches_through_three_rooms() {
     ann.send("/pin");
     eventually("the pin", || line(bob.launch(), "p/team", "ahoy one").is_some_and(|line| line["pinned"] == true));
 
+    eve.say("too true");
+    [&ann, &bob].iter().for_each(|chat| drop(chat.wait_text("too true")));
+
     ann.ask("/remove eve yes", "moved");
     [&bob, &fay].into_iter().for_each(follow);
     fay.say("ahoy two");
     [&ann, &bob].iter().for_each(|chat| drop(chat.wait_text("ahoy two")));
     share(ann.launch(), "p/team", "second.txt", b"second");
     eventually("the file", || attempt(bob.launch(), &["files", "p/team"]).stdout.concat().contains("second.txt"));
-    eve.send("/edit ahoy forged");
+    eve.send("/edit too forged");
     eve.say("too late");
     assert_eq!(room_of(&bob, "too late"), "p/team-old");
     ann.ask("/remove fay yes", "moved");
@@ -48,7 +51,8 @@ fn member_reads_searches_quotes_and_fetches_through_three_rooms() {
     let mut lines = whole(launch, "p/team");
     lines.retain(|line| ["ahoy", "too "].iter().any(|start| line["text"].as_str().unwrap().starts_with(start)));
     let shown: Vec<_> = lines.iter().map(|line| (line["text"].as_str().unwrap(), line["earlier"].as_str())).collect();
-    assert_eq!(shown, [("ahoy one", Some("p/team-old")), ("ahoy two", Some("p/team-old-2")), ("ahoy three", None)]);
+    let (first, second) = (Some("p/team-old"), Some("p/team-old-2"));
+    assert_eq!(shown, [("ahoy one", first), ("too true", first), ("ahoy two", second), ("ahoy three", None)]);
     assert_eq!(texts(launch, "p/team"), ["ahoy three"], "a script gets what it got before");
     assert!(texts(launch, "p/team-old").contains(&"too late".to_owned()));
     assert_eq!(found(launch, "p/team", "ahoy"), 3);
@@ -134,7 +138,7 @@ fn label_of_another_room_is_refused() {
 #[test]
 fn new_label_takes_over_the_alias_by_a_printed_invitation_and_after_a_missed_move() {
     let machine = Machine::loopback();
-    let [mut ann, mut bob, cem] = ["ann", "bob", "cem"].map(|name| machine.chat(name).room(name).start());
+    let [mut ann, mut bob, mut cem] = ["ann", "bob", "cem"].map(|name| machine.chat(name).room(name).start());
     team(&[&ann, &bob, &cem]);
     greet(&[&ann, &bob, &cem]);
     bob.stop();
@@ -147,8 +151,8 @@ fn new_label_takes_over_the_alias_by_a_printed_invitation_and_after_a_missed_mov
         invitations.iter().any(|it| it["label"] == "band" && it["replaces"] == "p/team")
     });
     ann.stop();
-    let alone = bob.launch().clone().options(["--offline"]);
-    for (launch, invitation) in [(&alone, printed), (cem.launch(), last)] {
+    cem.stop();
+    for (launch, invitation) in [(bob.launch(), printed), (cem.launch(), last)] {
         assert_eq!(run(launch, &["accept", invitation["invitation"].as_str().unwrap()])[0]["room"], "p/team");
         assert_eq!(line(launch, "p/team", &format!("hello from {}", ann.author())).unwrap()["earlier"], "p/team-old");
     }
@@ -157,13 +161,14 @@ fn new_label_takes_over_the_alias_by_a_printed_invitation_and_after_a_missed_mov
 #[test]
 fn script_gets_the_files_since_the_move_first_and_old_copies_go_with_their_room() {
     let machine = Machine::loopback();
-    let start = |name| machine.chat(name).room(name).env("DISTCHAT_AUTO_FETCH", "0").start();
-    let (ann, bob) = (start("ann"), start("bob"));
+    let [ann, bob] = ["ann", "bob"].map(|name| machine.chat(name).room(name).start());
     team(&[&ann, &bob]);
     greet(&[&ann, &bob]);
     share(bob.launch(), "p/team", "plan.txt", b"old plan");
+    // They are too large to be fetched unasked, so they come through the successor.
+    let content = |word| format!("{word} content").repeat(300_000).into_bytes();
     for word in ["zqdeleted", "zqthinned"] {
-        share(bob.launch(), "p/team", &format!("{word}.txt"), format!("{word} content").as_bytes());
+        share(bob.launch(), "p/team", &format!("{word}.txt"), &content(word));
     }
     let listed = |launch| run(launch, &["files", "p/team"])[0]["files"].as_array().unwrap().clone();
     eventually("the files", || listed(ann.launch()).len() == 3);
@@ -174,7 +179,7 @@ fn script_gets_the_files_since_the_move_first_and_old_copies_go_with_their_room(
     assert_refused(bob.launch(), &["delete", "p/team"], "p/team has no");
 
     for word in ["zqdeleted", "zqthinned"] {
-        assert_eq!(get(ann.launch(), "p/team", &format!("{word}.txt")), format!("{word} content").as_bytes());
+        assert!(get(ann.launch(), "p/team", &format!("{word}.txt")) == content(word), "{word}");
     }
     let old = listed(ann.launch()).into_iter().find(|file| file["name"] == "zqdeleted.txt").unwrap();
     assert_eq!(old["earlier"], "p/team-old");

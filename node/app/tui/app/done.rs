@@ -83,6 +83,7 @@ impl App {
             }
             Done::State(state) => {
                 self.rooms.iter_mut().for_each(|room| room.follow(&state));
+                self.note_lifetimes();
                 self.state = state;
             }
             Done::Fetched(room, fetched) => {

@@ -308,7 +308,6 @@ impl App {
         self.poll_alerts();
         self.notify_of_waiting();
         for (name, lifetime) in self.state.lifetimes() {
-            self.forgetting.insert(name.clone());
             let room = self.rooms.iter_mut().find(|room| room.name == *name);
             room.and_then(|room| room.topic.take_if(|topic| topic.key.time.millis() + lifetime.millis() <= self.now));
         }

@@ -26,6 +26,7 @@ impl App {
 
     /// Takes a change that any front end has made.
     pub(super) fn state_changed(&mut self, change: &StateChange) {
+        self.note_lifetimes();
         self.state.apply(change);
         if let Some(room) = self.rooms.iter_mut().find(|room| Some(&room.name) == change.room()) {
             room.follow(&self.state);
@@ -36,6 +37,10 @@ impl App {
                 room.count_again();
             }
         }
+    }
+
+    pub(super) fn note_lifetimes(&mut self) {
+        self.forgetting.extend(self.state.lifetimes().map(|(room, _)| room.clone()));
     }
 
     /// Has a room opened at later starts, too. Another program may have opened it, perhaps only to read it.
@@ -91,7 +96,7 @@ impl App {
         if let Some(current) = self.current.as_ref().and_then(|name| self.memory.rooms.get_mut(name.as_str())) {
             current.draft = self.editor.text();
         }
-        self.forgetting.extend(self.state.lifetimes().map(|(room, _)| room.clone()));
+        self.note_lifetimes();
         let forgets = |name: &str| self.forgetting.iter().any(|room| room.as_str() == name);
         let unkept = self.memory.rooms.iter_mut().filter(|(name, room)| has_secret(&room.draft) || forgets(name));
         unkept.for_each(|(_, room)| room.draft.clear());
