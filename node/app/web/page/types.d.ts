@@ -33,7 +33,7 @@ export interface Operations {
   "remove-guest": { takes: { author: string }; returns: null };
   "renew-code": { takes: {}; returns: null };
   "restart": { takes: { room: string }; returns: null };
-  "search": { takes: { words: string }; returns: Found };
+  "search": { takes: { words: string; current?: string | null }; returns: Found };
   "search-room": { takes: { room: string; words: string }; returns: Hit[] };
   "sign-out-phones": { takes: {}; returns: null };
   "submit": { takes: { room?: string | null; input: Input; token?: string | null; again?: boolean; answer?: string | null; partner?: string | null }; returns: Output };
@@ -59,7 +59,7 @@ export type Hit = { room: string; line: Excerpt };
 export type HostingChoice = { room: string; guests: number };
 export type HostingStatus = { room: string | null; at_start: string | null; choices: HostingChoice[]; is_encrypted: boolean; notices: string[] };
 export type Input = { line: string } | { post: Post };
-export type Line = Excerpt & { markup?: Block[] | null; action: boolean; deleted: boolean; edited: boolean; pinned: boolean; retired: boolean; muted: boolean; delay: number | null; reply: Quote | null; file: File | null; reactions: Reactions[]; delivery: Delivery | null; settled: boolean };
+export type Line = Excerpt & { markup?: Block[] | null; action: boolean; deleted: boolean; edited: boolean; pinned: boolean; retired: boolean; earlier: string | null; muted: boolean; delay: number | null; reply: Quote | null; file: File | null; reactions: Reactions[]; delivery: Delivery | null; settled: boolean };
 export type Lines = { lines: Line[]; more: boolean };
 export type LinkCode = { code: string; how: string };
 export type ListedGuest = { author: string; name: string; online: boolean };
@@ -78,7 +78,7 @@ export type Push = State & { push: "state" } | { push: "lines"; room: string; ki
 export type Question = { title: string; text: string[]; answers: string[] };
 export type Quote = { key: string; author: string | null; nick: string | null; text: string | null };
 export type Reactions = { emoji: string; authors: string[] };
-export type Room = { name: string; kind: RoomKind; peers: number; sync: SyncState; state: RoomState; nick: string | null };
+export type Room = { name: string; kind: RoomKind; peers: number; sync: SyncState; state: RoomState; nick: string | null; lifetime: string | null };
 export type RoomKind = "public" | "private" | "direct";
 export type RoomState = "open" | "restarted" | "paused" | "failed" | "left";
 export type Span = { text: string; styles: SpanStyle[] };
