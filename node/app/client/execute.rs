@@ -203,7 +203,9 @@ async fn in_private(context: &Context, action: Action, outcome: &mut Outcome) ->
     if let (Action::Move(moving), Some(room)) = (&action, &context.current) {
         outcome.reports.extend(moving.catch_up(&context.node, room, FIND_PEERS).await?.map(Report::Notice));
         if context.asks && !moving.confirmed {
-            outcome.reports.push(Report::Question(moving.question(&context.node, room).await?.into()));
+            outcome
+                .reports
+                .push(Report::Question(super::question::moving::ask(&context.node, room, moving).await?.into()));
             return Ok(());
         }
     }
@@ -343,7 +345,7 @@ pub(crate) async fn find_target(
     let is_it = |line: &&Line| {
         fits(line) && !(skips_muted && line.muted) && id.is_none_or(|id| line.key.id.to_string().starts_with(id))
     };
-    let room = &room.clone().with_earlier(id.is_some() || !post.is_revision());
+    let room = &if post.is_revision() && id.is_none() { room.clone().with_earlier(false) } else { room.clone() };
     let mut page = room.lines(among).await?;
     loop {
         match (page.iter().rfind(is_it), page.first().filter(|_| looks_further)) {

@@ -13,7 +13,7 @@ use futures::future::try_join_all;
 
 use super::{Inner, Node, open_slots};
 use crate::{
-    model::{error::RoomError, event::Event, line::Change, update::Update},
+    model::{error::RoomError, event::Event, file::FileError, line::Change, update::Update},
     room::{Access, OwnPosts, Slot},
     store::{PeriodId, RoomNo, Store},
     util::time::now_ms,
@@ -138,7 +138,7 @@ impl Inner {
     /// The folder of the history goes last: as long as it is there, the next start knows that there is something to erase.
     async fn erase_period(&self, id: PeriodId) -> Result<(), RoomError> {
         self.files.forget(id.topic).await.map_err(|error| match error {
-            crate::FileError::Room(error) => error,
+            FileError::Room(error) => error,
             error => RoomError::Store(error.to_string()),
         })?;
         Ok(self.shared.periods.erase(id).await?)

@@ -4,12 +4,10 @@ use std::time::Duration;
 
 use distchat_node::{Member, PrivateError, RoomName, Standing};
 
-use super::report::{Private, member};
-use super::{Action, pick, remaining};
+use super::report::Private;
+use super::{pick, remaining};
 use crate::client::catch_up;
-use crate::client::question::Question;
 use crate::client::rpc::{Client, Problem};
-use crate::client::slash::Command;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Moving {
@@ -67,24 +65,6 @@ impl Moving {
             |it: &Member| contacts.iter().any(|c| c.author == it.author && c.standing == Standing::Blocked);
         members.retain(|member| !member.is_guest() && !is_blocked(member));
         Ok(members)
-    }
-
-    /// Returns the question for a person. Its answer names the keys, so that nobody who enters meanwhile is invited unseen.
-    pub(crate) async fn question(&self, node: &Client, room: &RoomName) -> Result<Question, Problem> {
-        let members = self.members(node, room).await?;
-        let names = if members.is_empty() {
-            "nobody".to_owned()
-        } else {
-            Vec::from_iter(members.iter().map(member)).join(", ")
-        };
-        let label = self.label.label();
-        let text = format!(
-            "{room} goes on as a private room, with: {names}.\nTo choose others: `/move {label} without WHO`, or `/move {label} \
-             with WHO`."
-        );
-        let with = Some(members.iter().map(|member| member.author.to_string()).collect());
-        let confirmed = Self { label: self.label.clone(), with, without: Vec::new(), confirmed: true };
-        Ok(Question::new("move", text).answer("move on with these", Command::Private(Action::Move(confirmed))))
     }
 
     pub(crate) async fn go(

@@ -2,6 +2,7 @@
 
 pub(crate) mod addressee;
 pub(crate) mod alert;
+pub(crate) mod moving;
 pub(crate) mod switch;
 pub(crate) mod typed;
 

@@ -2,8 +2,7 @@
 
 use distchat_node::{AuthorUsage, ByteSize, RoomUsage};
 
-use super::{count, entries};
-use crate::client::private::report::person;
+use super::{count, entries, fold::name};
 use crate::process::escape::visible;
 
 /// Returns a row for each room and each of its largest authors, and the sum. They are escaped.
@@ -14,8 +13,10 @@ pub(super) fn rows(rooms: &[RoomUsage]) -> Vec<String> {
         let keeps = lifetime.map(|lifetime| format!(", kept for {lifetime}"));
         let more: String = files.into_iter().chain(keeps).collect();
         rows.push(format!("{room}: {} in {}{more}", ByteSize(*bytes), entries(*messages)));
-        let author =
-            |it: &AuthorUsage| format!("  {:>7}  {}, {}", ByteSize(it.bytes), person(&it.person), entries(it.messages));
+        let author = |AuthorUsage { person, messages, bytes, .. }: &AuthorUsage| {
+            let nick = person.nick.as_deref().map(name).unwrap_or_default();
+            format!("  {:>7}  {}  {nick} [{}]", ByteSize(*bytes), person.author.short(), entries(*messages))
+        };
         rows.extend(authors.iter().map(author));
     }
     let sum = |part: fn(&RoomUsage) -> u64| ByteSize(rooms.iter().map(part).sum());
