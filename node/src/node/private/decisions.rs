@@ -165,6 +165,11 @@ impl Following<'_> {
         let rooms = &mut self.entries.rooms;
         match field {
             Field::Member(topic) => rooms.get_mut(aliases.get(topic)?)?.joined = value.is_some(),
+            // Both devices have moved on by themselves. The later time holds.
+            Field::MovedAt(topic) => {
+                let Value::Number(moved_ms) = value? else { return None };
+                *rooms.get_mut(aliases.get(topic)?)?.replaced_ms.as_mut()? = *moved_ms;
+            }
             Field::Continues(topic, room) => {
                 let (Value::Number(moved_ms), true) = (value?, room.is_public()) else { return None };
                 let entry = rooms.get_mut(aliases.get(topic)?)?;
@@ -264,7 +269,7 @@ impl Node {
         let is_over = |new: &Entry| {
             new.standing() == Some(Standing::Blocked) || (new.partner.is_some() && old.joined && !new.joined)
         };
-        if let Some(new) = new.filter(|new| !is_over(new) && new.replaced_ms == old.replaced_ms) {
+        if let Some(new) = new.filter(|new| !is_over(new) && new.replaced_ms.is_some() == old.replaced_ms.is_some()) {
             if let Some(standing) = new.standing().filter(|_| new.standing() != old.standing()) {
                 room.slot().access.set_standing(standing);
                 self.0.files.watch(room.slot());
