@@ -345,13 +345,16 @@ pub(crate) async fn find_target(
     let is_it = |line: &&Line| {
         fits(line) && !(skips_muted && line.muted) && id.is_none_or(|id| line.key.id.to_string().starts_with(id))
     };
-    let room = &if post.is_revision() && id.is_none() { room.clone().with_earlier(false) } else { room.clone() };
     let mut page = room.lines(among).await?;
     loop {
         match (page.iter().rfind(is_it), page.first().filter(|_| looks_further)) {
             (Some(line), _) if id.is_none() && post.is_revision() && line.future && is_forked(room).await? => {
                 let why =
                     "since this computer's clock was wrong, it is not known which message is your latest: give its id";
+                return Err(Problem::new(code, why));
+            }
+            (Some(Line { earlier: Some(earlier), .. }), _) if post.is_revision() => {
+                let why = format!("this line was written in {earlier}: it can only be deleted, and only there");
                 return Err(Problem::new(code, why));
             }
             (Some(line), _) => return Ok(line.clone()),

@@ -81,7 +81,9 @@ async fn recognised(node: &Client, near: &str, unless_met_in: Option<&RoomName>)
 /// node back.
 pub(crate) async fn kept_out(node: &Client, room: &RoomName) -> Option<String> {
     let is_kept_out = async || {
-        node.room_info(room).filter(|info| info.peers == 0 && !room.is_alias() && !node.peers().is_empty())?;
+        // A room that was thinned out is paused, and has no network.
+        let info = node.room_info(room).filter(|info| info.state != distchat_node::RoomState::Paused);
+        info.filter(|info| info.peers == 0 && !room.is_alias() && !node.peers().is_empty())?;
         let seen = node.seen_rooms(SEEN).await.ok()?.into_iter().find(|seen| seen.name.as_ref() == Some(room))?;
         (seen.peers > homes::held_in(node, room).await.ok()?.len()).then_some(())
     };

@@ -169,7 +169,13 @@ pub(crate) const COMMANDS: &[Slash] = &[
     }),
     slash("/addresses", "list the remembered addresses", |arg| arg.none(Command::Addresses)),
     slash("/forget ADDR", "forget an address, and stop dialling it", |arg| {
-        address::remote(arg.given("an address")?).map(Command::Forget)
+        let text = arg.given("an address")?;
+        if text.starts_with("p/") || text.starts_with("dm/") || text.contains("--from") {
+            return Err(
+                "/forget takes an address; `distchat forget ROOM` in a shell deletes a room's messages".to_owned()
+            );
+        }
+        address::remote(text).map(Command::Forget)
     }),
     slash("/history [N]", "show the newest N messages of the room (default: 50)", |arg| {
         let newest = arg.optional().map_or(Ok(HISTORY), str::parse);
@@ -590,6 +596,7 @@ mod tests {
             ("crash a b", "usage", "space"),
             ("private team --keep", "usage", "from 1h"),
             ("private --keep=7d", "usage", "a label"),
+            ("forget p/team-old --from bot", "usage", "distchat forget"),
             ("quit now", "usage", "usage: /quit"),
         ] {
             let complaint = parse(line).unwrap_err();

@@ -172,7 +172,7 @@ pub enum PrivateError {
     LabelTaken(RoomName),
     /// Only a room with a successor can be thinned out. Otherwise its peers would send everything again.
     #[error(
-        "{0} has no successor here, so its peers would send everything again: `move` on first, and then name the old room"
+        "{0} has no successor here, so its peers would send everything again: name the old room, such as p/team-old, or `move` on first"
     )]
     NotMoved(RoomName),
     /// The room cannot be thinned out: it forgets, or the author is this node's own.

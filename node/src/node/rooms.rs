@@ -105,6 +105,7 @@ impl Node {
             let had = inner.shared.store.forget(full_name).await?;
             inner.private.directory.forget(&name, topic).await?;
             inner.homes.book.forget_room(topic);
+            inner.reload_successors(topic);
             inner.change_state(StateChange::Forgotten(inner.private.directory.shown(&name)))?;
             Ok(had)
         });

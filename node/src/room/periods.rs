@@ -4,7 +4,11 @@
 //! peers tell whether the clock is right, also when that is so wrong that no period is in common. All else is in the periods,
 //! each an ordinary room with a slot of its own.
 
-use std::{cmp::Reverse, collections::BTreeMap, sync::Arc};
+use std::{
+    cmp::Reverse,
+    collections::BTreeMap,
+    sync::{Arc, atomic::AtomicU64},
+};
 
 use distchat_crdt::{
     AuthorId,
@@ -29,6 +33,8 @@ pub(super) struct Series {
     pub(super) periods: watch::Sender<BTreeMap<Period, Arc<Slot>>>,
     /// Held while a post is routed, so that posts keep their order.
     pub(super) routing: tokio::sync::Mutex<Routing>,
+    /// When the monotonic clock began, by the system clock as of the last post. This changes when the clock is set.
+    pub(super) boot_ms: AtomicU64,
 }
 
 impl Slot {

@@ -6,13 +6,16 @@
 use std::{
     collections::{BTreeMap, HashMap},
     pin::pin,
-    sync::Arc,
+    sync::{Arc, atomic::Ordering},
     time::Duration,
 };
 
-use distchat_crdt::{Key, Message, kind, private::Period};
+use distchat_crdt::{
+    Key, Message, kind,
+    private::{Lifetime, Period},
+};
 use futures::FutureExt;
-use tokio::task::unconstrained;
+use tokio::{task::unconstrained, time::Instant};
 
 use super::{Room, Slot, periods::Series};
 use crate::{
@@ -22,6 +25,9 @@ use crate::{
 
 /// How long a post waits for its period to be opened, after the clock has jumped.
 const OPENING: Duration = Duration::from_secs(20);
+/// How long it then waits to hear whether the peers' clocks have jumped, too, and what counts as a jump.
+const HEARING: Duration = Duration::from_secs(3);
+const CLOCK_SET_MS: u64 = 1000;
 
 #[derive(Default)]
 pub(super) struct Routing {
@@ -63,13 +69,7 @@ impl Room {
     pub(crate) async fn current_part(&self) -> Result<Self, RoomError> {
         let (Some(lifetime), Some(series)) = (self.lifetime(), &self.slot.series) else { return Ok(self.clone()) };
         self.usable()?;
-        let is_off = |slot: &Slot| {
-            let status = slot.status.borrow();
-            (!status.peers.is_empty())
-                .then(|| status.clock_off_ms.is_some_and(|off| off.unsigned_abs() > lifetime.period_ms() / 4))
-        };
-        // A period that was just opened has heard the peers' clocks last.
-        if is_off(&self.slot) == Some(true) && self.slot.periods().iter().all(|slot| is_off(slot) != Some(false)) {
+        if self.is_clock_off(series, lifetime).await {
             let why = "this computer's clock differs too much from those of the others for a room that forgets: set the wrong one";
             return Err(self.slot.paused(why.to_owned()));
         }
@@ -85,16 +85,39 @@ impl Room {
         slot.map(|slot| self.part(slot)).ok_or_else(|| self.slot.paused(why.to_owned()))
     }
 
+    /// Whether this node's clock differs from its peers' by more than a quarter of a period.
+    async fn is_clock_off(&self, series: &Series, lifetime: Lifetime) -> bool {
+        let is_off_in = |slot: &Slot| {
+            let status = slot.status.borrow();
+            let is_far = |off_ms: i64| off_ms.unsigned_abs() > lifetime.period_ms() / 4;
+            (!status.peers.is_empty()).then(|| status.clock_off_ms.is_some_and(is_far))
+        };
+        // A period that was just opened has heard the peers' clocks last.
+        let is_off =
+            || is_off_in(&self.slot) == Some(true) && self.slot.periods().iter().all(|it| is_off_in(it) != Some(false));
+        let now = self.shared.now();
+        let boot_ms = now.wall_ms.wrapping_sub(u64::try_from(now.mono.as_millis()).unwrap_or(0));
+        if series.boot_ms.swap(boot_ms, Ordering::Relaxed).abs_diff(boot_ms) > CLOCK_SET_MS {
+            // What the tasks have last said of the clock may be from before it was set. A task that fails says so to the post.
+            self.shared.periods.due.notify_one();
+            let _ = tokio::join!(self.catch_up(), self.ask_periods(async |period| period.catch_up().await));
+            let until = Instant::now() + HEARING;
+            while is_off() && Instant::now() < until {
+                tokio::time::sleep(HEARING / 50).await;
+            }
+        }
+        is_off()
+    }
+
     /// Returns the part for an edit, a retraction, a reaction or a pin.
     async fn part_for(&self, target: Key, role: Role) -> Result<Self, RoomError> {
         let span = self.span().await?;
         let part = span.part_of(target).await?;
         match part.map(|part| (&part.earlier, part.period)) {
-            Some((Some(earlier), _)) if role.is_revision() => {
-                let why =
-                    format!("this line was written in {0}: it can only be deleted, after `/join {0}`", earlier.name);
-                Err(RoomError::Store(why))
-            }
+            Some((Some(earlier), _)) if role.is_revision() => Err(RoomError::Store(format!(
+                "this line was written in {}: it can only be deleted, and only there",
+                earlier.name
+            ))),
             Some((None, Some(period))) => self.open_period(period).ok_or_else(expired),
             None if self.slot.access.is_anchor() => Err(expired()),
             _ => self.current_part().await,

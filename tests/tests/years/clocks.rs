@@ -3,7 +3,7 @@
 use distchat_tests::{Machine, PATIENCE, skip};
 
 use super::{Minutes, forgetting_team, is_on_disk, say_after_jump};
-use crate::{files::eventually, private::texts};
+use crate::{common::ask_until, files::eventually, private::texts};
 
 #[test]
 fn lying_peers_erase_nothing_and_a_corrected_clock_fetches_again() {
@@ -35,4 +35,19 @@ fn lying_peers_erase_nothing_and_a_corrected_clock_fetches_again() {
     }
     say_after_jump(&ann, "all is well", "all is well");
     liars[0].wait_text("all is well");
+}
+
+#[test]
+fn first_post_after_the_own_clock_has_jumped_is_refused() {
+    if !skip::clocks_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let right = Minutes::new(&machine, "right");
+    let wrong = right.copy(&machine, "wrong");
+    let (ann, bob) = (right.chat(&machine, "ann").start(), wrong.chat(&machine, "bob").start());
+    forgetting_team(&[&ann, &bob]);
+    ask_until(&bob, "/who", "members", |it| it["members"].as_array().unwrap().iter().all(|it| it["online"] == true));
+    wrong.set(3 * 24 * 60);
+    assert_eq!(bob.ask("nobody would see this", "error")["code"], "room-paused");
 }

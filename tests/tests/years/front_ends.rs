@@ -31,6 +31,8 @@ fn chat_asks_before_a_move_and_quotes_across_the_divider() {
     ann.wait_text("a private answer");
     assert_eq!(texts(&machine.chat("ann"), "p/team"), ["a new answer", "a private answer"]);
     wait_event(&bob, "invited");
+    run(&machine.chat("ann"), &["forget", "general", "--yes"]);
+    wait_gone(&ann, "an old question");
     stop(&mut ann);
 }
 
@@ -64,6 +66,8 @@ fn chat_counts_across_periods_drops_expired_lines_and_keeps_no_draft() {
     let mut chat = sit(ann.launch().clone(), SIZE);
     enter(&chat, "/join p/team");
     chat.wait_text("private, keeps 1h");
+    enter(&chat, "/topic zqtopic");
+    chat.wait_text("set the topic: zqtopic");
     enter(&chat, "zqtyped");
     bob.wait_text("zqtyped");
     chat.type_text("zqdraft");
@@ -78,7 +82,7 @@ fn chat_counts_across_periods_drops_expired_lines_and_keeps_no_draft() {
     chat.wait_text("p/team 1");
     chat.key(Key::Alt('2'));
     chat.wait_text("two");
-    wait_gone(&chat, "zqtyped");
+    ["zqtyped", "zqtopic"].iter().for_each(|text| drop(wait_gone(&chat, text)));
     time.set(76);
     eventually("the line is erased", || !is_on_disk(ann.launch(), "zqtyped"));
     stop(&mut chat);

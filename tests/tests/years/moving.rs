@@ -118,7 +118,11 @@ fn successor_with_another_label_has_both_names() {
     follow(&bob);
     assert_eq!([room_of(&bob, "by the label"), room_of(&bob, "by the alias")], ["p/team"; 2]);
     let old = line(ann.launch(), "p/team", &format!("hello from {}", ann.author())).unwrap();
-    assert_refused(ann.launch(), &["edit", "p/team", "--id", old["id"].as_str().unwrap(), "x"], "/join p/team-old");
+    assert_refused(
+        ann.launch(),
+        &["edit", "p/team", "--id", old["id"].as_str().unwrap(), "x"],
+        "written in p/team-old",
+    );
 }
 
 #[test]
@@ -176,7 +180,7 @@ fn script_gets_the_files_since_the_move_first_and_old_copies_go_with_their_room(
     follow(&bob);
     share(ann.launch(), "p/team", "plan.txt", b"new plan");
     assert_eq!(get(ann.launch(), "p/team", "plan.txt"), b"new plan");
-    assert_refused(bob.launch(), &["delete", "p/team"], "p/team has no");
+    assert_refused(bob.launch(), &["delete", "p/team"], "written in p/team-old");
 
     for word in ["zqdeleted", "zqthinned"] {
         assert!(get(ann.launch(), "p/team", &format!("{word}.txt")) == content(word), "{word}");

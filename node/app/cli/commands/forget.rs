@@ -53,8 +53,10 @@ impl Forget {
         let author = private::pick(&room, &members, who)?;
         if !self.yes {
             let named: String = members.iter().filter(|it| it.author == author).map(private::report::member).collect();
-            let question =
-                format!("delete all of {named} in {room}? Then {room} is read-only here, and stays off the network");
+            let question = format!(
+                "delete all of {named} in {room}? Then {room} stays off the network: you can delete no line of yours there, \
+                 and get no deletions of others"
+            );
             context.confirm(&question, &format!("{room} is kept")).await?;
         }
         let messages = context.client.thin_room(room.clone(), author).await?;

@@ -307,10 +307,7 @@ impl App {
     pub(super) fn tick(&mut self) {
         self.poll_alerts();
         self.notify_of_waiting();
-        for (name, lifetime) in self.state.lifetimes() {
-            let room = self.rooms.iter_mut().find(|room| room.name == *name);
-            room.and_then(|room| room.topic.take_if(|topic| topic.key.time.millis() + lifetime.millis() <= self.now));
-        }
+        self.drop_expired();
         let Some(room) = self.room_mut().filter(|room| room.is_open()) else { return };
         let (name, names_stale) = (room.name.clone(), std::mem::take(&mut room.names_stale));
         let keys = room.transcript.unsettled();

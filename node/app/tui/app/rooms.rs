@@ -1,8 +1,8 @@
 //! The list of rooms, the current one, and what is remembered of each.
 
-use distchat_node::{RoomName, StateChange};
+use distchat_node::{Key, Line, RoomName, StateChange};
 
-use super::{App, Effect, Request};
+use super::{App, Effect, Request, popup::Popup};
 use crate::client::memory::Memory;
 use crate::client::session::Options;
 use crate::client::slash::has_secret;
@@ -36,6 +36,20 @@ impl App {
             } else if room.unread > 0 {
                 room.count_again();
             }
+        }
+    }
+
+    /// Drops the copies of what has expired in the rooms that forget. Their transcripts are reloaded by the node's events.
+    pub(super) fn drop_expired(&mut self) {
+        for (name, lifetime) in self.state.lifetimes() {
+            let is_over = |key: Key| key.time.millis() + lifetime.millis() <= self.now;
+            self.history.expire(name, lifetime, self.now);
+            if let Some(room) = self.rooms.iter_mut().find(|room| room.name == *name) {
+                room.topic.take_if(|topic| is_over(topic.key));
+                room.notes.drop_topics(is_over);
+            }
+            let shows_it = |(room, line): &(RoomName, Line)| room == name && is_over(line.key);
+            self.popup.take_if(|popup| matches!(popup, Popup::Found { hits, .. } if hits.iter().any(shows_it)));
         }
     }
 

@@ -82,6 +82,10 @@ impl Notes {
         }
     }
 
+    pub(crate) fn drop_topics(&mut self, is_over: impl Fn(Key) -> bool) {
+        self.0.retain(|(_, note)| !matches!(note, Note::Topic(topic) if is_over(topic.key)));
+    }
+
     /// Returns the lines for these places. If there are many notes, all but the last are only counted.
     pub(crate) fn lines(&self, places: impl RangeBounds<Key>, names: &Names) -> Vec<String> {
         let notes: Vec<&Note> =

@@ -1,11 +1,11 @@
 //! The rooms that the user has moved on from: which of them a successor shows, and thinning them out.
 
-use distchat_crdt::{AuthorId, RoomId, RoomName, private};
+use distchat_crdt::{AuthorId, RoomId, RoomName, Topic, private};
 
 use super::directory::{Directory, Entries};
 use crate::{
     model::{error::RoomError, line::Change, private::PrivateError, update::Update},
-    node::Node,
+    node::{Inner, Node},
     room::{Earlier, Overlay},
 };
 
@@ -63,6 +63,15 @@ impl Directory {
     }
 }
 
+impl Inner {
+    /// Tells users that lines of an earlier room are gone.
+    pub(in crate::node) fn reload_successors(&self, room: Topic) {
+        for successor in self.successors(room) {
+            self.shared.events.emit(Update::Line { room: successor.name.clone(), change: Change::Reload });
+        }
+    }
+}
+
 impl Node {
     /// Fails unless [`Node::thin_room`] can be used on a room.
     ///
@@ -114,9 +123,8 @@ impl Node {
         if open.is_some() {
             self.clone().open(room.clone()).await?;
         }
-        for room in inner.successors(topic).iter().map(|slot| slot.name.clone()).chain([room]) {
-            inner.shared.events.emit(Update::Line { room, change: Change::Reload });
-        }
+        inner.reload_successors(topic);
+        inner.shared.events.emit(Update::Line { room, change: Change::Reload });
         deleted
     }
 }
