@@ -19,7 +19,7 @@
 //! | `opening` | a node starts on a room of `--messages`: first screen, fingerprint, memory |
 //! | `search` | queries of every kind over `--messages` lines, and the size of the index |
 //! | `private` | a private room and a conversation against a public room; trying `--messages` envelopes for others |
-//! | `forgetting` | a room that forgets: latency, a year on a fast clock, and erasing beside another room; needs libfaketime |
+//! | `forgetting` | a room that forgets: latency, two years on a fast clock, and erasing beside another room; needs libfaketime |
 //! | `echo` | the program on a terminal, from a key to its echo: joining `--messages`, idle, and at 5,000 a second |
 //! | `page` | the web page in Chromium, on `--messages`: first screen, typing in a busy room, scrolling |
 //! | `guests` | 100 guests of the web page send 50 messages a second |

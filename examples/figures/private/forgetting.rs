@@ -1,4 +1,4 @@
-//! A room that forgets: its latency, a year of use on a clock that runs fast, and what erasing costs another room.
+//! A room that forgets: its latency, two years of use on a clock that runs fast, and what erasing costs another room.
 
 use std::{
     fs,
@@ -16,9 +16,9 @@ use crate::{machine::percentile, talk::arrival};
 
 /// The rooms take turns this often, so that both meet the same noise.
 const PINGS: usize = 2000;
-/// A quarter of 7 days, and how many of these a year has.
+/// A quarter of 7 days, and how many of these two years have. The first one fills the two minutes' cache of gossip ids.
 const PERIOD_SECONDS: u64 = 42 * 60 * 60;
-const PERIODS: u64 = 209;
+const PERIODS: u64 = 418;
 /// How many lines each of two members posts in a period.
 const LINES: usize = 100;
 /// What the period holds whose erasing is timed.
@@ -70,33 +70,36 @@ fn year(disk: &Path) -> Result<()> {
     let (chats, clock) = pair(&machine, &disk.join("year"))?;
     for period in 1..=PERIODS {
         clock.set(&format!("+{}", period * PERIOD_SECONDS));
+        // This makes both nodes look at their clocks now.
+        chats.iter().for_each(|chat| chat.say("a new period"));
         for (from, to) in [(&chats[0], &chats[1]), (&chats[1], &chats[0])] {
-            // After a jump of the clock, posts are refused until the peer's is heard.
-            let (first, until) = (format!("first {period} {}", from.pid()), Instant::now() + PATIENCE);
-            loop {
-                let mark = from.mark();
-                from.say(&first);
-                if is(
-                    &from.wait_from(mark, &first, PATIENCE, |it| is_message(it, &first) || it["code"] == "room-paused"),
-                    "message",
-                ) {
-                    break;
-                }
-                ensure!(Instant::now() < until, "posts stay refused");
-                std::thread::sleep(Duration::from_millis(20));
-            }
-            let (mark, text) =
-                (to.mark(), |line| format!("line {line} of {period}, about as long as what people write"));
-            (1..LINES).for_each(|line| from.say(&text(line)));
-            to.wait_from(mark, "the last line", PATIENCE, |it| is_message(it, &text(LINES - 1)) && it["own"] == false);
+            let (mark, name) = (to.mark(), from.pid());
+            let text = |line| format!("line {line} of {period} by {name}, about as long as what people write");
+            (0..LINES).try_for_each(|line| post(from, &text(line)))?;
+            to.wait_from(mark, "the last line", PATIENCE, |it| is_message(it, &text(LINES - 1)));
         }
-        if [17, 52, 104, PERIODS].contains(&period) {
+        if [17, 104, 209, 313, PERIODS].contains(&period) {
             let (disk, memory) =
                 (size(&chats[0].launch().profile_dir()) as f64 / 1e6, gauge::rss(chats[0].pid()) as f64 / 1e6);
             println!("  day {}: {disk:.1} MB on disk, {memory:.1} MB in memory", period * 7 / 4);
         }
     }
     Ok(())
+}
+
+/// After a jump of the clock, posts are refused until the peer's is heard.
+fn post(chat: &Chat, text: &str) -> Result<()> {
+    let until = Instant::now() + PATIENCE;
+    loop {
+        let mark = chat.mark();
+        chat.say(text);
+        let answer = chat.wait_from(mark, text, PATIENCE, |it| is_message(it, text) || it["code"] == "room-paused");
+        if is(&answer, "message") {
+            return Ok(());
+        }
+        ensure!(Instant::now() < until, "posts stay refused");
+        std::thread::sleep(Duration::from_millis(20));
+    }
 }
 
 fn erasing(disk: &Path) -> Result<()> {
@@ -119,6 +122,9 @@ fn erasing(disk: &Path) -> Result<()> {
         }
         longest
     };
+    // The disk must have taken all that first.
+    ensure!(std::process::Command::new("sync").status()?.success());
+    longest("settling");
     let (before, profile) = (longest("before"), ann.launch().profile_dir());
     let full = size(&profile);
     clock.set(&format!("+{}", 5 * PERIOD_SECONDS));

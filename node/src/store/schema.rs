@@ -281,6 +281,10 @@ pub(super) fn open_writer(path: Option<&Path>) -> Result<Connection, StoreError>
              PRAGMA wal_autocheckpoint = 2048;
              PRAGMA journal_size_limit = 67108864;",
         )?;
+        // A room that forgets has six logs, which would take far more than its lines.
+        if path.is_some_and(|path| path.ends_with(super::periods::HISTORY)) {
+            conn.execute_batch("PRAGMA wal_autocheckpoint = 128; PRAGMA journal_size_limit = 1048576;")?;
+        }
     }
     for (script, version) in VERSIONS.iter().zip(1_u32..).skip(version) {
         let tx = conn.transaction_with_behavior(TransactionBehavior::Immediate)?;

@@ -1,6 +1,7 @@
 //! Wrong clocks in a room that forgets.
 
 use distchat_tests::{Machine, PATIENCE, skip};
+use serde_json::Value;
 
 use super::{Minutes, forgetting_team, is_on_disk, say_after_jump};
 use crate::{common::ask_until, files::eventually, private::texts};
@@ -49,5 +50,7 @@ fn first_post_after_the_own_clock_has_jumped_is_refused() {
     forgetting_team(&[&ann, &bob]);
     ask_until(&bob, "/who", "members", |it| it["members"].as_array().unwrap().iter().all(|it| it["online"] == true));
     wrong.set(3 * 24 * 60);
-    assert_eq!(bob.ask("nobody would see this", "error")["code"], "room-paused");
+    bob.say("nobody would see this");
+    let is_end = |event: &Value| event["code"] == "room-paused" || event["text"] == "nobody would see this";
+    assert_eq!(bob.wait_for("the refusal", PATIENCE, is_end)["event"], "error");
 }
