@@ -144,10 +144,10 @@ impl Inner {
         Ok(self.shared.periods.erase(id).await?)
     }
 
-    /// Erases the periods of a room that is not open, if it forgets.
+    /// Erases the periods of a room that is not open, if it forgets. That includes those of a clock that was ahead.
     pub(super) async fn erase_periods(&self, full_name: &RoomName) -> Result<(), RoomError> {
-        for period in private::lifetime(full_name).into_iter().flat_map(|lifetime| lifetime.periods_at(now_ms())) {
-            self.erase_period(PeriodId::of(full_name, period)).await?;
+        for id in self.shared.periods.ids().into_iter().filter(|id| id.is_of(full_name)) {
+            self.erase_period(id).await?;
         }
         Ok(())
     }

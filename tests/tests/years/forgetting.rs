@@ -34,7 +34,8 @@ fn no_byte_is_left_after_a_lifetime_and_a_quarter() {
     );
     let (backup, bundle) = (machine.directory().join("backup"), machine.directory().join("bundle"));
     run(ann.launch(), &["backup", backup.to_str().unwrap()]);
-    assert!(!String::from_utf8_lossy(&fs::read(&backup).unwrap()).contains("zq"));
+    let saved = String::from_utf8_lossy(&fs::read(&backup).unwrap()).into_owned();
+    assert_eq!(words.iter().find(|word| saved.contains(*word)), None);
     assert_refused(ann.launch(), &["export", "p/team", "-o", bundle.to_str().unwrap()], "cannot be exported");
     off.stop();
     killed.kill9();
@@ -159,6 +160,24 @@ fn disk_use_stays_the_same_and_forget_leaves_nothing() {
     assert_eq!(fs::read_dir(profile.join("periods")).unwrap().count(), 6);
     run(ann.launch(), &["forget", "p/team", "--yes"]);
     assert!(files(&profile.join("periods")).is_empty());
+}
+
+#[test]
+fn forget_erases_what_was_written_while_the_clock_was_ahead() {
+    if !skip::clocks_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let time = Minutes::new(&machine, "time");
+    time.set(600);
+    let mut ann = time.chat(&machine, "ann").options(["--linger", "0"]).start();
+    forgetting_team(&[&ann]);
+    ann.say_and_wait("zqahead");
+    ann.stop();
+    time.set(1);
+    assert!(is_on_disk(ann.launch(), "zqahead"));
+    run(ann.launch(), &["forget", "p/team", "--yes"]);
+    assert!(!is_on_disk(ann.launch(), "zqahead"));
 }
 
 #[test]

@@ -33,6 +33,14 @@ impl PeriodId {
         Self { expiry_ms: period.expiry_ms(), topic: RoomId::of(&period.name(room)).topic() }
     }
 
+    /// Whether this is a period of the room with this full name.
+    pub(crate) fn is_of(self, room: &RoomName) -> bool {
+        room.lifetime().is_some_and(|lifetime| {
+            let start_ms = self.expiry_ms.saturating_sub(lifetime.millis() + lifetime.period_ms());
+            Self::of(room, lifetime.period_at(start_ms)) == self
+        })
+    }
+
     /// Lists the periods of a profile. Blocks.
     pub(crate) fn all(profile: &Path) -> io::Result<Vec<Self>> {
         let parse = |entry: fs::DirEntry| {
