@@ -35,6 +35,8 @@ pub mod kind {
     pub const DECISION: u32 = 13;
     /// The body is a [`crate::device::Retired`].
     pub const RETIRED: u32 = 14;
+    /// The body is a [`crate::relay::Via`]. It counts in the private room that it names, and beside an invitation to that.
+    pub const VIA: u32 = 15;
 }
 
 /// The parsed content of a message body. Texts are raw, so code that displays them must escape them.

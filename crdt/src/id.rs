@@ -128,6 +128,16 @@ fixed_bytes!(
     32
 );
 fixed_bytes!(
+    /// A room's name at a relay: another hash of the room's id.
+    Tag,
+    32
+);
+fixed_bytes!(
+    /// The secret without which a relay serves nobody.
+    Token,
+    15
+);
+fixed_bytes!(
     /// An author's id: an Ed25519 public key (RFC 8032). The bytes are not checked until a signature is verified with them.
     AuthorId,
     32

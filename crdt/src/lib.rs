@@ -15,6 +15,7 @@
 //! | [`Commit`], [`Snapshot`] | what a store writes, and what it loads |
 //! | [`bundle`] | a room's messages in a file |
 //! | [`private`] | names that cannot be guessed, the keys of conversations, envelopes and invitations |
+//! | [`relay`] | a relay's address, and the tags and keys of its mailbox |
 //! | [`device`] | the code that links a device, and the retirement of a key |
 //!
 //! ```
@@ -62,6 +63,7 @@ pub mod plant;
 mod plant;
 pub mod private;
 mod ranges;
+pub mod relay;
 mod room;
 mod sign;
 pub mod sync;

@@ -44,6 +44,7 @@ mod files;
 mod model;
 mod net;
 mod node;
+pub mod relay;
 mod room;
 mod store;
 mod util;
@@ -56,6 +57,7 @@ pub use distchat_crdt::{
     device::LinkCode,
     file::MAX_FILE,
     private::{Lifetime, LifetimeError, MAX_DIRECT_BODY, safety_code},
+    relay::{RelayAddress, RelayAddressError},
     sync::{Imported, MAX_LOOKED_UP, SyncState},
 };
 pub use files::{AUTO_FETCH, CopyOnDisk, CopyReader, Files, MAX_READ, Upload};
@@ -73,6 +75,7 @@ pub use model::line::{Body, Change, Delivery, Line, Page, Quote, Reactions};
 pub use model::lookalike::look;
 pub use model::post::{Post, PostToken, Posted, Record, Revision, check_nick};
 pub use model::presence::Typist;
+pub use model::private::relay::{FarPeer, Nat, PunchFailure, RelayProposal, RelayState, RoomRelay};
 pub use model::private::{Contact, Invitation, Move, Person, PrivateError, Standing, Trust};
 pub use model::search::{Found, Hit, Indexing, Query};
 pub use model::secret::Secret;

@@ -178,6 +178,8 @@ impl Plan {
         match answer {
             Answer::Stored(latency) => source.window.answered(range.end - range.start, latency),
             Answer::Holds(held) if source.fault.is_none() => source.learn(now, Some(held)),
+            // All requests on a connection fail together, as when a punched one replaces a circuit. That counts once.
+            Answer::Nothing if !range.is_empty() && source.held.is_none() => {}
             Answer::Holds(_) | Answer::Nothing => source.learn(now, None),
             Answer::Wrong(fault) => (source.held, source.fault) = (None, Some(fault)),
         }

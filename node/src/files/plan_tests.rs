@@ -70,3 +70,13 @@ fn faulty_holder_is_not_asked_again() {
     assert!(!plan.questions(now + LONGEST_PAUSE).contains(&faulty));
     assert!(serve(&mut plan, now, None).iter().all(|(peer, _)| *peer == honest) && plan.is_complete());
 }
+
+#[test]
+fn requests_that_fail_together_cost_one_pause() {
+    let now = Instant::now();
+    let (mut plan, [holder]) = plan(now, [0..SIZE; 1]);
+    let requests = plan.requests(now, 0);
+    assert!(requests.len() > 1);
+    requests.iter().for_each(|(peer, range)| plan.answered(now, peer, range, Answer::Nothing));
+    assert_eq!(plan.questions(now + PAUSE), [holder]);
+}

@@ -36,6 +36,7 @@ pub(crate) const KINDS: &[(u32, Role)] = &[
     (PIN, Role::Annotation(fold_pins)),
     (kind::DECISION, Role::Decision),
     (kind::RETIRED, Role::Retirement),
+    (kind::VIA, Role::Mail),
 ];
 
 /// What the messages of a kind are for.

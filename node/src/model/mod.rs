@@ -15,7 +15,7 @@ pub(crate) mod presence;
 pub(crate) mod private;
 pub(crate) mod search;
 pub(crate) mod secret;
-mod serial;
+pub(crate) mod serial;
 pub(crate) mod state;
 pub(crate) mod text;
 pub(crate) mod update;

@@ -19,7 +19,7 @@ use super::{
     line::Change,
     post::{Record, Revision},
     presence::Typist,
-    private::{Contact, Invitation, Move},
+    private::{Contact, Invitation, Move, relay::RelayProposal},
     state::StateChange,
 };
 
@@ -104,6 +104,8 @@ pub enum Update {
         /// Who is typing now, at most 64.
         typing: Vec<Typist>,
     },
+    /// Another member has chosen a relay for a private room.
+    RelayProposed(Box<RelayProposal>),
 }
 
 impl From<Event> for Update {

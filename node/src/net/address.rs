@@ -65,8 +65,12 @@ pub(super) fn ip(address: &Multiaddr) -> Option<IpAddr> {
     }
 }
 
+pub(super) fn is_circuit(address: &Multiaddr) -> bool {
+    address.iter().any(|part| part == Protocol::P2pCircuit)
+}
+
 /// Returns the TCP socket address of a multiaddr, if it has one.
-pub(super) fn tcp(address: &Multiaddr) -> Option<SocketAddr> {
+pub(crate) fn tcp(address: &Multiaddr) -> Option<SocketAddr> {
     match address.iter().nth(1)? {
         Protocol::Tcp(port) => Some((ip(address)?, port).into()),
         _ => None,

@@ -4,7 +4,8 @@
 //! enter, and its own is answered as if the room were not open. So it never enters, which sync, member records and files
 //! require. Gossip requires only the room's name, so gossipsub is not told that the peer has subscribed.
 //!
-//! The gate decides nothing. It lists who waits, and the node admits them by its home networks.
+//! The gate decides nothing. It lists who waits, and the node admits them by its home networks. Without those, it holds only far
+//! peers, and knows nothing of the others.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -34,6 +35,8 @@ pub(crate) struct Route {
     pub(crate) is_inbound: bool,
     /// Whether discovery has found the peer. It is then on the link, though perhaps in another subnet.
     pub(crate) is_discovered: bool,
+    /// Whether the peer was met through a relay.
+    pub(crate) is_far: bool,
     pub(crate) since: Instant,
 }
 
@@ -63,7 +66,7 @@ pub(crate) enum Arrival {
 }
 
 /// The gate of all rooms, shared by the network task, the rooms and the node.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub(crate) struct Gate {
     state: Arc<Mutex<State>>,
     changed: Arc<Notify>,
@@ -71,6 +74,7 @@ pub(crate) struct Gate {
 
 #[derive(Debug, Default)]
 struct State {
+    has_homes: bool,
     /// The open rooms with gossip, and whether each is guarded.
     rooms: BTreeMap<Topic, bool>,
     peers: BTreeMap<PeerId, Connected>,
@@ -96,11 +100,26 @@ struct Connected {
 impl State {
     fn holds(&self, peer: &PeerId, topic: &Topic) -> bool {
         self.rooms.get(topic) == Some(&true)
-            && !self.peers.get(peer).is_some_and(|connected| connected.admitted.contains_key(topic))
+            && self.peers.get(peer).map_or(self.has_homes, |connected| !connected.admitted.contains_key(topic))
     }
 }
 
 impl Gate {
+    pub(crate) fn new(has_homes: bool) -> Self {
+        Self { state: Arc::new(State { has_homes, ..State::default() }.into()), changed: Arc::default() }
+    }
+
+    /// Whether the node was started with home networks.
+    pub(crate) fn has_homes(&self) -> bool {
+        self.state().has_homes
+    }
+
+    /// Whether this peer has to pass the gate at all.
+    pub(super) fn applies_to(&self, peer: &PeerId) -> bool {
+        let state = self.state();
+        state.has_homes || state.peers.contains_key(peer)
+    }
+
     /// Waits until a decision may have to change.
     pub(crate) async fn changed(&self) {
         self.changed.notified().await;
@@ -126,7 +145,10 @@ impl Gate {
     pub(crate) fn entered(&self, peer: &PeerId, topic: Topic, author: AuthorId) {
         let mut state = self.state();
         let Some(Connected { candidate, admitted, away, .. }) = state.peers.get_mut(peer) else { return };
-        if admitted.get_mut(&topic).is_some_and(|has_entered| !std::mem::replace(has_entered, true)) {
+        // A far peer is on no network here.
+        if !candidate.route.is_far
+            && admitted.get_mut(&topic).is_some_and(|has_entered| !std::mem::replace(has_entered, true))
+        {
             let (route, is_away) = (candidate.route.clone(), away.contains(&topic));
             state.arrivals.push(Arrival::Peer { topic, author, route, is_away });
             self.notify();
@@ -257,8 +279,12 @@ impl Gate {
     pub(super) fn connected(&self, peer: PeerId, route: Route) {
         let mut state = self.state();
         if let Some(Connected { candidate, .. }) = state.peers.get_mut(&peer) {
-            candidate.route = Route { is_inbound: route.is_inbound && candidate.route.is_inbound, ..route };
+            let is_inbound = route.is_inbound && (candidate.route.is_inbound || candidate.route.is_far);
+            candidate.route = Route { is_inbound, ..route };
             return self.notify();
+        }
+        if !state.has_homes && !route.is_far {
+            return;
         }
         let candidate = Candidate { peer, route, author: None, given: None, waits_for: BTreeSet::new() };
         let (topics, admitted, away) = Default::default();

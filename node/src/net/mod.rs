@@ -15,6 +15,7 @@
 //! * [`swarm`]: the task, its start and its supervision. [`mod@offline`] replaces it in a node without a network.
 //! * [`discovery`] finds peers, [`transport`] connects to them, [`limits`] bounds what they may cost.
 //! * The [`gate`] holds peers back from rooms until the node admits them.
+//! * [`relay`] has what is needed to meet peers across the internet.
 //! * The protocols: [`gossip`], [`sync`], [`files`], [`presence`], [`devices`], and [`probe`], which tests the network between two nodes.
 
 mod address;
@@ -31,6 +32,7 @@ mod offline;
 mod pins;
 pub(crate) mod presence;
 pub mod probe;
+pub(crate) mod relay;
 mod swarm;
 mod sync;
 mod transport;
@@ -48,6 +50,7 @@ use libp2p::{Multiaddr, PeerId};
 use tokio::sync::{mpsc, oneshot, watch};
 
 use crate::util::poller::Poller;
+pub(crate) use address::tcp;
 pub use counters::Counters;
 pub(crate) use discovery::address_book::AddressBook;
 pub use discovery::address_book::Remembered;
@@ -62,10 +65,11 @@ pub(crate) use gossip::{GossipTicket, MAX_TOPICS};
 pub(crate) use limits::budget::Offence;
 pub(crate) use offline::offline;
 pub(crate) use pins::{Pin, Pins, RECEPTION};
-pub(crate) use swarm::start::start;
+pub(crate) use swarm::{behaviour::IDLE, listeners::listen_on, start::start};
 #[cfg(test)]
 pub(crate) use sync::codec::encode as encode_frame;
 pub(crate) use sync::inbox::{Doorbell, Inbox, InputSender, Inputs, inputs};
+pub(crate) use transport::{for_relay as relay_transport, pings, teardown::Teardown, throttle::Bandwidth};
 
 use counters::Counting;
 use discovery::dial::Reason;
@@ -204,6 +208,11 @@ enum Command {
         request: devices::Request,
         reply: oneshot::Sender<devices::Response>,
     },
+    Relay {
+        relay: PeerId,
+        request: relay::wire::Request,
+        reply: oneshot::Sender<relay::wire::Response>,
+    },
     Signs {
         handle: u32,
         peers: Vec<PeerId>,
@@ -243,6 +252,7 @@ pub(crate) struct Network {
     entered: Entered,
     members: Members,
     gate: Option<Gate>,
+    links: Option<relay::Links>,
 }
 
 impl Network {
@@ -321,6 +331,25 @@ impl Network {
 
     pub(crate) fn gate(&self) -> Option<&Gate> {
         self.gate.as_ref()
+    }
+
+    /// The gate, if the node was started with home networks.
+    pub(crate) fn home_gate(&self) -> Option<&Gate> {
+        self.gate().filter(|gate| gate.has_homes())
+    }
+
+    /// The links to relays, unless the node is offline.
+    pub(crate) fn links(&self) -> Option<&relay::Links> {
+        self.links.as_ref()
+    }
+
+    /// Returns `None` if the relay does not serve this node, or does not answer.
+    pub(crate) async fn ask_relay(
+        &self,
+        relay: PeerId,
+        request: relay::wire::Request,
+    ) -> Option<relay::wire::Response> {
+        self.ask(|reply| Command::Relay { relay, request, reply }).await
     }
 
     /// Admits a peer that waits at the gate for a room, for as long as it stays connected and the room open. If this node

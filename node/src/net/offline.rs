@@ -44,7 +44,22 @@ pub(crate) fn offline(book: AddressBook, shutdown: CancellationToken) -> (Networ
         }
     });
     let entered = Entered::default();
-    (Network { me, commands, judged, publisher, listeners, peers, counting, entered, members, gate: None }, task)
+    (
+        Network {
+            me,
+            commands,
+            judged,
+            publisher,
+            listeners,
+            peers,
+            counting,
+            entered,
+            members,
+            gate: None,
+            links: None,
+        },
+        task,
+    )
 }
 
 fn take(command: Command, last: &mut u32, book: &AddressBook, members: &Members) {
@@ -68,6 +83,7 @@ fn take(command: Command, last: &mut u32, book: &AddressBook, members: &Members)
         Command::Request(_)
         | Command::File { .. }
         | Command::Device { .. }
+        | Command::Relay { .. }
         | Command::Signs { .. }
         | Command::Charge { .. }
         | Command::Admit { .. } => {}

@@ -31,6 +31,7 @@ use libp2p::{Multiaddr, PeerId};
 use super::{
     config::{Config, default_run_dir},
     devices::DeviceBook,
+    private::Directory,
 };
 use crate::{model::devices::Device, net, store};
 
@@ -88,6 +89,11 @@ pub fn copy_history(path: &Path, to: &Path, goes_on: impl FnMut(u64, u64) -> boo
 /// If its list of devices cannot be read.
 pub fn clones(profile: &Path) -> io::Result<Vec<Device>> {
     DeviceBook::clones_in(profile)
+}
+
+/// Whether a joined room of the profile in a directory has a relay. `false` if that cannot be read. Blocks.
+pub fn has_relays(profile: &Path) -> bool {
+    Directory::has_relays(profile)
 }
 
 /// Returns the nodes of this user on this machine, with their addresses. Blocks for a moment.

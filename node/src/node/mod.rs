@@ -501,6 +501,9 @@ impl Inner {
         self.rooms().add(slot.clone());
         // Peers may be waiting for it already.
         self.shared.network.gate().inspect(|gate| gate.notify());
+        if slot.name.is_private() {
+            self.shared.relay_work.notify_one();
+        }
         if sleeps && slot.opened() {
             self.shared.events.emit(slot.event());
         }
@@ -525,6 +528,9 @@ impl Inner {
             slot.close();
         }
         self.shared.network.leave(slot.handle()).await;
+        if slot.name.is_private() {
+            self.shared.relay_work.notify_one();
+        }
         // Callers whose commits are on their way to the disk must learn the result, not that the room was left.
         slot.store.settle().await.ok();
         if slot.access.period.is_none() {

@@ -77,7 +77,7 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
         devices: Some(device_requests),
         // A peer's gate learns this node's author from the reception, too.
         has_reception: conversations || home_guard != HomeGuard::Off,
-        gate: (home_guard != HomeGuard::Off).then(Gate::default),
+        gate: Some(Gate::new(home_guard != HomeGuard::Off)),
         poller: poller.clone(),
     };
     let (net_events, net_event_receiver) = mpsc::channel(QUEUE);
@@ -117,6 +117,7 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
         own_peers: OwnPeers::default(),
         retirements,
         mail: Notify::new(),
+        relay_work: Notify::new(),
         changed_files: ChangedRooms::default(),
         presence: presence::Presence::default(),
         overlay: Default::default(),

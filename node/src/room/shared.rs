@@ -49,6 +49,8 @@ pub(crate) struct Shared {
     pub(crate) retirements: Retirements,
     /// Wakes the courier: there may be a direct message to send, an envelope to open, or an invitation to report.
     pub(crate) mail: Notify,
+    /// Wakes the task of relays: a private room was opened or closed, or has a new own message.
+    pub(crate) relay_work: Notify,
     pub(crate) changed_files: ChangedRooms,
     pub(crate) presence: Presence,
     /// Set once the node has started.

@@ -1,7 +1,7 @@
 //! Applying commits to the tables.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::{BTreeMap, BTreeSet, btree_map::Entry},
     sync::LazyLock,
 };
 
@@ -144,10 +144,14 @@ pub(super) fn apply<'a>(conn: &Connection, jobs: impl Iterator<Item = &'a Commit
     let mut changes: BTreeMap<RoomNo, Checksums> = BTreeMap::new();
 
     let mut grown: BTreeMap<(RoomNo, AuthorId), usize> = BTreeMap::new();
+    let (recent, mut has_mailbox) = (mail::relay::recent(), BTreeMap::new());
     for &Row { room, message, own, is_outgoing, .. } in insert(conn, &merged.rows)? {
         changes.entry(room).or_default().message(&message.key());
         *grown.entry((room, message.author())).or_default() += message.bytes().len();
-        if is_outgoing {
+        if own && let Entry::Vacant(vacant) = has_mailbox.entry(room) {
+            vacant.insert(mail::relay::has_mailbox(conn, room)?);
+        }
+        if is_outgoing || (own && has_mailbox.get(&room) == Some(&true) && message.key().time >= recent) {
             mail::enqueue(conn, "outbox", (room, message.key()))?;
         } else if message.kind() == kind::ENVELOPE && !own {
             mail::enqueue(conn, "unopened", (room, message.key()))?;

@@ -11,7 +11,7 @@ use super::{
 };
 
 /// The tables with rows of a room. `message` is last, so that its triggers find nothing to do.
-const TABLES: [&str; 12] = [
+const TABLES: [&str; 13] = [
     "sums",
     "key_page",
     "author",
@@ -23,6 +23,7 @@ const TABLES: [&str; 12] = [
     "outbox",
     "unopened",
     "post_token",
+    "mailbox",
     "message",
 ];
 

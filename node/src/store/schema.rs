@@ -12,7 +12,7 @@ const APPLICATION: i64 = 0x4443_6874;
 
 /// One script for each version, in order. A script that was released is never edited; changes go into a new one. Each
 /// version has tables of its own, by which it is known if its number was damaged.
-pub(super) const VERSIONS: [&str; 9] = [V1, V2, V3, V4, V5, V6, V7, V8, V9];
+pub(super) const VERSIONS: [&str; 10] = [V1, V2, V3, V4, V5, V6, V7, V8, V9, V10];
 const NEWEST: i32 = VERSIONS.len() as i32;
 
 /// The first tables.
@@ -209,7 +209,7 @@ UPDATE sums SET bytes = (
 );
 ";
 
-/// Adds one index for all later kinds, and the queues of direct messages, see `mail.rs`. It also keeps release 0.4 from
+/// Adds one index for all later kinds, and the queues of direct messages, see `mail/`. It also keeps release 0.4 from
 /// opening a conversation as an ordinary room.
 const V8: &str = "
 CREATE INDEX message_kind ON message (room, kind, substr(bytes, body_at + 1, 40), time, id) WHERE kind > 5;
@@ -241,6 +241,11 @@ CREATE TABLE IF NOT EXISTS post_token (
     time INTEGER NOT NULL,
     id BLOB NOT NULL
 );
+";
+
+/// Adds each room's place in a relay's mailbox, see `mail/relay.rs`. This, too, must be harmless if it runs again.
+const V10: &str = "
+CREATE TABLE IF NOT EXISTS mailbox (room INTEGER PRIMARY KEY, id INTEGER NOT NULL, position INTEGER NOT NULL);
 ";
 
 /// How long to wait for a lock. Users may open their history with another program, which may lock it for a moment.

@@ -26,4 +26,6 @@ macro_rules! replayed {
         }
     )+};
 }
-replayed!(address, bundle, file, frame, line, markup, mdns, members, message, presence, replica, screen, socket, store);
+replayed!(
+    address, bundle, file, frame, line, markup, mdns, members, message, presence, relay, replica, screen, socket, store
+);

@@ -3,6 +3,7 @@
 mod api;
 mod lines;
 mod presence;
+mod relay;
 
 use std::{
     path::Path,

@@ -4,6 +4,7 @@ use distchat_crdt::{
     Fingerprint, Key, Keypair, RoomId, Signer,
     device::{LinkCode, Retired, Side},
     private::{self, Conversation, Invitation, Lifetime, Period},
+    relay::{RelayAddress, Tag, Token, mailbox_key},
 };
 
 use super::Vector;
@@ -18,7 +19,14 @@ pub fn all() -> Vec<Vector> {
     let proof = |side| code.proof(side, b"new", b"old").unwrap().0;
     let week: Lifetime = "7d".parse().unwrap();
     let forgetting = private::name_with(&"team".parse().unwrap(), Some(week), &[7; 17]).unwrap();
+    let relay = RelayAddress::new("relay.example.org", 7652, ann.0, Token([7; 15])).unwrap();
     vec![
+        Vector::new("relay")
+            .note("its key is that of author 1, and its token 15 bytes 07")
+            .word("address", relay.expose())
+            .note("of private-room; \"hello\" stands in for messages")
+            .hex("tag", &Tag::of(&RoomId::of(&old)).0)
+            .hex("item", &mailbox_key(&RoomId::of(&old)).seal(b"hello").unwrap()),
         Vector::new("own-room").note("of author 1").word("name", Conversation::own_room(&[1; 32]).unwrap().as_str()),
         Vector::new("link")
             .note("the secret is 16 bytes 07, and \"new\" and \"old\" stand in for the peer ids")

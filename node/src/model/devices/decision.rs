@@ -1,6 +1,6 @@
 //! What the user has decided, as their devices tell each other. PROTOCOL.md specifies the bytes.
 
-use distchat_crdt::{AuthorId, DeviceId, Key, RoomName, Topic};
+use distchat_crdt::{AuthorId, DeviceId, Key, RoomName, Topic, relay::RelayAddress};
 use serde::{Deserialize, Serialize};
 
 use crate::model::secret::Secret;
@@ -44,6 +44,10 @@ pub(crate) enum Field {
     Alias(Topic),
     /// Whether the node opens a private room or a conversation by itself.
     Member(Topic),
+    /// The address of a private room's relay.
+    Relay(Topic),
+    /// The last proposal of a relay that the user has answered there.
+    Answered(Topic),
     Declined(Topic, Key),
     /// The room, and the mark of a successor.
     Dismissed(Topic, Topic),
@@ -72,7 +76,9 @@ impl Field {
         match self {
             Self::Device(_) => Part::Devices,
             Self::Room(_) | Self::Replaced(_) | Self::Alias(_) | Self::Member(_) => Part::Directory,
-            Self::Contact(_) | Self::Blocked(_) | Self::Trust(_) => Part::Directory,
+            Self::Contact(_) | Self::Blocked(_) | Self::Trust(_) | Self::Relay(_) | Self::Answered(_) => {
+                Part::Directory
+            }
             Self::Declined(..) | Self::Dismissed(..) | Self::MovedAt(_) | Self::Continues(..) => Part::Directory,
             Self::Home(..) => Part::Homes,
             Self::Nick | Self::TypingOff | Self::Joined(_) | Self::Muted(..) => Part::State,
@@ -105,4 +111,5 @@ pub(crate) enum Value {
     Text(String),
     Key(Key),
     Name(Secret<RoomName>),
+    Relay(RelayAddress),
 }

@@ -271,11 +271,11 @@ impl Gossip {
 
     /// Returns the connected peers and their topics, as far as these may belong to rooms.
     pub(in crate::net) fn subscribers(&self) -> Vec<(PeerId, Topic)> {
-        if let Some(gated) = &self.gated {
-            return gated.gate.subscribers();
-        }
-        let peers = self.inner.all_peers();
-        peers.flat_map(|(peer, topics)| topics.into_iter().filter_map(room_topic).map(|topic| (*peer, topic))).collect()
+        let gate = self.gated.as_ref().map(|gated| &gated.gate);
+        let others = self.inner.all_peers().filter(|(peer, _)| !gate.is_some_and(|gate| gate.applies_to(peer)));
+        let others =
+            others.flat_map(|(peer, topics)| topics.into_iter().filter_map(room_topic).map(|topic| (*peer, topic)));
+        others.chain(gate.into_iter().flat_map(Gate::subscribers)).collect()
     }
 
     /// Notes that a peer has entered a room. From now on its gossip is read at a member's rate.
@@ -375,7 +375,7 @@ impl NetworkBehaviour for Gossip {
         if let Some((_, pace)) = self.paces.get(&id) {
             pace.spend(Instant::now(), bytes);
         }
-        if let Some(gated) = &mut self.gated {
+        if let Some(gated) = self.gated.as_mut().filter(|gated| gated.gate.applies_to(&peer)) {
             self.own.counting.gossip_foreign.add_all(gated.filter(peer, &mut event, &mut self.noted) as u64);
         }
         self.pass_on(peer, id, event);

@@ -10,7 +10,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    net::IpAddr,
+    net::{IpAddr, Ipv4Addr},
     time::{Duration, Instant},
 };
 
@@ -40,6 +40,9 @@ const ROTATION: Duration = Duration::from_secs(60);
 const ATTEMPTS: Rate = Rate { burst: 64, per_second: 8 };
 /// How many addresses are remembered for that.
 const MAX_ORIGINS: usize = 1024;
+
+/// What circuits count as. They have no address, and a whole team may come that way.
+const CIRCUITS: Origin = Origin(IpAddr::V4(Ipv4Addr::UNSPECIFIED));
 
 /// Why a connection is refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
@@ -110,7 +113,7 @@ impl InboundConnections {
             *of.entry(inbound.origin).or_default() += 1;
         }
         let count = |origin: &Origin| of.get(origin).copied().unwrap_or(0);
-        if count(&inbound.origin) >= MAX_OF_ONE {
+        if count(&inbound.origin) >= MAX_OF_ONE && inbound.origin != CIRCUITS {
             return Err(Denied::OfOne);
         }
         let mut leaves = None;
@@ -189,10 +192,11 @@ impl Admission {
         id: ConnectionId,
         peer: PeerId,
         remote: &Multiaddr,
+        has_circuit: bool,
     ) -> Result<Option<Evicted>, Denied> {
-        // Every transport here has IP addresses, so the fallback is never used.
-        let origin = Origin::of(remote).unwrap_or(Origin(IpAddr::from([0, 0, 0, 0])));
-        let is_quic = remote.iter().any(|part| part == Protocol::QuicV1);
+        let origin = Origin::of(remote).unwrap_or(CIRCUITS);
+        // A punch cannot choose TCP instead.
+        let is_quic = !has_circuit && remote.iter().any(|part| part == Protocol::QuicV1);
         let inbound = InboundConnection { peer, origin, is_quic, since: Instant::now() };
         self.inbound.admit(id, inbound, |peer| self.entered.any(peer))
     }

@@ -37,6 +37,7 @@ pub(crate) struct Limits {
     counting: Arc<Counting>,
     with: BTreeMap<PeerId, usize>,
     dialled: BTreeSet<ConnectionId>,
+    circuits: BTreeMap<ConnectionId, PeerId>,
     admission: Admission,
     leaving: VecDeque<Evicted>,
     waker: Option<Waker>,
@@ -44,8 +45,8 @@ pub(crate) struct Limits {
 
 impl Limits {
     pub(crate) fn new(entered: Entered, counting: Arc<Counting>) -> Self {
-        let (with, dialled, leaving, waker) = Default::default();
-        Self { counting, with, dialled, admission: Admission::new(entered), leaving, waker }
+        let (with, dialled, circuits, leaving, waker) = Default::default();
+        Self { counting, with, dialled, circuits, admission: Admission::new(entered), leaving, waker }
     }
 
     fn may(&self, peer: &PeerId) -> Result<(), Denied> {
@@ -78,8 +79,9 @@ impl NetworkBehaviour for Limits {
         _: &Multiaddr,
         remote: &Multiaddr,
     ) -> Result<dummy::ConnectionHandler, ConnectionDenied> {
+        let has_circuit = self.circuits.values().any(|other| *other == peer);
         // Admission comes last, because it may close another connection in exchange for the one that it admits.
-        let admitted = self.may(&peer).and_then(|()| self.admission.admit(id, peer, remote));
+        let admitted = self.may(&peer).and_then(|()| self.admission.admit(id, peer, remote, has_circuit));
         if let Some(evicted) = admitted.map_err(|why| self.deny_inbound(why))? {
             self.counting.evicted.add();
             self.leaving.push_back(evicted);
@@ -109,12 +111,16 @@ impl NetworkBehaviour for Limits {
         match event {
             FromSwarm::ConnectionEstablished(ConnectionEstablished { peer_id, connection_id, endpoint, .. }) => {
                 *self.with.entry(peer_id).or_default() += 1;
+                if endpoint.is_relayed() {
+                    self.circuits.insert(connection_id, peer_id);
+                }
                 if endpoint.is_dialer() {
                     self.dialled.insert(connection_id);
                 }
             }
             FromSwarm::ConnectionClosed(ConnectionClosed { peer_id, connection_id, remaining_established, .. }) => {
                 self.dialled.remove(&connection_id);
+                self.circuits.remove(&connection_id);
                 self.admission.closed(&connection_id);
                 if remaining_established == 0 {
                     self.with.remove(&peer_id);

@@ -44,7 +44,7 @@ impl Task {
             Event::Message { peer, message: Message::Request { request, channel, .. }, .. } => {
                 self.supervised.gate().inspect(|gate| gate.note_away(&peer, &request));
                 // This fails if the peer has gone.
-                let _ = self.swarm.behaviour_mut().away.send_response(channel, ());
+                let _ = self.swarm.behaviour_mut().chat.away.send_response(channel, ());
             }
             // Earlier releases do not speak this, and have no homes.
             Event::Message { peer, message: Message::Response { .. }, .. } | Event::OutboundFailure { peer, .. } => {
@@ -63,7 +63,7 @@ impl Task {
         if waiting.sent.is_empty() || !self.swarm.is_connected(&peer) {
             self.notices.0.remove(&peer);
         } else {
-            self.swarm.behaviour_mut().away.send_request(&peer, List::cut(waiting.sent.iter().copied().collect()));
+            self.swarm.behaviour_mut().chat.away.send_request(&peer, List::cut(waiting.sent.iter().copied().collect()));
         }
     }
 }

@@ -9,12 +9,17 @@ use libp2p::{
     identify,
     identity::Keypair,
     ping,
+    relay::client,
     request_response::{self, ProtocolSupport},
     swarm::NetworkBehaviour,
 };
 
-use super::away::{self, AwayCodec};
+use super::{
+    away::{self, AwayCodec},
+    relays::far::{self, NearCodec},
+};
 use crate::net::{
+    address::tcp,
     counters::Counting,
     devices::{self, DevicesCodec},
     discovery::members::{self, MembersCodec},
@@ -25,8 +30,9 @@ use crate::net::{
     limits::connections::Limits,
     presence::{self, PresenceCodec},
     probe::{self, ECHO_PROTOCOL, EchoCodec, ProbeCodec},
+    relay::{self, RelayIds, punch::Punch, scoped::Scoped},
     sync::codec::{self, Codec},
-    transport::PING_INTERVAL,
+    transport,
 };
 
 /// The protocol version in identify.
@@ -42,10 +48,8 @@ const MAX_REQUESTS: usize = 64;
 const SHORT_REQUESTS: usize = 4;
 /// The same for signs of presence, which do not wait for each other.
 const PRESENCE_REQUESTS: usize = 8;
-/// How long a ping may take. [`crate::net::transport`] ends connections that give no sign of life for longer.
-const PING_TIMEOUT: Duration = Duration::from_secs(6);
 /// How long a connection may be idle: practically for ever, since a quiet room is no reason to disconnect.
-pub(in crate::net) const IDLE: Duration = Duration::from_secs(365 * 24 * 3600);
+pub(crate) const IDLE: Duration = Duration::from_secs(365 * 24 * 3600);
 
 /// The node's libp2p behaviours. Their order matters: those that may deny a connection come first, because the later ones
 /// record it at once, and would keep the record of a connection that is then denied. The limits are the last that may
@@ -54,6 +58,22 @@ pub(in crate::net) const IDLE: Duration = Duration::from_secs(365 * 24 * 3600);
 pub(super) struct Behaviour {
     pub(super) refused: allow_block_list::Behaviour<BlockedPeers>,
     limits: Limits,
+    pub(super) chat: Scoped<Chat>,
+    pub(super) link: Scoped<Link>,
+    pub(super) punch: Punch,
+    ping: ping::Behaviour,
+}
+
+/// What a node speaks with a relay.
+#[derive(NetworkBehaviour)]
+pub(super) struct Link {
+    circuits: client::Behaviour,
+    pub(super) requests: relay::Requests,
+}
+
+/// What a node speaks with its peers.
+#[derive(NetworkBehaviour)]
+pub(super) struct Chat {
     pub(super) gossip: Gossip,
     pub(super) sync: request_response::Behaviour<Codec>,
     pub(super) probe: request_response::Behaviour<ProbeCodec>,
@@ -63,8 +83,8 @@ pub(super) struct Behaviour {
     pub(super) files: request_response::Behaviour<FileCodec>,
     pub(super) presence: request_response::Behaviour<PresenceCodec>,
     pub(super) devices: request_response::Behaviour<DevicesCodec>,
+    pub(super) near: request_response::Behaviour<NearCodec>,
     identify: identify::Behaviour,
-    ping: ping::Behaviour,
 }
 
 impl Behaviour {
@@ -73,7 +93,23 @@ impl Behaviour {
         entered: Entered,
         gate: Option<Gate>,
         counting: Arc<Counting>,
+        relays: RelayIds,
+        circuits: client::Behaviour,
     ) -> Result<Self, String> {
+        let (link, others) = (Link { circuits, requests: relay::requests(ProtocolSupport::Outbound) }, relays.clone());
+        Ok(Self {
+            refused: allow_block_list::Behaviour::default(),
+            limits: Limits::new(entered, Arc::clone(&counting)),
+            chat: Scoped::new(Chat::new(keypair, gate, counting)?, move |peer, _| !others.has(peer)),
+            link: Scoped::new(link, move |peer, address| relays.has(peer) && tcp(address).is_some()),
+            punch: Punch::new(keypair.public().to_peer_id()),
+            ping: transport::pings(),
+        })
+    }
+}
+
+impl Chat {
+    fn new(keypair: &Keypair, gate: Option<Gate>, counting: Arc<Counting>) -> Result<Self, String> {
         let identify = identify::Config::new(PROTOCOL_VERSION.to_owned(), keypair.public())
             .with_agent_version(concat!("distchat/", env!("CARGO_PKG_VERSION")).to_owned())
             // The addresses that peers claim to have are never dialled. A machine may have so many that its message would be
@@ -83,8 +119,6 @@ impl Behaviour {
         // Both directions count, and so do the requests of a fetch that has just ended.
         let file_streams = 2 * REQUESTS_PER_PEER + 8;
         Ok(Self {
-            refused: allow_block_list::Behaviour::default(),
-            limits: Limits::new(entered, Arc::clone(&counting)),
             gossip: Gossip::new(gate, counting)?,
             sync: requests(codec::protocol(), REQUEST_TIMEOUT, MAX_REQUESTS),
             probe: requests(probe::protocol(), SHORT_TIMEOUT, SHORT_REQUESTS),
@@ -94,8 +128,8 @@ impl Behaviour {
             files: requests(StreamProtocol::new(FILE_PROTOCOL), REQUEST_TIMEOUT, file_streams),
             presence: requests(StreamProtocol::new(presence::wire::PROTOCOL), SHORT_TIMEOUT, PRESENCE_REQUESTS),
             devices: requests(devices::PROTOCOL, SHORT_TIMEOUT, SHORT_REQUESTS),
+            near: requests(far::PROTOCOL, SHORT_TIMEOUT, SHORT_REQUESTS),
             identify: identify::Behaviour::new(identify),
-            ping: ping::Behaviour::new(ping::Config::new().with_interval(PING_INTERVAL).with_timeout(PING_TIMEOUT)),
         })
     }
 }
@@ -130,7 +164,15 @@ mod tests {
         fn begin() -> Self {
             let counting = Arc::<Counting>::default();
             let keypair = Keypair::generate_ed25519();
-            let behaviour = Behaviour::new(&keypair, Entered::default(), None, Arc::clone(&counting)).unwrap();
+            let behaviour = Behaviour::new(
+                &keypair,
+                Entered::default(),
+                None,
+                Arc::clone(&counting),
+                RelayIds::default(),
+                client::new(PeerId::random()).1,
+            )
+            .unwrap();
             let mut besieged = Self { behaviour, counting, came: 0 };
             for _ in 0..MAX_INBOUND {
                 assert!(besieged.comes(PeerId::random()));

@@ -26,7 +26,7 @@ impl Task {
     pub(super) fn ask_device(&mut self, peer: PeerId, request: Request, reply: oneshot::Sender<Response>) {
         // Otherwise libp2p would dial the peer.
         if self.peers.is_ready(&peer) {
-            let id = self.swarm.behaviour_mut().devices.send_request(&peer, request);
+            let id = self.swarm.behaviour_mut().chat.devices.send_request(&peer, request);
             self.devices.outbound.insert(id, reply);
         }
     }
@@ -55,7 +55,7 @@ impl Task {
     }
 
     pub(super) fn answer_device(&mut self, (channel, response): Served) {
-        if self.swarm.behaviour_mut().devices.send_response(channel, response).is_err() {
+        if self.swarm.behaviour_mut().chat.devices.send_response(channel, response).is_err() {
             debug!("a device that has asked is gone");
         }
     }

@@ -12,7 +12,7 @@ use libp2p::{
 };
 use tracing::debug;
 
-use super::Task;
+use super::{Task, peers::Path};
 use crate::{
     net::{
         address::{dialable, dialable_or_named, ip, is_routable, name, tcp},
@@ -34,6 +34,12 @@ pub(super) struct Dials {
     pub(super) resolving: FuturesUnordered<BoxFuture<'static, Resolved>>,
     /// Each with the addresses to try if this one fails.
     connecting: BTreeMap<ConnectionId, (Dial, Vec<Multiaddr>)>,
+}
+
+impl Dials {
+    pub(super) fn has(&self, connection: ConnectionId) -> bool {
+        self.connecting.contains_key(&connection)
+    }
 }
 
 impl Task {
@@ -75,7 +81,8 @@ impl Task {
     /// Dials the first of these addresses. If none is left, the dial has failed with `error`.
     fn dial(&mut self, dial: Dial, mut addresses: Vec<Multiaddr>, mut error: DialError) {
         while !addresses.is_empty() {
-            let opts = options(dial.peer, addresses.remove(0));
+            let is_far = |peer| self.may_be_far(&peer) && self.peers.path(&peer) != Some(Path::Ordinary);
+            let opts = options(dial.peer, addresses.remove(0), dial.peer.is_some_and(is_far));
             let connection = opts.connection_id();
             match self.swarm.dial(opts) {
                 Ok(()) => {
@@ -163,14 +170,14 @@ impl Task {
     }
 }
 
-fn options(peer: Option<PeerId>, address: Multiaddr) -> DialOpts {
+fn options(peer: Option<PeerId>, address: Multiaddr, is_far: bool) -> DialOpts {
     // TCP uses a new local port. A dial from the listening port fails if the other host still has an old connection
     // between the same two ports, or dials back at the same moment.
     let is_tcp = tcp(&address).is_some();
     match peer {
         Some(peer) => {
-            let opts =
-                DialOpts::peer_id(peer).addresses(vec![address]).condition(PeerCondition::DisconnectedAndNotDialing);
+            let condition = if is_far { PeerCondition::Always } else { PeerCondition::DisconnectedAndNotDialing };
+            let opts = DialOpts::peer_id(peer).addresses(vec![address]).condition(condition);
             if is_tcp { opts.allocate_new_port().build() } else { opts.build() }
         }
         None => {
@@ -197,7 +204,7 @@ fn dial_failure(dial: &Dial, error: &DialError) -> Failure {
 }
 
 /// Says briefly why a dial failed.
-fn dial_cause(error: &DialError) -> String {
+pub(super) fn dial_cause(error: &DialError) -> String {
     let DialError::Transport(errors) = error else { return error.to_string() };
     match errors.last() {
         Some((_, TransportError::Other(error))) => innermost(error),

@@ -4,16 +4,25 @@ use std::time::Instant;
 
 use distchat_crdt::{Topic, sync::SYNC_PROTOCOL};
 use libp2p::{
-    Multiaddr, PeerId, gossipsub, identify, ping,
+    Multiaddr, PeerId,
+    core::ConnectedPoint,
+    gossipsub, identify,
+    multiaddr::Protocol,
+    ping,
     swarm::{ConnectionId, SwarmEvent},
 };
 use tracing::debug;
 
-use super::{Task, behaviour::BehaviourEvent, peers::End, probes::is_prober};
+use super::{
+    Task,
+    behaviour::{BehaviourEvent, ChatEvent, LinkEvent},
+    peers::{Connection, End, Path},
+    probes::is_prober,
+};
 use crate::{
     net::{
         NetEvent, NetInput,
-        address::{dialable, ip, tcp},
+        address::{ip, tcp},
         discovery::members,
         error::{RequestError, io_cause},
         gossip::{GossipTicket, Taken, room_topic},
@@ -25,10 +34,13 @@ use crate::{
 
 impl Task {
     pub(super) fn on_swarm_event(&mut self, event: SwarmEvent<BehaviourEvent>) {
+        if self.is_for_relays(&event) {
+            return;
+        }
         match event {
             SwarmEvent::Behaviour(event) => self.on_behaviour_event(event),
             SwarmEvent::ConnectionEstablished { peer_id, connection_id, endpoint, .. } => {
-                self.opened(peer_id, connection_id, endpoint.get_remote_address().clone(), endpoint.is_listener());
+                self.opened(peer_id, connection_id, &endpoint);
             }
             SwarmEvent::ConnectionClosed { peer_id, connection_id, cause, .. } => {
                 debug!(peer = %peer_id, ?cause, "connection closed");
@@ -62,9 +74,25 @@ impl Task {
 
     fn on_behaviour_event(&mut self, event: BehaviourEvent) {
         match event {
-            BehaviourEvent::Gossip(gossipsub::Event::Message { propagation_source, message_id, message }) => {
+            BehaviourEvent::Chat(event) => self.on_chat_event(event),
+            BehaviourEvent::Link(LinkEvent::Requests(event)) => self.on_link(event),
+            BehaviourEvent::Link(LinkEvent::Circuits(_)) => {}
+            BehaviourEvent::Punch(event) => debug!(peer = %event.remote_peer_id, result = ?event.result, "punching"),
+            // Pings only provoke signs of life; the transport ends silent connections. A late reply is no reason to end one,
+            // because on a slow network a lot of data may be queued in front of it.
+            BehaviourEvent::Ping(ping::Event { peer, result, .. }) => {
+                if let Err(error) = result {
+                    debug!(%peer, %error, "no answer to a ping");
+                }
+            }
+        }
+    }
+
+    fn on_chat_event(&mut self, event: ChatEvent) {
+        match event {
+            ChatEvent::Gossip(gossipsub::Event::Message { propagation_source, message_id, message }) => {
                 let as_whom = self.rooms.entered.author(&propagation_source);
-                let gossip = &mut self.swarm.behaviour_mut().gossip;
+                let gossip = &mut self.swarm.behaviour_mut().chat.gossip;
                 match gossip.take(propagation_source, as_whom, message_id, &message) {
                     Taken::ForRoom { topic, ticket, frame } => self.on_gossip(&topic, *ticket, frame),
                     Taken::Left => self.out.counting.gossip_left.add(),
@@ -78,27 +106,27 @@ impl Task {
                     }
                 }
             }
-            BehaviourEvent::Gossip(gossipsub::Event::SlowPeer { peer_id, .. }) => debug!(peer = %peer_id, "slow"),
-            BehaviourEvent::Gossip(gossipsub::Event::Subscribed { topic, .. }) => {
+            ChatEvent::Gossip(gossipsub::Event::SlowPeer { peer_id, .. }) => debug!(peer = %peer_id, "slow"),
+            ChatEvent::Gossip(gossipsub::Event::Subscribed { topic, .. }) => {
                 if let Some(topic) = room_topic(&topic) {
                     self.rooms.met(&topic);
                 }
             }
-            BehaviourEvent::Gossip(gossipsub::Event::Unsubscribed { peer_id, topic }) => {
+            ChatEvent::Gossip(gossipsub::Event::Unsubscribed { peer_id, topic }) => {
                 if let Some(handle) = room_topic(&topic).and_then(|topic| self.rooms.of_topic(&topic)) {
                     self.supervised.members().left(handle, &peer_id);
                 }
             }
-            BehaviourEvent::Gossip(_) => {}
-            BehaviourEvent::Members(event) => self.on_members(event),
-            BehaviourEvent::Away(event) => self.on_away(event),
-            BehaviourEvent::Files(event) => self.on_files(event),
-            BehaviourEvent::Devices(event) => self.on_devices(event),
-            BehaviourEvent::Presence(event) => self.on_presence(event),
-            BehaviourEvent::Echo(event) => self.on_echo(event),
-            BehaviourEvent::Sync(event) => self.on_sync(event),
-            BehaviourEvent::Probe(event) => self.on_probe(event),
-            BehaviourEvent::Identify(identify::Event::Received { peer_id, info, .. }) => {
+            ChatEvent::Gossip(_) => {}
+            ChatEvent::Members(event) => self.on_members(event),
+            ChatEvent::Away(event) => self.on_away(event),
+            ChatEvent::Files(event) => self.on_files(event),
+            ChatEvent::Devices(event) => self.on_devices(event),
+            ChatEvent::Presence(event) => self.on_presence(event),
+            ChatEvent::Echo(event) => self.on_echo(event),
+            ChatEvent::Sync(event) => self.on_sync(event),
+            ChatEvent::Probe(event) => self.on_probe(event),
+            ChatEvent::Identify(identify::Event::Received { peer_id, info, .. }) => {
                 if is_prober(&info) {
                     self.peers.welcome(&peer_id);
                     return;
@@ -106,36 +134,62 @@ impl Task {
                 let speaks = info.protocols.iter().any(|protocol| protocol.as_ref() == SYNC_PROTOCOL);
                 self.introduced(peer_id, speaks, &info);
             }
-            BehaviourEvent::Identify(_) => {}
-            // Pings only provoke signs of life; the transport ends silent connections. A late reply is no reason to end one,
-            // because on a slow network a lot of data may be queued in front of it.
-            BehaviourEvent::Ping(ping::Event { peer, result, .. }) => {
-                if let Err(error) = result {
-                    debug!(%peer, %error, "no answer to a ping");
-                }
-            }
+            ChatEvent::Identify(_) => {}
+            ChatEvent::Near(event) => self.on_near(event),
         }
     }
 
-    fn opened(&mut self, peer: PeerId, connection: ConnectionId, address: Multiaddr, is_inbound: bool) {
-        let now = Instant::now();
-        self.on_dial_success(connection, peer, &address);
+    fn opened(&mut self, peer: PeerId, id: ConnectionId, endpoint: &ConnectedPoint) {
+        let (now, is_inbound, was_far) = (Instant::now(), endpoint.is_listener(), self.peers.is_far(&peer));
+        let path = self.note_path(peer, id, endpoint, self.dials.has(id));
+        self.on_dial_success(id, peer, endpoint.get_remote_address());
+        let mut address = match endpoint {
+            ConnectedPoint::Listener { local_addr, .. } if path == Path::Circuit => local_addr.clone(),
+            _ => endpoint.get_remote_address().clone(),
+        };
         // On the dialling side the address ends in the peer id, which is known already.
-        let address = dialable(&address).map_or(address, |dialable| dialable.address);
-        for left in self.peers.left(now, &peer, &address).filter_map(|address| tcp(&address)) {
-            self.ends.cut_to(left);
+        if matches!(address.iter().last(), Some(Protocol::P2p(_))) {
+            address.pop();
         }
-        let origin = Origin::of(&address);
-        if self.peers.opened(now, peer, connection, address.clone()) {
-            self.inbound.connected(now, peer, origin);
+        match path {
+            Path::Ordinary => {
+                self.peers
+                    .left(now, &peer, &address)
+                    .filter_map(|left| tcp(&left))
+                    .for_each(|left| self.ends.cut_to(left));
+            }
+            // The peer would not come through the relay if its direct connection still worked.
+            Path::Circuit if is_inbound && self.peers.is_settled_directly(now, &peer) => self.cut_off(peer),
+            Path::Circuit | Path::Punched => {}
         }
-        self.dialer.connected(now, peer, &address);
+        let is_first =
+            self.peers.opened(peer, id, Connection { address: address.clone(), since: now, path, is_inbound });
+        if is_first {
+            self.inbound.connected(now, peer, Origin::of(&address).filter(|_| path != Path::Circuit));
+        }
+        if path == Path::Ordinary {
+            self.connected_ordinarily(peer, address, is_inbound, was_far);
+            self.say_near(now, &peer);
+        } else if is_first {
+            self.note_route(peer, address, is_inbound);
+        } else {
+            self.peers_changed();
+        }
+    }
+
+    pub(super) fn connected_ordinarily(&mut self, peer: PeerId, address: Multiaddr, is_inbound: bool, was_far: bool) {
+        self.dialer.connected(Instant::now(), peer, &address);
+        if let Some(ip) = ip(&address).filter(|_| was_far && self.peers.is_ready(&peer)) {
+            self.supervised.members().connected(Instant::now(), peer, ip);
+            self.peers_changed();
+        }
         self.note_route(peer, address, is_inbound);
     }
 
     fn closed(&mut self, peer: PeerId, connection: ConnectionId) {
         let now = Instant::now();
         match self.peers.closed(now, &peer, connection) {
+            End::Remains if self.may_be_far(&peer) => self.peers_changed(),
             End::Remains => {}
             End::Reset => {
                 // This fails if the peer has disconnected by itself.
@@ -146,6 +200,7 @@ impl Task {
                 self.pacer.disconnected(&peer).for_each(|reply| self.send_reply(reply));
                 self.supervised.gate().inspect(|gate| gate.retain(|other| *other != peer));
                 self.dialer.disconnected(now, peer);
+                self.note_lost(&peer, ready);
                 self.supervised.members().disconnected(&peer);
                 for merged in self.outbound.disconnected(&peer) {
                     self.give_up(peer, merged.parts, RequestError::Gone);
@@ -188,6 +243,7 @@ impl Task {
         known.speaks_presence = info.protocols.iter().any(|protocol| protocol.as_ref() == presence::wire::PROTOCOL);
         let address = known.address();
         if let Some(ip) = address.as_ref().and_then(ip)
+            && !self.peers.is_far(&peer)
             && info.protocols.iter().any(|protocol| protocol.as_ref() == members::PROTOCOL)
         {
             self.supervised.members().connected(Instant::now(), peer, ip);
@@ -201,6 +257,7 @@ impl Task {
     }
 
     fn peers_changed(&self) {
+        self.report_far();
         self.out.peers.send_replace(self.peers.ready().collect());
         self.review_gate();
     }
@@ -222,6 +279,6 @@ impl Task {
             }
             self.out.counting.gossip_dropped.add();
         }
-        self.swarm.behaviour_mut().gossip.leave(&ticket);
+        self.swarm.behaviour_mut().chat.gossip.leave(&ticket);
     }
 }

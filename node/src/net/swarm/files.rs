@@ -31,7 +31,7 @@ impl Task {
     pub(super) fn request_file(&mut self, peer: PeerId, request: Request, reply: oneshot::Sender<Response>) {
         // Otherwise libp2p would dial the peer.
         if self.peers.is_ready(&peer) {
-            let id = self.swarm.behaviour_mut().files.send_request(&peer, request);
+            let id = self.swarm.behaviour_mut().chat.files.send_request(&peer, request);
             self.files.outbound.insert(id, reply);
         }
     }
@@ -69,7 +69,7 @@ impl Task {
     }
 
     pub(super) fn answer_file(&mut self, (channel, reply): Served) {
-        if self.swarm.behaviour_mut().files.send_response(channel, reply).is_err() {
+        if self.swarm.behaviour_mut().chat.files.send_response(channel, reply).is_err() {
             debug!("a peer that asked for a file has gone");
         }
     }

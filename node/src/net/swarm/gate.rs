@@ -15,13 +15,13 @@ use crate::net::{
 impl Task {
     pub(super) fn open_gate(&mut self, topic: Topic, is_guarded: bool) {
         for peer in self.supervised.gate().map(|gate| gate.open(topic, is_guarded)).unwrap_or_default() {
-            self.swarm.behaviour_mut().gossip.replay_subscription(peer, &topic);
+            self.swarm.behaviour_mut().chat.gossip.replay_subscription(peer, &topic);
         }
     }
 
     pub(super) fn admit(&mut self, peer: PeerId, topic: Topic) {
         if self.supervised.gate().is_some_and(|gate| gate.admit(&peer, topic)) {
-            self.swarm.behaviour_mut().gossip.replay_subscription(peer, &topic);
+            self.swarm.behaviour_mut().chat.gossip.replay_subscription(peer, &topic);
             self.rooms.admitted(&topic, peer);
         }
     }
@@ -29,8 +29,11 @@ impl Task {
     pub(super) fn note_route(&self, peer: PeerId, address: Multiaddr, is_inbound: bool) {
         if let Some((gate, remote)) = self.supervised.gate().zip(ip(&address)) {
             let local = tcp(&address).and_then(|remote| self.ends.local_end(remote));
-            let is_discovered = self.dialer.has_found(&peer);
-            gate.connected(peer, Route { address, remote, local, is_inbound, is_discovered, since: Instant::now() });
+            let (is_discovered, is_far) = (self.dialer.has_found(&peer), self.peers.is_far(&peer));
+            gate.connected(
+                peer,
+                Route { address, remote, local, is_inbound, is_discovered, is_far, since: Instant::now() },
+            );
             self.note_given();
         }
     }

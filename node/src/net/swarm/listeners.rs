@@ -12,7 +12,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use libp2p::{Multiaddr, Swarm, core::transport::ListenerId, multiaddr::Protocol};
+use libp2p::{Multiaddr, Swarm, core::transport::ListenerId, multiaddr::Protocol, swarm::NetworkBehaviour};
 use socket2::{Socket, Type};
 use tracing::{debug, info};
 
@@ -122,6 +122,11 @@ impl Listeners {
         }
     }
 
+    /// Other listeners are reservations at relays.
+    pub(super) fn has(&self, listener: ListenerId) -> bool {
+        self.slots.iter().any(|slot| slot.listener == Some(listener))
+    }
+
     pub(super) fn is_retrying(&self) -> bool {
         self.slots.iter().any(|slot| slot.retry.is_some())
     }
@@ -156,7 +161,11 @@ fn is_ipv6(address: &Multiaddr) -> bool {
 }
 
 /// Starts a listener. If `check` is set, checks first whether the port is free.
-fn listen_on(swarm: &mut Swarm<Behaviour>, address: &Multiaddr, check: bool) -> Result<ListenerId, NetError> {
+pub(crate) fn listen_on(
+    swarm: &mut Swarm<impl NetworkBehaviour>,
+    address: &Multiaddr,
+    check: bool,
+) -> Result<ListenerId, NetError> {
     if check {
         probe(address)?;
     }

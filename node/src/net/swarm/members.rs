@@ -24,7 +24,7 @@ impl Task {
     pub(super) fn send_member_updates(&mut self) {
         let due = self.supervised.members().due(Instant::now(), now_ms());
         for (peer, updates) in due {
-            self.swarm.behaviour_mut().members.send_request(&peer, updates);
+            self.swarm.behaviour_mut().chat.members.send_request(&peer, updates);
         }
     }
 
@@ -33,7 +33,7 @@ impl Task {
             Event::Message { peer, message: Message::Request { request, channel, .. }, .. } => {
                 let accepted = request.into_inner().into_iter().map(|update| self.apply_update(peer, update)).collect();
                 // This fails if the peer has gone.
-                let _ = self.swarm.behaviour_mut().members.send_response(channel, Accepted::cut(accepted));
+                let _ = self.swarm.behaviour_mut().chat.members.send_response(channel, Accepted::cut(accepted));
             }
             Event::Message { peer, message: Message::Response { response, .. }, .. } => {
                 self.supervised.members().acknowledged(Instant::now(), &peer, &response);
@@ -55,7 +55,7 @@ impl Task {
             return false;
         };
         self.out.counting.records_dropped.add_all(applied.dropped);
-        if let Some(gate) = self.supervised.gate() {
+        if let Some(gate) = self.supervised.gate().filter(|gate| gate.has_homes()) {
             applied.relayed.iter().for_each(|record| gate.vouch(topic, record.author));
         }
         if let Some((record, peer)) = applied.changed.zip(self.peers.get(&peer)) {

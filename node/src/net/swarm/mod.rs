@@ -7,12 +7,13 @@ mod dialling;
 mod events;
 mod files;
 mod gate;
-mod listeners;
+pub(super) mod listeners;
 mod members;
 mod other_versions;
 mod peers;
 mod presence;
 mod probes;
+mod relays;
 mod requests;
 mod shutdown;
 pub(super) mod start;
@@ -45,6 +46,7 @@ use self::{
     other_versions::VersionWarnings,
     peers::Peers,
     probes::Probes,
+    relays::Relays,
     requests::{Answer, Reply},
     supervision::Supervised,
     upkeep::{Every, Upkeep},
@@ -105,6 +107,7 @@ struct Task {
     files: FileRequests,
     devices: DeviceRequests,
     notices: Notices,
+    relays: Relays,
     listeners: Listeners,
     ends: Teardown,
     /// When this node last published a frame.
@@ -198,6 +201,7 @@ impl Task {
                 _ = wake.tick(), if self.rooms.are_due() => self.rooms.wake_due(),
                 _ = member_updates.tick(), if has_member_updates => self.send_member_updates(),
                 Some(resolved) = self.dials.resolving.next() => self.on_resolved(resolved),
+                due = self.relays.due() => self.on_relays_due(due),
                 Some(event) = inputs.run_dir_events.recv() => self.on_run_dir(event),
                 Some(found) = inputs.found.recv() => {
                     for (peer, address) in found {
@@ -233,6 +237,7 @@ impl Task {
                 Command::Request(request) => requests.push(request),
                 Command::File { peer, request, reply } => self.request_file(peer, request, reply),
                 Command::Device { peer, request, reply } => self.ask_device(peer, request, reply),
+                Command::Relay { relay, request, reply } => self.ask_relay(relay, request, reply),
                 Command::Signs { handle, peers, signs } => self.send_signs(handle, &peers, &signs),
                 Command::Charge { peer, offence } => self.charge(peer, offence),
                 Command::Connect { address, reason, done } => {
@@ -246,12 +251,12 @@ impl Task {
                 Command::Admit { peer, topic, is_away: true } => self.admit_away(peer, topic),
                 Command::Join { topic, key, is_guarded, inbox, joined } => {
                     if let Some(key) = &key {
-                        self.swarm.behaviour_mut().gossip.subscribe(topic, key.clone());
+                        self.swarm.behaviour_mut().chat.gossip.subscribe(topic, key.clone());
                         self.open_gate(topic, is_guarded);
                     }
                     let handle = self.rooms.join(topic, inbox.clone(), self.peers.ready().map(|(peer, _)| peer));
                     self.supervised.joined(handle, topic, key, inbox);
-                    if self.swarm.behaviour().gossip.is_shared(&topic) {
+                    if self.swarm.behaviour().chat.gossip.is_shared(&topic) {
                         self.rooms.met(&topic);
                     }
                     let _ = joined.send(handle);
@@ -270,7 +275,7 @@ impl Task {
     /// The rooms' topics that connected peers subscribe to. gossipsub limits how many a peer may have.
     fn subscribers(&self) -> Vec<(Topic, Vec<PeerId>)> {
         let mut of: BTreeMap<Topic, Vec<PeerId>> = BTreeMap::new();
-        for (peer, topic) in self.swarm.behaviour().gossip.subscribers() {
+        for (peer, topic) in self.swarm.behaviour().chat.gossip.subscribers() {
             of.entry(topic).or_default().push(peer);
         }
         of.into_iter().collect()
@@ -280,13 +285,13 @@ impl Task {
         self.supervised.left(handle);
         self.supervised.members().close(handle);
         if let Some(topic) = self.rooms.leave(handle) {
-            self.swarm.behaviour_mut().gossip.unsubscribe(&topic);
+            self.swarm.behaviour_mut().chat.gossip.unsubscribe(&topic);
             self.supervised.gate().inspect(|gate| gate.close(&topic));
         }
     }
 
     fn judge(&mut self, judged: impl Iterator<Item = Judged>) {
-        let gossip = &mut self.swarm.behaviour_mut().gossip;
+        let gossip = &mut self.swarm.behaviour_mut().chat.gossip;
         for judged in judged {
             match judged {
                 Judged::Read { ticket, verdict, new } => {
@@ -302,7 +307,7 @@ impl Task {
     /// When the next frame may be published. `None` if at once.
     fn publish_at(&mut self) -> Option<Instant> {
         let now = Instant::now();
-        self.swarm.behaviour_mut().gossip.publishes_in(now).map(|wait| now + wait)
+        self.swarm.behaviour_mut().chat.gossip.publishes_in(now).map(|wait| now + wait)
     }
 
     /// Publishes the waiting frames, as far as others would accept them now.
@@ -328,7 +333,7 @@ impl Task {
 
     fn publish(&mut self, Publication { topic, sealed, .. }: Publication) {
         self.published = Some(Instant::now());
-        match self.swarm.behaviour_mut().gossip.publish(&topic, sealed) {
+        match self.swarm.behaviour_mut().chat.gossip.publish(&topic, sealed) {
             Ok(()) | Err(PublishError::Duplicate) => {}
             Err(PublishError::NoPeersSubscribedToTopic) => self.out.counting.publish_alone.add(),
             Err(error) => {
@@ -392,14 +397,15 @@ impl Task {
         self.rooms.entered.keep(|peer| self.peers.contains(peer));
         let members = self.rooms.entered.members();
         for peer in &members {
-            self.swarm.behaviour_mut().gossip.entered(*peer);
+            self.swarm.behaviour_mut().chat.gossip.entered(*peer);
         }
-        // Peers that are not nearby may be the only connection to another network.
+        // Peers that are not nearby may be the only connection to another network. A relay connects far ones to everybody.
         let is_link = |peer: &PeerId| self.peers.address(peer).is_some_and(|address| !self.is_nearby(peer, &address));
-        let links = members.into_iter().filter(is_link).take(MAX_LINKS).collect();
-        self.swarm.behaviour_mut().gossip.are_links(links);
+        let links =
+            members.into_iter().filter(|peer| !self.peers.is_far(peer)).filter(is_link).take(MAX_LINKS).collect();
+        self.swarm.behaviour_mut().chat.gossip.are_links(links);
         let here = self.rooms.entered.authors();
-        self.swarm.behaviour_mut().gossip.are_here(here);
+        self.swarm.behaviour_mut().chat.gossip.are_here(here);
     }
 
     fn maintain(&mut self, now: Instant) {
@@ -407,11 +413,11 @@ impl Task {
             // This fails if the peer has disconnected by itself.
             let _ = self.swarm.disconnect_peer_id(peer);
         }
-        for connection in self.swarm.behaviour().gossip.given_up() {
+        for connection in self.swarm.behaviour().chat.gossip.given_up() {
             self.out.counting.bad_streams.add();
             self.swarm.close_connection(connection);
         }
-        let flooding = self.swarm.behaviour().gossip.flooding(now);
+        let flooding = self.swarm.behaviour().chat.gossip.flooding(now);
         for peer in flooding {
             // What a member has written until now is not lost: others have it, and anti-entropy fetches it from them.
             let how = if self.rooms.entered.any(&peer) { "with messages" } else { "without having entered a room" };
@@ -424,6 +430,7 @@ impl Task {
         for handle in self.rooms.abandoned() {
             self.leave(handle);
         }
+        self.maintain_far(now);
         self.learn_vpn_addresses();
         self.update_book();
         self.supervised.members().tick(self.dialer.working().map(|(_, peer, _)| peer).collect());

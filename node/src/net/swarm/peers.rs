@@ -7,7 +7,10 @@ use std::{
 
 use libp2p::{Multiaddr, PeerId, swarm::ConnectionId};
 
-use crate::{net::address::ip, util::token_bucket::TokenBucket};
+use crate::{
+    net::address::{ip, tcp},
+    util::token_bucket::TokenBucket,
+};
 
 /// How long a peer may take to identify itself.
 const INTRODUCTION: Duration = Duration::from_secs(10);
@@ -15,6 +18,8 @@ const INTRODUCTION: Duration = Duration::from_secs(10);
 const VISIT: Duration = Duration::from_secs(60);
 /// A connection that has lasted this long was not merely the loser of a race between two dials.
 const SETTLED: Duration = Duration::from_secs(3);
+/// By then, DCUtR has used up its tries on a circuit.
+const PUNCHING: Duration = Duration::from_secs(18);
 
 /// The connected peers.
 #[derive(Debug, Default)]
@@ -37,9 +42,26 @@ pub(super) struct Peer {
 }
 
 #[derive(Debug)]
-struct Connection {
-    address: Multiaddr,
-    since: Instant,
+pub(super) struct Connection {
+    pub(super) address: Multiaddr,
+    pub(super) since: Instant,
+    pub(super) path: Path,
+    pub(super) is_inbound: bool,
+}
+
+impl Connection {
+    fn is_settled(&self, now: Instant) -> bool {
+        now.saturating_duration_since(self.since) >= SETTLED
+    }
+}
+
+/// How a connection has come about. The best comes first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Path {
+    /// By discovery or an address.
+    Ordinary,
+    Punched,
+    Circuit,
 }
 
 /// What the end of a connection means for its peer.
@@ -94,9 +116,9 @@ impl Peers {
     }
 
     /// Records a new connection. Returns true if it is the peer's first.
-    pub(super) fn opened(&mut self, now: Instant, id: PeerId, connection: ConnectionId, address: Multiaddr) -> bool {
+    pub(super) fn opened(&mut self, id: PeerId, connection: ConnectionId, opened: Connection) -> bool {
         let first = !self.0.contains_key(&id);
-        self.0.entry(id).or_default().connections.insert(connection, Connection { address, since: now });
+        self.0.entry(id).or_default().connections.insert(connection, opened);
         first
     }
 
@@ -104,9 +126,9 @@ impl Peers {
     /// one connection at once. So if one opens another later, and from another host, the old connection leads nowhere any
     /// more.
     pub(super) fn left(&self, now: Instant, id: &PeerId, address: &Multiaddr) -> impl Iterator<Item = Multiaddr> {
-        let settled = move |connection: &&Connection| now.saturating_duration_since(connection.since) >= SETTLED;
-        let connections = self.0.get(id).into_iter().flat_map(|peer| peer.connections.values());
-        let left = connections.filter(settled).filter(move |connection| ip(&connection.address) != ip(address));
+        let settled = move |connection: &&Connection| connection.path == Path::Ordinary && connection.is_settled(now);
+        let left =
+            self.connections(id).filter(settled).filter(move |connection| ip(&connection.address) != ip(address));
         left.map(|connection| connection.address.clone())
     }
 
@@ -119,9 +141,76 @@ impl Peers {
             self.0.remove(id);
             return End::Last { ready, address: gone.address };
         }
-        let settled = now.saturating_duration_since(gone.since) >= SETTLED;
+        // A punch shows that both sides had the circuit, and so does a connection that came together with it.
+        let replaces =
+            |it: &Connection| it.path == Path::Punched || (it.path == Path::Ordinary && !gone.is_settled(it.since));
+        match gone.path {
+            // It would be far now, with the admissions of a near peer.
+            Path::Ordinary if peer.connections.values().all(|it| it.path != Path::Ordinary) => return End::Reset,
+            Path::Punched | Path::Circuit if peer.connections.values().any(replaces) => return End::Remains,
+            _ => {}
+        }
         let oldest = peer.connections.values().all(|remaining| remaining.since >= gone.since);
-        if settled && oldest { End::Reset } else { End::Remains }
+        if gone.is_settled(now) && oldest { End::Reset } else { End::Remains }
+    }
+
+    fn connections<'a>(&'a self, id: &PeerId) -> impl Iterator<Item = &'a Connection> + use<'a> {
+        self.0.get(id).into_iter().flat_map(|peer| peer.connections.values())
+    }
+
+    /// The best path to a peer.
+    pub(super) fn path(&self, id: &PeerId) -> Option<Path> {
+        self.connections(id).map(|connection| connection.path).min()
+    }
+
+    pub(super) fn is_far(&self, id: &PeerId) -> bool {
+        self.path(id) > Some(Path::Ordinary)
+    }
+
+    pub(super) fn has_far_connection(&self, id: &PeerId) -> bool {
+        self.connections(id).any(|connection| connection.path != Path::Ordinary)
+    }
+
+    pub(super) fn relayed_since(&self, id: &PeerId) -> Option<Instant> {
+        self.0.get(id)?.best().filter(|best| best.path == Path::Circuit).map(|best| best.since)
+    }
+
+    pub(super) fn direct_addresses(&self, id: &PeerId) -> impl Iterator<Item = &Multiaddr> {
+        self.connections(id).filter(|it| it.path != Path::Circuit).map(|it| &it.address)
+    }
+
+    pub(super) fn is_settled_directly(&self, now: Instant, id: &PeerId) -> bool {
+        self.connections(id).any(|it| it.path != Path::Circuit && it.is_settled(now))
+    }
+
+    pub(super) fn is_newly_dialled(&self, now: Instant, id: &PeerId) -> bool {
+        self.connections(id).any(|it| it.path == Path::Ordinary && !it.is_inbound && !it.is_settled(now))
+    }
+
+    /// Takes the peer's word that an incoming connection was not punched. Returns its address, if that is new. The peer does
+    /// not say which it is, but closes the others.
+    pub(super) fn make_ordinary(&mut self, id: &PeerId) -> Option<Multiaddr> {
+        let incoming =
+            self.0.get_mut(id)?.connections.values_mut().filter(|it| it.is_inbound && it.path != Path::Circuit);
+        // Ordinary dials prefer TCP.
+        let likeliest = incoming.max_by_key(|it| (tcp(&it.address).is_some(), it.since))?;
+        (std::mem::replace(&mut likeliest.path, Path::Ordinary) == Path::Punched).then(|| likeliest.address.clone())
+    }
+
+    /// Returns the far connections that are no longer needed. Of equal ones only one side `chooses`, or none might be left.
+    pub(super) fn replaced(&self, now: Instant, id: &PeerId, chooses: bool) -> Vec<ConnectionId> {
+        let all = || self.0.get(id).into_iter().flat_map(|peer| &peer.connections);
+        let rank = |it: &Connection| (it.path, tcp(&it.address).is_none(), it.since);
+        let best = all().min_by_key(|(_, it)| rank(it)).filter(|(_, best)| best.is_settled(now));
+        let Some((kept, best)) = best else { return Vec::new() };
+        let is_replaced = |it: &Connection| match (best.path, it.path) {
+            (_, Path::Ordinary) => false,
+            (Path::Ordinary, _) => all().any(|(_, it)| it.path == Path::Ordinary && !it.is_inbound),
+            (Path::Punched, Path::Circuit) => true,
+            (Path::Punched, Path::Punched) => chooses,
+            (Path::Circuit, _) => chooses && now.saturating_duration_since(it.since) >= PUNCHING,
+        };
+        all().filter(|(id, it)| *id != kept && is_replaced(it)).map(|(id, _)| *id).collect()
     }
 
     /// Records that a peer only wants to test the network.
@@ -153,9 +242,14 @@ impl Peers {
 }
 
 impl Peer {
-    /// The peer's address: the remote one of its oldest connection.
+    /// The oldest connection on the best path.
+    fn best(&self) -> Option<&Connection> {
+        self.connections.values().min_by_key(|connection| (connection.path, connection.since))
+    }
+
+    /// The peer's address: the remote one of that connection.
     pub(super) fn address(&self) -> Option<Multiaddr> {
-        self.connections.values().min_by_key(|connection| connection.since).map(|connection| connection.address.clone())
+        self.best().map(|connection| connection.address.clone())
     }
 }
 
@@ -171,11 +265,36 @@ mod tests {
         ConnectionId::new_unchecked(n)
     }
 
+    fn by(path: Path, since: Instant) -> Connection {
+        Connection { address: address(), since, path, is_inbound: false }
+    }
+
+    #[test]
+    fn late_punch_replaces_the_circuit_and_outlives_it() {
+        let (mut peers, now, peer) = (Peers::default(), Instant::now(), PeerId::random());
+        let later = now + 3 * SETTLED;
+        peers.opened(peer, connection(1), by(Path::Circuit, now));
+        peers.opened(peer, connection(2), by(Path::Punched, later));
+        assert_eq!(peers.replaced(later, &peer, true), [], "the other side may still refuse it");
+        assert_eq!(peers.replaced(later + SETTLED, &peer, false), [connection(1)]);
+        assert_eq!(peers.closed(later + SETTLED, &peer, connection(1)), End::Remains);
+        assert!(peers.is_far(&peer));
+    }
+
+    #[test]
+    fn near_peer_does_not_become_far_with_its_admissions() {
+        let (mut peers, now, peer) = (Peers::default(), Instant::now(), PeerId::random());
+        peers.opened(peer, connection(1), Connection { is_inbound: true, ..by(Path::Circuit, now) });
+        assert_eq!(peers.make_ordinary(&peer), None, "a circuit is never ordinary");
+        peers.opened(peer, connection(2), by(Path::Ordinary, now));
+        assert_eq!(peers.closed(now, &peer, connection(2)), End::Reset);
+    }
+
     #[test]
     fn the_last_connection_takes_the_peer_with_it() {
         let (mut peers, now, peer) = (Peers::default(), Instant::now(), PeerId::random());
-        assert!(peers.opened(now, peer, connection(1), address()));
-        assert!(!peers.opened(now, peer, connection(2), address()));
+        assert!(peers.opened(peer, connection(1), by(Path::Ordinary, now)));
+        assert!(!peers.opened(peer, connection(2), by(Path::Ordinary, now)));
         peers.get(&peer).unwrap().ready = true;
         assert_eq!(peers.ready().count(), 1);
         assert_eq!(peers.closed(now, &peer, connection(1)), End::Remains, "it lost a race");
@@ -188,9 +307,9 @@ mod tests {
     fn younger_connections_go_with_a_settled_one() {
         let (mut peers, now, peer) = (Peers::default(), Instant::now(), PeerId::random());
         let later = now + 100 * SETTLED;
-        peers.opened(now, peer, connection(1), address());
-        peers.opened(later, peer, connection(2), address());
-        peers.opened(later, peer, connection(3), address());
+        peers.opened(peer, connection(1), by(Path::Ordinary, now));
+        peers.opened(peer, connection(2), by(Path::Ordinary, later));
+        peers.opened(peer, connection(3), by(Path::Ordinary, later));
         assert_eq!(peers.closed(later + SETTLED, &peer, connection(3)), End::Remains, "the older one is still there");
         assert_eq!(peers.closed(later + SETTLED, &peer, connection(1)), End::Reset);
     }
@@ -199,7 +318,7 @@ mod tests {
     fn connection_from_a_new_address_replaces_the_old_one() {
         let (mut peers, now, peer) = (Peers::default(), Instant::now(), PeerId::random());
         let elsewhere: Multiaddr = "/ip4/10.0.0.2/tcp/1".parse().unwrap();
-        peers.opened(now, peer, connection(1), address());
+        peers.opened(peer, connection(1), by(Path::Ordinary, now));
         assert_eq!(peers.left(now, &peer, &elsewhere).count(), 0, "both are just coming");
         assert_eq!(peers.left(now + SETTLED, &peer, &elsewhere).collect::<Vec<_>>(), [address()]);
         assert_eq!(peers.left(now + SETTLED, &peer, &address()).count(), 0, "from the same host");
@@ -209,7 +328,7 @@ mod tests {
     #[test]
     fn peer_without_identify_is_a_stranger() {
         let (mut peers, now, peer) = (Peers::default(), Instant::now(), PeerId::random());
-        peers.opened(now, peer, connection(1), address());
+        peers.opened(peer, connection(1), by(Path::Ordinary, now));
         assert_eq!(peers.strangers(now), []);
         assert_eq!(peers.strangers(now + INTRODUCTION), [peer]);
         peers.welcome(&peer);

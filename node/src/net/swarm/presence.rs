@@ -25,7 +25,7 @@ impl Task {
         let Some(topic) = self.rooms.topic_of(handle) else { return };
         for peer in peers.iter().filter(|peer| self.rooms.entered.has(peer, handle)) {
             if self.peers.get(peer).is_some_and(|peer| peer.speaks_presence) {
-                self.swarm.behaviour_mut().presence.send_request(peer, (topic, signs.clone()));
+                self.swarm.behaviour_mut().chat.presence.send_request(peer, (topic, signs.clone()));
             }
         }
     }
@@ -37,7 +37,7 @@ impl Task {
                     self.out.counting.presence_dropped.add();
                 }
                 // The answer is always the same, so it does not tell which rooms are open. This fails if the peer has gone.
-                let _ = self.swarm.behaviour_mut().presence.send_response(channel, ());
+                let _ = self.swarm.behaviour_mut().chat.presence.send_response(channel, ());
             }
             Event::OutboundFailure { peer, error, .. } => debug!(%peer, %error, "signs of presence were not sent"),
             Event::InboundFailure { peer, error, .. } => debug!(%peer, %error, "signs of presence were not received"),

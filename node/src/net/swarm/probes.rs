@@ -52,7 +52,7 @@ impl Task {
     /// Returns an echo. It is no longer than its request, so there is nothing to amplify.
     pub(super) fn on_echo(&mut self, event: Event<Echo, Echo>) {
         if let Event::Message { message: Message::Request { request, channel, .. }, .. } = event
-            && self.swarm.behaviour_mut().echo.send_response(channel, request).is_err()
+            && self.swarm.behaviour_mut().chat.echo.send_response(channel, request).is_err()
         {
             debug!("somebody who asked for an echo has gone");
         }
@@ -70,7 +70,7 @@ impl Task {
     }
 
     pub(super) fn answer_probe(&mut self, (channel, answer): Done) {
-        if self.swarm.behaviour_mut().probe.send_response(channel, answer).is_err() {
+        if self.swarm.behaviour_mut().chat.probe.send_response(channel, answer).is_err() {
             debug!("somebody who asked about the network has gone");
         }
     }

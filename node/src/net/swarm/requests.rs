@@ -72,7 +72,7 @@ impl Task {
         if !self.swarm.is_connected(&peer) {
             return self.give_up(peer, parts, RequestError::Gone);
         }
-        let id = self.swarm.behaviour_mut().sync.send_request(&peer, Ok(request));
+        let id = self.swarm.behaviour_mut().chat.sync.send_request(&peer, Ok(request));
         self.outbound.sent(id, peer, parts);
     }
 
@@ -104,7 +104,7 @@ impl Task {
         };
         let space = space.min(self.pacer.space(&peer, &request));
         if self.rooms.entered.any(&peer) {
-            self.swarm.behaviour_mut().gossip.entered(peer);
+            self.swarm.behaviour_mut().chat.gossip.entered(peer);
         }
         let asked = match (&request, self.supervised.gate()) {
             (Request::Enter(enter), Some(gate)) if gate.holds_enter(&peer, enter) => {
@@ -145,7 +145,7 @@ impl Task {
 
     /// Sends a response. Returns false if the asker has gone, which callers may ignore.
     fn respond(&mut self, channel: ResponseChannel<Response>, response: Response) -> bool {
-        self.swarm.behaviour_mut().sync.send_response(channel, response).is_ok()
+        self.swarm.behaviour_mut().chat.sync.send_response(channel, response).is_ok()
     }
 
     pub(super) fn on_sync(&mut self, event: SyncEvent<Incoming, Response>) {

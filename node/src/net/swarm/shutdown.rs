@@ -82,7 +82,7 @@ impl Task {
         for (peer, _) in self.peers.ready().filter(|(peer, _)| !except.contains(peer)) {
             // No room has this handle, so the question costs the peer nothing.
             let nothing = Request::Have(Have { handle: 0, keys: List::default() });
-            let id = self.swarm.behaviour_mut().sync.send_request(&peer, Ok(nothing));
+            let id = self.swarm.behaviour_mut().chat.sync.send_request(&peer, Ok(nothing));
             self.outbound.sent(id, peer, Vec::new());
             asked.push(id);
         }

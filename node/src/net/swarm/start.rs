@@ -7,7 +7,7 @@ use std::{
 };
 
 use futures::{StreamExt, future::join_all, stream::FuturesUnordered};
-use libp2p::{Multiaddr, Swarm, Transport, core::upgrade, identity::Keypair};
+use libp2p::{Multiaddr, Swarm, core::upgrade, identity::Keypair};
 use tokio::{
     sync::{mpsc, watch},
     task::JoinHandle,
@@ -27,6 +27,7 @@ use super::{
     other_versions::VersionWarnings,
     peers::Peers,
     probes::Probes,
+    relays::Relays,
     supervision::{self, Supervised},
 };
 use crate::net::{
@@ -35,7 +36,8 @@ use crate::net::{
     discovery::{dial::Dialer, mdns, members::Members, port, resolver::resolve, rundir},
     entered::Entered,
     gossip::publish_queue,
-    limits::{budget::Offences, handshakes::Handshakes},
+    limits::budget::Offences,
+    relay::RelayIds,
     sync::{inbound::Inbound, outbound::Outbound, pacer::Pacer, routing::Rooms},
     transport::{self, teardown::Teardown},
 };
@@ -109,12 +111,13 @@ pub(crate) async fn start(
         })
     });
     let inputs = Inputs { commands: command_queue, judged: verdicts, publications, run_dir_events, found, shutdown };
+    let links = Some(supervised.links.clone());
     let running = supervision::keep(supervised, task, inputs);
     let beside = join_all(dir.map(tokio::spawn).into_iter().chain(mdns.map(tokio::spawn)));
     // These run in one task with the swarm. So whoever awaits its end knows that the run directory is clean and nothing
     // listens.
     let handle = tokio::spawn(async move { futures::join!(running, beside).0 });
-    Ok((Network { me, commands, judged, publisher, listeners, peers, counting, entered, members, gate }, handle))
+    Ok((Network { me, commands, judged, publisher, listeners, peers, counting, entered, members, gate, links }, handle))
 }
 
 /// Creates a task that listens and is in all rooms joined so far.
@@ -129,10 +132,12 @@ pub(super) async fn task(
     let Supervised { keypair, entered, out, .. } = &**supervised;
     let ends = Teardown::default();
     let me = keypair.public().to_peer_id();
-    let transport = transport::build(keypair, ends.clone(), out.counting.clone()).map_err(NetError::Setup)?;
-    let transport = Handshakes::new(transport, out.counting.clone()).boxed();
+    let (relays, (circuits, client)) = (RelayIds::default(), libp2p::relay::client::new(me));
+    let transport = transport::for_node(keypair, ends.clone(), out.counting.clone(), relays.clone(), circuits)
+        .map_err(NetError::Setup)?;
     let gate = supervised.gate().cloned();
-    let behaviour = Behaviour::new(keypair, entered.clone(), gate, out.counting.clone()).map_err(NetError::Setup)?;
+    let behaviour = Behaviour::new(keypair, entered.clone(), gate, out.counting.clone(), relays.clone(), client)
+        .map_err(NetError::Setup)?;
     let settings = libp2p::swarm::Config::with_tokio_executor()
         .with_idle_connection_timeout(IDLE)
         // A request follows the name of its protocol at once, which saves a round trip.
@@ -154,6 +159,7 @@ pub(super) async fn task(
         probed: Probes::default(),
         files: FileRequests::default(),
         devices: DeviceRequests::default(),
+        relays: Relays::new(relays, &supervised.links),
         notices: Notices::default(),
         listeners: Listeners::new(supervised.clone()),
         ends,

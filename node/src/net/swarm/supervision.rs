@@ -25,6 +25,7 @@ use crate::{
             port,
         },
         entered::Entered,
+        relay::Links,
         sync::inbox::Inbox,
     },
     util::restart::{Decision, Intensity},
@@ -42,6 +43,7 @@ pub(super) struct Supervised {
     pub(super) entered: Entered,
     members: Members,
     pub(super) subnets: watch::Sender<Subnets>,
+    pub(super) links: Links,
     state: Mutex<MutableState>,
 }
 
@@ -59,7 +61,16 @@ impl Supervised {
     pub(super) fn new(keypair: Keypair, config: NetConfig, out: Outputs, entered: Entered, members: Members) -> Self {
         let wanted = config.connect.iter().map(|address| (address.clone(), Reason::Given)).collect();
         let state = Mutex::new(MutableState { wanted, ..MutableState::default() });
-        Self { keypair, config, out, entered, members, subnets: watch::Sender::default(), state }
+        Self {
+            keypair,
+            config,
+            out,
+            entered,
+            members,
+            subnets: watch::Sender::default(),
+            links: Links::default(),
+            state,
+        }
     }
 
     /// The lock is held only for moments, and nothing can panic meanwhile. So the data is intact even if the lock is
@@ -151,7 +162,7 @@ impl Supervised {
         }
         for (handle, (topic, key, inbox)) in rooms {
             if let Some(key) = key {
-                task.swarm.behaviour_mut().gossip.subscribe(topic, key);
+                task.swarm.behaviour_mut().chat.gossip.subscribe(topic, key);
             }
             task.rooms.rejoin(handle, topic, inbox);
         }

@@ -1,4 +1,4 @@
-//! The transports: TCP with Noise and yamux, and QUIC.
+//! The transports: TCP with Noise and yamux, QUIC, and circuits through a relay.
 
 pub(super) mod frames;
 mod link_local;
@@ -6,6 +6,7 @@ pub(super) mod muxer;
 mod packing;
 mod stall;
 pub(super) mod teardown;
+pub(super) mod throttle;
 pub(super) mod unread;
 
 use std::{
@@ -25,7 +26,7 @@ use libp2p::{
         upgrade,
     },
     identity::Keypair,
-    noise, quic, tcp,
+    noise, ping, quic, relay, tcp,
 };
 #[cfg(target_os = "linux")]
 use socket2::{SockRef, TcpKeepalive};
@@ -39,8 +40,9 @@ use self::{
     muxer::Muxing,
     stall::Watched,
     teardown::{Lifeline, Teardown},
+    throttle::{Bandwidth, Throttled},
 };
-use super::counters::Counting;
+use super::{counters::Counting, limits::handshakes::Handshakes, relay::RelayIds};
 
 /// How long the setup of a connection may take.
 const SETUP: Duration = Duration::from_secs(5);
@@ -57,7 +59,9 @@ const CONGESTED_TIMES: u32 = 6;
 const PROBES: (Duration, u32, Duration) = (Duration::from_secs(6), 3, Duration::from_secs(1));
 /// How often a connection is pinged. Where the system watches the connection, pings only detect a program that hangs on a
 /// host that is alive.
-pub(super) const PING_INTERVAL: Duration = Duration::from_secs(if cfg!(target_os = "linux") { 60 } else { 3 });
+const PING_INTERVAL: Duration = Duration::from_secs(if cfg!(target_os = "linux") { 60 } else { 3 });
+/// How long a ping may take. It only provokes a sign of life.
+const PING_TIMEOUT: Duration = Duration::from_secs(6);
 /// How long nothing may be read from a connection: three ping intervals, because both sides send pings.
 const SILENCE: Duration = Duration::from_secs(3 * PING_INTERVAL.as_secs());
 /// How many unread bytes a stream and a connection may hold over QUIC. Over TCP, a stream may hold 256 KiB (see
@@ -67,22 +71,60 @@ const UNREAD: (u32, u32) = (512 * 1024, 2 * 1024 * 1024);
 /// further requests are dropped without ending the connection. Each stream may hold a window of unread bytes.
 pub(super) const MAX_STREAMS: usize = 128;
 
-pub(super) fn build(
+type Transports = Boxed<(PeerId, StreamMuxerBox)>;
+
+pub(crate) fn pings() -> ping::Behaviour {
+    ping::Behaviour::new(ping::Config::new().with_interval(PING_INTERVAL).with_timeout(PING_TIMEOUT))
+}
+
+/// Returns the transports of a swarm that has nothing to do with relays.
+pub(super) fn build(keypair: &Keypair, ends: Teardown, counting: Arc<Counting>) -> Result<Transports, String> {
+    direct(keypair, ends, counting, |_| false, None)
+}
+
+pub(super) fn for_node(
     keypair: &Keypair,
     ends: Teardown,
     counting: Arc<Counting>,
-) -> Result<Boxed<(PeerId, StreamMuxerBox)>, String> {
+    relays: RelayIds,
+    circuits: relay::client::Transport,
+) -> Result<Transports, String> {
+    let direct = direct(keypair, ends, counting.clone(), move |peer| relays.has(peer), None)?;
+    let direct = Handshakes::new(direct, counting.clone());
+    let circuits = circuits
+        .upgrade(upgrade::Version::V1Lazy)
+        .authenticate(noise::Config::new(keypair).map_err(|e| e.to_string())?)
+        .multiplex(Muxing::new(counting.clone()))
+        .timeout(2 * SETUP)
+        .map(move |(peer, muxer), _| (peer, StreamMuxerBox::new(Watched::new(muxer, counting))));
+    Ok(OrTransport::new(circuits, direct).map(|either, _| either.into_inner()).boxed())
+}
+
+pub(crate) fn for_relay(keypair: &Keypair, ends: Teardown, bandwidth: Bandwidth) -> Result<Transports, String> {
+    Ok(Handshakes::new(direct(keypair, ends, Arc::default(), |_| true, Some(bandwidth))?, Arc::default()).boxed())
+}
+
+/// `is_link` says whether a connection with this peer is between a node and a relay.
+fn direct(
+    keypair: &Keypair,
+    ends: Teardown,
+    counting: Arc<Counting>,
+    is_link: impl Fn(&PeerId) -> bool + Send + Sync + 'static,
+    bandwidth: Option<Bandwidth>,
+) -> Result<Transports, String> {
+    let is_link: Arc<dyn Fn(&PeerId) -> bool + Send + Sync> = Arc::new(is_link);
+    let (muxing, widens) = (Muxing::new(Arc::clone(&counting)), Arc::clone(&is_link));
     let noise = noise::Config::new(keypair).map_err(|e| e.to_string())?;
     let tcp = OrTransport::new(LinkLocal, tcp::tokio::Transport::new(tcp::Config::default().nodelay(true)))
         .map(move |stream, _| {
             let stream = stream.into_inner();
             stream.watch_over(PATIENCE);
             let lifeline = lifeline(&ends, &stream.0);
-            StallTimeout::new(stream, SILENCE, PATIENCE, lifeline)
+            Throttled::new(StallTimeout::new(stream, SILENCE, PATIENCE, lifeline), bandwidth)
         })
         .upgrade(upgrade::Version::V1Lazy)
         .authenticate(noise)
-        .multiplex(Muxing::new(Arc::clone(&counting)))
+        .multiplex_ext(move |peer, _| muxing.of_link(widens(peer)))
         .timeout(SETUP);
     let mut config = quic::Config::new(keypair);
     config.handshake_timeout = SETUP;
@@ -93,6 +135,8 @@ pub(super) fn build(
     let quic = quic::tokio::Transport::new(config);
     let either = OrTransport::new(quic, tcp).map(move |output, _| match output {
         Either::Left((peer, muxer)) => (peer, StreamMuxerBox::new(Watched::new(muxer, Arc::clone(&counting)))),
+        // One stalled circuit must not end the others.
+        Either::Right((peer, muxer)) if is_link(&peer) => (peer, StreamMuxerBox::new(muxer)),
         Either::Right((peer, muxer)) => (peer, StreamMuxerBox::new(Watched::new(muxer, Arc::clone(&counting)))),
     });
     Ok(either.boxed())

@@ -30,24 +30,30 @@ use super::{
 };
 use crate::net::counters::Counting;
 
-/// The receive window of a stream: how many bytes may have arrived and not been read. It never grows.
+/// The receive window of a stream: how many bytes may have arrived and not been read. It grows only on a link to a relay.
 pub(super) const WINDOW: u32 = DEFAULT_CREDIT;
 
 /// The connection upgrade that creates a [`Muxer`].
 #[derive(Clone)]
 pub(super) struct Muxing {
     counting: Arc<Counting>,
+    is_link: bool,
 }
 
 impl Muxing {
     pub(super) fn new(counting: Arc<Counting>) -> Self {
-        Self { counting }
+        Self { counting, is_link: false }
+    }
+
+    /// Says whether the connection is between a node and a relay.
+    pub(super) fn of_link(self, is_link: bool) -> Self {
+        Self { is_link, ..self }
     }
 
     fn mux<S: AsyncRead + AsyncWrite + Unpin>(self, io: S, mode: Mode) -> Ready<io::Result<Muxer<S>>> {
         let unread = Unread::default();
-        let connection =
-            Connection::new(Packing::new(Frames::new(io, unread.clone(), self.counting)), settings(), mode);
+        let settings = if self.is_link { link_settings() } else { settings() };
+        let connection = Connection::new(Packing::new(Frames::new(io, unread.clone(), self.counting)), settings, mode);
         ready(Ok(Muxer { connection, unread, arrived: VecDeque::new(), waiting: None }))
     }
 }
@@ -58,6 +64,16 @@ fn settings() -> yamux::Config {
     let mut settings = yamux::Config::default();
     settings.set_max_num_streams(MAX_STREAMS);
     settings.set_max_connection_receive_window(Some(MAX_STREAMS * WINDOW as usize));
+    settings
+}
+
+/// On a link, each stream is a whole connection. One fixed window would limit it to 40 Mbit/s at 50 ms.
+fn link_settings() -> yamux::Config {
+    const STREAMS: usize = 448;
+    const GROWTH: usize = 8 * 1024 * 1024;
+    let mut settings = yamux::Config::default();
+    settings.set_max_num_streams(STREAMS);
+    settings.set_max_connection_receive_window(Some(STREAMS * WINDOW as usize + GROWTH));
     settings
 }
 

@@ -2,10 +2,11 @@
 //!
 //! The network's gate holds every peer back from every public room, and the [`review`] admits all but strangers outside
 //! of the room's homes. Its [`rules`] go by the [`book`] of the profile, and by a [`survey`] of the interfaces. This guards
-//! against an accident, not against an attacker.
+//! against an accident, not against an attacker. Peers that are [`far`] have a rule of their own.
 
 mod book;
 mod decisions;
+mod far;
 mod review;
 mod rules;
 mod survey;
@@ -56,7 +57,7 @@ fn public_topic(room: &RoomName) -> Result<Topic, HomeError> {
 impl Node {
     /// Whether public rooms hold back strangers outside of their home networks: see [`crate::Builder::home_guard`].
     pub fn home_guard(&self) -> HomeGuard {
-        match self.0.shared.network.gate().map(|_| self.0.homes.book.read(|book| book.holds)) {
+        match self.0.shared.network.home_gate().map(|_| self.0.homes.book.read(|book| book.holds)) {
             None | Some(Some(false)) => HomeGuard::Off,
             Some(None) => HomeGuard::Undecided,
             Some(Some(true)) => HomeGuard::On,
@@ -68,7 +69,7 @@ impl Node {
     /// # Errors
     /// If the node was started without the guard.
     pub fn set_home_guard(&self, on: bool) -> Result<(), HomeError> {
-        let gate = self.0.shared.network.gate().ok_or(HomeError::Off)?;
+        let gate = self.0.shared.network.home_gate().ok_or(HomeError::Off)?;
         self.0.homes.book.set_holds(on);
         gate.notify();
         Ok(())
@@ -103,12 +104,13 @@ impl Node {
     /// Lets an author enter a public room on any network. Their room and this one then merge, for good.
     ///
     /// # Errors
-    /// If the room is not public, or the node was started without the guard.
+    /// If the room is not public, or the node was started offline.
     pub async fn admit_author(&self, room: &RoomName, author: AuthorId) -> Result<(), HomeError> {
         let (topic, gate) = (public_topic(room)?, self.0.shared.network.gate().ok_or(HomeError::Off)?);
         let mut review = self.0.homes.review.lock().await;
         self.0.homes.book.edit_room(topic, |entry| {
             entry.add_author(author);
+            entry.strangers.retain(|stranger| *stranger != author);
             // The user has chosen the person, and not this network.
             for (_, held) in review.held.iter().filter(|((of, _), held)| (*of, held.author) == (topic, author)) {
                 if let Place::On(network) = &held.place {
@@ -127,7 +129,7 @@ impl Node {
     /// If the room is not public, or the node was started without the guard.
     pub async fn homes(&self, room: &RoomName) -> Result<Homes, HomeError> {
         let topic = public_topic(room)?;
-        self.0.shared.network.gate().ok_or(HomeError::Off)?;
+        self.0.shared.network.home_gate().ok_or(HomeError::Off)?;
         let here = self.networks_for(topic).await;
         Ok(Homes { room: room.clone(), homes: self.0.homes.book.room(&topic).homes, here })
     }
@@ -179,7 +181,7 @@ impl Node {
     /// Handles at once what is at the gate. At the end of a short run, this is where a room gets its home, so it waits a
     /// little until the network can be told.
     pub(super) async fn review_homes(&self) {
-        let Some(gate) = self.0.shared.network.gate() else { return };
+        let Some(gate) = self.0.shared.network.home_gate() else { return };
         let mut review = self.0.homes.review.lock().await;
         for _ in 0..SURVEYS {
             if let Err(error) = review.run(self, gate).await {

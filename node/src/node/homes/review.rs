@@ -10,6 +10,7 @@ use distchat_crdt::{AuthorId, Topic};
 use libp2p::PeerId;
 
 use super::{
+    far,
     rules::{Rules, Verdict},
     survey::{self, Place, Survey},
 };
@@ -92,7 +93,8 @@ pub(super) async fn run(node: Node) {
         let next = |held: &Held| GRACE.checked_sub(held.since.elapsed()).unwrap_or(HELD);
         let pause = review.held.values().map(next).chain(is_unresolved.then_some(retry)).min();
         drop(review);
-        if tokio::time::timeout(pause.unwrap_or(Duration::MAX), gate.changed()).await.is_err() || is_unresolved {
+        let is_due = tokio::time::timeout(pause.unwrap_or(Duration::MAX), gate.changed()).await.is_err();
+        if (is_due || is_unresolved) && gate.has_homes() {
             node.0.homes.review.lock().await.refresh().await;
         }
     }
@@ -109,7 +111,12 @@ impl Review {
 
     /// Handles everything at the gate. Returns whether anything waits for its network to be told.
     pub(super) async fn run(&mut self, node: &Node, gate: &Gate) -> Result<bool, RoomError> {
-        let (candidates, arrivals, listeners) = (gate.candidates(), gate.take_arrivals(), node.listeners());
+        far::review(node, gate).await?;
+        if !gate.has_homes() {
+            return Ok(false);
+        }
+        let (mut candidates, arrivals, listeners) = (gate.candidates(), gate.take_arrivals(), node.listeners());
+        candidates.retain(|candidate| !candidate.route.is_far);
         let is_stale = self.listeners != listeners
             || candidates.iter().any(|it| !it.waits_for.is_empty() && Some(it.route.since) > self.survey.taken)
             || arrivals.iter().any(|arrival| matches!(arrival, Arrival::Import(_)));

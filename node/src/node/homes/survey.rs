@@ -226,6 +226,7 @@ mod tests {
             local,
             is_inbound: false,
             is_discovered: false,
+            is_far: false,
             since: Instant::now(),
         })
     }

@@ -53,6 +53,8 @@ impl Entry {
         );
         values.push((Field::Alias(topic), Value::Text(alias.to_string())));
         values.extend(self.joined.then_some((Field::Member(topic), Value::Set)));
+        values.extend(self.via.relay.clone().map(|relay| (Field::Relay(topic), Value::Relay(relay))));
+        values.extend(self.via.answered.map(|key| (Field::Answered(topic), Value::Key(key))));
         values.extend(self.declined.iter().map(|key| (Field::Declined(topic, *key), Value::Set)));
         values.extend(self.dismissed.iter().map(|mark| (Field::Dismissed(topic, Topic(*mark)), Value::Set)));
         values
@@ -174,6 +176,14 @@ impl Following<'_> {
                 let (Value::Number(moved_ms), true) = (value?, room.is_public()) else { return None };
                 let entry = rooms.get_mut(aliases.get(topic)?)?;
                 (entry.continues, entry.followed_ms) = (Some((room.clone(), *moved_ms)), Some(now_ms()));
+            }
+            Field::Relay(topic) => {
+                let entry = rooms.get_mut(aliases.get(topic)?).filter(|entry| entry.partner.is_none())?;
+                entry.via.relay = if let Some(Value::Relay(relay)) = value { Some(relay.clone()) } else { None };
+            }
+            Field::Answered(topic) => {
+                let entry = rooms.get_mut(aliases.get(topic)?)?;
+                entry.via.answered = if let Some(Value::Key(key)) = value { Some(*key) } else { None };
             }
             Field::Declined(topic, key) => rooms.get_mut(aliases.get(topic)?)?.declined.push(*key),
             Field::Dismissed(topic, mark) => rooms.get_mut(aliases.get(topic)?)?.dismissed.push(mark.0),

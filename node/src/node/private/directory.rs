@@ -17,6 +17,7 @@ use distchat_crdt::{AuthorId, Key, RoomName, Topic};
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
+use super::relays::Choice;
 use crate::{
     model::{
         devices::ledger::Agreed,
@@ -24,6 +25,7 @@ use crate::{
         lookalike::look,
         private::{Contact, Standing, Trust},
         secret::Secret,
+        serial,
     },
     node::profile::ProfileError,
     util::{saved, time::now_ms},
@@ -60,6 +62,8 @@ pub(in crate::node) struct Entry {
     /// When this device learned from another one that the user has moved from this room, or to it from a public one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) followed_ms: Option<u64>,
+    #[serde(default, skip_serializing_if = "serial::is_default")]
+    pub(super) via: Choice,
 }
 
 impl Entry {
@@ -75,6 +79,7 @@ impl Entry {
             invited_before: None,
             continues: None,
             followed_ms: None,
+            via: Choice::default(),
         }
     }
 
@@ -215,6 +220,12 @@ impl Directory {
         };
         let file = Arc::new(path.map_or(File::InMemory, File::At).into());
         Ok((Self { entries: watch::Sender::new(Arc::new(entries)), file }, warning))
+    }
+
+    /// See [`crate::inspect::has_relays`].
+    pub(in crate::node) fn has_relays(profile: &Path) -> bool {
+        let has_relay = |entry: &Entry| entry.is_joined() && entry.via.relay.is_some();
+        saved::read::<Entries>(&profile.join(FILE)).is_ok_and(|entries| entries.rooms.values().any(has_relay))
     }
 
     pub(super) fn read(&self) -> Arc<Entries> {

@@ -4,7 +4,7 @@
 //! name to another key. [`successors`] replace rooms, [`moves`] tell the other members of that, and a successor shows the
 //! [`earlier`] ones. Two tasks run
 //! conversations: the [`reception`] learns who the peers are, and the [`courier`] sends and opens envelopes. The user's devices share
-//! the [`own_room`], and in it the [`decisions`] about all of this.
+//! the [`own_room`], and in it the [`decisions`] about all of this. [`relays`] carry private rooms across the internet.
 
 mod contacts;
 mod courier;
@@ -16,6 +16,7 @@ mod own_room;
 mod people;
 mod rebinding;
 mod reception;
+mod relays;
 mod rooms;
 mod successors;
 
@@ -53,14 +54,15 @@ pub(super) struct Private {
     outbox: tokio::sync::Mutex<()>,
     /// The invitations and moves that had come before the start. Users ask for these; later ones are reported.
     reported_before: OnceLock<courier::Reported>,
+    relays: relays::Relays,
     tasks: TaskTracker,
     stop: CancellationToken,
 }
 
 impl Private {
     pub(super) fn new(directory: Directory, key: Arc<AuthorKey>, conversations: bool, envelopes: bool) -> Self {
-        let (outbox, reported_before, tasks, stop) = Default::default();
-        Self { directory, key, conversations, envelopes, outbox, reported_before, tasks, stop }
+        let (outbox, reported_before, relays, tasks, stop) = Default::default();
+        Self { directory, key, conversations, envelopes, outbox, reported_before, relays, tasks, stop }
     }
 
     pub(super) fn has_conversations(&self) -> bool {
@@ -148,7 +150,8 @@ impl Node {
         }
         let pending = self.pending().await.unwrap_or_default();
         let moves = self.marked_moves(&pending).await.unwrap_or_default();
-        private.reported_before.get_or_init(|| courier::Reported::of(&pending, &moves));
+        let proposals = self.relay_proposals().await.unwrap_or_default();
+        private.reported_before.get_or_init(|| courier::Reported::of(&pending, &moves, &proposals));
         for (alias, entry) in &private.directory.read().rooms {
             let is_wanted =
                 entry.partner.as_ref().is_none_or(|with| private.conversations && with.standing != Standing::Blocked);
@@ -159,12 +162,13 @@ impl Node {
                 self.warn(error.code(), format!("{alias} cannot be opened: {error}"));
             }
         }
-        if private.conversations || self.0.shared.network.gate().is_some() {
+        if private.conversations || self.0.shared.network.home_gate().is_some() {
             self.supervise("reception of direct messages", reception::run);
         }
         if private.conversations {
             self.supervise("courier of direct messages", courier::run);
         }
+        self.supervise("exchange with relays", relays::run);
     }
 
     /// Ends the tasks of conversations, and seals what is not delivered.
@@ -179,6 +183,10 @@ impl Node {
         match tokio::time::timeout(LAST_ENVELOPES, self.send_envelopes(courier::Urgency::Now)).await {
             Ok(Ok(_)) => {}
             failed => tracing::warn!(?failed, "direct messages stay in the outbox until the next start"),
+        }
+        let depositing = Box::pin(async { while self.mail_round(false).await {} });
+        if tokio::time::timeout(LAST_ENVELOPES, depositing).await.is_err() {
+            tracing::warn!("messages for a relay stay in the outbox until the next start");
         }
     }
 

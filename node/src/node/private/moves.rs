@@ -138,7 +138,7 @@ impl Node {
 /// Pairs a room's claims with their invitations. An invitation is a claim itself: older releases post none, and a full
 /// room takes none.
 fn add_invitations(claims: &mut Vec<Claim>, pending: &[Pending], room: &RoomName, entries: &Entries, people: &People) {
-    for Pending { key, from, content, relation } in pending {
+    for Pending { key, from, content, relation, .. } in pending {
         let Some(relation) = relation.as_ref().filter(|relation| relation.replaced() == Some(room)) else { continue };
         let successor = private::Invitation::mark(&content.room);
         if !claims.iter().any(|claim| claim.moved.successor == successor) {

@@ -3,6 +3,7 @@
 use distchat_crdt::{
     AuthorId, Key, RoomName, kind,
     private::{self, CONVERSATION, Lifetime, MAX_INVITED, Moved},
+    relay::{RelayAddress, Via},
 };
 
 use super::{directory::Entry, successors::Relation};
@@ -25,6 +26,7 @@ pub(super) struct Pending {
     pub(super) from: Contact,
     pub(super) content: private::Invitation,
     pub(super) relation: Option<Relation>,
+    relay: Option<RelayAddress>,
 }
 
 /// Reads a label as users give it: `team` or `p/team`.
@@ -56,14 +58,33 @@ impl Node {
         self.enter_private(&new_name(label, Some(lifetime))?, &[0; 32]).await
     }
 
-    /// Joins a private room by its [full name](Room::full_name). Case, spaces and line breaks do not matter. A successor takes
+    /// Joins a private room by its [invitation](Node::invitation). Case, spaces and line breaks do not matter. A successor takes
     /// over the alias of the room that it replaces.
     ///
     /// # Errors
     /// If the text has a typo, or the room cannot be opened.
     pub async fn accept(&self, invitation: &str) -> Result<Room, PrivateError> {
-        let name = private::read_name(invitation).ok_or(PrivateError::Invitation)?;
-        self.enter_private(&name, &self.replaced_by(&name).await?).await
+        // A label may have an `@`, too.
+        let (name, relay) = match (private::read_name(invitation), invitation.rsplit_once('@')) {
+            (None, Some((name, relay))) => (private::read_name(name), Some(relay)),
+            (name, _) => (name, None),
+        };
+        let name = name.ok_or(PrivateError::Invitation)?;
+        self.enter_via(&name, &self.replaced_by(&name).await?, relay.map(str::parse).transpose()?).await
+    }
+
+    async fn enter_via(
+        &self,
+        name: &RoomName,
+        replaces: &[u8; 32],
+        relay: Option<RelayAddress>,
+    ) -> Result<Room, PrivateError> {
+        self.check_relay(Some(&self.0.private.directory.alias(name)), relay.as_ref())?;
+        let room = self.enter_private(name, replaces).await?;
+        if let Some(relay) = relay {
+            self.accept_relay(&room, relay).await?;
+        }
+        Ok(room)
     }
 
     /// Sends an author the invitation to a private room, in their conversation.
@@ -101,9 +122,9 @@ impl Node {
     /// If there is no such invitation, or the room cannot be opened.
     pub async fn accept_invitation(&self, key: Key) -> Result<Room, PrivateError> {
         let pending = self.pending().await?.into_iter().find(|pending| pending.key == key);
-        let Pending { from, content, .. } = pending.ok_or(PrivateError::NoInvitation)?;
+        let Pending { from, content, relay, .. } = pending.ok_or(PrivateError::NoInvitation)?;
         self.allow(from.author).await?;
-        self.enter_private(&content.room, &content.replaces).await
+        self.enter_via(&content.room, &content.replaces, relay).await
     }
 
     /// Declines an [`Invitation`], and any other of its sender to the same room. The sender is not told, and can send a new one.
@@ -142,6 +163,7 @@ impl Node {
     pub(super) async fn pending(&self) -> Result<Vec<Pending>, RoomError> {
         let (directory, mut pending) = (&self.0.private.directory, Vec::new());
         let received = self.0.shared.store.invitations(false).await?;
+        let vias = self.vias().await?;
         let contents = received.iter().filter_map(|(_, message)| private::Invitation::read(message.body()));
         let moves = contents.map(|it| (private::Invitation::mark(&it.room), it.replaces)).collect();
         for (conversation, message) in received {
@@ -167,7 +189,11 @@ impl Node {
                 Some(Relation::Rival(room)) => self.has_come_over(from.author, key, &directory.full_name(room)).await?,
                 Some(Relation::Successor(_)) | None => false,
             };
-            pending.extend((!is_outdated).then_some(Pending { key, from, content, relation }));
+            let before = vias
+                .about(&content.room, &conversation)
+                .find(|(via, _)| via.author() == from.author && via.key() < key);
+            let relay = before.and_then(|(_, relay)| relay.clone());
+            pending.extend((!is_outdated).then_some(Pending { key, from, content, relation, relay }));
         }
         pending.sort_by_key(|pending| pending.key);
         Ok(pending)
@@ -178,7 +204,8 @@ impl Node {
             return Ok(Vec::new());
         }
         let people = self.people(None).await?;
-        let invitation = |Pending { key, from, content, relation }| Invitation {
+        let invitation = |Pending { key, from, content, relation, relay }| Invitation {
+            relay: relay.as_ref().map(RelayAddress::place),
             key,
             via: from.room,
             from: people.person(from.author),
@@ -248,6 +275,11 @@ impl Node {
     ) -> Result<(), PrivateError> {
         let conversation = self.join(&to.room).await?;
         conversation.check_writable()?;
+        // A message of its own, so that older releases still read the invitation.
+        let relay = self.relay_of(&self.0.private.directory.alias(&invitation.room));
+        if relay.is_some() || self.vias().await?.about(&invitation.room, conversation.full_name()).next().is_some() {
+            conversation.post_body(kind::VIA, Via::new(&invitation.room, relay).body(), None).await?;
+        }
         conversation.post_body(kind::INVITATION, invitation.body(), None).await?;
         if let Some(lifetime) = private::lifetime(&invitation.room) {
             // Older releases drop the invitation without a word.

@@ -8,10 +8,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use distchat_crdt::{
     AuthorId, RoomName, kind,
     private::{self, MAX_INVITED, Moved},
+    relay::Via,
 };
 
 use super::{
     directory::{Entries, Entry},
+    relays::Choice,
     rooms::{label_of, new_name},
 };
 use crate::{
@@ -145,7 +147,8 @@ impl Entries {
                 (self.add(&format!("{alias}-old"), Entry { replaced_ms, ..new }), None)
             }
             Some(Relation::Successor(alias) | Relation::Rival(alias)) => {
-                let old = self.rooms.insert(alias.clone(), new);
+                let via = Choice::of(self.rooms.get(&alias).and_then(|old| old.via.relay.clone()));
+                let old = self.rooms.insert(alias.clone(), Entry { via, ..new });
                 let old = old.map(|old| Entry { replaced_ms, successor: Some(name.clone().into()), ..old });
                 let old = old.map(|old| self.add(&format!("{alias}-old"), old));
                 (alias, old)
@@ -158,7 +161,7 @@ impl Node {
     /// Moves on from a private room with these members only: creates a successor, and invites them to it.
     ///
     /// The successor takes over the alias. The old room stays readable as `p/LABEL-old`, and refuses new lines. Its members
-    /// are told who is left out: see [`Node::moves`]. The successor has its topic and its lifetime, and shows its lines and files
+    /// are told who is left out: see [`Node::moves`]. The successor has its topic, lifetime and relay, and shows its lines and files
     /// to those who hold it.
     ///
     /// # Errors
@@ -235,6 +238,10 @@ impl Node {
             && let Err(error) = successor.post(&Post::Topic { text }).await
         {
             self.warn("topic-unsent", format!("the new room lacks the topic of the old one: {error}"));
+        }
+        // Whoever joins by the bare name is asked.
+        if let Some(relay) = self.relay_of(successor.name()) {
+            successor.post_body(kind::VIA, Via::new(&invitation.room, Some(relay)).body(), None).await?;
         }
         Ok(successor)
     }

@@ -111,6 +111,9 @@ impl Feed {
         {
             shared.mail.notify_one();
         }
+        if slot.name.is_private() && messages.iter().any(|message| message.author() == shared.signer.author()) {
+            shared.relay_work.notify_one();
+        }
         if slot.access.is_own_room() {
             shared.own_peers.decided.notify_one();
         }

@@ -74,7 +74,7 @@ impl Task {
     pub(super) fn note_entered(&self, peer: PeerId, author: AuthorId) {
         let (network, handle) = (&self.shared.network, self.slot.handle());
         if self.slot.access.partner().is_none() {
-            network.gate().inspect(|gate| gate.entered(&peer, self.slot.id.topic(), author));
+            network.home_gate().inspect(|gate| gate.entered(&peer, self.slot.id.topic(), author));
             return network.entered(handle, peer, author);
         }
         network.entered_directly(handle, peer, (self.slot.access.standing() == Standing::Accepted).then_some(author));

@@ -146,7 +146,7 @@ impl Task {
     fn imported(&mut self, ticket: Ticket, imported: Imported) {
         let Some(Waiter::Import(reply)) = self.tickets.redeem(ticket) else { return };
         if imported.new > 0 {
-            self.shared.network.gate().inspect(|gate| gate.imported(self.slot.id.topic()));
+            self.shared.network.home_gate().inspect(|gate| gate.imported(self.slot.id.topic()));
             // The store itself answers, so that messages on disk are reported as new even if this task crashes.
             self.importing = Some((imported, reply));
         } else {

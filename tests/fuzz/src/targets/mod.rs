@@ -10,6 +10,7 @@ mod mdns;
 mod members;
 mod message;
 mod presence;
+mod relay;
 mod replica;
 mod screen;
 mod socket;
@@ -19,7 +20,7 @@ mod store;
 pub type Target = fn(&[u8]);
 
 /// All targets, by the names of their files in `corpus/`.
-const TARGETS: [(&str, Target); 14] = [
+const TARGETS: [(&str, Target); 15] = [
     ("address", address::run),
     ("bundle", bundle::run),
     ("file", file::run),
@@ -30,6 +31,7 @@ const TARGETS: [(&str, Target); 14] = [
     ("members", members::run),
     ("message", message::run),
     ("presence", presence::run),
+    ("relay", relay::run),
     ("replica", replica::run),
     ("screen", screen::run),
     ("socket", socket::run),

@@ -24,7 +24,7 @@ struct Opened {
 
 impl Node {
     /// Tries all unopened envelopes, and imports those for this node. Returns whether any have to wait.
-    pub(super) async fn open_envelopes(&self) -> Result<bool, PrivateError> {
+    pub(in crate::node::private) async fn open_envelopes(&self) -> Result<bool, PrivateError> {
         let (store, mut keys) = (&self.0.shared.store, Keys::new());
         let (mut after, mut waits, mut done) = (None, false, Vec::new());
         loop {

@@ -1,4 +1,4 @@
-//! The task that sends and opens envelopes, and reports invitations and moves.
+//! The task that sends and opens envelopes, and reports invitations, moves and proposals of relays.
 //!
 //! Its work is listed in the store, so it goes on where it was after a crash. It sleeps until a room has something for it.
 
@@ -14,7 +14,7 @@ pub(super) use self::outgoing::Urgency;
 use super::{moves::Mark, rooms::Pending};
 use crate::{
     model::{
-        private::{Move, PrivateError},
+        private::{Move, PrivateError, relay::RelayProposal},
         update::Update,
     },
     node::Node,
@@ -29,12 +29,14 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(5);
 pub(super) struct Reported {
     invitations: BTreeSet<Key>,
     moves: BTreeSet<Mark>,
+    proposals: BTreeSet<Key>,
 }
 
 impl Reported {
-    pub(super) fn of(pending: &[Pending], moves: &[(Mark, Move)]) -> Self {
+    pub(super) fn of(pending: &[Pending], moves: &[(Mark, Move)], proposals: &[RelayProposal]) -> Self {
+        let proposals = proposals.iter().map(|proposal| proposal.key).collect();
         let invitations = pending.iter().map(|pending| pending.key).collect();
-        Self { invitations, moves: moves.iter().map(|(mark, _)| *mark).collect() }
+        Self { invitations, moves: moves.iter().map(|(mark, _)| *mark).collect(), proposals }
     }
 }
 
@@ -66,7 +68,8 @@ pub(super) async fn run(node: Node) {
 async fn report(node: &Node, reported: &mut Reported) -> Result<bool, PrivateError> {
     let pending = node.pending().await?;
     let moves = node.marked_moves(&pending).await?;
-    let present = Reported::of(&pending, &moves);
+    let proposals = node.relay_proposals().await?;
+    let present = Reported::of(&pending, &moves, &proposals);
     let new = pending.into_iter().filter(|pending| !reported.invitations.contains(&pending.key)).collect();
     let invitations = node.describe(new).await?;
     for (_, moved) in moves.into_iter().filter(|(mark, _)| !reported.moves.contains(mark)) {
@@ -74,6 +77,11 @@ async fn report(node: &Node, reported: &mut Reported) -> Result<bool, PrivateErr
     }
     for invitation in invitations {
         node.0.shared.events.emit(Update::Invited(invitation.into()));
+    }
+    let is_new =
+        |it: &RelayProposal| !it.is_declined && it.by.author != node.author() && !reported.proposals.contains(&it.key);
+    for proposal in proposals.into_iter().filter(is_new) {
+        node.0.shared.events.emit(Update::RelayProposed(proposal.into()));
     }
     *reported = present;
     Ok(false)

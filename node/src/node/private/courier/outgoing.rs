@@ -177,7 +177,7 @@ impl Outbox<'_> {
         }
     }
 
-    /// Returns the common room with the most peers, of those that take messages.
+    /// Returns a common room that takes messages: one with a relay if there is any, and then that with the most peers.
     async fn carrier(&self, may_open: bool) -> Result<Option<Room>, RoomError> {
         let people = self.node.people(Some(self.contact.author)).await?.in_rooms();
         // An envelope would stay in the anchor of a room that forgets.
@@ -186,7 +186,9 @@ impl Outbox<'_> {
         let takes_messages = |room: &Room| !matches!(room.info().state, RoomState::Paused | RoomState::Failed);
         let open = common().filter_map(|name| self.node.room(name)).filter(takes_messages);
         let stored = common().filter(|name| may_open && self.node.room(name).is_none() && self.may_open(name));
-        match (open.max_by_key(|room| room.info().peers), stored.last()) {
+        let has_relay = |name: &RoomName| self.node.relay_of(name).is_some();
+        let rank = |room: &Room| (has_relay(room.name()).then_some(!room.slot().access.is_replaced), room.info().peers);
+        match (open.max_by_key(rank), stored.max_by_key(|name| has_relay(name))) {
             (None, Some(stored)) => Ok(Some(self.node.open_carrier(stored).await?).filter(takes_messages)),
             (open, _) => Ok(open),
         }
@@ -211,11 +213,15 @@ impl Outbox<'_> {
             }
         }
         for (carrier, (keys, envelopes)) in sealed {
-            let Some(carrier) = self.node.room(&carrier).filter(|carrier| carrier.info().peers > 0) else { continue };
-            let receipts = keys.into_iter().zip(carrier.receipts(&envelopes).await?);
-            let carried =
-                receipts.filter(|(_, receipt)| receipt.as_ref().is_some_and(|receipt| !receipt.on.is_empty()));
-            let keys: Vec<Key> = carried.map(|(key, _)| key).collect();
+            let Some(carrier) = self.node.room(&carrier) else { continue };
+            let mut carried = shared.store.are_deposited(carrier.slot().number, envelopes.clone()).await?;
+            if carrier.info().peers > 0 {
+                for (is_carried, receipt) in carried.iter_mut().zip(carrier.receipts(&envelopes).await?) {
+                    *is_carried |= receipt.is_some_and(|receipt| !receipt.on.is_empty());
+                }
+            }
+            let keys: Vec<Key> =
+                keys.into_iter().zip(carried).filter_map(|(key, is_carried)| is_carried.then_some(key)).collect();
             if !keys.is_empty() {
                 shared.store.mark_carried(self.places(&keys)).await?;
                 shared.events.emit(Update::Carried { room: self.contact.room.clone(), keys });

@@ -1,12 +1,16 @@
 //! The data of private rooms and conversations. None of it contains a secret.
 
+pub(crate) mod relay;
+
 use distchat_crdt::{
     AuthorId, Key, RoomName,
     private::{Lifetime, MAX_INVITED, MAX_LABEL, SECRET_LEN},
+    relay::RelayAddressError,
 };
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
+use self::relay::MAX_RELAYS;
 use super::error::RoomError;
 
 /// Whether an author's direct messages are wanted.
@@ -81,6 +85,9 @@ pub struct Invitation {
     /// For how long the room keeps a line, if it forgets.
     #[serde(default)]
     pub lifetime: Option<Lifetime>,
+    /// The host and port of the relay that this node uses if it accepts.
+    #[serde(default)]
+    pub relay: Option<String>,
 }
 
 /// A successor that another member has made of a private room. All of this is as that member says.
@@ -184,6 +191,22 @@ pub enum PrivateError {
     /// A room refused.
     #[error(transparent)]
     Room(#[from] RoomError),
+    /// The relay's address is not valid.
+    #[error(transparent)]
+    Relay(#[from] RelayAddressError),
+    /// The open rooms use as many relays as they can.
+    #[error(
+        "the open rooms use {MAX_RELAYS} relays, which is the limit: leave a room, or give it the relay of another"
+    )]
+    TooManyRelays,
+    /// The proposal is unknown, or not the newest.
+    #[error("no such proposal waits in {0}: `via` shows the newest")]
+    NoProposal(RoomName),
+    /// Whoever was left out of a move would read the relay's address.
+    #[error(
+        "others have moved on from {0}, and whoever they left out would read the address: `accept` or `dismiss` first"
+    )]
+    MovedOn(RoomName),
 }
 
 /// Repeats what the user has typed, but not what may be the secret of an invitation.
@@ -218,6 +241,10 @@ impl PrivateError {
             Self::TooManyMembers => "too-many-members",
             Self::NotMoved(_) => "not-moved",
             Self::NotThinnable => "not-thinnable",
+            Self::Relay(_) => "bad-relay",
+            Self::TooManyRelays => "too-many-relays",
+            Self::NoProposal(_) => "no-proposal",
+            Self::MovedOn(_) => "moved-on",
             Self::Off => "no-conversations",
             Self::Room(error) => error.code(),
         }

@@ -2,7 +2,9 @@
 //!
 //! `outbox` lists own messages of conversations until the other author has confirmed them. `unopened` lists the envelopes of
 //! others until they were tried, and imported if they are for this node. A row is added in the transaction that stores its
-//! message, so none is missed, however late it arrives.
+//! message, so none is missed, however late it arrives. For a private room, `outbox` lists what its [`relay`] lacks.
+
+pub(super) mod relay;
 
 use std::ops::RangeInclusive;
 

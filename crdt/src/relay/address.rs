@@ -1,0 +1,229 @@
+//! The address of a relay, as people pass it on.
+
+use std::{fmt, net::IpAddr, ops::Range, str::FromStr};
+
+use data_encoding::BASE32_NOPAD;
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
+use thiserror::Error;
+
+use super::Token;
+use crate::id::sha256;
+
+/// How many characters the code has, and a host at most.
+const CODE: usize = 80;
+const MAX_HOST: usize = 253;
+/// How many places in a text are tried. Each may cost a hash for every length of the host.
+const MAX_TRIES: usize = 16;
+
+/// Where a relay is, its key, and the token without which it serves nobody: `HOST:PORT:CODE`.
+///
+/// It has no `Display`, and `Debug` leaves out the token. It is serialized whole.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct RelayAddress {
+    host: String,
+    port: u16,
+    key: [u8; 32],
+    token: Token,
+}
+
+/// A text that has no [`RelayAddress`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Error)]
+#[error(
+    "this is no relay's address, or it has a typo or is cut off: `distchat relay` prints it as HOST:PORT: and {CODE} letters and digits"
+)]
+#[non_exhaustive]
+pub struct RelayAddressError;
+
+impl RelayAddress {
+    /// Returns `None` if the port is 0, or the host is neither the IP address of one host nor a name in ASCII.
+    pub fn new(host: &str, port: u16, key: [u8; 32], token: Token) -> Option<Self> {
+        let is_label = |label: &str| !label.is_empty() && label.bytes().all(|c| c.is_ascii_alphanumeric() || c == b'-');
+        let is_host = match host.parse::<IpAddr>() {
+            Ok(ip) => !ip.is_unspecified() && !ip.is_multicast(),
+            Err(_) => host.split('.').all(is_label) && host.contains(|c: char| c.is_ascii_alphabetic()),
+        };
+        (is_host && host.len() <= MAX_HOST && port > 0).then(|| Self {
+            host: host.to_ascii_lowercase(),
+            port,
+            key,
+            token,
+        })
+    }
+
+    /// A name, or an IP address without brackets.
+    pub fn host(&self) -> &str {
+        &self.host
+    }
+
+    /// The port for both TCP and UDP.
+    pub fn port(&self) -> u16 {
+        self.port
+    }
+
+    /// The relay's Ed25519 public key.
+    pub fn key(&self) -> [u8; 32] {
+        self.key
+    }
+
+    /// The secret part.
+    pub fn token(&self) -> Token {
+        self.token
+    }
+
+    /// Host and port, which is how a relay is named to users.
+    pub fn place(&self) -> String {
+        let Self { host, port, .. } = self;
+        if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
+    }
+
+    /// Returns the whole address, with the token.
+    pub fn expose(&self) -> String {
+        let Self { host, port, key, token } = self;
+        let [a, b, c, ..] = sha256(&[b"distchat/1/relay\0", key, &token.0, &port.to_be_bytes(), host.as_bytes()]);
+        let code = BASE32_NOPAD.encode(&[key.as_slice(), &token.0, &[a, b, c]].concat());
+        format!("{host}:{port}:{}", code.to_ascii_lowercase())
+    }
+
+    /// Reads exactly what [`Self::expose`] writes.
+    pub(super) fn exact(text: &str) -> Option<Self> {
+        let mut parts = text.rsplitn(3, ':');
+        let code = BASE32_NOPAD.decode(parts.next()?.to_ascii_uppercase().as_bytes()).ok()?;
+        let (port, (key, rest)) = (parts.next()?.parse().ok()?, code.split_first_chunk()?);
+        Self::new(parts.next()?, port, *key, Token(*rest.first_chunk()?)).filter(|address| address.expose() == text)
+    }
+
+    /// Finds the first address in a text, in any case, and also if it is wrapped and quoted as in a mail.
+    pub fn find(text: &str) -> Option<Self> {
+        let plain = text.chars().filter_map(|c| match c {
+            '\u{2010}'..='\u{2015}' => Some('-'),
+            _ => (c.is_ascii_alphanumeric() || ".-:".contains(c)).then(|| c.to_ascii_lowercase()),
+        });
+        let plain: String = plain.collect();
+        let codes = after_ports(&plain).filter_map(|start| {
+            let code: String = plain.get(start..)?.chars().take(2 * CODE).filter(|c| *c != '-').take(CODE).collect();
+            (code.len() == CODE && code.chars().all(is_digit)).then_some((start, code))
+        });
+        codes.take(MAX_TRIES).find_map(|(start, code)| {
+            // Only the checksum tells where the host begins.
+            let mut hosts = (start.saturating_sub(MAX_HOST + ":65535:".len())..start).rev();
+            hosts.find_map(|host| Self::exact(&format!("{}{code}", plain.get(host..start)?)))
+        })
+    }
+
+    /// Returns where the first code stands in a text. One with a typo counts, because a few guesses repair it.
+    pub fn secret_in(text: &str) -> Option<Range<usize>> {
+        after_ports(text).find_map(|start| {
+            let is_part =
+                |c: &char| c.is_ascii_alphanumeric() || c.is_whitespace() || ">|=-\u{ad}\u{200b}".contains(*c);
+            let rest: String = text.get(start..)?.chars().take(2 * CODE).take_while(is_part).collect();
+            let (mut code, mut end) = (String::new(), start);
+            let pieces = rest.split_inclusive(|c: char| !c.is_ascii_alphanumeric()).scan(start, |at, piece| {
+                let begins = std::mem::replace(at, *at + piece.len());
+                Some((begins, piece.trim_end_matches(|c: char| !c.is_ascii_alphanumeric())))
+            });
+            // Prose has more gaps than a wrapped line.
+            for (begins, piece) in pieces.filter(|(_, piece)| !piece.is_empty()).take(4) {
+                if code.len() < CODE {
+                    code += piece;
+                    end = begins + piece.len();
+                }
+            }
+            let is_random = code.contains(|c: char| c.is_ascii_digit()) && code.matches(|c| !is_digit(c)).count() <= 2;
+            (code.len() >= 3 * CODE / 4 && is_random).then_some(start..end)
+        })
+    }
+}
+
+fn is_digit(c: char) -> bool {
+    c.is_ascii_alphabetic() || ('2'..='7').contains(&c)
+}
+
+/// Returns the places behind each `:PORT:`.
+fn after_ports(text: &str) -> impl Iterator<Item = usize> {
+    text.match_indices(':').filter_map(|(at, _)| {
+        let rest = text.get(at + 1..)?;
+        let digits = rest.bytes().take(5).take_while(u8::is_ascii_digit).count();
+        (digits > 0 && rest.get(digits..)?.starts_with(':')).then_some(at + digits + 2)
+    })
+}
+
+impl FromStr for RelayAddress {
+    type Err = RelayAddressError;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        Self::exact(text).or_else(|| Self::find(text)).ok_or(RelayAddressError)
+    }
+}
+
+impl fmt::Debug for RelayAddress {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "RelayAddress({})", self.place())
+    }
+}
+
+impl Serialize for RelayAddress {
+    fn serialize<S: Serializer>(&self, s: S) -> Result<S::Ok, S::Error> {
+        s.serialize_str(&self.expose())
+    }
+}
+
+impl<'de> Deserialize<'de> for RelayAddress {
+    fn deserialize<D: Deserializer<'de>>(d: D) -> Result<Self, D::Error> {
+        String::deserialize(d)?.parse().map_err(de::Error::custom)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn at(host: &str) -> Option<RelayAddress> {
+        RelayAddress::new(host, 7652, [0xd7; 32], Token([9; 15]))
+    }
+
+    #[test]
+    fn address_is_found_as_mail_leaves_it() {
+        for host in ["my-relay.example.org", "192.0.2.1", "2001:db8::1:2"] {
+            let address = at(host).unwrap();
+            let whole = address.expose();
+            let (start, end) = whole.split_at(60);
+            for text in [
+                format!("{whole}."),
+                format!("at 12:30:00 use “{}”, please", whole.to_uppercase().replace('-', "–")),
+                format!("> team~abc@{start}\r\n> {end}"),
+                format!("{start}-\n{end} thanks"),
+            ] {
+                assert_eq!(text.parse(), Ok(address.clone()), "{text}");
+                assert!(text[RelayAddress::secret_in(&text).unwrap()].to_lowercase().ends_with(end), "{text}");
+            }
+            assert!(!format!("{address:?}").contains(end));
+        }
+    }
+
+    #[test]
+    fn every_single_typo_is_refused_and_stays_secret() {
+        let whole = at("relay.example.org").unwrap().expose();
+        for place in 0..whole.len() {
+            for typo in ["", "0", "z"] {
+                let typed = format!("{}{typo}{}", &whole[..place], &whole[place + 1..]);
+                assert_eq!(RelayAddress::find(&typed).is_some(), typed == whole, "{typed}");
+                assert!(place < whole.len() - CODE || RelayAddress::secret_in(&typed).is_some(), "{typed}");
+            }
+        }
+    }
+
+    #[test]
+    fn logs_and_prose_have_no_secret() {
+        let hash = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
+        for text in [format!("sums:12:{hash}"), format!("main.rs:7: {}", "expected 2 arguments ".repeat(9))] {
+            assert_eq!(RelayAddress::secret_in(&text), None, "{text}");
+        }
+    }
+
+    #[test]
+    fn host_must_be_one_that_others_can_dial() {
+        for host in ["", "0.0.0.0", "::", "224.0.0.1", "192.0.2", "192.0.2.300", "a..b", "a b", "http://a", "é.org"] {
+            assert_eq!(at(host), None, "{host}");
+        }
+    }
+}

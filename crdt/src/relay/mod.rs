@@ -1,0 +1,47 @@
+//! What a private room shares with a relay: its address, a tag in place of the room's name, and sealed messages.
+
+mod address;
+
+pub use self::address::{RelayAddress, RelayAddressError};
+pub use crate::id::{Tag, Token};
+use crate::{RoomId, RoomName, id::sha256, private::Invitation, sync::GossipKey};
+
+impl Tag {
+    /// Returns what a relay calls a room. It cannot be linked to the room's topic, which strangers on a LAN see.
+    pub fn of(room: &RoomId) -> Self {
+        Self(sha256(&[b"distchat/1/tag\0", room.as_bytes()]))
+    }
+}
+
+/// Returns the key of a room's items in a mailbox. They are sealed as gossip is, but cannot be linked to that.
+pub fn mailbox_key(room: &RoomId) -> GossipKey {
+    GossipKey::of(&RoomId(sha256(&[b"distchat/1/mailbox\0", room.as_bytes()])))
+}
+
+/// The body of a message that says which relay its author uses for a private room.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Via {
+    /// The room's [mark](Invitation::mark).
+    pub room: [u8; 32],
+    /// `None` if the author uses no relay any more.
+    pub relay: Option<RelayAddress>,
+}
+
+impl Via {
+    /// Names the relay of the room with this full name.
+    pub fn new(room: &RoomName, relay: Option<RelayAddress>) -> Self {
+        Self { room: Invitation::mark(room), relay }
+    }
+
+    /// Encodes the body.
+    pub fn body(&self) -> Vec<u8> {
+        [&self.room, self.relay.as_ref().map(RelayAddress::expose).unwrap_or_default().as_bytes()].concat()
+    }
+
+    /// Decodes a body. Returns `None` if it is malformed.
+    pub fn read(body: &[u8]) -> Option<Self> {
+        let (room, address) = body.split_first_chunk()?;
+        let relay = if address.is_empty() { None } else { Some(RelayAddress::exact(str::from_utf8(address).ok()?)?) };
+        Some(Self { room: *room, relay })
+    }
+}

@@ -1,0 +1,136 @@
+//! What the node, the network task and a relay share: the [`wire`], and the state of the *links* to relays.
+//!
+//! The invariant: a relay is no peer. Its connections have none of the chat's protocols ([`scoped`]), so it learns neither a
+//! topic nor an author.
+
+pub(super) mod punch;
+pub(crate) mod scoped;
+pub(crate) mod wire;
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::IpAddr,
+    time::{Duration, Instant},
+};
+
+use distchat_crdt::{
+    RoomName,
+    relay::{RelayAddress, Tag, Token},
+};
+use libp2p::{
+    Multiaddr, PeerId, StreamProtocol,
+    identity::{PublicKey, ed25519},
+    multiaddr::Protocol,
+    request_response::{self, ProtocolSupport},
+};
+use tokio::sync::watch;
+
+use super::sync::short_frames::ShortFrames;
+use crate::model::private::{
+    PrivateError,
+    relay::{FarPeer, MAX_RELAYS, Nat, PunchFailure, RelayState},
+};
+
+/// How long a relay holds back the answer to a wait at most.
+pub(crate) const LONGEST_WAIT: Duration = Duration::from_secs(40);
+/// How long the first attempt to punch takes at most.
+const FIRST_PUNCH: Duration = Duration::from_secs(5);
+
+pub(crate) type Requests = request_response::Behaviour<ShortFrames<wire::Request, wire::Response, { wire::MAX_FRAME }>>;
+
+pub(crate) fn requests(support: ProtocolSupport) -> Requests {
+    let config = request_response::Config::default().with_request_timeout(2 * LONGEST_WAIT);
+    Requests::new([(StreamProtocol::new(wire::PROTOCOL), support)], config.with_max_concurrent_streams(16))
+}
+
+/// Returns `None` if the address has no valid key.
+pub(crate) fn peer_id(address: &RelayAddress) -> Option<PeerId> {
+    Some(PublicKey::from(ed25519::PublicKey::try_from_bytes(&address.key()).ok()?).to_peer_id())
+}
+
+pub(crate) fn multiaddr(address: &RelayAddress) -> Multiaddr {
+    let host = address.host().parse::<IpAddr>().map_or_else(|_| Protocol::Dns(address.host().into()), Protocol::from);
+    Multiaddr::from(host).with(Protocol::Tcp(address.port()))
+}
+
+/// What the node wants of one relay. Its rooms may know it by several hosts or tokens, of which one must work.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Wanted {
+    pub(crate) addresses: BTreeSet<RelayAddress>,
+    pub(crate) tags: BTreeSet<Tag>,
+    /// The aliases, for warnings.
+    pub(crate) rooms: BTreeSet<RoomName>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct LinkStatus {
+    /// The addresses that this is about.
+    pub(crate) addresses: BTreeSet<RelayAddress>,
+    pub(crate) state: RelayState,
+    pub(crate) problem: Option<String>,
+    /// The token that the relay has taken, and the id of its mailbox.
+    pub(crate) welcome: Option<(Token, u64)>,
+    /// For each tag, a number that changes whenever there may be new items.
+    pub(crate) mail: BTreeMap<Tag, u64>,
+    pub(crate) peers: usize,
+    pub(crate) nat: Option<Nat>,
+    pub(crate) round_trip: Option<Duration>,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Far {
+    pub(super) peer: PeerId,
+    pub(super) relayed_since: Option<Instant>,
+    pub(super) obstacle: Option<PunchFailure>,
+}
+
+/// The links, by the peer ids of their relays. This outlives a crash of the network task.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Links {
+    pub(super) wanted: watch::Sender<BTreeMap<PeerId, Wanted>>,
+    pub(super) status: watch::Sender<BTreeMap<PeerId, LinkStatus>>,
+    pub(super) far: watch::Sender<Vec<Far>>,
+}
+
+impl Links {
+    pub(crate) fn want(&self, wanted: BTreeMap<PeerId, Wanted>) {
+        self.wanted.send_if_modified(|old| std::mem::replace(old, wanted) != *old);
+    }
+
+    /// An address that has not been tried yet is connecting, whatever became of others.
+    pub(crate) fn status(&self, address: &RelayAddress) -> LinkStatus {
+        let wanted = self.wanted.borrow();
+        if wanted.len() >= MAX_RELAYS && !wanted.values().any(|wanted| wanted.addresses.contains(address)) {
+            let problem = Some(PrivateError::TooManyRelays.to_string());
+            return LinkStatus { state: RelayState::Full, problem, ..LinkStatus::default() };
+        }
+        self.status.borrow().values().find(|status| status.addresses.contains(address)).cloned().unwrap_or_default()
+    }
+
+    pub(crate) fn changes(&self) -> watch::Receiver<BTreeMap<PeerId, LinkStatus>> {
+        self.status.subscribe()
+    }
+
+    pub(crate) fn far_peers(&self) -> Vec<FarPeer> {
+        let describe = |far: &Far| FarPeer {
+            peer_id: far.peer,
+            is_relayed: far.relayed_since.is_some(),
+            punch_failure: far.relayed_since.filter(|since| since.elapsed() >= FIRST_PUNCH).and(far.obstacle),
+        };
+        self.far.borrow().iter().map(describe).collect()
+    }
+}
+
+/// The peer ids of all relays that the network task has dialled. A late connection must not pass for that of a peer.
+#[derive(Clone, Debug, Default)]
+pub(super) struct RelayIds(watch::Sender<BTreeSet<PeerId>>);
+
+impl RelayIds {
+    pub(super) fn add(&self, relay: PeerId) {
+        self.0.send_if_modified(|all| all.insert(relay));
+    }
+
+    pub(super) fn has(&self, peer: &PeerId) -> bool {
+        self.0.borrow().contains(peer)
+    }
+}

@@ -1,0 +1,104 @@
+//! Hole punching, with one instance of libp2p's DCUtR for each circuit.
+//!
+//! A single instance (dcutr 0.15) would name the addresses of every network that a laptop was on, and those that any peer
+//! claims to see. It would also remember each attempt for ever.
+
+use std::{
+    collections::BTreeMap,
+    task::{Context, Poll},
+};
+
+use libp2p::{
+    Multiaddr, PeerId,
+    core::{Endpoint, transport::PortUse},
+    dcutr,
+    swarm::{
+        ConnectionDenied, ConnectionId, FromSwarm, NetworkBehaviour, NewExternalAddrCandidate, THandler,
+        THandlerInEvent, THandlerOutEvent, ToSwarm, derive_prelude::Either, dummy,
+    },
+};
+
+use crate::net::address::is_circuit;
+
+pub(in crate::net) struct Punch {
+    me: PeerId,
+    /// This node's addresses, as its relays see them now.
+    pub(in crate::net) observed: Vec<Multiaddr>,
+    circuits: BTreeMap<ConnectionId, dcutr::Behaviour>,
+    /// DCUtR acts only after an event, so it is not polled otherwise.
+    has_events: bool,
+}
+
+impl Punch {
+    pub(in crate::net) fn new(me: PeerId) -> Self {
+        Self { me, observed: Vec::new(), circuits: BTreeMap::new(), has_events: false }
+    }
+
+    fn begin(&mut self, circuit: ConnectionId) -> &mut dcutr::Behaviour {
+        let dcutr = self.circuits.entry(circuit).or_insert(dcutr::Behaviour::new(self.me));
+        for addr in &self.observed {
+            dcutr.on_swarm_event(FromSwarm::NewExternalAddrCandidate(NewExternalAddrCandidate { addr }));
+        }
+        dcutr
+    }
+}
+
+impl NetworkBehaviour for Punch {
+    type ConnectionHandler = THandler<dcutr::Behaviour>;
+    type ToSwarm = dcutr::Event;
+
+    fn handle_established_inbound_connection(
+        &mut self,
+        id: ConnectionId,
+        peer: PeerId,
+        local: &Multiaddr,
+        remote: &Multiaddr,
+    ) -> Result<THandler<Self>, ConnectionDenied> {
+        match is_circuit(local) {
+            true => self.begin(id).handle_established_inbound_connection(id, peer, local, remote),
+            false => Ok(Either::Right(dummy::ConnectionHandler)),
+        }
+    }
+
+    fn handle_established_outbound_connection(
+        &mut self,
+        id: ConnectionId,
+        peer: PeerId,
+        remote: &Multiaddr,
+        role: Endpoint,
+        port: PortUse,
+    ) -> Result<THandler<Self>, ConnectionDenied> {
+        match is_circuit(remote) {
+            true => self.begin(id).handle_established_outbound_connection(id, peer, remote, role, port),
+            false => Ok(Either::Right(dummy::ConnectionHandler)),
+        }
+    }
+
+    fn on_swarm_event(&mut self, event: FromSwarm<'_>) {
+        match event {
+            FromSwarm::ConnectionClosed(closed) => drop(self.circuits.remove(&closed.connection_id)),
+            FromSwarm::DialFailure(_) => {
+                self.circuits.values_mut().for_each(|dcutr| dcutr.on_swarm_event(event));
+                self.has_events = true;
+            }
+            _ => {}
+        }
+    }
+
+    fn on_connection_handler_event(&mut self, peer: PeerId, id: ConnectionId, event: THandlerOutEvent<Self>) {
+        if let Some(dcutr) = self.circuits.get_mut(&id) {
+            dcutr.on_connection_handler_event(peer, id, event);
+            self.has_events = true;
+        }
+    }
+
+    fn poll(&mut self, cx: &mut Context<'_>) -> Poll<ToSwarm<dcutr::Event, THandlerInEvent<Self>>> {
+        if self.has_events
+            && let Some(action) = self.circuits.values_mut().map(|dcutr| dcutr.poll(cx)).find(Poll::is_ready)
+        {
+            return action;
+        }
+        self.has_events = false;
+        Poll::Pending
+    }
+}

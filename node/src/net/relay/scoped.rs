@@ -1,0 +1,117 @@
+//! Runs a libp2p behaviour on only some of a swarm's connections. It knows nothing of the others.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::{Deref, DerefMut},
+    task::{Context, Poll},
+};
+
+use libp2p::{
+    Multiaddr, PeerId,
+    core::{Endpoint, transport::PortUse},
+    swarm::{
+        ConnectionDenied, ConnectionId, FromSwarm, NetworkBehaviour, THandler, THandlerInEvent, THandlerOutEvent,
+        ToSwarm, derive_prelude::Either, dummy,
+    },
+};
+
+type Scope = Box<dyn Fn(&PeerId, &Multiaddr) -> bool + Send>;
+
+/// It must come after all behaviours that may deny a connection.
+pub(crate) struct Scoped<B> {
+    inner: B,
+    scope: Scope,
+    connections: BTreeMap<PeerId, BTreeSet<ConnectionId>>,
+}
+
+impl<B> Scoped<B> {
+    /// `scope` selects connections by their peer and remote address.
+    pub(crate) fn new(inner: B, scope: impl Fn(&PeerId, &Multiaddr) -> bool + Send + 'static) -> Self {
+        Self { inner, scope: Box::new(scope), connections: BTreeMap::new() }
+    }
+
+    fn takes(&mut self, id: ConnectionId, peer: PeerId, remote: &Multiaddr) -> bool {
+        (self.scope)(&peer, remote) && self.connections.entry(peer).or_default().insert(id)
+    }
+
+    /// If a connection is in the scope, returns how many others of its peer are.
+    fn others(&self, peer: &PeerId, id: ConnectionId) -> Option<usize> {
+        self.connections.get(peer).filter(|all| all.contains(&id)).map(|all| all.len() - 1)
+    }
+}
+
+impl<B> Deref for Scoped<B> {
+    type Target = B;
+
+    fn deref(&self) -> &B {
+        &self.inner
+    }
+}
+
+impl<B> DerefMut for Scoped<B> {
+    fn deref_mut(&mut self) -> &mut B {
+        &mut self.inner
+    }
+}
+
+impl<B: NetworkBehaviour> NetworkBehaviour for Scoped<B> {
+    type ConnectionHandler = Either<THandler<B>, dummy::ConnectionHandler>;
+    type ToSwarm = B::ToSwarm;
+
+    fn handle_established_inbound_connection(
+        &mut self,
+        id: ConnectionId,
+        peer: PeerId,
+        local: &Multiaddr,
+        remote: &Multiaddr,
+    ) -> Result<THandler<Self>, ConnectionDenied> {
+        if !self.takes(id, peer, remote) {
+            return Ok(Either::Right(dummy::ConnectionHandler));
+        }
+        self.inner.handle_established_inbound_connection(id, peer, local, remote).map(Either::Left)
+    }
+
+    fn handle_established_outbound_connection(
+        &mut self,
+        id: ConnectionId,
+        peer: PeerId,
+        remote: &Multiaddr,
+        role: Endpoint,
+        port: PortUse,
+    ) -> Result<THandler<Self>, ConnectionDenied> {
+        if !self.takes(id, peer, remote) {
+            return Ok(Either::Right(dummy::ConnectionHandler));
+        }
+        self.inner.handle_established_outbound_connection(id, peer, remote, role, port).map(Either::Left)
+    }
+
+    fn on_swarm_event(&mut self, mut event: FromSwarm<'_>) {
+        match &mut event {
+            FromSwarm::ConnectionEstablished(opened) => {
+                let Some(others) = self.others(&opened.peer_id, opened.connection_id) else { return };
+                opened.other_established = others;
+            }
+            FromSwarm::ConnectionClosed(closed) => {
+                let Some(others) = self.others(&closed.peer_id, closed.connection_id) else { return };
+                closed.remaining_established = others;
+                if others == 0 {
+                    self.connections.remove(&closed.peer_id);
+                } else if let Some(all) = self.connections.get_mut(&closed.peer_id) {
+                    all.remove(&closed.connection_id);
+                }
+            }
+            FromSwarm::AddressChange(change) if self.others(&change.peer_id, change.connection_id).is_none() => return,
+            _ => {}
+        }
+        self.inner.on_swarm_event(event);
+    }
+
+    fn on_connection_handler_event(&mut self, peer: PeerId, id: ConnectionId, event: THandlerOutEvent<Self>) {
+        let Either::Left(event) = event;
+        self.inner.on_connection_handler_event(peer, id, event);
+    }
+
+    fn poll(&mut self, cx: &mut Context<'_>) -> Poll<ToSwarm<B::ToSwarm, THandlerInEvent<Self>>> {
+        self.inner.poll(cx).map(|action| action.map_in(Either::Left))
+    }
+}

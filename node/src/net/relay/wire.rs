@@ -1,0 +1,102 @@
+//! The frames between a node and a relay. PROTOCOL.md specifies their bytes.
+
+use distchat_crdt::{
+    relay::{Tag, Token},
+    sync::{Blob, List, MAX_GOSSIP, SEAL_LEN},
+};
+use serde::{Deserialize, Serialize};
+use thiserror::Error;
+
+pub(crate) const PROTOCOL: &str = "/distchat/relay/1";
+/// How many tags a node can name, and of how many peers it is told.
+pub(crate) const MAX_TAGS: usize = 1024;
+pub(crate) const MAX_PEERS: usize = 256;
+/// How many items a page has at most, and how many bytes in all.
+pub(crate) const PAGE_ITEMS: usize = 1024;
+pub(crate) const PAGE_BYTES: usize = 256 * 1024;
+pub(crate) const MAX_FRAME: usize = PAGE_BYTES + 8 * PAGE_ITEMS;
+
+/// Sealed messages of one room.
+pub(crate) type Item = Blob<{ MAX_GOSSIP + SEAL_LEN }>;
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Request {
+    /// Comes first, and again when the tags change. `port` is where the node listens by QUIC.
+    Hello {
+        token: Token,
+        tags: List<Tag, MAX_TAGS>,
+        port: Option<u16>,
+    },
+    /// Is answered when there is news.
+    Wait,
+    /// `keep` is in seconds. Without it, the relay keeps the item as long as it keeps any.
+    Deposit {
+        tag: Tag,
+        keep: Option<u32>,
+        item: Item,
+    },
+    Fetch {
+        tag: Tag,
+        after: u64,
+    },
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Response {
+    /// `mailbox` is a random id. Positions mean something only in one mailbox.
+    Welcome {
+        mailbox: u64,
+    },
+    News(News),
+    /// The item is on disk.
+    Deposited,
+    /// `last` is the position after which to fetch next.
+    Page {
+        items: List<Item, PAGE_ITEMS>,
+        last: u64,
+        more: bool,
+    },
+    Refused(Refusal),
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct News {
+    /// The multiaddrs from which the node's connections come.
+    pub(crate) observed: List<Blob<64>, 2>,
+    /// Whether the node's router keeps its UDP port. `None` if no UDP has come.
+    pub(crate) keeps_port: Option<bool>,
+    /// All nodes with a tag in common, if they have changed.
+    pub(crate) peers: Option<List<Listed, MAX_PEERS>>,
+    /// The tags with new items.
+    pub(crate) mail: List<Tag, MAX_TAGS>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Listed {
+    pub(crate) peer: Blob<64>,
+    /// Whether its hello came before that of the node that is told. The later one dials.
+    pub(crate) earlier: bool,
+    pub(crate) keeps_port: Option<bool>,
+    pub(crate) same_address: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Error, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Refusal {
+    #[error("its token was replaced; get the new address from a member, and give it to `via`")]
+    Token,
+    #[error("it serves as many nodes as its --max-connections allows")]
+    Connections,
+    #[error("it carries as many circuits as its --max-circuits allows")]
+    Circuits,
+    #[error("this node has more rooms there than its --max-tags allows")]
+    Tags,
+    #[error("its mailbox holds as much as its --max-stored allows")]
+    Stored,
+    #[error("its mailbox holds as much of this room as its --max-stored-per-room allows")]
+    StoredPerTag,
+    #[error("its disk is full, fails, or is too slow")]
+    Disk,
+}

@@ -1,0 +1,169 @@
+//! Decides when to open a circuit to a peer that a relay has listed. It does no I/O.
+//!
+//! DCUtR tries three times on a new circuit, and never again. So while a peer is relayed, a further circuit is opened now and
+//! then. The sides take turns at that, because a punch by TCP may work in only one direction.
+
+use std::{
+    collections::BTreeMap,
+    time::{Duration, Instant},
+};
+
+use libp2p::{PeerId, swarm::ConnectionId};
+
+use crate::{
+    model::private::relay::{Nat, PunchFailure},
+    net::relay::wire::Listed,
+};
+
+/// libp2p's relay drops what is beyond ten requests on a connection.
+const MAX_DIALLING: usize = 8;
+/// How long the side that is not the first to dial waits, and either side for a peer that the LAN may bring.
+const SECOND: Duration = Duration::from_secs(2);
+/// The first and the longest pause after a failed or lost circuit.
+const PAUSE: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(30));
+/// The first and the longest time until the next punch.
+const PUNCH: (Duration, Duration) = (Duration::from_secs(20), Duration::from_secs(3600));
+
+#[derive(Default)]
+pub(super) struct Circuits {
+    peers: BTreeMap<PeerId, Schedule>,
+    /// The peer and the relay of each dial under way.
+    dialling: BTreeMap<ConnectionId, (PeerId, PeerId)>,
+}
+
+struct Schedule {
+    /// What each relay says of the peer.
+    listed: BTreeMap<PeerId, Listed>,
+    /// `None` while the peer is dialled, or connected directly.
+    due: Option<Instant>,
+    pause: Duration,
+    punch_pause: Duration,
+}
+
+impl Schedule {
+    fn after(&mut self, now: Instant, pause: Duration) {
+        self.due = Some(now + pause.mul_f64(rand::random_range(1.0..1.25)));
+    }
+
+    fn back_off(&mut self, now: Instant, least: Duration) {
+        self.after(now, self.pause + least);
+        self.pause = (2 * self.pause).min(PAUSE.1);
+    }
+}
+
+fn head_start(listed: &Listed, is_nearby: bool) -> Duration {
+    SECOND * (u32::from(!listed.earlier) + u32::from(is_nearby))
+}
+
+impl Circuits {
+    /// Replaces what a relay has listed.
+    pub(super) fn list(&mut self, now: Instant, relay: PeerId, all: &[Listed], is_nearby: impl Fn(&PeerId) -> bool) {
+        self.peers.values_mut().for_each(|schedule| drop(schedule.listed.remove(&relay)));
+        for listed in all {
+            let Ok(peer) = PeerId::from_bytes(&listed.peer) else { continue };
+            let due = Some(now + head_start(listed, is_nearby(&peer)));
+            let new = Schedule { listed: BTreeMap::new(), due, pause: PAUSE.0, punch_pause: PUNCH.0 };
+            self.peers.entry(peer).or_insert(new).listed.insert(relay, listed.clone());
+        }
+        self.peers.retain(|_, schedule| !schedule.listed.is_empty());
+    }
+
+    pub(super) fn is_listed(&self, peer: &PeerId) -> bool {
+        self.peers.contains_key(peer)
+    }
+
+    pub(super) fn deadline(&self) -> Option<Instant> {
+        self.peers.values().filter_map(|schedule| schedule.due).min().filter(|_| self.dialling.len() < MAX_DIALLING)
+    }
+
+    /// Returns a peer that is due, and one of its relays. It is not due again until something happens to it.
+    pub(super) fn next(&mut self, now: Instant) -> Option<(PeerId, PeerId)> {
+        let first = self.deadline().filter(|due| *due <= now)?;
+        let (peer, schedule) = self.peers.iter_mut().find(|(_, schedule)| schedule.due == Some(first))?;
+        schedule.due = None;
+        Some((*peer, *schedule.listed.keys().nth(rand::random_range(0..schedule.listed.len()))?))
+    }
+
+    pub(super) fn dialled(&mut self, id: ConnectionId, peer: PeerId, relay: PeerId) {
+        self.dialling.insert(id, (peer, relay));
+    }
+
+    /// Returns the peer and the relay, if a dial that has ended was that of a circuit.
+    pub(super) fn dial_ended(&mut self, id: ConnectionId) -> Option<(PeerId, PeerId)> {
+        self.dialling.remove(&id)
+    }
+
+    pub(super) fn failed(&mut self, now: Instant, peer: &PeerId) {
+        if let Some(schedule) = self.peers.get_mut(peer).filter(|schedule| schedule.due.is_none()) {
+            schedule.back_off(now, Duration::ZERO);
+        }
+    }
+
+    pub(super) fn opened(&mut self, now: Instant, peer: &PeerId, is_inbound: bool) {
+        if let Some(schedule) = self.peers.get_mut(peer) {
+            schedule.after(now, schedule.punch_pause * if is_inbound { 1 } else { 2 });
+            schedule.punch_pause = (3 * schedule.punch_pause).min(PUNCH.1);
+        }
+    }
+
+    /// Notes that the last connection has ended. A peer that never got ready may have too many, and is left alone for longer.
+    pub(super) fn lost(&mut self, now: Instant, peer: &PeerId, was_ready: bool, is_nearby: bool) {
+        if let Some(schedule) = self.peers.get_mut(peer) {
+            if was_ready {
+                (schedule.pause, schedule.punch_pause) = (PAUSE.0, PUNCH.0);
+            }
+            let least = schedule.listed.values().map(|listed| head_start(listed, is_nearby)).min();
+            schedule.back_off(now, least.unwrap_or_default());
+        }
+    }
+
+    /// Returns what would explain a failed punch. `own` is what a relay sees of this node.
+    pub(super) fn obstacle(&self, peer: &PeerId, own: impl Fn(&PeerId) -> Option<Nat>) -> Option<PunchFailure> {
+        let (relay, listed) = self.peers.get(peer)?.listed.first_key_value()?;
+        Some(match (own(relay)?, Nat::of(listed.keeps_port)) {
+            _ if listed.same_address => PunchFailure::SameRouter,
+            (Nat::NoUdp, _) => PunchFailure::OwnUdp,
+            (_, Nat::NoUdp) => PunchFailure::PeerUdp,
+            (Nat::ChangesPort, Nat::ChangesPort) => PunchFailure::BothNats,
+            (Nat::ChangesPort, Nat::KeepsPort) => PunchFailure::OwnNat,
+            (Nat::KeepsPort, Nat::ChangesPort) => PunchFailure::PeerNat,
+            (Nat::KeepsPort, Nat::KeepsPort) => PunchFailure::Firewall,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use distchat_crdt::sync::Blob;
+
+    use super::*;
+
+    fn listed(peer: PeerId, earlier: bool) -> Listed {
+        Listed { peer: Blob::cut(peer.to_bytes()), earlier, keeps_port: None, same_address: false }
+    }
+
+    #[test]
+    fn newcomer_dials_first_and_a_few_at_a_time() {
+        let (mut circuits, now, relay) = (Circuits::default(), Instant::now(), PeerId::random());
+        circuits.list(now, relay, &[listed(PeerId::random(), false)], |_| false);
+        assert_eq!((circuits.next(now), circuits.deadline()), (None, Some(now + SECOND)));
+        circuits.list(now, relay, &[(); 20].map(|()| listed(PeerId::random(), true)), |_| false);
+        for id in 0..MAX_DIALLING {
+            let (peer, relay) = circuits.next(now).unwrap();
+            circuits.dialled(ConnectionId::new_unchecked(id), peer, relay);
+        }
+        assert_eq!(circuits.deadline(), None);
+        circuits.dial_ended(ConnectionId::new_unchecked(0));
+        assert!(circuits.next(now).is_some());
+    }
+
+    #[test]
+    fn punches_get_rarer_and_never_end() {
+        let (mut circuits, now, peer) = (Circuits::default(), Instant::now(), PeerId::random());
+        circuits.list(now, PeerId::random(), &[listed(peer, true)], |_| false);
+        for seconds in [20, 60, 180, 540, 1620, 3600, 3600] {
+            circuits.opened(now, &peer, true);
+            assert!((seconds..=seconds * 5 / 4).contains(&(circuits.deadline().unwrap() - now).as_secs()));
+        }
+    }
+}

@@ -1,0 +1,118 @@
+//! Tells *far* peers, which were met through a relay, from *near* ones, which discovery or an address has brought.
+//!
+//! A far peer is held back from public rooms, and gets no member records: their addresses would make it near. Nothing in an
+//! incoming connection says whether it was punched. So it counts as punched if the peer was far lately, until the peer says that
+//! it has dialled in the ordinary way.
+
+use std::time::{Duration, Instant};
+
+use libp2p::{
+    PeerId, StreamProtocol,
+    core::ConnectedPoint,
+    request_response::{Event, Message},
+    swarm::ConnectionId,
+};
+
+use crate::net::{
+    address::tcp,
+    relay::Far,
+    swarm::{Task, peers::Path},
+    sync::short_frames::ShortFrames,
+};
+
+pub(in crate::net::swarm) const PROTOCOL: StreamProtocol = StreamProtocol::new("/distchat/near/1");
+/// For how long after the end of its circuit a punch may still arrive.
+const LATE_PUNCH: Duration = Duration::from_secs(15);
+/// For how long a peer may still take this node for far.
+const REMEMBERED: Duration = Duration::from_secs(120);
+
+pub(in crate::net::swarm) type NearCodec = ShortFrames<(), (), 1>;
+
+impl Task {
+    /// Whether a relay has to do with this peer, which therefore is dialled even while it is connected.
+    pub(in crate::net::swarm) fn may_be_far(&self, peer: &PeerId) -> bool {
+        self.relays.was_far.contains_key(peer) || self.relays.circuits.is_listed(peer)
+    }
+
+    /// Returns the path of a new connection. `is_ordinary_dial` says that the dialler has asked for it.
+    pub(in crate::net::swarm) fn note_path(
+        &mut self,
+        peer: PeerId,
+        id: ConnectionId,
+        endpoint: &ConnectedPoint,
+        is_ordinary_dial: bool,
+    ) -> Path {
+        let now = Instant::now();
+        if endpoint.is_relayed() {
+            if let Some((_, relay)) = self.relays.circuits.dial_ended(id) {
+                self.with_link(&relay, |link, io| link.note_circuit(io, false));
+            }
+            self.relays.circuits.opened(now, &peer, endpoint.is_listener());
+            self.relays.was_far.insert(peer, now);
+            self.relays.changed();
+            return Path::Circuit;
+        }
+        let was_far =
+            self.peers.is_far(&peer) || self.relays.was_far.get(&peer).is_some_and(|at| now - *at < LATE_PUNCH);
+        if was_far && !is_ordinary_dial { Path::Punched } else { Path::Ordinary }
+    }
+
+    pub(in crate::net::swarm) fn note_lost(&mut self, peer: &PeerId, was_ready: bool) {
+        if self.relays.circuits.is_listed(peer) {
+            self.relays.circuits.lost(Instant::now(), peer, was_ready, self.dialer.has_found(peer));
+            self.relays.changed();
+        }
+    }
+
+    /// Ends all connections with a peer, without waiting for data that cannot be sent any more.
+    pub(in crate::net::swarm) fn cut_off(&mut self, peer: PeerId) {
+        self.peers.direct_addresses(&peer).filter_map(tcp).for_each(|address| self.ends.cut_to(address));
+        // This fails if the peer has disconnected by itself.
+        let _ = self.swarm.disconnect_peer_id(peer);
+    }
+
+    /// Tells a peer that this node has just dialled it in the ordinary way, if that is so and may matter.
+    pub(in crate::net::swarm) fn say_near(&mut self, now: Instant, peer: &PeerId) {
+        if self.may_be_far(peer) && self.peers.is_newly_dialled(now, peer) {
+            self.swarm.behaviour_mut().chat.near.send_request(peer, ());
+        }
+    }
+
+    pub(in crate::net::swarm) fn on_near(&mut self, event: Event<(), ()>) {
+        let Event::Message { peer, message: Message::Request { channel, .. }, .. } = event else { return };
+        // This fails if the peer has gone.
+        let _ = self.swarm.behaviour_mut().chat.near.send_response(channel, ());
+        let was_far = self.peers.is_far(&peer);
+        if let Some(address) = self.peers.make_ordinary(&peer) {
+            self.connected_ordinarily(peer, address, true, was_far);
+        }
+    }
+
+    /// Closes the connections that better ones have replaced.
+    pub(in crate::net::swarm) fn maintain_far(&mut self, now: Instant) {
+        for peer in self.peers.all().filter(|peer| self.may_be_far(peer)).copied().collect::<Vec<_>>() {
+            if self.peers.has_far_connection(&peer) {
+                self.relays.was_far.insert(peer, now);
+            }
+            // It is repeated, because it may have overtaken the handshake, or have gone over a dead connection.
+            self.say_near(now, &peer);
+            for replaced in self.peers.replaced(now, &peer, *self.swarm.local_peer_id() < peer) {
+                self.swarm.close_connection(replaced);
+            }
+            if self.relays.links.is_empty() && self.peers.is_far(&peer) {
+                self.cut_off(peer);
+            }
+        }
+        self.relays.was_far.retain(|_, at| now - *at < REMEMBERED);
+    }
+
+    pub(in crate::net::swarm) fn report_far(&self) {
+        let far = self.relays.was_far.keys().filter(|peer| self.peers.is_far(peer) && self.peers.is_ready(peer));
+        let far = far.map(|peer| Far {
+            peer: *peer,
+            relayed_since: self.peers.relayed_since(peer),
+            obstacle: self.relays.circuits.obstacle(peer, |relay| self.relays.links.get(relay)?.status.nat),
+        });
+        self.supervised.links.far.send_replace(far.collect());
+    }
+}

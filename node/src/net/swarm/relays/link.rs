@@ -1,0 +1,370 @@
+//! The link to one relay: finding a host and a token that work, and hearing its news.
+//!
+//! A link is a TCP connection, which most networks allow. Beside it, a QUIC connection carries nothing: it shows the relay
+//! which UDP port the router has chosen, and keeps that mapping alive. Both come from the ports on which the node listens.
+
+use std::{
+    collections::BTreeSet,
+    io,
+    net::IpAddr,
+    time::{Duration, Instant},
+};
+
+use distchat_crdt::{
+    relay::{RelayAddress, Token},
+    sync::List,
+};
+use futures::{FutureExt, future::BoxFuture};
+use libp2p::{
+    Multiaddr, PeerId, Swarm,
+    core::transport::ListenerId,
+    multiaddr::Protocol,
+    request_response::OutboundRequestId,
+    swarm::{ConnectionId, DialError},
+};
+
+use super::dial;
+use crate::{
+    model::private::relay::{Nat, RelayState},
+    net::{
+        address::{dialable, ip, tcp},
+        discovery::resolver::resolve,
+        relay::{
+            LinkStatus, Wanted, multiaddr,
+            wire::{News, Refusal, Request, Response},
+        },
+        swarm::{Outputs, behaviour::Behaviour, dialling::dial_cause},
+        transport::teardown::Teardown,
+    },
+};
+
+/// The first and the longest pause between attempts, and that after a refusal.
+const PAUSE: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(4));
+const REFUSED: Duration = Duration::from_secs(30);
+/// The first and the longest pause between attempts by QUIC.
+const QUIC_PAUSE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(300));
+/// How long a name may take to resolve. The system waits much longer for the server of a network that was left.
+const RESOLVING: Duration = Duration::from_secs(6);
+
+/// A relay, and the addresses of its hosts.
+pub(super) type Resolved = (PeerId, io::Result<Vec<Multiaddr>>);
+
+/// What a link needs of the network task.
+pub(super) struct Io<'a> {
+    pub(super) swarm: &'a mut Swarm<Behaviour>,
+    pub(super) ends: &'a Teardown,
+    pub(super) out: &'a Outputs,
+    pub(super) quic_port: Option<u16>,
+}
+
+pub(super) struct Link {
+    relay: PeerId,
+    wanted: Wanted,
+    pub(super) status: LinkStatus,
+    stage: Stage,
+    pause: Duration,
+    /// The failure that the user was told of last.
+    warned: Option<RelayState>,
+    /// This host's end of the last connection, and the address that the relay saw.
+    network: Option<[Option<IpAddr>; 2]>,
+}
+
+enum Stage {
+    Waiting(Instant),
+    Resolving,
+    Dialled(Box<Session>),
+}
+
+struct Session {
+    address: Multiaddr,
+    /// The addresses to try if this one fails.
+    rest: Vec<Multiaddr>,
+    tcp: ConnectionId,
+    /// The connection, or when to try again.
+    quic: Result<ConnectionId, Instant>,
+    quic_pause: Duration,
+    /// Those that the relay has not refused. The first is in use.
+    tokens: BTreeSet<Token>,
+    /// The hello under way, when it was sent, and what was wanted then.
+    hello: Option<(OutboundRequestId, Instant, Wanted)>,
+    wait: Option<OutboundRequestId>,
+    reservation: Option<ListenerId>,
+    observed: Vec<Multiaddr>,
+}
+
+impl Session {
+    fn dial_quic(&mut self, swarm: &mut Swarm<Behaviour>, relay: PeerId) {
+        let Some(at) = tcp(&self.address) else { return };
+        let address = Multiaddr::from(at.ip()).with(Protocol::Udp(at.port())).with(Protocol::QuicV1);
+        self.quic = dial(swarm, relay, address).map_err(|_| Instant::now() + QUIC_PAUSE.1);
+    }
+}
+
+impl Link {
+    pub(super) fn new(relay: PeerId) -> Self {
+        let (wanted, status, warned, network) = Default::default();
+        Self { relay, wanted, status, stage: Stage::Waiting(Instant::now()), pause: PAUSE.0, warned, network }
+    }
+
+    fn session(&self) -> Option<&Session> {
+        if let Stage::Dialled(session) = &self.stage { Some(session) } else { None }
+    }
+
+    pub(super) fn place(&self) -> String {
+        self.wanted.addresses.first().map(RelayAddress::place).unwrap_or_default()
+    }
+
+    /// This node's addresses, as the relay sees them.
+    pub(super) fn observed(&self) -> &[Multiaddr] {
+        self.session().map_or(&[], |session| &session.observed)
+    }
+
+    /// The address at which the relay opens circuits, if it serves this node.
+    pub(super) fn circuit_address(&self) -> Option<Multiaddr> {
+        let session = self.status.welcome.and(self.session())?;
+        Some(session.address.clone().with(Protocol::P2p(self.relay)).with(Protocol::P2pCircuit))
+    }
+
+    pub(super) fn want(&mut self, io: &mut Io<'_>, wanted: Wanted) {
+        let old = std::mem::replace(&mut self.wanted, wanted);
+        self.status.addresses.clone_from(&self.wanted.addresses);
+        let is_in_use = |address: &RelayAddress| self.status.welcome.is_some_and(|(token, _)| token == address.token());
+        let places = |wanted: &Wanted| wanted.addresses.iter().map(RelayAddress::place).collect::<BTreeSet<_>>();
+        let still_works = self.wanted.addresses.iter().any(is_in_use) && places(&old).is_subset(&places(&self.wanted));
+        let may_fit = self.status.state == RelayState::Full && self.wanted.tags.len() < old.tags.len();
+        if may_fit || (old.addresses != self.wanted.addresses && !still_works) {
+            self.close(io, Duration::ZERO);
+            (self.status.state, self.status.problem, self.warned) = (RelayState::Connecting, None, None);
+        } else if old.tags != self.wanted.tags && self.status.welcome.is_some() {
+            self.send_hello(io);
+        }
+    }
+
+    /// Tries again at once, because this host has a new address.
+    pub(super) fn hurry(&mut self, io: &mut Io<'_>) {
+        if self.status.welcome.is_none() {
+            self.pause = PAUSE.0;
+            self.close(io, PAUSE.0);
+        }
+    }
+
+    pub(super) fn deadline(&self) -> Option<Instant> {
+        if let Stage::Waiting(until) = self.stage { Some(until) } else { self.session()?.quic.err() }
+    }
+
+    /// Does what is due at the deadline. The output of the future is for [`Self::resolved`].
+    pub(super) fn wake(&mut self, io: &mut Io<'_>) -> Option<BoxFuture<'static, Resolved>> {
+        if let Stage::Dialled(session) = &mut self.stage {
+            session.dial_quic(io.swarm, self.relay);
+            return None;
+        }
+        self.stage = Stage::Resolving;
+        let (relay, hosts) = (self.relay, self.wanted.addresses.iter().map(multiaddr).collect());
+        Some(resolve_all(hosts).map(move |found| (relay, found)).boxed())
+    }
+
+    pub(super) fn resolved(&mut self, io: &mut Io<'_>, found: io::Result<Vec<Multiaddr>>) {
+        match found {
+            _ if !matches!(self.stage, Stage::Resolving) => {}
+            Ok(addresses) => self.dial_next(io, addresses, &DialError::NoAddresses),
+            Err(error) => self.unreachable(io, &error.to_string()),
+        }
+    }
+
+    /// Dials the first of these addresses. If none is left, the attempt has failed with `error`.
+    fn dial_next(&mut self, io: &mut Io<'_>, mut rest: Vec<Multiaddr>, error: &DialError) {
+        if rest.is_empty() {
+            let why = "has another key, so it was set up anew: get its new address, and give that to `via`";
+            return match error {
+                DialError::WrongPeerId { .. } => self.fail(io, RelayState::WrongKey, why),
+                _ => self.unreachable(io, &dial_cause(error)),
+            };
+        }
+        self.close(io, Duration::ZERO);
+        let address = rest.remove(0);
+        let tcp = match dial(io.swarm, self.relay, address.clone()) {
+            Ok(tcp) => tcp,
+            Err(error) => return self.dial_next(io, rest, &error),
+        };
+        let tokens = self.wanted.addresses.iter().map(RelayAddress::token).collect();
+        let (hello, wait, reservation, observed) = Default::default();
+        let (quic, quic_pause) = (Err(Instant::now()), QUIC_PAUSE.0);
+        let session = Session { address, rest, tcp, quic, quic_pause, tokens, hello, wait, reservation, observed };
+        self.stage = Stage::Dialled(session.into());
+    }
+
+    /// Returns whether the link wants this connection.
+    pub(super) fn opened(&mut self, io: &mut Io<'_>, id: ConnectionId) -> bool {
+        let Stage::Dialled(session) = &mut self.stage else { return false };
+        if session.quic == Ok(id) {
+            session.quic_pause = QUIC_PAUSE.0;
+        } else if session.tcp == id {
+            self.send_hello(io);
+        } else {
+            return false;
+        }
+        true
+    }
+
+    /// Handles the end of a connection, or of the attempt to make it.
+    pub(super) fn ended(&mut self, io: &mut Io<'_>, id: ConnectionId, error: Option<&DialError>) {
+        let Stage::Dialled(session) = &mut self.stage else { return };
+        if session.quic == Ok(id) {
+            session.quic = Err(Instant::now() + session.quic_pause);
+            session.quic_pause = (2 * session.quic_pause).min(QUIC_PAUSE.1);
+        } else if session.tcp == id {
+            let rest = std::mem::take(&mut session.rest);
+            match error {
+                Some(error) => self.dial_next(io, rest, error),
+                None => self.unreachable(io, "the connection has ended"),
+            }
+        }
+    }
+
+    pub(super) fn listener_closed(&mut self, io: &mut Io<'_>, id: ListenerId) {
+        if self.session().is_some_and(|session| session.reservation == Some(id)) {
+            self.unreachable(io, "the connection has ended");
+        }
+    }
+
+    /// Only one hello is under way, so that an older one cannot overtake a newer one.
+    fn send_hello(&mut self, io: &mut Io<'_>) {
+        let Stage::Dialled(session) = &mut self.stage else { return };
+        let Some(&token) = session.tokens.first().filter(|_| session.hello.is_none()) else { return };
+        let tags = List::cut(self.wanted.tags.iter().copied().collect());
+        if tags.len() < self.wanted.tags.len() {
+            return self.refused(io, Refusal::Tags);
+        }
+        let hello = Request::Hello { token, tags, port: io.quic_port };
+        let id = io.swarm.behaviour_mut().link.requests.send_request(&self.relay, hello);
+        session.hello = Some((id, Instant::now(), self.wanted.clone()));
+    }
+
+    /// Handles a response, or the lack of one. Returns news, and whether it shows that this host is on another network.
+    pub(super) fn answered(
+        &mut self,
+        io: &mut Io<'_>,
+        id: OutboundRequestId,
+        response: Option<Response>,
+    ) -> Option<(News, bool)> {
+        let Stage::Dialled(session) = &mut self.stage else { return None };
+        match (session.hello.take_if(|(hello, ..)| *hello == id), response) {
+            (None, _) if session.wait != Some(id) => {}
+            (None, Some(Response::News(news))) => return self.heard(io, news),
+            (Some((_, sent, named)), Some(Response::Welcome { mailbox })) => {
+                self.status.round_trip = Some(sent.elapsed());
+                self.status.welcome = session.tokens.first().map(|token| (*token, mailbox));
+                self.welcomed(io, &named);
+            }
+            (Some(_), Some(Response::Refused(Refusal::Token))) if session.tokens.len() > 1 => {
+                session.tokens.pop_first();
+                self.send_hello(io);
+            }
+            (Some(_), Some(Response::Refused(refusal))) => self.refused(io, refusal),
+            _ => self.unreachable(io, "it does not answer"),
+        }
+        None
+    }
+
+    fn welcomed(&mut self, io: &mut Io<'_>, named: &Wanted) {
+        let old = std::mem::take(&mut self.status.mail);
+        self.status.mail =
+            named.tags.iter().map(|tag| (*tag, old.get(tag).copied().unwrap_or_else(rand::random))).collect();
+        if let (Some(address), Stage::Dialled(session)) = (self.circuit_address(), &mut self.stage)
+            && session.wait.is_none()
+        {
+            session.wait = Some(io.swarm.behaviour_mut().link.requests.send_request(&self.relay, Request::Wait));
+            // Without a reservation, this node can still dial the others.
+            session.reservation = io.swarm.listen_on(address).ok();
+        }
+        if named.tags != self.wanted.tags {
+            self.send_hello(io);
+        }
+    }
+
+    fn heard(&mut self, io: &mut Io<'_>, news: News) -> Option<(News, bool)> {
+        let Stage::Dialled(session) = &mut self.stage else { return None };
+        session.wait = Some(io.swarm.behaviour_mut().link.requests.send_request(&self.relay, Request::Wait));
+        let observed = news.observed.iter().filter_map(|bytes| dialable(&bytes.to_vec().try_into().ok()?));
+        session.observed = observed.map(|observed| observed.address).collect();
+        let network =
+            [tcp(&session.address).and_then(|at| io.ends.local_end(at)), session.observed.first().and_then(ip)];
+        for tag in news.mail.iter() {
+            self.status.mail.entry(*tag).and_modify(|number| *number = number.wrapping_add(1));
+        }
+        self.status.peers = news.peers.as_ref().map_or(self.status.peers, |peers| peers.len());
+        self.status.nat = Some(Nat::of(news.keeps_port));
+        if std::mem::replace(&mut self.status.state, RelayState::Connected) != RelayState::Connected {
+            (self.status.problem, self.pause) = (None, PAUSE.0);
+        }
+        if self.warned.take().is_some() {
+            io.out.warn("relay-back", format!("the relay {} is back", self.place()));
+        }
+        Some((news, self.network.replace(network).is_some_and(|before| before != network)))
+    }
+
+    /// Notes whether the relay has refused the last circuit.
+    pub(super) fn note_circuit(&mut self, io: &Io<'_>, is_refused: bool) {
+        if self.status.state == RelayState::Connected {
+            let problem = is_refused.then(|| format!("the relay {} refuses: {}", self.place(), Refusal::Circuits));
+            if let Some(problem) = problem.clone().filter(|_| self.status.problem.is_none()) {
+                io.out.warn("relay-refused", problem);
+            }
+            self.status.problem = problem;
+        }
+    }
+
+    fn refused(&mut self, io: &mut Io<'_>, refusal: Refusal) {
+        let state = if refusal == Refusal::Token { RelayState::WrongToken } else { RelayState::Full };
+        self.fail(io, state, &format!("refuses: {refusal}"));
+    }
+
+    fn unreachable(&mut self, io: &mut Io<'_>, cause: &str) {
+        // One lost connection is no news, if the next attempt works.
+        if self.status.state == RelayState::Connected {
+            (self.status.state, self.status.problem) = (RelayState::Connecting, None);
+            return self.close(io, PAUSE.0);
+        }
+        self.fail(io, RelayState::Unreachable, &format!("cannot be reached ({cause})"));
+    }
+
+    fn fail(&mut self, io: &mut Io<'_>, state: RelayState, why: &str) {
+        let problem = format!("the relay {} {why}", self.place());
+        let (code, pause) = match state {
+            RelayState::Unreachable => ("relay-unreachable", self.pause),
+            _ => ("relay-refused", REFUSED),
+        };
+        if self.warned.replace(state) != Some(state) {
+            let rooms: Vec<&str> = self.wanted.rooms.iter().map(|room| room.as_str()).collect();
+            if !rooms.is_empty() {
+                io.out.warn(code, format!("{}: {problem}", rooms.join(", ")));
+            }
+        }
+        (self.status.state, self.status.problem) = (state, Some(problem));
+        self.pause = (2 * self.pause).min(PAUSE.1);
+        self.close(io, pause.mul_f64(rand::random_range(0.75..1.25)));
+    }
+
+    /// Ends the connections, and dials again after a pause. The reservation ends with them.
+    pub(super) fn close(&mut self, io: &mut Io<'_>, pause: Duration) {
+        let LinkStatus { addresses, state, problem, .. } = std::mem::take(&mut self.status);
+        self.status = LinkStatus { addresses, state, problem, ..LinkStatus::default() };
+        if let Stage::Dialled(_) = std::mem::replace(&mut self.stage, Stage::Waiting(Instant::now() + pause)) {
+            // This also gives up dials. It fails if there was no connection.
+            let _ = io.swarm.disconnect_peer_id(self.relay);
+        }
+    }
+}
+
+/// Fails only if no host has an address.
+async fn resolve_all(hosts: BTreeSet<Multiaddr>) -> io::Result<Vec<Multiaddr>> {
+    let (mut all, mut failure) = (Vec::new(), None);
+    for host in hosts {
+        match tokio::time::timeout(RESOLVING, resolve(&host)).await {
+            Ok(Ok(found)) => all.extend(found),
+            Ok(Err(error)) => failure = Some(error),
+            Err(_) => failure = Some(io::Error::other("no name server answers")),
+        }
+    }
+    failure.filter(|_| all.is_empty()).map_or(Ok(all), Err)
+}

@@ -1,0 +1,95 @@
+//! Limits how fast a relay reads from all its connections together. They take turns, so a file does not starve the chat.
+
+use std::{
+    io,
+    pin::Pin,
+    sync::{Arc, Mutex, PoisonError},
+    task::{Context, Poll, ready},
+    time::Duration,
+};
+
+use futures::{AsyncRead, AsyncWrite};
+use tokio::time::{Instant, Sleep, sleep_until};
+
+/// How far reading may be ahead of the rate.
+const BURST: Duration = Duration::from_millis(100);
+
+#[derive(Clone, Debug)]
+pub(crate) struct Bandwidth {
+    bytes_per_second: u64,
+    /// How many bytes were read, and when the rate will have paid for them.
+    spent: Arc<Mutex<(u64, Instant)>>,
+}
+
+impl Bandwidth {
+    pub(crate) fn new(bytes_per_second: u64) -> Self {
+        Self { bytes_per_second: bytes_per_second.max(1), spent: Arc::new(Mutex::new((0, Instant::now()))) }
+    }
+
+    pub(crate) fn received(&self) -> u64 {
+        self.spent.lock().unwrap_or_else(PoisonError::into_inner).0
+    }
+
+    /// Returns until when the reader of these bytes must pause.
+    fn spend(&self, now: Instant, bytes: usize) -> Option<Instant> {
+        let (total, paid) = &mut *self.spent.lock().unwrap_or_else(PoisonError::into_inner);
+        *total += bytes as u64;
+        *paid = now.max(*paid) + Duration::from_secs_f64(bytes as f64 / self.bytes_per_second as f64);
+        (*paid > now + BURST).then(|| *paid - BURST)
+    }
+}
+
+pub(super) struct Throttled<S> {
+    stream: S,
+    bandwidth: Option<Bandwidth>,
+    pause: Option<Pin<Box<Sleep>>>,
+}
+
+impl<S> Throttled<S> {
+    pub(super) fn new(stream: S, bandwidth: Option<Bandwidth>) -> Self {
+        Self { stream, bandwidth, pause: None }
+    }
+}
+
+impl<S: AsyncRead + Unpin> AsyncRead for Throttled<S> {
+    fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut [u8]) -> Poll<io::Result<usize>> {
+        if let Some(pause) = &mut self.pause {
+            ready!(pause.as_mut().poll(cx));
+        }
+        let bytes = ready!(Pin::new(&mut self.stream).poll_read(cx, buf))?;
+        let until = self.bandwidth.as_ref().and_then(|bandwidth| bandwidth.spend(Instant::now(), bytes));
+        self.pause = until.map(|until| Box::pin(sleep_until(until)));
+        Poll::Ready(Ok(bytes))
+    }
+}
+
+impl<S: AsyncWrite + Unpin> AsyncWrite for Throttled<S> {
+    fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
+        Pin::new(&mut self.stream).poll_write(cx, buf)
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_flush(cx)
+    }
+
+    fn poll_close(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_close(cx)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::{AsyncReadExt, FutureExt};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn connections_share_one_rate() {
+        let (bandwidth, now) = (Bandwidth::new(1000), Instant::now());
+        assert_eq!(bandwidth.spend(now, 100), None);
+        assert_eq!(bandwidth.spend(now, 600_000), Some(now + Duration::from_secs(600)));
+        let mut other = Throttled::new(futures::io::repeat(0), Some(bandwidth.clone()));
+        assert!(other.read(&mut [0; 10]).now_or_never().is_some() && other.read(&mut [0; 10]).now_or_never().is_none());
+        assert_eq!(bandwidth.received(), 600_110);
+    }
+}

@@ -1,0 +1,148 @@
+//! One room's exchange with a relay's mailbox.
+//!
+//! The invariant: progress is noted only after the other side has the messages on disk. A kill in between repeats them, and a
+//! set takes each once. What is fetched is an import, and is checked as one.
+
+use std::sync::Arc;
+
+use distchat_crdt::{
+    Key, Message,
+    relay::{RelayAddress, Tag, mailbox_key},
+    sync::MAX_GOSSIP,
+};
+use libp2p::PeerId;
+use thiserror::Error;
+
+use crate::{
+    model::error::RoomError,
+    net::relay::{
+        LinkStatus, peer_id,
+        wire::{Item, Refusal, Request, Response},
+    },
+    node::Node,
+    room::Slot,
+    store::{Stage, StoreError},
+    util::time::now_ms,
+};
+
+/// How many messages of the outbox are deposited in one round.
+const BATCH: usize = 256;
+
+#[derive(Clone, Debug, PartialEq, Eq, Error)]
+pub(super) enum Failure {
+    #[error("it does not answer")]
+    Silent,
+    #[error(transparent)]
+    Refused(Refusal),
+    #[error(transparent)]
+    Room(#[from] RoomError),
+}
+
+impl Failure {
+    /// The link and the room report their own trouble.
+    pub(super) fn is_news(&self) -> bool {
+        matches!(self, Self::Refused(refusal) if *refusal != Refusal::Token)
+    }
+
+    fn of(response: Option<Response>) -> Self {
+        if let Some(Response::Refused(refusal)) = response { Self::Refused(refusal) } else { Self::Silent }
+    }
+}
+
+impl From<StoreError> for Failure {
+    fn from(error: StoreError) -> Self {
+        Self::Room(error.into())
+    }
+}
+
+pub(super) struct Mailbox {
+    node: Node,
+    pub(super) slot: Arc<Slot>,
+    pub(super) tag: Tag,
+    pub(super) place: String,
+    relay: PeerId,
+    id: u64,
+}
+
+impl Mailbox {
+    /// Returns `None` unless the relay serves this node.
+    pub(super) fn new(node: &Node, slot: Arc<Slot>, address: &RelayAddress, link: &LinkStatus) -> Option<Self> {
+        let ((_, id), relay) = (link.welcome?, peer_id(address)?);
+        Some(Self { node: node.clone(), tag: Tag::of(&slot.id), slot, place: address.place(), relay, id })
+    }
+
+    /// Returns whether there is more to fetch, and more to deposit.
+    pub(super) async fn exchange(&self, has_news: bool) -> [Result<bool, Failure>; 2] {
+        let (store, room) = (&self.slot.store, self.slot.number);
+        let after = match store.cursor(room, self.id).await {
+            Ok(None) => store.begin_mailbox(room, self.id).await.map(|()| Some(0)),
+            known => known.map(|after| after.filter(|_| has_news)),
+        };
+        match after {
+            Ok(Some(after)) => tokio::join!(self.fetch(after), self.deposit_outbox()).into(),
+            Ok(None) => [Ok(false), self.deposit_outbox().await],
+            Err(error) => [Err(error.into()), Ok(false)],
+        }
+    }
+
+    async fn ask(&self, request: Request) -> Option<Response> {
+        self.node.0.shared.network.ask_relay(self.relay, request).await
+    }
+
+    async fn fetch(&self, after: u64) -> Result<bool, Failure> {
+        let (items, last, more) = match self.ask(Request::Fetch { tag: self.tag, after }).await {
+            Some(Response::Page { items, last, more }) => (items, last, more),
+            other => return Err(Failure::of(other)),
+        };
+        let key = mailbox_key(&self.slot.id);
+        let opened: Vec<_> = items.iter().filter_map(|item| Message::decode_all(&key.open(item)?).ok()).collect();
+        if opened.len() < items.len() {
+            let (room, count) = (&self.slot.name, items.len() - opened.len());
+            tracing::warn!(%room, relay = self.place, count, "items that no member has sealed are ignored");
+        }
+        if !opened.is_empty() {
+            let messages = opened.iter().flatten().map(|message| message.bytes().to_vec()).collect();
+            self.node.0.handle(self.slot.clone()).import(messages).await?;
+        }
+        if last != after {
+            self.slot.store.advance_cursor(self.slot.number, last).await?;
+        }
+        Ok(more && last != after)
+    }
+
+    async fn deposit_outbox(&self) -> Result<bool, Failure> {
+        let (store, room) = (&self.slot.store, self.slot.number);
+        let waiting = store.outbox(room, Stage::Waiting..=Stage::Waiting, BATCH).await?;
+        let mut keys: Vec<Key> = waiting.iter().rev().map(|letter| letter.key).collect();
+        if keys.is_empty() {
+            return Ok(false);
+        }
+        let messages = store.read(room, keys.clone(), MAX_GOSSIP).await?;
+        if let Some(((newest, _), (oldest, _))) = messages.first().zip(messages.last()) {
+            // Those that were skipped are not in the history any more.
+            keys.retain(|key| key >= oldest);
+            let bytes: Vec<u8> = messages.iter().rev().flat_map(|(_, bytes)| bytes).copied().collect();
+            self.deposit(&bytes, *newest).await?;
+        }
+        store.mark_deposited(room, &keys).await?;
+        // An envelope may have been among them.
+        self.node.0.shared.mail.notify_one();
+        Ok(keys.len() < waiting.len() || waiting.len() == BATCH)
+    }
+
+    /// Deposits concatenated messages. Those of a period are kept until the `newest` one expires.
+    pub(super) async fn deposit(&self, messages: &[u8], newest: Key) -> Result<(), Failure> {
+        let lifetime = self.slot.access.period.and(self.slot.access.lineage.lifetime);
+        let age_ms = now_ms().saturating_sub(newest.time.millis());
+        let keep = lifetime.map(|it| (it.millis().saturating_sub(age_ms) / 1000).try_into().unwrap_or(u32::MAX));
+        if keep == Some(0) {
+            return Ok(());
+        }
+        let item = mailbox_key(&self.slot.id).seal(messages).and_then(Item::new);
+        let item = item.ok_or(RoomError::TooLong { len: messages.len(), max: MAX_GOSSIP })?;
+        match self.ask(Request::Deposit { tag: self.tag, keep, item }).await {
+            Some(Response::Deposited) => Ok(()),
+            other => Err(Failure::of(other)),
+        }
+    }
+}

@@ -1,0 +1,98 @@
+//! The file with a relay's key and address.
+
+use std::{
+    fs::{File, OpenOptions, TryLockError},
+    path::Path,
+};
+
+use distchat_crdt::{
+    Keypair, Signer,
+    relay::{RelayAddress, Token},
+};
+use serde::{Deserialize, Serialize};
+
+use super::RelayError;
+use crate::{
+    model::secret::Secret,
+    util::{
+        private::{self, Refused},
+        saved,
+    },
+};
+
+const FILE: &str = "relay.cbor";
+
+/// All functions that take a directory block.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Identity {
+    pub(super) seed: Secret<[u8; 32]>,
+    pub(super) address: RelayAddress,
+}
+
+impl Identity {
+    fn new(seed: [u8; 32], token: Token, host: &str, port: u16) -> Result<Self, RelayError> {
+        let address = RelayAddress::new(host, port, Keypair::from_seed(seed).author().0, token);
+        let address = address.ok_or_else(|| RelayError::Public(format!("nobody can dial `{host}`")))?;
+        Ok(Self { seed: seed.into(), address })
+    }
+
+    /// Moves a known identity to this place, or makes a new one.
+    pub(super) fn at(known: Option<Self>, host: &str, port: u16) -> Result<Self, RelayError> {
+        match known {
+            Some(known) => Self::new(*known.seed.expose(), known.address.token(), host, port),
+            None => Self::new(rand::random(), Token(rand::random()), host, port),
+        }
+    }
+
+    pub(super) fn with_new_token(&self) -> Result<Self, RelayError> {
+        Self::new(*self.seed.expose(), Token(rand::random()), self.address.host(), self.address.port())
+    }
+
+    pub(super) fn load(directory: &Path) -> Result<Option<Self>, RelayError> {
+        let path = directory.join(FILE);
+        let known: Option<Self> = saved::read(&path).map_err(|error| RelayError::storage(&path, error))?;
+        match known {
+            Some(known) if Keypair::from_seed(*known.seed.expose()).author().0 != known.address.key() => {
+                Err(RelayError::storage(&path, "it is damaged"))
+            }
+            known => Ok(known),
+        }
+    }
+
+    pub(super) fn existing(directory: &Path) -> Result<Self, RelayError> {
+        Self::load(directory)?.ok_or_else(|| RelayError::Missing(directory.to_owned()))
+    }
+
+    pub(super) fn save(&self, directory: &Path) -> Result<(), RelayError> {
+        // A file of root's would be unreadable for a relay that runs as another user.
+        check(directory)?;
+        if Self::load(directory)?.is_some_and(|saved| saved.address == self.address) {
+            return Ok(());
+        }
+        let path = directory.join(FILE);
+        saved::write(&path, self).map_err(|error| RelayError::storage(&path, error))
+    }
+}
+
+/// Makes sure that the directory exists, and is this user's alone.
+fn check(directory: &Path) -> Result<(), RelayError> {
+    let warnings = private::directory(directory).map_err(|refused| match refused {
+        Refused::Unsafe(it) => RelayError::storage(&it.path, it.why),
+        Refused::Io(path, error) => RelayError::storage(&path, error),
+    })?;
+    warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
+    Ok(())
+}
+
+/// Keeps other relays out of the directory while the file is open.
+pub(super) fn lock(directory: &Path) -> Result<File, RelayError> {
+    check(directory)?;
+    let path = directory.join("relay.lock");
+    let file = private::open(OpenOptions::new().write(true).create(true).truncate(false), &path);
+    let file = file.map_err(|error| RelayError::storage(&path, error))?;
+    match file.try_lock() {
+        Ok(()) => Ok(file),
+        Err(TryLockError::WouldBlock) => Err(RelayError::InUse(directory.to_owned())),
+        Err(TryLockError::Error(error)) => Err(RelayError::storage(&path, error)),
+    }
+}

@@ -1,0 +1,213 @@
+//! The sealed items that a relay keeps, in SQLite.
+//!
+//! The invariant: a new item comes after every position that a node has seen. Positions follow the clock, so that this also
+//! holds for a mailbox that was restored from a backup.
+
+use std::{fs::OpenOptions, path::Path, sync::Arc};
+
+use distchat_crdt::{relay::Tag, sync::List};
+use rusqlite::{Connection, ErrorCode, params};
+use tokio::{
+    sync::{Mutex, watch},
+    task::spawn_blocking,
+};
+
+use super::{Limits, Metrics, RelayError};
+use crate::{
+    net::relay::wire::{Item, PAGE_BYTES, PAGE_ITEMS, Refusal, Response},
+    util::{private, time::now_ms},
+};
+
+/// What an item counts for beside its bytes: its row and its entries in the indexes.
+const OVERHEAD: u64 = 128;
+const VERSION: i64 = 1;
+
+const SETTINGS: &str = "
+PRAGMA auto_vacuum = FULL; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA fullfsync = ON; PRAGMA secure_delete = ON;";
+const SCHEMA: &str = "
+BEGIN;
+CREATE TABLE mailbox AS SELECT random() AS id, 0 AS items, 0 AS bytes;
+CREATE TABLE item (position INTEGER PRIMARY KEY, tag BLOB NOT NULL, expires INTEGER NOT NULL, sealed BLOB NOT NULL);
+CREATE INDEX item_tag ON item (tag);
+CREATE INDEX item_expiry ON item (expires);
+CREATE TABLE usage (tag BLOB PRIMARY KEY, items INTEGER NOT NULL, bytes INTEGER NOT NULL) WITHOUT ROWID;
+CREATE TRIGGER item_added AFTER INSERT ON item BEGIN
+    UPDATE mailbox SET items = items + 1, bytes = bytes + length(NEW.sealed);
+    INSERT INTO usage VALUES (NEW.tag, 1, length(NEW.sealed))
+        ON CONFLICT (tag) DO UPDATE SET items = items + 1, bytes = bytes + excluded.bytes;
+END;
+CREATE TRIGGER item_removed AFTER DELETE ON item BEGIN
+    UPDATE mailbox SET items = items - 1, bytes = bytes - length(OLD.sealed);
+    UPDATE usage SET items = items - 1, bytes = bytes - length(OLD.sealed) WHERE tag = OLD.tag;
+    DELETE FROM usage WHERE tag = OLD.tag AND items = 0;
+END;
+PRAGMA user_version = 1;
+COMMIT;";
+
+#[derive(Clone)]
+pub(super) struct Mailbox {
+    pub(super) id: u64,
+    items: Arc<Mutex<Items>>,
+}
+
+pub(super) struct Items {
+    conn: Connection,
+    limits: Limits,
+    metrics: watch::Sender<Metrics>,
+}
+
+impl Mailbox {
+    /// Blocks.
+    pub(super) fn open(directory: &Path, limits: Limits, metrics: watch::Sender<Metrics>) -> Result<Self, RelayError> {
+        let path = directory.join("mailbox.db");
+        private::open(OpenOptions::new().write(true).create(true).truncate(false), &path)
+            .map_err(|error| RelayError::storage(&path, error))?;
+        let failed = |error| RelayError::storage(&path, explain(&error));
+        let conn = Connection::open(&path).map_err(failed)?;
+        match conn.pragma_query_value(None, "user_version", |row| row.get(0)).map_err(failed)? {
+            0 => conn.execute_batch(&[SETTINGS, SCHEMA].concat()).map_err(failed)?,
+            VERSION => conn.execute_batch(SETTINGS).map_err(failed)?,
+            _ => return Err(RelayError::storage(&path, "a newer release has written it")),
+        }
+        let id: i64 = conn.query_row("SELECT id FROM mailbox", [], |row| row.get(0)).map_err(failed)?;
+        let items = Items { conn, limits, metrics };
+        items.count().map_err(failed)?;
+        Ok(Self { id: id.cast_unsigned(), items: Arc::new(items.into()) })
+    }
+
+    /// Runs `work` on a thread, with the time in milliseconds, after all earlier work.
+    pub(super) async fn with<T: Send + 'static>(
+        self,
+        work: impl FnOnce(&Items, u64) -> rusqlite::Result<T> + Send + 'static,
+    ) -> Result<T, String> {
+        let items = self.items.lock_owned().await;
+        let done = spawn_blocking(move || work(&items, now_ms())).await;
+        done.map_err(|error| error.to_string())?.map_err(|error| explain(&error))
+    }
+
+    pub(super) async fn settle(&self) {
+        drop(self.items.lock().await);
+    }
+}
+
+fn explain(error: &rusqlite::Error) -> String {
+    match error.sqlite_error_code() {
+        Some(ErrorCode::DatabaseCorrupt | ErrorCode::NotADatabase) => {
+            format!(
+                "{error}; delete mailbox.db* while the relay is stopped, and the nodes deposit their messages again"
+            )
+        }
+        _ => error.to_string(),
+    }
+}
+
+impl Items {
+    fn number(&self, query: &str, params: impl rusqlite::Params) -> rusqlite::Result<u64> {
+        let number: Option<i64> = self.conn.prepare_cached(query)?.query_row(params, |row| row.get(0))?;
+        Ok(number.and_then(|number| number.try_into().ok()).unwrap_or(0))
+    }
+
+    fn count(&self) -> rusqlite::Result<()> {
+        let items = self.number("SELECT items FROM mailbox", [])?;
+        let bytes = self.number("SELECT bytes FROM mailbox", [])? + items * OVERHEAD;
+        self.metrics.send_modify(|metrics| (metrics.stored_items, metrics.stored_bytes) = (items, bytes));
+        Ok(())
+    }
+
+    fn next_position(&self, now_ms: u64) -> rusqlite::Result<u64> {
+        Ok((self.number("SELECT max(position) FROM item", [])? + 1).max(1000 * now_ms))
+    }
+
+    pub(super) fn deposit(&self, now_ms: u64, tag: Tag, keep: Option<u32>, item: &[u8]) -> rusqlite::Result<Response> {
+        let cost = item.len() as u64 + OVERHEAD;
+        if self.metrics.borrow().stored_bytes + cost > self.limits.stored {
+            return Ok(Response::Refused(Refusal::Stored));
+        }
+        let used =
+            self.number("SELECT sum(bytes + items * ?) FROM usage WHERE tag = ?", params![OVERHEAD as i64, tag.0])?;
+        if used + cost > self.limits.stored_per_tag {
+            return Ok(Response::Refused(Refusal::StoredPerTag));
+        }
+        let expires = now_ms / 1000 + self.limits.keep.as_secs().min(keep.unwrap_or(u32::MAX).into());
+        let row = params![self.next_position(now_ms)?.cast_signed(), tag.0, expires.cast_signed(), item];
+        self.conn.prepare_cached("INSERT INTO item VALUES (?, ?, ?, ?)")?.execute(row)?;
+        self.count().map(|()| Response::Deposited)
+    }
+
+    pub(super) fn fetch(&self, now_ms: u64, tag: Tag, after: u64) -> rusqlite::Result<Response> {
+        // A position beyond the end is from before the clock was set back.
+        let mut last = if after < self.next_position(now_ms)? { after } else { 0 };
+        let query =
+            "SELECT position, sealed FROM item WHERE tag = ? AND position > ? AND expires > ? ORDER BY position";
+        let mut statement = self.conn.prepare_cached(query)?;
+        let mut rows = statement.query(params![tag.0, last.cast_signed(), (now_ms / 1000).cast_signed()])?;
+        let (mut items, mut bytes) = (Vec::new(), 0);
+        while let Some(row) = rows.next()? {
+            let item = Item::cut(row.get_ref(1)?.as_bytes().unwrap_or_default().to_vec());
+            bytes += item.len();
+            if bytes > PAGE_BYTES || items.len() == PAGE_ITEMS {
+                return Ok(Response::Page { items: List::cut(items), last, more: true });
+            }
+            items.push(item);
+            last = row.get::<_, i64>(0)?.cast_unsigned();
+        }
+        Ok(Response::Page { items: List::cut(items), last, more: false })
+    }
+
+    pub(super) fn expire(&self, now_ms: u64) -> rusqlite::Result<()> {
+        if self.conn.execute("DELETE FROM item WHERE expires <= ?", [(now_ms / 1000).cast_signed()])? > 0 {
+            self.conn.execute_batch("PRAGMA wal_checkpoint(TRUNCATE)")?;
+        }
+        self.count()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TAG: Tag = Tag([1; 32]);
+    const NOW: u64 = 1_800_000_000_000;
+
+    fn with_items(limits: Limits, check: impl FnOnce(&Items)) {
+        let directory = tempfile::tempdir().unwrap();
+        check(&Mailbox::open(directory.path(), limits, watch::Sender::default()).unwrap().items.try_lock().unwrap());
+    }
+
+    /// Returns the first byte of each item, and the last position.
+    fn fetch(items: &Items, now_ms: u64, after: u64) -> (Vec<u8>, u64) {
+        let Ok(Response::Page { items, last, .. }) = items.fetch(now_ms, TAG, after) else { panic!("no page") };
+        (items.iter().map(|item| item[0]).collect(), last)
+    }
+
+    #[test]
+    fn quotas_refuse_until_items_expire() {
+        with_items(Limits { stored: 2500, stored_per_tag: 1500, ..Limits::default() }, |items| {
+            let deposit = |tag, keep| items.deposit(NOW, Tag([tag; 32]), keep, &[tag; 1000]).unwrap();
+            assert_eq!(deposit(1, Some(60)), Response::Deposited);
+            assert_eq!(deposit(1, None), Response::Refused(Refusal::StoredPerTag));
+            assert_eq!(deposit(2, Some(u32::MAX)), Response::Deposited);
+            assert_eq!(deposit(3, None), Response::Refused(Refusal::Stored));
+            assert_eq!([59_000, 60_000].map(|later| fetch(items, NOW + later, 0).0), [vec![1], vec![]]);
+            items.expire(NOW + 60_000).unwrap();
+            assert_eq!(deposit(1, None), Response::Deposited);
+            items.expire(NOW + 1000 * items.limits.keep.as_secs()).unwrap();
+            assert_eq!(*items.metrics.borrow(), Metrics::default());
+        });
+    }
+
+    #[test]
+    fn restored_mailbox_skips_no_new_item() {
+        with_items(Limits::default(), |items| {
+            (1..=6).for_each(|n| drop(items.deposit(NOW, TAG, None, &[n; 60_000])));
+            let (first, after) = fetch(items, NOW, 0);
+            let (second, after) = fetch(items, NOW, after);
+            assert_eq!((first, second), (vec![1, 2, 3, 4], vec![5, 6]));
+            for now_ms in [NOW + 1000, NOW - 1000] {
+                items.conn.execute("DELETE FROM item", []).unwrap();
+                items.deposit(now_ms, TAG, None, &[7]).unwrap();
+                assert_eq!(fetch(items, now_ms, after).0, [7]);
+            }
+        });
+    }
+}

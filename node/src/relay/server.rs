@@ -1,0 +1,320 @@
+//! The relay's task. It owns the swarm, and never waits for the disk.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+use distchat_crdt::relay::{RelayAddress, Tag, Token};
+use futures::{FutureExt, StreamExt, future::BoxFuture, stream::FuturesUnordered};
+use libp2p::{
+    PeerId,
+    relay::{Event as CircuitEvent, StatusCode},
+    request_response::{Event, Message, ResponseChannel},
+    swarm::SwarmEvent,
+};
+use tokio::{
+    sync::watch,
+    task::spawn_blocking,
+    time::{sleep, timeout},
+};
+use tokio_util::sync::CancellationToken;
+use tracing::warn;
+
+use super::{
+    RelayError, Shared, TICK,
+    mailbox::Items,
+    rendezvous::Rendezvous,
+    swarm::{self, ProtocolsEvent, RelaySwarm},
+};
+use crate::{
+    net::{
+        Teardown,
+        relay::{
+            LONGEST_WAIT,
+            wire::{Refusal, Request, Response},
+        },
+        tcp,
+    },
+    util::time::ticker,
+};
+
+/// How many requests may wait for the disk.
+const MAX_WORKING: usize = 1024;
+/// How often expired items are deleted, and the same trouble is logged.
+const MINUTE: Duration = Duration::from_secs(60);
+
+type Channel = ResponseChannel<Response>;
+
+/// The result of work on the disk.
+enum Done {
+    Mail(Channel, Tag, Result<Response, String>),
+    Expired(Result<(), String>),
+    Address(Result<RelayAddress, String>),
+}
+
+pub(super) struct Server {
+    shared: Arc<Shared>,
+    swarm: RelaySwarm,
+    ends: Teardown,
+    rendezvous: Rendezvous,
+    served: watch::Sender<BTreeSet<PeerId>>,
+    /// Each node's open wait, and when it came.
+    waiting: BTreeMap<PeerId, (Instant, Channel)>,
+    /// The number of circuits from one node to another. libp2p may report the end of one twice.
+    circuits: BTreeMap<(PeerId, PeerId), u64>,
+    working: FuturesUnordered<BoxFuture<'static, Done>>,
+    /// What was logged in this minute.
+    logged: BTreeSet<String>,
+}
+
+/// Runs the first server, or a new one after a crash.
+pub(super) async fn run(mut server: Option<Box<Server>>, shared: Arc<Shared>, stop: CancellationToken) {
+    while server.is_none() && stop.run_until_cancelled(sleep(2 * TICK)).await.is_some() {
+        // The UDP port is free only once the old connections have drained.
+        server = Server::new(shared.clone()).inspect_err(|error| warn!("{error}; trying again")).ok().map(Box::new);
+    }
+    if let Some(mut server) = server {
+        stop.run_until_cancelled(server.serve()).await;
+        server.drop_all();
+        let closing = async {
+            while server.swarm.connected_peers().next().is_some() {
+                server.swarm.select_next_some().await;
+            }
+        };
+        // The others notice by themselves.
+        let _ = timeout(TICK, closing).await;
+    }
+}
+
+impl Server {
+    pub(super) fn new(shared: Arc<Shared>) -> Result<Self, RelayError> {
+        let (ends, served) = (Teardown::default(), watch::Sender::default());
+        let swarm = swarm::build(&shared, ends.clone(), &served)?;
+        shared.metrics.send_modify(|metrics| (metrics.nodes, metrics.circuits, metrics.tags) = (0, 0, 0));
+        let (rendezvous, waiting, circuits, working, logged) = Default::default();
+        Ok(Self { shared, swarm, ends, rendezvous, served, waiting, circuits, working, logged })
+    }
+
+    async fn serve(&mut self) {
+        self.expire_after(Duration::ZERO);
+        self.look_for_token();
+        let mut tick = ticker(TICK);
+        loop {
+            tokio::select! {
+                event = self.swarm.select_next_some() => self.on_event(event),
+                Some(done) = self.working.next() => self.on_done(done),
+                _ = tick.tick() => self.on_tick(Instant::now()),
+            }
+        }
+    }
+
+    fn expire_after(&mut self, pause: Duration) {
+        let mailbox = self.shared.mailbox.clone();
+        self.working.push(sleep(pause).then(|()| mailbox.with(Items::expire)).map(Done::Expired).boxed());
+    }
+
+    fn look_for_token(&mut self) {
+        let directory = self.shared.config.directory.clone();
+        let read = move || super::address(&directory).map_err(|error| error.to_string());
+        let reading = sleep(TICK).then(|()| spawn_blocking(read));
+        self.working
+            .push(reading.map(|read| Done::Address(read.unwrap_or_else(|error| Err(error.to_string())))).boxed());
+    }
+
+    fn on_done(&mut self, done: Done) {
+        match done {
+            Done::Mail(channel, tag, Ok(response)) => {
+                if response == Response::Deposited {
+                    self.rendezvous.deposited(tag);
+                    self.shared.metrics.send_modify(|metrics| metrics.deposits += 1);
+                }
+                self.respond(channel, response);
+            }
+            Done::Mail(channel, _, Err(error)) => {
+                self.log(format!("the mailbox fails: {error}"));
+                self.respond(channel, Response::Refused(Refusal::Disk));
+            }
+            Done::Expired(result) => {
+                self.logged.clear();
+                result.unwrap_or_else(|error| self.log(format!("expired items cannot be deleted: {error}")));
+                self.expire_after(MINUTE);
+            }
+            Done::Address(address) => {
+                match address {
+                    Ok(address) if address == *self.shared.address.borrow() => {}
+                    Ok(address) => {
+                        warn!("the token was replaced: all nodes need the new address");
+                        self.shared.address.send_replace(address);
+                        self.drop_all();
+                    }
+                    Err(error) => self.log(error),
+                }
+                self.look_for_token();
+            }
+        }
+    }
+
+    fn on_tick(&mut self, now: Instant) {
+        self.disconnect(self.rendezvous.overdue(now));
+        let has_news = |peer| self.rendezvous.has_changed(peer) || self.rendezvous.has_mail(peer);
+        let due = self.waiting.iter().filter(|(peer, (since, _))| has_news(peer) || now - *since >= LONGEST_WAIT);
+        due.map(|(peer, _)| *peer).collect::<Vec<_>>().iter().for_each(|peer| self.send_news(peer));
+    }
+
+    fn drop_all(&mut self) {
+        self.served.send_replace(BTreeSet::new());
+        self.disconnect(self.swarm.connected_peers().copied().collect());
+    }
+
+    fn disconnect(&mut self, peers: Vec<PeerId>) {
+        // This fails if the node has disconnected by itself.
+        peers.into_iter().for_each(|peer| _ = self.swarm.disconnect_peer_id(peer));
+    }
+
+    fn on_event(&mut self, event: SwarmEvent<ProtocolsEvent>) {
+        let now = Instant::now();
+        match event {
+            SwarmEvent::ConnectionEstablished { peer_id, connection_id, endpoint, .. } => {
+                let address = endpoint.get_remote_address();
+                if let Some((old, from)) = self.rendezvous.opened(now, peer_id, (connection_id, address.clone())) {
+                    tcp(&from).filter(|_| from != *address).inspect(|from| self.ends.cut_to(*from));
+                    self.swarm.close_connection(old);
+                }
+                self.note_change(&peer_id);
+                self.disconnect(self.rendezvous.overdue(now));
+            }
+            SwarmEvent::ConnectionClosed { peer_id, connection_id, .. } => {
+                self.rendezvous.closed(now, peer_id, connection_id);
+                self.note_change(&peer_id);
+            }
+            SwarmEvent::Behaviour(ProtocolsEvent::Requests(Event::Message {
+                peer,
+                message: Message::Request { request, channel, .. },
+                ..
+            })) => self.on_request(peer, request, channel),
+            SwarmEvent::Behaviour(ProtocolsEvent::Circuits(event)) => self.on_circuit(&event),
+            SwarmEvent::ListenerError { error, .. } | SwarmEvent::ListenerClosed { reason: Err(error), .. } => {
+                self.log(format!("a connection cannot be accepted: {error}"));
+            }
+            _ => {}
+        }
+    }
+
+    fn on_circuit(&mut self, event: &CircuitEvent) {
+        match *event {
+            CircuitEvent::CircuitReqAccepted { src_peer_id, dst_peer_id } => {
+                *self.circuits.entry((src_peer_id, dst_peer_id)).or_default() += 1;
+                self.shared.metrics.send_modify(|metrics| metrics.circuits += 1);
+            }
+            CircuitEvent::CircuitClosed { src_peer_id, dst_peer_id, .. } => {
+                if let Some((pair, count)) = self.circuits.remove_entry(&(src_peer_id, dst_peer_id)) {
+                    self.circuits.extend((count > 1).then_some((pair, count - 1)));
+                    self.shared.metrics.send_modify(|metrics| metrics.circuits -= 1);
+                }
+            }
+            CircuitEvent::CircuitReqDenied { src_peer_id, status: StatusCode::ResourceLimitExceeded, .. }
+            | CircuitEvent::ReservationReqDenied { src_peer_id, .. } => {
+                self.count(if self.serves(&src_peer_id) { Refusal::Circuits } else { Refusal::Token });
+            }
+            _ => {}
+        }
+    }
+
+    fn serves(&self, peer: &PeerId) -> bool {
+        self.served.borrow().contains(peer)
+    }
+
+    /// A node hears of its own changes at once, and of those of others with the next tick.
+    fn note_change(&mut self, peer: &PeerId) {
+        if self.rendezvous.serves(peer) {
+            self.send_news(peer);
+        } else {
+            self.served.send_if_modified(|served| served.remove(peer));
+            self.waiting.remove(peer);
+        }
+        let counts = (self.served.borrow().len() as u64, self.rendezvous.tags() as u64);
+        self.shared.metrics.send_modify(|metrics| (metrics.nodes, metrics.tags) = counts);
+    }
+
+    fn on_request(&mut self, peer: PeerId, request: Request, channel: Channel) {
+        let mailbox = self.shared.mailbox.clone();
+        match request {
+            Request::Hello { token, tags, port } => {
+                let response = self.hello(peer, token, &tags, port);
+                self.respond(channel, response);
+            }
+            _ if !self.serves(&peer) => self.respond(channel, Response::Refused(Refusal::Token)),
+            Request::Wait => {
+                self.waiting.insert(peer, (Instant::now(), channel));
+                if self.rendezvous.has_changed(&peer) {
+                    self.send_news(&peer);
+                }
+            }
+            _ if self.working.len() >= MAX_WORKING => self.respond(channel, Response::Refused(Refusal::Disk)),
+            Request::Deposit { tag, keep, item } => {
+                let work = mailbox.with(move |items, now_ms| items.deposit(now_ms, tag, keep, &item));
+                self.working.push(work.map(move |result| Done::Mail(channel, tag, result)).boxed());
+            }
+            Request::Fetch { tag, after } => {
+                let work = mailbox.with(move |items, now_ms| items.fetch(now_ms, tag, after));
+                self.working.push(work.map(move |result| Done::Mail(channel, tag, result)).boxed());
+            }
+        }
+    }
+
+    fn hello(&mut self, peer: PeerId, token: Token, tags: &[Tag], port: Option<u16>) -> Response {
+        let (limits, right) = (self.shared.config.limits, self.shared.address.borrow().token());
+        if aws_lc_rs::constant_time::verify_slices_are_equal(&token.0, &right.0).is_err() {
+            return Response::Refused(Refusal::Token);
+        }
+        if !self.serves(&peer) && self.served.borrow().len() >= limits.connections {
+            return Response::Refused(Refusal::Connections);
+        }
+        if tags.len() > limits.tags {
+            return Response::Refused(Refusal::Tags);
+        }
+        self.rendezvous.welcome(Instant::now(), peer, tags, port);
+        self.served.send_if_modified(|served| served.insert(peer));
+        self.note_change(&peer);
+        Response::Welcome { mailbox: self.shared.mailbox.id }
+    }
+
+    fn send_news(&mut self, peer: &PeerId) {
+        if let Some((_, channel)) = self.waiting.remove(peer)
+            && let Some(news) = self.rendezvous.take_news(peer)
+        {
+            self.respond(channel, Response::News(news));
+        }
+    }
+
+    fn respond(&mut self, channel: Channel, response: Response) {
+        if let Response::Refused(refusal) = response {
+            self.count(refusal);
+        }
+        // This fails if the node has gone. It then begins anew.
+        let _ = self.swarm.behaviour_mut().requests.send_response(channel, response);
+    }
+
+    fn count(&mut self, refusal: Refusal) {
+        self.shared.metrics.send_modify(|metrics| match refusal {
+            Refusal::Token => metrics.refused_token += 1,
+            Refusal::Connections => metrics.refused_connections += 1,
+            Refusal::Circuits => metrics.refused_circuits += 1,
+            Refusal::Tags => metrics.refused_tags += 1,
+            Refusal::Stored | Refusal::StoredPerTag | Refusal::Disk => metrics.refused_deposits += 1,
+        });
+        self.log(match refusal {
+            Refusal::Token => "the relay refuses a node that lacks the current token".to_owned(),
+            _ => format!("the relay refuses a node: {refusal}"),
+        });
+    }
+
+    fn log(&mut self, trouble: String) {
+        if !self.logged.contains(&trouble) {
+            warn!("{trouble}");
+            self.logged.insert(trouble);
+        }
+    }
+}

@@ -1,0 +1,81 @@
+//! A relay's libp2p swarm: its protocols, and where it listens.
+
+use std::{collections::BTreeSet, net::SocketAddr, time::Duration};
+
+use libp2p::{
+    Multiaddr, PeerId, Swarm,
+    core::upgrade::Version,
+    identity::Keypair,
+    multiaddr::Protocol,
+    ping,
+    relay::{self as circuits, RateLimiter},
+    request_response::ProtocolSupport,
+    swarm::NetworkBehaviour,
+};
+use tokio::sync::watch;
+
+use super::{RelayError, Shared};
+use crate::net::{
+    self, Teardown,
+    relay::{Requests, multiaddr, requests, scoped::Scoped, wire::MAX_PEERS},
+};
+
+/// What a relay speaks over TCP. A QUIC connection only shows a node's address.
+#[derive(NetworkBehaviour)]
+pub(super) struct Protocols {
+    circuits: circuits::Behaviour,
+    pub(super) requests: Requests,
+    ping: ping::Behaviour,
+}
+
+pub(super) type RelaySwarm = Swarm<Scoped<Protocols>>;
+
+/// `served` has the nodes that have shown the token.
+pub(super) fn build(
+    shared: &Shared,
+    ends: Teardown,
+    served: &watch::Sender<BTreeSet<PeerId>>,
+) -> Result<RelaySwarm, RelayError> {
+    let keypair = Keypair::ed25519_from_bytes(*shared.identity.seed.expose()).map_err(RelayError::listen)?;
+    let me = keypair.public().to_peer_id();
+    // These are libp2p's only hooks for refusing somebody.
+    let needs_token = || -> Vec<Box<dyn RateLimiter>> {
+        let served = served.subscribe();
+        vec![Box::new(move |peer, _: &Multiaddr, _| served.borrow().contains(&peer))]
+    };
+    let config = circuits::Config {
+        // The limit of connections bounds them.
+        max_reservations: usize::MAX,
+        reservation_rate_limiters: needs_token(),
+        max_circuits: shared.config.limits.circuits,
+        max_circuits_per_peer: MAX_PEERS,
+        max_circuit_duration: Duration::from_secs(365 * 24 * 3600),
+        max_circuit_bytes: 0,
+        circuit_src_rate_limiters: needs_token(),
+        ..circuits::Config::default()
+    };
+    let circuits = circuits::Behaviour::new(me, config);
+    let protocols = Protocols { circuits, requests: requests(ProtocolSupport::Inbound), ping: net::pings() };
+    let transport = net::relay_transport(&keypair, ends, shared.bandwidth.clone()).map_err(RelayError::listen)?;
+    let settings = libp2p::swarm::Config::with_tokio_executor()
+        .with_idle_connection_timeout(net::IDLE)
+        .with_substream_upgrade_protocol_override(Version::V1Lazy);
+    let mut swarm = Swarm::new(transport, Scoped::new(protocols, |_, remote| net::tcp(remote).is_some()), me, settings);
+    swarm.add_external_address(multiaddr(&shared.identity.address));
+    for at in &shared.listen {
+        match listen(&mut swarm, *at) {
+            Err(error) if at.is_ipv6() && shared.config.listen.is_empty() => tracing::info!(%error, "no IPv6"),
+            listening => listening?,
+        }
+    }
+    Ok(swarm)
+}
+
+fn listen(swarm: &mut RelaySwarm, at: SocketAddr) -> Result<(), RelayError> {
+    let host = || Multiaddr::from(at.ip());
+    for address in [host().with(Protocol::Tcp(at.port())), host().with(Protocol::Udp(at.port())).with(Protocol::QuicV1)]
+    {
+        net::listen_on(swarm, &address, true).map_err(RelayError::listen)?;
+    }
+    Ok(())
+}

@@ -1,0 +1,83 @@
+//! How far a room has come with a relay's mailbox.
+//!
+//! The invariant: once a room has a row in `mailbox`, each own message of the last 30 days is in that mailbox or in `outbox`.
+//! Both tables are in the history, so they cannot be ahead of it after a restore, a repair or `forget`.
+
+use distchat_crdt::{Key, Message, RoomName, Timestamp, kind};
+use rusqlite::{Connection, OptionalExtension, Transaction, TransactionBehavior, params};
+
+use super::Place;
+use crate::{
+    store::{RoomNo, Store, error::StoreError, rows::at},
+    util::time::now_ms,
+};
+
+const RECENT_MS: u64 = 30 * 24 * 60 * 60 * 1000;
+
+/// Older messages are not deposited.
+pub(in crate::store) fn recent() -> Timestamp {
+    Timestamp::from_millis(now_ms().saturating_sub(RECENT_MS))
+}
+
+pub(in crate::store) fn has_mailbox(conn: &Connection, room: RoomNo) -> Result<bool, StoreError> {
+    Ok(conn.prepare_cached("SELECT 1 FROM mailbox WHERE room = ?")?.exists([room.0])?)
+}
+
+impl Store {
+    /// Returns the position after which to fetch from this mailbox, if it is the room's.
+    pub(crate) async fn cursor(&self, room: RoomNo, mailbox: u64) -> Result<Option<u64>, StoreError> {
+        self.on_reader(move |conn| {
+            let mut statement = conn.prepare_cached("SELECT position FROM mailbox WHERE room = ? AND id = ?")?;
+            Ok(statement
+                .query_row([room.0, mailbox.cast_signed()], |row| row.get(0))
+                .optional()?
+                .map(i64::cast_unsigned))
+        })
+        .await
+    }
+
+    /// Makes this mailbox the room's, and puts the recent own messages and all own names into the outbox.
+    pub(crate) async fn begin_mailbox(&self, room: RoomNo, mailbox: u64) -> Result<(), StoreError> {
+        self.on_writer(move |conn| {
+            let tx = Transaction::new_unchecked(conn, TransactionBehavior::Immediate)?;
+            let begin = "INSERT OR REPLACE INTO mailbox SELECT no, ?, 0 FROM room WHERE no = ?";
+            tx.execute(begin, [mailbox.cast_signed(), room.0])?;
+            let enqueue = "INSERT OR IGNORE INTO outbox (room, time, id) SELECT room, time, id FROM message
+                INDEXED BY message_own WHERE room = ? AND own = 1 AND (time >= ? OR kind = ?)";
+            tx.execute(enqueue, params![room.0, recent().0.cast_signed(), kind::NICK])?;
+            Ok(tx.commit()?)
+        })
+        .await
+    }
+
+    pub(crate) async fn advance_cursor(&self, room: RoomNo, position: u64) -> Result<(), StoreError> {
+        let advance = "UPDATE mailbox SET position = ? WHERE room = ?";
+        self.on_writer(move |conn| Ok(conn.execute(advance, [position.cast_signed(), room.0]).map(drop)?)).await
+    }
+
+    /// Whether a mailbox has taken all recent own messages of a room.
+    pub(crate) async fn is_all_deposited(&self, room: RoomNo) -> Result<bool, StoreError> {
+        let waiting = "SELECT 1 FROM outbox WHERE room = ?";
+        self.on_reader(move |conn| Ok(has_mailbox(conn, room)? && !conn.prepare_cached(waiting)?.exists([room.0])?))
+            .await
+    }
+
+    /// Whether a mailbox has taken each of these own messages.
+    pub(crate) async fn are_deposited(&self, room: RoomNo, keys: Vec<Key>) -> Result<Vec<bool>, StoreError> {
+        self.on_reader(move |conn| {
+            let (has_mailbox, recent) = (has_mailbox(conn, room)?, recent());
+            let mut waits = conn.prepare_cached("SELECT 1 FROM outbox WHERE room = ? AND time = ? AND id = ?")?;
+            keys.iter().map(|key| Ok(has_mailbox && key.time >= recent && !waits.exists(at(room, key))?)).collect()
+        })
+        .await
+    }
+
+    pub(crate) async fn mark_deposited(&self, room: RoomNo, keys: &[Key]) -> Result<(), StoreError> {
+        self.mark_delivered(keys.iter().map(|key| (room, *key)).collect::<Vec<Place>>()).await
+    }
+
+    /// Returns the messages that name a relay, each with the full name of its private room or conversation.
+    pub(crate) async fn vias(&self) -> Result<Vec<(RoomName, Message)>, StoreError> {
+        self.newest("name GLOB '*~*'", format!("kind = {}", kind::VIA)).await
+    }
+}

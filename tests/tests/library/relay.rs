@@ -1,0 +1,207 @@
+//! A relay on loopback: its limits, and how members choose and change it.
+
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+
+use distchat_node::{
+    Builder, Config, Node, Page, Post, PrivateError, RelayProposal, RelayState, RoomName, RoomRelay,
+    relay::{self, Limits, Relay},
+};
+use distchat_tests::PATIENCE;
+use tempfile::TempDir;
+
+async fn relay_with(limit: impl FnOnce(&mut Limits)) -> (Relay, TempDir) {
+    let directory = TempDir::new().unwrap();
+    let mut config = relay::Config::new(directory.path().into());
+    (config.public, config.listen) = (Some("localhost".into()), vec!["127.0.0.1:0".parse().unwrap()]);
+    limit(&mut config.limits);
+    (Relay::start(config).await.unwrap(), directory)
+}
+
+/// Only the mailbox connects its nodes.
+async fn mailbox() -> (Relay, TempDir) {
+    relay_with(|limits| limits.circuits = 0).await
+}
+
+async fn start(name: &str) -> Node {
+    let (profile, listen) = (name.into(), vec!["/ip4/127.0.0.1/tcp/0".parse().unwrap()]);
+    let config = Config { profile, memory: true, mdns: false, same_machine: false, listen, ..Config::default() };
+    Builder::from(config).conversations(true).start().await.unwrap()
+}
+
+fn name(name: &str) -> RoomName {
+    RoomName::parse_local(name).unwrap()
+}
+
+fn team() -> RoomName {
+    name("p/team")
+}
+
+async fn founder(relay: &Relay) -> Node {
+    let ann = start("ann").await;
+    ann.create_via(&team(), None, relay.address()).await.unwrap();
+    assert_eq!(status(&ann).await.state, RelayState::Connected);
+    ann
+}
+
+async fn joiner(nick: &str, by: &Node) -> Node {
+    let node = start(nick).await;
+    node.accept(by.invitation(&team()).await.unwrap().expose()).await.unwrap();
+    node
+}
+
+async fn status(node: &Node) -> RoomRelay {
+    node.exchange_mail().await.into_iter().find(|relay| relay.room == team()).unwrap()
+}
+
+async fn eventually<T>(what: &str, attempt: impl AsyncFn() -> Option<T>) -> T {
+    let deadline = Instant::now() + PATIENCE;
+    loop {
+        if let Some(found) = attempt().await {
+            return found;
+        }
+        assert!(Instant::now() < deadline, "waited in vain for {what}");
+        tokio::time::sleep(Duration::from_millis(20)).await;
+    }
+}
+
+async fn post(node: &Node, room: &str, text: &str) {
+    node.join(&name(room)).await.unwrap().post(&Post::text(text)).await.unwrap();
+}
+
+async fn has(node: &Node, room: &str, text: &str) -> bool {
+    let lines = node.room(&name(room)).unwrap().lines(Page::Newest(100)).await.unwrap();
+    lines.iter().any(|line| line.body.text() == text)
+}
+
+async fn gets(node: &Node, room: &str, text: &str) {
+    eventually(text, async || has(node, room, text).await.then_some(())).await;
+}
+
+async fn talk(from: &Node, to: &Node, text: &str) {
+    post(from, "p/team", text).await;
+    gets(to, "p/team", text).await;
+}
+
+async fn proposal(node: &Node, relay: Option<&Relay>) -> RelayProposal {
+    let place = relay.map(|relay| relay.address().place());
+    eventually("a proposal", async || node.relay_proposals().await.unwrap().pop().filter(|it| it.relay == place)).await
+}
+
+async fn is_refused(node: &Node, flag: &str) -> RoomRelay {
+    let names_it = |it: &RoomRelay| it.problem.as_ref().is_some_and(|problem| problem.contains(flag));
+    eventually(flag, async || node.relays().await.into_iter().find(names_it)).await
+}
+
+#[tokio::test]
+async fn each_limit_refuses_with_its_name() {
+    let (relay, _directory) = relay_with(|limits| {
+        (limits.connections, limits.circuits, limits.tags, limits.stored_per_tag) = (2, 0, 1, 10_000);
+    })
+    .await;
+    let ann = founder(&relay).await;
+    post(&ann, "p/team", &"x".repeat(12_000)).await;
+    assert!(!is_refused(&ann, "--max-stored-per-room").await.is_deposited);
+    let bob = joiner("bob", &ann).await;
+    assert_eq!(is_refused(&bob, "--max-circuits").await.state, RelayState::Connected);
+    talk(&bob, &ann, "a full mailbox is still fetched").await;
+    assert_eq!(is_refused(&joiner("eve", &ann).await, "--max-connections").await.state, RelayState::Full);
+    bob.create_via(&name("second"), None, relay.address()).await.unwrap();
+    assert_eq!(is_refused(&bob, "--max-tags").await.state, RelayState::Full);
+    bob.leave_room(&name("p/second")).await.unwrap();
+    talk(&bob, &ann, "within the limit again").await;
+}
+
+#[tokio::test]
+async fn member_is_asked_before_it_dials_another_relay() {
+    let ((first, _a), (second, _b), (third, _c)) = tokio::join!(mailbox(), mailbox(), mailbox());
+    let ann = founder(&first).await;
+    let (bob, old_invitation) = (joiner("bob", &ann).await, ann.invitation(&team()).await.unwrap());
+    talk(&ann, &bob, "first").await;
+    for relay in [&second, &third] {
+        ann.set_relay(&team(), Some(relay.address())).await.unwrap();
+        ann.exchange_mail().await;
+    }
+    // Either proposal leads on, because each relay that was left has a later one.
+    let asked = eventually("a proposal", async || bob.relay_proposals().await.unwrap().pop()).await;
+    bob.answer_relay(&team(), asked.key, false).await.unwrap();
+    assert!(bob.relay_proposals().await.unwrap()[0].is_declined);
+    post(&bob, "p/team", "while split").await;
+    assert_eq!((status(&bob).await.relay, third.metrics().nodes), (first.address().place(), 1));
+    bob.answer_relay(&team(), asked.key, true).await.unwrap();
+    bob.answer_relay(&team(), proposal(&bob, Some(&third)).await.key, true).await.unwrap();
+    gets(&ann, "p/team", "while split").await;
+
+    bob.accept(old_invitation.expose()).await.unwrap();
+    assert_eq!(status(&bob).await.relay, third.address().place());
+    ann.set_relay(&team(), None).await.unwrap();
+    bob.answer_relay(&team(), proposal(&bob, None).await.key, true).await.unwrap();
+    let are_unused = || [&first, &second, &third].iter().all(|relay| relay.metrics().nodes == 0);
+    eventually("the end of all links", async || are_unused().then_some(())).await;
+}
+
+#[tokio::test]
+async fn successor_has_the_relay_and_a_removed_member_gets_no_new_token() {
+    let (relay, directory) = mailbox().await;
+    let ann = founder(&relay).await;
+    let (bob, eve) = (joiner("bob", &ann).await, joiner("eve", &ann).await);
+    tokio::join!(talk(&bob, &ann, "from bob"), talk(&eve, &ann, "from eve"));
+    ann.replace_private(&team(), &[bob.author()]).await.unwrap();
+    let invitation = eventually("an invitation", async || bob.invitations().await.unwrap().pop()).await;
+    assert_eq!(invitation.relay, Some(relay.address().place()));
+
+    let path = directory.path().to_owned();
+    let new = tokio::task::spawn_blocking(move || relay::replace_token(&path)).await.unwrap().unwrap();
+    assert_eq!(is_refused(&eve, "token was replaced").await.state, RelayState::WrongToken);
+    assert_eq!(bob.set_relay(&team(), Some(new.clone())).await, Err(PrivateError::MovedOn(team())));
+    bob.accept_invitation(invitation.key).await.unwrap();
+    ann.set_relay(&team(), Some(new)).await.unwrap();
+    bob.accept(ann.invitation(&team()).await.unwrap().expose()).await.unwrap();
+    assert_eq!(status(&bob).await.state, RelayState::Connected);
+    talk(&ann, &bob, "without eve").await;
+    assert_eq!(bob.relay_proposals().await.unwrap(), []);
+}
+
+#[tokio::test]
+async fn forgotten_room_is_fetched_again_with_a_long_history() {
+    let (relay, _directory) = mailbox().await;
+    let ann = founder(&relay).await;
+    for n in 0..40 {
+        post(&ann, "p/team", &format!("{n} {}", "x".repeat(15_000))).await;
+    }
+    let (bob, room) = (joiner("bob", &ann).await, ann.room(&team()).unwrap());
+    for _ in 0..2 {
+        let copy = bob.accept(ann.invitation(&team()).await.unwrap().expose()).await.unwrap();
+        eventually("equal rooms", async || (copy.fingerprint().await == room.fingerprint().await).then_some(())).await;
+        bob.forget_room(&team()).await.unwrap();
+    }
+}
+
+#[tokio::test]
+async fn mailbox_keeps_a_line_no_longer_than_its_room() {
+    let ((relay, directory), ann) = (mailbox().await, start("ann").await);
+    ann.create_via(&team(), "1h".parse().ok(), relay.address()).await.unwrap();
+    talk(&ann, &joiner("bob", &ann).await, &"x".repeat(5000)).await;
+    let mailbox = rusqlite::Connection::open(directory.path().join("mailbox.db")).unwrap();
+    let query = "SELECT max(expires) FROM item WHERE length(sealed) > 5000";
+    let expires: i64 = mailbox.query_row(query, [], |row| row.get(0)).unwrap();
+    assert!(expires.cast_unsigned() <= SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs() + 3600);
+}
+
+#[tokio::test]
+async fn far_peer_enters_a_public_room_only_if_it_is_admitted_or_dialled() {
+    let (relay, _directory) = relay_with(|_| {}).await;
+    let ann = founder(&relay).await;
+    let bob = joiner("bob", &ann).await;
+    for room in ["general", "lobby"] {
+        post(&ann, room, "from ann").await;
+        post(&bob, room, "from bob").await;
+    }
+    eventually("a far peer", async || ann.far_peers().pop()).await;
+    ann.admit_author(&name("lobby"), bob.author()).await.unwrap();
+    bob.admit_author(&name("lobby"), ann.author()).await.unwrap();
+    gets(&bob, "lobby", "from ann").await;
+    assert!(!has(&bob, "general", "from ann").await && !has(&ann, "general", "from bob").await);
+
+    bob.connect(ann.listeners().remove(0)).await.unwrap();
+    tokio::join!(gets(&bob, "general", "from ann"), gets(&ann, "general", "from bob"));
+}
