@@ -2,6 +2,9 @@
 #   docker build -t distchat .
 #   docker run --detach --name distchat --network host --volume distchat:/data distchat
 #   docker exec distchat distchat tail general -f
+# A relay. On the host's network it sees the true addresses of nodes, which they need to punch holes:
+#   docker run --detach --name relay --network host --volume relay:/data distchat distchat relay --quiet --public HOST
+#   docker exec relay distchat relay --address
 FROM rust:1-slim-bookworm AS build
 RUN apt-get update && apt-get install --yes --no-install-recommends gcc libc6-dev
 WORKDIR /build

@@ -17,7 +17,7 @@ use tracing_subscriber::EnvFilter;
 use super::commands::Verb;
 use super::help;
 use crate::client::address;
-use crate::client::private::secret;
+use crate::client::private::{secret, via::mailbox};
 use crate::client::rpc::{Client, Problem};
 use crate::client::session;
 use crate::tui::terminal::notify::Notify;
@@ -233,6 +233,9 @@ pub(crate) fn in_one_line(error: &clap::Error) -> String {
         ErrorKind::InvalidSubcommand => "; to open a room, use --room",
         // Or the user may have typed it after `--room`.
         ErrorKind::MissingRequiredArgument if text.contains("<ROOM>") => ", which is given without --room",
+        _ if secret::has_token(text) && secret::find(text).is_some() => {
+            "; an invitation with a relay goes to `distchat accept`, and the room is then p/LABEL"
+        }
         _ => "",
     };
     format!("{text}{room} (see distchat --help)")
@@ -263,7 +266,7 @@ pub(crate) fn seconds(text: &str) -> Result<Duration, String> {
     if (0.0..=86_400.0).contains(&seconds) { Ok(Duration::from_secs_f64(seconds)) } else { Err(wrong()) }
 }
 
-fn size(text: &str) -> Result<u64, String> {
+pub(super) fn size(text: &str) -> Result<u64, String> {
     let digits = text.trim_end_matches(|c: char| !c.is_ascii_digit());
     let unit = text.get(digits.len()..).unwrap_or_default();
     let factor = match unit {
@@ -293,6 +296,7 @@ impl Args {
         let rooms = self.rooms.iter_mut().filter(|_| uses_rooms);
         for room in rooms.chain(self.verb.as_mut().and_then(Verb::target_mut)) {
             secret::check_room(node, room).await?;
+            mailbox::look_for(node, room).await;
             *room = node.resolve(room, Vec::new()).await?;
         }
         Ok(())

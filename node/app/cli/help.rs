@@ -24,6 +24,8 @@ Examples:
   distchat share general photo.jpg         share a file; `get general photo.jpg` saves it
   distchat private team                    make p/team, which only invited people can read
   distchat private ops --keep 7d           make one that forgets its lines after a week
+  distchat relay --public example.org      run a relay, and print its address
+  distchat private team --via ADDRESS      make a room that works across the internet
   distchat web --guests general            chat in the browser; guests scan a QR code
   distchat link                            show a code that makes another computer you, too
   distchat backup chat.backup              save the whole profile; `restore` brings it back

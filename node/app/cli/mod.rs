@@ -123,13 +123,14 @@ async fn start(
         .map_err(|error| Failure::unexpected(format!("the program cannot listen for signals: {error}")))?;
     if let Some(Verb::Doctor(doctor)) = &args.verb {
         return tokio::select! {
-            result = doctor.run(config(args), mode == Mode::Json) => result,
+            result = doctor.run(builder(args), mode == Mode::Json) => result,
             () = signals.recv() => Verb::Doctor(doctor.clone()).interrupted(),
         };
     }
     let view = || if args.json { View::Json { all_events: args.all_events } } else { View::text(args.verb.is_none()) };
     let printer = || Output::start().map(|stdout| Printer::to(stdout, view(), diagnostics.clone())).map_err(no_threads);
     match args.verb.clone() {
+        Some(Verb::Relay(relay)) => return Box::pin(relay.run(&config(args), args.json, signals, &diagnostics)).await,
         Some(Verb::Backup(backup)) => {
             let command = async |job, reports: &mut _| backup.run(job, reports).await;
             return Box::pin(Job::run(config(args), printer()?, signals, command)).await;

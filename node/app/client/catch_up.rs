@@ -5,6 +5,7 @@ use std::time::Duration;
 use distchat_node::{RoomName, RoomState, SyncState};
 use tokio::time::{Instant, sleep};
 
+use super::private::via::mailbox;
 use super::rpc::Client;
 
 /// How often the room's state is checked.
@@ -15,10 +16,14 @@ const SETTLE: Duration = Duration::from_millis(500);
 const STUCK: Duration = Duration::from_secs(60);
 
 /// Waits until an open room is in sync with its peers, and at most `alone` for the first of them. The error says what has
-/// failed, and why.
+/// failed, and why. If no peer comes, a relay's mailbox stands in for them.
 pub(crate) async fn wait(node: &Client, name: &RoomName, alone: Duration) -> Result<(), String> {
     // Another process's node reports its state only to programs that want its events.
     let _notices = node.notices().await;
+    let relays = mailbox::exchange(node, name).await;
+    let has_mail = relays.iter().any(|relay| mailbox::is_connected(relay) && relay.problem.is_none());
+    // The relay knows whether anybody is to be expected.
+    let alone = if has_mail && relays.iter().all(|relay| relay.peers == 0) { alone.min(SETTLE) } else { alone };
     let (mut state, mut since) = (SyncState::Alone, Instant::now());
     loop {
         let info = node.room_info(name);
@@ -31,6 +36,10 @@ pub(crate) async fn wait(node: &Client, name: &RoomName, alone: Duration) -> Res
                 "it is paused: it is full, or its history cannot be written"
             }
             SyncState::InSync if since.elapsed() >= SETTLE => return Ok(()),
+            SyncState::Alone if since.elapsed() >= alone && has_mail => return Ok(()),
+            SyncState::Alone if since.elapsed() >= alone && !relays.is_empty() => {
+                "no other node is in it, and its relay does not deliver"
+            }
             SyncState::Alone if since.elapsed() >= alone => "no other node is in it",
             SyncState::Comparing | SyncState::CatchingUp { .. } if since.elapsed() >= STUCK => {
                 "its peers do not deliver"

@@ -6,7 +6,7 @@ use std::time::Duration;
 use distchat_node::{GuestId, Key, Line, Multiaddr, Page, Post, PostToken, RoomName, RoomRef, StateChange};
 
 use super::private::invitees::Invitees;
-use super::private::{self, Action, report::Private, secret};
+use super::private::{self, Action, report::Private, secret, via};
 use super::question::alert;
 use super::question::{addressee, switch};
 use super::report::{COPIES_STAY, Report};
@@ -226,7 +226,8 @@ async fn in_private(context: &Context, action: Action, outcome: &mut Outcome) ->
         outcome.reports.push(Report::Question(question.into()));
         return Ok(());
     }
-    let reports = private::run(&context.node, context.current.as_ref(), action).await?;
+    let mut reports = private::run(&context.node, context.current.as_ref(), action).await?;
+    reports.extend(via::try_new(&context.node, &reports, TRY_RELAY).await);
     let notices = private::after_joining(&context.node, &reports, "/").await;
     for report in reports {
         let entered = match &report {
@@ -309,7 +310,7 @@ pub(crate) fn namesake_notice(node: &Client, room: &RoomName) -> Option<Report> 
 
 /// Returns who is connected, by the names that they have in the rooms.
 pub(crate) async fn peers(node: &Client) -> Report {
-    let peers = node.peers();
+    let (peers, far) = (node.peers(), node.far_peers().await.unwrap_or_default());
     let (mut nicks, mut asked) = (BTreeMap::new(), BTreeSet::new());
     for peer in &peers {
         for name in peer.rooms.iter().take(NAMED) {
@@ -324,11 +325,13 @@ pub(crate) async fn peers(node: &Client) -> Report {
             }
         }
     }
-    Report::Peers { peers, nicks, listen: node.listeners() }
+    Report::Peers { peers, nicks, listen: node.listeners(), far }
 }
 
 /// How long a removal waits for another member's node. The chat may have just started.
 const FIND_PEERS: Duration = Duration::from_secs(3);
+/// How long a chat waits for a new relay, while typed lines wait, too. The node warns of a later failure.
+const TRY_RELAY: Duration = Duration::from_millis(1500);
 /// How many members are listed at most.
 const MEMBERS: usize = 1_000;
 /// In how many rooms the name of a peer is looked for. There may be thousands, and each has to be loaded for that.

@@ -20,6 +20,8 @@ impl From<Problem> for Failure {
             "wrong-bytes" | "wrong-size" | "source-changed" => DAMAGED,
             "bad-code" | "profile-used" | "retired" | "link-expired" | "link-refused" => USAGE,
             "link-not-found" | "no-link" | "no-such-device" => NOTHING,
+            "bad-relay" | "too-many-relays" | "moved-on" => USAGE,
+            "no-proposal" => NOTHING,
             "listen" => ADDRESS,
             "attach" | "web-in-use" => IN_USE,
             "unknown-address" | "no-such-room" => NOTHING,

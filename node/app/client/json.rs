@@ -11,7 +11,7 @@ use super::files::report::FileReport;
 use super::report::{self, BackupReport, OutputLine, Report, Row};
 use super::rpc::{Judged, Wrong};
 use super::slash::{COMMANDS, Slash};
-use super::text::notice;
+use super::text::{notice, route};
 use crate::process::escape;
 
 #[derive(Serialize)]
@@ -208,6 +208,7 @@ struct PeerObject<'a> {
     address: &'a Multiaddr,
     rooms: &'a [RoomName],
     clock_offset_ms: Option<i64>,
+    route: &'static str,
 }
 
 #[derive(Serialize)]
@@ -256,9 +257,9 @@ fn message<'a>(room: &'a RoomName, line: &Line) -> MessageObject<'a> {
     }
 }
 
-fn peer<'a>(peer: &'a PeerInfo, nick: Option<&'a String>) -> PeerObject<'a> {
+fn peer<'a>(peer: &'a PeerInfo, nick: Option<&'a String>, route: &'static str) -> PeerObject<'a> {
     let PeerInfo { peer_id, author, ref address, ref rooms, clock_offset_ms } = *peer;
-    PeerObject { peer_id: peer_id.to_string(), author, nick, address, rooms, clock_offset_ms }
+    PeerObject { peer_id: peer_id.to_string(), author, nick, address, rooms, clock_offset_ms, route }
 }
 
 fn member(member: &Member) -> MemberObject<'_> {
@@ -343,9 +344,9 @@ pub(crate) fn render(report: &Report) -> Vec<OutputLine> {
             Object::History { room, messages: lines.iter().map(|line| message(room, line)).collect() }
         }
         Report::Fingerprint { room, info } => Object::Fingerprint { room, info: *info },
-        Report::Peers { peers, nicks, .. } => {
+        Report::Peers { peers, nicks, far, .. } => {
             let nick = |info: &PeerInfo| nicks.get(&info.author?);
-            Object::Peers { peers: peers.iter().map(|info| peer(info, nick(info))).collect() }
+            Object::Peers { peers: peers.iter().map(|info| peer(info, nick(info), route::name(info, far))).collect() }
         }
         Report::Addresses(addresses) => Object::Addresses { addresses },
         Report::Counters(counters) => Object::Counters(counters),

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use distchat_node::{Multiaddr, RoomId, RoomName, probe::Prober};
 
-use super::{homes, rpc::Client};
+use super::{homes, private::via::mailbox, rpc::Client};
 
 /// How often a user who is alone looks for other rooms.
 pub(crate) const INTERVAL: Duration = Duration::from_secs(2);
@@ -38,13 +38,13 @@ impl Solitude {
         self.0.is_some_and(|since| since.elapsed() >= LONG_ALONE) && node.listeners().iter().any(is_outward)
     }
 
-    /// Waits until [`Self::is_long`], or returns `None` when a peer comes.
+    /// Waits until [`Self::is_long`], or returns `None` when a peer comes or a relay serves the node.
     pub(crate) async fn wait(mut self, node: Client) -> Option<&'static str> {
         while !self.is_long(&node) {
             self.0?;
             tokio::time::sleep(INTERVAL).await;
         }
-        Some(DOCTOR)
+        (!mailbox::is_served(&node).await).then_some(DOCTOR)
     }
 }
 

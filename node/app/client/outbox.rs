@@ -124,7 +124,9 @@ impl Outbox {
     /// Gives other nodes this long to get the messages and small files that were sent.
     pub(crate) fn linger(&self, time: Duration) -> BoxFuture<'static, ()> {
         let files = tokio::time::timeout(time, self.transfers.handed_over(&self.node));
-        futures::future::join(session::linger(self.node.clone(), time), files).map(drop).boxed()
+        futures::future::join(session::linger(self.node.clone(), time, session::Keeper::MemberOrRelay), files)
+            .map(drop)
+            .boxed()
     }
 
     /// Drops what has not been started.

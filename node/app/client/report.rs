@@ -7,8 +7,8 @@ use std::sync::Arc;
 
 use distchat_node::bundle::Tally;
 use distchat_node::{
-    AuthorId, Change, Counters, Event, FingerprintInfo, Found, Imported, Line, Member, MessageId, Multiaddr, Page,
-    PeerInfo, Receipt, Remembered, Revision, RoomInfo, RoomName, RoomState, RoomTopic, RoomUsage, Update,
+    AuthorId, Change, Counters, Event, FarPeer, FingerprintInfo, Found, Imported, Line, Member, MessageId, Multiaddr,
+    Page, PeerInfo, Receipt, Remembered, Revision, RoomInfo, RoomName, RoomState, RoomTopic, RoomUsage, Update,
 };
 use serde::Serialize;
 
@@ -18,6 +18,7 @@ use super::files::report::FileReport;
 use super::homes::report::HomeReport;
 use super::private::report::Private;
 use super::private::secret;
+use super::private::via::report::RelayReport;
 use super::question::Question;
 use super::rpc::{Judged, Problem, Wrong};
 use crate::process::escape::visible_start;
@@ -70,7 +71,7 @@ pub(crate) enum Report {
     /// A room's fingerprint.
     Fingerprint { room: RoomName, info: FingerprintInfo },
     /// Who is connected, what they are called in the rooms, and where this node can be reached.
-    Peers { peers: Vec<PeerInfo>, nicks: BTreeMap<AuthorId, String>, listen: Vec<Multiaddr> },
+    Peers { peers: Vec<PeerInfo>, nicks: BTreeMap<AuthorId, String>, listen: Vec<Multiaddr>, far: Vec<FarPeer> },
     /// The remembered addresses.
     Addresses(Vec<Remembered>),
     /// What the rooms take on disk.
@@ -146,6 +147,7 @@ impl Report {
             Update::Request(contact) => Self::Private(Private::Request(contact)),
             Update::Invited(invitation) => Self::Private(Private::Invited(invitation)),
             Update::Moved(moved) => Self::Private(Private::MovedOn(moved)),
+            Update::RelayProposed(proposal) => Self::Private(Private::Relay(RelayReport::Proposed(proposal))),
             Update::Held(peer) => Self::Home(HomeReport::Held(peer)),
             Update::Carried { room, keys } => Self::Private(Private::Carried { room, keys }),
             Update::Replaced { room, old } => Self::Private(Private::Replaced { room, old }),

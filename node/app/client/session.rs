@@ -3,9 +3,10 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use distchat_node::{ProfileState, RoomName};
+use distchat_node::{ProfileState, RoomInfo, RoomName};
 
 use super::execute::{self, Outcome};
+use super::private::via::mailbox;
 use super::report::Report;
 use super::rpc::Client;
 use super::{private, profile};
@@ -72,10 +73,18 @@ pub(crate) async fn open(node: Client, rooms: Vec<RoomName>, nick: Option<String
     outcome
 }
 
-/// Gives other nodes this long to get all messages that were written here.
-pub(crate) async fn linger(node: Client, time: Duration) {
+/// Who must have the messages before a program leaves.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Keeper {
+    Member,
+    /// The room's relay is enough, while no member is connected.
+    MemberOrRelay,
+}
+
+/// Gives other nodes and relays this long to get all messages that were written here.
+pub(crate) async fn linger(node: Client, time: Duration, keeper: Keeper) {
     let delivered = async {
-        while !is_delivered(&node).await {
+        while !is_kept(&node, keeper).await {
             tokio::time::sleep(DELIVERY).await;
         }
     };
@@ -109,10 +118,21 @@ pub(crate) async fn begin(node: Client, rooms: Vec<RoomName>, nick: Option<Strin
     outcome
 }
 
-/// Whether others have the messages that were written here. Has all rooms request receipts from their peers.
-pub(crate) async fn is_delivered(node: &Client) -> bool {
+async fn is_kept(node: &Client, keeper: Keeper) -> bool {
+    let relays = node.relays().await.unwrap_or_default();
+    let is_at_relay = |info: &RoomInfo| {
+        let has_it = relays.iter().any(|relay| relay.room == info.name && relay.is_deposited);
+        has_it && info.peers == 0 && keeper == Keeper::MemberOrRelay
+    };
+    let others = node.rooms().into_iter().filter(|info| !is_at_relay(info)).collect();
+    // Only its author deposits a message, so a member who has it does not replace the relay.
+    is_delivered(node, others).await && !relays.iter().any(mailbox::is_depositing)
+}
+
+/// Whether others have the messages that were written in these rooms. Has them request receipts from their peers.
+pub(crate) async fn is_delivered(node: &Client, rooms: Vec<RoomInfo>) -> bool {
     let mut all = true;
-    for room in node.rooms().iter().filter_map(|info| node.room(&info.name)) {
+    for room in rooms.iter().filter_map(|info| node.room(&info.name)) {
         // A room that cannot answer now may come back.
         all &= room.delivered().await.unwrap_or(false);
     }

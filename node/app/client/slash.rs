@@ -2,11 +2,17 @@
 
 use std::borrow::Cow;
 
-use distchat_node::{Key, Lifetime, Line, LinkCode, Multiaddr, Page, Post, RoomName, Trust};
+use distchat_node::{Key, Lifetime, Line, LinkCode, Multiaddr, Page, Post, RelayAddress, RoomName, Trust};
 
 use super::{
     address, devices, emoji, files, homes,
-    private::{Action, invitees::Invitees, moving::Moving, secret},
+    private::{
+        Action,
+        invitees::Invitees,
+        moving::Moving,
+        secret,
+        via::{self, Via},
+    },
     rpc::Problem,
 };
 
@@ -37,11 +43,11 @@ const TARGET: Key = Key::MIN;
 /// All commands, for parsing, help and completion.
 pub(crate) const COMMANDS: &[Slash] = &[
     slash("/join ROOM", "open a room, or switch to it if it is open", |arg| {
-        let name = room(arg.given("the name of a room")?)?;
-        Ok(if name.is_secret() {
+        let text = arg.given("the name of a room")?;
+        Ok(if via::invitation::names_relay(text) || room(text)?.is_secret() {
             Command::Private(Action::Accept(Some(arg.text.to_owned().into())))
         } else {
-            Command::Join(name)
+            Command::Join(room(text)?)
         })
     }),
     slash("/leave [ROOM]", "leave a room; its history is kept", |arg| {
@@ -99,9 +105,10 @@ pub(crate) const COMMANDS: &[Slash] = &[
     slash("/unmute WHO", "show a muted member's messages again", |arg| {
         Ok(Command::Unmute(arg.given("a name or a key")?.into()))
     }),
-    slash("/private LABEL", "make a room for invited people; --keep 7d forgets", |arg| {
-        let (label, lifetime) = label_and_lifetime(arg.given("a label")?)?;
-        Ok(Command::Private(Action::Create(room(label)?, lifetime)))
+    slash("/private LABEL", "make a private room; add --keep 7d, --via ADDRESS", |arg| {
+        let (rest, relay) = without_relay(arg.given("a label")?)?;
+        let (label, lifetime) = label_and_lifetime(&rest)?;
+        Ok(Command::Private(Action::Create(room(label)?, lifetime, relay)))
     }),
     slash("/invite [WHO...]", "invite to this private room, or show the invitation", |arg| {
         Ok(Command::Private(Action::Invite(arg.optional().map(|text| Invitees::Typed(text.into())))))
@@ -119,6 +126,11 @@ pub(crate) const COMMANDS: &[Slash] = &[
     }),
     slash("/move LABEL", "go on in a private room; add with or without WHO", |arg| {
         Moving::parse(arg.given("a label")?).map(|moving| Command::Private(Action::Move(moving)))
+    }),
+    slash("/via [ADDRESS]", "show or set this private room's relay; or yes, no, off", |arg| {
+        let (first, rest) = arg.text.split_once(char::is_whitespace).unwrap_or((arg.text, ""));
+        let (named, text) = if first.starts_with("p/") { (Some(room(first)?), rest) } else { (None, arg.text) };
+        Ok(Command::Private(Action::Via(named, Via::parse(text)?)))
     }),
     slash("/dismiss", "stay in this private room, though others have moved on", |arg| {
         arg.none(Command::Private(Action::Dismiss))
@@ -262,6 +274,20 @@ fn room(text: &str) -> Result<RoomName, String> {
     RoomName::parse_local(text).map_err(|error| error.to_string())
 }
 
+/// Takes `--via ADDRESS` out of a text.
+fn without_relay(text: &str) -> Result<(String, Option<Box<RelayAddress>>), String> {
+    let mut words: Vec<&str> =
+        text.split(|c: char| c.is_whitespace() || c == '=').filter(|word| !word.is_empty()).collect();
+    let is_via = |word: &&str| word.trim_start_matches(['-', '–', '—']).eq_ignore_ascii_case("via");
+    // A room may be called `via`.
+    let Some(at) = words.iter().rposition(is_via).filter(|at| *at > 0 || !text.starts_with(['v', 'V'])) else {
+        return Ok((text.to_owned(), None));
+    };
+    let relay = via::address(words.get(at + 1).ok_or("--via needs a relay's address")?)?;
+    words.drain(at..=at + 1);
+    Ok((words.join(" "), Some(relay)))
+}
+
 /// Reads `LABEL --keep TIME`, in either order. Phones make a dash of two hyphens.
 fn label_and_lifetime(text: &str) -> Result<(&str, Option<Lifetime>), String> {
     let words: Vec<&str> =
@@ -357,6 +383,7 @@ impl Command {
                 | Self::Home(homes::Action::Add { .. } | homes::Action::Admit(_))
                 | Self::File(files::Action::Share(_))
                 | Self::Private(Action::Invite(Some(_)) | Action::Remove { confirmed: true, .. })
+                | Self::Private(Action::Via(None, Via::Set(_) | Via::Answer { .. }))
                 | Self::Private(Action::Move(Moving { confirmed: true, .. }))
         )
     }
@@ -404,10 +431,14 @@ fn parse(text: &str) -> Result<Command, Problem> {
     parsed.map_err(|why| Problem::new("usage", format!("{why}; usage: {}", slash.usage)))
 }
 
-/// Whether a line has an invitation or a link code in it, perhaps with a typo. Such a line is not remembered.
+/// Whether a line has an invitation, a relay's address or a link code in it, perhaps with a typo. Such a line is not remembered.
 pub(crate) fn has_secret(line: &str) -> bool {
     let is_accept = line.to_ascii_lowercase().starts_with("/accept") && secret::is_meant(line);
-    is_accept || secret::find(line).is_some() || secret::has_digits(line) || LinkCode::find(line).is_some()
+    is_accept
+        || secret::has_token(line)
+        || secret::find(line).is_some()
+        || secret::has_digits(line)
+        || LinkCode::find(line).is_some()
 }
 
 /// Returns the target of a post, if it has yet to be chosen.
@@ -546,8 +577,8 @@ mod tests {
             ("topic whales and ships", Command::Post(Post::Topic { text: "whales and ships".into() })),
             ("search two words", Command::Search("two words".to_owned())),
             ("who", Command::Who),
-            ("private team —keep 7 days", Command::Private(Action::Create(room("team"), "7d".parse().ok()))),
-            ("private --keep=1w team", Command::Private(Action::Create(room("team"), "7d".parse().ok()))),
+            ("private team —keep 7 days", Command::Private(Action::Create(room("team"), "7d".parse().ok(), None))),
+            ("private --keep=1w team", Command::Private(Action::Create(room("team"), "7d".parse().ok(), None))),
             ("typing", Command::Typing(None)),
             ("typing OFF", Command::Typing(Some(false))),
             ("mute", Command::Mute(None)),

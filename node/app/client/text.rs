@@ -1,13 +1,14 @@
 //! Formats reports as plain lines for people: for a program behind a pipe, and for commands in the chat.
 
 pub(super) mod fold;
+pub(crate) mod route;
 mod usage;
 
 use std::borrow::Cow;
 use std::collections::{BTreeSet, HashMap};
 
 use distchat_node::{
-    AuthorId, Body, ByteSize, Event, Imported, Key, Line, Member, Page, PeerId, PeerInfo, RoomName, RoomState,
+    AuthorId, Body, ByteSize, Event, FarPeer, Imported, Key, Line, Member, Page, PeerId, PeerInfo, RoomName, RoomState,
 };
 
 use self::fold::{Future, Shown, name};
@@ -175,9 +176,9 @@ impl TextView {
                 lines
                     .push(OutputLine::Data(format!("{room}: {held}, {missing} missing, fingerprint {start} ({full})")));
             }
-            Report::Peers { peers, nicks, listen } => {
+            Report::Peers { peers, nicks, listen, far } => {
                 nicks.iter().for_each(|(author, nick)| self.remember(*author, nick));
-                lines.extend(peers.iter().map(|peer| data(&self.peer(peer))));
+                lines.extend(peers.iter().map(|peer| data(&self.peer(peer, far))));
                 if peers.is_empty() {
                     lines.push(notice("nobody is connected"));
                 }
@@ -293,6 +294,7 @@ impl TextView {
             }
             Event::Forked { room, author } => lines.push(notice(&report::forked(room, &self.who(*author)))),
             Event::Lagged { missed } => lines.push(error(&report::lagged(*missed))),
+            Event::Warning { code, message } if code == "relay-back" => lines.push(notice(message)),
             Event::Warning { message, .. } => lines.push(error(message)),
         }
     }
@@ -393,12 +395,13 @@ impl TextView {
         }
     }
 
-    fn peer(&self, peer: &PeerInfo) -> String {
+    fn peer(&self, peer: &PeerInfo, far: &[FarPeer]) -> String {
         let who = peer.author.map_or_else(|| "unknown peer".to_owned(), |author| self.who(author));
         let rooms: Vec<&str> = peer.rooms.iter().map(RoomName::as_str).collect();
         let rooms = if rooms.is_empty() { "none of your open rooms".to_owned() } else { rooms.join(", ") };
         let clock = peer.clock_offset_ms.map(|offset| format!(", clock {offset:+} ms")).unwrap_or_default();
-        format!("{who} at {}, in {rooms}{clock}", peer.address)
+        let route = route::describe(peer, far).map(|route| format!(", {route}")).unwrap_or_default();
+        format!("{who} at {}, in {rooms}{clock}{route}", peer.address)
     }
 }
 

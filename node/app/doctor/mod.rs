@@ -24,7 +24,7 @@
 //! A running node of the same profile is not disturbed. The doctor uses a temporary key of its own, answers nobody,
 //! announces nothing, and only reads the history and other files. It dials addresses that the user gave. Of the
 //! addresses found on the network, it dials only those that a node would: of the host that sent them, or private ones
-//! that a reflector passes on.
+//! that a reflector passes on. The one exception is a profile with [`relays`]: to test them, its node runs for a moment.
 
 mod files;
 mod finding;
@@ -34,12 +34,13 @@ mod listeners;
 mod listening;
 mod meeting;
 mod observed;
+mod relays;
 mod show;
 
 use std::{collections::BTreeSet, net::IpAddr};
 
 use distchat_node::{
-    Config, Device, Multiaddr, PeerId, inspect,
+    Builder, Config, Device, Multiaddr, PeerId, inspect,
     probe::{Link, Prober, links},
 };
 use tokio::task::spawn_blocking;
@@ -49,7 +50,7 @@ pub(crate) use show::{json, text};
 
 use crate::client::homes::report;
 use crate::client::rpc::running_node;
-use observed::{Files, Interface, Observed, Routes};
+use observed::{Files, Interface, Observed, Relays, Routes};
 
 /// What can be observed on this machine without sending anything.
 struct Machine {
@@ -60,11 +61,12 @@ struct Machine {
     files: Result<Option<Files>, String>,
     neighbours: Result<Vec<(PeerId, Vec<Multiaddr>)>, String>,
     clones: Vec<Device>,
+    has_relays: bool,
 }
 
 /// Examines everything that `config` uses, and returns the findings, worst first. Reports each step to `progress`, as
 /// one line. Takes about ten seconds, and half a minute longer if there is nobody to ask.
-pub(crate) async fn examine(config: Config, progress: &mut (dyn FnMut(&str) + Send)) -> Vec<Finding> {
+pub(crate) async fn examine(config: Config, node: Builder, progress: &mut (dyn FnMut(&str) + Send)) -> Vec<Finding> {
     progress("checking interfaces and files");
     let about = config.clone();
     let machine = match spawn_blocking(move || observe(&about)).await {
@@ -90,8 +92,17 @@ pub(crate) async fn examine(config: Config, progress: &mut (dyn FnMut(&str) + Se
     let running: Vec<Multiaddr> = machine.neighbours.iter().flatten().flat_map(|(_, list)| list.clone()).collect();
     let peers = meeting::observe(&links, found, &given, meeting::Ports::of(&config, &running)).await;
     let (connected, held) = running_node(&config).await.unwrap_or_default();
-    let connected = connected.iter().filter_map(|peer| Some(Prober::destination(&peer.address)?.0));
-    let mut findings = Vec::new();
+    let (mut findings, mut relays) = (Vec::new(), Relays::default());
+    if machine.has_relays {
+        progress("testing relays");
+        match relays::observe(node).await {
+            Ok(observed) => relays = observed,
+            Err(why) => findings.push(Finding::warning("unknown", "the relays cannot be tested").cause(why)),
+        }
+    }
+    // A peer that was met through a relay proves nothing about this network.
+    let connected = connected.iter().filter(|peer| relays.far.iter().all(|(_, far)| far.peer_id != peer.peer_id));
+    let connected = connected.filter_map(|peer| Some(Prober::destination(&peer.address)?.0));
     let files = machine.files.unwrap_or_else(|why| {
         let title = "there is no directory for the profile: the program cannot start";
         findings.push(Finding::apart("data-dir", title).cause(why).fix("give a directory with --data-dir"));
@@ -116,6 +127,7 @@ pub(crate) async fn examine(config: Config, progress: &mut (dyn FnMut(&str) + Se
         peers,
         files,
         neighbours: Some(machine.neighbours.map(|neighbours| neighbours.len())),
+        relays,
     }));
     findings.extend(machine.clones.iter().map(|clone| {
         let cause = "the profile was copied, with a disk image or from a backup, and both copies have run";
@@ -131,12 +143,14 @@ pub(crate) async fn examine(config: Config, progress: &mut (dyn FnMut(&str) + Se
 /// Makes the observations that take only a moment. May block.
 fn observe(config: &Config) -> std::io::Result<Machine> {
     let (interfaces, routes) = interfaces::observe()?;
+    let files = files::observe(config);
     Ok(Machine {
         links: links()?,
         addresses: if_addrs::get_if_addrs()?.iter().map(if_addrs::Interface::ip).collect(),
         interfaces,
         routes,
-        files: files::observe(config),
+        has_relays: files.iter().flatten().any(relays::are_used),
+        files,
         neighbours: inspect::neighbours(config),
         // The next start reports a list that cannot be read.
         clones: config.directory().ok().flatten().and_then(|it| inspect::clones(&it).ok()).unwrap_or_default(),

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, net::IpAddr, path::PathBuf};
 
 use distchat_node::{
-    Multiaddr,
+    FarPeer, Multiaddr, RoomRelay,
     inspect::History,
     probe::{Heard, Link, Met, Outcome, Refusal, Transfer, Unmet, Via, Who},
 };
@@ -30,6 +30,15 @@ pub(crate) struct Observed {
     pub(crate) files: Option<Files>,
     /// How many nodes of this user run on this machine, or why that is unknown.
     pub(crate) neighbours: Option<Result<usize, String>>,
+    pub(crate) relays: Relays,
+}
+
+/// What the profile's node knows of its relays.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Relays {
+    pub(crate) rooms: Vec<RoomRelay>,
+    /// The peers that were met there, each with the first digits of its key.
+    pub(crate) far: Vec<(String, FarPeer)>,
 }
 
 /// What an interface is for.

@@ -107,7 +107,7 @@ async fn maybe<T>(future: &mut Option<BoxFuture<'static, T>>) -> T {
 /// Has the rooms request receipts from their peers, for as long as this is polled. The receipts arrive as events.
 async fn request_receipts(node: Client) -> Infallible {
     loop {
-        session::is_delivered(&node).await;
+        session::is_delivered(&node, node.rooms()).await;
         tokio::time::sleep(RENEWED).await;
     }
 }

@@ -19,6 +19,7 @@ use super::terminal::notify::{Desktop, Notify};
 use super::terminal::screen::Screen;
 use crate::client::memory::{Kept, Memory};
 use crate::client::outbox::{Finished, Outbox};
+use crate::client::private::via::mailbox;
 use crate::client::rpc::{Client, Events, Notification};
 use crate::client::{clock, nearby, session};
 use crate::process::signals::Signals;
@@ -198,15 +199,18 @@ impl Chat {
         {
             self.doing.push(remembering);
         }
-        if let Some(room) = self.app.room_mut() {
-            room.suggests_doctor = self.solitude.is_long(&self.node);
-        }
-        if self.nearby_due <= Instant::now()
-            && let Some(room) = self.app.room().filter(|room| room.is_alone())
-            && (self.app.peers > 0 || !room.nearby.is_empty())
-        {
-            self.nearby_due = Instant::now() + nearby::INTERVAL;
-            self.app.request(Request::Nearby(room.name.clone()));
+        let (is_long, has_peers) = (self.solitude.is_long(&self.node), self.app.peers > 0);
+        let Some(room) = self.app.room_mut() else { return };
+        room.suggests_doctor =
+            is_long && room.relays.as_ref().is_some_and(|relays| !relays.iter().any(mailbox::is_connected));
+        if self.nearby_due <= Instant::now() && room.is_alone() {
+            let nearby = (has_peers || !room.nearby.is_empty()).then(|| Request::Nearby(room.name.clone()));
+            let may_have_relay = room.name.is_private() || room.relays.as_ref().is_none_or(|relays| !relays.is_empty());
+            let relays = may_have_relay.then(|| Request::Relays(room.name.clone()));
+            for request in nearby.into_iter().chain(relays) {
+                self.nearby_due = Instant::now() + nearby::INTERVAL;
+                self.app.request(request);
+            }
         }
     }
 

@@ -53,6 +53,7 @@ pub(super) async fn answer(node: Client, current: Option<RoomName>, request: Req
             Done::Fetched(name, Fetched::Members(members))
         }
         Request::Nearby(name) => Done::Fetched(name.clone(), Fetched::Nearby(nearby::rooms(&node, &name).await)),
+        Request::Relays(name) => Done::Fetched(name, Fetched::Relays(node.relays().await.unwrap_or_default())),
         Request::Unsettled { room, keys } => {
             let lines = node.room(&room)?.lines(Page::These(keys)).await.ok()?;
             Done::Fetched(room, Fetched::Unsettled(lines))

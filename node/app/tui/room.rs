@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use distchat_node::{
-    Key, Line, Member, MessageId, ProfileState, RoomInfo, RoomName, RoomTopic, StateChange, Timestamp, Unread,
+    Key, Line, Member, MessageId, ProfileState, RoomInfo, RoomName, RoomRelay, RoomTopic, StateChange, Timestamp,
+    Unread,
 };
 
 use super::app::Request;
@@ -22,6 +23,7 @@ pub(super) enum Fetched {
     Members(Vec<Member>),
     /// The rooms that peers are in, while the user is alone in this one.
     Nearby(Vec<(RoomName, usize)>),
+    Relays(Vec<RoomRelay>),
     /// Lines that were read again, since they change without a report.
     Unsettled(Vec<Line>),
     TopicAndFuture(Option<RoomTopic>, Vec<Line>),
@@ -42,6 +44,8 @@ pub(super) struct RoomView {
     pub(super) nearby: Vec<(RoomName, usize)>,
     /// Whether the chat has found nobody at all for long.
     pub(super) suggests_doctor: bool,
+    /// The node's relays, once they were asked for because the user is alone here.
+    pub(super) relays: Option<Vec<RoomRelay>>,
     pub(super) topic: Option<RoomTopic>,
     /// The text that is being typed, while another room is shown.
     pub(super) draft: String,
@@ -77,6 +81,7 @@ impl RoomView {
             notes: Notes::default(),
             nearby: Vec::new(),
             suggests_doctor: false,
+            relays: None,
             topic: None,
             draft: String::new(),
             read: None,
@@ -130,6 +135,7 @@ impl RoomView {
                 }
             }
             Fetched::Nearby(rooms) => self.nearby = rooms,
+            Fetched::Relays(relays) => self.relays = Some(relays),
             Fetched::Unsettled(lines) => lines.into_iter().for_each(|line| self.transcript.settle(line)),
             Fetched::TopicAndFuture(topic, future) => {
                 self.topic = [self.topic.take(), topic].into_iter().flatten().max_by_key(|topic| topic.key);

@@ -33,6 +33,8 @@ pub(super) struct Waiting {
     id: Option<String>,
     /// The name under which a request comes, if another contact has it.
     namesake: Option<String>,
+    /// The relay that an invitation names.
+    relay: Option<String>,
 }
 
 operations! {
@@ -55,12 +57,13 @@ operations! {
             let moved = moves.iter().find(|moved| moved.invitation == Some(invitation.key));
             let (label, moved) = (Some(escaped(&invitation.label)), moved.map(|moved| escaped(&moved_on(moved))));
             let (room, author, id) = (invitation.via, invitation.from.author, Some(invitation.key.id.to_string()));
-            waiting.push(Waiting { room, author, label, moved, id, namesake: None });
+            let relay = invitation.relay.as_deref().map(escaped);
+            waiting.push(Waiting { room, author, label, moved, id, namesake: None, relay });
         }
         for contact in private::requests(node).await? {
             let namesake = (!contact.namesakes.is_empty()).then(|| nick(&contact).to_owned());
             let (room, author) = (contact.room, contact.author);
-            waiting.push(Waiting { room, author, label: None, moved: None, id: None, namesake });
+            waiting.push(Waiting { room, author, label: None, moved: None, id: None, namesake, relay: None });
         }
         Ok(waiting)
     }

@@ -1,7 +1,5 @@
 //! The node's state for the network view, and for Prometheus.
 
-use std::fmt::Write;
-
 use axum::extract::State;
 use distchat_node::{Fingerprint, Multiaddr, Page, PeerInfo, RoomError, RoomName, RoomState, Statistics};
 use serde::Serialize;
@@ -10,7 +8,10 @@ use serde_json::json;
 use super::access::Site;
 use super::calls::Caller;
 use super::lines::escaped;
+use super::metrics::Families;
+use crate::client::private::via;
 use crate::client::rpc::{Problem, operations};
+use crate::client::text::route;
 
 const MEMBERS: usize = 1_000;
 
@@ -21,6 +22,8 @@ pub(super) struct Network {
     messages: u64,
     fingerprint: Fingerprint,
     state: RoomState,
+    /// How it stands with the room's relay, in words.
+    relay: Option<String>,
 }
 
 #[derive(Serialize)]
@@ -29,6 +32,9 @@ struct Peer {
     nick: Option<String>,
     address: Multiaddr,
     state: PeerState,
+    route: &'static str,
+    /// The route in words, if the peer was met through a relay.
+    far: Option<String>,
 }
 
 #[derive(Serialize)]
@@ -54,6 +60,8 @@ operations! {
         let newest = room.lines(Page::Newest(1)).await.unwrap_or_default().iter().map(|line| line.key).collect();
         let receipts = room.receipts(newest).await.unwrap_or_default();
         let has_newest = |author| receipts.iter().flatten().any(|receipt| receipt.on.contains(&author));
+        let far = web.node.far_peers().await.unwrap_or_default();
+        let relay = via::mailbox::of(&web.node, name).await.first().map(|relay| escaped(&via::report::state(relay)));
         let peer = |peer: PeerInfo| {
             let member = members.iter().find(|member| Some(member.author) == peer.author);
             let state = match web.hub.synced_at(peer.peer_id, name) {
@@ -63,10 +71,11 @@ operations! {
                 _ => PeerState::Unconfirmed,
             };
             let nick = member.map(|member| escaped(&member.nick));
-            Peer { id: peer.peer_id.to_string(), nick, address: peer.address, state }
+            let (route, far) = (route::name(&peer, &far), route::describe(&peer, &far));
+            Peer { id: peer.peer_id.to_string(), nick, address: peer.address, state, route, far }
         };
         let (peers, statistics) = (web.node.peers().into_iter().map(peer).collect(), room.statistics().await?);
-        Ok(Network { peers, statistics, messages: info.messages, fingerprint: info.fingerprint, state: info.state })
+        Ok(Network { peers, statistics, messages: info.messages, fingerprint: info.fingerprint, state: info.state, relay })
     }
 }
 
@@ -75,16 +84,9 @@ pub(super) async fn metrics(
     State(Site { web, .. }): State<Site>,
     _owner: super::access::User,
 ) -> Result<String, Problem> {
-    let mut text = String::new();
-    let mut family = |name: &str, kind: &str, samples: Vec<(String, u64)>| {
-        // Writing to a string cannot fail.
-        let _ = writeln!(text, "# TYPE distchat_{name} {kind}");
-        samples.iter().for_each(|(labels, value)| _ = writeln!(text, "distchat_{name}{labels} {value}"));
-    };
-    for (name, value) in json!(web.node.counters().await?).as_object().into_iter().flatten() {
-        family(&format!("{name}_total"), "counter", vec![(String::new(), value.as_u64().unwrap_or(0))]);
-    }
-    family("peers", "gauge", vec![(String::new(), web.node.peers().len() as u64)]);
+    let mut families = Families::default();
+    families.add_fields("", &web.node.counters().await?, &[]);
+    families.add("peers", "gauge", vec![(String::new(), web.node.peers().len() as u64)]);
     let mut rooms = Vec::new();
     for info in web.node.rooms().into_iter().filter(|info| !info.name.is_alias()) {
         let (label, so_far) = (format!("{{room={}}}", json!(info.name)), web.room(&info.name).statistics().await?);
@@ -93,19 +95,19 @@ pub(super) async fn metrics(
             [info.messages, info.peers as u64, so_far.by_gossip, so_far.by_anti_entropy, so_far.restarts],
         ));
     }
-    let families = [
+    let of_rooms = [
         ("room_messages", "gauge"),
         ("room_peers", "gauge"),
         ("room_by_gossip_total", "counter"),
         ("room_by_anti_entropy_total", "counter"),
         ("room_restarts_total", "counter"),
     ];
-    for (at, (name, kind)) in families.into_iter().enumerate() {
-        family(
+    for (at, (name, kind)) in of_rooms.into_iter().enumerate() {
+        families.add(
             name,
             kind,
             rooms.iter().filter_map(|(label, values)| Some((label.clone(), *values.get(at)?))).collect(),
         );
     }
-    Ok(text)
+    Ok(families.text)
 }

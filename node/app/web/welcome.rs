@@ -8,6 +8,7 @@ use serde::Serialize;
 use super::calls::Caller;
 use super::lock;
 use crate::client::nearby::{self, Solitude};
+use crate::client::private::via::mailbox;
 use crate::client::profile;
 use crate::client::rpc::{Client, Problem, operations};
 
@@ -31,7 +32,8 @@ pub(super) struct Hint {
 impl Hint {
     pub(super) async fn of(node: &Client, room: &RoomName, solitude: &Mutex<Solitude>) -> Option<Self> {
         // This must also see the times at which there is company.
-        let doctor = lock(solitude).is_long(node).then_some(nearby::DOCTOR);
+        let is_long = lock(solitude).is_long(node);
+        let doctor = (is_long && !mailbox::is_served(node).await).then_some(nearby::DOCTOR);
         node.room_info(room).filter(|info| info.peers == 0)?;
         let rooms = if node.peers().is_empty() { Vec::new() } else { listed(nearby::rooms(node, room).await) };
         (doctor.is_some() || !rooms.is_empty()).then_some(Self { rooms, doctor })

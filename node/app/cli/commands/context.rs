@@ -6,10 +6,10 @@ use distchat_node::RoomName;
 
 use crate::cli::args::Args;
 use crate::client::printer::Printer;
-use crate::client::private::secret;
+use crate::client::private::{secret, via::mailbox};
 use crate::client::report::Report;
 use crate::client::rpc::{Client, Room};
-use crate::client::session;
+use crate::client::session::{self, Keeper};
 use crate::process::exit::Failure;
 use crate::process::input::{Input, LONGEST, Stdin};
 use crate::process::output::Closed;
@@ -114,8 +114,19 @@ impl Context {
 
     /// Gives others time to fetch what was sent, if the node ends with this command.
     pub(super) async fn linger(&self) {
+        self.linger_for(Keeper::MemberOrRelay).await;
+    }
+
+    pub(super) async fn linger_for(&self, keeper: Keeper) {
         if self.client.attached_to().is_none() {
-            session::linger(self.client.clone(), self.args.linger).await;
+            session::linger(self.client.clone(), self.args.linger, keeper).await;
+        }
+    }
+
+    /// Gives a node that was started for this command time to fetch what its relays have kept.
+    pub(super) async fn fetch_mail(&self) {
+        if self.client.attached_to().is_none() {
+            mailbox::exchange_within(&self.client, self.args.linger).await;
         }
     }
 

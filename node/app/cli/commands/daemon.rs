@@ -1,6 +1,8 @@
 //! `distchat daemon`: runs a node for other programs.
 
 use super::Context;
+use crate::client::private::report::Private;
+use crate::client::private::via::{self, report::RelayReport};
 use crate::client::report::Report;
 use crate::client::rpc::Notification;
 use crate::client::session;
@@ -25,6 +27,9 @@ pub(super) async fn run(context: &mut Context) -> Result<(), Failure> {
     if let Some(failure) = outcome.failure {
         return Err(Failure::unexpected(failure));
     }
+    for proposal in via::open_proposals(&context.client).await {
+        context.say(&Report::Private(Private::Relay(RelayReport::Proposed(proposal.into())))).await?;
+    }
     while let Some(notification) = events.next().await {
         let Notification::Update(update) = notification else { continue };
         let is_news = matches!(
@@ -33,6 +38,7 @@ pub(super) async fn run(context: &mut Context) -> Result<(), Failure> {
                 | Update::Invited(_)
                 | Update::Held(_)
                 | Update::Moved(_)
+                | Update::RelayProposed(_)
                 | Update::Event(
                     Event::Room { .. } | Event::ClockOff { .. } | Event::Forked { .. } | Event::Warning { .. }
                 )

@@ -3,7 +3,7 @@
 use std::io::Write;
 
 use clap::Args;
-use distchat_node::{Config, Multiaddr};
+use distchat_node::{Builder, Multiaddr};
 
 use crate::client::address;
 use crate::doctor::{self, worst};
@@ -15,7 +15,7 @@ use crate::process::{escape, output};
 /// Tests multicast in both directions on each network interface, and a real transfer. Looks for firewalls, tunnels,
 /// other versions, wrong clocks, and problems with the profile's files. Other nodes on the network help with this. If
 /// none is found, pass the address of one, which `distchat peers` prints there, as ADDR or with --connect. A running
-/// node is not disturbed.
+/// node is not disturbed. The relays of private rooms are tested through the profile's node, which is started if need be.
 ///
 /// Exits with 0 if there are no problems, 10 if there are warnings, 11 if something keeps nodes from connecting. With
 /// --json, prints one object per finding.
@@ -27,14 +27,15 @@ pub(crate) struct Doctor {
 }
 
 impl Doctor {
-    /// Examines the machine. Neither needs nor starts a node.
-    pub(in crate::cli) async fn run(&self, mut config: Config, json: bool) -> Result<(), Failure> {
+    /// Examines the machine. `node` is started only to test relays.
+    pub(in crate::cli) async fn run(&self, node: Builder, json: bool) -> Result<(), Failure> {
+        let mut config = node.config().clone();
         config.connect.extend(self.addresses.iter().cloned());
         let mut progress = |doing: &str| {
             // If this fails, nobody reads the progress.
             let _ = writeln!(std::io::stderr().lock(), "* {}", escape::visible(doing));
         };
-        let findings = doctor::examine(config, &mut progress).await;
+        let findings = Box::pin(doctor::examine(config, node, &mut progress)).await;
         let text = if json {
             findings.iter().map(|finding| doctor::json(finding) + "\n").collect()
         } else {

@@ -21,6 +21,7 @@ mod line;
 mod peers;
 mod private;
 mod progress;
+mod relay;
 mod rooms;
 mod search;
 mod send;
@@ -70,6 +71,7 @@ pub(crate) enum Verb {
     Id,
     /// Run a node for chats and commands to use
     Daemon,
+    Relay(relay::Relay),
     Web(web::Web),
     Doctor(doctor::Doctor),
     /// Print the options in force, and where they come from, as a configuration file
@@ -108,6 +110,7 @@ impl Verb {
                 private::Verb::Invite { target, .. }
                 | private::Verb::Remove { target, .. }
                 | private::Verb::Move { target, .. }
+                | private::Verb::Via { target, .. }
                 | private::Verb::Dismiss { target },
             ) => Some(target),
             _ => None,
@@ -146,7 +149,11 @@ impl Verb {
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
         private::warnings::of_rooms(context, self.named_rooms(context)).await?;
         let result = self.perform(context).await;
-        match self.clone().target_mut().filter(|_| !matches!(self, Self::Here(_))) {
+        match self
+            .clone()
+            .target_mut()
+            .filter(|_| !matches!(self, Self::Here(_) | Self::Private(private::Verb::Via { .. })))
+        {
             Some(room) => result.and(private::warnings::of_alerts(context, room).await),
             None => result,
         }
@@ -178,7 +185,7 @@ impl Verb {
             Self::Web(web) => Box::pin(web.run(context)).await,
             Self::Id => id::run(context).await,
             Self::Daemon => daemon::run(context).await,
-            Self::Backup(_) | Self::Restore(_) => Ok(()),
+            Self::Backup(_) | Self::Restore(_) | Self::Relay(_) => Ok(()),
             Self::Config | Self::Completions(_) | Self::Doctor(_) | Self::Man(_) => Ok(()),
         }
     }

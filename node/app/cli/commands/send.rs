@@ -6,7 +6,7 @@ use clap::Args;
 use distchat_node::{Key, MAX_BODY, Message, Page, Post, RoomName};
 
 use super::context::{Context, stdin};
-use super::private::{destination, warnings};
+use super::private::{destination, via, warnings};
 use crate::cli::args;
 use crate::client::nearby::SEEN;
 use crate::client::outbox::{Finished, Outbox};
@@ -79,7 +79,10 @@ impl Send {
             // The last message is enough: a receipt for it covers all earlier ones of the same author.
             self.wait(context, &room, last).await?;
         } else {
-            context.linger().await;
+            via::linger(context, &self.target, last).await;
+            if let Some(last) = last {
+                via::deposit(context, &room, last).await?;
+            }
             if self.target.is_conversation() {
                 self.report_delivery(context, &room, last).await?;
             } else if is_new && !self.target.is_alias() {
@@ -200,8 +203,8 @@ impl Send {
         let confirmed = session::handing_over(&context.client, self.timeout, room.on_disks(last, self.wait));
         match tokio::time::timeout(self.timeout, confirmed).await {
             Ok(Ok(receipt)) => {
-                let room = self.target.clone();
-                context.mention(&Report::OnDisks { room, message: last.id, receipt }).await
+                context.mention(&Report::OnDisks { room: self.target.clone(), message: last.id, receipt }).await?;
+                via::deposit(context, room, last).await.map(drop)
             }
             // The node has ended in the meantime, and there is no other.
             Ok(Err(problem)) => {
@@ -210,9 +213,10 @@ impl Send {
             Err(_) => {
                 let receipts = room.receipts(vec![last]).await?;
                 let on = receipts.into_iter().flatten().next().map_or(0, |receipt| receipt.on.len());
+                let relay = if via::deposit(context, room, last).await? { " and at the relay" } else { "" };
                 let (waited, wanted) = (self.timeout.as_secs_f64(), self.wait);
                 Err(Failure::unconfirmed(format!(
-                    "after {waited} s, {on} of {wanted} other members have the message on disk; it is stored here, and \
+                    "after {waited} s, {on} of {wanted} other members have the message on disk; it is stored here{relay}, and \
                      others get it when they connect"
                 )))
             }

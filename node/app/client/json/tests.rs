@@ -109,12 +109,13 @@ fn answers_have_the_documented_fields() {
             peers: vec![testing::peer_info(1, None, Some(-5)), testing::peer_info(2, Some(7), None)],
             nicks: [(testing::author(7), "ann".to_owned())].into(),
             listen: vec![address],
+            far: Vec::new(),
         },
         json!({"event": "peers", "peers": [
                 {"peer_id": peer_id.to_string(), "author": null, "nick": null, "address": "/ip4/127.0.0.1/tcp/1",
-                 "rooms": ["general"], "clock_offset_ms": -5},
+                 "rooms": ["general"], "clock_offset_ms": -5, "route": "direct"},
                 {"peer_id": testing::peer_id(2).to_string(), "author": "07".repeat(32), "nick": "ann",
-                 "address": "/ip4/127.0.0.1/tcp/2", "rooms": ["general"], "clock_offset_ms": null}]}),
+                 "address": "/ip4/127.0.0.1/tcp/2", "rooms": ["general"], "clock_offset_ms": null, "route": "direct"}]}),
     );
     check(
         Report::Rooms { rooms: vec![testing::room_info("general", RoomState::Failed)], current: None },

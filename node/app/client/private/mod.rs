@@ -6,17 +6,19 @@ mod mail;
 pub(crate) mod moving;
 pub(crate) mod report;
 pub(crate) mod secret;
+pub(crate) mod via;
 
 use std::time::Duration;
 
 use distchat_node::{
-    AuthorId, Contact, Invitation, Lifetime, Member, Person, Post, PrivateError, RoomName, Secret, Standing, Trust,
-    safety_code,
+    AuthorId, Contact, Invitation, Lifetime, Member, Person, Post, PrivateError, RelayAddress, RoomName, Secret,
+    Standing, Trust, safety_code,
 };
 
 use self::invitees::Invitees;
 use self::moving::Moving;
 use self::report::Private;
+use self::via::{Via, report::RelayReport};
 use super::clock;
 use super::rpc::{Client, Problem};
 
@@ -27,7 +29,9 @@ pub(crate) const MEMBERS: usize = 10_000;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Action {
-    Create(RoomName, Option<Lifetime>),
+    Create(RoomName, Option<Lifetime>, Option<Box<RelayAddress>>),
+    /// About the relay of this room, or else of the current one.
+    Via(Option<RoomName>, Via),
     /// Send the invitation to these people, or else show it.
     Invite(Option<Invitees>),
     /// Accept an invitation that is given whole, or the invitation or request that a name or label selects.
@@ -60,15 +64,23 @@ pub(crate) enum Action {
 
 /// Carries out an action in the room `current`. A room that the user enters by it is reported as [`Private::Joined`].
 pub(crate) async fn run(node: &Client, current: Option<&RoomName>, action: Action) -> Result<Vec<Private>, Problem> {
-    let room = || match current {
+    let named = match &action {
+        Action::Via(Some(room), _) => Some(node.resolve(room, Vec::new()).await?),
+        _ => None,
+    };
+    let room = || match named.as_ref().or(current) {
         Some(room) if room.is_private() => Ok(room),
         Some(room) => Err(PrivateError::NotPrivate(room.clone()).into()),
         None => Err(Problem::new("room-not-open", "no private room is open; /private LABEL makes one")),
     };
     let mut reports = Vec::new();
     let report = match action {
-        Action::Create(label, None) => Private::Joined(node.create_private(label).await?),
-        Action::Create(label, Some(lifetime)) => Private::Joined(node.create_forgetting(label, lifetime).await?),
+        Action::Create(label, None, None) => Private::Joined(node.create_private(label).await?),
+        Action::Create(label, Some(lifetime), None) => Private::Joined(node.create_forgetting(label, lifetime).await?),
+        Action::Create(label, lifetime, Some(relay)) => {
+            Private::Joined(node.create_via(label, lifetime, *relay).await?)
+        }
+        Action::Via(_, via) => return via.run(node, room()?.clone()).await,
         Action::Move(moving) => {
             let room = current.ok_or_else(super::execute::no_room)?;
             let members = moving.members(node, room).await?;
@@ -77,17 +89,13 @@ pub(crate) async fn run(node: &Client, current: Option<&RoomName>, action: Actio
             }
             return moving.go(node, room, members).await;
         }
-        Action::Invite(None) => {
-            let room = node.visit_room(room()?).await?.name().clone();
-            Private::Invitation { full_name: node.full_name(&room).await?, room }
+        Action::Invite(who) => return invite(node, room()?, who).await,
+        Action::Accept(Some(text)) if secret::is_meant(text.expose()) => {
+            Private::Joined(via::invitation::accept(node, text).await?)
         }
-        Action::Invite(Some(who)) => {
-            return invitees::invite(node, room()?, who).await;
-        }
-        Action::Accept(Some(invitation)) if secret::is_meant(invitation.expose()) => {
-            let found = secret::find(invitation.expose()).and_then(|found| found.room);
-            let invitation = found.map_or(invitation, |room| room.as_str().to_owned().into());
-            Private::Joined(node.accept(invitation).await?)
+        Action::Accept(Some(text)) if secret::has_token(text.expose()) => {
+            let why = "this is only a relay's address: an invitation begins with the room's label and a `~`";
+            return Err(Problem::new("bad-invitation", why));
         }
         Action::Accept(which) => invitations::accept(node, current, which.as_ref()).await?,
         Action::Decline(which) => invitations::decline(node, current, which.as_ref()).await?,
@@ -125,6 +133,22 @@ pub(crate) async fn run(node: &Client, current: Option<&RoomName>, action: Actio
         }
     };
     reports.push(report);
+    Ok(reports)
+}
+
+async fn invite(node: &Client, room: &RoomName, who: Option<Invitees>) -> Result<Vec<Private>, Problem> {
+    let mut reports = if let Some(who) = who {
+        invitees::invite(node, room, who).await?
+    } else {
+        node.visit_room(room).await?;
+        let full_name = node.full_name(room).await?;
+        let text = match node.invitation(room.clone()).await {
+            Err(problem) if problem.code == "node-too-old" => full_name.as_str().to_owned().into(),
+            text => text?,
+        };
+        vec![Private::Invitation { room: room.clone(), text, lifetime: full_name.lifetime() }]
+    };
+    reports.extend(via::doubts(node, room).await);
     Ok(reports)
 }
 
@@ -314,10 +338,15 @@ pub(crate) async fn requests(node: &Client) -> Result<Vec<Contact>, Problem> {
     Ok(requests)
 }
 
-/// Returns the requests, moves and recent invitations that wait for the user. A node of release 0.4 has none.
+/// Returns the requests, moves, proposals and recent invitations that wait for the user. A node of release 0.4 has none.
 pub(crate) async fn waiting(node: &Client) -> Vec<Private> {
     let requests = requests(node).await.unwrap_or_default().into_iter().map(Private::Request);
     let invitations = node.invitations().await.unwrap_or_default().into_iter().filter(is_recent);
     let moves = node.moves().await.unwrap_or_default().into_iter().map(|moved| Private::MovedOn(moved.into()));
-    requests.chain(moves).chain(invitations.map(|invitation| Private::Invited(invitation.into()))).collect()
+    let proposals = via::open_proposals(node).await.into_iter().map(|it| RelayReport::Proposed(it.into()));
+    requests
+        .chain(moves)
+        .chain(proposals.map(Private::Relay))
+        .chain(invitations.map(|invitation| Private::Invited(invitation.into())))
+        .collect()
 }

@@ -1,9 +1,12 @@
 //! What users are told about private rooms and conversations, as text and as JSON.
 
-use distchat_node::{AuthorId, Contact, Invitation, Key, Lifetime, Member, Move, Person, RoomName, Standing, Trust};
+use distchat_node::{
+    AuthorId, Contact, Invitation, Key, Lifetime, Member, Move, Person, RoomName, Secret, Standing, Trust,
+};
 use serde_json::{Value, json};
 
 use super::secret;
+use super::via::report::RelayReport;
 use crate::client::text::{entries, fold::name};
 use crate::process::escape::visible;
 
@@ -16,7 +19,8 @@ pub(crate) enum Private {
     /// The only report with a secret.
     Invitation {
         room: RoomName,
-        full_name: RoomName,
+        text: Secret<String>,
+        lifetime: Option<Lifetime>,
     },
     InvitationSent {
         room: RoomName,
@@ -85,6 +89,7 @@ pub(crate) enum Private {
     },
     /// A direct message is on this node only.
     Undelivered(RoomName),
+    Relay(RelayReport),
 }
 
 impl Private {
@@ -96,7 +101,7 @@ impl Private {
     fn rows(&self) -> Vec<String> {
         match self {
             Self::Joined(room) => vec![room.to_string()],
-            Self::Invitation { full_name, .. } => vec![full_name.as_str().to_owned()],
+            Self::Invitation { text, .. } => vec![text.expose().clone()],
             Self::Contact(contact) => vec![row(contact)],
             Self::Code { contact, code } => {
                 let groups: Vec<&str> = code.split(' ').collect();
@@ -121,8 +126,8 @@ impl Private {
     fn notice(&self, run: &str) -> Option<String> {
         Some(match self {
             Self::Joined(room) => format!("you are in the private room {room}; `{run}invite` lets others in"),
-            Self::Invitation { room, full_name } => {
-                let keeps = full_name.lifetime().map(|it| format!(", which keeps lines for {it}")).unwrap_or_default();
+            Self::Invitation { room, lifetime, .. } => {
+                let keeps = lifetime.map(|it| format!(", which keeps lines for {it}")).unwrap_or_default();
                 format!("whoever has this can read all of {room}{keeps}, for good; they join with `{run}accept`")
             }
             Self::InvitationSent { room, to } => format!("{} is invited to {room}", who(to)),
@@ -187,6 +192,7 @@ impl Private {
                 format!("invited to the new {room}: {names}; they use the old room until they accept")
             }
             Self::MovedOn(moved) => format!("{}; {}", moved_on(moved), after_move(moved, run)),
+            Self::Relay(relay) => relay.notice(run),
             Self::Dismissed(room) => format!("you stay in {room}, with everybody who has been in it"),
             Self::Replaced { room, old } if room.is_conversation() => {
                 format!("{room} goes to another key from here on; the old one has {old}")
@@ -203,14 +209,17 @@ impl Private {
         let members = |members: &[Member]| -> Value {
             members.iter().map(|member| json!({"author": member.author, "nick": member.nick})).collect()
         };
-        let invitation = |Invitation { key, via, from, label, replaces, invited, lifetime, .. }: &Invitation| {
-            let object = json!({"id": key.id, "via": via, "from": from, "label": label, "replaces": replaces, "invited": invited});
+        let invitation = |Invitation { key, via, from, label, replaces, invited, lifetime, relay, .. }: &Invitation| {
+            let mut object = json!({"id": key.id, "via": via, "from": from, "label": label, "replaces": replaces, "invited": invited});
+            if let Some((fields, relay)) = object.as_object_mut().zip(relay.as_ref()) {
+                fields.insert("relay".to_owned(), json!(relay));
+            }
             with_lifetime(object, *lifetime)
         };
         let (event, mut object) = match self {
             Self::Joined(room) => ("joined", json!({"room": room})),
-            Self::Invitation { room, full_name } => {
-                ("invitation", with_lifetime(json!({"room": room, "invitation": full_name}), full_name.lifetime()))
+            Self::Invitation { room, text, lifetime } => {
+                ("invitation", with_lifetime(json!({"room": room, "invitation": text}), *lifetime))
             }
             Self::InvitationSent { room, to } => ("invitation_sent", json!({"room": room, "to": to.author})),
             Self::Invited(invited) => ("invited", invitation(invited)),
@@ -240,6 +249,7 @@ impl Private {
                 });
                 ("moved_on", object)
             }
+            Self::Relay(relay) => relay.json(),
             Self::Dismissed(room) => ("dismissed", json!({"room": room})),
             Self::Replaced { room, old } => ("replaced", json!({"room": room, "old": old})),
             Self::Carried { room, keys } => {
@@ -387,12 +397,14 @@ fn namesakes(contact: &Contact) -> String {
 fn invited(invitation: &Invitation) -> String {
     let from = person(&invitation.from);
     let with = list(invitation.invited.iter().map(person));
-    match &invitation.replaces {
+    let via = invitation.relay.as_ref().map(|relay| format!(", through the relay {relay}, which sees your IP address"));
+    let what = match &invitation.replaces {
         Some(old) if invitation.invited.is_empty() => format!("{from} invites you to a new room in place of {old}"),
         Some(old) => format!("{from} moves {old} to a new room, and invites only {with}"),
         None => {
             let keeps = invitation.lifetime.map(|it| format!(", which keeps lines for {it}")).unwrap_or_default();
             format!("{from} invites you to the private room {}{keeps}", invitation.label)
         }
-    }
+    };
+    what + &via.unwrap_or_default()
 }

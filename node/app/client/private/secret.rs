@@ -4,7 +4,7 @@
 
 use std::ops::Range;
 
-use distchat_node::{LinkCode, RoomName};
+use distchat_node::{LinkCode, RelayAddress, RoomName};
 
 use super::mail::{self, is_dash, is_invisible, is_tilde};
 use crate::client::rpc::{Client, Problem};
@@ -32,6 +32,16 @@ pub(crate) fn find(text: &str) -> Option<Found> {
 /// Whether a text that is given to `accept` is meant as an invitation, and not as somebody's name.
 pub(crate) fn is_meant(text: &str) -> bool {
     mail::decoded(text).any(|(c, _)| c == '~') || find(text).is_some()
+}
+
+/// Returns what follows each whole invitation to a room.
+pub(super) fn behind<'a>(text: &'a str, room: &'a RoomName) -> impl Iterator<Item = &'a str> {
+    all(text).filter(move |found| found.room.as_ref() == Some(room)).filter_map(|found| text.get(found.digits.end..))
+}
+
+/// Whether a text has a relay's address in it, perhaps with a typo.
+pub(crate) fn has_token(text: &str) -> bool {
+    RelayAddress::secret_in(text).is_some()
 }
 
 fn all(text: &str) -> impl Iterator<Item = Found> {
@@ -82,7 +92,7 @@ pub(crate) fn hide(text: &str) -> String {
         done = done.max(digits.end);
     }
     hidden += text.get(done..).unwrap_or_default();
-    while let Some(digits) = LinkCode::find(&hidden) {
+    while let Some(digits) = RelayAddress::secret_in(&hidden).or_else(|| LinkCode::find(&hidden)) {
         hidden.replace_range(digits, "…");
     }
     hidden

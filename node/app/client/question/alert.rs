@@ -1,9 +1,11 @@
-//! Alerts: what stays on the screen until the user decides about it. These are held peers, moves of a private room, a
-//! device that asks for the key, clones, retired keys, and the question whether an older profile wants home networks.
+//! Alerts: what stays on the screen until the user decides about it. These are held peers, moves of a private room, proposed
+//! relays, a device that asks for the key, clones, retired keys, and the question whether an older profile wants home networks.
 
 use std::collections::BTreeMap;
 
-use distchat_node::{AuthorId, Contact, Device, DeviceKind, HeldPeer, HomeGuard, LinkState, Move, RoomName};
+use distchat_node::{
+    AuthorId, Contact, Device, DeviceKind, HeldPeer, HomeGuard, LinkState, Move, RelayProposal, RoomName,
+};
 
 use super::Question;
 use crate::client::devices::report::asking;
@@ -12,6 +14,7 @@ use crate::client::nearby;
 use crate::client::private::{
     self,
     report::{moved_on, moved_on_briefly, nick, person, retired},
+    via,
 };
 use crate::client::rpc::{Client, Problem};
 use crate::client::slash::{self, Command, Typed};
@@ -21,6 +24,7 @@ const NAMED: usize = 3;
 /// The titles of the questions that appear by themselves.
 pub(crate) const HOME: &str = "home network";
 pub(crate) const LINK: &str = "new device";
+pub(crate) const RELAY: &str = "relay";
 const MOVED: &str = "moved";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -72,6 +76,7 @@ pub(crate) async fn all(node: &Client, current: Option<&RoomName>) -> Vec<Alert>
     if let Some(room) = current.filter(|room| alerts.iter().all(|alert| alert.room.as_ref() != Some(room))) {
         alerts.extend(private::retired_reader(node, room).await.map(|key| read_by_retired(room, key)));
     }
+    alerts.extend(via::open_proposals(node).await.iter().map(proposed_relay));
     alerts.extend((node.home_guard().await == Ok(HomeGuard::Undecided)).then(undecided));
     if let Ok(Some(LinkState::Asking { name, host })) = node.link_state().await {
         alerts.push(link(&name, &host));
@@ -163,6 +168,29 @@ fn moved(room: RoomName, moves: &[Move]) -> Alert {
     answers.push((format!("stay in this {room}, and do not ask again (/dismiss)"), "/dismiss".to_owned()));
     let summary = named().map(moved_on_briefly).collect::<Vec<_>>().join("; ");
     Alert { title: MOVED, room: Some(room), summary, text: lines.join("\n"), hint, answers, is_new: false }
+}
+
+fn proposed_relay(proposal: &RelayProposal) -> Alert {
+    let RelayProposal { room, key, .. } = proposal;
+    let follow = match proposal.relay {
+        None => "stop using it, too",
+        Some(_) if proposal.is_new_token => "use the new token",
+        Some(_) => "use this relay",
+    };
+    let answers = [(follow, "yes"), ("change nothing", "no")];
+    let answers =
+        answers.map(|(label, word)| (format!("{label} (/via {word})"), format!("/via {room} {word} {}", key.id)));
+    let summary = via::report::proposed(proposal);
+    let text = format!("{summary}.\n{}.", via::report::consequence(proposal));
+    Alert {
+        title: RELAY,
+        room: Some(room.clone()),
+        summary,
+        text,
+        hint: "/via yes or no",
+        answers: answers.into(),
+        is_new: true,
+    }
 }
 
 fn link(name: &str, host: &str) -> Alert {

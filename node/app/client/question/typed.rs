@@ -1,4 +1,4 @@
-//! Lines that a user hardly means to post: an invitation, a link code, and a private command that is not read as a command.
+//! Lines that a user hardly means to post: an invitation, a relay's address, a link code, and a misread private command.
 
 use distchat_node::{LinkCode, Post, RoomName};
 
@@ -9,6 +9,7 @@ use crate::client::slash::{self, Command, Typed};
 /// Returns the question about a line, if it needs one. `command` is what the line would do, unless it is invalid.
 pub(crate) fn check(line: &str, command: Option<&Command>, room: Option<&RoomName>) -> Option<Question> {
     let question = invitation(line, command)
+        .or_else(|| relay_address(line, command?))
         .or_else(|| link_code(line, command?))
         .or_else(|| stray_command(command?))
         .or_else(|| garbled_command(line, command?))?;
@@ -25,6 +26,9 @@ pub(crate) fn warning(line: &str, command: &Command, room: &RoomName) -> Option<
     if stray_command(command).or_else(|| garbled_command(line, command)).is_some() {
         return Some(format!("this line goes to {}: it is no command", audience(room)));
     }
+    if relay_address(line, command).is_some() && secret::find(line).is_none() {
+        return Some(format!("this line has a relay's address in it, and goes to {}; `/via` sets one", audience(room)));
+    }
     secret::find(line).filter(|_| is_published(command))?;
     Some(format!("this line has an invitation in it, and goes to {}; `/accept` joins by one", audience(room)))
 }
@@ -35,8 +39,11 @@ fn is_published(command: &Command) -> bool {
 
 fn invitation(line: &str, command: Option<&Command>) -> Option<Question> {
     // With these, the user has said where it is to go.
-    if let Some(Command::Private(Action::Accept(_) | Action::Message { .. }) | Command::Search(_) | Command::Leave(_)) =
-        command
+    if let Some(
+        Command::Private(Action::Accept(_) | Action::Message { .. } | Action::Via(..))
+        | Command::Search(_)
+        | Command::Leave(_),
+    ) = command
     {
         return None;
     }
@@ -52,8 +59,15 @@ fn invitation(line: &str, command: Option<&Command>) -> Option<Question> {
         "This is the invitation to {room}. Whoever has it can read all of that room, for good.\n\
          /accept joins by it, and /invite WHO gives it to one person."
     );
-    let accept = Command::Private(Action::Accept(Some(room.as_str().to_owned().into())));
+    // The whole line, since a relay may follow the secret.
+    let accept = Command::Private(Action::Accept(Some(line.to_owned().into())));
     Some(Question::new("invitation", text).answer(format!("accept it, and join {room}"), accept))
+}
+
+fn relay_address(line: &str, command: &Command) -> Option<Question> {
+    let text = "This is a relay's address, with its token. Whoever has it can use that relay, and fill its mailbox.\n\
+                /via ADDRESS gives it to a private room, and /msg WHO TEXT to one person.";
+    (is_published(command) && secret::has_token(line)).then(|| Question::new("relay's address", text))
 }
 
 fn link_code(line: &str, command: &Command) -> Option<Question> {

@@ -65,7 +65,7 @@ fn all_output_is_escaped() {
     };
     assert_eq!(shown(&mut view, Report::Event(joined)), [format!("| * {safe} (07070707) connected")]);
     let peers = vec![testing::peer_info(1, Some(7), Some(12))];
-    let lines = shown(&mut view, Report::Peers { peers, nicks: BTreeMap::new(), listen: Vec::new() });
+    let lines = shown(&mut view, Report::Peers { peers, nicks: BTreeMap::new(), listen: Vec::new(), far: Vec::new() });
     assert_eq!(lines, [format!("{safe} (07070707) at /ip4/127.0.0.1/tcp/1, in general, clock +12 ms")]);
 }
 
@@ -155,7 +155,7 @@ fn answers_go_to_stdout() {
     assert!(shown(&mut view, Report::Help).iter().any(|line| line.contains("/history [N]")));
     let (peers, listen) = (Vec::new(), vec!["/ip4/127.0.0.1/tcp/1".parse().unwrap()]);
     assert_eq!(
-        shown(&mut view, Report::Peers { peers, nicks: BTreeMap::new(), listen }),
+        shown(&mut view, Report::Peers { peers, nicks: BTreeMap::new(), listen, far: Vec::new() }),
         ["| * nobody is connected", "| * your address: /ip4/127.0.0.1/tcp/1"]
     );
 }

@@ -7,6 +7,7 @@ mod interfaces;
 mod multicast;
 mod peers;
 mod reflectors;
+mod relays;
 mod remedies;
 #[cfg(test)]
 mod testing;
@@ -25,6 +26,8 @@ pub(crate) fn judge(seen: &Observed) -> Vec<Finding> {
     findings.extend(transfer::judge(seen));
     findings.extend(clock::judge(seen));
     findings.extend(files::judge(seen));
+    findings.extend(relays::judge(seen));
+    relays::excuse_solitude(seen, &mut findings);
     evidence::weigh(seen, &mut findings);
     findings.sort_by_key(|finding| std::cmp::Reverse(finding.severity));
     findings

@@ -61,6 +61,7 @@ pub(super) fn healthy() -> Observed {
     let multicast = MulticastCheck { interface: "eth0".into(), deaf: None, mute: None, echo: true, others: true };
     Observed {
         mdns: true,
+        relays: Default::default(),
         undialable: Vec::new(),
         unresolved: Vec::new(),
         connected: Vec::new(),

@@ -105,6 +105,14 @@ impl App {
         };
         self.questions
             .retain(|asked| ![alert::HOME, alert::LINK].contains(&asked.question.title) || is_present(&asked.question));
+        // One proposal may replace another, so these are compared as a whole.
+        let is_proposed = |question: &Question| alerts.iter().any(|alert| alert.question() == *question);
+        self.questions.retain(|asked| asked.question.title != alert::RELAY || is_proposed(&asked.question));
+        let (proposals, alerts): (Vec<_>, Vec<_>) = alerts.into_iter().partition(|alert| alert.title == alert::RELAY);
+        for proposal in proposals.iter().filter(|proposal| !before.contains(proposal)) {
+            // The answers name their room, which need not be listed.
+            self.ask(None, proposal.question());
+        }
         let was_asked =
             |alert: &Alert| before.iter().any(|old| old.is_new && (old.title, &old.room) == (alert.title, &alert.room));
         for alert in alerts.iter().filter(|alert| alert.is_new && !was_asked(alert)) {

@@ -62,6 +62,8 @@ impl App {
         match private {
             // The mark behind the message shows this.
             Private::Carried { .. } => return,
+            // It becomes a question.
+            Private::Relay(_) => return self.load_alerts(),
             Private::Invited(invitation) => {
                 self.notify(invitation.from.author, "invitation".to_owned(), visible_start(&text, 200));
             }
@@ -117,7 +119,7 @@ impl App {
             // The screen shows the current state, not a list of events. So loading it again recovers everything that
             // was missed.
             Event::Lagged { .. } => self.refresh_rooms(),
-            Event::Warning { message, .. } => self.notice(&message, true),
+            Event::Warning { code, message } => self.notice(&message, code != "relay-back"),
         }
     }
 

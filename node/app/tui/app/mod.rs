@@ -65,6 +65,8 @@ pub(super) enum Request {
     Contacts,
     /// Find out where the peers are, while the user is alone in this room.
     Nearby(RoomName),
+    /// Find out whether relays serve the node, while the user is alone in this room.
+    Relays(RoomName),
     /// Read these lines again, for their delivery and the state of their files.
     Unsettled { room: RoomName, keys: Vec<Key> },
     /// Find the paths that begin with the text before the cursor, from this byte on.

@@ -1,6 +1,6 @@
 //! The status bar.
 
-use distchat_node::{RoomRef, RoomState, Standing, SyncState, Trust};
+use distchat_node::{RelayState, RoomRef, RoomState, Standing, SyncState, Trust};
 use ratatui::style::Style;
 use ratatui::text::{Line, Span};
 
@@ -84,7 +84,12 @@ fn room_state(room: &RoomView, typists: Option<String>, theme: &Theme, say: &mut
             say("nothing sent yet".to_owned(), plain)
         }
         SyncState::Alone if room.name.is_conversation() => say("out of reach".to_owned(), theme.warning),
-        SyncState::Alone => say("alone".to_owned(), theme.warning),
+        SyncState::Alone => match room.relays.iter().flatten().find(|it| it.room == room.name).map(|it| it.state) {
+            None => say("alone".to_owned(), theme.warning),
+            Some(RelayState::Connected) => say("at the relay, nobody else online".to_owned(), plain),
+            Some(RelayState::Connecting) => say("connecting to the relay".to_owned(), plain),
+            Some(_) => say("cut off from the relay: /via".to_owned(), theme.warning),
+        },
         SyncState::Comparing => say(peers(info.peers), plain),
         SyncState::CatchingUp { held, of } if of.saturating_sub(held) > FEW => {
             say(peers(info.peers), plain);

@@ -17,6 +17,7 @@ use crate::client::files::source::Source;
 use crate::client::files::{Progress, blocking, share};
 use crate::client::profile;
 use crate::client::rpc::{Problem, Room};
+use crate::client::session::Keeper;
 use crate::process::exit::Failure;
 
 /// After how long `--wait` says why it waits for a small file.
@@ -171,7 +172,8 @@ async fn linger(context: &mut Context, room: &Room, files: Vec<SharedFile>) -> R
     if context.client.attached_to().is_some() {
         return Ok(());
     }
-    context.linger().await;
+    // A relay keeps no files.
+    context.linger_for(Keeper::Member).await;
     let time = if room.delivered().await? { context.args.linger } else { Duration::ZERO };
     let until = Instant::now() + time;
     for file in files {

@@ -1,13 +1,16 @@
 //! The commands for private rooms and conversations.
 
 mod pasted;
+pub(super) mod via;
 pub(super) mod warnings;
 
+use std::time::Duration;
+
 use clap::Subcommand;
-use distchat_node::{Lifetime, RoomName};
+use distchat_node::{Lifetime, RoomName, Secret};
 
 use super::context::Context;
-use crate::client::private::{self, Action, invitees::Invitees, moving::Moving, report::Private};
+use crate::client::private::{self, Action, invitees::Invitees, moving::Moving, report::Private, secret, via::mailbox};
 use crate::client::report::Report;
 use crate::process::exit::Failure;
 
@@ -21,6 +24,18 @@ pub(crate) enum Verb {
         /// Erase lines and files after this time, such as 12h or 7d; this cannot be changed later
         #[arg(long, value_name = "TIME")]
         keep: Option<Lifetime>,
+        /// Meet across the internet, through the relay with this address; `-` reads it from stdin
+        #[arg(long, value_name = "ADDRESS")]
+        via: Option<Secret<String>>,
+    },
+    /// Show or change the relay of a private room, or answer another member's choice
+    Via {
+        /// The private room, such as p/team
+        #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
+        target: RoomName,
+        /// A relay's address, `-` to read it from stdin, or `off`; `yes` or `no` answers a proposal
+        #[arg(value_name = "ADDRESS")]
+        words: Vec<Secret<String>>,
     },
     /// Print the invitation to a private room, or send it to people
     Invite {
@@ -101,7 +116,14 @@ pub(crate) enum Verb {
 impl Verb {
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
         match self.clone() {
-            Self::Private { label, keep } => act(context, None, Action::Create(label, keep)).await,
+            Self::Private { label, keep, via: None } => act(context, None, Action::Create(label, keep, None)).await,
+            Self::Private { label, keep, via: Some(via) } => {
+                let relay = pasted::address(context, via.expose()).await?;
+                act(context, None, Action::Create(label, keep, Some(relay))).await
+            }
+            Self::Via { target, words } => {
+                via::run(context, &target, &Vec::from_iter(words.iter().map(|word| &**word.expose())).join(" ")).await
+            }
             Self::Move { target, label, with, without, yes } => {
                 let with = (!with.is_empty()).then_some(with);
                 move_on(context, &target, &Moving { label, with, without, confirmed: yes }).await
@@ -113,7 +135,7 @@ impl Verb {
                 Ok(())
             }
             Self::Accept { who } => {
-                let which = if who.is_empty() { pasted::read(context).await? } else { Some(who.join(" ")) };
+                let which = if who.is_empty() { pasted::invitation(context).await? } else { Some(who.join(" ")) };
                 act(context, None, Action::Accept(which.map(Into::into))).await?;
                 context.linger().await;
                 Ok(())
@@ -132,7 +154,15 @@ impl Verb {
 }
 
 pub(super) async fn act(context: &mut Context, room: Option<&RoomName>, action: Action) -> Result<(), Failure> {
-    let reports = private::run(&context.client, room, action).await?;
+    let depends_on_mail = match &action {
+        Action::Accept(Some(text)) => !secret::is_meant(text.expose()),
+        action => matches!(action, Action::Accept(None) | Action::Invite(_) | Action::Contacts),
+    };
+    if depends_on_mail {
+        context.fetch_mail().await;
+    }
+    let mut reports = private::run(&context.client, room, action).await?;
+    reports.extend(private::via::try_new(&context.client, &reports, Duration::MAX).await);
     let notices = private::after_joining(&context.client, &reports, "distchat ").await;
     tell(context, reports).await?;
     for notice in notices {
@@ -146,6 +176,7 @@ pub(super) async fn destination(context: &mut Context, target: &RoomName) -> Res
     if !target.is_conversation() {
         return Ok(target.clone());
     }
+    mailbox::look_for(&context.client, target).await;
     let mut doubts = Vec::new();
     let contact = private::addressee(&context.client, target.as_str(), &mut doubts).await?;
     tell(context, doubts).await.map(|()| contact.room)

@@ -4,6 +4,7 @@ use distchat_node::{AuthorId, RoomName};
 
 use super::Context;
 use crate::client::homes::{held_in, report::HomeReport};
+use crate::client::private::via::{self, report::RelayReport};
 use crate::client::private::{report::Private, retired_reader, secret};
 use crate::client::question::switch;
 use crate::process::exit::Failure;
@@ -35,6 +36,11 @@ pub(in crate::cli::commands) async fn of_text(
     room: &RoomName,
     text: &str,
 ) -> Result<(), Failure> {
+    if !room.is_conversation() && !has_invitation(text) && secret::has_token(text) {
+        return context
+            .notice(format!("this text has a relay's address, which everybody who reads {room} can use"))
+            .await;
+    }
     if room.is_conversation() || !has_invitation(text) {
         return Ok(());
     }
@@ -42,8 +48,8 @@ pub(in crate::cli::commands) async fn of_text(
     context.notice(format!("this text has an invitation, which everybody who reads {room} can use; {hint}")).await
 }
 
-/// Says who is held back from a room, has moved on from it, or reads it with a retired key. A node of an older release knows
-/// of none.
+/// Says who is held back from a room, has moved on from it, proposes a relay, or reads it with a retired key. A node of an
+/// older release knows of none.
 pub(in crate::cli::commands) async fn of_alerts(context: &mut Context, room: &RoomName) -> Result<(), Failure> {
     if let Some(key) = retired_reader(&context.client, room).await.as_ref().map(AuthorId::short) {
         let remedy = format!("`distchat remove {room} {key}` moves on");
@@ -51,7 +57,9 @@ pub(in crate::cli::commands) async fn of_alerts(context: &mut Context, room: &Ro
     }
     let texts: Vec<_> = if room.is_alias() {
         let moves = context.client.moves().await.unwrap_or_default().into_iter().filter(|moved| moved.room == *room);
-        moves.map(|moved| Private::MovedOn(moved.into()).text("distchat ")).collect()
+        let proposals = via::open_proposals(&context.client).await.into_iter().filter(|it| it.room == *room);
+        let proposals = proposals.map(|it| Private::Relay(RelayReport::Proposed(it.into())));
+        moves.map(|moved| Private::MovedOn(moved.into())).chain(proposals).map(|it| it.text("distchat ")).collect()
     } else {
         let held = held_in(&context.client, room).await.unwrap_or_default().into_iter().take(1);
         held.map(|peer| HomeReport::Held(peer.into()).text("distchat ")).collect()

@@ -64,6 +64,8 @@ pub(super) struct Watcher {
     lines: bool,
     /// With this and `lines`, it is told who is typing.
     presence: bool,
+    /// With this, it is told of proposed relays.
+    relays: bool,
 }
 
 pub(super) type Watched = BoxStream<'static, Update>;
@@ -85,6 +87,9 @@ impl Watcher {
         if matches!(update, Update::Presence { .. }) && !self.presence {
             return None;
         }
+        if matches!(update, Update::RelayProposed(_)) && !self.relays {
+            return None;
+        }
         let is_later = matches!(update, Update::Held(_) | Update::Moved(_) | Update::State(_) | Update::Record { .. });
         (self.alerts || !is_later).then_some(FromNode::Update { update })
     }
@@ -93,7 +98,7 @@ impl Watcher {
 /// Returns a request as it is sent to a node of this [`super::wire::LEVEL`], unless it is sent as it is.
 pub(super) fn request_for(level: u32, request: &Request) -> Option<Value> {
     let changes = match (&*request.verb, level) {
-        ("watch", _) => json!({"updates": true, "alerts": true, "lines": true, "presence": true}),
+        ("watch", _) => json!({"updates": true, "alerts": true, "lines": true, "presence": true, "relays": true}),
         ("stored-rooms" | "seen-rooms" | "verify-step", _) => json!({"private": true}),
         ("post", 0) => request.fields().get_mut("post")?.take(),
         ("find", 0) => {
@@ -126,6 +131,17 @@ mod tests {
 
     use super::*;
     use crate::client::rpc::requests;
+
+    #[test]
+    fn released_clients_get_no_proposal() {
+        let by = json!({"author": crate::client::testing::author(1), "nick": null});
+        let proposal =
+            json!({"room": "p/team", "key": Key::MIN, "by": by, "is_new_token": false, "is_declined": false});
+        let update = Update::deserialize(json!({"relay_proposed": proposal})).unwrap();
+        let released = Watcher { updates: true, alerts: true, lines: true, presence: true, relays: false };
+        assert!(released.frame(update.clone()).is_none() && Watcher::default().frame(update.clone()).is_none());
+        assert!(Watcher { relays: true, ..released }.frame(update).is_some());
+    }
 
     #[test]
     fn posts_keep_the_released_verbs() {

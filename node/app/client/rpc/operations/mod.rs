@@ -8,6 +8,7 @@ mod homes;
 mod node;
 mod presence;
 mod private;
+mod relays;
 mod rooms;
 mod state;
 
@@ -29,6 +30,7 @@ pub(crate) const TABLES: &[&[Operation<ClientSession>]] = &[
     rooms::OPERATIONS,
     node::OPERATIONS,
     private::OPERATIONS,
+    relays::OPERATIONS,
     homes::OPERATIONS,
     files::OPERATIONS,
     state::OPERATIONS,

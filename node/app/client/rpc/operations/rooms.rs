@@ -77,7 +77,9 @@ operations! {
             page => page,
         };
         let room = self.room(room)?;
-        Ok(if since_move { room.lines_since_move(page).await? } else { room.lines(page).await? })
+        let mut lines = if since_move { room.lines_since_move(page).await? } else { room.lines(page).await? };
+        self.mark_deposited(room.name(), &mut lines).await;
+        Ok(lines)
     }
 
     #[operation("topic", Read)]

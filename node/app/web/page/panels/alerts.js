@@ -1,4 +1,4 @@
-// What waits for a decision of the owner: held peers, moves of a private room, devices. Each is a banner above the transcript.
+// What waits for a decision of the owner: held peers, moves of a private room, relays, devices. Each is a banner.
 
 import { call } from "../connection.js";
 import { choose } from "../dialogs.js";
@@ -22,7 +22,7 @@ export async function showAlerts(currentRoom, command) {
   /** @type {(alert: Alert) => HTMLElement} */
   const banner = (alert) => {
     const ask = async () => {
-      if (alert.is_new && alert.room) await call("keep-held", { room: alert.room });
+      if (alert.is_new && alert.room && alert.title !== "relay") await call("keep-held", { room: alert.room });
       await decide(alert, command);
     };
     return h(
@@ -42,5 +42,5 @@ export async function showAlerts(currentRoom, command) {
  */
 export async function movesOf(room) {
   const alerts = await call("alerts", { room });
-  return alerts.flatMap((alert) => (alert.room === room ? alert.text : [])).join(" ");
+  return alerts.flatMap((alert) => (alert.room === room && alert.title !== "relay" ? alert.text : [])).join(" ");
 }

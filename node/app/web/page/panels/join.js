@@ -24,18 +24,26 @@ export async function showJoin(room, command) {
     { id: "keep" },
     ...Object.entries(times).map(([value, text]) => h("option", { value }, text)),
   );
+  const via = h("input", { id: "via", autocomplete: "off", spellcheck: "false", placeholder: "HOST:PORT:CODE" });
+  const relay = () => via.value.replace(/\s/g, "");
   const choices = {
     Join: (/** @type {string} */ name) => {
       if (name.includes("~") || hasSecret(name)) return command(`/accept ${name}`);
       if (keep.value) throw new Error("Only a new private room can forget: choose “Create as private”.");
+      if (relay()) throw new Error("Only a private room can use a relay: choose “Create as private”.");
       return command(`/join ${withoutHash(name)}`);
     },
     "Create as private": (/** @type {string} */ name) =>
-      command(keep.value ? `/private ${name} --keep ${keep.value}` : `/private ${name}`),
+      command(`/private ${name}${keep.value && ` --keep ${keep.value}`}${relay() && ` --via ${relay()}`}`),
   };
   const note = "Anybody on this network can join a room by its name. A private room needs an invitation.";
   const nearby = h("section", { id: "nearby", hidden: true });
-  const more = [h("label", {}, "A new private room keeps its messages ", keep), h("small", {}, note), nearby];
+  const more = [
+    h("label", {}, "A new private room keeps its messages ", keep),
+    h("label", {}, "A relay’s address, if it is to work across the internet", via),
+    h("small", {}, note),
+    nearby,
+  ];
   const close = ask("Join or create a room", "Its name, or an invitation", choices, ...more);
   /** @type {(room: NearbyRoom) => HTMLElement} */
   const entry = ({ name, peers }) => {

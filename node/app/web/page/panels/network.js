@@ -17,18 +17,18 @@ const MAX_LABELS = 16;
 
 /** @type {(network: Network, isArriving: boolean) => SVGElement} */
 function graph({ peers }, isArriving) {
-  const nodes = peers.map(({ nick, id, address, state }, at) => {
+  const nodes = peers.map(({ nick, id, address, state, route, far }, at) => {
     const angle = (2 * Math.PI * at) / peers.length - 0.45;
     const [x, y] = [190 * Math.cos(angle), 95 * Math.sin(angle)];
     const [name, isLabelled] = [nick ?? id.slice(-6), peers.length <= MAX_LABELS];
     return svg(
       "g",
-      { class: state },
-      svg("title", {}, `${name}, ${address}: ${STATES[state]}`),
+      { class: `${state} ${route}` },
+      svg("title", {}, `${name}, ${address}, ${far ?? route}: ${STATES[state]}`),
       svg("line", { x2: x, y2: y }),
       svg("circle", { cx: x, cy: y, r: isLabelled ? 11 : 4 }),
       isLabelled && svg("text", { x, y: y - 18 }, name),
-      isLabelled && svg("text", { x, y: y + 28 }, STATES[state]),
+      isLabelled && svg("text", { x, y: y + 28 }, far ? `${STATES[state]}, ${route}` : STATES[state]),
     );
   });
   const own = svg(
@@ -76,6 +76,7 @@ export function showNetwork(room) {
       fingerprint,
       button(hasFailed ? "Restart the room" : "Crash the room", act),
     );
-    update(content, [network, isArriving], () => [graph(network, isArriving), figures(network), actions]);
+    const relay = h("p", { hidden: !network.relay }, network.relay ?? "");
+    update(content, [network, isArriving], () => [graph(network, isArriving), relay, figures(network), actions]);
   });
 }

@@ -49,7 +49,7 @@ function askToRebind(name, author, command) {
 /** @type {(command: Command, accept: (room: string) => unknown) => Promise<void>} */
 export async function showInbox(command, accept) {
   const waiting = await call("inbox");
-  const card = (/** @type {typeof waiting[0]} */ { room, author, label, moved, id, namesake }) => {
+  const card = (/** @type {typeof waiting[0]} */ { room, author, label, moved, id, namesake, relay }) => {
     const what = label === null ? ["wants to talk to you."] : ["invites you to ", h("bdi", {}, label), "."];
     const buttons = [
       button("Accept", () => (id ? command(`/accept ${id}`) : accept(room)), { class: "primary" }),
@@ -62,6 +62,7 @@ export async function showInbox(command, accept) {
       "div",
       { class: "card" },
       moved ? h("p", {}, h("bdi", {}, `${moved}.`)) : h("p", {}, ...who, ...what),
+      relay !== null && h("p", {}, `It uses the relay ${relay}, which sees your IP address.`),
       namesake !== null && h("p", {}, "You know ", h("bdi", {}, namesake), " by another key."),
       h("div", { class: "buttons" }, ...buttons),
     );

@@ -91,7 +91,8 @@ const renderMuted = (line) =>
 function renderDelivery(delivery) {
   /** @type {(mark: string, title: string) => HTMLElement} */
   const receipt = (mark, title) => h("small", { class: "receipt", role: "img", title, "aria-label": title }, mark);
-  if (typeof delivery === "string") return delivery === "carried" ? receipt("→", "Others carry it, sealed") : null;
+  if (typeof delivery === "string")
+    return delivery === "carried" ? receipt("→", "Others or a relay carry it, sealed") : null;
   const { on, of } = delivery.stored;
   if (on === 0) return receipt("○", "Only on this computer so far");
   return receipt(on < of ? `✓ ${on}/${of}` : "✓", `Stored by ${on} of ${of} others`);

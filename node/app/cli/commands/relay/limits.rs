@@ -1,0 +1,51 @@
+//! The options that limit a relay. The library has the defaults, and checks the values.
+
+use std::time::Duration;
+
+use clap::Args;
+use distchat_node::{Lifetime, relay};
+
+use crate::cli::args::size;
+
+#[derive(Args, Clone, Debug, PartialEq, Eq)]
+pub(super) struct Limits {
+    /// How many connections it takes (default: 1000)
+    #[arg(long, value_name = "N")]
+    max_connections: Option<usize>,
+
+    /// How many connections between nodes it carries (default: 10000)
+    #[arg(long, value_name = "N")]
+    max_circuits: Option<usize>,
+
+    /// How many bytes a second it takes from all nodes together, such as 10M (default: 125 MB)
+    #[arg(long, value_name = "SIZE", value_parser = size)]
+    max_bandwidth: Option<u64>,
+
+    /// How many tags, which stand for rooms, one node can name (default and maximum: 1024)
+    #[arg(long, value_name = "N")]
+    max_tags: Option<usize>,
+
+    /// How much its mailbox keeps in all (default: 4 GB)
+    #[arg(long, value_name = "SIZE", value_parser = size)]
+    max_stored: Option<u64>,
+
+    /// How much its mailbox keeps for one room (default: 500 MB)
+    #[arg(long, value_name = "SIZE", value_parser = size)]
+    max_stored_per_room: Option<u64>,
+
+    /// How long its mailbox keeps a message, such as 12h (default: 30d)
+    #[arg(long, value_name = "TIME")]
+    keep: Option<Lifetime>,
+}
+
+impl Limits {
+    pub(super) fn apply(&self, limits: &mut relay::Limits) {
+        limits.connections = self.max_connections.unwrap_or(limits.connections);
+        limits.circuits = self.max_circuits.unwrap_or(limits.circuits);
+        limits.bandwidth = self.max_bandwidth.unwrap_or(limits.bandwidth);
+        limits.tags = self.max_tags.unwrap_or(limits.tags);
+        limits.stored = self.max_stored.unwrap_or(limits.stored);
+        limits.stored_per_tag = self.max_stored_per_room.unwrap_or(limits.stored_per_tag.min(limits.stored));
+        limits.keep = self.keep.map_or(limits.keep, |keep| Duration::from_millis(keep.millis()));
+    }
+}

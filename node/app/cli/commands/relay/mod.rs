@@ -1,0 +1,178 @@
+//! `distchat relay`: runs a relay. It opens no profile.
+//!
+//! The invariant: the address, which has the token in it, goes to stdout and nowhere else.
+
+mod limits;
+
+use std::convert::Infallible;
+use std::net::{IpAddr, SocketAddr};
+use std::path::PathBuf;
+
+use clap::Args;
+use distchat_node::relay::{self, RelayError};
+use distchat_node::{Config, Multiaddr, RelayAddress};
+use libp2p::multiaddr::Protocol;
+use serde_json::json;
+
+use self::limits::Limits;
+use crate::process::diagnostics::Diagnostics;
+use crate::process::escape::visible;
+use crate::process::exit::{ADDRESS, Failure, IN_USE, NOTHING, UNEXPECTED, USAGE};
+use crate::process::output;
+use crate::process::signals::Signals;
+use crate::web::metrics::{Exporter, Families};
+
+/// Beside the profiles, whose names cannot begin with a dot.
+const DIRECTORY: &str = ".relay";
+/// The metrics that can fall.
+const GAUGES: [&str; 5] = ["nodes", "circuits", "tags", "stored_items", "stored_bytes"];
+
+/// Run a relay, through which private rooms work across the internet.
+///
+/// It is in no room and can read nothing. It prints its address, for `private LABEL --via ADDRESS` and `via ROOM ADDRESS`.
+/// The address stays the same after a restart, and whoever has it can use the relay. Open its port for TCP and UDP.
+#[derive(Args, Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Relay {
+    /// The name or IP address by which others reach this machine, and the port if it is not 7652; needed the first time
+    #[arg(long, value_name = "HOST[:PORT]")]
+    public: Option<String>,
+
+    /// Print the relay's address and exit
+    #[arg(long, conflicts_with_all = ["public", "new_token", "quiet", "metrics"])]
+    address: bool,
+
+    /// Replace the token, print the new address and exit; a running relay then refuses the old one
+    #[arg(long, conflicts_with_all = ["public", "quiet", "metrics"])]
+    new_token: bool,
+
+    /// Do not print the address, for a service whose output is logged
+    #[arg(long)]
+    quiet: bool,
+
+    /// Serve /metrics for Prometheus on IP:PORT, to anybody who can connect there
+    #[arg(long, value_name = "ADDR")]
+    metrics: Option<SocketAddr>,
+
+    #[command(flatten)]
+    limits: Limits,
+}
+
+impl Relay {
+    /// Runs until a signal ends it. Of `options`, only the data directory and the addresses to listen on count.
+    pub(in crate::cli) async fn run(
+        &self,
+        options: &Config,
+        json: bool,
+        mut signals: Signals,
+        diagnostics: &Diagnostics,
+    ) -> Result<(), Failure> {
+        let notice = |text: &str| diagnostics.say(&format!("* {}", visible(text)));
+        let directory = directory(options)?;
+        if self.address || self.new_token {
+            let read = if self.new_token { relay::replace_token } else { relay::address };
+            let address = tokio::task::spawn_blocking(move || read(&directory)).await;
+            let address = address.map_err(|error| Failure::unexpected(error.to_string()))??;
+            if self.new_token {
+                notice("the old address no longer works: give each room this one, with `distchat via ROOM ADDRESS`");
+            }
+            return self.print(&address, None, json);
+        }
+        let mut config = relay::Config::new(directory);
+        (config.public, config.listen) = (self.public.clone(), sockets(&options.listen)?);
+        self.limits.apply(&mut config.limits);
+        let exporter = self.metrics.map(Exporter::bind).transpose()?;
+        let relay = tokio::select! {
+            relay = relay::Relay::start(config) => match relay {
+                Err(error @ RelayError::Missing(_)) => return Err(Failure::usage(error.to_string())),
+                relay => relay?,
+            },
+            () = signals.recv() => return Ok(()),
+        };
+        let serving = async {
+            let url = exporter.as_ref().map(Exporter::url);
+            self.print(&relay.address(), url.as_deref(), json)?;
+            self.advice(&relay.address().place(), url).iter().for_each(|text| notice(text));
+            tokio::select! {
+                () = signals.recv() => Ok(()),
+                () = relay.stopped() => Err(Failure::unexpected("the relay keeps crashing; its log says why".to_owned())),
+                never = export(exporter, relay.clone()) => match never {},
+            }
+        };
+        let result = serving.await;
+        tokio::select! {
+            () = relay.shutdown() => {}
+            () = signals.recv() => {}
+        }
+        result
+    }
+
+    fn print(&self, address: &RelayAddress, metrics: Option<&str>, json: bool) -> Result<(), Failure> {
+        let shown = (!self.quiet).then(|| address.expose());
+        let object = json!({"event": "relay", "address": shown, "relay": address.place(), "metrics": metrics});
+        let line = if json { Some(object.to_string()) } else { shown };
+        line.map_or(Ok(()), |line| output::print(&format!("{line}\n")))
+    }
+
+    fn advice(&self, place: &str, metrics: Option<String>) -> Vec<String> {
+        let (host, port) = place.rsplit_once(':').unwrap_or_default();
+        let is_local =
+            host == "localhost" || host.trim_matches(['[', ']']).parse().is_ok_and(|ip: IpAddr| ip.is_loopback());
+        let reach = match is_local {
+            true => {
+                format!("only this machine can reach {place}: for others, give --public its public name or IP address")
+            }
+            false => format!("the relay runs at {place}: open port {port} for TCP and UDP"),
+        };
+        let next = match self.quiet {
+            true => "`distchat relay --address` prints its address",
+            false => "whoever has this address can use the relay: `distchat private LABEL --via ADDRESS` makes a room",
+        };
+        [reach, next.to_owned()].into_iter().chain(metrics.map(|url| format!("metrics are at {url}"))).collect()
+    }
+}
+
+fn directory(options: &Config) -> Result<PathBuf, Failure> {
+    match options.directory() {
+        Ok(Some(profile)) => Ok(profile.with_file_name(DIRECTORY)),
+        Ok(None) => Err(Failure::usage("a relay keeps its key and its mailbox on disk: leave out --memory".to_owned())),
+        Err(error) => Err(Failure { message: error.to_string(), code: error.exit_code() }),
+    }
+}
+
+/// A relay takes each of these for both TCP and UDP.
+fn sockets(addresses: &[Multiaddr]) -> Result<Vec<SocketAddr>, Failure> {
+    let socket = |address: &Multiaddr| match address.iter().collect::<Vec<_>>()[..] {
+        [Protocol::Ip4(ip), Protocol::Tcp(port) | Protocol::Udp(port), ..] => Ok((ip, port).into()),
+        [Protocol::Ip6(ip), Protocol::Tcp(port) | Protocol::Udp(port), ..] => Ok((ip, port).into()),
+        _ => Err(Failure::usage(format!("a relay cannot listen on {address}: give PORT or IP:PORT"))),
+    };
+    let mut sockets = addresses.iter().map(socket).collect::<Result<Vec<SocketAddr>, _>>()?;
+    sockets.sort_unstable();
+    sockets.dedup();
+    Ok(sockets)
+}
+
+async fn export(exporter: Option<Exporter>, relay: relay::Relay) -> Infallible {
+    let measure = move || {
+        let mut families = Families::default();
+        families.add_fields("relay_", &relay.metrics(), &GAUGES);
+        families
+    };
+    if let Some(exporter) = exporter {
+        exporter.serve(measure).await;
+    }
+    std::future::pending().await
+}
+
+impl From<RelayError> for Failure {
+    fn from(error: RelayError) -> Self {
+        let code = match error {
+            RelayError::Public(_) | RelayError::Limit(_) => USAGE,
+            RelayError::InUse(_) => IN_USE,
+            RelayError::Listen { .. } => ADDRESS,
+            RelayError::Missing(_) => NOTHING,
+            _ => UNEXPECTED,
+        };
+        Self { message: error.to_string(), code }
+    }
+}

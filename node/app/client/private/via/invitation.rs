@@ -1,0 +1,56 @@
+//! Reads the relay's address behind an invitation's `@`.
+//!
+//! The invariant: an invitation that shows any trace of a relay is accepted with that relay, or not at all. Without it, the
+//! user would wait in an empty room.
+
+use distchat_node::{RelayAddress, RoomName, Secret};
+
+use crate::client::private::{mail, secret};
+use crate::client::rpc::{Client, Problem};
+
+/// How many characters end a relay's address.
+const CODE: usize = 80;
+/// How many characters behind the room's secret are searched.
+const REACH: usize = 2_000;
+
+/// Joins the room whose invitation is in this text.
+pub(in crate::client::private) async fn accept(node: &Client, text: Secret<String>) -> Result<RoomName, Problem> {
+    let Some(room) = secret::find(text.expose()).and_then(|found| found.room) else { return node.accept(text).await };
+    let Some(relay) = relay(text.expose(), &room)? else { return node.accept(room.as_str().to_owned().into()).await };
+    // A node of an older release would blame the invitation.
+    node.relays().await?;
+    node.accept(format!("{}@{}", room.as_str(), relay.expose()).into()).await
+}
+
+/// Returns the relay that a text names in the invitation to `room`. A mail may have that several times, some of them cut off.
+pub(crate) fn relay(text: &str, room: &RoomName) -> Result<Option<RelayAddress>, Problem> {
+    let rests: Vec<String> = secret::behind(text, room).map(|rest| rest.chars().take(REACH).collect()).collect();
+    let found = rests.iter().flat_map(|rest| mail::originals(rest)).find_map(|rest| leading(&rest));
+    if found.is_none() && rests.iter().any(|rest| has_trace(rest)) {
+        let why = "no room was joined: the relay's address, behind the invitation's `@`, is cut off or has a typo; copy \
+                   all of the invitation again";
+        return Err(Problem::new("bad-invitation", why));
+    }
+    Ok(found)
+}
+
+/// Whether a text has an invitation that names a relay, whole or not.
+pub(crate) fn names_relay(text: &str) -> bool {
+    secret::find(text).and_then(|found| found.room).is_some_and(|room| relay(text, &room) != Ok(None))
+}
+
+/// Reads `@ADDRESS` at the start of a text without spaces, where only its length tells the end.
+fn leading(text: &str) -> Option<RelayAddress> {
+    let text = text.strip_prefix('@')?;
+    text.match_indices(':').find_map(|(colon, _)| {
+        let word = text.get(..=colon + CODE)?;
+        // The parser would also take another address that stands further on.
+        word.parse().ok().filter(|address: &RelayAddress| address.expose().eq_ignore_ascii_case(word))
+    })
+}
+
+fn has_trace(rest: &str) -> bool {
+    // Behind a space, the `@` begins a mention.
+    let has_at = !rest.starts_with(" @") && mail::originals(rest).iter().any(|rest| rest.starts_with('@'));
+    has_at || secret::has_token(rest)
+}

@@ -1,0 +1,45 @@
+//! An invitation keeps its relay on the way, and the relay's token stays secret.
+
+use super::*;
+
+#[test]
+fn mailed_invitation_keeps_its_relay() {
+    let relay = Relay::start();
+    let whole = relay.team(&remote("ann"));
+    let ((start, end), (mailbox, _)) = (whole.split_at(72), whole.split_once(':').unwrap());
+    for mail in [
+        format!("Subject: {start}…\n\n> join \"{start}\r\n> {end}\" please"),
+        format!("{start}=\r\n{end}\nAnn"),
+        whole.replace('@', "\n@").to_uppercase(),
+        whole.replace('~', "%7E").replace('@', "%40").replace(':', "%3A"),
+        whole.replacen(':', &format!("<mailto:{mailbox}>:"), 1),
+    ] {
+        assert_has(&told(&remote("bob"), &["accept"], &mail, 0), ": connected");
+    }
+    assert_eq!(remote("bob").start().ask(&format!("/join {whole}"), "via")["relay"], relay.place());
+}
+
+#[test]
+fn damaged_invitation_joins_nothing_and_is_not_repeated() {
+    let (relay, bob) = (Relay::start(), remote("bob"));
+    let whole = relay.team(&remote("ann"));
+    let (at, cut) = (whole.find('@').unwrap(), &whole[..whole.len() - 1]);
+    for damaged in [&whole[..=at], &whole[..at + 10], cut, &whole.replace('@', " at ")] {
+        assert_has(&told(&bob, &["accept"], damaged, 2), "cut off or has a typo");
+        assert_has(&told(&bob, &["--linger=0"], &format!("/join {damaged}\nfor the team\n"), 1), "cut off");
+    }
+    told(&bob, &["--room", &whole[..at + 10]], "", 2);
+    for (command, why) in [
+        (&["--room", &whole][..], "distchat accept"),
+        (&["accept", &relay.address], "only a relay's address"),
+        (&["private", "team", "--via", &cut[at + 1..]], "typo"),
+        (&["private", "team", &relay.address], "unexpected"),
+        (&["via", &relay.address], "<ROOM>"),
+        (&["--connect", &relay.address], "--connect"),
+    ] {
+        let said = told(&bob, command, "", 2);
+        assert!(said.contains(why) && !said.contains(relay.secret()), "{said}");
+    }
+    assert!(!told(&bob, &["rooms", "--linger=0"], "", 0).contains("team"));
+    assert_has(&told(&bob, &["send", "general", &relay.address, "--linger=0"], "", 0), "has a relay's address");
+}

@@ -1,0 +1,38 @@
+//! `distchat relay`.
+
+use distchat_tests::PATIENCE;
+
+use super::*;
+use crate::web::request;
+
+#[test]
+fn relay_serves_metrics_and_logs_no_token() {
+    let mut relay = Relay::with(&["--metrics", "127.0.0.1:0", "--log", "debug"]);
+    let (ann, owner) = (remote("ann"), relay.machine.chat("relay"));
+    relay.team(&ann);
+    run(&ann, &["send", "p/team", "hello"]);
+    let url = text(&wait_event(&relay.process, "relay")["metrics"]);
+    let (_, metrics) = request(url.split('/').nth(2).unwrap(), "GET /metrics", &[]);
+    assert_has(&metrics, "# TYPE distchat_relay_stored_bytes gauge");
+    assert!(metrics.contains("distchat_relay_deposits_total ") && !metrics.contains("relay_deposits_total 0"));
+    assert_eq!(told(&owner, &["relay", "--address"], "", 0), relay.address);
+    told(&owner, &["relay"], "", 3);
+    relay.process.wait_told("only this machine", PATIENCE);
+    relay.process.sigterm();
+    assert_eq!(relay.process.wait_exit(PATIENCE).code(), Some(0));
+    assert!(!relay.process.stderr().concat().contains(relay.secret()) && !owner.profile_dir().exists());
+
+    let service = Chat::start(owner.options(["relay", "--quiet"]));
+    assert!(wait_event(&service, "relay")["address"].is_null());
+}
+
+#[test]
+fn wrong_options_start_no_relay() {
+    let owner = remote("owner");
+    told(&owner, &["relay", "--address"], "", 8);
+    told(&owner, &["relay", "--new-token"], "", 8);
+    assert_has(&told(&owner, &["relay"], "", 2), "--public");
+    for wrong in ["--max-tags=2000", "--max-connections=0", "--max-stored=much", "--keep=soon", "--memory"] {
+        told(&owner, &["relay", "--public", "127.0.0.1", wrong], "", 2);
+    }
+}
