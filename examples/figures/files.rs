@@ -135,7 +135,7 @@ fn start(lan: &Lan, empty: &Path, hosts: usize) -> Vec<Chat> {
 }
 
 /// Lets the first chat share a new file, and waits until all know of it. Returns how long sharing took.
-fn share(chats: &[Chat], path: &Path, bytes: u64) -> Result<Duration> {
+pub(crate) fn share(chats: &[Chat], path: &Path, bytes: u64) -> Result<Duration> {
     let (mut file, sender) = (File::create(path)?, chats.first().context("no hosts")?);
     io::copy(&mut io::repeat(7).take(bytes), &mut io::BufWriter::with_capacity(1 << 20, &mut file))?;
     file.sync_all()?;
@@ -147,12 +147,12 @@ fn share(chats: &[Chat], path: &Path, bytes: u64) -> Result<Duration> {
 }
 
 /// Waits for an event or a state of a file. Returns the time since `start`.
-fn wait(chat: &Chat, what: &str, name: &str, start: Instant) -> Duration {
+pub(crate) fn wait(chat: &Chat, what: &str, name: &str, start: Instant) -> Duration {
     chat.wait_for(what, PATIENCE, |event| (is(event, what) || event["state"] == what) && event["name"] == name);
     start.elapsed()
 }
 
-fn latency(from: &Chat, to: &Chat, text: &str) -> Duration {
+pub(crate) fn latency(from: &Chat, to: &Chat, text: &str) -> Duration {
     let start = Instant::now();
     from.say(text);
     to.wait_text(text);

@@ -31,8 +31,14 @@
 //! | `file-class` | `--joiners` hosts fetch `--megabytes` at once, each on a link of `--kbit` |
 //! | `get` | `distchat get` saves `--megabytes`, through a daemon and on its own; so does plain TCP |
 //! | `idle` | wake-ups of each front end, alone on a LAN |
+//! | `relay-accept` | from accepting an invitation to the first screen, at 50 ms to the relay |
+//! | `relay-message` | a message over a circuit, against plain TCP through the relay's host |
+//! | `relay-file` | 100 MB at 100 Mbit/s and 50 ms, punched and relayed, against raw TCP |
+//! | `relay-idle` | the relay's memory and CPU with 200 idle nodes, and with none |
+//! | `relay-roam` | how soon a laptop is back after it has changed networks |
 //!
-//! `headlines` stands for the rows and sizes of the README. The last eight rows need root, for network namespaces. `--round-trip` needs the programs of Debian's package `vde2`.
+//! `headlines` stands for the rows and sizes of the README, and `relay` for the last five rows. Those from `delivery` on
+//! need root, for network namespaces. `--round-trip` and `relay` need the programs of Debian's package `vde2`.
 
 #![allow(clippy::print_stdout, reason = "it prints figures")]
 
@@ -53,6 +59,7 @@ mod link;
 mod machine;
 mod opening;
 mod private;
+mod relay;
 mod search;
 mod slow_link;
 mod talk;
@@ -122,6 +129,7 @@ impl Options {
             hosts: 60,
             megabytes: 20,
         };
+        let rows = [&ROWS[..], &relay::ROWS].concat();
         while let Some(arg) = args.next() {
             let mut value = || args.next().with_context(|| format!("{arg} wants a value"));
             match &*arg {
@@ -140,12 +148,13 @@ impl Options {
                     (options.messages, options.megabytes) = (1_000_000, 500);
                     options.rows.extend(HEADLINES.map(str::to_owned));
                 }
-                row if ROWS.contains(&row) => options.rows.push(arg),
-                other => bail!("{other} is no row: there are {}", ROWS.join(", ")),
+                "relay" => options.rows.extend(relay::ROWS.map(str::to_owned)),
+                row if rows.contains(&row) => options.rows.push(arg),
+                other => bail!("{other} is no row: there are {}", rows.join(", ")),
             }
         }
         if options.rows.is_empty() {
-            options.rows = ROWS.map(str::to_owned).to_vec();
+            options.rows = rows.into_iter().map(str::to_owned).collect();
         }
         Ok(options)
     }
@@ -203,6 +212,7 @@ async fn main() -> Result<()> {
                 "idle" => println!("  skipped: needs the pseudo-terminals of Unix"),
                 #[cfg(unix)]
                 "idle" => block_in_place(idle::run)?,
+                row if relay::ROWS.contains(&row) => block_in_place(|| relay::run(row, &empty))?,
                 _ => block_in_place(|| crowd::run(options.hosts))?,
             }
             std::fs::remove_dir_all(&empty)?;

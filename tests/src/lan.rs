@@ -2,6 +2,7 @@
 //!
 //! Nothing leaves the namespaces: the bridge is in a namespace of its own, and nothing connects it to the outside.
 
+mod internet;
 mod links;
 mod names;
 mod reflector;
@@ -20,6 +21,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+pub use internet::{Internet, Nat, Relay, Uplink};
 pub use links::SlowLink;
 pub use reflector::Reflector;
 

@@ -10,6 +10,7 @@
 //! * [`escapes`] and [`tame`] check every byte that a program writes to its terminal;
 //! * [`picture`] draws a screen as SVG;
 //! * [`Lan`] is a network of machines whose cables can be pulled, [`Link`] a connection that can be held up half-way;
+//! * [`Internet`] has sites behind [`Nat`] routers, and a server for a [`Relay`];
 //! * [`SmallDisk`] is a disk that can be filled, [`faults`] has one that fails, and computes what a power cut leaves of
 //!   it;
 //! * [`converge`] waits until several chats show the same history;
@@ -60,7 +61,7 @@ pub use browser::Browser;
 pub use disk::SmallDisk;
 pub use event::{Fingerprint, Message, is, is_message, is_room};
 pub use keys::{Key, Modifier, Mouse};
-pub use lan::{Lan, Reflector, SlowLink};
+pub use lan::{Internet, Lan, Nat, Reflector, Relay, SlowLink, Uplink};
 pub use launch::{Finished, Launch};
 pub use log::Mark;
 pub use machine::Machine;

@@ -2,13 +2,18 @@
 
 use std::{io::Write, process::Command, sync::OnceLock, thread};
 
-use crate::{Lan, SmallDisk, clock};
+use crate::{Internet, Lan, Nat, SmallDisk, clock};
 #[cfg(unix)]
 use crate::{Machine, faults};
 
 /// Returns a LAN of `hosts` machines, or `None` if network namespaces are not available.
 pub fn lan_or_skip(hosts: usize) -> Option<Lan> {
     namespaces_or_skip().then(|| Lan::new(hosts))
+}
+
+/// Returns an [`Internet`] of these sites, or `None` if network namespaces are not available.
+pub fn internet_or_skip(sites: &[(Nat, usize)]) -> Option<Internet> {
+    namespaces_or_skip().then(|| Internet::new(sites))
 }
 
 /// Returns a machine with nothing but its own loopback interface, or `None` if network namespaces are not available.

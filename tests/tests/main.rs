@@ -13,10 +13,12 @@
 //! | `pins` | pinned lines in every front end |
 //! | `private` | private rooms, direct messages and edits |
 //! | `project` | layering, and documents that name code |
+//! | `relay` | private rooms across a virtual internet: NATs, the mailbox, what the relay learns |
 //! | `release` | compatibility with release 0.4 and with other builds |
 //! | `slips` | mistakes of an honest user, which must not reach other people |
 //! | `state` | the name, rooms, reading positions and mutes that all front ends share |
 //! | `tui` | the full-screen chat on a pseudo-terminal |
+//! | `via` | the relay's command, and choosing a relay in every front end |
 //! | `web` | the web page in Chromium, and its routes |
 //! | `years` | successors with their history, thinning out, rooms that forget |
 //!
@@ -53,6 +55,8 @@ mod pins;
 mod private;
 mod project;
 mod random;
+#[cfg(target_os = "linux")]
+mod relay;
 mod release;
 #[cfg(target_os = "linux")]
 mod slips;
@@ -61,6 +65,8 @@ mod state;
 #[cfg(unix)]
 mod tui;
 #[cfg(target_os = "linux")]
+mod via;
+#[cfg(target_os = "linux")]
 mod web;
 #[cfg(target_os = "linux")]
 mod years;
@@ -68,4 +74,4 @@ mod years;
 #[cfg(not(unix))]
 skipped!("skipped: needs the signals, terminals or sockets of Unix": tui);
 #[cfg(not(target_os = "linux"))]
-skipped!("skipped: needs /proc or LD_PRELOAD of Linux": devices, files, hostile, pins, private, slips, state, web, years);
+skipped!("skipped: needs /proc or LD_PRELOAD of Linux": devices, files, hostile, pins, private, relay, slips, state, via, web, years);

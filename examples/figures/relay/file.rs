@@ -1,0 +1,36 @@
+//! A file, punched and relayed. The slow link is the sender's, so both routes have the same rate and round trip.
+
+use std::{path::Path, time::Instant};
+
+use anyhow::Result;
+use distchat_tests::{Internet, Nat, Uplink};
+
+use super::{KILOBITS, ROUND_TRIP_MS, pair, raw};
+use crate::files::{share, wait};
+
+/// Enough that the slow start of a connection matters little.
+const BYTES: u64 = 100_000_000;
+
+pub(super) fn run(empty: &Path) -> Result<()> {
+    for (nat, route) in [(Nat::Preserving, "direct"), (Nat::Symmetric, "relayed")] {
+        let net = Internet::with_slow_link(&[(nat, 1), (nat, 1)], Uplink::Site(0), KILOBITS, ROUND_TRIP_MS);
+        let relay = net.relay(&[]);
+        let chats = pair(&net, &relay, route);
+        let (from, to) = raw::connect(&net, 0)?;
+        let raw = raw::copy(&from, &to, BYTES)?;
+
+        share(&chats, &empty.join(route), BYTES)?;
+        let ([_, fetcher], start) = (&chats, Instant::now());
+        fetcher.send("/get");
+        let held = wait(fetcher, "held", route, start);
+        let is_quic = fetcher.ask("/peers", "peers").to_string().contains("/quic");
+        println!(
+            "  {} MB, {route} by {}: {held:.2?}; raw TCP {raw:.2?} ({:.0} Mbit/s): {:.0} %",
+            BYTES / 1_000_000,
+            if is_quic { "QUIC" } else { "TCP" },
+            BYTES as f64 * 8e-6 / raw.as_secs_f64(),
+            100. * raw.div_duration_f64(held),
+        );
+    }
+    Ok(())
+}

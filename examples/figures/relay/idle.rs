@@ -1,0 +1,82 @@
+//! What idle nodes cost the relay. They are nodes of the library in this process, and each team has one at every site.
+
+use std::{
+    thread::sleep,
+    time::{Duration, Instant},
+};
+
+use anyhow::{Result, ensure};
+use distchat_examples::local;
+use distchat_node::{Config, Node, RelayState};
+use distchat_tests::{Internet, Nat, Relay, gauge};
+use tokio::runtime::{Builder, Handle};
+
+const TEAMS: usize = 20;
+const SITES: usize = 10;
+/// So 24 of each team's 45 pairs cannot punch.
+const SYMMETRIC: usize = 3;
+/// Longer than the first two rounds of punches take.
+const SETTLE: Duration = Duration::from_secs(50);
+const MEASURE: Duration = Duration::from_secs(30);
+
+pub(super) fn run() -> Result<()> {
+    let nat = |site| if site < SYMMETRIC { Nat::Symmetric } else { Nat::Preserving };
+    let net = Internet::new(&(0..SITES).map(|site| (nat(site), 1)).collect::<Vec<_>>());
+    let relay = net.relay(&[]);
+    println!("  without nodes: {}", cost(&net, &relay, MEASURE / 6));
+
+    let (mut runtimes, mut nodes, mut invitations) = (Vec::new(), Vec::new(), Vec::new());
+    for host in 0..SITES {
+        // A runtime's threads stay in the namespace in which it was made.
+        net.lan().on(host, || {
+            let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
+            for team in 0..TEAMS {
+                nodes.push(runtime.block_on(member(&relay.address, team, &mut invitations))?);
+            }
+            runtimes.push(runtime);
+            anyhow::Ok(())
+        })?;
+    }
+    sleep(SETTLE);
+    println!("  {TEAMS} teams of {SITES}: {}", cost(&net, &relay, MEASURE));
+    let peers: Vec<_> = nodes.iter().flat_map(Node::far_peers).collect();
+    let relayed = peers.iter().filter(|peer| peer.is_relayed).count();
+    println!("  {} pairs are relayed, {} punched", relayed / 2, (peers.len() - relayed) / 2);
+    ensure!(peers.len() == TEAMS * SITES * (SITES - 1), "some pairs are not connected, so the nodes were not idle");
+    for node in &nodes {
+        let relays = Handle::current().block_on(node.relays());
+        ensure!(relays.iter().any(|relay| relay.state == RelayState::Connected), "a node is not served: {relays:?}");
+    }
+    Ok(())
+}
+
+/// Starts a node that says hello to its team. The first of each team adds the invitation.
+async fn member(relay: &str, team: usize, invitations: &mut Vec<String>) -> Result<Node> {
+    let port = 8_000 + team;
+    let listen = vec![format!("/ip4/0.0.0.0/tcp/{port}").parse()?, format!("/ip4/0.0.0.0/udp/{port}/quic-v1").parse()?];
+    let node = Node::start(Config { memory: true, listen, ..local("member")? }).await?;
+    let room = match invitations.get(team) {
+        Some(invitation) => node.accept(invitation).await?,
+        None => {
+            let room = node.create_via(&"team".parse()?, None, relay.parse()?).await?;
+            invitations.push(node.invitation(room.name()).await?.expose().clone());
+            room
+        }
+    };
+    room.broadcast("hello").await?;
+    Ok(node)
+}
+
+/// Watches the relay for a while, and describes what it has used.
+fn cost(net: &Internet, relay: &Relay, time: Duration) -> String {
+    let (pid, received) = (relay.process.pid(), || net.lan().received(net.server()));
+    let (cpu, bytes, start) = (gauge::cpu(pid), received(), Instant::now());
+    sleep(time);
+    format!(
+        "{:.0} MB (at most {:.0} MB), {:.3} of a core, {:.1} kB/s received",
+        gauge::rss(pid) as f64 / 1e6,
+        gauge::peak(pid) as f64 / 1e6,
+        (gauge::cpu(pid) - cpu).div_duration_f64(start.elapsed()),
+        (received() - bytes) as f64 / 1e3 / start.elapsed().as_secs_f64(),
+    )
+}
