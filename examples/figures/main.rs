@@ -35,9 +35,10 @@
 //! | `relay-message` | a message over a circuit, against plain TCP through the relay's host |
 //! | `relay-file` | 100 MB at 100 Mbit/s and 50 ms, punched and relayed, against raw TCP |
 //! | `relay-idle` | the relay's memory and CPU with 200 idle nodes, and with none |
+//! | `relay-team` | how soon a team of 100 is connected by circuits alone, and what that costs the relay |
 //! | `relay-roam` | how soon a laptop is back after it has changed networks |
 //!
-//! `headlines` stands for the rows and sizes of the README, and `relay` for the last five rows. Those from `delivery` on
+//! `headlines` stands for the rows and sizes of the README, and `relay` for the last six rows. Those from `delivery` on
 //! need root, for network namespaces. `--round-trip` and `relay` need the programs of Debian's package `vde2`.
 
 #![allow(clippy::print_stdout, reason = "it prints figures")]

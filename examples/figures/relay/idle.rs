@@ -1,4 +1,4 @@
-//! What idle nodes cost the relay. They are nodes of the library in this process, and each team has one at every site.
+//! What many nodes cost the relay. They are nodes of the library in this process.
 
 use std::{
     thread::sleep,
@@ -9,7 +9,7 @@ use anyhow::{Result, ensure};
 use distchat_examples::local;
 use distchat_node::{Config, Node, RelayState};
 use distchat_tests::{Internet, Nat, Relay, gauge};
-use tokio::runtime::{Builder, Handle};
+use tokio::runtime::{Builder, Handle, Runtime};
 
 const TEAMS: usize = 20;
 const SITES: usize = 10;
@@ -19,24 +19,14 @@ const SYMMETRIC: usize = 3;
 const SETTLE: Duration = Duration::from_secs(50);
 const MEASURE: Duration = Duration::from_secs(30);
 
+/// Each team has a node at every site.
 pub(super) fn run() -> Result<()> {
     let nat = |site| if site < SYMMETRIC { Nat::Symmetric } else { Nat::Preserving };
     let net = Internet::new(&(0..SITES).map(|site| (nat(site), 1)).collect::<Vec<_>>());
     let relay = net.relay(&[]);
     println!("  without nodes: {}", cost(&net, &relay, MEASURE / 6));
 
-    let (mut runtimes, mut nodes, mut invitations) = (Vec::new(), Vec::new(), Vec::new());
-    for host in 0..SITES {
-        // A runtime's threads stay in the namespace in which it was made.
-        net.lan().on(host, || {
-            let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
-            for team in 0..TEAMS {
-                nodes.push(runtime.block_on(member(&relay.address, team, &mut invitations))?);
-            }
-            runtimes.push(runtime);
-            anyhow::Ok(())
-        })?;
-    }
+    let (_runtimes, nodes) = start(&net, &relay, &(0..TEAMS).collect::<Vec<_>>())?;
     sleep(SETTLE);
     println!("  {TEAMS} teams of {SITES}: {}", cost(&net, &relay, MEASURE));
     let peers: Vec<_> = nodes.iter().flat_map(Node::far_peers).collect();
@@ -50,9 +40,51 @@ pub(super) fn run() -> Result<()> {
     Ok(())
 }
 
+/// One team of 100, of whom no two can punch.
+pub(super) fn team() -> Result<()> {
+    let net = Internet::new(&[(Nat::Symmetric, 1); SITES]);
+    let mut relay = net.relay(&[]);
+    let (_runtimes, nodes) = start(&net, &relay, &[0; 100 / SITES])?;
+    let pairs = || nodes.iter().map(|node| node.far_peers().len()).sum::<usize>() / 2;
+    let wait = |wanted| {
+        let start = Instant::now();
+        while pairs() != wanted {
+            ensure!(start.elapsed() < 6 * SETTLE, "{} pairs are connected, and not {wanted}", pairs());
+            sleep(Duration::from_millis(200));
+        }
+        Ok(start.elapsed())
+    };
+    let all = nodes.len() * (nodes.len() - 1) / 2;
+    println!("  {all} pairs are connected {:.0?} after the last node has started", wait(all)?);
+    relay.process.kill9();
+    wait(0)?;
+    relay.restart();
+    println!("  and again {:.0?} after a restart of the relay", wait(all)?);
+    sleep(SETTLE);
+    println!("  {}; {} pairs are connected", cost(&net, &relay, MEASURE), pairs());
+    Ok(())
+}
+
+/// Starts a member of each of these teams at every site.
+fn start(net: &Internet, relay: &Relay, teams: &[usize]) -> Result<(Vec<Runtime>, Vec<Node>)> {
+    let (mut runtimes, mut nodes, mut invitations) = (Vec::new(), Vec::new(), Vec::new());
+    for host in 0..SITES {
+        // A runtime's threads stay in the namespace in which it was made.
+        net.lan().on(host, || {
+            let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
+            for (nth, team) in teams.iter().enumerate() {
+                nodes.push(runtime.block_on(member(&relay.address, nth, *team, &mut invitations))?);
+            }
+            runtimes.push(runtime);
+            anyhow::Ok(())
+        })?;
+    }
+    Ok((runtimes, nodes))
+}
+
 /// Starts a node that says hello to its team. The first of each team adds the invitation.
-async fn member(relay: &str, team: usize, invitations: &mut Vec<String>) -> Result<Node> {
-    let port = 8_000 + team;
+async fn member(relay: &str, nth: usize, team: usize, invitations: &mut Vec<String>) -> Result<Node> {
+    let port = 8_000 + nth;
     let listen = vec![format!("/ip4/0.0.0.0/tcp/{port}").parse()?, format!("/ip4/0.0.0.0/udp/{port}/quic-v1").parse()?];
     let node = Node::start(Config { memory: true, listen, ..local("member")? }).await?;
     let room = match invitations.get(team) {

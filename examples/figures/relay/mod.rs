@@ -11,7 +11,8 @@ use anyhow::{Error, Result};
 use distchat_tests::{Chat, Internet, Relay, binary, skip};
 
 /// The rows that `relay` stands for.
-pub(crate) const ROWS: [&str; 5] = ["relay-accept", "relay-message", "relay-file", "relay-idle", "relay-roam"];
+pub(crate) const ROWS: [&str; 6] =
+    ["relay-accept", "relay-message", "relay-file", "relay-idle", "relay-team", "relay-roam"];
 
 /// The one slow link of each network.
 const KILOBITS: u64 = 100_000;
@@ -26,6 +27,7 @@ pub(crate) fn run(row: &str, empty: &Path) -> Result<()> {
         "relay-message" => chat::message(),
         "relay-file" => file::run(empty),
         "relay-idle" => idle::run(),
+        "relay-team" => idle::team(),
         _ => chat::roam(),
     }
 }

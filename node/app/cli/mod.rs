@@ -226,7 +226,7 @@ async fn serve(
         verb.run(&mut context).await
     };
     let result = tokio::select! {
-        never = show_warnings(warnings, &diagnostics) => match never {},
+        never = show_warnings(warnings, &verb, &diagnostics) => match never {},
         result = work => result,
         () = signals.recv() => verb.interrupted(),
     };
@@ -238,10 +238,12 @@ async fn serve(
 }
 
 /// Writes the node's warnings to stderr while a command runs.
-async fn show_warnings(events: Option<Events>, diagnostics: &Diagnostics) -> Infallible {
+async fn show_warnings(events: Option<Events>, verb: &Verb, diagnostics: &Diagnostics) -> Infallible {
     if let Some(mut events) = events {
         while let Some(notification) = events.next().await {
-            if let Notification::Update(Update::Event(Event::Warning { message, .. })) = notification {
+            if let Notification::Update(Update::Event(Event::Warning { code, message, .. })) = notification
+                && !(code.starts_with("relay-") && verb.reports_relay())
+            {
                 diagnostics.say(&format!("* {}", visible(&message)));
             }
         }

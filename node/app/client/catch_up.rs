@@ -12,6 +12,8 @@ use super::rpc::Client;
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// For how long a room must be in sync. Peers are found at about the same time, and a later one may hold more.
 const SETTLE: Duration = Duration::from_millis(500);
+/// How long a member on the LAN who does not use the relay may take to be found.
+const DISCOVERY: Duration = Duration::from_secs(2);
 /// How long peers may be in the room without a transfer or an agreement.
 const STUCK: Duration = Duration::from_secs(60);
 
@@ -20,10 +22,14 @@ const STUCK: Duration = Duration::from_secs(60);
 pub(crate) async fn wait(node: &Client, name: &RoomName, alone: Duration) -> Result<(), String> {
     // Another process's node reports its state only to programs that want its events.
     let _notices = node.notices().await;
-    let relays = mailbox::exchange(node, name).await;
-    let has_mail = relays.iter().any(|relay| mailbox::is_connected(relay) && relay.problem.is_none());
-    // The relay knows whether anybody is to be expected.
-    let alone = if has_mail && relays.iter().all(|relay| relay.peers == 0) { alone.min(SETTLE) } else { alone };
+    let mut relays = mailbox::exchange(node, name).await;
+    while relays.iter().any(mailbox::is_fetching) {
+        sleep(POLL_INTERVAL).await;
+        relays = mailbox::exchange(node, name).await;
+    }
+    let has_mail = relays.iter().any(|relay| relay.is_fetched);
+    // The relay knows whether anybody is to be expected from elsewhere.
+    let alone = if has_mail && relays.iter().all(|relay| relay.peers == 0) { alone.min(DISCOVERY) } else { alone };
     let (mut state, mut since) = (SyncState::Alone, Instant::now());
     loop {
         let info = node.room_info(name);

@@ -76,6 +76,9 @@ pub(crate) async fn open(node: Client, rooms: Vec<RoomName>, nick: Option<String
 /// Who must have the messages before a program leaves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Keeper {
+    /// Relays do not matter, because the room is public.
+    Peer,
+    /// A member, and the relay if there is one.
     Member,
     /// The room's relay is enough, while no member is connected.
     MemberOrRelay,
@@ -119,7 +122,7 @@ pub(crate) async fn begin(node: Client, rooms: Vec<RoomName>, nick: Option<Strin
 }
 
 async fn is_kept(node: &Client, keeper: Keeper) -> bool {
-    let relays = node.relays().await.unwrap_or_default();
+    let relays = if keeper == Keeper::Peer { Vec::new() } else { node.relays().await.unwrap_or_default() };
     let is_at_relay = |info: &RoomInfo| {
         let has_it = relays.iter().any(|relay| relay.room == info.name && relay.is_deposited);
         has_it && info.peers == 0 && keeper == Keeper::MemberOrRelay

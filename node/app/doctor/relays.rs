@@ -2,13 +2,16 @@
 
 use std::time::Duration;
 
-use distchat_node::{Builder, FarPeer, inspect::History};
+use distchat_node::{Builder, FarPeer, Nat, inspect::History};
 
 use super::observed::{Files, Key, Relays};
+use crate::client::private::report::person;
 use crate::client::rpc::{Client, FrontEnd};
 
 /// How long peers may take to connect, and to end their first attempt to punch.
 const PUNCHING: Duration = Duration::from_secs(10);
+/// How much later than TCP the connection by QUIC may come.
+const QUIC_DELAY: Duration = Duration::from_secs(2);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Whether there is anything to test. A node is not started on damaged files, which it would repair. Blocks.
@@ -21,7 +24,11 @@ pub(super) fn are_used(files: &Files) -> bool {
 pub(super) async fn observe(node: Builder) -> Result<Relays, String> {
     let node = Client::open(node, FrontEnd::Command).await.map_err(|error| error.to_string())?;
     let observing = async {
-        let rooms = node.exchange_mail().await.map_err(|problem| problem.message)?;
+        let mut rooms = node.exchange_mail(Vec::new()).await.map_err(|problem| problem.message)?;
+        if rooms.iter().any(|relay| relay.nat == Some(Nat::NoUdp)) {
+            tokio::time::sleep(QUIC_DELAY).await;
+            rooms = node.relays().await.map_err(|problem| problem.message)?;
+        }
         let expected = rooms.iter().map(|relay| relay.peers).max().unwrap_or(0);
         let is_punching = |peer: &FarPeer| peer.is_relayed && peer.punch_failure.is_none();
         let far = async || node.far_peers().await.unwrap_or_default();
@@ -34,12 +41,15 @@ pub(super) async fn observe(node: Builder) -> Result<Relays, String> {
         };
         // What is known by then is reported.
         let _ = tokio::time::timeout(PUNCHING, settled).await;
-        let (far, peers) = (far().await, node.peers());
-        let named = |far: FarPeer| {
-            let author = peers.iter().find(|peer| peer.peer_id == far.peer_id).and_then(|peer| peer.author);
-            (author.map_or_else(|| far.peer_id.to_string(), |author| author.short()), far)
-        };
-        Ok(Relays { rooms, far: far.into_iter().map(named).collect() })
+        let (peers, mut named) = (node.peers(), Vec::new());
+        for far in far().await {
+            let name = match peers.iter().find(|peer| peer.peer_id == far.peer_id).and_then(|peer| peer.author) {
+                Some(author) => node.find_person(author.to_string()).await.map_or(author.short(), |it| person(&it)),
+                None => far.peer_id.to_string(),
+            };
+            named.push((name, far));
+        }
+        Ok(Relays { rooms, far: named })
     };
     let observed = observing.await;
     node.shutdown().await;

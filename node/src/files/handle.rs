@@ -19,7 +19,6 @@ use crate::{
     model::{
         error::RoomError,
         file::{FileError, FileState, FileStatus, SharedFile},
-        private::Standing,
     },
     room::{Room, Slot},
     store::{Selection, StoredFile},
@@ -109,7 +108,7 @@ impl Files {
     /// If there is no such file, or it does not fit into the quota or on the disk.
     pub async fn fetch(&self, key: Key) -> Result<(), FileError> {
         let (slot, file) = self.source(key).await?;
-        if self.room.slot().access.standing() != Standing::Accepted {
+        if !self.room.is_accepted().await? {
             return Err(FileError::NotAccepted);
         }
         let held = self.id(&file);

@@ -210,7 +210,7 @@ pub struct Reactions {
 pub enum Delivery {
     /// It was posted before this node started, and no peer has confirmed it since.
     Unknown,
-    /// It is a direct message that only third parties have, in an envelope.
+    /// Only third parties have it, sealed: in an envelope, or in a relay's mailbox.
     Carried,
     /// Other authors have confirmed that it is on their disks.
     Stored {

@@ -147,6 +147,9 @@ impl Config {
 }
 
 fn split(public: &str) -> Result<(&str, Option<u16>), RelayError> {
+    if public.contains('/') {
+        return Err(RelayError::Public("a relay has no URL".to_owned()));
+    }
     let is_host = public.parse::<IpAddr>().is_ok() || public.ends_with(']');
     let (host, port) = match public.rsplit_once(':').filter(|_| !is_host) {
         Some((host, port)) => {

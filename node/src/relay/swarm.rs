@@ -4,7 +4,6 @@ use std::{collections::BTreeSet, net::SocketAddr, time::Duration};
 
 use libp2p::{
     Multiaddr, PeerId, Swarm,
-    core::upgrade::Version,
     identity::Keypair,
     multiaddr::Protocol,
     ping,
@@ -57,9 +56,8 @@ pub(super) fn build(
     let circuits = circuits::Behaviour::new(me, config);
     let protocols = Protocols { circuits, requests: requests(ProtocolSupport::Inbound), ping: net::pings() };
     let transport = net::relay_transport(&keypair, ends, shared.bandwidth.clone()).map_err(RelayError::listen)?;
-    let settings = libp2p::swarm::Config::with_tokio_executor()
-        .with_idle_connection_timeout(net::IDLE)
-        .with_substream_upgrade_protocol_override(Version::V1Lazy);
+    // No lazy negotiation: with it, circuits to a suspended node would pile up in place of being refused.
+    let settings = libp2p::swarm::Config::with_tokio_executor().with_idle_connection_timeout(net::IDLE);
     let mut swarm = Swarm::new(transport, Scoped::new(protocols, |_, remote| net::tcp(remote).is_some()), me, settings);
     swarm.add_external_address(multiaddr(&shared.identity.address));
     for at in &shared.listen {

@@ -245,7 +245,9 @@ CREATE TABLE IF NOT EXISTS post_token (
 
 /// Adds each room's place in a relay's mailbox, see `mail/relay.rs`. This, too, must be harmless if it runs again.
 const V10: &str = "
-CREATE TABLE IF NOT EXISTS mailbox (room INTEGER PRIMARY KEY, id INTEGER NOT NULL, position INTEGER NOT NULL);
+CREATE TABLE IF NOT EXISTS mailbox (
+    room INTEGER PRIMARY KEY, id INTEGER NOT NULL, position INTEGER NOT NULL, nick_ms INTEGER NOT NULL
+);
 ";
 
 /// How long to wait for a lock. Users may open their history with another program, which may lock it for a moment.

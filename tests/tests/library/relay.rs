@@ -3,7 +3,8 @@
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use distchat_node::{
-    Builder, Config, Node, Page, Post, PrivateError, RelayProposal, RelayState, RoomName, RoomRelay,
+    Builder, Config, Delivery, FileError, Node, Page, Post, PrivateError, RelayProposal, RelayState, RoomName,
+    RoomRelay,
     relay::{self, Limits, Relay},
 };
 use distchat_tests::PATIENCE;
@@ -162,6 +163,35 @@ async fn successor_has_the_relay_and_a_removed_member_gets_no_new_token() {
 }
 
 #[tokio::test]
+async fn move_names_a_relay_only_if_it_is_another() {
+    let (relay, _directory) = mailbox().await;
+    let (ann, bob, cat) = tokio::join!(start("ann"), start("bob"), start("cat"));
+    let bare = ann.create_via(&team(), None, relay.address()).await.unwrap().full_name().clone();
+    bob.accept(bare.as_str()).await.unwrap();
+    bob.connect(ann.listeners().remove(0)).await.unwrap();
+    cat.accept(ann.invitation(&team()).await.unwrap().expose()).await.unwrap();
+    tokio::join!(talk(&bob, &ann, "from bob"), talk(&cat, &ann, "from cat"));
+    ann.replace_private(&team(), &[bob.author(), cat.author()]).await.unwrap();
+    for (node, named) in [(bob, Some(relay.address().place())), (cat, None)] {
+        let invited = async || node.moves().await.unwrap().pop().filter(|moved| moved.invitation.is_some());
+        assert_eq!(eventually("a move", invited).await.relay, named);
+    }
+}
+
+#[tokio::test]
+async fn line_is_carried_only_by_the_present_relay() {
+    let ((first, _a), (second, _b)) = tokio::join!(mailbox(), mailbox());
+    let (ann, down) = (founder(&first).await, second.address());
+    second.shutdown().await;
+    let room = ann.room(&team()).unwrap();
+    let key = room.post(&Post::text("hello")).await.unwrap().key;
+    let is_carried = async || room.lines(Page::These(vec![key])).await.unwrap()[0].delivery == Some(Delivery::Carried);
+    assert!(status(&ann).await.is_deposited && status(&ann).await.is_fetched && is_carried().await);
+    ann.set_relay(&team(), Some(down)).await.unwrap();
+    assert!(!status(&ann).await.is_fetched && !is_carried().await);
+}
+
+#[tokio::test]
 async fn forgotten_room_is_fetched_again_with_a_long_history() {
     let (relay, _directory) = mailbox().await;
     let ann = founder(&relay).await;
@@ -204,4 +234,22 @@ async fn far_peer_enters_a_public_room_only_if_it_is_admitted_or_dialled() {
 
     bob.connect(ann.listeners().remove(0)).await.unwrap();
     tokio::join!(gets(&bob, "general", "from ann"), gets(&ann, "general", "from bob"));
+}
+
+#[tokio::test]
+async fn file_of_a_request_can_be_fetched_right_after_the_answer() {
+    let (relay, _directory) = relay_with(|_| {}).await;
+    let ann = founder(&relay).await;
+    let bob = joiner("bob", &ann).await;
+    tokio::join!(talk(&bob, &ann, "from bob"), talk(&ann, &bob, "from ann"));
+    let mut upload = ann.files(&ann.join(&name("dm/bob")).await.unwrap()).upload("plan", "", 1).await.unwrap();
+    upload.write(vec![7]).await.unwrap();
+    let key = upload.share().await.unwrap().key;
+    let files = bob.files(&eventually("a request", async || bob.room(&name("dm/ann"))).await);
+    eventually("the file", async || files.among(&[key]).await.unwrap().pop()).await;
+    assert_eq!(files.fetch(key).await, Err(FileError::NotAccepted));
+    post(&bob, "dm/ann", "thanks").await;
+    files.fetch(key).await.unwrap();
+    files.fetched(key).await.unwrap();
+    assert_eq!(files.read(key, 0).await.unwrap(), [7]);
 }

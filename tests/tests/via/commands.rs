@@ -32,6 +32,57 @@ fn commands_say_that_the_relay_is_down() {
 }
 
 #[test]
+fn member_who_has_missed_a_removal_keeps_the_new_token_out_of_the_old_room() {
+    let (relay, [ann, bob, eve]) = (Relay::start(), ["ann", "bob", "eve"].map(remote));
+    let old = relay.team(&ann);
+    for member in [&bob, &eve] {
+        run(member, &["accept", &old]);
+    }
+    run(&ann, &["remove", "p/team", "eve", "--yes"]);
+    let new = relay.new_token();
+    assert_has(&told(&bob, &["via", "p/team", &new, "--linger=0"], "", 2), "its members are not told");
+    // The invitation that has waited has the old token.
+    assert_eq!(the(&run(&bob, &["accept"]), "via")["state"], "connected");
+    assert!(invitation(&bob).ends_with(&new));
+    let history = rusqlite::Connection::open(bob.profile_dir().join("history.sqlite3")).unwrap();
+    assert!(!history.prepare("SELECT 1 FROM message WHERE own = 1 AND kind = 15").unwrap().exists([]).unwrap());
+
+    assert!(!told(&ann, &["via", "p/team", &new, "--linger=0"], "", 0).contains("replaced"));
+    assert_has(&told(&ann, &["via", "p/team", &relay.address, "--linger=0"], "", 2), "outdated");
+    assert_eq!(invitation(&ann), invitation(&bob));
+}
+
+#[test]
+fn nick_is_deposited_again_before_it_expires() {
+    let (relay, ann, bob) = (Relay::start(), remote("ann"), remote("bob"));
+    let invitation = relay.team(&ann);
+    let execute = |file, sql| assert!(rusqlite::Connection::open(file).unwrap().execute(sql, []).unwrap() > 0);
+    execute(
+        relay.process.launch().profile_dir().with_file_name(".relay/mailbox.db"),
+        "UPDATE item SET sealed = zeroblob(length(sealed))",
+    );
+    execute(ann.profile_dir().join("history.sqlite3"), "UPDATE mailbox SET nick_ms = 0");
+    run(&ann, &["send", "p/team", "a month later"]);
+    run(&bob, &["accept", &invitation]);
+    assert_eq!(the(&run(&bob, &["history", "p/team"]), "message")["nick"], "ann");
+}
+
+#[test]
+fn lan_carries_an_envelope_while_the_relay_is_down() {
+    let (mut relay, office) = (Relay::start(), Machine::loopback());
+    let [mut ann, mut bob, cat] = ["ann", "bob", "cat"].map(|name| office.chat(name).start());
+    greet(&[&ann, &bob, &cat]);
+    run(bob.launch(), &["accept", &relay.team(ann.launch())]);
+    run(bob.launch(), &["send", "p/team", "here", "--wait", "1"]);
+    relay.process.kill9();
+    bob.stop();
+    ann.ask("/msg bob psst", "carried");
+    ann.stop();
+    bob.restart();
+    bob.wait_text("psst");
+}
+
+#[test]
 fn members_are_asked_and_can_change_their_mind() {
     let (relay, office) = (Relay::start(), Machine::loopback());
     let [ann, mut bob] = ["ann", "bob"].map(|name| office.chat(name).start());

@@ -39,7 +39,7 @@ pub(crate) struct Send {
 
     /// Send each line of stdin as a message
     #[arg(long, conflicts_with = "text")]
-    lines: bool,
+    pub(super) lines: bool,
 
     /// Wait until N other members of the room have the message on disk
     #[arg(long, value_name = "N", default_value_t = 0)]

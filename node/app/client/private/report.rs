@@ -336,6 +336,7 @@ pub(crate) fn moved_on(moved: &Move) -> String {
         left_out if moved.is_rival => format!(" without {}", list(left_out.iter().map(person))),
         left_out => format!(" without {}, who can still read this one", list(left_out.iter().map(person))),
     };
+    let without = without + &through(moved.relay.as_deref());
     if !moved.is_rival {
         return format!("{by} has moved on from {room} to a new room{without}");
     }
@@ -353,6 +354,10 @@ pub(crate) fn moved_on(moved: &Move) -> String {
          left{}",
         kept.unwrap_or_default()
     )
+}
+
+fn through(relay: Option<&str>) -> String {
+    relay.map(|relay| format!(", through the relay {relay}, which sees your IP address")).unwrap_or_default()
 }
 
 /// Says what can be done about a move.
@@ -397,7 +402,7 @@ fn namesakes(contact: &Contact) -> String {
 fn invited(invitation: &Invitation) -> String {
     let from = person(&invitation.from);
     let with = list(invitation.invited.iter().map(person));
-    let via = invitation.relay.as_ref().map(|relay| format!(", through the relay {relay}, which sees your IP address"));
+    let via = through(invitation.relay.as_deref());
     let what = match &invitation.replaces {
         Some(old) if invitation.invited.is_empty() => format!("{from} invites you to a new room in place of {old}"),
         Some(old) => format!("{from} moves {old} to a new room, and invites only {with}"),
@@ -406,5 +411,5 @@ fn invited(invitation: &Invitation) -> String {
             format!("{from} invites you to the private room {}{keeps}", invitation.label)
         }
     };
-    what + &via.unwrap_or_default()
+    what + &via
 }

@@ -39,7 +39,7 @@ fn of_relay(relay: &RoomRelay, rooms: &str) -> Finding {
             let nat = match relay.nat {
                 Some(Nat::KeepsPort) => "; UDP arrives there with its port unchanged",
                 Some(Nat::ChangesPort) => "; the router here changes UDP ports",
-                Some(Nat::NoUdp) => ", but only by TCP, so no hole can be punched",
+                Some(Nat::NoUdp) => ", but only by TCP, through which fewer routers let a hole be punched",
                 _ => "",
             };
             Finding::ok("relay-ok", format!("{name} answers{time}{nat}"))

@@ -108,6 +108,9 @@ pub struct Move {
     pub is_earlier: bool,
     /// Who was left out of `room`, but not of this rival.
     pub kept: Vec<Person>,
+    /// The host and port of the relay that the invitation names, unless `room` has that already.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub relay: Option<String>,
 }
 
 /// Why something could not be done with a private room or a conversation.
@@ -204,9 +207,13 @@ pub enum PrivateError {
     NoProposal(RoomName),
     /// Whoever was left out of a move would read the relay's address.
     #[error(
-        "others have moved on from {0}, and whoever they left out would read the address: `accept` or `dismiss` first"
+        "{0} has the address now, but its members are not told: others have moved on, and whoever they left out would \
+         read it; `accept` follows them"
     )]
     MovedOn(RoomName),
+    /// The relay has another token or key than the address.
+    #[error("this address is outdated, so nothing was changed: {0}")]
+    RelayOutdated(String),
 }
 
 /// Repeats what the user has typed, but not what may be the secret of an invitation.
@@ -241,7 +248,7 @@ impl PrivateError {
             Self::TooManyMembers => "too-many-members",
             Self::NotMoved(_) => "not-moved",
             Self::NotThinnable => "not-thinnable",
-            Self::Relay(_) => "bad-relay",
+            Self::Relay(_) | Self::RelayOutdated(_) => "bad-relay",
             Self::TooManyRelays => "too-many-relays",
             Self::NoProposal(_) => "no-proposal",
             Self::MovedOn(_) => "moved-on",

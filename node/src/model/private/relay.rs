@@ -25,6 +25,8 @@ pub struct RoomRelay {
     pub problem: Option<String>,
     /// Whether the relay's mailbox has all that was posted here.
     pub is_deposited: bool,
+    /// Whether this node has read the room's mailbox to its end.
+    pub is_fetched: bool,
     /// How many other nodes at the relay have any room in common with this one.
     pub peers: usize,
     /// What the relay sees of this node's router.

@@ -85,7 +85,9 @@ pub(super) struct Frames<S> {
 
 impl<S> Frames<S> {
     pub(super) fn new(io: S, unread: Unread, counting: Arc<Counting>) -> Self {
-        let (read, written, streams) = (HeaderScanner::default(), HeaderScanner::default(), Streams::default());
+        let (read, written) = (HeaderScanner::default(), HeaderScanner::default());
+        let extra_windows = u32::try_from(unread.growth()).unwrap_or(u32::MAX) / WINDOW;
+        let streams = Streams { extra_windows, ..Streams::default() };
         Self { io, read, written, streams, unread, counting, over: None, has_pinged: false }
     }
 
@@ -226,6 +228,8 @@ struct Streams {
     open: BTreeMap<u32, Stream>,
     /// The streams that this side has reset, newest last.
     reset: VecDeque<u32>,
+    /// By how many initial windows that of a stream can grow.
+    extra_windows: u32,
 }
 
 /// A stream that is not closed in both directions.
@@ -259,7 +263,7 @@ impl Streams {
             return if body == 0 || self.reset.contains(&frame.stream) { Ok(()) } else { Err(Fault::Behind) };
         };
         stream.pieces += u32::from(body > 0);
-        if stream.pieces > PIECES {
+        if stream.pieces > PIECES * (1 + self.extra_windows) {
             return Err(Fault::Crumbs);
         }
         stream.theirs = !frame.has(FIN);

@@ -32,6 +32,8 @@ use crate::net::counters::Counting;
 
 /// The receive window of a stream: how many bytes may have arrived and not been read. It grows only on a link to a relay.
 pub(super) const WINDOW: u32 = DEFAULT_CREDIT;
+/// By how much the windows of a link grow in all.
+const GROWTH: usize = 4 * 1024 * 1024;
 
 /// The connection upgrade that creates a [`Muxer`].
 #[derive(Clone)]
@@ -51,8 +53,8 @@ impl Muxing {
     }
 
     fn mux<S: AsyncRead + AsyncWrite + Unpin>(self, io: S, mode: Mode) -> Ready<io::Result<Muxer<S>>> {
-        let unread = Unread::default();
-        let settings = if self.is_link { link_settings() } else { settings() };
+        let (settings, unread) =
+            if self.is_link { (link_settings(), Unread::with_growth(GROWTH)) } else { (settings(), Unread::default()) };
         let connection = Connection::new(Packing::new(Frames::new(io, unread.clone(), self.counting)), settings, mode);
         ready(Ok(Muxer { connection, unread, arrived: VecDeque::new(), waiting: None }))
     }
@@ -70,7 +72,6 @@ fn settings() -> yamux::Config {
 /// On a link, each stream is a whole connection. One fixed window would limit it to 40 Mbit/s at 50 ms.
 fn link_settings() -> yamux::Config {
     const STREAMS: usize = 448;
-    const GROWTH: usize = 8 * 1024 * 1024;
     let mut settings = yamux::Config::default();
     settings.set_max_num_streams(STREAMS);
     settings.set_max_connection_receive_window(Some(STREAMS * WINDOW as usize + GROWTH));

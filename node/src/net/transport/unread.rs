@@ -33,6 +33,8 @@ struct UnreadBytes {
     of: BTreeMap<u32, StreamBytes>,
     /// The memory that all of it takes.
     all: usize,
+    /// By how much windows can grow. The limit is that much higher, so that one stalled stream does not reach it.
+    growth: usize,
     /// The task that waits until it is less.
     waiting: Option<Waker>,
 }
@@ -59,7 +61,7 @@ impl StreamBytes {
 impl UnreadBytes {
     fn release(&mut self, by: usize) {
         self.all = self.all.saturating_sub(by);
-        if self.all < MOST
+        if self.all < MOST + self.growth
             && let Some(waiting) = self.waiting.take()
         {
             waiting.wake();
@@ -68,6 +70,14 @@ impl UnreadBytes {
 }
 
 impl Unread {
+    pub(super) fn with_growth(growth: usize) -> Self {
+        Self(Arc::new(Mutex::new(UnreadBytes { growth, ..UnreadBytes::default() })))
+    }
+
+    pub(super) fn growth(&self) -> usize {
+        self.lock().growth
+    }
+
     /// The lock is held only for moments, and nothing can panic meanwhile. So the data is intact even if the lock is
     /// poisoned.
     fn lock(&self) -> MutexGuard<'_, UnreadBytes> {
@@ -105,7 +115,7 @@ impl Unread {
     /// Waits until another frame may be read.
     pub(super) fn poll_room(&self, cx: &mut Context<'_>) -> Poll<()> {
         let mut lock = self.lock();
-        if lock.all < MOST {
+        if lock.all < MOST + lock.growth {
             return Poll::Ready(());
         }
         lock.waiting = Some(cx.waker().clone());

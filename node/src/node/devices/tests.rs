@@ -1,6 +1,10 @@
 use std::time::Duration;
 
-use distchat_crdt::{AuthorId, DeviceId, Key, Keypair, RoomName, Signer, Timestamp, Topic, sync::Proof};
+use distchat_crdt::{
+    AuthorId, DeviceId, Key, Keypair, RoomName, Signer, Timestamp, Topic,
+    relay::{RelayAddress, Token},
+    sync::Proof,
+};
 use rand::{RngExt, SeedableRng, rngs::StdRng, seq::IndexedRandom};
 use tempfile::TempDir;
 
@@ -258,4 +262,18 @@ fn frames_and_decisions_are_encoded_as_the_protocol_says() {
     .filter(|hex| !protocol.contains(hex))
     .collect();
     assert!(missing.is_empty(), "{missing:#?}");
+}
+
+#[tokio::test]
+async fn device_follows_the_choice_of_a_relay() {
+    let directory = TempDir::new().unwrap();
+    let (desk, laptop) = (device(&directory, 1).await, device(&directory, 2).await);
+    let relay = RelayAddress::new("relay.example.org", 7652, author(9).0, Token([7; 15])).unwrap();
+    let room = desk.create_via(&"team".parse().unwrap(), None, relay).await.unwrap();
+    carry(&desk, &laptop).await;
+    assert_eq!(laptop.relays().await[0].relay, "relay.example.org:7652");
+    laptop.set_relay(room.name(), None).await.unwrap();
+    carry(&laptop, &desk).await;
+    assert_eq!(desk.relays().await, []);
+    tokio::join!(desk.shutdown(), laptop.shutdown());
 }

@@ -112,6 +112,8 @@ impl Node {
                 let followed = followed.filter(|_| is_rival);
                 let mut kept = followed.map(|(.., followed)| followed.left_out.clone()).unwrap_or_default();
                 kept.retain(|kept| !moved.left_out.contains(kept));
+                let relay = pending.iter().find(|it| Some(it.key) == invitation).and_then(|it| it.relay.as_ref());
+                let [relay, present] = [relay, entry.via.relay.as_ref()].map(|it| Some((it?.place(), it?.key())));
                 let described = Move {
                     room: alias.clone(),
                     by: people.person(author),
@@ -120,6 +122,7 @@ impl Node {
                     is_rival,
                     is_earlier: followed.is_some_and(|(followed, ..)| key < *followed),
                     kept: persons(&kept),
+                    relay: relay.filter(|relay| Some(relay) != present.as_ref()).map(|(place, _)| place),
                 };
                 moves.push((moved.successor, described));
             }

@@ -26,7 +26,7 @@ pub(super) struct Pending {
     pub(super) from: Contact,
     pub(super) content: private::Invitation,
     pub(super) relation: Option<Relation>,
-    relay: Option<RelayAddress>,
+    pub(super) relay: Option<RelayAddress>,
 }
 
 /// Reads a label as users give it: `team` or `p/team`.

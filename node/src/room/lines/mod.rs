@@ -23,6 +23,7 @@ use crate::{
         kinds,
         line::{Change, Delivery, Line, Page},
         post::Record,
+        private::Standing,
         update::{Subscription, Update},
     },
     store::Stage,
@@ -82,7 +83,8 @@ impl Room {
     async fn with_delivery(&self, page: &Page, mut lines: Vec<Line>) -> Result<Vec<Line>, RoomError> {
         let own: Vec<Key> = lines.iter().filter(|line| line.own).map(|line| line.key).collect();
         if matches!(page, Page::These(_)) && !own.is_empty() {
-            let (receipts, carried) = (self.receipts(&own).await?, self.carried().await?);
+            let (receipts, mut carried) = (self.receipts(&own).await?, self.carried().await?);
+            carried.extend(self.deposited(&own).await?);
             for (line, receipt) in lines.iter_mut().filter(|line| line.own).zip(receipts) {
                 line.delivery = Some(match receipt {
                     Some(Receipt { on, .. }) if on.is_empty() && carried.contains(&line.key) => Delivery::Carried,
@@ -178,5 +180,23 @@ impl Room {
     pub(crate) async fn carried(&self) -> Result<Vec<Key>, RoomError> {
         let letters = self.shared.store.outbox(self.slot.number, Stage::Carried..=Stage::Carried, usize::MAX).await?;
         Ok(letters.into_iter().map(|letter| letter.key).collect())
+    }
+
+    /// Those of these own messages that the room's relay has.
+    async fn deposited(&self, own: &[Key]) -> Result<Vec<Key>, RoomError> {
+        let mut keys = if self.name().is_private() { own.to_vec() } else { return Ok(Vec::new()) };
+        for slot in self.holders()? {
+            let mut are_deposited = slot.store.are_deposited(slot.number, keys.clone()).await?.into_iter();
+            keys.retain(|_| are_deposited.next() == Some(true));
+        }
+        Ok(keys)
+    }
+
+    /// Whether this is no request, or one that the user has answered. The courier takes a moment to note that.
+    pub(crate) async fn is_accepted(&self) -> Result<bool, RoomError> {
+        let standing = || self.slot.access.standing();
+        let is_answered = standing() == Standing::Request
+            && !self.shared.store.outbox(self.slot.number, Stage::Waiting..=Stage::Carried, 1).await?.is_empty();
+        Ok(is_answered || standing() == Standing::Accepted)
     }
 }

@@ -12,7 +12,8 @@ use crate::{
     util::time::now_ms,
 };
 
-const RECENT_MS: u64 = 30 * 24 * 60 * 60 * 1000;
+const DAY_MS: u64 = 24 * 60 * 60 * 1000;
+const RECENT_MS: u64 = 30 * DAY_MS;
 
 /// Older messages are not deposited.
 pub(in crate::store) fn recent() -> Timestamp {
@@ -40,12 +41,41 @@ impl Store {
     pub(crate) async fn begin_mailbox(&self, room: RoomNo, mailbox: u64) -> Result<(), StoreError> {
         self.on_writer(move |conn| {
             let tx = Transaction::new_unchecked(conn, TransactionBehavior::Immediate)?;
-            let begin = "INSERT OR REPLACE INTO mailbox SELECT no, ?, 0 FROM room WHERE no = ?";
-            tx.execute(begin, [mailbox.cast_signed(), room.0])?;
+            let begin = "INSERT OR REPLACE INTO mailbox SELECT no, ?, 0, ? FROM room WHERE no = ?";
+            tx.execute(begin, [mailbox.cast_signed(), now_ms().cast_signed(), room.0])?;
             let enqueue = "INSERT OR IGNORE INTO outbox (room, time, id) SELECT room, time, id FROM message
                 INDEXED BY message_own WHERE room = ? AND own = 1 AND (time >= ? OR kind = ?)";
             tx.execute(enqueue, params![room.0, recent().0.cast_signed(), kind::NICK])?;
             Ok(tx.commit()?)
+        })
+        .await
+    }
+
+    /// Forgets the mailbox of a private room, and what waits for it.
+    pub(crate) async fn end_mailbox(&self, room: RoomNo) -> Result<(), StoreError> {
+        self.on_writer(move |conn| {
+            let tx = Transaction::new_unchecked(conn, TransactionBehavior::Immediate)?;
+            tx.execute("DELETE FROM mailbox WHERE room = ?", [room.0])?;
+            tx.execute("DELETE FROM outbox WHERE room = ?", [room.0])?;
+            Ok(tx.commit()?)
+        })
+        .await
+    }
+
+    /// Puts the newest own nick into the outbox once a day, so that it does not expire before the lines that it names.
+    pub(crate) async fn renew_nick(&self, room: RoomNo) -> Result<(), StoreError> {
+        let (due, now) = ("SELECT 1 FROM mailbox WHERE room = ? AND abs(nick_ms - ?) > ?", now_ms().cast_signed());
+        if !self
+            .on_reader(move |conn| Ok(conn.prepare_cached(due)?.exists([room.0, now, DAY_MS.cast_signed()])?))
+            .await?
+        {
+            return Ok(());
+        }
+        self.on_writer(move |conn| {
+            let enqueue = "INSERT OR IGNORE INTO outbox (room, time, id) SELECT room, time, id FROM message
+                INDEXED BY message_own WHERE room = ? AND own = 1 AND kind = ? ORDER BY time DESC LIMIT 1";
+            conn.execute(enqueue, params![room.0, kind::NICK])?;
+            Ok(conn.execute("UPDATE mailbox SET nick_ms = ? WHERE room = ?", [now, room.0]).map(drop)?)
         })
         .await
     }

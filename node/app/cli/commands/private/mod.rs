@@ -156,7 +156,9 @@ impl Verb {
 pub(super) async fn act(context: &mut Context, room: Option<&RoomName>, action: Action) -> Result<(), Failure> {
     let depends_on_mail = match &action {
         Action::Accept(Some(text)) => !secret::is_meant(text.expose()),
-        action => matches!(action, Action::Accept(None) | Action::Invite(_) | Action::Contacts),
+        // The user means the invitation that they have seen, and not one that comes now.
+        Action::Accept(None) => context.client.invitations().await?.is_empty(),
+        action => matches!(action, Action::Invite(_) | Action::Contacts),
     };
     if depends_on_mail {
         context.fetch_mail().await;

@@ -39,6 +39,9 @@ pub(super) async fn run(context: &mut Context, room: &RoomName, text: &str) -> R
 
 /// Like [`Context::linger`], but a direct message that can reach a relay need only be carried.
 pub(in crate::cli::commands) async fn linger(context: &Context, room: &RoomName, last: Option<Key>) {
+    if room.is_public() {
+        return context.linger_for(Keeper::Peer).await;
+    }
     let node = &context.client;
     let has_relay = room.is_conversation() && !mailbox::of(node, room).await.is_empty();
     let carried = async {
@@ -78,7 +81,11 @@ pub(in crate::cli::commands) async fn deposit(context: &mut Context, room: &Room
     };
     tell(context, vec![Private::Relay(report)]).await?;
     if !has_it {
-        context.notice("the relay does not have it yet, and gets it while this profile runs".to_owned()).await?;
+        let when = match context.client.attached_to() {
+            Some(_) => "the running node keeps trying",
+            None => "it is tried again when this profile next runs",
+        };
+        context.notice(format!("the relay does not have it yet; {when}")).await?;
     }
     Ok(has_it)
 }

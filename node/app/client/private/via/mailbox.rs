@@ -27,17 +27,19 @@ pub(crate) async fn of(node: &Client, room: &RoomName) -> Vec<RoomRelay> {
 
 /// Deposits and fetches mail if the room has a relay, and then returns the same as [`of`].
 pub(crate) async fn exchange(node: &Client, room: &RoomName) -> Vec<RoomRelay> {
-    if of(node, room).await.is_empty() {
+    let rooms: Vec<RoomName> = of(node, room).await.into_iter().map(|relay| relay.room).collect();
+    if rooms.is_empty() {
         return Vec::new();
     }
-    exchange_within(node, Duration::MAX).await;
+    // The relays' states tell what has failed.
+    let _ = node.exchange_mail(rooms).await;
     of(node, room).await
 }
 
 /// Deposits and fetches the mail of all rooms. The node gives up by itself after some seconds.
 pub(crate) async fn exchange_within(node: &Client, patience: Duration) {
     // The relays' states tell what has failed, and the node warns of it.
-    let _ = tokio::time::timeout(patience, node.exchange_mail()).await;
+    let _ = tokio::time::timeout(patience, node.exchange_mail(Vec::new())).await;
 }
 
 /// Fetches the mail if a conversation is with somebody unknown, who may have joined while this profile was away.
@@ -55,6 +57,11 @@ pub(crate) async fn is_served(node: &Client) -> bool {
 
 pub(crate) fn is_connected(relay: &RoomRelay) -> bool {
     relay.state == RelayState::Connected
+}
+
+/// Whether the relay has more for this node, and delivers it.
+pub(crate) fn is_fetching(relay: &RoomRelay) -> bool {
+    !relay.is_fetched && relay.problem.is_none() && is_connected(relay)
 }
 
 /// Whether the relay lacks own messages, and can be expected to take them soon.

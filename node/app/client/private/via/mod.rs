@@ -84,7 +84,13 @@ pub(crate) async fn try_new(node: &Client, reports: &[Private], patience: Durati
     if !is_choice && mailbox::of(node, room).await.is_empty() {
         return None;
     }
-    mailbox::exchange_within(node, patience).await;
+    if reports.iter().any(|report| matches!(report, Private::Relay(RelayReport::Set(_)))) {
+        // The former relay is to get the proposal.
+        mailbox::exchange_within(node, patience).await;
+    } else {
+        // The state tells how far it came.
+        let _ = tokio::time::timeout(patience, mailbox::exchange(node, room)).await;
+    }
     Some(Private::Relay(state(node, room.clone()).await))
 }
 

@@ -1,6 +1,6 @@
 //! The operations on the relays of private rooms. Each corresponds to a method of [`distchat_node::Node`].
 
-use distchat_node::{Delivery, FarPeer, Key, Lifetime, Line, RelayAddress, RelayProposal, RoomName, RoomRelay, Secret};
+use distchat_node::{FarPeer, Key, Lifetime, RelayAddress, RelayProposal, RoomName, RoomRelay, Secret};
 
 use super::ClientSession;
 use crate::client::rpc::{Problem, operations};
@@ -45,20 +45,7 @@ operations! {
 
     /// It only waits for what the node does anyway, so it can be cancelled.
     #[operation("exchange-mail", Read, answer = "relays")]
-    fn exchange_mail(&self) -> Vec<RoomRelay> {
-        Ok(self.node.exchange_mail().await)
-    }
-}
-
-impl ClientSession {
-    /// Marks the own lines that no member has yet as carried, if the room's relay has them.
-    pub(super) async fn mark_deposited(&self, room: &RoomName, lines: &mut [Line]) {
-        let is_only_here = |line: &Line| matches!(line.delivery, Some(Delivery::Stored { on: 0, .. }));
-        if room.is_private()
-            && lines.iter().any(is_only_here)
-            && self.node.relays().await.iter().any(|relay| relay.room == *room && relay.is_deposited)
-        {
-            lines.iter_mut().filter(|line| is_only_here(line)).for_each(|line| line.delivery = Some(Delivery::Carried));
-        }
+    fn exchange_mail(&self, #[serde(default)] rooms: Vec<RoomName>) -> Vec<RoomRelay> {
+        Ok(if rooms.is_empty() { self.node.exchange_mail().await } else { self.node.exchange_mail_of(&rooms).await })
     }
 }

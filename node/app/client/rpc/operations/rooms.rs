@@ -77,9 +77,7 @@ operations! {
             page => page,
         };
         let room = self.room(room)?;
-        let mut lines = if since_move { room.lines_since_move(page).await? } else { room.lines(page).await? };
-        self.mark_deposited(room.name(), &mut lines).await;
-        Ok(lines)
+        Ok(if since_move { room.lines_since_move(page).await? } else { room.lines(page).await? })
     }
 
     #[operation("topic", Read)]

@@ -17,6 +17,8 @@ use crate::{
 
 /// libp2p's relay drops what is beyond ten requests on a connection.
 const MAX_DIALLING: usize = 8;
+/// That holds for the destination's connection, too. So dials are spread over this time for each further peer.
+const SPREAD: Duration = Duration::from_millis(60);
 /// How long the side that is not the first to dial waits, and either side for a peer that the LAN may bring.
 const SECOND: Duration = Duration::from_secs(2);
 /// The first and the longest pause after a failed or lost circuit.
@@ -51,8 +53,9 @@ impl Schedule {
     }
 }
 
-fn head_start(listed: &Listed, is_nearby: bool) -> Duration {
-    SECOND * (u32::from(!listed.earlier) + u32::from(is_nearby))
+fn head_start(listed: &Listed, is_nearby: bool, peers: usize) -> Duration {
+    let spread = SPREAD * u32::try_from(peers.saturating_sub(1)).unwrap_or(u32::MAX);
+    (SECOND + 2 * spread) * u32::from(!listed.earlier) + SECOND * u32::from(is_nearby) + spread.mul_f64(rand::random())
 }
 
 impl Circuits {
@@ -61,7 +64,7 @@ impl Circuits {
         self.peers.values_mut().for_each(|schedule| drop(schedule.listed.remove(&relay)));
         for listed in all {
             let Ok(peer) = PeerId::from_bytes(&listed.peer) else { continue };
-            let due = Some(now + head_start(listed, is_nearby(&peer)));
+            let due = Some(now + head_start(listed, is_nearby(&peer), all.len()));
             let new = Schedule { listed: BTreeMap::new(), due, pause: PAUSE.0, punch_pause: PUNCH.0 };
             self.peers.entry(peer).or_insert(new).listed.insert(relay, listed.clone());
         }
@@ -108,11 +111,12 @@ impl Circuits {
 
     /// Notes that the last connection has ended. A peer that never got ready may have too many, and is left alone for longer.
     pub(super) fn lost(&mut self, now: Instant, peer: &PeerId, was_ready: bool, is_nearby: bool) {
+        let peers = self.peers.len();
         if let Some(schedule) = self.peers.get_mut(peer) {
             if was_ready {
                 (schedule.pause, schedule.punch_pause) = (PAUSE.0, PUNCH.0);
             }
-            let least = schedule.listed.values().map(|listed| head_start(listed, is_nearby)).min();
+            let least = schedule.listed.values().map(|listed| head_start(listed, is_nearby, peers)).min();
             schedule.back_off(now, least.unwrap_or_default());
         }
     }
@@ -148,6 +152,8 @@ mod tests {
         circuits.list(now, relay, &[listed(PeerId::random(), false)], |_| false);
         assert_eq!((circuits.next(now), circuits.deadline()), (None, Some(now + SECOND)));
         circuits.list(now, relay, &[(); 20].map(|()| listed(PeerId::random(), true)), |_| false);
+        assert!(circuits.peers.values().any(|schedule| schedule.due > Some(now + SPREAD)));
+        let now = now + 20 * SPREAD;
         for id in 0..MAX_DIALLING {
             let (peer, relay) = circuits.next(now).unwrap();
             circuits.dialled(ConnectionId::new_unchecked(id), peer, relay);

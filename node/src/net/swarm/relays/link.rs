@@ -43,6 +43,8 @@ const PAUSE: (Duration, Duration) = (Duration::from_millis(250), Duration::from_
 const REFUSED: Duration = Duration::from_secs(30);
 /// The first and the longest pause between attempts by QUIC.
 const QUIC_PAUSE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(300));
+/// The pause before a lost reservation is made again.
+const RESERVE_PAUSE: Duration = Duration::from_secs(1);
 /// How long a name may take to resolve. The system waits much longer for the server of a network that was left.
 const RESOLVING: Duration = Duration::from_secs(6);
 
@@ -79,6 +81,8 @@ struct Session {
     address: Multiaddr,
     /// The addresses to try if this one fails.
     rest: Vec<Multiaddr>,
+    /// Why the addresses before this one have failed.
+    failure: Option<DialFailure>,
     tcp: ConnectionId,
     /// The connection, or when to try again.
     quic: Result<ConnectionId, Instant>,
@@ -88,11 +92,31 @@ struct Session {
     /// The hello under way, when it was sent, and what was wanted then.
     hello: Option<(OutboundRequestId, Instant, Wanted)>,
     wait: Option<OutboundRequestId>,
-    reservation: Option<ListenerId>,
+    /// From the welcome on: the reservation, or when to make it.
+    reservation: Option<Result<ListenerId, Instant>>,
     observed: Vec<Multiaddr>,
 }
 
+enum DialFailure {
+    WrongKey,
+    Other(String),
+}
+
+impl DialFailure {
+    /// The first cause tells most: the last address of a name is often one of IPv6, to which there is no route.
+    fn after(earlier: Option<Self>, error: &DialError) -> Self {
+        match error {
+            DialError::WrongPeerId { .. } => Self::WrongKey,
+            _ => earlier.unwrap_or_else(|| Self::Other(dial_cause(error))),
+        }
+    }
+}
+
 impl Session {
+    fn circuit_address(&self, relay: PeerId) -> Multiaddr {
+        self.address.clone().with(Protocol::P2p(relay)).with(Protocol::P2pCircuit)
+    }
+
     fn dial_quic(&mut self, swarm: &mut Swarm<Behaviour>, relay: PeerId) {
         let Some(at) = tcp(&self.address) else { return };
         let address = Multiaddr::from(at.ip()).with(Protocol::Udp(at.port())).with(Protocol::QuicV1);
@@ -121,8 +145,7 @@ impl Link {
 
     /// The address at which the relay opens circuits, if it serves this node.
     pub(super) fn circuit_address(&self) -> Option<Multiaddr> {
-        let session = self.status.welcome.and(self.session())?;
-        Some(session.address.clone().with(Protocol::P2p(self.relay)).with(Protocol::P2pCircuit))
+        Some(self.status.welcome.and(self.session())?.circuit_address(self.relay))
     }
 
     pub(super) fn want(&mut self, io: &mut Io<'_>, wanted: Wanted) {
@@ -149,13 +172,24 @@ impl Link {
     }
 
     pub(super) fn deadline(&self) -> Option<Instant> {
-        if let Stage::Waiting(until) = self.stage { Some(until) } else { self.session()?.quic.err() }
+        match &self.stage {
+            Stage::Waiting(until) => Some(*until),
+            Stage::Resolving => None,
+            Stage::Dialled(it) => it.quic.err().into_iter().chain(it.reservation.and_then(Result::err)).min(),
+        }
     }
 
     /// Does what is due at the deadline. The output of the future is for [`Self::resolved`].
     pub(super) fn wake(&mut self, io: &mut Io<'_>) -> Option<BoxFuture<'static, Resolved>> {
         if let Stage::Dialled(session) = &mut self.stage {
-            session.dial_quic(io.swarm, self.relay);
+            let now = Instant::now();
+            if session.quic.is_err_and(|due| due <= now) {
+                session.dial_quic(io.swarm, self.relay);
+            }
+            if matches!(session.reservation, Some(Err(due)) if due <= now) {
+                let listener = io.swarm.listen_on(session.circuit_address(self.relay));
+                session.reservation = Some(listener.map_err(|_| now + RESERVE_PAUSE));
+            }
             return None;
         }
         self.stage = Stage::Resolving;
@@ -166,30 +200,31 @@ impl Link {
     pub(super) fn resolved(&mut self, io: &mut Io<'_>, found: io::Result<Vec<Multiaddr>>) {
         match found {
             _ if !matches!(self.stage, Stage::Resolving) => {}
-            Ok(addresses) => self.dial_next(io, addresses, &DialError::NoAddresses),
+            Ok(addresses) => self.dial_next(io, addresses, None),
             Err(error) => self.unreachable(io, &error.to_string()),
         }
     }
 
-    /// Dials the first of these addresses. If none is left, the attempt has failed with `error`.
-    fn dial_next(&mut self, io: &mut Io<'_>, mut rest: Vec<Multiaddr>, error: &DialError) {
+    /// Dials the first of these addresses. If none is left, the attempt has failed.
+    fn dial_next(&mut self, io: &mut Io<'_>, mut rest: Vec<Multiaddr>, failure: Option<DialFailure>) {
         if rest.is_empty() {
             let why = "has another key, so it was set up anew: get its new address, and give that to `via`";
-            return match error {
-                DialError::WrongPeerId { .. } => self.fail(io, RelayState::WrongKey, why),
-                _ => self.unreachable(io, &dial_cause(error)),
+            return match DialFailure::after(failure, &DialError::NoAddresses) {
+                DialFailure::WrongKey => self.fail(io, RelayState::WrongKey, why),
+                DialFailure::Other(cause) => self.unreachable(io, &cause),
             };
         }
         self.close(io, Duration::ZERO);
         let address = rest.remove(0);
         let tcp = match dial(io.swarm, self.relay, address.clone()) {
             Ok(tcp) => tcp,
-            Err(error) => return self.dial_next(io, rest, &error),
+            Err(error) => return self.dial_next(io, rest, Some(DialFailure::after(failure, &error))),
         };
         let tokens = self.wanted.addresses.iter().map(RelayAddress::token).collect();
         let (hello, wait, reservation, observed) = Default::default();
         let (quic, quic_pause) = (Err(Instant::now()), QUIC_PAUSE.0);
-        let session = Session { address, rest, tcp, quic, quic_pause, tokens, hello, wait, reservation, observed };
+        let session =
+            Session { address, rest, failure, tcp, quic, quic_pause, tokens, hello, wait, reservation, observed };
         self.stage = Stage::Dialled(session.into());
     }
 
@@ -213,17 +248,20 @@ impl Link {
             session.quic = Err(Instant::now() + session.quic_pause);
             session.quic_pause = (2 * session.quic_pause).min(QUIC_PAUSE.1);
         } else if session.tcp == id {
-            let rest = std::mem::take(&mut session.rest);
+            let (rest, failure) = (std::mem::take(&mut session.rest), session.failure.take());
             match error {
-                Some(error) => self.dial_next(io, rest, error),
+                Some(error) => self.dial_next(io, rest, Some(DialFailure::after(failure, error))),
                 None => self.unreachable(io, "the connection has ended"),
             }
         }
     }
 
-    pub(super) fn listener_closed(&mut self, io: &mut Io<'_>, id: ListenerId) {
-        if self.session().is_some_and(|session| session.reservation == Some(id)) {
-            self.unreachable(io, "the connection has ended");
+    /// libp2p gives up the reservation whenever a circuit is not answered. The link and its other circuits still work.
+    pub(super) fn listener_closed(&mut self, id: ListenerId) {
+        if let Stage::Dialled(session) = &mut self.stage
+            && session.reservation == Some(Ok(id))
+        {
+            session.reservation = Some(Err(Instant::now() + RESERVE_PAUSE));
         }
     }
 
@@ -270,12 +308,11 @@ impl Link {
         let old = std::mem::take(&mut self.status.mail);
         self.status.mail =
             named.tags.iter().map(|tag| (*tag, old.get(tag).copied().unwrap_or_else(rand::random))).collect();
-        if let (Some(address), Stage::Dialled(session)) = (self.circuit_address(), &mut self.stage)
+        if let Stage::Dialled(session) = &mut self.stage
             && session.wait.is_none()
         {
             session.wait = Some(io.swarm.behaviour_mut().link.requests.send_request(&self.relay, Request::Wait));
-            // Without a reservation, this node can still dial the others.
-            session.reservation = io.swarm.listen_on(address).ok();
+            session.reservation = Some(Err(Instant::now()));
         }
         if named.tags != self.wanted.tags {
             self.send_hello(io);

@@ -202,7 +202,7 @@ impl Task {
                 return !self.listeners.has(*listener_id);
             }
             SwarmEvent::ListenerClosed { listener_id, .. } => {
-                self.with_links(|link, io| link.listener_closed(io, *listener_id));
+                self.with_links(|link, _| link.listener_closed(*listener_id));
                 return !self.listeners.has(*listener_id);
             }
             _ => {}

@@ -150,7 +150,7 @@ impl Outbox<'_> {
     async fn seal(&self, may_open: bool) -> Result<(), PrivateError> {
         let (store, author) = (&self.node.0.shared.store, self.contact.author);
         let conversation = self.node.0.private.key.conversation(author).ok_or(PrivateError::Key(author))?;
-        let mut carrier = None;
+        let mut carriers = Vec::new();
         loop {
             let keys = self.keys(Stage::Waiting).await?.into_iter().rev().collect();
             let messages = store.read(self.number, keys, MAX_PAGE).await.map_err(RoomError::from)?;
@@ -164,34 +164,42 @@ impl Outbox<'_> {
                     None => batches.push((vec![key], bytes)),
                 }
             }
-            if carrier.is_none() && !batches.is_empty() {
-                carrier = self.carrier(may_open).await?;
+            if carriers.is_empty() && !batches.is_empty() {
+                carriers = self.carriers(may_open).await?;
             }
-            let Some(carrier) = carrier.as_ref().filter(|_| !batches.is_empty()) else { return Ok(()) };
+            let Some((carrier, others)) = carriers.split_first().filter(|_| !batches.is_empty()) else { return Ok(()) };
             for (keys, batch) in batches {
                 let too_long = RoomError::TooLong { len: batch.len(), max: ENVELOPE_CONTENT };
                 let body = conversation.seal(rand::random(), &batch).ok_or(too_long)?;
-                let envelope = (carrier.slot().number, carrier.post_body(kind::ENVELOPE, body, None).await?.key());
+                let post = async |room: &Room| room.post_body(kind::ENVELOPE, body.clone(), None).await;
+                let envelope = (carrier.slot().number, post(carrier).await?.key());
+                let copied = if let Some(other) = others.first() { post(other).await.map(drop) } else { Ok(()) };
                 store.mark_sealed(self.places(&keys), envelope).await.map_err(RoomError::from)?;
+                copied?;
             }
         }
     }
 
-    /// Returns a common room that takes messages: one with a relay if there is any, and then that with the most peers.
-    async fn carrier(&self, may_open: bool) -> Result<Option<Room>, RoomError> {
+    /// Returns the common rooms that get an envelope: one with a relay, and another if that has more peers, because the relay may
+    /// be down, or unused by the addressee. The first is the one that is expected to carry it soon.
+    async fn carriers(&self, may_open: bool) -> Result<Vec<Room>, RoomError> {
         let people = self.node.people(Some(self.contact.author)).await?.in_rooms();
         // An envelope would stay in the anchor of a room that forgets.
         let keeps = |name: &&RoomName| lifetime(&self.node.0.private.directory.full_name(name)).is_none();
         let common = || people.rooms_of(self.contact.author).filter(keeps);
         let takes_messages = |room: &Room| !matches!(room.info().state, RoomState::Paused | RoomState::Failed);
-        let open = common().filter_map(|name| self.node.room(name)).filter(takes_messages);
+        let open = || common().filter_map(|name| self.node.room(name)).filter(takes_messages);
         let stored = common().filter(|name| may_open && self.node.room(name).is_none() && self.may_open(name));
         let has_relay = |name: &RoomName| self.node.relay_of(name).is_some();
         let rank = |room: &Room| (has_relay(room.name()).then_some(!room.slot().access.is_replaced), room.info().peers);
-        match (open.max_by_key(rank), stored.max_by_key(|name| has_relay(name))) {
-            (None, Some(stored)) => Ok(Some(self.node.open_carrier(stored).await?).filter(takes_messages)),
-            (open, _) => Ok(open),
-        }
+        let best = match (open().max_by_key(rank), stored.max_by_key(|name| has_relay(name))) {
+            (None, Some(stored)) => Some(self.node.open_carrier(stored).await?).filter(takes_messages),
+            (open, _) => open,
+        };
+        let Some(best) = best else { return Ok(Vec::new()) };
+        let is_busier = |room: &Room| room.name() != best.name() && room.info().peers > best.info().peers;
+        let busiest = open().filter(is_busier).max_by_key(|room| room.info().peers);
+        Ok(busiest.into_iter().chain([best]).collect())
     }
 
     /// Whether a stored room may be opened for an envelope: not if the user has left it, or it is closed.

@@ -3,7 +3,7 @@
 //! The invariant: only the user's own act makes a node dial a relay: creating a room, accepting an invitation, or `via`. What
 //! another member posts is a proposal.
 
-use std::{cmp::Reverse, collections::BTreeSet, sync::Arc};
+use std::{cmp::Reverse, collections::BTreeSet, slice::from_ref, sync::Arc};
 
 use distchat_crdt::{
     Key, Message, RoomName, kind,
@@ -18,11 +18,11 @@ use crate::{
         error::RoomError,
         private::{
             PrivateError,
-            relay::{MAX_RELAYS, RelayProposal},
+            relay::{MAX_RELAYS, RelayProposal, RelayState},
         },
         secret::Secret,
     },
-    net::relay::peer_id,
+    net::relay::{LinkStatus, peer_id},
     node::{Node, private::directory::Entries},
     room::{Room, Slot},
     util::time::now_ms,
@@ -45,10 +45,9 @@ impl Choice {
         Self { relay, ..Self::default() }
     }
 
-    fn set(&mut self, relay: Option<RelayAddress>, answered: Option<Key>, is_proposed: bool) {
-        let old = std::mem::replace(&mut self.relay, relay).filter(|_| is_proposed);
-        self.answered = answered;
-        self.former.extend(old.map(|old| (old, now_ms())));
+    fn set(&mut self, relay: Option<RelayAddress>, answered: Option<Key>, former: Option<RelayAddress>) {
+        (self.relay, self.answered) = (relay, answered);
+        self.former.extend(former.map(|former| (former, now_ms())));
         let current = self.relay.as_ref().map(RelayAddress::key);
         self.former.retain(|(former, left_ms)| Some(former.key()) != current && now_ms() < left_ms + FORMER_MS);
         self.former.truncate(MAX_RELAYS);
@@ -97,26 +96,58 @@ impl Node {
     /// Gives a private room a relay, another one, or none. Its members get a [proposal](Node::relay_proposals).
     ///
     /// # Errors
-    /// If the room is not private or cannot be written, somebody has moved on from it, or the open rooms use too many relays.
+    /// If the room is not private or cannot be written, the open rooms use too many relays, or an outdated address would
+    /// replace another. If somebody has moved on from the room, it gets the relay, but nothing is proposed.
     pub async fn set_relay(&self, room: &RoomName, relay: Option<RelayAddress>) -> Result<(), PrivateError> {
-        let (name, vias) = (self.private_name(room)?, self.vias().await?);
+        let (name, old) = (self.private_name(room)?, self.relay_of(room));
         self.check_relay(Some(room), relay.as_ref())?;
-        let (open, newest) = (self.join(room).await?, vias.newest(&name));
-        let mut answered = newest.map(|(message, _)| message.key());
-        let is_news =
-            relay != newest.map_or(self.relay_of(room).filter(|_| relay.is_none()), |(_, named)| named.clone());
-        // A room that takes no posts can still give up its relay.
-        let is_proposed = is_news && (relay.is_some() || open.check_writable().is_ok());
-        if is_proposed {
+        let open = self.join(room).await?;
+        if let Some(relay) = &relay {
             open.check_writable()?;
-            if relay.is_some() && self.moves().await?.iter().any(|moved| moved.room == *room) {
-                return Err(PrivateError::MovedOn(room.clone()));
+            if old.is_some() {
+                Box::pin(self.try_relay(&open, relay)).await?;
             }
+        }
+        let vias = self.vias().await?;
+        let newest = vias.newest(&name);
+        let mut answered = newest.map(|(message, _)| message.key());
+        let is_news = relay != newest.map_or(old.clone().filter(|_| relay.is_none()), |(_, named)| named.clone());
+        let would_leak = is_news && relay.is_some() && self.moves().await?.iter().any(|moved| moved.room == *room);
+        // A room that takes no posts can still give up its relay.
+        let is_proposed = is_news && !would_leak && open.check_writable().is_ok();
+        if is_proposed {
             let posted = open.post_body(kind::VIA, Via::new(&name, relay.clone()).body(), None).await?;
             answered = answered.max(Some(posted.key()));
         }
-        let directory = &self.0.private.directory;
-        Ok(directory.change(|entries| entries.choose(&name, |choice| choice.set(relay, answered, is_proposed))).await?)
+        self.choose(&name, |choice| choice.set(relay, answered, old.filter(|_| is_proposed))).await?;
+        if would_leak { Err(PrivateError::MovedOn(room.clone())) } else { Ok(()) }
+    }
+
+    /// Changes to a relay without a word, and fetches its mail: the old address may have stopped working because somebody was
+    /// removed. Changes back if the address is refused.
+    async fn try_relay(&self, room: &Room, relay: &RelayAddress) -> Result<(), PrivateError> {
+        let old = self.relay_of(room.name());
+        self.choose(room.full_name(), |choice| choice.relay = Some(relay.clone())).await?;
+        self.exchange_mail_of(from_ref(room.name())).await;
+        let LinkStatus { state, problem, .. } = self.link_status(relay);
+        if matches!(state, RelayState::WrongKey | RelayState::WrongToken) {
+            self.choose(room.full_name(), |choice| choice.relay = old).await?;
+            return Err(PrivateError::RelayOutdated(problem.unwrap_or_default()));
+        }
+        Ok(())
+    }
+
+    /// Saves a choice, and forgets what was deposited at the relay that it leaves.
+    async fn choose(&self, name: &RoomName, change: impl FnOnce(&mut Choice)) -> Result<(), RoomError> {
+        let before = self.relayed();
+        self.0.private.directory.change(|entries| entries.choose(name, change)).await?;
+        for (slot, old) in before {
+            if self.relay_of(&slot.name).is_none_or(|new| new.key() != old.key()) {
+                slot.store.end_mailbox(slot.number).await?;
+            }
+        }
+        self.0.shared.relay_work.notify_one();
+        Ok(())
     }
 
     /// The newest proposal in each private room, unless it names the relay that the room has here.
@@ -152,8 +183,7 @@ impl Node {
         let (_, proposed) = newest.ok_or_else(|| PrivateError::NoProposal(room.clone()))?;
         let relay = if yes { proposed.clone() } else { self.relay_of(room) };
         self.check_relay(Some(room), relay.as_ref().filter(|_| yes))?;
-        let directory = &self.0.private.directory;
-        Ok(directory.change(|entries| entries.choose(&name, |choice| choice.set(relay, Some(proposal), false))).await?)
+        Ok(self.choose(&name, |choice| choice.set(relay, Some(proposal), None)).await?)
     }
 
     /// Returns what [`Node::accept`] takes: a private room's full name, and behind an `@` the address of its relay, if it has one.
@@ -166,24 +196,29 @@ impl Node {
         Ok([self.private_name(&room)?.as_str(), &relay].concat().into())
     }
 
-    /// Gives a room the relay of its invitation, unless the members are known to have changed from that to the present one.
+    /// Gives a room the relay of its invitation, unless that is outdated: the members are known to have changed from it to the
+    /// present one, or the relay takes the present token and so no other.
     pub(in crate::node::private) async fn accept_relay(
         &self,
         room: &Room,
         relay: RelayAddress,
     ) -> Result<(), RoomError> {
+        let current = self.relay_of(room.name());
+        let has_other_token = current.as_ref().is_some_and(|it| it.key() == relay.key() && it.token() != relay.token());
         let (name, relay, vias) = (room.full_name(), Some(relay), self.vias().await?);
-        let (newest, current) = (vias.newest(name), self.relay_of(room.name()));
+        let newest = vias.newest(name);
         let is_known = vias.about(name, name).any(|(_, named)| *named == relay);
         if relay == current || (is_known && newest.is_some_and(|(_, named)| *named == current)) {
             return Ok(());
         }
+        if let Some(current) = current.filter(|_| has_other_token) {
+            Box::pin(self.exchange_mail_of(from_ref(room.name()))).await;
+            if self.link_status(&current).welcome.is_some_and(|(token, _)| token == current.token()) {
+                return Ok(());
+            }
+        }
         let overruled = newest.map(|(message, _)| message.key()).filter(|_| !is_known);
-        self.0
-            .private
-            .directory
-            .change(|entries| entries.choose(name, |choice| choice.set(relay, overruled, false)))
-            .await
+        self.choose(name, |choice| choice.set(relay, overruled, None)).await
     }
 
     pub(in crate::node::private) fn relay_of(&self, alias: &RoomName) -> Option<RelayAddress> {

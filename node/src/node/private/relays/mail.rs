@@ -3,7 +3,10 @@
 //! The invariant: progress is noted only after the other side has the messages on disk. A kill in between repeats them, and a
 //! set takes each once. What is fetched is an import, and is checked as one.
 
-use std::sync::Arc;
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
 
 use distchat_crdt::{
     Key, Message,
@@ -27,6 +30,8 @@ use crate::{
 
 /// How many messages of the outbox are deposited in one round.
 const BATCH: usize = 256;
+/// The pause after a failure.
+pub(super) const RETRY: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub(super) enum Failure {
@@ -44,6 +49,10 @@ impl Failure {
         matches!(self, Self::Refused(refusal) if *refusal != Refusal::Token)
     }
 
+    pub(super) fn problem(&self, place: &str) -> String {
+        format!("messages wait for the relay {place}: {self}")
+    }
+
     fn of(response: Option<Response>) -> Self {
         if let Some(Response::Refused(refusal)) = response { Self::Refused(refusal) } else { Self::Silent }
     }
@@ -55,33 +64,60 @@ impl From<StoreError> for Failure {
     }
 }
 
+/// What the last exchange with a mailbox came to.
+#[derive(Clone, Default)]
+pub(super) struct Progress {
+    /// The tag's [number](LinkStatus::mail), if it was fetched to the end.
+    pub(super) fetched: Option<u64>,
+    pub(super) has_more: bool,
+    pub(super) failure: Option<Failure>,
+    /// When and why a deposit was refused. It is not sent again for each message that comes.
+    refused: Option<(Instant, Refusal)>,
+}
+
 pub(super) struct Mailbox {
     node: Node,
     pub(super) slot: Arc<Slot>,
     pub(super) tag: Tag,
     pub(super) place: String,
     relay: PeerId,
-    id: u64,
+    pub(super) id: u64,
+    number: Option<u64>,
 }
 
 impl Mailbox {
     /// Returns `None` unless the relay serves this node.
     pub(super) fn new(node: &Node, slot: Arc<Slot>, address: &RelayAddress, link: &LinkStatus) -> Option<Self> {
         let ((_, id), relay) = (link.welcome?, peer_id(address)?);
-        Some(Self { node: node.clone(), tag: Tag::of(&slot.id), slot, place: address.place(), relay, id })
+        let (tag, place) = (Tag::of(&slot.id), address.place());
+        Some(Self { node: node.clone(), tag, slot, place, relay, id, number: link.mail.get(&tag).copied() })
     }
 
-    /// Returns whether there is more to fetch, and more to deposit.
-    pub(super) async fn exchange(&self, has_news: bool) -> [Result<bool, Failure>; 2] {
+    /// Fetches a page and deposits an item. `always` fetches also if the relay has told of nothing new.
+    pub(super) async fn exchange(&self, before: &Progress, always: bool) -> Progress {
         let (store, room) = (&self.slot.store, self.slot.number);
         let after = match store.cursor(room, self.id).await {
             Ok(None) => store.begin_mailbox(room, self.id).await.map(|()| Some(0)),
-            known => known.map(|after| after.filter(|_| has_news)),
+            known => known.map(|after| after.filter(|_| always || self.number != before.fetched)),
         };
-        match after {
-            Ok(Some(after)) => tokio::join!(self.fetch(after), self.deposit_outbox()).into(),
-            Ok(None) => [Ok(false), self.deposit_outbox().await],
-            Err(error) => [Err(error.into()), Ok(false)],
+        let mut refused = before.refused.filter(|(at, _)| at.elapsed() < RETRY);
+        let fetching = async {
+            let Some(after) = after? else { return Ok(false) };
+            self.fetch(after).await
+        };
+        let depositing = async {
+            let Some((_, refusal)) = refused else { return self.deposit_outbox().await };
+            Err(Failure::Refused(refusal))
+        };
+        let (fetching, depositing) = tokio::join!(fetching, depositing);
+        if let Err(Failure::Refused(refusal @ (Refusal::Stored | Refusal::StoredPerTag))) = depositing {
+            refused.get_or_insert((Instant::now(), refusal));
+        }
+        Progress {
+            fetched: self.number.filter(|_| fetching == Ok(false)),
+            has_more: fetching == Ok(true) || depositing == Ok(true),
+            failure: depositing.and(fetching).err(),
+            refused,
         }
     }
 
@@ -112,6 +148,7 @@ impl Mailbox {
 
     async fn deposit_outbox(&self) -> Result<bool, Failure> {
         let (store, room) = (&self.slot.store, self.slot.number);
+        store.renew_nick(room).await?;
         let waiting = store.outbox(room, Stage::Waiting..=Stage::Waiting, BATCH).await?;
         let mut keys: Vec<Key> = waiting.iter().rev().map(|letter| letter.key).collect();
         if keys.is_empty() {

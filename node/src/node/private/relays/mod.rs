@@ -6,11 +6,15 @@ mod mail;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    pin::pin,
     sync::Arc,
     time::Duration,
 };
 
-use distchat_crdt::relay::{RelayAddress, Tag};
+use distchat_crdt::{
+    RoomName,
+    relay::{RelayAddress, Tag},
+};
 use futures::{StreamExt, stream};
 use libp2p::PeerId;
 use tokio::{
@@ -19,7 +23,7 @@ use tokio::{
 };
 
 pub(super) use self::choice::Choice;
-use self::mail::Mailbox;
+use self::mail::{Mailbox, Progress, RETRY};
 use super::courier::Urgency;
 use crate::{
     model::private::relay::{FarPeer, MAX_RELAYS, RelayState, RoomRelay},
@@ -30,9 +34,10 @@ use crate::{
 
 /// How many rooms exchange mail at once.
 const AT_ONCE: usize = 6;
-/// The pause between two rounds, in which messages gather for one item, and that after a failure.
+/// The pause between two rounds, in which messages gather for one item.
 const PAUSE: Duration = Duration::from_millis(50);
-const RETRY: Duration = Duration::from_secs(10);
+/// How long a relay that hangs may keep the links from following the user's choice.
+const SLOW_ROUND: Duration = Duration::from_secs(1);
 /// How long a caller waits for links, and in all.
 const CONNECTING: Duration = Duration::from_secs(6);
 const EXCHANGING: Duration = Duration::from_secs(10);
@@ -40,19 +45,30 @@ const EXCHANGING: Duration = Duration::from_secs(10);
 /// What holds for this run only.
 #[derive(Default)]
 pub(super) struct Relays {
-    /// The [number](LinkStatus::mail) of each tag when it was last fetched to the end. Held during a round.
-    fetched: Mutex<BTreeMap<Tag, u64>>,
-    /// What went wrong in the last round.
-    problems: watch::Sender<BTreeMap<Tag, String>>,
+    /// Held during a round.
+    turn: Mutex<()>,
+    /// The result of the last round, by the id of the mailbox and the tag.
+    progress: watch::Sender<BTreeMap<(u64, Tag), Progress>>,
+}
+
+impl Relays {
+    fn progress(&self, mailbox: u64, tag: Tag) -> Progress {
+        self.progress.borrow().get(&(mailbox, tag)).cloned().unwrap_or_default()
+    }
 }
 
 pub(super) async fn run(node: Node) {
     let Some(mut links) = node.0.shared.network.links().map(|links| links.changes()) else { return };
     let mut directory = node.0.private.directory.changes();
     loop {
-        node.want_links();
-        let has_more = node.mail_round(false).await;
-        let has_failed = !node.0.private.relays.problems.borrow().is_empty();
+        let mut round = pin!(node.mail_round(false));
+        let has_more = loop {
+            node.want_links();
+            if let Ok(has_more) = timeout(SLOW_ROUND, &mut round).await {
+                break has_more;
+            }
+        };
+        let has_failed = node.0.private.relays.progress.borrow().values().any(|progress| progress.failure.is_some());
         sleep(PAUSE).await;
         tokio::select! {
             () = std::future::ready(()), if has_more => {}
@@ -70,10 +86,13 @@ impl Node {
         let (relayed, mut all) = (self.relayed(), Vec::new());
         for (room, address) in relayed.iter().filter(|(slot, _)| slot.access.period.is_none()) {
             let LinkStatus { state, mut problem, welcome, peers, nat, round_trip, .. } = self.link_status(address);
-            let mut is_deposited = true;
+            let (mut is_deposited, mut is_fetched) = (true, true);
             for (part, _) in relayed.iter().filter(|(part, _)| part.name == room.name) {
                 is_deposited &= part.store.is_all_deposited(part.number).await.unwrap_or(false);
-                problem = problem.or_else(|| self.0.private.relays.problems.borrow().get(&Tag::of(&part.id)).cloned());
+                let progress = welcome.map(|(_, mailbox)| self.0.private.relays.progress(mailbox, Tag::of(&part.id)));
+                let Progress { fetched, failure, .. } = progress.unwrap_or_default();
+                is_fetched &= fetched.is_some();
+                problem = problem.or(failure.map(|failure| failure.problem(&address.place())));
             }
             if welcome.is_some_and(|(token, _)| token != address.token()) && !room.access.is_replaced {
                 let why = "its address has a replaced token, and works only through another room of yours";
@@ -81,7 +100,7 @@ impl Node {
             }
             let (room, relay) = (room.name.clone(), address.place());
             let round_trip_ms = round_trip.and_then(|time| time.as_millis().try_into().ok());
-            all.push(RoomRelay { room, relay, state, problem, is_deposited, peers, nat, round_trip_ms });
+            all.push(RoomRelay { room, relay, state, problem, is_deposited, is_fetched, peers, nat, round_trip_ms });
         }
         all
     }
@@ -94,7 +113,17 @@ impl Node {
     /// Waits until the relays have what was posted here, and this node has what they keep for it, or until they have failed.
     /// That takes 10 s at most. It is for a program that is about to exit: a running node does the same by itself. Cancel safe.
     pub async fn exchange_mail(&self) -> Vec<RoomRelay> {
-        let addresses = self.want_links();
+        self.exchange_with(self.want_links()).await
+    }
+
+    /// Like [`Node::exchange_mail`], but waits only for the present relays of these rooms to connect.
+    pub async fn exchange_mail_of(&self, rooms: &[RoomName]) -> Vec<RoomRelay> {
+        let mut addresses = self.want_links();
+        addresses.retain(|address| rooms.iter().any(|room| self.relay_of(room).as_ref() == Some(address)));
+        self.exchange_with(addresses).await
+    }
+
+    async fn exchange_with(&self, addresses: Vec<RelayAddress>) -> Vec<RoomRelay> {
         if let Some(links) = self.0.shared.network.links().filter(|_| !addresses.is_empty()) {
             let (node, mut changes) = (self.clone(), links.changes());
             let exchange = async move {
@@ -161,29 +190,24 @@ impl Node {
     /// there is more.
     pub(super) async fn mail_round(&self, always: bool) -> bool {
         let relays = &self.0.private.relays;
-        let mut fetched = relays.fetched.lock().await;
-        let (before, mut exchanges) = (std::mem::take(&mut *fetched), Vec::new());
+        let (_turn, mut exchanges) = (relays.turn.lock().await, Vec::new());
         for (slot, address) in self.relayed() {
-            let status = self.link_status(&address);
-            let Some(mailbox) = Mailbox::new(self, slot, &address, &status) else { continue };
-            let number = status.mail.get(&mailbox.tag).copied();
-            let has_news = always || number != before.get(&mailbox.tag).copied();
-            exchanges.push(async move { (mailbox.exchange(has_news).await, mailbox, number) });
+            let Some(mailbox) = Mailbox::new(self, slot, &address, &self.link_status(&address)) else { continue };
+            let before = relays.progress(mailbox.id, mailbox.tag);
+            exchanges.push(async move { (mailbox.exchange(&before, always).await, before, mailbox) });
         }
-        let (mut has_more, mut problems, mut warnings) = (false, BTreeMap::new(), BTreeSet::new());
+        let (mut all, mut warnings) = (BTreeMap::new(), BTreeSet::new());
         let mut exchanges = stream::iter(exchanges).buffer_unordered(AT_ONCE);
-        while let Some(([fetching, depositing], mailbox, number)) = exchanges.next().await {
-            fetched.extend(number.filter(|_| fetching == Ok(false)).map(|number| (mailbox.tag, number)));
-            has_more |= fetching == Ok(true) || depositing == Ok(true);
-            if let Err(failure) = depositing.and(fetching) {
-                let problem = format!("messages wait for the relay {}: {failure}", mailbox.place);
-                if failure.is_news() && relays.problems.borrow().get(&mailbox.tag) != Some(&problem) {
-                    warnings.insert(format!("{}: {problem}", mailbox.slot.name));
-                }
-                problems.insert(mailbox.tag, problem);
+        while let Some((progress, before, mailbox)) = exchanges.next().await {
+            if let Some(failure) =
+                progress.failure.as_ref().filter(|it| it.is_news() && progress.failure != before.failure)
+            {
+                warnings.insert(format!("{}: {}", mailbox.slot.name, failure.problem(&mailbox.place)));
             }
+            all.insert((mailbox.id, mailbox.tag), progress);
         }
-        relays.problems.send_replace(problems);
+        let has_more = all.values().any(|progress| progress.has_more);
+        relays.progress.send_replace(all);
         warnings.into_iter().for_each(|warning| self.warn("relay-mail", warning));
         self.tell_former_relays().await;
         has_more
