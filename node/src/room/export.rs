@@ -112,6 +112,11 @@ impl Room {
     /// If the messages have more than [`MAX_CARRY_PAGE`] bytes, the room has failed, is paused or was left, or the
     /// messages could not be stored. In all these cases none was imported.
     pub async fn import(&self, messages: Vec<Vec<u8>>) -> Result<Imported, RoomError> {
+        self.import_as(messages, false).await
+    }
+
+    /// `is_new_mail` says that this is the first page from a mailbox that was read to its end before.
+    pub(crate) async fn import_as(&self, messages: Vec<Vec<u8>>, is_new_mail: bool) -> Result<Imported, RoomError> {
         // An empty message costs something, too.
         let bytes = messages.iter().map(|message| message.len().max(1)).sum();
         if bytes > MAX_CARRY_PAGE {
@@ -119,6 +124,6 @@ impl Room {
         }
         let messages = Arc::new(messages);
         let _turn = self.slot.importing.lock().await;
-        self.call(|reply| Command::Import { messages: messages.clone(), reply }).await
+        self.call(|reply| Command::Import { messages: messages.clone(), is_new_mail, reply }).await
     }
 }

@@ -170,7 +170,7 @@ pub(crate) enum Command {
     Fingerprint { reply: Reply<FingerprintInfo> },
     Delivered { reply: Reply<bool> },
     Receipts { of: Vec<Key>, reply: Reply<Vec<Option<event::Receipt>>> },
-    Import { messages: Arc<Vec<Vec<u8>>>, reply: Reply<Imported> },
+    Import { messages: Arc<Vec<Vec<u8>>>, is_new_mail: bool, reply: Reply<Imported> },
     Greet { asked: bool, reply: Reply<()> },
     CatchUp { reply: Reply<()> },
     Crash,

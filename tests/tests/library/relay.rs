@@ -192,6 +192,21 @@ async fn line_is_carried_only_by_the_present_relay() {
 }
 
 #[tokio::test]
+async fn line_that_is_deposited_after_newer_ones_is_late() {
+    let ((relay, _directory), cat) = tokio::join!(mailbox(), start("cat"));
+    let ann = founder(&relay).await;
+    cat.accept(ann.room(&team()).unwrap().full_name().as_str()).await.unwrap();
+    post(&cat, "p/team", "older").await;
+    let bob = joiner("bob", &ann).await;
+    status(&bob).await;
+    talk(&ann, &bob, "newer").await;
+    cat.accept(ann.invitation(&team()).await.unwrap().expose()).await.unwrap();
+    gets(&bob, "p/team", "older").await;
+    let lines = bob.room(&team()).unwrap().lines(Page::Newest(9)).await.unwrap();
+    assert_eq!(lines.iter().map(|line| line.delay.is_some()).collect::<Vec<_>>(), [true, false]);
+}
+
+#[tokio::test]
 async fn forgotten_room_is_fetched_again_with_a_long_history() {
     let (relay, _directory) = mailbox().await;
     let ann = founder(&relay).await;

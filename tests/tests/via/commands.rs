@@ -33,13 +33,15 @@ fn commands_say_that_the_relay_is_down() {
 
 #[test]
 fn member_who_has_missed_a_removal_keeps_the_new_token_out_of_the_old_room() {
-    let (relay, [ann, bob, eve]) = (Relay::start(), ["ann", "bob", "eve"].map(remote));
+    let (relay, [ann, bob, cat, eve]) = (Relay::start(), ["ann", "bob", "cat", "eve"].map(remote));
     let old = relay.team(&ann);
-    for member in [&bob, &eve] {
+    for member in [&bob, &cat, &eve] {
         run(member, &["accept", &old]);
     }
     run(&ann, &["remove", "p/team", "eve", "--yes"]);
     let new = relay.new_token();
+    run(&cat, &["via", "p/team", "off", "--linger=0"]);
+    assert_has(&told(&cat, &["via", "p/team", &new, "--linger=0"], "", 2), "its members are not told");
     assert_has(&told(&bob, &["via", "p/team", &new, "--linger=0"], "", 2), "its members are not told");
     // The invitation that has waited has the old token.
     assert_eq!(the(&run(&bob, &["accept"]), "via")["state"], "connected");
@@ -48,7 +50,9 @@ fn member_who_has_missed_a_removal_keeps_the_new_token_out_of_the_old_room() {
     assert!(!history.prepare("SELECT 1 FROM message WHERE own = 1 AND kind = 15").unwrap().exists([]).unwrap());
 
     assert!(!told(&ann, &["via", "p/team", &new, "--linger=0"], "", 0).contains("replaced"));
-    assert_has(&told(&ann, &["via", "p/team", &relay.address, "--linger=0"], "", 2), "outdated");
+    let outdated = ["via", "p/team", &relay.address, "--linger=0"];
+    assert_has(&told(&ann, &outdated, "", 2), "the token in this address was replaced");
+    assert_has(&told(&eve, &outdated, "", 2), "nothing was changed");
     assert_eq!(invitation(&ann), invitation(&bob));
 }
 

@@ -211,9 +211,9 @@ pub enum PrivateError {
          read it; `accept` follows them"
     )]
     MovedOn(RoomName),
-    /// The relay has another token or key than the address.
-    #[error("this address is outdated, so nothing was changed: {0}")]
-    RelayOutdated(String),
+    /// The relay has another token or key than the address, or is at a limit.
+    #[error("nothing was changed: {0}")]
+    RelayRefuses(String),
 }
 
 /// Repeats what the user has typed, but not what may be the secret of an invitation.
@@ -248,7 +248,7 @@ impl PrivateError {
             Self::TooManyMembers => "too-many-members",
             Self::NotMoved(_) => "not-moved",
             Self::NotThinnable => "not-thinnable",
-            Self::Relay(_) | Self::RelayOutdated(_) => "bad-relay",
+            Self::Relay(_) | Self::RelayRefuses(_) => "bad-relay",
             Self::TooManyRelays => "too-many-relays",
             Self::NoProposal(_) => "no-proposal",
             Self::MovedOn(_) => "moved-on",

@@ -107,7 +107,7 @@ impl Task {
                 self.handle(Input::WatchReceipts { of: of.clone() }).await?;
                 reply.send(Ok(of.into_iter().map(|key| self.receipt_of(key)).collect())).ok();
             }
-            Command::Import { messages, reply } => self.import(&messages, reply).await?,
+            Command::Import { messages, is_new_mail, reply } => self.import(&messages, is_new_mail, reply).await?,
             #[expect(clippy::panic, reason = "this is what was asked for")]
             Command::Crash => panic!("room `{}` was asked to crash", self.slot.name),
         }
@@ -172,9 +172,18 @@ impl Task {
         self.greet(false).await
     }
 
-    async fn import(&mut self, messages: &[Vec<u8>], reply: Reply<Imported>) -> Result<(), RoomFailure> {
+    async fn import(
+        &mut self,
+        messages: &[Vec<u8>],
+        is_new_mail: bool,
+        reply: Reply<Imported>,
+    ) -> Result<(), RoomFailure> {
         // What its caller has posted before counts as shown.
         self.catch_up().await?;
+        // Among members who are never online together, no comparison ends the last catch-up.
+        if is_new_mail && self.slot.status.borrow().peers.is_empty() {
+            self.caught_up();
+        }
         // An import counts as catching up, like an offer from a peer. This ends when the room is found equal to a
         // peer's.
         let (frontier, last_commit) = (self.frontier, self.commits.last());

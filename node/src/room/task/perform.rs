@@ -194,7 +194,7 @@ impl Task {
 
     /// Marks the room as caught up. The messages on disk have been shown. Those still on their way to the disk keep the
     /// frontier that they arrived with.
-    fn caught_up(&mut self) {
+    pub(super) fn caught_up(&mut self) {
         self.frontier = Frontier { key: self.feed.view.newest_shown, unfinished: false };
     }
 

@@ -12,17 +12,20 @@ use distchat_crdt::{
 };
 use serde::{Deserialize, Serialize};
 
-use super::mail::{Failure, Mailbox};
+use super::{
+    mail::{Failure, Mailbox},
+    trial::Trial,
+};
 use crate::{
     model::{
         error::RoomError,
         private::{
             PrivateError,
-            relay::{MAX_RELAYS, RelayProposal, RelayState},
+            relay::{MAX_RELAYS, RelayProposal},
         },
         secret::Secret,
     },
-    net::relay::{LinkStatus, peer_id},
+    net::relay::peer_id,
     node::{Node, private::directory::Entries},
     room::{Room, Slot},
     util::time::now_ms,
@@ -90,59 +93,51 @@ impl Node {
             Some(lifetime) => Box::pin(self.create_forgetting(label, lifetime)).await?,
             None => Box::pin(self.create_private(label)).await?,
         };
-        Box::pin(self.set_relay(room.name(), Some(relay))).await.map(|()| room)
+        Box::pin(self.propose(&room, Some(relay))).await.map(|()| room)
     }
 
     /// Gives a private room a relay, another one, or none. Its members get a [proposal](Node::relay_proposals).
     ///
     /// # Errors
-    /// If the room is not private or cannot be written, the open rooms use too many relays, or an outdated address would
-    /// replace another. If somebody has moved on from the room, it gets the relay, but nothing is proposed.
+    /// If the room is not private or cannot be written, the open rooms use too many relays, or the relay refuses. If somebody
+    /// has moved on from the room, it gets the relay, but nothing is proposed.
     pub async fn set_relay(&self, room: &RoomName, relay: Option<RelayAddress>) -> Result<(), PrivateError> {
-        let (name, old) = (self.private_name(room)?, self.relay_of(room));
+        self.private_name(room)?;
         self.check_relay(Some(room), relay.as_ref())?;
         let open = self.join(room).await?;
-        if let Some(relay) = &relay {
-            open.check_writable()?;
-            if old.is_some() {
-                Box::pin(self.try_relay(&open, relay)).await?;
-            }
-        }
+        let _trial = match &relay {
+            Some(relay) => Some(Box::pin(Trial::run(self, &open, relay)).await?),
+            None => None,
+        };
+        self.propose(&open, relay).await
+    }
+
+    async fn propose(&self, open: &Room, relay: Option<RelayAddress>) -> Result<(), PrivateError> {
+        let (room, name, old) = (open.name(), open.full_name(), self.relay_of(open.name()));
         let vias = self.vias().await?;
-        let newest = vias.newest(&name);
+        let newest = vias.newest(name);
         let mut answered = newest.map(|(message, _)| message.key());
         let is_news = relay != newest.map_or(old.clone().filter(|_| relay.is_none()), |(_, named)| named.clone());
         let would_leak = is_news && relay.is_some() && self.moves().await?.iter().any(|moved| moved.room == *room);
         // A room that takes no posts can still give up its relay.
         let is_proposed = is_news && !would_leak && open.check_writable().is_ok();
         if is_proposed {
-            let posted = open.post_body(kind::VIA, Via::new(&name, relay.clone()).body(), None).await?;
+            let posted = open.post_body(kind::VIA, Via::new(name, relay.clone()).body(), None).await?;
             answered = answered.max(Some(posted.key()));
         }
-        self.choose(&name, |choice| choice.set(relay, answered, old.filter(|_| is_proposed))).await?;
+        self.choose(name, |choice| choice.set(relay, answered, old.filter(|_| is_proposed))).await?;
         if would_leak { Err(PrivateError::MovedOn(room.clone())) } else { Ok(()) }
-    }
-
-    /// Changes to a relay without a word, and fetches its mail: the old address may have stopped working because somebody was
-    /// removed. Changes back if the address is refused.
-    async fn try_relay(&self, room: &Room, relay: &RelayAddress) -> Result<(), PrivateError> {
-        let old = self.relay_of(room.name());
-        self.choose(room.full_name(), |choice| choice.relay = Some(relay.clone())).await?;
-        self.exchange_mail_of(from_ref(room.name())).await;
-        let LinkStatus { state, problem, .. } = self.link_status(relay);
-        if matches!(state, RelayState::WrongKey | RelayState::WrongToken) {
-            self.choose(room.full_name(), |choice| choice.relay = old).await?;
-            return Err(PrivateError::RelayOutdated(problem.unwrap_or_default()));
-        }
-        Ok(())
     }
 
     /// Saves a choice, and forgets what was deposited at the relay that it leaves.
     async fn choose(&self, name: &RoomName, change: impl FnOnce(&mut Choice)) -> Result<(), RoomError> {
-        let before = self.relayed();
+        let key = |slot: &Slot| self.relay_of(&slot.name).map(|relay| relay.key());
+        let before: Vec<_> = self.relayed().into_iter().map(|(slot, _)| (key(&slot), slot)).collect();
         self.0.private.directory.change(|entries| entries.choose(name, change)).await?;
-        for (slot, old) in before {
-            if self.relay_of(&slot.name).is_none_or(|new| new.key() != old.key()) {
+        for (old, slot) in before {
+            // A relay that answers replaces the mailbox by itself.
+            let answers = self.relay_of(&slot.name).is_some_and(|new| self.link_status(&new).welcome.is_some());
+            if key(&slot) != old && !answers {
                 slot.store.end_mailbox(slot.number).await?;
             }
         }
@@ -197,21 +192,24 @@ impl Node {
     }
 
     /// Gives a room the relay of its invitation, unless that is outdated: the members are known to have changed from it to the
-    /// present one, or the relay takes the present token and so no other.
+    /// present one, or the relay takes the present token and key, and so no other.
     pub(in crate::node::private) async fn accept_relay(
         &self,
         room: &Room,
         relay: RelayAddress,
     ) -> Result<(), RoomError> {
         let current = self.relay_of(room.name());
-        let has_other_token = current.as_ref().is_some_and(|it| it.key() == relay.key() && it.token() != relay.token());
+        let is_rival = current.as_ref().is_some_and(|it| match it.key() == relay.key() {
+            true => it.token() != relay.token(),
+            false => it.place() == relay.place(),
+        });
         let (name, relay, vias) = (room.full_name(), Some(relay), self.vias().await?);
         let newest = vias.newest(name);
         let is_known = vias.about(name, name).any(|(_, named)| *named == relay);
         if relay == current || (is_known && newest.is_some_and(|(_, named)| *named == current)) {
             return Ok(());
         }
-        if let Some(current) = current.filter(|_| has_other_token) {
+        if let Some(current) = current.filter(|_| is_rival) {
             Box::pin(self.exchange_mail_of(from_ref(room.name()))).await;
             if self.link_status(&current).welcome.is_some_and(|(token, _)| token == current.token()) {
                 return Ok(());

@@ -103,7 +103,7 @@ impl Mailbox {
         let mut refused = before.refused.filter(|(at, _)| at.elapsed() < RETRY);
         let fetching = async {
             let Some(after) = after? else { return Ok(false) };
-            self.fetch(after).await
+            self.fetch(after, after > 0 && !before.has_more).await
         };
         let depositing = async {
             let Some((_, refusal)) = refused else { return self.deposit_outbox().await };
@@ -125,7 +125,7 @@ impl Mailbox {
         self.node.0.shared.network.ask_relay(self.relay, request).await
     }
 
-    async fn fetch(&self, after: u64) -> Result<bool, Failure> {
+    async fn fetch(&self, after: u64, is_new_mail: bool) -> Result<bool, Failure> {
         let (items, last, more) = match self.ask(Request::Fetch { tag: self.tag, after }).await {
             Some(Response::Page { items, last, more }) => (items, last, more),
             other => return Err(Failure::of(other)),
@@ -138,7 +138,7 @@ impl Mailbox {
         }
         if !opened.is_empty() {
             let messages = opened.iter().flatten().map(|message| message.bytes().to_vec()).collect();
-            self.node.0.handle(self.slot.clone()).import(messages).await?;
+            self.node.0.handle(self.slot.clone()).import_as(messages, is_new_mail).await?;
         }
         if last != after {
             self.slot.store.advance_cursor(self.slot.number, last).await?;

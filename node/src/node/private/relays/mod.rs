@@ -3,6 +3,7 @@
 
 mod choice;
 mod mail;
+mod trial;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -49,6 +50,8 @@ pub(super) struct Relays {
     turn: Mutex<()>,
     /// The result of the last round, by the id of the mailbox and the tag.
     progress: watch::Sender<BTreeMap<(u64, Tag), Progress>>,
+    /// The addresses on [`trial`], by the rooms' full names.
+    trials: watch::Sender<BTreeMap<RoomName, RelayAddress>>,
 }
 
 impl Relays {
@@ -157,7 +160,8 @@ impl Node {
             let entry = entries.rooms.get(&slot.name).filter(|_| !slot.access.is_thinned)?;
             // The alias may just be passing to a successor.
             let is_same = slot.anchor().as_ref().unwrap_or(&slot).access.full_name == entry.full_name;
-            Some((slot, entry.via.relay.clone().filter(|_| is_same)?))
+            let on_trial = self.0.private.relays.trials.borrow().get(entry.full_name.expose()).cloned();
+            Some((slot, on_trial.or_else(|| entry.via.relay.clone()).filter(|_| is_same)?))
         };
         open_slots(&self.0.rooms).into_iter().filter_map(with_relay).collect()
     }
