@@ -19,6 +19,14 @@ pub fn peak(pid: u32) -> u64 {
     memory(pid, "VmHWM:")
 }
 
+/// Returns the part of [`rss`] that is pages of files, mostly the program's code.
+///
+/// # Panics
+/// If there is no such process.
+pub fn file_pages(pid: u32) -> u64 {
+    memory(pid, "RssFile:")
+}
+
 /// Resets the peak of a process to the memory that it holds now.
 ///
 /// # Panics
