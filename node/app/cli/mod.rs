@@ -174,19 +174,19 @@ async fn start(
 /// Uses the node that runs for this profile, or starts one. A daemon always starts its own.
 /// Returns the options with the node's names for their rooms.
 async fn open(mut args: Args, front_end: FrontEnd) -> Result<(Client, Args), Failure> {
-    let connect = args.connect.clone();
     // Nothing of a thief must arrive before the last good messages are named.
     let config = builder(&args).offline(matches!(args.verb, Some(Verb::Retire(_))));
     let client = match front_end {
         FrontEnd::Daemon => Client::start(config, front_end).await?,
         FrontEnd::Chat | FrontEnd::Command => Client::open(config, front_end).await?,
     };
-    if client.attached_to().is_some() && !connect.is_empty() {
-        // The warning about an address may come before the front end reads events.
+    let connect = if client.attached_to().is_some() { args.connect.clone() } else { Vec::new() };
+    if args.verb.is_none() || !connect.is_empty() {
+        // A relay's mail, or the warning about an address, may come before the front end reads events.
         client.keep_events().await;
-        for address in connect {
-            client.connect(address, false).await?;
-        }
+    }
+    for address in connect {
+        client.connect(address, false).await?;
     }
     if let Err(problem) = args.resolve_rooms(&client).await {
         client.shutdown().await;

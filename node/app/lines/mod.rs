@@ -153,8 +153,7 @@ impl Session {
         (outbox.for_people, outbox.asks) = (printer.is_text(), is_typed);
         outbox.transfers.is_typed = is_typed;
         outbox.transfers.download_dir.clone_from(&options.download_dir);
-        let mut requests = Requests::default();
-        options.rooms.iter().for_each(|room| requests.want(room));
+        let requests = Requests::new(&node, &options.rooms).await;
         Self {
             is_typed,
             entering: false,

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use distchat_node::{Contact, Event, RoomName, RoomState, Standing, Update};
+use distchat_node::{AuthorId, Contact, Event, RoomName, RoomState, Standing, Update};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 
@@ -19,6 +19,8 @@ const HELD: usize = 4096;
 pub(super) struct Requests {
     /// The conversations that are accepted, or that the user has entered.
     wanted: BTreeSet<RoomName>,
+    /// The partners of those that the chat was started with. Their requests may have come during the start.
+    given: BTreeSet<AuthorId>,
     held: Vec<(RoomName, Update)>,
     /// The conversations that have lost updates, and how many.
     lost: BTreeMap<RoomName, u64>,
@@ -27,6 +29,13 @@ pub(super) struct Requests {
 }
 
 impl Requests {
+    pub(super) async fn new(node: &Client, rooms: &[RoomName]) -> Self {
+        let wanted: BTreeSet<RoomName> = rooms.iter().filter(|room| room.is_conversation()).cloned().collect();
+        let contacts = if wanted.is_empty() { Vec::new() } else { node.contacts().await.unwrap_or_default() };
+        let given = contacts.iter().filter(|it| wanted.contains(&it.room)).map(|it| it.author).collect();
+        Self { wanted, given, ..Self::default() }
+    }
+
     pub(super) fn want(&mut self, room: &RoomName) {
         self.wanted.extend(Some(room.clone()).filter(RoomName::is_conversation));
     }
@@ -42,7 +51,9 @@ impl Requests {
 
     /// Returns an update unless it is held.
     pub(super) fn admit(&mut self, node: &Client, update: Update) -> Option<Update> {
-        if let Update::Request(contact) = &update {
+        if let Update::Request(contact) = &update
+            && !self.given.contains(&contact.author)
+        {
             // The alias may have been that of a conversation that was forgotten.
             self.wanted.remove(&contact.room);
         }
