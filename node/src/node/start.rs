@@ -165,6 +165,8 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
     node.start_homes();
     node.resume_private().await;
     node.start_devices().await;
+    // This comes last, so that the caller subscribes before mail arrives.
+    node.start_relays();
     Ok(node)
 }
 

@@ -4,11 +4,12 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use distchat_node::{
     Builder, Config, Delivery, FileError, Node, Page, Post, PrivateError, RelayProposal, RelayState, RoomName,
-    RoomRelay,
+    RoomRelay, Update,
     relay::{self, Limits, Relay},
 };
 use distchat_tests::PATIENCE;
 use tempfile::TempDir;
+use tokio::time::timeout;
 
 async fn relay_with(limit: impl FnOnce(&mut Limits)) -> (Relay, TempDir) {
     let directory = TempDir::new().unwrap();
@@ -175,6 +176,25 @@ async fn move_names_a_relay_only_if_it_is_another() {
     for (node, named) in [(bob, Some(relay.address().place())), (cat, None)] {
         let invited = async || node.moves().await.unwrap().pop().filter(|moved| moved.invitation.is_some());
         assert_eq!(eventually("a move", invited).await.relay, named);
+    }
+}
+
+#[tokio::test]
+async fn invitation_is_reported_again_if_its_relay_arrives_after_it() {
+    let ((relay, _directory), bob) = tokio::join!(mailbox(), start("bob"));
+    let ann = founder(&relay).await;
+    ann.invite(&team(), bob.author()).await.unwrap();
+    let with = async |node: &Node, other: &Node| node.join(&name(&format!("dm/{}", other.author()))).await.unwrap();
+    let newest_first = with(&ann, &bob).await.export(None, usize::MAX).await.unwrap().messages;
+    let mut updates = bob.subscribe_to_notices();
+    for (count, named) in [(1, None), (2, Some(relay.address().place()))] {
+        with(&bob, &ann).await.import(newest_first[..count].to_vec()).await.unwrap();
+        let invitation = loop {
+            if let Update::Invited(invitation) = timeout(PATIENCE, updates.next()).await.unwrap().unwrap() {
+                break invitation;
+            }
+        };
+        assert_eq!(invitation.relay, named);
     }
 }
 

@@ -1,7 +1,11 @@
 //! Commands that run their own node, and so are never online together.
 
 use super::*;
-use crate::private::{greet, team};
+use crate::{
+    devices::link,
+    files::eventually,
+    private::{greet, team},
+};
 
 /// Longer than a test waits for a command.
 const NO_HURRY: &str = "--linger=3600";
@@ -17,6 +21,32 @@ fn messages_wait_at_the_relay() {
     let wait = ["send", "p/team", "anybody?", "--wait", "1", "--timeout", "0.2"];
     assert_has(&told(&ann, &wait, "", 7), "stored here and at the relay");
     assert_has(&told(&bob, &["history", "dm/ann", "--sync"], "", 0), "to you");
+}
+
+#[test]
+fn script_gets_the_mail_that_is_fetched_while_it_starts() {
+    let (relay, ann, bob) = (Relay::start(), remote("ann"), remote("bob"));
+    run(&bob, &["accept", &relay.team(&ann)]);
+    run(&bob, &["send", "p/team", "to all", NO_HURRY]);
+    run(&bob, &["send", "dm/ann", "to you", NO_HURRY]);
+    // Only the mail tells who Bob is.
+    let script = Chat::start(ann.without_rooms().options(["--room", "p/team", "--room", "dm/bob"]));
+    script.wait_text("to all");
+    script.wait_text("to you");
+}
+
+#[test]
+fn relay_that_another_device_gives_up_leaves_no_outbox() {
+    let (relay, home) = (Relay::start(), Machine::loopback());
+    let [desk, laptop] = ["desk", "laptop"].map(|name| home.chat(name));
+    relay.team(&desk);
+    link(&desk, &laptop);
+    let (desk, laptop) = (desk.start(), laptop.start());
+    let history = rusqlite::Connection::open(laptop.launch().profile_dir().join("history.sqlite3")).unwrap();
+    let has_mailbox = || history.prepare("SELECT 1 FROM mailbox").unwrap().exists([]).unwrap();
+    eventually("the laptop uses the mailbox", has_mailbox);
+    desk.ask("/via p/team off", "via");
+    eventually("the laptop has forgotten the mailbox", || !has_mailbox());
 }
 
 #[test]
@@ -45,6 +75,8 @@ fn member_who_has_missed_a_removal_keeps_the_new_token_out_of_the_old_room() {
     assert_has(&told(&bob, &["via", "p/team", &new, "--linger=0"], "", 2), "its members are not told");
     // The invitation that has waited has the old token.
     assert_eq!(the(&run(&bob, &["accept"]), "via")["state"], "connected");
+    assert!(the(&run(&bob, &["via", "p/team"]), "relay_proposed")["declined"] == true);
+    assert_has(&told(&bob, &["via", "p/team", "yes"], "", 2), "the token in this address was replaced");
     assert!(invitation(&bob).ends_with(&new));
     let history = rusqlite::Connection::open(bob.profile_dir().join("history.sqlite3")).unwrap();
     assert!(!history.prepare("SELECT 1 FROM message WHERE own = 1 AND kind = 15").unwrap().exists([]).unwrap());

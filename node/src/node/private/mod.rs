@@ -168,6 +168,9 @@ impl Node {
         if private.conversations {
             self.supervise("courier of direct messages", courier::run);
         }
+    }
+
+    pub(super) fn start_relays(&self) {
         self.supervise("exchange with relays", relays::run);
     }
 

@@ -53,6 +53,9 @@ impl Store {
 
     /// Forgets the mailbox of a private room, and what waits for it.
     pub(crate) async fn end_mailbox(&self, room: RoomNo) -> Result<(), StoreError> {
+        if !self.on_reader(move |conn| has_mailbox(conn, room)).await? {
+            return Ok(());
+        }
         self.on_writer(move |conn| {
             let tx = Transaction::new_unchecked(conn, TransactionBehavior::Immediate)?;
             tx.execute("DELETE FROM mailbox WHERE room = ?", [room.0])?;

@@ -7,7 +7,7 @@ mod outgoing;
 
 use std::{collections::BTreeSet, time::Duration};
 
-use distchat_crdt::Key;
+use distchat_crdt::{Key, relay::RelayAddress};
 
 use self::outgoing::Unreachable;
 pub(super) use self::outgoing::Urgency;
@@ -27,7 +27,8 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(5);
 /// The invitations and moves that users know of.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Reported {
-    invitations: BTreeSet<Key>,
+    /// With their relays. One may arrive after its invitation, and accepting would dial it.
+    invitations: BTreeSet<(Key, Option<RelayAddress>)>,
     moves: BTreeSet<Mark>,
     proposals: BTreeSet<Key>,
 }
@@ -35,7 +36,7 @@ pub(super) struct Reported {
 impl Reported {
     pub(super) fn of(pending: &[Pending], moves: &[(Mark, Move)], proposals: &[RelayProposal]) -> Self {
         let proposals = proposals.iter().map(|proposal| proposal.key).collect();
-        let invitations = pending.iter().map(|pending| pending.key).collect();
+        let invitations = pending.iter().map(|pending| (pending.key, pending.relay.clone())).collect();
         Self { invitations, moves: moves.iter().map(|(mark, _)| *mark).collect(), proposals }
     }
 }
@@ -70,7 +71,7 @@ async fn report(node: &Node, reported: &mut Reported) -> Result<bool, PrivateErr
     let moves = node.marked_moves(&pending).await?;
     let proposals = node.relay_proposals().await?;
     let present = Reported::of(&pending, &moves, &proposals);
-    let new = pending.into_iter().filter(|pending| !reported.invitations.contains(&pending.key)).collect();
+    let new = pending.into_iter().filter(|it| !reported.invitations.contains(&(it.key, it.relay.clone()))).collect();
     let invitations = node.describe(new).await?;
     for (_, moved) in moves.into_iter().filter(|(mark, _)| !reported.moves.contains(mark)) {
         node.0.shared.events.emit(Update::Moved(moved.into()));

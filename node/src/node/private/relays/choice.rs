@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     mail::{Failure, Mailbox},
-    trial::Trial,
+    trial::{REPLACED, Trial},
 };
 use crate::{
     model::{
@@ -171,13 +171,19 @@ impl Node {
     /// Follows or declines a [`RelayProposal`]. Nobody is told.
     ///
     /// # Errors
-    /// If it is not the room's newest one, the open rooms use too many relays, or the answer cannot be saved.
+    /// If it is not the room's newest one, its token was replaced, the open rooms use too many relays, or the answer cannot be
+    /// saved.
     pub async fn answer_relay(&self, room: &RoomName, proposal: Key, yes: bool) -> Result<(), PrivateError> {
         let (name, vias) = (self.private_name(room)?, self.vias().await?);
         let newest = vias.newest(&name).filter(|(message, _)| message.key() == proposal);
         let (_, proposed) = newest.ok_or_else(|| PrivateError::NoProposal(room.clone()))?;
         let relay = if yes { proposed.clone() } else { self.relay_of(room) };
         self.check_relay(Some(room), relay.as_ref().filter(|_| yes))?;
+        if let Some(relay) = &relay
+            && self.is_outdated(room, relay).await
+        {
+            return Err(PrivateError::RelayRefuses(REPLACED.to_owned()));
+        }
         Ok(self.choose(&name, |choice| choice.set(relay, Some(proposal), None)).await?)
     }
 
@@ -191,32 +197,39 @@ impl Node {
         Ok([self.private_name(&room)?.as_str(), &relay].concat().into())
     }
 
-    /// Gives a room the relay of its invitation, unless that is outdated: the members are known to have changed from it to the
-    /// present one, or the relay takes the present token and key, and so no other.
+    /// Gives a room the relay of its invitation, unless that is outdated, or the members are known to have changed from it to the
+    /// present one.
     pub(in crate::node::private) async fn accept_relay(
         &self,
         room: &Room,
         relay: RelayAddress,
     ) -> Result<(), RoomError> {
-        let current = self.relay_of(room.name());
-        let is_rival = current.as_ref().is_some_and(|it| match it.key() == relay.key() {
-            true => it.token() != relay.token(),
-            false => it.place() == relay.place(),
-        });
-        let (name, relay, vias) = (room.full_name(), Some(relay), self.vias().await?);
+        let (name, current) = (room.full_name(), self.relay_of(room.name()));
+        let is_outdated = self.is_outdated(room.name(), &relay).await;
+        let (relay, vias) = (Some(relay), self.vias().await?);
         let newest = vias.newest(name);
+        if is_outdated {
+            // The room may propose the same address, as if its token were the new one.
+            let Some((proposal, _)) = newest.filter(|(_, named)| **named == relay) else { return Ok(()) };
+            return self.choose(name, |choice| choice.answered = Some(proposal.key())).await;
+        }
         let is_known = vias.about(name, name).any(|(_, named)| *named == relay);
         if relay == current || (is_known && newest.is_some_and(|(_, named)| *named == current)) {
             return Ok(());
         }
-        if let Some(current) = current.filter(|_| is_rival) {
-            Box::pin(self.exchange_mail_of(from_ref(room.name()))).await;
-            if self.link_status(&current).welcome.is_some_and(|(token, _)| token == current.token()) {
-                return Ok(());
-            }
-        }
         let overruled = newest.map(|(message, _)| message.key()).filter(|_| !is_known);
         self.choose(name, |choice| choice.set(relay, overruled, None)).await
+    }
+
+    /// Whether an address leads to the room's relay with another token or key, while the relay takes the present ones.
+    async fn is_outdated(&self, room: &RoomName, other: &RelayAddress) -> bool {
+        let is_rival = |it: &RelayAddress| match it.key() == other.key() {
+            true => it.token() != other.token(),
+            false => it.place() == other.place(),
+        };
+        let Some(current) = self.relay_of(room).filter(is_rival) else { return false };
+        Box::pin(self.exchange_mail_of(from_ref(room))).await;
+        self.link_status(&current).welcome.is_some_and(|(token, _)| token == current.token())
     }
 
     pub(in crate::node::private) fn relay_of(&self, alias: &RoomName) -> Option<RelayAddress> {

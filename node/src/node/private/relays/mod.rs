@@ -63,6 +63,7 @@ impl Relays {
 pub(super) async fn run(node: Node) {
     let Some(mut links) = node.0.shared.network.links().map(|links| links.changes()) else { return };
     let mut directory = node.0.private.directory.changes();
+    directory.mark_changed();
     loop {
         let mut round = pin!(node.mail_round(false));
         let has_more = loop {
@@ -77,7 +78,7 @@ pub(super) async fn run(node: Node) {
             () = std::future::ready(()), if has_more => {}
             () = node.0.shared.relay_work.notified() => {}
             _ = links.changed() => {}
-            _ = directory.changed() => {}
+            _ = directory.changed() => node.end_unused_mailboxes().await,
             () = sleep(RETRY), if has_failed => {}
         }
     }
@@ -164,6 +165,20 @@ impl Node {
             Some((slot, on_trial.or_else(|| entry.via.relay.clone()).filter(|_| is_same)?))
         };
         open_slots(&self.0.rooms).into_iter().filter_map(with_relay).collect()
+    }
+
+    /// Another device may have given up a room's relay. Its outbox would then grow with each own message.
+    async fn end_unused_mailboxes(&self) {
+        let relays = &self.0.private.relays;
+        let _turn = relays.turn.lock().await;
+        let is_unused = |slot: &Arc<Slot>| {
+            slot.name.is_private() && self.relay_of(&slot.name).is_none() && relays.trials.borrow().is_empty()
+        };
+        for slot in open_slots(&self.0.rooms).into_iter().filter(is_unused) {
+            if let Err(error) = slot.store.end_mailbox(slot.number).await {
+                tracing::debug!(room = %slot.name, %error, "a former mailbox is forgotten later");
+            }
+        }
     }
 
     /// Tells the network which links are needed, and returns their addresses.

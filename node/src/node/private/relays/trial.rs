@@ -9,6 +9,8 @@ use crate::{
     room::Room,
 };
 
+pub(super) const REPLACED: &str = "the token in this address was replaced";
+
 /// While this exists, a room uses a relay that is not saved.
 pub(super) struct Trial<'a> {
     node: &'a Node,
@@ -28,7 +30,7 @@ impl<'a> Trial<'a> {
             // Another room's token may keep the link up.
             let has_other_token = node.link_status(relay).welcome.is_some_and(|(token, _)| token != relay.token());
             let why = match (status.state, status.problem) {
-                _ if has_other_token => "the token in this address was replaced".to_owned(),
+                _ if has_other_token => REPLACED.to_owned(),
                 (RelayState::Offline | RelayState::Connecting | RelayState::Unreachable, _) => return Ok(trial),
                 _ if status.is_fetched => return Ok(trial),
                 (_, Some(problem)) => problem,
