@@ -15,6 +15,8 @@ use crate::net::relay::wire::MAX_TAGS;
 pub const DEFAULT_PORT: u16 = 7652;
 /// With less, handshakes would time out.
 const LEAST_BANDWIDTH: u64 = 100_000;
+/// A smaller quota is a size without its unit.
+const LEAST_STORED: u64 = 10_000;
 
 /// The settings of a relay.
 #[derive(Clone, Debug)]
@@ -70,6 +72,9 @@ impl Limits {
             Self { connections: 0, .. } => "the limit of connections must be at least 1".to_owned(),
             _ if !(1..=MAX_TAGS).contains(&self.tags) => format!("the limit of tags must be from 1 to {MAX_TAGS}"),
             _ if self.bandwidth < LEAST_BANDWIDTH => "the bandwidth must be at least 100 kB a second".to_owned(),
+            _ if [self.stored, self.stored_per_tag].iter().any(|bytes| (1..LEAST_STORED).contains(bytes)) => {
+                "a limit of the mailbox is in bytes, and must be 0 or at least 10 kB: give a unit, as in 4G".to_owned()
+            }
             _ if self.keep.as_secs() == 0 => "items must be kept for at least a second".to_owned(),
             _ => return Ok(()),
         }))

@@ -32,7 +32,9 @@ fn wrong_options_start_no_relay() {
     told(&owner, &["relay", "--address"], "", 8);
     told(&owner, &["relay", "--new-token"], "", 8);
     assert_has(&told(&owner, &["relay"], "", 2), "--public");
-    for wrong in ["--max-tags=2000", "--max-connections=0", "--max-stored=much", "--keep=soon", "--memory"] {
+    for wrong in
+        ["--max-tags=2000", "--max-connections=0", "--max-stored=much", "--max-stored=4", "--keep=soon", "--memory"]
+    {
         told(&owner, &["relay", "--public", "127.0.0.1", wrong], "", 2);
     }
 }

@@ -114,21 +114,25 @@ impl Relay {
     }
 
     fn advice(&self, place: &str, metrics: Option<String>) -> Vec<String> {
-        let (host, port) = place.rsplit_once(':').unwrap_or_default();
-        let is_local =
-            host == "localhost" || host.trim_matches(['[', ']']).parse().is_ok_and(|ip: IpAddr| ip.is_loopback());
-        let reach = match is_local {
-            true => {
-                format!("only this machine can reach {place}: for others, give --public its public name or IP address")
-            }
-            false => format!("the relay runs at {place}: open port {port} for TCP and UDP"),
-        };
         let next = match self.quiet {
             true => "`distchat relay --address` prints its address",
             false => "whoever has this address can use the relay: `distchat private LABEL --via ADDRESS` makes a room",
         };
-        [reach, next.to_owned()].into_iter().chain(metrics.map(|url| format!("metrics are at {url}"))).collect()
+        [reach(place), next.to_owned()].into_iter().chain(metrics.map(|url| format!("metrics are at {url}"))).collect()
     }
+}
+
+/// Says who can reach a relay at `HOST:PORT`.
+fn reach(place: &str) -> String {
+    let (host, port) = place.rsplit_once(':').unwrap_or_default();
+    let only = match host.trim_matches(['[', ']']).parse::<IpAddr>() {
+        _ if host == "localhost" => "this machine",
+        Ok(ip) if ip.is_loopback() => "this machine",
+        Ok(IpAddr::V4(ip)) if ip.is_private() || ip.is_link_local() => "this network",
+        Ok(IpAddr::V6(ip)) if ip.is_unique_local() || ip.is_unicast_link_local() => "this network",
+        _ => return format!("the relay runs at {place}: open port {port} for TCP and UDP"),
+    };
+    format!("only {only} can reach {place}: for others, give --public its public name or IP address")
 }
 
 fn directory(options: &Config) -> Result<PathBuf, Failure> {
@@ -174,5 +178,24 @@ impl From<RelayError> for Failure {
             _ => UNEXPECTED,
         };
         Self { message: error.to_string(), code }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn address_that_the_internet_cannot_reach_is_pointed_out() {
+        for (place, start) in [
+            ("localhost:1", "only this machine"),
+            ("[::1]:1", "only this machine"),
+            ("192.168.1.5:1", "only this network"),
+            ("[fd00::5]:1", "only this network"),
+            ("203.0.113.5:1", "the relay runs"),
+            ("example.org:1", "the relay runs"),
+        ] {
+            assert!(reach(place).starts_with(start), "{place}");
+        }
     }
 }
