@@ -1,7 +1,7 @@
 //! What a user can be told, before it is formatted.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -192,6 +192,18 @@ pub(crate) fn clock_off(offset_ms: i64) -> String {
     let about = clock::about(offset_ms.unsigned_abs());
     let direction = if offset_ms < 0 { "behind" } else { "ahead of" };
     format!("this computer's clock is about {about} {direction} the clocks of other nodes; if it is wrong, set it")
+}
+
+/// Returns the notice about lines that are dated in the future, given oldest first, and `more` behind them. It is escaped.
+pub(crate) fn future<'a>(lines: impl IntoIterator<Item = &'a Line>, more: u64, now_ms: u64) -> Option<String> {
+    let lines: Vec<&Line> = lines.into_iter().collect();
+    let ahead = lines.first()?.key.time.millis().saturating_sub(now_ms);
+    let nicks: BTreeSet<&str> = lines.iter().map(|line| &*line.nick).collect();
+    let mut from: Vec<String> = nicks.iter().take(3).map(|nick| visible_start(nick, 16)).collect();
+    from.extend((nicks.len() > 3).then(|| format!("{} more", nicks.len() - 3)));
+    let count = lines.len() as u64 + more;
+    let messages = if count == 1 { "1 message".to_owned() } else { format!("{count} messages") };
+    Some(format!("{messages} dated in the future, from {}: shown in {}", from.join(", "), clock::about(ahead)))
 }
 
 /// Returns the notice about an author whose messages have two branches.

@@ -1,13 +1,17 @@
-//! What waits for a decision of the owner: the node's alerts, requests and invitations.
+//! What the owner should know or decide: the node's alerts, requests and invitations.
 
-use distchat_node::{AuthorId, RoomName};
+use distchat_node::{AuthorId, Key, MessageId, Page, RoomName};
 use serde::Serialize;
 
 use super::calls::Caller;
 use super::lines::escaped;
-use crate::client::private::{self, report::moved_on, report::nick};
+use crate::client::private::{self, report::moved_on, report::nick, via};
 use crate::client::question::alert;
-use crate::client::rpc::{Problem, operations};
+use crate::client::rpc::{Client, Problem, operations};
+use crate::client::{clock, report};
+
+/// How many lines that are dated in the future are counted.
+const FUTURE: usize = 200;
 
 #[derive(Serialize)]
 pub(super) struct Alert {
@@ -46,7 +50,12 @@ operations! {
             let answers = answers.into_iter().map(|(label, line)| (escaped(&label), line)).collect();
             Alert { room, title, summary: escaped(&summary), text: text.lines().map(escaped).collect(), answers, is_new }
         };
-        Ok(alert::all(&self.web.node, room.as_ref()).await.into_iter().map(shown).collect())
+        let mut alerts = alert::all(&self.web.node, room.as_ref()).await;
+        if let Some(room) = &room {
+            alerts.extend(relay_trouble(&self.web.node, room).await);
+            alerts.extend(future(&self.web.node, room).await);
+        }
+        Ok(alerts.into_iter().map(shown).collect())
     }
 
     #[operation("inbox", Read, page = Owner)]
@@ -67,4 +76,24 @@ operations! {
         }
         Ok(waiting)
     }
+}
+
+/// The terminal has this and [`future`] in its status lines.
+async fn relay_trouble(node: &Client, room: &RoomName) -> Option<alert::Alert> {
+    let relay = node.relays().await.ok()?.into_iter().find(|relay| relay.room == *room)?;
+    let summary = match &relay.problem {
+        Some(_) if via::mailbox::is_connected(&relay) => "has a problem with its relay",
+        Some(_) => "is cut off from its relay",
+        None => relay.clock_offset_ms.map(|_| "has a relay whose clock differs from this computer's")?,
+    };
+    Some(alert::Alert::notice(alert::RELAY, room, format!("{room} {summary}"), via::report::state(&relay)))
+}
+
+async fn future(node: &Client, room: &RoomName) -> Option<alert::Alert> {
+    let horizon = Key { time: node.room_info(room)?.horizon, id: MessageId([u8::MAX; 32]) };
+    let lines = node.room(room)?.lines(Page::After(horizon, FUTURE)).await.ok()?;
+    let summary = report::future(lines.iter().filter(|line| line.future && !line.muted), 0, clock::now_millis())?;
+    let why =
+        "A clock is wrong, or was: the writer's, or this computer's. Each message appears when its time has come.";
+    Some(alert::Alert::notice("clocks", room, summary, why.to_owned()))
 }

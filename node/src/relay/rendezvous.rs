@@ -11,9 +11,12 @@ use distchat_crdt::{
 };
 use libp2p::{Multiaddr, PeerId, multiaddr::Protocol, swarm::ConnectionId};
 
-use crate::net::{
-    relay::wire::{Listed, MAX_PEERS, News},
-    tcp,
+use crate::{
+    net::{
+        relay::wire::{Listed, MAX_PEERS, News},
+        tcp,
+    },
+    util::time::now_ms,
 };
 
 /// How many nodes may be connected without having been welcomed, and for how long.
@@ -157,7 +160,8 @@ impl Rendezvous {
             List::cut(group.range(*peer..).chain(group.range(..*peer)).filter_map(list).take(MAX_PEERS).collect())
         });
         let observed = node.tcp.iter().chain(&node.quic).filter_map(|(_, address)| Blob::new(address.to_vec()));
-        Some(News { observed: List::cut(observed.collect()), keeps_port: node.keeps_port(), peers, mail })
+        let (observed, time) = (List::cut(observed.collect()), Some(now_ms()));
+        Some(News { observed, keeps_port: node.keeps_port(), peers, mail, time })
     }
 }
 

@@ -64,7 +64,7 @@ fn page_makes_a_room_with_a_relay_and_answers_a_proposal() {
         await page.locator('#add-room').click();
         await page.getByLabel('Its name, or an invitation').fill('team');
         await page.locator('#via').fill('{0}');
-        await click('Create as private');
+        await page.locator('#via').press('Enter');
         await page.locator('#room-name', {{hasText: 'p/team'}}).waitFor();
         await say('anybody?'); await page.getByTitle('a relay carry it').waitFor();
         return page.evaluate(() => JSON.stringify([{{...localStorage}}, {{...sessionStorage}}]))",
@@ -82,4 +82,20 @@ fn page_makes_a_room_with_a_relay_and_answers_a_proposal() {
         "await page.locator('#alerts').getByText('has stopped using a relay').waitFor(); await click('Decide');
         await click('stop using it, too (/via yes)'); await page.getByText('p/team has no relay').waitFor()",
     );
+}
+
+#[test]
+fn page_shows_a_lost_relay_and_lines_from_the_future() {
+    if !skip::browser_or_skip() || !skip::clocks_or_skip() {
+        return;
+    }
+    let (mut relay, home) = (Relay::start(), Machine::loopback());
+    let (launch, bob) = (home.chat("ann").nick("ann"), remote("bob"));
+    run(&bob, &["accept", &relay.team(&launch)]);
+    run(&bob.clock("+1d"), &["send", "p/team", "from tomorrow"]);
+    let (_server, mut ann) = page(&home, launch.room("p/team"));
+    ann.run("await page.locator('#alerts').getByText('1 message dated in the future, from bob').waitFor()");
+    relay.process.kill9();
+    let lost = "page.locator('#alerts').getByText('p/team is cut off from its relay')";
+    ann.run(&format!("await {lost}.waitFor(); await page.reload(); await {lost}.waitFor()"));
 }

@@ -50,6 +50,25 @@ fn relay_that_another_device_gives_up_leaves_no_outbox() {
 }
 
 #[test]
+fn clock_that_differs_from_the_relays_is_reported() {
+    if !distchat_tests::skip::clocks_or_skip() {
+        return;
+    }
+    let (relay, ann) = (Relay::start(), remote("ann"));
+    run(&ann, &["private", "team", "--keep", "1h", "--via", &relay.address]);
+    assert!(!told(&ann, &["send", "p/team", "in time"], "", 0).contains("clock"));
+    for (offset, direction, sign) in [("-2h", "behind", 1), ("+2h", "ahead of", -1)] {
+        let bob = remote("bob").clock(offset);
+        let warning = format!("minutes {direction} that of the relay");
+        assert_has(&told(&bob, &["accept", &invitation(&ann)], "", 0), &warning);
+        assert_has(&told(&bob, &["send", "p/team", "out of time"], "", 0), &warning);
+        let offset_ms = the(&run(&bob, &["via", "p/team"]), "via")["clock_offset_ms"].as_i64().unwrap();
+        assert!(offset_ms.abs_diff(sign * 7_200_000) < 60_000, "{offset_ms}");
+        bob.start().wait_for("the warning", distchat_tests::PATIENCE, |event| event["code"] == "relay-clock");
+    }
+}
+
+#[test]
 fn commands_say_that_the_relay_is_down() {
     let (mut relay, ann) = (Relay::start(), remote("ann"));
     told(&ann, &["private", "team", "--keep", "7d", "--via", "-"], &relay.address, 0);

@@ -44,6 +44,11 @@ pub(crate) struct Alert {
 }
 
 impl Alert {
+    /// Returns one that leaves nothing to decide.
+    pub(crate) fn notice(title: &'static str, room: &RoomName, summary: String, text: String) -> Self {
+        Self { title, room: Some(room.clone()), summary, text, hint: "", answers: Vec::new(), is_new: false }
+    }
+
     pub(crate) fn question(&self) -> Question {
         let question = Question { room: self.room.clone(), ..Question::new(self.title, &*self.text) };
         self.answers.iter().fold(question, |question, (label, line)| match slash::read(line.clone()) {

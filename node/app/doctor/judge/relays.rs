@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use distchat_node::{FarPeer, Nat, PunchFailure, RelayState, RoomRelay};
 
+use crate::client::clock;
 use crate::client::private::via::mailbox::is_connected;
 use crate::doctor::finding::{Finding, Severity};
 use crate::doctor::observed::Observed;
@@ -15,7 +16,8 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
         alike.entry((&relay.relay, &relay.problem)).or_insert((relay, Vec::new())).1.push(relay.room.as_str());
     }
     let relays = alike.values().map(|(relay, rooms)| of_relay(relay, &rooms.join(", ")));
-    relays.chain(seen.relays.far.iter().filter_map(|(name, peer)| of_peer(name, peer))).collect()
+    let clock = seen.relays.rooms.iter().find_map(of_clock);
+    relays.chain(clock).chain(seen.relays.far.iter().filter_map(|(name, peer)| of_peer(name, peer))).collect()
 }
 
 /// Somebody who works from home expects nobody on their own network.
@@ -50,10 +52,21 @@ fn of_relay(relay: &RoomRelay, rooms: &str) -> Finding {
         }
         RelayState::Full => Finding::apart("relay-refused", format!("{name} is at a limit"))
             .fix("ask whoever runs the relay to raise it: `distchat relay --help` lists the limits"),
-        _ => Finding::apart("relay-unreachable", format!("{name} does not answer"))
-            .fix("check that this machine is online, that the relay runs, and that its port is open for TCP and UDP"),
+        _ => {
+            let online = if relay.relay.starts_with('[') { "has IPv6" } else { "is online" };
+            Finding::apart("relay-unreachable", format!("{name} does not answer")).fix(format!(
+                "check that this machine {online}, that the relay runs, and that its port is open for TCP and UDP"
+            ))
+        }
     };
     finding.cause(relay.problem.clone().unwrap_or_default()).with(&relay.relay)
+}
+
+fn of_clock(relay: &RoomRelay) -> Option<Finding> {
+    let about = clock::about(relay.clock_offset_ms?.unsigned_abs());
+    let finding =
+        Finding::warning("relay-clock", format!("this machine's clock and a relay's differ by about {about}"));
+    Some(finding.cause(relay.clock_warning()?).fix("turn on time synchronisation on both").with(&relay.relay))
 }
 
 fn of_peer(name: &str, peer: &FarPeer) -> Option<Finding> {

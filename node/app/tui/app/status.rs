@@ -6,8 +6,8 @@ use ratatui::text::{Line, Span};
 
 use super::App;
 use crate::client::private::report::trust;
-use crate::client::{clock, nearby};
-use crate::process::escape::{visible, visible_start};
+use crate::client::{clock, nearby, report};
+use crate::process::escape::visible;
 use crate::tui::room::RoomView;
 use crate::tui::theme::Theme;
 
@@ -146,19 +146,7 @@ pub(super) fn nearby(app: &App) -> Option<String> {
 /// Returns a line about the room's messages dated in the future.
 pub(super) fn future(app: &App) -> Option<String> {
     let room = app.room()?;
-    let first = room.future.values().next()?;
-    let count = room.future.len() as u64 + room.more_future;
-    let mut from: Vec<&str> = room.future.values().map(|message| &*message.nick).collect();
-    from.sort_unstable();
-    from.dedup();
-    let more = from.len().saturating_sub(3);
-    let mut from: Vec<String> = from.into_iter().take(3).map(|nick| visible_start(nick, 16)).collect();
-    if more > 0 {
-        from.push(format!("{more} more"));
-    }
-    let messages = if count == 1 { "1 message".to_owned() } else { format!("{count} messages") };
-    let ahead = first.key.time.millis().saturating_sub(app.now);
-    Some(format!("{messages} dated in the future, from {}: shown in {}", from.join(", "), clock::about(ahead)))
+    report::future(room.future.values().map(|line| &**line), room.more_future, app.now)
 }
 
 /// Returns how many messages of a room are unread, and in how many of them the user is mentioned.

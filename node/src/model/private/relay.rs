@@ -10,6 +10,9 @@ use crate::model::serial;
 
 /// How many relays the open rooms of a node can use.
 pub(crate) const MAX_RELAYS: usize = 8;
+/// By how much a relay's clock may differ without a warning: more than its news can be delayed, and less than a room that forgets
+/// allows between peers.
+pub(crate) const CLOCK_TOLERANCE_MS: u64 = 3 * 60_000;
 
 /// The relay of an open private room.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,6 +36,23 @@ pub struct RoomRelay {
     pub nat: Option<Nat>,
     /// How long the relay took to answer when this node came.
     pub round_trip_ms: Option<u64>,
+    /// How far the relay's clock is ahead of this computer's, if they differ by more than 3 minutes.
+    pub clock_offset_ms: Option<i64>,
+}
+
+impl RoomRelay {
+    /// Says that the clocks differ, if they do. The relay's clock decides nothing, but without peers no other tells of a wrong one.
+    pub fn clock_warning(&self) -> Option<String> {
+        self.clock_offset_ms.map(|offset_ms| clock_warning(&self.relay, offset_ms))
+    }
+}
+
+pub(crate) fn clock_warning(place: &str, offset_ms: i64) -> String {
+    let (minutes, direction) = (CLOCK_TOLERANCE_MS / 60_000, if offset_ms < 0 { "ahead of" } else { "behind" });
+    format!(
+        "this computer's clock is more than {minutes} minutes {direction} that of the relay {place}; if it is wrong, set it, \
+         or others may see your messages late, and in a room that forgets never"
+    )
 }
 
 /// Whether a relay serves this node.

@@ -75,6 +75,8 @@ pub(crate) struct LinkStatus {
     pub(crate) peers: usize,
     pub(crate) nat: Option<Nat>,
     pub(crate) round_trip: Option<Duration>,
+    /// How far the relay's clock is ahead, if the two differ much.
+    pub(crate) clock_offset_ms: Option<i64>,
 }
 
 #[derive(Clone, Debug)]

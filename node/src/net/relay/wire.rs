@@ -71,6 +71,8 @@ pub(crate) struct News {
     pub(crate) peers: Option<List<Listed, MAX_PEERS>>,
     /// The tags with new items.
     pub(crate) mail: List<Tag, MAX_TAGS>,
+    /// The relay's clock, in milliseconds since 1970.
+    pub(crate) time: Option<u64>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
-use distchat_node::{Key, RoomName};
+use distchat_node::{Key, RoomName, RoomRelay};
 
 use super::{Context, act, pasted, tell};
 use crate::client::catch_up;
 use crate::client::private::via::{Via, mailbox, report::RelayReport};
 use crate::client::private::{Action, report::Private};
+use crate::client::report::Report;
 use crate::client::rpc::{Client, Room};
 use crate::client::session::Keeper;
 use crate::process::exit::Failure;
@@ -80,6 +81,9 @@ pub(in crate::cli::commands) async fn deposit(context: &mut Context, room: &Room
         (None, _) => return Ok(false),
     };
     tell(context, vec![Private::Relay(report)]).await?;
+    if let Some(message) = relays.iter().find_map(RoomRelay::clock_warning) {
+        context.mention(&Report::Error { code: "relay-clock".into(), message }).await?;
+    }
     if !has_it {
         let when = match context.client.attached_to() {
             Some(_) => "the running node keeps trying",

@@ -71,10 +71,10 @@ impl RelayReport {
         match self {
             Self::State { room, relay: None } => ("via", json!({"room": room, "relay": null})),
             Self::State { room, relay: Some(relay) } => {
-                let RoomRelay { relay, state, problem, is_deposited, peers, .. } = &**relay;
+                let RoomRelay { relay, state, problem, is_deposited, peers, clock_offset_ms, .. } = &**relay;
                 let object = json!({
                     "room": room, "relay": relay, "state": state, "problem": problem,
-                    "deposited": is_deposited, "peers": peers,
+                    "deposited": is_deposited, "peers": peers, "clock_offset_ms": clock_offset_ms,
                 });
                 ("via", object)
             }
@@ -87,15 +87,16 @@ impl RelayReport {
     }
 }
 
-pub(crate) fn state(RoomRelay { room, relay, state, problem, peers, .. }: &RoomRelay) -> String {
+pub(crate) fn state(all @ RoomRelay { room, relay, state, problem, peers, .. }: &RoomRelay) -> String {
     let how = match (state, problem) {
         (_, Some(problem)) => return format!("{room} has a problem with its relay: {problem}"),
         (RelayState::Connected, _) if *peers == 0 => "connected, and nobody else is there now".to_owned(),
-        (RelayState::Connected, _) => format!("connected, and other nodes there: {peers}"),
+        (RelayState::Connected, _) => format!("connected, and nodes there that share any room with you: {peers}"),
         (RelayState::Connecting, _) => "still connecting".to_owned(),
         _ => "not connected".to_owned(),
     };
-    format!("{room} uses the relay {relay}: {how}")
+    let clock = all.clock_warning().map(|warning| format!(". But {warning}")).unwrap_or_default();
+    format!("{room} uses the relay {relay}: {how}{clock}")
 }
 
 /// Says who proposes what.

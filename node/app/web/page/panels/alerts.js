@@ -1,4 +1,4 @@
-// What waits for a decision of the owner: held peers, moves of a private room, relays, devices. Each is a banner.
+// What the owner should know or decide: held peers, moves of a private room, relays, clocks, devices. Each is a banner.
 
 import { call } from "../connection.js";
 import { choose } from "../dialogs.js";
@@ -42,5 +42,7 @@ export async function showAlerts(currentRoom, command) {
  */
 export async function movesOf(room) {
   const alerts = await call("alerts", { room });
-  return alerts.flatMap((alert) => (alert.room === room && alert.title !== "relay" ? alert.text : [])).join(" ");
+  return alerts
+    .flatMap((alert) => (alert.room === room && !["relay", "clocks"].includes(alert.title) ? alert.text : []))
+    .join(" ");
 }

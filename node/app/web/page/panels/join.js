@@ -45,6 +45,10 @@ export async function showJoin(room, command) {
     nearby,
   ];
   const close = ask("Join or create a room", "Its name, or an invitation", choices, ...more);
+  via.addEventListener("keydown", ({ key }) => {
+    const create = via.closest("dialog")?.querySelector("form button:last-child");
+    if (key === "Enter" && create instanceof HTMLElement) create.click();
+  });
   /** @type {(room: NearbyRoom) => HTMLElement} */
   const entry = ({ name, peers }) => {
     const join = button(h("bdi", {}, name), async () => (await command(`/join ${name}`), close()), { class: "entry" });

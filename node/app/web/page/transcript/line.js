@@ -99,4 +99,8 @@ function renderDelivery(delivery) {
 }
 
 /** @type {(line: Line) => string} */
-const lateness = ({ delay }) => (delay && delay >= 60 ? ` · arrived ${Math.round(delay / 60)} min late` : "");
+const lateness = ({ delay }) => {
+  if (!delay || delay < 60) return "";
+  const [seconds, unit] = delay < 7200 ? [60, "min"] : delay < 172_800 ? [3600, "hours"] : [86_400, "days"];
+  return ` · arrived ${Math.round(delay / seconds)} ${unit} late`;
+};

@@ -25,17 +25,18 @@ use libp2p::{
 
 use super::dial;
 use crate::{
-    model::private::relay::{Nat, RelayState},
+    model::private::relay::{CLOCK_TOLERANCE_MS, Nat, RelayState, clock_warning},
     net::{
         address::{dialable, ip, tcp},
         discovery::resolver::resolve,
         relay::{
-            LinkStatus, Wanted, multiaddr,
+            LONGEST_WAIT, LinkStatus, Wanted, multiaddr,
             wire::{News, Refusal, Request, Response},
         },
         swarm::{Outputs, behaviour::Behaviour, dialling::dial_cause},
         transport::teardown::Teardown,
     },
+    util::time::now_ms,
 };
 
 /// The first and the longest pause between attempts, and that after a refusal.
@@ -91,7 +92,8 @@ struct Session {
     tokens: BTreeSet<Token>,
     /// The hello under way, when it was sent, and what was wanted then.
     hello: Option<(OutboundRequestId, Instant, Wanted)>,
-    wait: Option<OutboundRequestId>,
+    /// The open wait, and when it was sent.
+    wait: Option<(OutboundRequestId, Instant)>,
     /// From the welcome on: the reservation, or when to make it.
     reservation: Option<Result<ListenerId, Instant>>,
     observed: Vec<Multiaddr>,
@@ -115,6 +117,10 @@ impl DialFailure {
 impl Session {
     fn circuit_address(&self, relay: PeerId) -> Multiaddr {
         self.address.clone().with(Protocol::P2p(relay)).with(Protocol::P2pCircuit)
+    }
+
+    fn send_wait(&mut self, swarm: &mut Swarm<Behaviour>, relay: PeerId) {
+        self.wait = Some((swarm.behaviour_mut().link.requests.send_request(&relay, Request::Wait), Instant::now()));
     }
 
     fn dial_quic(&mut self, swarm: &mut Swarm<Behaviour>, relay: PeerId) {
@@ -287,7 +293,7 @@ impl Link {
     ) -> Option<(News, bool)> {
         let Stage::Dialled(session) = &mut self.stage else { return None };
         match (session.hello.take_if(|(hello, ..)| *hello == id), response) {
-            (None, _) if session.wait != Some(id) => {}
+            (None, _) if session.wait.is_none_or(|(wait, _)| wait != id) => {}
             (None, Some(Response::News(news))) => return self.heard(io, news),
             (Some((_, sent, named)), Some(Response::Welcome { mailbox })) => {
                 self.status.round_trip = Some(sent.elapsed());
@@ -311,7 +317,7 @@ impl Link {
         if let Stage::Dialled(session) = &mut self.stage
             && session.wait.is_none()
         {
-            session.wait = Some(io.swarm.behaviour_mut().link.requests.send_request(&self.relay, Request::Wait));
+            session.send_wait(io.swarm, self.relay);
             session.reservation = Some(Err(Instant::now()));
         }
         if named.tags != self.wanted.tags {
@@ -321,7 +327,9 @@ impl Link {
 
     fn heard(&mut self, io: &mut Io<'_>, news: News) -> Option<(News, bool)> {
         let Stage::Dialled(session) = &mut self.stage else { return None };
-        session.wait = Some(io.swarm.behaviour_mut().link.requests.send_request(&self.relay, Request::Wait));
+        // A process that was stopped reads old news.
+        let time = news.time.filter(|_| session.wait.is_some_and(|(_, sent)| sent.elapsed() < 2 * LONGEST_WAIT));
+        session.send_wait(io.swarm, self.relay);
         let observed = news.observed.iter().filter_map(|bytes| dialable(&bytes.to_vec().try_into().ok()?));
         session.observed = observed.map(|observed| observed.address).collect();
         let network =
@@ -337,7 +345,19 @@ impl Link {
         if self.warned.take().is_some() {
             io.out.warn("relay-back", format!("the relay {} is back", self.place()));
         }
+        if let Some(time) = time {
+            self.compare_clocks(io, time);
+        }
         Some((news, self.network.replace(network).is_some_and(|before| before != network)))
+    }
+
+    fn compare_clocks(&mut self, io: &Io<'_>, relay_ms: u64) {
+        let offset_ms = relay_ms.wrapping_sub(now_ms()).cast_signed();
+        let is_off = offset_ms.unsigned_abs() > CLOCK_TOLERANCE_MS;
+        if is_off && self.status.clock_offset_ms.is_none() {
+            io.out.warn("relay-clock", clock_warning(&self.place(), offset_ms));
+        }
+        self.status.clock_offset_ms = is_off.then_some(offset_ms);
     }
 
     /// Notes whether the relay has refused the last circuit.

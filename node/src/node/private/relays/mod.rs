@@ -89,7 +89,8 @@ impl Node {
     pub async fn relays(&self) -> Vec<RoomRelay> {
         let (relayed, mut all) = (self.relayed(), Vec::new());
         for (room, address) in relayed.iter().filter(|(slot, _)| slot.access.period.is_none()) {
-            let LinkStatus { state, mut problem, welcome, peers, nat, round_trip, .. } = self.link_status(address);
+            let LinkStatus { state, mut problem, welcome, peers, nat, round_trip, clock_offset_ms, .. } =
+                self.link_status(address);
             let (mut is_deposited, mut is_fetched) = (true, true);
             for (part, _) in relayed.iter().filter(|(part, _)| part.name == room.name) {
                 is_deposited &= part.store.is_all_deposited(part.number).await.unwrap_or(false);
@@ -104,7 +105,18 @@ impl Node {
             }
             let (room, relay) = (room.name.clone(), address.place());
             let round_trip_ms = round_trip.and_then(|time| time.as_millis().try_into().ok());
-            all.push(RoomRelay { room, relay, state, problem, is_deposited, is_fetched, peers, nat, round_trip_ms });
+            all.push(RoomRelay {
+                room,
+                relay,
+                state,
+                problem,
+                is_deposited,
+                is_fetched,
+                peers,
+                nat,
+                round_trip_ms,
+                clock_offset_ms,
+            });
         }
         all
     }
