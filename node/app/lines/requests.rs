@@ -19,7 +19,7 @@ const HELD: usize = 4096;
 pub(super) struct Requests {
     /// The conversations that are accepted, or that the user has entered.
     wanted: BTreeSet<RoomName>,
-    /// The partners of those that the chat was started with. Their requests may have come during the start.
+    /// The authors of the requests that the chat was started with. Their updates may still be on their way.
     given: BTreeSet<AuthorId>,
     held: Vec<(RoomName, Update)>,
     /// The conversations that have lost updates, and how many.
@@ -32,7 +32,8 @@ impl Requests {
     pub(super) async fn new(node: &Client, rooms: &[RoomName]) -> Self {
         let wanted: BTreeSet<RoomName> = rooms.iter().filter(|room| room.is_conversation()).cloned().collect();
         let contacts = if wanted.is_empty() { Vec::new() } else { node.contacts().await.unwrap_or_default() };
-        let given = contacts.iter().filter(|it| wanted.contains(&it.room)).map(|it| it.author).collect();
+        let requests = contacts.iter().filter(|it| it.standing == Standing::Request && wanted.contains(&it.room));
+        let given = requests.map(|it| it.author).collect();
         Self { wanted, given, ..Self::default() }
     }
 
@@ -52,7 +53,7 @@ impl Requests {
     /// Returns an update unless it is held.
     pub(super) fn admit(&mut self, node: &Client, update: Update) -> Option<Update> {
         if let Update::Request(contact) = &update
-            && !self.given.contains(&contact.author)
+            && !self.given.remove(&contact.author)
         {
             // The alias may have been that of a conversation that was forgotten.
             self.wanted.remove(&contact.room);

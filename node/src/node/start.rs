@@ -165,7 +165,7 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
     node.start_homes();
     node.resume_private().await;
     node.start_devices().await;
-    // This comes last, so that the caller subscribes before mail arrives.
+    // This comes last, which gives a caller that subscribes a head start of several round trips on the mail.
     node.start_relays();
     Ok(node)
 }

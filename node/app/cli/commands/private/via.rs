@@ -81,7 +81,7 @@ pub(in crate::cli::commands) async fn deposit(context: &mut Context, room: &Room
         (None, _) => return Ok(false),
     };
     tell(context, vec![Private::Relay(report)]).await?;
-    if let Some(message) = relays.iter().find_map(RoomRelay::clock_warning) {
+    if let Some(message) = relays.iter().find_map(RoomRelay::clock_warning).filter(|_| lacking.is_none()) {
         context.mention(&Report::Error { code: "relay-clock".into(), message }).await?;
     }
     if !has_it {

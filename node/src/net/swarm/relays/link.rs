@@ -68,6 +68,7 @@ pub(super) struct Link {
     pause: Duration,
     /// The failure that the user was told of last.
     warned: Option<RelayState>,
+    warned_of_clock: bool,
     /// This host's end of the last connection, and the address that the relay saw.
     network: Option<[Option<IpAddr>; 2]>,
 }
@@ -132,8 +133,17 @@ impl Session {
 
 impl Link {
     pub(super) fn new(relay: PeerId) -> Self {
-        let (wanted, status, warned, network) = Default::default();
-        Self { relay, wanted, status, stage: Stage::Waiting(Instant::now()), pause: PAUSE.0, warned, network }
+        let (wanted, status, warned, warned_of_clock, network) = Default::default();
+        Self {
+            relay,
+            wanted,
+            status,
+            stage: Stage::Waiting(Instant::now()),
+            pause: PAUSE.0,
+            warned,
+            warned_of_clock,
+            network,
+        }
     }
 
     fn session(&self) -> Option<&Session> {
@@ -354,7 +364,7 @@ impl Link {
     fn compare_clocks(&mut self, io: &Io<'_>, relay_ms: u64) {
         let offset_ms = relay_ms.wrapping_sub(now_ms()).cast_signed();
         let is_off = offset_ms.unsigned_abs() > CLOCK_TOLERANCE_MS;
-        if is_off && self.status.clock_offset_ms.is_none() {
+        if !std::mem::replace(&mut self.warned_of_clock, is_off) && is_off {
             io.out.warn("relay-clock", clock_warning(&self.place(), offset_ms));
         }
         self.status.clock_offset_ms = is_off.then_some(offset_ms);

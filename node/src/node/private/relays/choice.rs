@@ -180,6 +180,7 @@ impl Node {
         let relay = if yes { proposed.clone() } else { self.relay_of(room) };
         self.check_relay(Some(room), relay.as_ref().filter(|_| yes))?;
         if let Some(relay) = &relay
+            && self.relay_of(room).is_some_and(|present| present.key() == relay.key())
             && self.is_outdated(room, relay).await
         {
             return Err(PrivateError::RelayRefuses(REPLACED.to_owned()));
