@@ -119,16 +119,10 @@ impl Memory {
         Self { pid: chat.pid(), before: gauge::rss(chat.pid()), file_pages: gauge::file_pages(chat.pid()) }
     }
 
-    /// Leaves out code that was paged in since. The kernel drops and reloads megabytes of that as it likes.
-    fn growth_to(&self, memory: u64) -> u64 {
-        let paged_in = gauge::file_pages(self.pid).saturating_sub(self.file_pages);
-        memory.saturating_sub(self.before + paged_in)
-    }
-
     /// Checks that since then the memory has at no time been `limit` bytes larger.
     #[track_caller]
     pub(crate) fn has_not_grown_by(&self, limit: u64) {
-        let grown = self.growth_to(gauge::peak(self.pid));
+        let grown = gauge::peak(self.pid).saturating_sub(self.before);
         eprintln!("from {} KiB it grew by up to {} of {} KiB", self.before / 1024, grown / 1024, limit / 1024);
         assert!(grown < limit, "from {} KiB it grew by up to {} KiB", self.before / 1024, grown / 1024);
     }
@@ -136,7 +130,9 @@ impl Memory {
     /// Checks that the memory is not `limit` bytes larger now, whatever it was in between.
     #[track_caller]
     pub(crate) fn is_not_larger_by(&self, limit: u64) {
-        let grown = self.growth_to(gauge::rss(self.pid));
+        // The kernel drops and reloads pages of code as it likes, so the node does not keep those.
+        let paged_in = gauge::file_pages(self.pid).saturating_sub(self.file_pages);
+        let grown = gauge::rss(self.pid).saturating_sub(self.before + paged_in);
         eprintln!("from {} KiB it has grown by {} of {} KiB", self.before / 1024, grown / 1024, limit / 1024);
         assert!(grown < limit, "from {} KiB it has grown by {} KiB", self.before / 1024, grown / 1024);
     }
