@@ -1,6 +1,9 @@
 //! What a profile remembers about its public rooms: their homes, who has entered them, and which were left.
 
-use std::{collections::BTreeMap, path::Path};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::Path,
+};
 
 use distchat_crdt::{AuthorId, Topic};
 use libp2p::Multiaddr;
@@ -136,6 +139,11 @@ impl HomeBook {
 
     pub(super) fn room(&self, topic: &Topic) -> RoomEntry {
         self.read(|content| content.rooms.get(topic).cloned().unwrap_or_default())
+    }
+
+    /// The gateways of all homes.
+    pub(super) fn gateways(&self) -> BTreeSet<String> {
+        self.0.read().rooms.values().flat_map(|room| &room.homes).filter_map(|home| home.gateway.clone()).collect()
     }
 
     pub(super) fn edit_room(&self, topic: Topic, edit: impl FnOnce(&mut RoomEntry)) {

@@ -7,6 +7,7 @@
 mod book;
 mod decisions;
 mod far;
+mod next_hops;
 mod review;
 mod rules;
 mod survey;
@@ -191,7 +192,7 @@ impl Node {
                 break;
             }
             tokio::time::sleep(PAUSE).await;
-            review.refresh().await;
+            review.refresh(&self.0.homes.book).await;
         }
         gate.notify();
     }
@@ -199,7 +200,7 @@ impl Node {
     async fn networks_for(&self, topic: Topic) -> Vec<NetworkId> {
         for _ in 0..SURVEYS {
             let mut review = self.0.homes.review.lock().await;
-            review.refresh().await;
+            review.refresh(&self.0.homes.book).await;
             if let Some(networks) = review.survey.networks() {
                 let has_held = |network: &NetworkId| {
                     let is_on_it = |held: &Held| matches!(&held.place, Place::On(on) if on.matches(network));

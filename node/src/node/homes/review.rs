@@ -10,6 +10,7 @@ use distchat_crdt::{AuthorId, Topic};
 use libp2p::PeerId;
 
 use super::{
+    book::HomeBook,
     far,
     rules::{Rules, Verdict},
     survey::{self, Place, Survey},
@@ -95,17 +96,17 @@ pub(super) async fn run(node: Node) {
         drop(review);
         let is_due = tokio::time::timeout(pause.unwrap_or(Duration::MAX), gate.changed()).await.is_err();
         if (is_due || is_unresolved) && gate.has_homes() {
-            node.0.homes.review.lock().await.refresh().await;
+            node.0.homes.review.lock().await.refresh(&node.0.homes.book).await;
         }
     }
 }
 
 impl Review {
     /// Surveys the interfaces again.
-    pub(super) async fn refresh(&mut self) {
-        let now = Instant::now();
+    pub(super) async fn refresh(&mut self, book: &HomeBook) {
+        let (now, known) = (Instant::now(), book.gateways());
         // After a failure no network is known, so that strangers are held.
-        let interfaces = tokio::task::spawn_blocking(survey::interfaces).await.unwrap_or_default();
+        let interfaces = tokio::task::spawn_blocking(move || survey::interfaces(&known)).await.unwrap_or_default();
         self.survey.update(now, interfaces);
     }
 
@@ -123,7 +124,7 @@ impl Review {
         self.unplaced.extend(arrivals);
         self.listeners = listeners;
         if is_stale {
-            self.refresh().await;
+            self.refresh(&node.0.homes.book).await;
         }
         self.unplaced.retain(|arrival| !self.rules.note_arrival(node, arrival, &self.survey));
 

@@ -9,6 +9,7 @@ use std::{
 
 use netdev::{MacAddr, ipnet::IpNet};
 
+use super::next_hops::{self, Destination, NextHop};
 use crate::{model::home::NetworkId, net::Route};
 
 /// After this time, a gateway that does not answer counts as none.
@@ -16,6 +17,8 @@ const GATEWAY_WAIT: Duration = Duration::from_secs(3);
 /// How long a route to a gateway may come after the address, and an address after the link-local one.
 const ROUTE_WAIT: Duration = Duration::from_secs(1);
 const ADDRESS_WAIT: Duration = Duration::from_secs(10);
+/// How many routers of an interface are looked at.
+const MAX_ROUTERS: usize = 16;
 /// The port of the discard service.
 const DISCARD: u16 = 9;
 
@@ -57,34 +60,72 @@ pub(super) struct Interface {
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Gateway {
     None,
-    /// Its hardware address is not known.
-    Unresolved,
+    /// Its hardware address is not known. If it stays silent, this other router of the interface stands in.
+    Unresolved(Option<String>),
     At(String),
 }
 
-/// Lists the interfaces, and has the system resolve their gateways for the next call. This blocks.
-pub(super) fn interfaces() -> Vec<Interface> {
+impl Gateway {
+    /// Chooses among the hardware addresses of an interface's routers, the likeliest gateway first. That of a home wins,
+    /// so that a network stays the same when its routes change.
+    fn among(routers: &[Option<String>], known: &BTreeSet<String>) -> Self {
+        let resolved = || routers.iter().flatten();
+        match (resolved().find(|router| known.contains(*router)), routers.first()) {
+            (Some(router), _) | (None, Some(Some(router))) => Self::At(router.clone()),
+            (None, Some(None)) => Self::Unresolved(resolved().next().cloned()),
+            (None, None) => Self::None,
+        }
+    }
+}
+
+/// Lists the interfaces, and has the system resolve their routers for the next call. `known` has the gateways of all
+/// homes. This blocks.
+pub(super) fn interfaces(known: &BTreeSet<String>) -> Vec<Interface> {
     let up = netdev::get_interfaces().into_iter().filter(|it| it.is_up() && it.is_running() && !it.is_loopback());
-    up.map(Interface::of).filter(|interface| !interface.addresses.is_empty()).collect()
+    let hops = next_hops::all().unwrap_or_else(|error| {
+        tracing::warn!(%error, "the routes cannot be read, so only default gateways tell networks apart");
+        Vec::new()
+    });
+    up.map(|system| Interface::of(system, &hops, known)).filter(|it| !it.addresses.is_empty()).collect()
+}
+
+/// Returns the routers of an interface, beginning with the default gateway.
+fn routers(system: &netdev::Interface, hops: &[NextHop]) -> Vec<NextHop> {
+    // Tunnels have no hardware addresses.
+    if system.mac_addr.is_none_or(|own| own == MacAddr::zero()) || system.is_point_to_point() {
+        return Vec::new();
+    }
+    let (interface, destination) = (system.index, Destination::Default);
+    let default = system.gateway.iter().flat_map(|gateway| {
+        let hardware = (gateway.mac_addr != MacAddr::zero()).then(|| gateway.mac_addr.to_string());
+        let addresses =
+            gateway.ipv4.iter().copied().map(IpAddr::V4).chain(gateway.ipv6.iter().copied().map(IpAddr::V6));
+        addresses.map(move |address| NextHop { interface, destination, address, hardware: hardware.clone() })
+    });
+    default.chain(hops.iter().filter(|hop| hop.interface == interface).cloned()).take(MAX_ROUTERS).collect()
+}
+
+/// An empty datagram makes the system ask for a hardware address. If it cannot be sent, the router counts as silent.
+fn resolve(router: &NextHop) {
+    let to = match router.address {
+        IpAddr::V4(ip) => SocketAddr::from((ip, DISCARD)),
+        IpAddr::V6(ip) => SocketAddrV6::new(ip, DISCARD, 0, router.interface).into(),
+    };
+    drop(socket_to(to).map(|socket| socket.send(&[])));
 }
 
 impl Interface {
-    fn of(system: netdev::Interface) -> Self {
-        // Tunnels have no hardware addresses.
-        let has_hardware = system.mac_addr.is_some_and(|own| own != MacAddr::zero()) && !system.is_point_to_point();
-        let gateway = match system.gateway.as_ref().filter(|_| has_hardware) {
-            None => Gateway::None,
-            Some(gateway) if gateway.mac_addr != MacAddr::zero() => Gateway::At(gateway.mac_addr.to_string()),
-            Some(gateway) => {
-                let v4 = gateway.ipv4.iter().map(|ip| SocketAddr::from((*ip, DISCARD)));
-                let v6 = gateway.ipv6.iter().map(|ip| SocketAddrV6::new(*ip, DISCARD, 0, system.index).into());
-                // An empty datagram makes the system ask. If it cannot be sent, the gateway counts as silent.
-                v4.chain(v6).filter_map(socket_to).for_each(|socket| drop(socket.send(&[])));
-                Gateway::Unresolved
-            }
-        };
+    fn of(system: netdev::Interface, hops: &[NextHop], known: &BTreeSet<String>) -> Self {
+        let mut routers = routers(&system, hops);
+        // A container may be the router to a subnet of further containers.
+        let is_own_bridge =
+            routers.iter().all(|it| it.destination == Destination::Subnet) && is_virtual_bridge(&system);
+        if is_own_bridge {
+            routers.clear();
+        }
+        routers.iter().filter(|router| router.hardware.is_none()).for_each(resolve);
+        let gateway = Gateway::among(&Vec::from_iter(routers.into_iter().map(|router| router.hardware)), known);
         let addresses = system.ipv4.iter().copied().map(IpNet::V4).chain(system.ipv6.iter().copied().map(IpNet::V6));
-        let is_own_bridge = gateway == Gateway::None && is_virtual_bridge(&system);
         Self { addresses: addresses.collect(), name: system.name, gateway, is_own_bridge }
     }
 
@@ -191,18 +232,22 @@ impl Survey {
         let twins = self.interfaces.values().map(|(it, _)| it).filter(|it| !it.subnets().is_disjoint(&subnets));
         let gateway = [interface].into_iter().chain(twins).find_map(|it| match &it.gateway {
             Gateway::At(gateway) => Some(gateway.clone()),
-            Gateway::None | Gateway::Unresolved => None,
+            Gateway::None | Gateway::Unresolved(_) => None,
         });
         let wait = match interface.gateway {
             _ if subnets.is_empty() && since.has_changed => ADDRESS_WAIT,
             _ if gateway.is_some() => Duration::ZERO,
-            Gateway::Unresolved => GATEWAY_WAIT,
+            Gateway::Unresolved(_) => GATEWAY_WAIT,
             _ if since.has_changed => ROUTE_WAIT,
             _ => Duration::ZERO,
         };
         if subnets.is_empty() {
             subnets = interface.addresses.iter().map(|own| own.trunc().to_string()).collect();
         }
+        let gateway = match &interface.gateway {
+            Gateway::Unresolved(other) => gateway.or_else(|| other.clone()),
+            Gateway::None | Gateway::At(_) => gateway,
+        };
         (self.taken? >= since.at + wait).then_some(NetworkId { gateway, subnets })
     }
 }
@@ -238,12 +283,27 @@ mod tests {
     #[test]
     fn silent_gateway_counts_as_none_after_a_wait() {
         let (mut survey, start) = (Survey::default(), Instant::now());
-        let silent = || vec![interface("eth0", "10.0.0.5/24", Gateway::Unresolved)];
+        let silent = || vec![interface("eth0", "10.0.0.5/24", Gateway::Unresolved(None))];
         survey.update(start, silent());
         assert_eq!((place(&survey, "10.0.0.5", "10.0.0.6"), survey.networks()), (Place::Unresolved, None));
         survey.update(start + GATEWAY_WAIT, silent());
         assert_eq!(place(&survey, "10.0.0.5", "10.0.0.6"), Place::On(network(None, "10.0.0.0/24")));
         assert!(!network(None, "10.0.0.0/24").matches(&network(Some("a"), "10.0.0.0/24")));
+    }
+
+    #[test]
+    fn router_of_a_home_wins_and_another_stands_in_for_a_silent_one() {
+        let [a, b] = ["a", "b"].map(|router| Some(router.to_owned()));
+        let (nothing, home) = (BTreeSet::new(), BTreeSet::from(["b".to_owned()]));
+        assert_eq!(Gateway::among(&[a.clone(), b.clone()], &nothing), Gateway::At("a".into()));
+        assert_eq!(Gateway::among(&[a, b.clone()], &home), Gateway::At("b".into()));
+
+        let (mut survey, start) = (Survey::default(), Instant::now());
+        let half_dead = vec![interface("eth0", "10.0.0.5/24", Gateway::among(&[None, b], &nothing))];
+        survey.update(start, half_dead.clone());
+        assert_eq!(survey.networks(), None);
+        survey.update(start + GATEWAY_WAIT, half_dead);
+        assert_eq!(survey.networks(), Some([network(Some("b"), "10.0.0.0/24")].into()));
     }
 
     #[test]

@@ -1,0 +1,138 @@
+//! The routers that this host's routes lead over. netdev reports only those of plain default routes, which a VPN may
+//! have replaced.
+
+use std::net::IpAddr;
+
+/// A router in one route.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct NextHop {
+    pub(super) interface: u32,
+    pub(super) destination: Destination,
+    pub(super) address: IpAddr,
+    /// Its hardware address, if the system has resolved it.
+    pub(super) hardware: Option<String>,
+}
+
+/// Where a route leads. The earlier the variant, the more likely its router is the network's gateway.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[cfg_attr(not(target_os = "linux"), allow(dead_code, reason = "only Linux reports routes"))]
+pub(super) enum Destination {
+    Default,
+    /// A VPN keeps such a route to its server.
+    Host,
+    Subnet,
+}
+
+#[cfg(target_os = "linux")]
+pub(super) use linux::all;
+
+#[cfg(not(target_os = "linux"))]
+pub(super) fn all() -> std::io::Result<Vec<NextHop>> {
+    Ok(Vec::new())
+}
+
+#[cfg(target_os = "linux")]
+mod linux {
+    use std::{
+        collections::{BTreeMap, BTreeSet},
+        io,
+        net::IpAddr,
+    };
+
+    use netdev::MacAddr;
+    use netlink_packet_core::{NLM_F_DUMP, NLM_F_REQUEST, NetlinkMessage, NetlinkPayload};
+    use netlink_packet_route::{
+        AddressFamily, RouteNetlinkMessage,
+        neighbour::{NeighbourAddress, NeighbourAttribute, NeighbourMessage},
+        route::{RouteAddress, RouteAttribute, RouteMessage, RouteVia},
+    };
+    use netlink_sys::{Socket, protocols::NETLINK_ROUTE};
+
+    use super::{Destination, NextHop};
+
+    /// Returns the next hops of all routing tables, sorted. Blocks.
+    pub(in super::super) fn all() -> io::Result<Vec<NextHop>> {
+        let (mut neighbours, mut hops) = (BTreeMap::new(), BTreeSet::new());
+        dump(RouteNetlinkMessage::GetNeighbour(NeighbourMessage::default()), |message| {
+            if let RouteNetlinkMessage::NewNeighbour(message) = message {
+                neighbours.extend(neighbour(&message));
+            }
+        })?;
+        dump(RouteNetlinkMessage::GetRoute(RouteMessage::default()), |message| {
+            let RouteNetlinkMessage::NewRoute(route) = message else { return };
+            let destination = match (route.header.address_family, route.header.destination_prefix_length) {
+                (_, 0) => Destination::Default,
+                (AddressFamily::Inet, 32) | (_, 128) => Destination::Host,
+                _ => Destination::Subnet,
+            };
+            for (interface, address) in routers(&route) {
+                let hardware = neighbours.get(&(interface, address)).map(MacAddr::to_string);
+                hops.insert(NextHop { interface, destination, address, hardware });
+            }
+        })?;
+        Ok(hops.into_iter().collect())
+    }
+
+    /// Returns the interface and the address of each router of a route.
+    fn routers(route: &RouteMessage) -> Vec<(u32, IpAddr)> {
+        let router = |interface: u32, attributes: &[RouteAttribute]| {
+            attributes.iter().find_map(|attribute| match attribute {
+                RouteAttribute::Gateway(RouteAddress::Inet(ip)) => Some((interface, IpAddr::V4(*ip))),
+                RouteAttribute::Gateway(RouteAddress::Inet6(ip)) | RouteAttribute::Via(RouteVia::Inet6(ip)) => {
+                    Some((interface, IpAddr::V6(*ip)))
+                }
+                _ => None,
+            })
+        };
+        let mut routers = Vec::new();
+        for attribute in &route.attributes {
+            match attribute {
+                RouteAttribute::Oif(interface) => routers.extend(router(*interface, &route.attributes)),
+                RouteAttribute::MultiPath(paths) => {
+                    routers.extend(paths.iter().filter_map(|path| router(path.interface_index, &path.attributes)));
+                }
+                _ => {}
+            }
+        }
+        routers
+    }
+
+    fn neighbour(message: &NeighbourMessage) -> Option<((u32, IpAddr), MacAddr)> {
+        let (mut address, mut hardware) = (None, None);
+        for attribute in &message.attributes {
+            match attribute {
+                NeighbourAttribute::Destination(NeighbourAddress::Inet(ip)) => address = Some(IpAddr::V4(*ip)),
+                NeighbourAttribute::Destination(NeighbourAddress::Inet6(ip)) => address = Some(IpAddr::V6(*ip)),
+                NeighbourAttribute::LinkLayerAddress(bytes) => hardware = <[u8; 6]>::try_from(&bytes[..]).ok(),
+                _ => {}
+            }
+        }
+        Some(((message.header.ifindex, address?), MacAddr::from_octets(hardware?)))
+    }
+
+    /// Asks the kernel for a table, and passes on each of its rows.
+    fn dump(request: RouteNetlinkMessage, mut take: impl FnMut(RouteNetlinkMessage)) -> io::Result<()> {
+        let mut request = NetlinkMessage::from(request);
+        request.header.flags = NLM_F_REQUEST | NLM_F_DUMP;
+        request.finalize();
+        let (socket, mut bytes) = (Socket::new(NETLINK_ROUTE)?, vec![0; request.buffer_len()]);
+        request.serialize(&mut bytes);
+        socket.send(&bytes, 0)?;
+        // The kernel has the next part ready whenever the last one was read.
+        socket.set_non_blocking(true)?;
+        loop {
+            let (datagram, _) = socket.recv_from_full()?;
+            let mut rest = &datagram[..];
+            while let Some(length @ 1..) = rest.first_chunk().map(|length| u32::from_ne_bytes(*length) as usize) {
+                match NetlinkMessage::deserialize(rest).map(|message| message.payload) {
+                    Ok(NetlinkPayload::InnerMessage(row)) => take(row),
+                    Ok(NetlinkPayload::Done(_)) => return Ok(()),
+                    Ok(NetlinkPayload::Error(error)) => return Err(error.to_io()),
+                    Ok(_) => {}
+                    Err(error) => tracing::debug!(%error, "a route or a neighbour is not understood"),
+                }
+                rest = rest.get(length.next_multiple_of(4)..).unwrap_or_default();
+            }
+        }
+    }
+}
