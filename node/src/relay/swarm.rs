@@ -19,6 +19,10 @@ use crate::net::{
     relay::{Requests, multiaddr, requests, scoped::Scoped, wire::MAX_PEERS},
 };
 
+/// A node compares a reservation's end with its own clock, so this must exceed any error of either clock. A reservation
+/// ends with its connection anyway.
+const RESERVATION: Duration = Duration::from_secs(100 * 365 * 24 * 3600);
+
 /// What a relay speaks over TCP. A QUIC connection only shows a node's address.
 #[derive(NetworkBehaviour)]
 pub(super) struct Protocols {
@@ -45,6 +49,7 @@ pub(super) fn build(
     let config = circuits::Config {
         // The limit of connections bounds them.
         max_reservations: usize::MAX,
+        reservation_duration: RESERVATION,
         reservation_rate_limiters: needs_token(),
         max_circuits: shared.config.limits.circuits,
         max_circuits_per_peer: MAX_PEERS,

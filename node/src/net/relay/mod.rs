@@ -68,6 +68,8 @@ pub(crate) struct LinkStatus {
     pub(crate) addresses: BTreeSet<RelayAddress>,
     pub(crate) state: RelayState,
     pub(crate) problem: Option<String>,
+    /// Whether the present attempt has the addresses of the relay's host.
+    pub(crate) is_resolved: bool,
     /// The token that the relay has taken, and the id of its mailbox.
     pub(crate) welcome: Option<(Token, u64)>,
     /// For each tag, a number that changes whenever there may be new items.

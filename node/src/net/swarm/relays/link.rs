@@ -14,7 +14,10 @@ use distchat_crdt::{
     relay::{RelayAddress, Token},
     sync::List,
 };
-use futures::{FutureExt, future::BoxFuture};
+use futures::{
+    FutureExt,
+    future::{BoxFuture, join_all},
+};
 use libp2p::{
     Multiaddr, PeerId, Swarm,
     core::transport::ListenerId,
@@ -46,8 +49,6 @@ const REFUSED: Duration = Duration::from_secs(30);
 const QUIC_PAUSE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(300));
 /// The pause before a lost reservation is made again.
 const RESERVE_PAUSE: Duration = Duration::from_secs(1);
-/// How long a name may take to resolve. The system waits much longer for the server of a network that was left.
-const RESOLVING: Duration = Duration::from_secs(6);
 
 /// A relay, and the addresses of its hosts.
 pub(super) type Resolved = (PeerId, io::Result<Vec<Multiaddr>>);
@@ -242,6 +243,7 @@ impl Link {
         let session =
             Session { address, rest, failure, tcp, quic, quic_pause, tokens, hello, wait, reservation, observed };
         self.stage = Stage::Dialled(session.into());
+        self.status.is_resolved = true;
     }
 
     /// Returns whether the link wants this connection.
@@ -423,14 +425,14 @@ impl Link {
     }
 }
 
-/// Fails only if no host has an address.
+/// Fails only if no host has an address. The resolver sets the time limit, since it may have several servers to try. If
+/// this host changes networks meanwhile, [`Link::hurry`] asks again.
 async fn resolve_all(hosts: BTreeSet<Multiaddr>) -> io::Result<Vec<Multiaddr>> {
     let (mut all, mut failure) = (Vec::new(), None);
-    for host in hosts {
-        match tokio::time::timeout(RESOLVING, resolve(&host)).await {
-            Ok(Ok(found)) => all.extend(found),
-            Ok(Err(error)) => failure = Some(error),
-            Err(_) => failure = Some(io::Error::other("no name server answers")),
+    for found in join_all(hosts.iter().map(resolve)).await {
+        match found {
+            Ok(found) => all.extend(found),
+            Err(error) => failure = Some(error),
         }
     }
     failure.filter(|_| all.is_empty()).map_or(Ok(all), Err)

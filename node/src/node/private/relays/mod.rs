@@ -39,7 +39,9 @@ const AT_ONCE: usize = 6;
 const PAUSE: Duration = Duration::from_millis(50);
 /// How long a relay that hangs may keep the links from following the user's choice.
 const SLOW_ROUND: Duration = Duration::from_secs(1);
-/// How long a caller waits for links, and in all.
+/// How long a caller waits for the resolver, which gives each of up to three name servers 5 s.
+const RESOLVING: Duration = Duration::from_secs(20);
+/// How long it then waits for links, and in all.
 const CONNECTING: Duration = Duration::from_secs(6);
 const EXCHANGING: Duration = Duration::from_secs(10);
 
@@ -127,7 +129,8 @@ impl Node {
     }
 
     /// Waits until the relays have what was posted here, and this node has what they keep for it, or until they have failed.
-    /// That takes 10 s at most. It is for a program that is about to exit: a running node does the same by itself. Cancel safe.
+    /// That takes 10 s at most, after up to 20 s for slow name servers. It is for a program that is about to exit: a running
+    /// node does the same by itself. Cancel safe.
     pub async fn exchange_mail(&self) -> Vec<RoomRelay> {
         self.exchange_with(self.want_links()).await
     }
@@ -142,6 +145,12 @@ impl Node {
     async fn exchange_with(&self, addresses: Vec<RelayAddress>) -> Vec<RoomRelay> {
         if let Some(links) = self.0.shared.network.links().filter(|_| !addresses.is_empty()) {
             let (node, mut changes) = (self.clone(), links.changes());
+            let private = &self.0.private;
+            let is_resolving = |address| {
+                matches!(links.status(address), LinkStatus { state: RelayState::Connecting, is_resolved: false, .. })
+            };
+            let resolving = async { while addresses.iter().any(is_resolving) && changes.changed().await.is_ok() {} };
+            private.stop.run_until_cancelled(timeout(RESOLVING, resolving)).await;
             let exchange = async move {
                 let is_connecting = |address| node.link_status(address).state == RelayState::Connecting;
                 let connecting =
@@ -157,7 +166,6 @@ impl Node {
                 }
             };
             // A caller that keeps this future without polling it must not hold up the rounds. The result says how far it came.
-            let private = &self.0.private;
             let exchange = private.stop.clone().run_until_cancelled_owned(timeout(EXCHANGING, Box::pin(exchange)));
             if let Err(error) = private.tasks.spawn(exchange).await {
                 tracing::error!(%error, "the exchange with relays crashed");
