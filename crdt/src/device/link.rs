@@ -1,6 +1,6 @@
 //! The code by which two devices find and recognise each other.
 
-use std::fmt;
+use std::{fmt, ops::Range};
 
 use data_encoding::HEXLOWER;
 use hkdf::Hkdf;
@@ -33,23 +33,46 @@ impl LinkCode {
     }
 
     /// Reads a code as people copy it: in any case, with any separators, with or without its prefix, and with `o` for `0`
-    /// and `l` or `i` for `1`. Returns `None` for any other typo.
+    /// and `l` or `i` for `1`. Other words may surround it. Returns `None` for any other typo.
     pub fn read(text: &str) -> Option<Self> {
-        let text: String = text.chars().filter(|c| c.is_alphanumeric()).collect::<String>().to_lowercase();
-        let digits = text.rsplit_once(PREFIX).map_or(&*text, |(_, digits)| digits);
+        Self::last_in(text).map(|(code, _)| code)
+    }
+
+    /// Returns the last correct code in a text, and where its digits are.
+    fn last_in(text: &str) -> Option<(Self, Range<usize>)> {
+        let (places, letters): (Vec<usize>, String) = (text.bytes().enumerate())
+            .filter(|(_, byte)| byte.is_ascii_alphanumeric())
+            .map(|(at, byte)| (at, char::from(byte.to_ascii_lowercase())))
+            .unzip();
+        let is_boundary = |at: usize| at == 0 || places.get(at) != Some(&(places[at - 1] + 1));
+        let starts = (0..=letters.len().checked_sub(DIGITS)?).rev();
+        starts
+            .filter(|&at| (is_boundary(at) || letters[..at].ends_with(PREFIX)) && is_boundary(at + DIGITS))
+            .find_map(|at| Some((Self::decode(&letters[at..at + DIGITS])?, places[at]..places[at + DIGITS - 1] + 1)))
+    }
+
+    fn decode(digits: &str) -> Option<Self> {
         let bytes = HEXLOWER.decode(digits.replace('o', "0").replace(['l', 'i'], "1").as_bytes()).ok()?;
         let (secret, sum) = bytes.split_first_chunk()?;
         (sum == checksum(secret)).then_some(Self(*secret))
     }
 
-    /// Returns where a text has the digits of a code, perhaps with a typo.
-    pub fn find(text: &str) -> Option<std::ops::Range<usize>> {
-        text.to_ascii_lowercase().match_indices("link-").find_map(|(at, prefix)| {
-            let start = at + prefix.len();
-            let rest = text.get(start..)?.bytes().take_while(|byte| byte.is_ascii_alphanumeric() || *byte == b'-');
-            let (length, digits) = (rest.clone().count(), rest.filter(u8::is_ascii_hexdigit).count());
-            (digits >= DIGITS - 4 && length <= 3 * DIGITS / 2).then_some(start..start + length)
-        })
+    /// Returns where a text has the digits of a code, perhaps wrapped or with a typo.
+    pub fn find(text: &str) -> Option<Range<usize>> {
+        let text = text.to_ascii_lowercase();
+        // Without the prefix, the checksum is too short to tell a code from a long list of numbers.
+        let has_prefix = |digits: &Range<usize>| {
+            text[..digits.start].trim_end_matches(|c: char| !c.is_alphanumeric()).ends_with(PREFIX)
+        };
+        let wrapped = || text.contains(PREFIX).then(|| Self::last_in(&text))?.map(|(_, at)| at).filter(has_prefix);
+        text.match_indices("link-")
+            .find_map(|(at, prefix)| {
+                let start = at + prefix.len();
+                let rest = text.get(start..)?.bytes().take_while(|byte| byte.is_ascii_alphanumeric() || *byte == b'-');
+                let (length, digits) = (rest.clone().count(), rest.filter(u8::is_ascii_hexdigit).count());
+                (digits >= DIGITS - 4 && length <= 3 * DIGITS / 2).then_some(start..start + length)
+            })
+            .or_else(wrapped)
     }
 
     /// Returns the code for its user.
@@ -94,6 +117,9 @@ mod tests {
             text.replace('0', "O").replace('1', "l"),
             text[5..].to_owned(),
             format!("distchat link {text}"),
+            format!("Here is the code: {text}. Be quick, or the link expires"),
+            format!("> run `distchat link {}\r\n> {}` at 10", &text[..22], &text[22..]),
+            format!("代码是{}请使用", &text[5..]),
         ] {
             assert_eq!(LinkCode::read(&typed), Some(CODE), "{typed}");
         }
@@ -112,6 +138,13 @@ mod tests {
             }
         }
         assert_eq!(LinkCode::find("a link-local address, and a link-time-optimisation-flag-of-the-compiler"), None);
+    }
+
+    #[test]
+    fn wrapped_code_is_found() {
+        let text = CODE.reveal();
+        let typed = format!("use {}\n  {}, please", &text[..20], &text[20..]);
+        assert_eq!(LinkCode::find(&typed), Some("use link-".len()..typed.len() - ", please".len()));
     }
 
     #[test]

@@ -20,6 +20,7 @@ use crate::client::address;
 use crate::client::private::{secret, via::mailbox};
 use crate::client::rpc::{Client, Problem};
 use crate::client::session;
+use crate::client::units::{seconds, size};
 use crate::tui::terminal::notify::Notify;
 use crate::tui::theme::Ground;
 
@@ -258,27 +259,6 @@ fn profile(text: &str) -> Result<String, String> {
 
 fn nick(text: &str) -> Result<String, String> {
     distchat_node::check_nick(text).map(|_| text.to_owned()).map_err(|error| error.to_string())
-}
-
-pub(crate) fn seconds(text: &str) -> Result<Duration, String> {
-    let wrong = || "give a number of seconds from 0 to 86400".to_owned();
-    let seconds: f64 = text.parse().map_err(|_| wrong())?;
-    if (0.0..=86_400.0).contains(&seconds) { Ok(Duration::from_secs_f64(seconds)) } else { Err(wrong()) }
-}
-
-pub(super) fn size(text: &str) -> Result<u64, String> {
-    let digits = text.trim_end_matches(|c: char| !c.is_ascii_digit());
-    let unit = text.get(digits.len()..).unwrap_or_default();
-    let factor = match unit {
-        "" => Some(1),
-        "K" => Some(1 << 10),
-        "M" => Some(1 << 20),
-        "G" => Some(1 << 30),
-        "T" => Some(1 << 40),
-        _ => None,
-    };
-    let size = digits.parse().ok().zip(factor).and_then(|(number, factor): (u64, u64)| number.checked_mul(factor));
-    size.ok_or_else(|| "give a size in bytes, or with K, M, G or T, such as 500M".to_owned())
 }
 
 fn filter(text: &str) -> Result<String, String> {

@@ -9,7 +9,6 @@ mod exit;
 pub(crate) mod homes;
 mod json;
 pub(crate) mod memory;
-pub(crate) mod moment;
 pub(crate) mod nearby;
 pub(crate) mod outbox;
 pub(crate) mod printer;
@@ -28,3 +27,4 @@ pub(crate) mod slash;
 #[cfg(test)]
 pub(crate) mod testing;
 pub(crate) mod text;
+pub(crate) mod units;

@@ -2,8 +2,8 @@
 
 use distchat_node::{Found, GUEST_MARK, Hit, Member, Page, Query, RoomName, SearchError};
 
-use super::moment::Moment;
 use super::rpc::{Client, Problem, Room};
+use super::units::Moment;
 
 /// How many messages are found at most.
 const FOUND: usize = 200;
@@ -73,21 +73,22 @@ fn query(text: &str) -> Result<Query, String> {
     let (mut query, mut words) = (Query::default(), Vec::new());
     let mut rest = text.split_whitespace();
     while let Some(word) = rest.next() {
-        let moment = |when| Moment::parse(when).map(|when| Some(when.millis())).map_err(|why| format!("{word}: {why}"));
+        let moment = |when: String| Moment::parse(&when).map(Moment::millis).map_err(|why| format!("{word}: {why}"));
+        let mut unquoted = |start: &str, what: &str| {
+            let mut value = start.trim_start_matches(QUOTES).to_owned();
+            while start.starts_with(QUOTES) && !value.ends_with(QUOTES) {
+                value = format!("{value} {}", rest.next().ok_or(format!("the {what} lacks its closing quote"))?);
+            }
+            Ok::<_, String>(value.trim_matches(QUOTES).trim().to_owned())
+        };
         match word.split_once(':').filter(|(_, value)| !value.is_empty()) {
             Some(("in", room)) => {
                 query.rooms.push(RoomName::parse_local(room).map_err(|why| format!("{word}: {why}"))?)
             }
-            Some(("from", who)) if who.starts_with(QUOTES) => {
-                let mut name = who.trim_start_matches(QUOTES).to_owned();
-                while !name.ends_with(QUOTES) {
-                    name = format!("{name} {}", rest.next().ok_or("the name behind from: lacks its closing quote")?);
-                }
-                query.author = Some(name.trim_matches(QUOTES).trim().to_owned());
-            }
+            Some(("from", who)) if who.starts_with(QUOTES) => query.author = Some(unquoted(who, "name behind from:")?),
             Some(("from", who)) => query.author = Some(who.trim_start_matches('@').to_owned()),
-            Some(("since", when)) => query.since_ms = moment(when)?,
-            Some(("until", when)) => query.until_ms = moment(when)?,
+            Some(("since", when)) => query.since_ms = Some(moment(unquoted(when, "time behind since:")?)?),
+            Some(("until", when)) => query.until_ms = Some(moment(unquoted(when, "time behind until:")?)?),
             _ => words.push(word),
         }
     }
@@ -104,6 +105,7 @@ mod tests {
         let parsed = query("from:@ana see http://x in:Rust since:@5 from:").unwrap();
         assert_eq!((&*parsed.words, parsed.author.as_deref()), ("see http://x from:", Some("ana")));
         assert_eq!((parsed.rooms[0].as_str(), parsed.since_ms, parsed.until_ms), ("rust", Some(5000), None));
+        assert_eq!(query("since:\"23 Nov 2026\" tea").unwrap().since_ms, query("since:2026-11-23").unwrap().since_ms);
         assert!(query("until:soon").unwrap_err().starts_with("until:soon: give a duration"));
     }
 }

@@ -299,7 +299,7 @@ fn label_and_lifetime(text: &str) -> Result<(&str, Option<Lifetime>), String> {
         [keep, ..] if is_keep(keep) && keep.len() > 4 => return Err("--keep needs a time, and a label".to_owned()),
         _ => return Ok((text, None)),
     };
-    Ok((label, Some(time.concat().parse::<Lifetime>().map_err(|error| error.to_string())?)))
+    Ok((label, Some(super::units::lifetime(&time.join(" "))?)))
 }
 
 /// A typed line.

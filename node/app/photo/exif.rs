@@ -2,14 +2,14 @@
 
 use std::ops::Range;
 
-pub(super) const SIGNATURE: &[u8] = b"Exif\0";
-
 /// The tag that points to the GPS directory.
 const GPS: usize = 0x8825;
 /// Latitude and longitude, of the camera and of what it shows.
 const COORDINATES: [usize; 4] = [0x02, 0x04, 0x14, 0x16];
 /// Twice the number of GPS tags that exist.
 const MAX_TAGS: usize = 64;
+/// More than any GPS value has. A damaged count must not cost the pixels behind it.
+const MAX_VALUE: usize = 512;
 /// The length of a directory's entry: tag, type, count, and the value or its offset.
 const ENTRY: usize = 12;
 
@@ -18,10 +18,8 @@ struct Tiff<'a> {
     is_big_endian: bool,
 }
 
-/// Removes the GPS directories from what follows the signature. Returns `None` if none has a position.
-pub(super) fn clear(body: &mut [u8]) -> Option<()> {
-    // One byte of padding comes first.
-    let bytes = body.get_mut(1..)?;
+/// Removes the GPS directories. Returns `None` if none has a position.
+pub(super) fn clear(bytes: &mut [u8]) -> Option<()> {
     let mut tiff = Tiff { is_big_endian: bytes.starts_with(b"MM"), bytes };
     let image = tiff.number(4, 4)?;
     let next = tiff.number(image, 2).and_then(|count| tiff.number(image + 2 + count * ENTRY, 4));
@@ -49,7 +47,7 @@ impl Tiff<'_> {
             5 | 10 | 12 => 8,
             _ => 1,
         };
-        let length = self.number(entry + 4, 4)?.saturating_mul(unit);
+        let length = self.number(entry + 4, 4)?.saturating_mul(unit).min(MAX_VALUE);
         let start = if length <= 4 { entry + 8 } else { self.number(entry + 8, 4)? };
         (start < self.bytes.len()).then(|| start..start.saturating_add(length).min(self.bytes.len()))
     }

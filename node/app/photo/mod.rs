@@ -1,59 +1,96 @@
-//! The GPS position in a JPEG: whether there is one, and the same bytes without it.
+//! The GPS position in a photo or a video: whether there is one, and the same bytes without it.
 //!
 //! A position is overwritten where it stands. The length and every offset stay, and with them the pixels, the
-//! orientation, and whatever a phone has appended. Metadata is found by its signature anywhere in the file, so that of
-//! appended images and videos is covered whichever way a maker frames them. Compressed pixels cannot contain a marker.
+//! orientation, and whatever a phone has appended. What cannot be checked or overwritten is reported.
 //!
 //! Exif libraries load the whole file, and move its parts when they write it.
 
+mod embedded;
 mod exif;
+mod format;
+mod jpeg;
+mod png;
 #[cfg(test)]
 mod tests;
+mod video;
 mod xmp;
 
 use std::fs::{self, File};
-use std::io::{self, Read, Write};
+use std::io::{self, Read, Seek, SeekFrom};
 use std::path::Path;
 
-const JPEG: &[u8] = &[0xff, 0xd8, 0xff];
-/// The longest segment, with its marker.
-const SEGMENT: usize = 2 + u16::MAX as usize;
+use self::format::Format;
 
-/// Tells whether a path leads to a JPEG with a position. A folder or a pipe is not read. Blocks.
-pub(crate) fn has_position(path: &Path) -> io::Result<bool> {
-    if !fs::metadata(path)?.is_file() {
-        return Ok(false);
-    }
-    let (mut file, mut start) = (File::open(path)?, Vec::new());
-    (&mut file).take(JPEG.len() as u64).read_to_end(&mut start)?;
-    Ok(start == JPEG && copy_without_position(JPEG.chain(file), &mut io::sink())?)
+/// How many bytes are in view from the start of any metadata, unless the file ends earlier.
+const WINDOW: usize = 1 << 20;
+/// How many blocks of metadata are parsed in a file. Each may take as long as a whole window.
+const MAX_BLOCKS: usize = 256;
+
+/// What is known about a file's position.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Findings {
+    /// It has a position that the filter removes.
+    pub(crate) has_position: bool,
+    /// It may have one that the filter leaves.
+    pub(crate) is_unchecked: bool,
+    /// It may have photos in it, which the filter leaves.
+    pub(crate) is_archive: bool,
+    blocks: usize,
 }
 
-/// Copies a JPEG without its position, and anything else as it is. Returns whether there was a position. Blocks.
-pub(crate) fn copy_without_position(mut from: impl Read, to: &mut impl Write) -> io::Result<bool> {
-    let (mut filter, mut part) = (PositionFilter::default(), Vec::new());
-    while from.by_ref().take(4 * SEGMENT as u64).read_to_end(&mut part)? > 0 {
-        to.write_all(&filter.push(&part))?;
+impl Findings {
+    /// Counts a block of metadata, and returns whether to parse it.
+    fn admit_block(&mut self) -> bool {
+        self.blocks += 1;
+        self.is_unchecked |= self.blocks > MAX_BLOCKS;
+        self.blocks <= MAX_BLOCKS
+    }
+}
+
+/// Returns the warning for files that are [`Findings::is_unchecked`].
+pub(crate) fn unchecked_warning(names: &str) -> String {
+    format!("{names} may have a GPS position that cannot be removed")
+}
+
+/// Looks at a file, without reading the frames of a video. A folder or a pipe is not read. Blocks.
+pub(crate) fn inspect(path: &Path) -> io::Result<Findings> {
+    let (metadata, mut filter) = (fs::metadata(path)?, PositionFilter::default());
+    if !metadata.is_file() {
+        return Ok(filter.findings);
+    }
+    let (mut file, mut part, mut length) = (File::open(path)?, Vec::new(), format::SIGNATURE);
+    while filter.skip < metadata.len() {
+        file.seek(SeekFrom::Current(std::mem::take(&mut filter.skip).cast_signed()))?;
+        if (&file).take(std::mem::replace(&mut length, WINDOW) as u64).read_to_end(&mut part)? == 0 {
+            break;
+        }
+        filter.push(&part);
         part.clear();
     }
-    to.write_all(&filter.finish())?;
-    Ok(filter.found)
+    filter.finish();
+    Ok(filter.findings)
 }
 
-/// Removes the position from a JPEG that arrives in parts. Anything else passes as it is.
+/// Removes the position from a file that arrives in parts. Anything else passes as it is.
 #[derive(Default)]
 pub(crate) struct PositionFilter {
-    /// Held back, because a segment that begins here may not be complete.
+    /// Held back, because metadata that begins here may not be complete.
     held: Vec<u8>,
-    is_jpeg: Option<bool>,
-    found: bool,
+    /// How many bytes from the start of `held` need no look.
+    skip: u64,
+    format: Option<Format>,
+    findings: Findings,
 }
 
 impl PositionFilter {
     /// Takes the next bytes, and returns those that are ready.
     pub(crate) fn push(&mut self, bytes: &[u8]) -> Vec<u8> {
         self.held.extend_from_slice(bytes);
-        if self.held.len() < 2 * SEGMENT { Vec::new() } else { self.release(self.held.len() - SEGMENT) }
+        match self.held.len() {
+            ..format::SIGNATURE => Vec::new(),
+            length if length < 2 * WINDOW => self.release(0),
+            length => self.release(length - WINDOW),
+        }
     }
 
     /// Returns the rest.
@@ -61,42 +98,40 @@ impl PositionFilter {
         self.release(self.held.len())
     }
 
-    fn release(&mut self, mut end: usize) -> Vec<u8> {
-        if *self.is_jpeg.get_or_insert_with(|| self.held.starts_with(JPEG)) {
-            end = scan(&mut self.held, end, true, &mut self.found);
+    pub(crate) fn findings(&self) -> Findings {
+        self.findings
+    }
+
+    /// Clears the metadata that begins before `end`, and returns the bytes that are done.
+    fn release(&mut self, end: usize) -> Vec<u8> {
+        let format = self.format.get_or_insert_with(|| {
+            let (format, header) = Format::of(&self.held, &mut self.findings);
+            self.skip = header;
+            format
+        });
+        while let Some(at) = usize::try_from(self.skip).ok().filter(|at| *at < end) {
+            self.skip = self.skip.saturating_add(format.step(&mut self.held[at..], end - at, &mut self.findings));
         }
-        let rest = self.held.split_off(end);
+        let done = usize::try_from(self.skip).unwrap_or(usize::MAX).min(self.held.len());
+        self.skip -= done as u64;
+        if done == 0 {
+            return Vec::new();
+        }
+        let rest = self.held.split_off(done);
         std::mem::replace(&mut self.held, rest)
     }
 }
 
-/// Clears the metadata that begins before `end`. Returns where the search goes on.
-fn scan(bytes: &mut [u8], end: usize, with_thumbnails: bool, found: &mut bool) -> usize {
-    let mut at = 0;
-    while at < end {
-        at += match &mut bytes[at..] {
-            [0xff, 0xe1, high, low, rest @ ..] if rest.starts_with(exif::SIGNATURE) || xmp::begins(rest) => {
-                let length = usize::from(u16::from_be_bytes([*high, *low])).saturating_sub(2).min(rest.len());
-                let body = &mut rest[..length];
-                *found |= match body.strip_prefix(exif::SIGNATURE) {
-                    Some(_) => exif::clear(&mut body[exif::SIGNATURE.len()..]).is_some(),
-                    None => xmp::clear(body),
-                };
-                if with_thumbnails {
-                    scan(body, length, false, found);
-                }
-                4 + length
-            }
-            // The location box of a motion photo's video. It becomes a box that players skip.
-            location @ [0, 0, 0, 13..=u8::MAX, 0xa9, b'x', b'y', b'z', 0, _, _, _, b'+' | b'-', ..] => {
-                let length = usize::from(location[3]).min(location.len());
-                location[4..8].copy_from_slice(b"free");
-                location[8..length].fill(0);
-                *found = true;
-                length
-            }
-            _ => 1,
-        };
-    }
-    at
+fn find(bytes: &[u8], wanted: &[u8]) -> Option<usize> {
+    bytes.windows(wanted.len()).position(|window| window == wanted)
+}
+
+fn big_endian(bytes: &[u8]) -> u64 {
+    bytes.iter().fold(0, |number, byte| number << 8 | u64::from(*byte))
+}
+
+fn crc32(bytes: &[u8]) -> u32 {
+    let mut crc = flate2::Crc::new();
+    crc.update(bytes);
+    crc.sum()
 }

@@ -7,6 +7,7 @@ pub(crate) mod exit;
 pub(crate) mod input;
 pub(crate) mod open_files;
 pub(crate) mod output;
+pub(crate) mod paste;
 pub(crate) mod priority;
 pub(crate) mod private;
 pub(crate) mod signals;

@@ -202,6 +202,7 @@ impl IntoResponse for Problem {
             "unauthorized" => StatusCode::UNAUTHORIZED,
             "forbidden" => StatusCode::FORBIDDEN,
             "no-such-file" | "file-not-here" | "room-not-open" => StatusCode::NOT_FOUND,
+            "position-unchecked" => StatusCode::CONFLICT,
             "file-too-large" => StatusCode::PAYLOAD_TOO_LARGE,
             "rate-limit" | "too-many-guests" | "too-many-pages" | "too-many-uploads" => StatusCode::TOO_MANY_REQUESTS,
             _ => StatusCode::BAD_REQUEST,

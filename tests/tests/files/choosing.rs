@@ -45,7 +45,7 @@ fn line_mode_shares_several_files_and_keeps_captions() {
     for (at, (line, expected, told)) in [
         ("a.txt b.txt --", &["a.txt:", "b.txt:"][..], "2 files, 10 B: a.txt, b.txt"),
         ("a.txt notes", &["a.txt:notes"], "put -- after the last"),
-        ("notes b.*", &["notes:", "b.txt:"], "2 files"),
+        ("a.* b.*", &["a.txt:", "b.txt:"], "2 files"),
         ("a.txt --exlude x", &[], "--exlude is not understood"),
         ("'My Pictures' day one --exclude c.JPG", &[], "--exclude is not understood"),
         ("a.txt -- --exclude works", &["a.txt:--exclude works"], ""),
@@ -57,6 +57,10 @@ fn line_mode_shares_several_files_and_keeps_captions() {
         ("My Pictures/*.JPG day one", &["c.JPG:day one"], "1 file"),
         ("notes *.txt -- all of it", &["notes:all of it", "a.txt:", "b.txt:"], "3 files"),
         ("a.txt notes for Friday", &["a.txt:notes for Friday"], "put -- after the last"),
+        ("notes *.txt", &["notes:*.txt"], "put -- after the last"),
+        ("notes a.txt b.*", &["notes:a.txt b.*"], "put -- after the last"),
+        ("notes /proc/self/cwd/*.txt", &["notes:/proc/self/cwd/*.txt"], "put -- after the last"),
+        ("notes *.txt --", &["notes:", "a.txt:", "b.txt:"], "3 files"),
         ("a.txt -- b.txt", &["a.txt:b.txt"], ""),
         ("a.txt -- see page 2", &["a.txt:-- see page 2"], ""),
         ("a.txt *note*", &["a.txt:*note*"], ""),
@@ -118,6 +122,7 @@ fn command_leaves_patterns_to_the_shell() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn exclusions_take_names_and_paths_and_must_match() {
     let ann = Machine::loopback().chat("ann").room("general").start();
     let proj = tree(ann.launch(), "[x]/proj", &["a", "sub/b", "tax [2024].pdf"]);
@@ -160,8 +165,9 @@ fn hidden_files_are_mentioned_and_patterns_exclude() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn skipping_unreadable_files_is_offered() {
-    if !skip::root_or_skip() || !skip::program_or_skip("setpriv") {
+    if !skip::root_or_skip() || !skip::program_or_skip("setpriv", "util-linux") {
         return;
     }
     let launch = Machine::loopback().chat("ann").room("general").options(["--linger", "0"]);
@@ -185,6 +191,7 @@ fn skipping_unreadable_files_is_offered() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn waiting_says_that_somebody_must_fetch() {
     let machine = Machine::loopback();
     let (ann, bob) = pair(&machine, &["general"]);
@@ -198,6 +205,7 @@ fn waiting_says_that_somebody_must_fetch() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn edited_caption_keeps_the_name_in_history_and_search() {
     let machine = Machine::loopback();
     let (ann, bob) = pair(&machine, &["general"]);

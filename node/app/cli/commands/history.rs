@@ -5,10 +5,10 @@ use distchat_node::{Key, Line, Page, RoomName};
 
 use super::Context;
 use super::catch_up::CatchUp;
-use crate::client::moment::Moment;
 use crate::client::report::Report;
 use crate::client::rpc::Room;
 use crate::client::slash::HISTORY;
+use crate::client::units::Moment;
 use crate::process::exit::Failure;
 
 /// How many messages are read at once.

@@ -7,9 +7,9 @@ use distchat_node::{Found, Query};
 
 use super::Context;
 use super::progress::Progress;
-use crate::client::moment::Moment;
 use crate::client::report::Report;
 use crate::client::rpc::MAX_FOUND;
+use crate::client::units::Moment;
 use crate::process::exit::Failure;
 
 /// How often to check whether the index is complete.

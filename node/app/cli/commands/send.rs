@@ -7,12 +7,12 @@ use distchat_node::{Key, MAX_BODY, Message, Page, Post, RoomName};
 
 use super::context::{Context, stdin};
 use super::private::{destination, via, warnings};
-use crate::cli::args;
 use crate::client::nearby::SEEN;
 use crate::client::outbox::{Finished, Outbox};
 use crate::client::private::report::Private;
 use crate::client::report::Report;
 use crate::client::rpc::Room;
+use crate::client::units;
 use crate::client::{catch_up, clock, nearby, profile, session};
 use crate::process::exit::Failure;
 use crate::process::input::{ENDLESS, Input, LONGEST};
@@ -46,7 +46,7 @@ pub(crate) struct Send {
     wait: usize,
 
     /// Stop waiting after this many seconds, and exit with 7
-    #[arg(long, value_name = "SECS", default_value = "30", value_parser = args::seconds)]
+    #[arg(long, value_name = "SECS", default_value = "30", value_parser = units::seconds)]
     timeout: Duration,
 }
 

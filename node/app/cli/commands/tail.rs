@@ -9,9 +9,9 @@ use distchat_node::{Change, Event, Key, Line, MessageId, Page, RoomName, Update}
 use super::Context;
 use super::catch_up::CatchUp;
 use super::history::{show, show_between};
-use crate::client::moment::Moment;
 use crate::client::report::Report;
 use crate::client::rpc::{Notification, Room};
+use crate::client::units::Moment;
 use crate::process::exit::Failure;
 use crate::process::output;
 

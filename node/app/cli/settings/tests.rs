@@ -167,11 +167,11 @@ fn config_file_errors_are_exact() {
         ("[chat]\nroom = 'a'", ", line 1: there is no option `chat` (see distchat --help)"),
         (
             "room = 'a'\nlinger = 'soon'\nzzz = 1",
-            ", line 2: invalid value 'soon' for 'linger': give a number of seconds from 0 to 86400 (see distchat --help)",
+            ", line 2: invalid value 'soon' for 'linger': give a number of seconds from 0 to 86400, or a duration such as 5m (see distchat --help)",
         ),
         (
             "linger = -1",
-            ", line 1: invalid value '-1' for 'linger': give a number of seconds from 0 to 86400 (see distchat --help)",
+            ", line 1: invalid value '-1' for 'linger': give a number of seconds from 0 to 86400, or a duration such as 5m (see distchat --help)",
         ),
         ("room = [\n 'a',\n 'b c',\n]", ", line 3: invalid value 'b c' for 'room': "),
         ("room = [['a']]", ", line 1: `room` cannot contain a list"),
@@ -207,7 +207,7 @@ fn environment_error_names_the_variable() {
     for (variable, expect) in [
         (
             "DISTCHAT_LINGER=soon",
-            "environment: invalid value 'soon' for 'DISTCHAT_LINGER': give a number of seconds from 0 to 86400 (see \
+            "environment: invalid value 'soon' for 'DISTCHAT_LINGER': give a number of seconds from 0 to 86400, or a duration such as 5m (see \
              distchat --help)",
         ),
         ("DISTCHAT_JSON=maybe", "environment: invalid value 'maybe' for 'DISTCHAT_JSON': value was not a boolean"),

@@ -120,7 +120,8 @@ impl Batch {
         };
         let mut reports = Vec::new();
         if !left_out.is_empty() {
-            let why = "links that lead out of the folder or cannot be made here, and special files";
+            let why = "links that lead out of the folder or cannot be made here, special files, and sparse files; \
+                       to get them, save the archive without --extract, and unpack it with tar";
             reports.push(Report::Notice(format!("left out of {}: {} ({why})", file.name, some(left_out, NAMED))));
         }
         if self.extracts && !extracts && !self.is_several {

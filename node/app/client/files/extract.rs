@@ -11,9 +11,10 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use bao_tree::blake3;
 use distchat_crdt::file::safe_name;
-use tar::{Archive, Entry, EntryType};
+use tar::{Entry, EntryType};
 
 use super::part::{self, Writer};
+use super::untar;
 
 /// The folder within the part.
 const ROOT: &str = "content";
@@ -33,25 +34,31 @@ pub(super) fn stem(name: &str) -> Option<&str> {
 }
 
 /// Fails with [`ErrorKind::InvalidData`] if the archive is at fault.
-pub(super) fn unpack(content: impl Read, name: &str, part: &Writer) -> io::Result<Unpacked> {
+pub(super) fn unpack(mut content: impl Read, name: &str, part: &Writer) -> io::Result<Unpacked> {
     let root = part.with(|part| fs::create_dir(part.join(ROOT)).map(|()| part.join(ROOT)))?;
-    let (mut archive, mut tops, mut entries) = (Archive::new(content), BTreeSet::new(), Entries::default());
-    for entry in archive.entries().map_err(malformed)? {
-        let mut entry = entry.map_err(malformed)?;
-        let (kind, raw) = (entry.header().entry_type(), entry.path().map_err(malformed)?.into_owned());
+    let (mut tops, mut entries) = (BTreeSet::new(), Entries::default());
+    untar::for_each(&mut content, malformed, |entry| {
+        let (kind, raw) = match untar::sparse_path(entry).map_err(malformed)? {
+            Some(path) => (EntryType::GNUSparse, path.into()),
+            None => (entry.header().entry_type(), entry.path().map_err(malformed)?.into_owned()),
+        };
+        // Its name means nothing, and may be absolute.
+        if kind == EntryType::XGlobalHeader {
+            return Ok(());
+        }
         let path = inside(&raw).ok_or_else(|| invalid(format!("its entry {} leads out of it", raw.display())))?;
-        let Some(top) = path.iter().next().filter(|_| kind != EntryType::XGlobalHeader) else { continue };
+        let Some(top) = path.iter().next() else { return Ok(()) };
         // Only whether there is more than one matters.
         if tops.len() < 2 {
             tops.insert(top.to_owned());
         }
-        entries.add(&mut entry, &path, &root, part).map_err(|error| match error.kind() {
+        entries.add(entry, kind, &path, &root, part).map_err(|error| match error.kind() {
             ErrorKind::InvalidFilename | ErrorKind::InvalidInput => {
                 invalid(format!("its entry {} cannot have that name here ({error})", path.display()))
             }
             _ => error,
-        })?;
-    }
+        })
+    })?;
     let only = tops.first().filter(|top| tops.len() == 1 && root.join(top).is_dir());
     // A hard link must not reach its file through a symbolic one.
     let mut later = Vec::from_iter(entries.later);
@@ -88,9 +95,15 @@ struct Entries {
 }
 
 impl Entries {
-    fn add(&mut self, entry: &mut Entry<'_, impl Read>, path: &Path, root: &Path, part: &Writer) -> io::Result<()> {
-        let (kind, to) =
-            (entry.header().entry_type(), entry.link_name().map_err(malformed)?.unwrap_or_default().into_owned());
+    fn add(
+        &mut self,
+        entry: &mut Entry<'_, impl Read>,
+        kind: EntryType,
+        path: &Path,
+        root: &Path,
+        part: &Writer,
+    ) -> io::Result<()> {
+        let to = entry.link_name().map_err(malformed)?.unwrap_or_default().into_owned();
         // This is how tar stores a file that it was given twice.
         if kind.is_hard_link() && inside(&to).is_some_and(|to| to == path) {
             return Ok(());
@@ -169,8 +182,11 @@ fn symlink(_to: &Path, _path: impl AsRef<Path>) -> io::Result<()> {
     Err(ErrorKind::Unsupported.into())
 }
 
-fn malformed(_: io::Error) -> io::Error {
-    invalid("it is no tar archive, or is cut off".to_owned())
+fn malformed(error: io::Error) -> io::Error {
+    match error.kind() {
+        ErrorKind::InvalidFilename => invalid(error.to_string()),
+        _ => invalid("it is no tar archive, or is cut off".to_owned()),
+    }
 }
 
 fn invalid(why: String) -> io::Error {

@@ -17,6 +17,7 @@ pub(crate) mod selection;
 pub(crate) mod share;
 pub(crate) mod source;
 pub(crate) mod transfers;
+pub(crate) mod untar;
 
 use std::collections::BTreeMap;
 
@@ -43,12 +44,9 @@ pub(crate) enum Action {
     List,
 }
 
-/// How far a transfer has come.
+/// How far a fetch has come.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Progress {
-    /// So many bytes of a file that is being shared were read.
-    Reading(u64),
-    Hashing,
     Fetching(FileState),
     /// No holder has been online for a while.
     NoHolder,
@@ -66,7 +64,7 @@ pub(crate) async fn list(room: &Room, newest: usize) -> Result<FileReport, Probl
 }
 
 /// Joins the first names, and counts the others.
-fn some(mut names: Vec<String>, most: usize) -> String {
+pub(crate) fn some(mut names: Vec<String>, most: usize) -> String {
     let more = names.len().saturating_sub(most);
     names.truncate(most);
     names.extend((more > 0).then(|| format!("and {more} more")));

@@ -26,8 +26,8 @@ pub(super) struct Split {
 /// Splits the argument of `/share` into paths, options and a caption. Blocks.
 ///
 /// A path with spaces needs no quotes if it exists. A folder is never guessed: it is the only path and has no caption, or
-/// it stands in quotes. Relative paths after the first count if `--` follows them, or if there is a pattern and no
-/// caption: otherwise they may be the first words of the caption.
+/// it stands in quotes. Relative paths and patterns after the first path count if `--` follows them, or if the first
+/// is a pattern and there is no caption: otherwise they may be the first words of the caption.
 pub(super) fn split(text: &str) -> Result<Split, Problem> {
     let mut split = Split::default();
     let text = options(text, &mut split.filter)?;
@@ -36,7 +36,10 @@ pub(super) fn split(text: &str) -> Result<Split, Problem> {
     }
     let literal = prefixes(text).map(|(path, rest)| (expand(path), rest)).find(|(path, _)| path.exists());
     let matched = || prefixes(text).map(|(path, rest)| (expand(path), rest)).find(|(path, _)| matches_files(path));
-    let (first, rest) = literal.or_else(matched).unwrap_or_else(|| word(text));
+    let readings = || prefixes(text).map(|(path, rest)| (expand(path), rest)).chain([word(text)]);
+    let alike = || readings().find_map(|(path, rest)| Some((pattern::lookalike(&path)?, rest)));
+    let (first, rest) =
+        literal.or_else(matched).or_else(|| (!word(text).0.exists()).then(alike)?).unwrap_or_else(|| word(text));
     let mut rest = options(rest, &mut split.filter)?;
     if first.is_dir() && !rest.is_empty() && !is_quoted(text) {
         let why = format!(
@@ -47,10 +50,10 @@ pub(super) fn split(text: &str) -> Result<Split, Problem> {
     }
     split.paths = selection::expand(first.clone())?;
     split.has_pattern = split.paths != [first];
-    let (mut guessed, mut caption, mut is_list) = (Vec::new(), rest, split.has_pattern);
+    let (mut guessed, mut caption, is_list) = (Vec::new(), rest, split.has_pattern);
     while let Some((paths, after)) = further(rest) {
-        let is_certain = guessed.is_empty() && paths.iter().all(|path| path.is_absolute());
-        is_list |= paths != [word(rest).0];
+        let is_named = is_list || paths == [word(rest).0];
+        let is_certain = is_named && guessed.is_empty() && paths.iter().all(|path| path.is_absolute());
         rest = options(after, &mut split.filter)?;
         guessed.extend(paths);
         if is_certain {
@@ -106,6 +109,11 @@ fn options<'a>(mut text: &'a str, filter: &mut Filter) -> Result<&'a str, Proble
             ("--skip-unreadable", "") => {
                 filter.skips_unreadable = true;
                 after
+            }
+            ("--remove-position", "") => {
+                let why = "--remove-position is not understood here, so nothing was shared: the full-screen chat asks about \
+                           a position, and `distchat share` has the option";
+                return Err(Problem::new("usage", why));
             }
             ("--exclude", value) => {
                 let (value, after) = if value.is_empty() { raw_word(after) } else { (value.to_owned(), after) };

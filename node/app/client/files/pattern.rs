@@ -1,5 +1,5 @@
-//! Names and patterns as people type them. It does not matter whether an accent is a character of its own. Case matters only
-//! where it keeps the user's files from being shared.
+//! Names and patterns as people type them. It does not matter whether an accent is a character of its own, or which kind
+//! of space a name has. Case matters only where it keeps the user's files from being shared.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -29,17 +29,37 @@ impl Pattern {
         if cfg!(any(windows, target_os = "macos")) {
             return Some(pattern);
         }
-        Some(Self { glob: glob::Pattern::new(&word.nfc().collect::<String>()).ok()?, ignores_case: false })
+        Some(Self { glob: glob::Pattern::new(&as_typed(word)).ok()?, ignores_case: false })
     }
 
     pub(super) fn matches(&self, name: &str) -> bool {
         let options = glob::MatchOptions { require_literal_separator: true, ..glob::MatchOptions::new() };
-        self.glob.matches_with(&if self.ignores_case { fold(name) } else { name.nfc().collect() }, options)
+        self.glob.matches_with(&if self.ignores_case { fold(name) } else { as_typed(name) }, options)
     }
 }
 
 pub(crate) fn fold(name: &str) -> String {
-    name.to_lowercase().nfc().collect()
+    as_typed(&name.to_lowercase())
+}
+
+/// Returns what somebody types who reads a name. macOS has a narrow space in the name of every screenshot.
+fn as_typed(name: &str) -> String {
+    let key = |c: char| match c {
+        '\u{ad}' | '\u{200b}' | '\u{2060}' | '\u{feff}' => None,
+        '\u{2010}'..='\u{2014}' | '\u{2212}' => Some('-'),
+        '\u{2018}' | '\u{2019}' => Some('\''),
+        _ if c.is_whitespace() => Some(' '),
+        _ => Some(c),
+    };
+    name.chars().filter_map(key).nfc().collect()
+}
+
+/// Returns the one file whose name looks like that of a path to nothing. Blocks.
+pub(super) fn lookalike(path: &Path) -> Option<PathBuf> {
+    let typed = as_typed(path.file_name()?.to_str()?);
+    let names = fs::read_dir(Path::new(".").join(path.parent()?)).ok()?.flatten().map(|entry| entry.file_name());
+    let mut alike = names.filter(|name| name.to_str().is_some_and(|name| as_typed(name) == typed));
+    Some(path.with_file_name(alike.next()?)).filter(|found| alike.next().is_none() && found.is_file())
 }
 
 /// Returns the files that a path with wildcards stands for, by name. As in a shell, a hidden name needs its dot. Folders

@@ -14,6 +14,7 @@ use crate::client::question::{Question, audience};
 use crate::client::rpc::{Problem, Room};
 use crate::client::slash::Command;
 use crate::client::text::count;
+use crate::photo::unchecked_warning;
 
 /// How many files of a folder, and how many members, are named.
 const NAMED: usize = 5;
@@ -35,6 +36,7 @@ pub(crate) struct Plan {
 pub(super) struct Warnings {
     pub(super) lines: Vec<String>,
     has_position: bool,
+    is_unchecked: bool,
     has_hidden: bool,
 }
 
@@ -57,7 +59,7 @@ impl Plan {
                 return Err(Problem::new("held-back", why));
             }
             Some(_) => warnings.lines.push(format!(
-                "this is the caption, though it begins with the name of a file: {caption}; to share several files, put -- \
+                "this is the caption, though it begins with the name of a file, or a pattern: {caption}; to share several files, put -- \
                  after the last"
             )),
             None => {}
@@ -93,8 +95,9 @@ impl Plan {
         let verb = if self.filter.skips_unreadable { "share the rest" } else { "share" };
         let mut answers = vec![(verb.to_owned(), self.clone())];
         if warnings.has_position {
+            let limit = if warnings.is_unchecked { ", where it can be removed" } else { "" };
             answers = vec![
-                (format!("{verb} without the position"), Self { without_position: true, ..self.clone() }),
+                (format!("{verb} without the position{limit}"), Self { without_position: true, ..self.clone() }),
                 (format!("{verb} with the position"), self),
             ];
         }
@@ -115,9 +118,11 @@ impl Plan {
 impl Warnings {
     /// Describes the folders, and the photos with a position. Blocks.
     fn look_into(&mut self, sources: &[Source]) -> Result<(), Problem> {
-        let mut photos = Vec::new();
+        let (mut photos, mut unchecked) = (Vec::new(), Vec::new());
         for source in sources {
             let (at, positions) = (source.path.as_deref().unwrap_or(Path::new("")), source.positions()?);
+            unchecked.extend(positions.unchecked);
+            let positions = positions.removable;
             if source.is_folder {
                 let files = source.files.iter().map(|file| file.strip_prefix(at).unwrap_or(file).display().to_string());
                 let (count, size) = (count(source.files.len() as u64, "file"), ByteSize(source.content_size));
@@ -131,9 +136,13 @@ impl Warnings {
         }
         self.lines.extend(match &photos[..] {
             [] => None,
-            [photo] => Some(format!("{photo} has a GPS position, which tells where the photo was taken")),
+            [photo] => Some(format!("{photo} has a GPS position, which tells where it was taken")),
             _ => Some(format!("these have a GPS position, which tells where they were taken: {}", some(photos, NAMED))),
         });
+        self.is_unchecked = !unchecked.is_empty();
+        if self.is_unchecked {
+            self.lines.push(unchecked_warning(&some(unchecked, NAMED)));
+        }
         Ok(())
     }
 }

@@ -9,46 +9,58 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
+use super::blocking;
 use super::source::Source;
-use super::{Progress, blocking};
 use crate::client::rpc::{Bytes, Problem, Room, UPLOAD_PART};
 
 /// How often the peers are asked whether they hold a file: at first, and at least.
 const ASK: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(2));
 
-pub(crate) async fn share(
+/// A source that the node has, and nobody else yet.
+pub(crate) struct Upload {
+    id: u32,
+    /// It came through a pipe, and may have kept a position that was to be removed.
+    pub(crate) may_have_position: bool,
+}
+
+/// `progress` is told how many bytes were read.
+pub(crate) async fn upload(
     room: &Room,
     source: Source,
     caption: String,
     stop: &CancellationToken,
-    mut progress: impl FnMut(Progress),
-) -> Result<SharedFile, Problem> {
+    mut progress: impl FnMut(u64),
+) -> Result<Upload, Problem> {
     let upload = room.begin_upload(source.name.clone(), caption, source.size.unwrap_or(0)).await?;
     let (sender, mut parts) = mpsc::channel(2);
     let reading = blocking(move || {
         let mut parts = Parts { part: Vec::new(), sender };
-        source.write_to(&mut parts)?;
+        let may_have_position = source.write_to(&mut parts)?;
         // If the receiver has gone, it has an error of its own.
         let _ = parts.flush();
-        Ok(())
+        Ok(may_have_position)
     });
     let writing = async {
         let mut done = 0;
         while let Some(part) = parts.recv().await {
             done += part.len() as u64;
             room.client().write_upload(upload, Bytes(part)).await?;
-            progress(Progress::Reading(done));
+            progress(done);
         }
         Ok(())
     };
     let copied = stop.run_until_cancelled(Box::pin(async { tokio::try_join!(reading, writing) })).await;
-    if let Err(problem) = copied.unwrap_or(Err(FileError::Cancelled.into())) {
+    let copied = copied.unwrap_or(Err(FileError::Cancelled.into()));
+    if copied.is_err() {
         // If this fails, the node has gone, and the upload with it.
         let _ = room.client().drop_upload(upload).await;
-        return Err(problem);
     }
-    progress(Progress::Hashing);
-    let file = room.client().share_upload(upload, None).await?;
+    copied.map(|(may_have_position, ())| Upload { id: upload, may_have_position })
+}
+
+/// Has the node hash an upload, and post it.
+pub(crate) async fn publish(room: &Room, upload: Upload, stop: &CancellationToken) -> Result<SharedFile, Problem> {
+    let file = room.client().share_upload(upload.id, None).await?;
     if stop.is_cancelled() {
         // The node cannot be stopped while it hashes.
         room.post(Post::Retraction { to: file.key }).await?;

@@ -29,6 +29,16 @@ pub(crate) struct Source {
     without_position: bool,
 }
 
+/// The GPS positions in a source.
+#[derive(Debug, Default)]
+pub(crate) struct Positions {
+    /// How many files have one that can be removed.
+    pub(crate) removable: usize,
+    /// The photos and videos that may keep one.
+    pub(crate) unchecked: Vec<String>,
+    pub(crate) archives: Vec<String>,
+}
+
 impl Source {
     pub(crate) fn stdin(name: String) -> Result<Self, Problem> {
         // On Linux, this leads to the file that the shell has opened.
@@ -76,36 +86,43 @@ impl Source {
         Self { name, ..self }
     }
 
-    /// Sets whether photos lose their GPS position.
+    /// Sets whether photos and videos lose their GPS position.
     pub(crate) fn without_position(self, without_position: bool) -> Self {
         Self { without_position, ..self }
     }
 
-    /// Counts the photos that have a GPS position.
-    pub(crate) fn positions(&self) -> Result<usize, Problem> {
-        self.files.iter().map(|file| photo::has_position(file).map(usize::from).map_err(unreadable(file))).sum()
-    }
-
-    fn open(&self, path: &Path) -> io::Result<Box<dyn Read>> {
-        Ok(self.filtered(File::open(path)?))
-    }
-
-    fn filtered(&self, file: impl Read + 'static) -> Box<dyn Read> {
-        if !self.without_position {
-            return Box::new(file);
+    /// Looks for GPS positions in its files.
+    pub(crate) fn positions(&self) -> Result<Positions, Problem> {
+        let mut positions = Positions::default();
+        for file in &self.files {
+            let findings = photo::inspect(file).map_err(unreadable(file))?;
+            positions.removable += usize::from(findings.has_position);
+            positions.archives.extend(findings.is_archive.then(|| file.display().to_string()));
+            positions.unchecked.extend(findings.is_unchecked.then(|| file.display().to_string()));
         }
-        Box::new(WithoutPosition { file: Some(file), filter: PositionFilter::default(), ready: VecDeque::new() })
+        Ok(positions)
     }
 
-    pub(super) fn write_to(&self, to: &mut impl Write) -> Result<(), Problem> {
-        let Some(path) = &self.path else {
-            return copy("stdin".as_ref(), self.filtered(io::stdin().lock()), to);
-        };
+    /// Returns whether a pipe, which [`Self::positions`] cannot look into, may have kept a position that was to be removed.
+    pub(super) fn write_to(&self, to: &mut impl Write) -> Result<bool, Problem> {
+        let Some(path) = &self.path else { return self.write_file("stdin".as_ref(), io::stdin().lock(), to) };
         let before = fs::metadata(path).map_err(unreadable(path))?;
-        if !before.is_dir() {
-            copy(path, self.open(path).map_err(unreadable(path))?, to)?;
-            return check_unchanged(path, &before);
+        if before.is_dir() {
+            return self.write_folder(path, to).map(|()| false);
         }
+        let is_unchecked = self.write_file(path, File::open(path).map_err(unreadable(path))?, to)?;
+        check_unchanged(path, &before).map(|()| is_unchecked && !before.is_file())
+    }
+
+    fn write_file(&self, name: &Path, file: impl Read, to: &mut impl Write) -> Result<bool, Problem> {
+        if !self.without_position {
+            return copy(name, file, to).map(|()| false);
+        }
+        let mut file = WithoutPosition::new(file);
+        copy(name, &mut file, to).map(|()| file.filter.findings()).map(|it| it.is_unchecked || it.is_archive)
+    }
+
+    fn write_folder(&self, path: &Path, to: &mut impl Write) -> Result<(), Problem> {
         let top = Path::new(Path::new(&self.name).file_stem().unwrap_or("folder".as_ref()));
         let mut archive = tar::Builder::new(to);
         // A link may lead to something that the user does not mean to share.
@@ -123,7 +140,7 @@ impl Source {
             let appended = if self.without_position && before.is_file() {
                 let mut header = tar::Header::new_gnu();
                 header.set_metadata(before);
-                self.open(entry).and_then(|file| archive.append_data(&mut header, name, file))
+                File::open(entry).and_then(|file| archive.append_data(&mut header, name, WithoutPosition::new(file)))
             } else {
                 archive.append_path_with_name(entry, name)
             };
@@ -139,6 +156,12 @@ struct WithoutPosition<R> {
     file: Option<R>,
     filter: PositionFilter,
     ready: VecDeque<u8>,
+}
+
+impl<R> WithoutPosition<R> {
+    fn new(file: R) -> Self {
+        Self { file: Some(file), filter: PositionFilter::default(), ready: VecDeque::new() }
+    }
 }
 
 impl<R: Read> Read for WithoutPosition<R> {

@@ -214,7 +214,8 @@ impl Job {
                 // The receiver lives as long as this job.
                 let _ = self.news.send(Report::Notice(text)).await;
             }
-            let file = share::share(&self.room, source, std::mem::take(&mut caption), &self.stop, |_| {}).await?;
+            let upload = share::upload(&self.room, source, std::mem::take(&mut caption), &self.stop, |_| {}).await?;
+            let file = share::publish(&self.room, upload, &self.stop).await?;
             reports.push(Report::File(FileReport::Shared { room: self.room.name().clone(), file }.into()));
         }
         Ok(())

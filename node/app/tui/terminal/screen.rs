@@ -240,18 +240,21 @@ mod tests {
     use super::*;
     use rustix::termios::{LocalModes, tcgetattr};
 
-    #[test]
-    #[ignore = "run by the test below, on a terminal of its own"]
-    fn panics() {
-        let _screen = Screen::open(true).unwrap();
-        panic!("as the test wants");
-    }
+    /// Set for the copy of the test that runs on a terminal of its own.
+    const ON_TERMINAL: &str = "DISTCHAT_TEST_ON_TERMINAL";
 
     #[test]
     fn a_panic_gives_the_terminal_back() {
+        if std::env::var_os(ON_TERMINAL).is_some() {
+            let _screen = Screen::open(true).unwrap();
+            panic!("as the test wants");
+        }
         let (mut pty, program_end) = pty_process::blocking::open().unwrap();
         let mut command = Command::new(std::env::current_exe().unwrap());
-        command.args(["--ignored", "--exact", "tui::terminal::screen::tests::panics"]).env("RUST_BACKTRACE", "0");
+        command
+            .args(["--exact", std::thread::current().name().unwrap()])
+            .env(ON_TERMINAL, "true")
+            .env("RUST_BACKTRACE", "0");
         let mut child = pty_process::blocking::Command::from(command).spawn(program_end).unwrap();
         let mut written = Vec::new();
         let mut buffer = [0; 4096];

@@ -21,7 +21,7 @@ use super::lock;
 use super::submit::check_partner;
 use crate::client::files::{blocking, secrets};
 use crate::client::rpc::{Bytes, Problem, Room, UPLOAD_PART};
-use crate::photo::PositionFilter;
+use crate::photo::{PositionFilter, unchecked_warning};
 
 /// After how long without a byte an upload is given up.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -34,9 +34,12 @@ pub(super) struct Offered {
     name: String,
     #[serde(default)]
     caption: String,
-    /// Whether a JPEG loses its GPS position. That of a guest always does.
+    /// Whether a photo or a video loses its GPS position. That of a guest always does.
     #[serde(default)]
     remove_position: bool,
+    /// Whether a file that may keep its position is refused, so that the page can ask.
+    #[serde(default)]
+    check_position: bool,
     /// A random number. An upload that is repeated with it, because the answer was lost, is shared once.
     token: Option<u64>,
     /// Whom the user has meant by a conversation's alias.
@@ -65,7 +68,7 @@ impl Uploads {
 pub(super) async fn upload(
     State(site): State<Site>,
     user: User,
-    Query(Offered { room, name, caption, remove_position, token, partner }): Query<Offered>,
+    Query(Offered { room, name, caption, remove_position, check_position, token, partner }): Query<Offered>,
     headers: HeaderMap,
     body: Body,
 ) -> Result<StatusCode, Problem> {
@@ -86,9 +89,12 @@ pub(super) async fn upload(
     let shared = token.map(|token| site.web.uploads.cell((user.author(&site.web), token))).unwrap_or_default();
     // A task of its own ends the upload even if the browser goes away.
     let sharing = tokio::spawn(async move {
+        let unchecked = Problem::new("position-unchecked", unchecked_warning(&name));
         let upload = room.begin_upload(name, caption, size).await?;
         let filter = (remove_position || user.guest().is_some()).then(PositionFilter::default);
         let received = Box::pin(receive(&room, upload, body, size, filter)).await;
+        let received =
+            received.and_then(|is_unchecked| if is_unchecked && check_position { Err(unchecked) } else { Ok(()) });
         if received.is_err() || user.dismissal().is_cancelled() {
             room.client().drop_upload(upload).await?;
             return received.and(Err(FileError::Cancelled.into()));
@@ -104,23 +110,28 @@ pub(super) async fn upload(
     sharing.await.map_err(|error| Problem::new("crashed", error.to_string()))?.map(|()| StatusCode::NO_CONTENT)
 }
 
+/// Returns whether the filter may have left a position.
 async fn receive(
     room: &Room,
     upload: u32,
     body: Body,
     size: u64,
     mut filter: Option<PositionFilter>,
-) -> Result<(), Problem> {
+) -> Result<bool, Problem> {
     let (mut body, mut part, mut left) = (body.into_data_stream(), Vec::new(), size);
     let mut is_first = true;
     while left > 0 {
         let bytes = tokio::time::timeout(PATIENCE, body.next()).await.ok().flatten().and_then(Result::ok);
         let bytes = bytes.ok_or_else(|| Problem::new("interrupted", "the upload was interrupted"))?;
         left = left.saturating_sub(bytes.len() as u64);
-        match &mut filter {
-            Some(filter) => {
-                part.extend(filter.push(&bytes));
-                part.extend(if left == 0 { filter.finish() } else { Vec::new() });
+        match filter.take() {
+            Some(mut moved) => {
+                (filter, part) = blocking(move || {
+                    part.extend(moved.push(&bytes));
+                    part.extend(if left == 0 { moved.finish() } else { Vec::new() });
+                    Ok((Some(moved), part))
+                })
+                .await?;
             }
             None => part.extend_from_slice(&bytes),
         }
@@ -132,5 +143,5 @@ async fn receive(
             room.client().write_upload(upload, Bytes(std::mem::replace(&mut part, rest))).await?;
         }
     }
-    Ok(())
+    Ok(filter.is_some_and(|filter| filter.findings().is_unchecked))
 }

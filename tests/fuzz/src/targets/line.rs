@@ -1,11 +1,12 @@
 //! What a user or a script types: lines, commands, options.
 
-use std::time::Duration;
-
 use distchat_node::RoomName;
 
 use crate::{
-    client::slash::{self, Typed},
+    client::{
+        slash::{self, Typed},
+        units,
+    },
     process::input::{Input, Splitter},
 };
 
@@ -29,6 +30,6 @@ pub(super) fn run(bytes: &[u8]) {
         if let Ok(name) = RoomName::parse(&line) {
             assert_eq!(RoomName::parse(name.as_str()), Ok(name), "a name is its own normal form");
         }
-        let _ = crate::cli::args::seconds(&line).map(|time: Duration| time.as_secs_f64());
+        let _ = (units::seconds(&line), units::size(&line), units::lifetime(&line), units::Moment::parse(&line));
     }
 }

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::scratch::private_folder;
 use crate::cli::commands::export::sync_name;
+use crate::client::files::untar;
 use crate::process::private;
 
 const FORMAT: u64 = 1;
@@ -170,15 +171,16 @@ pub(super) fn label(mut file: &File) -> Result<Label, Refused> {
 pub(super) fn unpack(file: &File, into: &Path, advance: Advance<'_>) -> Result<(), Refused> {
     let length = file.metadata().map_err(Refused::Unreadable)?.len().checked_sub(TRAILER).ok_or(Refused::Damaged)?;
     private_folder().create(into).map_err(Refused::Unwritable)?;
-    let mut archive = tar::Archive::new(Hashed::new(BufReader::with_capacity(BUFFER, file).take(length), advance));
-    for entry in archive.entries().map_err(unread)?.skip(1) {
-        let mut entry = entry.map_err(unread)?;
+    let (mut read, mut is_label) = (Hashed::new(BufReader::with_capacity(BUFFER, file).take(length), advance), true);
+    untar::for_each(&mut read, unread, |entry| {
+        if std::mem::take(&mut is_label) {
+            return Ok(());
+        }
         let name = entry.path().map_err(unread)?;
         let name = name.strip_prefix(FOLDER).ok().filter(|name| is_inside(name));
         let name = name.filter(|_| entry.header().entry_type().is_file()).map(PathBuf::from).ok_or(Refused::Damaged)?;
-        unpack_file(&mut entry, into, &name)?;
-    }
-    let read = archive.into_inner();
+        unpack_file(entry, into, &name)
+    })?;
     let mut expected = tar::Builder::new(Vec::new());
     append_text(&mut expected, CHECKSUM, &read.checksum()).map_err(unread)?;
     let mut trailer = Vec::new();

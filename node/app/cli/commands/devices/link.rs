@@ -1,6 +1,5 @@
 //! `distchat link`: shows a code on a device that has the key, and takes it on one that has not.
 
-use std::io::IsTerminal;
 use std::time::Duration;
 
 use clap::Args;
@@ -8,16 +7,16 @@ use distchat_node::{Builder, Config, DeviceError, DeviceId, LinkCode, LinkState,
 use futures::future::join_all;
 use tokio::time::{Instant, sleep};
 
-use crate::cli::args::seconds;
-use crate::cli::commands::context::{Context, stdin};
+use crate::cli::commands::context::Context;
 use crate::client::catch_up;
 use crate::client::devices::report::DeviceReport;
 use crate::client::report::Report;
 use crate::client::rpc::{Client, Problem};
+use crate::client::units::seconds;
 use crate::process::diagnostics::Diagnostics;
 use crate::process::escape::visible;
 use crate::process::exit::Failure;
-use crate::process::input::{Input, LONGEST};
+use crate::process::paste::{self, Expected};
 
 const POLL: Duration = Duration::from_millis(25);
 /// How long a refusal is kept, so that the other device learns of it.
@@ -140,17 +139,19 @@ impl Link {
 }
 
 async fn read_code(diagnostics: &Diagnostics) -> Result<String, Failure> {
-    if std::io::stdin().is_terminal() {
-        diagnostics.say("* paste the code, and press Enter");
-    }
-    let mut stdin = stdin(LONGEST)?;
-    loop {
-        match stdin.next().await {
-            Some(Input::Line(line)) if line.trim().is_empty() => {}
-            Some(Input::Line(line)) => return Ok(line),
-            _ => return Err(DeviceError::Code.into()),
-        }
-    }
+    let is_unfinished = |text: &str| LinkCode::read(text).is_none() && !has_typo(text);
+    let expected = Expected { what: "code", hint: ", and press Enter", is_unfinished, drains_pipe: false };
+    let prompt = async |text| {
+        diagnostics.say(&format!("* {text}"));
+        Ok(())
+    };
+    Ok(paste::read(expected, prompt).await?.unwrap_or_default())
+}
+
+/// Whether an unreadable code has all its nine groups, so that waiting for more is useless.
+fn has_typo(text: &str) -> bool {
+    let groups = |digits: &str| digits.split('-').filter(|group| group.len() >= 3).count();
+    LinkCode::find(text).and_then(|digits| text.get(digits)).is_some_and(|digits| groups(digits) >= 9)
 }
 
 /// Returns `None` for a device that is not listed.

@@ -14,10 +14,10 @@ use super::retiring::{Pending, Retiring};
 use crate::cli::commands::context::Context;
 use crate::client::catch_up;
 use crate::client::devices::{RETIRING, report::DeviceReport};
-use crate::client::moment::Moment;
 use crate::client::private::{self, report::Private};
 use crate::client::report::Report;
 use crate::client::rpc::{Client, FrontEnd, Problem};
+use crate::client::units::Moment;
 use crate::process::exit::{Failure, IN_USE};
 
 /// Give up your key after a device is lost, and move on to a new one.

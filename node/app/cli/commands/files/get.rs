@@ -9,7 +9,6 @@ use futures::FutureExt;
 use tokio::sync::Notify;
 
 use super::{Bars, mention};
-use crate::cli::args;
 use crate::cli::commands::{Context, catch_up};
 use crate::client::files::batch::Batch;
 use crate::client::files::find::{self, Wanted};
@@ -17,6 +16,7 @@ use crate::client::files::get::Target;
 use crate::client::files::report::FileReport;
 use crate::client::files::{Progress, blocking};
 use crate::client::rpc::Room;
+use crate::client::units;
 use crate::process::exit::Failure;
 
 /// Fetch files of a room, and save them.
@@ -46,7 +46,7 @@ pub(crate) struct Get {
     output: PathBuf,
 
     /// Give up after this many seconds, and exit with 7
-    #[arg(long, value_name = "SECS", value_parser = args::seconds)]
+    #[arg(long, value_name = "SECS", value_parser = units::seconds)]
     timeout: Option<Duration>,
 }
 

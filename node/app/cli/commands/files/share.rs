@@ -1,5 +1,6 @@
 //! `distchat share`: shares files from a script.
 
+use std::io::IsTerminal;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -9,19 +10,22 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::{Bars, mention};
-use crate::cli::args;
 use crate::cli::commands::{Context, private};
 use crate::client::files::report::FileReport;
 use crate::client::files::selection::{self, Filter, Notes};
 use crate::client::files::source::Source;
-use crate::client::files::{Progress, blocking, share};
+use crate::client::files::{blocking, share, some};
 use crate::client::profile;
 use crate::client::rpc::{Problem, Room};
 use crate::client::session::Keeper;
+use crate::client::units;
+use crate::photo::unchecked_warning;
 use crate::process::exit::Failure;
 
 /// After how long `--wait` says why it waits for a small file.
 const PATIENCE: Duration = Duration::from_secs(5);
+/// How many files are named in a warning.
+const NAMED: usize = 20;
 
 /// Share files in a room.
 ///
@@ -52,23 +56,35 @@ pub(crate) struct Share {
     #[arg(long)]
     skip_unreadable: bool,
 
-    /// Share JPEG photos without their GPS position, also those in a folder
+    /// Share photos and videos without their GPS position, also those in a folder
     #[arg(long)]
     remove_position: bool,
+
+    /// Do not ask if a position cannot be removed
+    #[arg(short, long)]
+    yes: bool,
 
     /// Wait until N other members of the room hold the content
     #[arg(long, value_name = "N", default_value_t = 0)]
     wait: usize,
 
     /// Stop waiting after this many seconds, and exit with 7
-    #[arg(long, value_name = "SECS", value_parser = args::seconds)]
+    #[arg(long, value_name = "SECS", value_parser = units::seconds)]
     timeout: Option<Duration>,
+}
+
+/// The sources, and what the user should know about them.
+struct Checked {
+    sources: Vec<Source>,
+    warnings: Vec<String>,
+    /// The files that may keep a position that is to be removed.
+    unchecked: Vec<String>,
 }
 
 impl Share {
     pub(in crate::cli::commands) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
         let command = self.clone();
-        let (sources, warnings) = blocking(move || command.checked_sources()).await?;
+        let Checked { sources, warnings, unchecked } = blocking(move || command.checked_sources()).await?;
         let target = private::destination(context, &self.target).await?;
         private::warnings::of_text(context, &target, &self.caption).await?;
         let nick = context.args.session(&context.client).nick;
@@ -76,32 +92,57 @@ impl Share {
         for warning in warnings {
             context.notice(warning).await?;
         }
+        if !unchecked.is_empty() {
+            self.warn_unchecked(context, &some(unchecked, NAMED)).await?;
+        }
         for source in sources {
-            let mut bars = Bars::new(&source.name, source.size);
-            let show = move |progress| match progress {
-                Progress::Reading(done) => bars.show("reading", Some(done)),
-                _ => bars.show("hashing", None),
-            };
-            let file = share::share(&room, source, self.caption.clone(), &CancellationToken::new(), show).await?;
+            let (name, stop) = (source.name.clone(), CancellationToken::new());
+            let mut bars = Bars::new(&name, source.size);
+            let show = move |done| bars.show("reading", Some(done));
+            let upload = share::upload(&room, source, self.caption.clone(), &stop, show).await?;
+            if upload.may_have_position {
+                context.notice(unchecked_warning(&name)).await?;
+            }
+            let mut bars = Bars::new(&name, None);
+            bars.show("hashing", None);
+            let file = share::publish(&room, upload, &stop).await?;
+            drop(bars);
             mention(context, FileReport::Shared { room: target.clone(), file: file.clone() }).await?;
             files.push(file);
         }
         if self.wait > 0 { self.wait(context, &room, files).await } else { linger(context, &room, files).await }
     }
 
-    /// Returns the sources, and what the user should know about them. Blocks.
-    fn checked_sources(self) -> Result<(Vec<Source>, Vec<String>), Problem> {
+    /// Says that files may keep their position. At a terminal, asks whether to go on.
+    async fn warn_unchecked(&self, context: &mut Context, names: &str) -> Result<(), Failure> {
+        context.notice(unchecked_warning(names)).await?;
+        let is_watched = !context.args.json && std::io::stdin().is_terminal() && std::io::stderr().is_terminal();
+        if is_watched && !self.yes { context.confirm("share anyway?", "nothing was shared").await } else { Ok(()) }
+    }
+
+    /// Blocks.
+    fn checked_sources(self) -> Result<Checked, Problem> {
         let filter = Filter::new(&self.exclude, self.skip_unreadable)?;
         let (sources, notes) = self.sources(&filter)?;
         filter.check_used(&notes)?;
-        let mut warnings = notes.notices();
+        let (mut warnings, mut unchecked) = (notes.notices(), Vec::new());
         for source in &sources {
-            if !self.remove_position && source.positions()? > 0 {
-                let hint = "which tells where a photo was taken; --remove-position shares photos without it";
+            let positions = source.positions()?;
+            if self.remove_position {
+                unchecked.extend(positions.unchecked);
+                if !positions.archives.is_empty() {
+                    warnings
+                        .push(format!("any photos inside {} keep their GPS position", some(positions.archives, NAMED)));
+                }
+            } else if positions.removable > 0 {
+                let hint = "which tells where it was taken; --remove-position shares photos and videos without it";
                 warnings.push(format!("{} has a GPS position, {hint}", source.name));
+            } else if !positions.unchecked.is_empty() {
+                warnings.push(unchecked_warning(&some(positions.unchecked, NAMED)));
             }
         }
-        Ok((sources.into_iter().map(|source| source.without_position(self.remove_position)).collect(), warnings))
+        let sources = sources.into_iter().map(|source| source.without_position(self.remove_position)).collect();
+        Ok(Checked { sources, warnings, unchecked })
     }
 
     /// Looks at all paths first, so that a typo shares nothing. Blocks.

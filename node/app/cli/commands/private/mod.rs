@@ -12,6 +12,7 @@ use distchat_node::{Lifetime, RoomName, Secret};
 use super::context::Context;
 use crate::client::private::{self, Action, invitees::Invitees, moving::Moving, report::Private, secret, via::mailbox};
 use crate::client::report::Report;
+use crate::client::units;
 use crate::process::exit::Failure;
 
 #[derive(Clone, Debug, PartialEq, Eq, Subcommand)]
@@ -22,7 +23,7 @@ pub(crate) enum Verb {
         #[arg(value_parser = RoomName::parse_local)]
         label: RoomName,
         /// Erase lines and files after this time, such as 12h or 7d; this cannot be changed later
-        #[arg(long, value_name = "TIME")]
+        #[arg(long, value_name = "TIME", value_parser = units::lifetime)]
         keep: Option<Lifetime>,
         /// Meet across the internet, through the relay with this address; `-` reads it from stdin
         #[arg(long, value_name = "ADDRESS")]
@@ -47,7 +48,7 @@ pub(crate) enum Verb {
     },
     /// Join a private room by the invitation on stdin, or accept what somebody has sent
     Accept {
-        /// Whose invitation or request to accept. A room's label may follow, or stand alone
+        /// Whose invitation or request to accept, or `-` for stdin. A room's label may follow, or stand alone
         who: Vec<String>,
     },
     /// Decline an invitation that somebody has sent
@@ -135,7 +136,7 @@ impl Verb {
                 Ok(())
             }
             Self::Accept { who } => {
-                let which = if who.is_empty() { pasted::invitation(context).await? } else { Some(who.join(" ")) };
+                let which = pasted::invitation(context, &who).await?;
                 act(context, None, Action::Accept(which.map(Into::into))).await?;
                 context.linger().await;
                 Ok(())

@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::Args;
 use distchat_node::{Lifetime, relay};
 
-use crate::cli::args::size;
+use crate::client::units::{lifetime, rate, size};
 
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(super) struct Limits {
@@ -18,7 +18,7 @@ pub(super) struct Limits {
     max_circuits: Option<usize>,
 
     /// How many bytes a second it takes from all nodes together, such as 10M (default: 125 MB)
-    #[arg(long, value_name = "SIZE", value_parser = size)]
+    #[arg(long, value_name = "SIZE", value_parser = rate)]
     max_bandwidth: Option<u64>,
 
     /// How many tags, which stand for rooms, one node can name (default and maximum: 1024)
@@ -34,7 +34,7 @@ pub(super) struct Limits {
     max_stored_per_room: Option<u64>,
 
     /// How long its mailbox keeps a message, such as 12h (default: 30d)
-    #[arg(long, value_name = "TIME")]
+    #[arg(long, value_name = "TIME", value_parser = lifetime)]
     keep: Option<Lifetime>,
 }
 

@@ -3,7 +3,7 @@
 import { openDialog } from "../dialogs.js";
 import { attempt, button, byteSize, h, toast } from "../dom.js";
 import { kindOf } from "./media.js";
-import { audienceWarning, destination, upload } from "./send.js";
+import { UncheckedPosition, audienceWarning, destination, upload } from "./send.js";
 
 /** @import { Reader } from "../transcript/line.js" */
 
@@ -32,13 +32,25 @@ function renderThumbnail(file, closed) {
 /** @type {(a: File, b: File) => boolean} */
 const isSame = (a, b) => a.name === b.name && a.size === b.size && a.lastModified === b.lastModified;
 
+/**
+ * Browsers do not know the types of all cameras' files.
+ * @type {(file: File) => boolean}
+ */
+const isFromCamera = ({ name, type }) =>
+  /^(image|video)\//.test(type) || /\.(hei[cf]|jxl|dng|cr[23]|nef|arw|raf|orf|rw2|mov|mkv|avi|m2?ts)$/i.test(name);
+
 class Preview {
   /** @type {Map<File, HTMLElement>} What has yet to be shared. */
   #files = new Map();
   #list = h("ul", { class: "previews" });
   #caption = h("input", { dir: "auto", autofocus: true, autocomplete: "off" });
   #removesPosition = h("input", { type: "checkbox", checked: true });
-  #position = h("label", {}, this.#removesPosition, " Remove the GPS position from JPEG photos");
+  #position = h("label", {}, this.#removesPosition, " Remove the GPS position from photos and videos");
+  #question = h("div", { class: "stack", hidden: true });
+  /** @type {WeakSet<File>} The files that may keep their position. */
+  #agreed = new WeakSet();
+  /** @type {string[]} */
+  #shared = [];
   #progress = h("progress", { hidden: true, "aria-label": "Upload" });
   #isSharing = false;
   #reader;
@@ -68,6 +80,7 @@ class Preview {
         button("Add files", () => picker.click()),
         button("Cancel", () => this.#dialog.close()),
       ),
+      this.#question,
       picker,
     );
     this.#dialog = openDialog(`Share in ${reader.room}`, form);
@@ -107,21 +120,44 @@ class Preview {
       (item.nextElementSibling ?? item.previousElementSibling)?.querySelector("button")?.focus();
     item?.remove();
     this.#files.delete(file);
+    this.#question.hidden = true;
     this.#changed();
   }
 
+  /**
+   * The answers have buttons of their own, so that a second Enter is none.
+   * @param {UncheckedPosition} refusal
+   */
+  #ask({ file, message }) {
+    const before = this.#shared.length > 0 ? ` Already shared: ${this.#shared.join(", ")}.` : "";
+    this.#question.replaceChildren(
+      h("p", { class: "banner", role: "alert" }, `${message}. It has not been shared.${before}`),
+      h(
+        "div",
+        { class: "buttons" },
+        button("Skip this file", () => (this.#remove(file), this.#share())),
+        button("Share anyway", () => (this.#agreed.add(file), this.#share())),
+      ),
+    );
+    this.#question.hidden = false;
+    this.#question.scrollIntoView({ block: "nearest" });
+  }
+
   #changed() {
-    this.#position.hidden = ![...this.#files.keys()].some((file) => file.type === "image/jpeg");
+    this.#position.hidden = ![...this.#files.keys()].some(isFromCamera);
     if (this.#files.size === 0) this.#dialog.close();
   }
 
   async #share() {
     if (this.#isSharing) return;
-    [this.#isSharing, this.#progress.hidden] = [true, false];
+    [this.#isSharing, this.#progress.hidden, this.#question.hidden] = [true, false, true];
     try {
       if (await this.#warning.hasNews()) return;
       // This loop also sees what is added or removed meanwhile.
       for (const [file, item] of this.#files) await this.#shareOne(file, item);
+    } catch (error) {
+      if (!(error instanceof UncheckedPosition)) throw error;
+      this.#ask(error);
     } finally {
       [this.#isSharing, this.#progress.hidden] = [false, true];
     }
@@ -130,7 +166,12 @@ class Preview {
   /** @type {(file: File, item: HTMLElement) => Promise<void>} */
   async #shareOne(file, item) {
     const caption = this.#caption.value;
-    const query = { ...destination(this.#reader), caption, remove_position: String(this.#removesPosition.checked) };
+    const query = {
+      ...destination(this.#reader),
+      caption,
+      remove_position: String(this.#removesPosition.checked),
+      check_position: String(isFromCamera(file) && !this.#agreed.has(file)),
+    };
     [item.className, this.#caption.readOnly] = ["sharing", true];
     try {
       await upload(file, query, this.#progress, this.#dialog.closed);
@@ -139,6 +180,7 @@ class Preview {
     }
     // Only the first file has the caption.
     this.#caption.value = "";
+    this.#shared.push(file.name);
     this.#remove(file);
   }
 }

@@ -10,6 +10,18 @@ const RETRIES = 10;
 /** @type {WeakMap<File, string>} With the same token, the program shares a file only once. */
 const tokens = new WeakMap();
 
+/** The answer to `check_position` for a file that may keep its GPS position. It was not shared. */
+export class UncheckedPosition extends Error {
+  /**
+   * @param {File} file
+   * @param {string} message
+   */
+  constructor(file, message) {
+    super(message);
+    this.file = file;
+  }
+}
+
 /** @type {(file: File, query: Record<string, string>, progress: HTMLProgressElement, signal: AbortSignal) => Promise<XMLHttpRequest>} */
 function post(file, query, progress, signal) {
   // Unlike `fetch`, this reports the progress of an upload.
@@ -35,6 +47,7 @@ export async function upload(file, query, progress, signal) {
   for (let retries = RETRIES; ; retries--) {
     const { status, responseText } = await post(file, { ...query, name: file.name, token }, progress, signal);
     if (status < 300) return;
+    if (status === 409) throw new UncheckedPosition(file, responseText);
     if (status !== 429 || retries === 0) throw new Error(`${file.name} was not shared: ${responseText}`);
     await sleep(1000);
   }

@@ -1,0 +1,54 @@
+//! Days: `yesterday`, `last friday`, `2026-11-23`, `23.11.2026`, `Nov 23rd`.
+
+use jiff::Span;
+use jiff::civil::Date;
+
+use super::Unread;
+
+/// Reads a day from lower-case text. Without a year, it is the last such day up to today.
+pub(super) fn read(text: &str, today: Date) -> Result<Date, Unread> {
+    let words: Vec<&str> = text.split([' ', '-', '/', '.', ',']).filter(|word| !matches!(*word, "" | "of")).collect();
+    let weekday =
+        |name, skipped| today.series(Span::new().days(-1)).skip(skipped).take(7).find(|day| is(*day, "%A", name));
+    let has_weekday = words.len() > 2 && weekday(words[0], 0).is_some();
+    let (one, other, year) = match words[usize::from(has_weekday)..] {
+        ["today"] => return Ok(today),
+        ["yesterday"] => return today.yesterday().map_err(|_| Unread::Malformed),
+        ["tomorrow"] => return today.tomorrow().map_err(|_| Unread::Malformed),
+        ["last", name] => return weekday(name, 1).ok_or(Unread::Malformed),
+        [word] => return word.parse().ok().or_else(|| weekday(word, 0)).ok_or(Unread::Malformed),
+        [year, month, day] if is_year(year) => return date(day, month, Some(year), today).ok_or(Unread::Malformed),
+        [one, other, year] if is_year(year) => (one, other, Some(year)),
+        // `1.5` is rather a duration without its unit.
+        [one, other] if text.contains(|c: char| c.is_alphabetic() || c == '/') || text.ends_with('.') => {
+            (one, other, None)
+        }
+        _ => return Err(Unread::Malformed),
+    };
+    match (date(one, other, year, today), date(other, one, year, today)) {
+        // With dots, the day comes first everywhere.
+        (Some(one), Some(other)) if one != other && !text.contains('.') => {
+            Err(Unread::Ambiguous(one.to_string(), other.to_string()))
+        }
+        (one, other) => one.or(other).ok_or(Unread::Malformed),
+    }
+}
+
+fn date(day: &str, month: &str, year: Option<&str>, today: Date) -> Option<Date> {
+    let day = ["st", "nd", "rd", "th"].iter().find_map(|end| day.strip_suffix(end)).unwrap_or(day).parse().ok()?;
+    let named = || (1..=12).find(|number| Date::new(2000, *number, 1).is_ok_and(|first| is(first, "%B", month)));
+    let month = month.parse().ok().or_else(named)?;
+    match year {
+        Some(year) => Date::new(year.parse().ok()?, month, day).ok(),
+        None => (0..=4).filter_map(|ago| Date::new(today.year() - ago, month, day).ok()).find(|date| *date <= today),
+    }
+}
+
+fn is_year(word: &str) -> bool {
+    word.len() == 4 && word.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+/// Whether a word is the name that this `strftime` format gives a day, or at least three letters of it.
+fn is(day: Date, format: &str, word: &str) -> bool {
+    word.len() >= 3 && day.strftime(format).to_string().to_lowercase().starts_with(word)
+}

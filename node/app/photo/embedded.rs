@@ -1,0 +1,34 @@
+//! Finds Exif, XMP and the location boxes of videos by their own signatures, whatever container they are in.
+//!
+//! Pixels may have a short signature by chance. So nothing is overwritten unless it also parses as a position.
+
+use super::{Findings, WINDOW, exif, find, video, xmp};
+
+/// Clears the metadata that begins before `end`. Returns where the search goes on.
+pub(super) fn scan(bytes: &mut [u8], end: usize, findings: &mut Findings) -> usize {
+    let mut at = 0;
+    while at < end {
+        at += match &mut bytes[at..] {
+            rest @ ([b'I', b'I', b'*', 0, _, _, 0..16, 0, ..] | [b'M', b'M', 0, b'*', 0, 0..16, ..]) => {
+                findings.has_position |= findings.admit_block() && exif::clear(in_view(rest)).is_some();
+                // Its thumbnail may have Exif, too.
+                1
+            }
+            rest @ [b'<', b'r', b'd', b'f', b':', b'R', b'D', b'F', ..] if findings.admit_block() => {
+                let length = find(in_view(rest), b"</rdf:RDF");
+                findings.is_unchecked |= length.is_none();
+                findings.has_position |= length.is_some_and(|length| xmp::clear(&mut rest[..length]));
+                length.unwrap_or(1)
+            }
+            rest @ [0, _, _, _, b'A'..=u8::MAX, ..] => video::clear_box(rest, findings),
+            _ => 1,
+        };
+    }
+    at
+}
+
+/// More may be in memory, but the result must not depend on how the file was cut into parts.
+fn in_view(bytes: &mut [u8]) -> &mut [u8] {
+    let length = bytes.len().min(WINDOW);
+    &mut bytes[..length]
+}

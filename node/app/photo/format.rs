@@ -1,0 +1,101 @@
+//! Tells formats by their first bytes, and walks through them.
+
+use super::{Findings, WINDOW, embedded, jpeg, png, video};
+
+/// How many bytes tell a format.
+pub(super) const SIGNATURE: usize = 512;
+/// Stands for the rest of a file.
+pub(super) const REST: u64 = u64::MAX;
+
+/// The formats that may have a position, and are not understood: where their signature is, and the signature.
+const UNCHECKED: [(usize, &[u8]); 14] = [
+    // BigTIFF, and the raw formats that are no TIFF.
+    (0, b"II+\0"),
+    (0, b"MM\0+"),
+    (0, b"IIRO"),
+    (0, b"IIU\0"),
+    (0, b"FUJIFILM"),
+    (4, b"ftypcrx "),
+    // JPEG XL, JPEG 2000, Photoshop.
+    (4, b"JXL \r\n"),
+    (4, b"jP  \r\n"),
+    (0, b"8BPS"),
+    // AVI, Windows Media, Flash video, MPEG, Ogg video.
+    (8, b"AVI LIST"),
+    (0, b"\x30\x26\xb2\x75"),
+    (0, b"FLV\x01"),
+    (0, b"\0\0\x01\xba"),
+    (28, b"\x80theora"),
+];
+/// The same for archives, and the office documents that are one.
+const ARCHIVES: [(usize, &[u8]); 5] =
+    [(0, b"PK\x03\x04"), (0, b"\x1f\x8b\x08"), (0, b"7z\xbc\xaf"), (0, b"Rar!\x1a"), (257, b"ustar")];
+
+pub(super) enum Format {
+    Jpeg,
+    Png,
+    /// TIFF, and most raw formats. Their directories may be anywhere, but those of cameras come first.
+    Tiff,
+    /// MP4, QuickTime, HEIC and AVIF.
+    Boxes(video::Boxes),
+    /// MKV and WebM.
+    Matroska,
+    /// WebP, GIF and sidecars, which have Exif and XMP as they are.
+    Embedding,
+    Other,
+}
+
+impl Format {
+    /// Returns the format of a file that begins so, and how many bytes come before its first step.
+    pub(super) fn of(start: &[u8], findings: &mut Findings) -> (Self, u64) {
+        let has = |at: usize, signature: &[u8]| start.get(at..).is_some_and(|rest| rest.starts_with(signature));
+        // Camcorders write packets of 192 bytes, and dashcams those of 188.
+        let is_transport_stream = [[4, 196, 388], [0, 188, 376]].iter().any(|all| all.iter().all(|at| has(*at, b"G")));
+        let is_box = |kind: &&[u8; 4]| has(4, *kind) && start.contains(&0);
+        if has(0, jpeg::SIGNATURE) {
+            (Self::Jpeg, 0)
+        } else if has(0, png::SIGNATURE) {
+            (Self::Png, png::SIGNATURE.len() as u64)
+        } else if has(0, b"II*\0") || has(0, b"MM\0*") {
+            findings.is_unchecked = true;
+            (Self::Tiff, 0)
+        } else if UNCHECKED.iter().any(|(at, signature)| has(*at, signature))
+            || is_transport_stream && start.contains(&0)
+        {
+            findings.is_unchecked = true;
+            (Self::Other, REST)
+        } else if [b"ftyp", b"moov", b"mdat", b"wide"].iter().any(is_box) {
+            (Self::Boxes(video::Boxes::default()), 0)
+        } else if has(0, b"\x1a\x45\xdf\xa3") {
+            (Self::Matroska, 0)
+        } else if has(0, b"RIFF") && has(8, b"WEBP")
+            || has(0, b"GIF89a")
+            || has(0, b"<?xpacket")
+            || has(0, b"<x:xmpmeta")
+        {
+            (Self::Embedding, 0)
+        } else {
+            findings.is_archive = ARCHIVES.iter().any(|(at, signature)| has(*at, signature));
+            (Self::Other, REST)
+        }
+    }
+
+    /// Clears some of the metadata that begins before `end`. Returns where the next step begins, which may be far beyond.
+    pub(super) fn step(&mut self, bytes: &mut [u8], end: usize, findings: &mut Findings) -> u64 {
+        match self {
+            Self::Jpeg => jpeg::scan(bytes, end, true, findings) as u64,
+            Self::Png => png::chunk(bytes, findings).unwrap_or_else(|| {
+                *self = Self::Embedding;
+                0
+            }),
+            Self::Tiff => {
+                embedded::scan(bytes, end.min(WINDOW), findings);
+                REST
+            }
+            Self::Boxes(boxes) => boxes.step(bytes, end, findings),
+            Self::Matroska => video::matroska(bytes, end, findings),
+            Self::Embedding => embedded::scan(bytes, end, findings) as u64,
+            Self::Other => REST,
+        }
+    }
+}

@@ -1,0 +1,32 @@
+//! JPEG. Its segments are found by their signatures anywhere in the file, so that appended images and videos are covered
+//! whichever way a maker frames them. Compressed pixels cannot contain a marker.
+
+use super::{Findings, exif, video, xmp};
+
+pub(super) const SIGNATURE: &[u8] = &[0xff, 0xd8, 0xff];
+/// One byte of padding follows.
+const EXIF: &[u8] = b"Exif\0";
+
+/// Clears the metadata that begins before `end`. Returns where the search goes on.
+pub(super) fn scan(bytes: &mut [u8], end: usize, with_thumbnails: bool, findings: &mut Findings) -> usize {
+    let mut at = 0;
+    while at < end {
+        at += match &mut bytes[at..] {
+            [0xff, 0xe1, high, low, rest @ ..] if rest.starts_with(EXIF) || xmp::begins(rest) => {
+                let length = usize::from(u16::from_be_bytes([*high, *low])).saturating_sub(2).min(rest.len());
+                let body = &mut rest[..length];
+                findings.has_position |= match body.starts_with(EXIF) {
+                    true => body.get_mut(EXIF.len() + 1..).and_then(exif::clear).is_some(),
+                    false => xmp::clear(body),
+                };
+                if with_thumbnails {
+                    scan(body, length, false, findings);
+                }
+                4 + length
+            }
+            rest @ [0, _, _, _, b'A'..=u8::MAX, ..] => video::clear_box(rest, findings),
+            _ => 1,
+        };
+    }
+    at
+}

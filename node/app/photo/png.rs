@@ -1,0 +1,81 @@
+//! PNG. Each chunk has a length, a type, its data and a checksum.
+
+use std::io::Read;
+
+use data_encoding::HEXLOWER_PERMISSIVE;
+use flate2::read::ZlibDecoder;
+
+use super::{Findings, WINDOW, big_endian, crc32, embedded};
+
+pub(super) const SIGNATURE: &[u8] = b"\x89PNG\r\n\x1a\n";
+/// A private type, which viewers skip.
+const BLANK: &[u8] = b"frEe";
+
+/// Clears the chunk with which the bytes begin, and returns its length. Returns `None` at the end of the image.
+pub(super) fn chunk(bytes: &mut [u8], findings: &mut Findings) -> Option<u64> {
+    let length = big_endian(bytes.get(..4)?) + 12;
+    match bytes.get(4..8)? {
+        b"IEND" => return None,
+        b"eXIf" | b"exIf" | b"tEXt" | b"zTXt" | b"iTXt" if findings.admit_block() => {
+            let whole = usize::try_from(length).ok().filter(|length| *length <= WINDOW);
+            let is_done = whole.and_then(|length| clear(bytes.get_mut(4..length)?, findings)).is_some();
+            findings.is_unchecked |= !is_done;
+        }
+        b"zXIf" | b"zxIf" => findings.is_unchecked = true,
+        _ => {}
+    }
+    Some(length)
+}
+
+/// Takes a chunk from its type on. Returns `None` if it cannot be read.
+fn clear(chunk: &mut [u8], findings: &mut Findings) -> Option<()> {
+    let (content, checksum) = chunk.split_last_chunk_mut::<4>()?;
+    let (kind, data) = content.split_at_mut(4);
+    let mut has_changed = has_position(data, findings);
+    // What is compressed or encoded would not fit into its place again, so the whole chunk goes.
+    if !has_changed && kind.ends_with(b"Xt") && text_has_position(kind, data, findings)? {
+        kind.copy_from_slice(BLANK);
+        data.fill(0);
+        has_changed = true;
+    }
+    if has_changed {
+        (*checksum, findings.has_position) = (crc32(content).to_be_bytes(), true);
+    }
+    Some(())
+}
+
+/// Clears a position in these bytes, and returns whether there was one.
+fn has_position(bytes: &mut [u8], findings: &mut Findings) -> bool {
+    let before = std::mem::take(&mut findings.has_position);
+    embedded::scan(bytes, bytes.len(), findings);
+    std::mem::replace(&mut findings.has_position, before)
+}
+
+/// ImageMagick and GIMP write each Exif tag as a text, or all of them as one in hex.
+fn text_has_position(kind: &[u8], data: &[u8], findings: &mut Findings) -> Option<bool> {
+    let mut parts = data.splitn(2, |byte| *byte == 0);
+    let (keyword, rest) = (String::from_utf8_lossy(parts.next()?).to_lowercase(), parts.next()?);
+    if ["latitude", "longitude", "gpsaltitude", "gpsposition"].iter().any(|name| keyword.contains(name)) {
+        return Some(true);
+    }
+    let mut text = match (kind, rest) {
+        (b"zTXt", [_, compressed @ ..]) => inflate(compressed)?,
+        (b"iTXt", [is_compressed, _, rest @ ..]) => {
+            let text = rest.splitn(3, |byte| *byte == 0).nth(2)?;
+            if *is_compressed == 0 { text.to_vec() } else { inflate(text)? }
+        }
+        _ => rest.to_vec(),
+    };
+    if keyword.starts_with("raw profile type") {
+        // An empty line, a name and the length come first.
+        let digits = text.splitn(4, |byte| *byte == b'\n').nth(3)?.iter().copied().filter(u8::is_ascii_hexdigit);
+        text = HEXLOWER_PERMISSIVE.decode(&Vec::from_iter(digits)).ok()?;
+    }
+    Some(has_position(&mut text, findings))
+}
+
+fn inflate(compressed: &[u8]) -> Option<Vec<u8>> {
+    let mut text = Vec::new();
+    let length = ZlibDecoder::new(compressed).take(WINDOW as u64).read_to_end(&mut text).ok()?;
+    (length < WINDOW).then_some(text)
+}

@@ -1,0 +1,153 @@
+//! Videos, and the images that share their container. The frames of a video are skipped, so a track of positions among
+//! them is only reported.
+
+use super::format::REST;
+use super::{Findings, WINDOW, big_endian, embedded, find};
+
+/// The boxes in which cameras and dashcams keep positions in forms of their own.
+const GPS_BOXES: [&[u8]; 7] = [b"gps ", b"gps0", b"GPS ", b"udat", b"NCDT", b"\xa9lat", b"\xa9xyz"];
+/// The formats of the tracks in which action cameras and drones keep them. The last three are subtitles and photos.
+const GPS_TRACKS: [&[u8]; 9] = [b"gpmd", b"camm", b"djmd", b"rtmd", b"marl", b"RVMI", b"tx3g", b"text", b"jpeg"];
+const GARMIN: &[u8] = b"\x9b\x63\x0f\x8d";
+
+/// Walks through the top level of an ISO media file. Each box begins with its length and its type.
+#[derive(Default)]
+pub(super) struct Boxes {
+    /// How much of the current box has yet to be searched.
+    left: u64,
+    /// An image keeps its Exif in `mdat`, among the pixels.
+    is_image: bool,
+}
+
+impl Boxes {
+    pub(super) fn step(&mut self, bytes: &mut [u8], end: usize, findings: &mut Findings) -> u64 {
+        if self.left == 0 {
+            let length = match bytes.get(..4).map(big_endian) {
+                Some(1) => bytes.get(8..16).map(big_endian),
+                length => length,
+            };
+            self.left = length.filter(|length| *length >= 8).unwrap_or(REST);
+            let start = &bytes[..bytes.len().min(self.left.min(256) as usize)];
+            match start.get(4..8) {
+                Some(b"ftyp") => {
+                    self.is_image |= [b"mif1", b"msf1", b"heic", b"avif"].iter().any(|it| find(start, *it).is_some());
+                }
+                Some(b"mdat") if !self.is_image => return std::mem::take(&mut self.left),
+                // No box, but something that a camera has appended.
+                Some(kind) if !kind.iter().all(|byte| matches!(byte, b' '..=b'~')) => findings.is_unchecked = true,
+                _ => {}
+            }
+        }
+        let searched = embedded::scan(bytes, self.left.min(end as u64) as usize, findings) as u64;
+        let searched = searched.min(self.left);
+        self.left -= searched;
+        searched
+    }
+}
+
+/// Clears the box with which the bytes begin, if it is a location. Returns where the search goes on.
+pub(super) fn clear_box(bytes: &mut [u8], findings: &mut Findings) -> usize {
+    let Some((&mut [0, a, b, c, ref mut kind @ ..], rest)) = bytes.split_first_chunk_mut::<8>() else { return 1 };
+    let Some(length) = (big_endian(&[a, b, c]) as usize).checked_sub(8) else { return 1 };
+    // A location is short. Of any other box, the start is enough.
+    let (is_short, in_view) = (length < 1024, length.min(rest.len()));
+    let body = &mut rest[..in_view];
+    match (&kind[..], &mut *body) {
+        // That of Android, and that of 3GPP. They become a box that players skip.
+        (b"\xa9xyz", [0, _, _, _, b'+' | b'-', ..]) | (b"loci", [0, 0, 0, 0, ..]) if is_short => {
+            kind.copy_from_slice(b"free");
+            body.fill(0);
+        }
+        // A text in Apple's list of values, whose keys are elsewhere.
+        (b"data", [0, 0, 0, 1, _, _, _, _, text @ ..]) if is_short && is_coordinates(text) => text.fill(0),
+        (kind, body) => {
+            findings.is_unchecked |= may_have_position(kind, body);
+            return 1;
+        }
+    }
+    findings.has_position = true;
+    8 + in_view
+}
+
+fn may_have_position(kind: &[u8], body: &[u8]) -> bool {
+    match kind {
+        b"stsd" => body.get(12..16).is_some_and(|format| GPS_TRACKS.contains(&format)),
+        b"keyd" => body.starts_with(b"mdtacom.apple.quicktime.location"),
+        b"uuid" => body.starts_with(GARMIN),
+        // A value of Apple's list follows, and has its own turn.
+        _ if body.get(4..8) == Some(b"data") => false,
+        _ => GPS_BOXES.contains(&kind),
+    }
+}
+
+/// Clears the tags of a Matroska file that begin before `end`. Returns where the search goes on.
+pub(super) fn matroska(bytes: &mut [u8], end: usize, findings: &mut Findings) -> u64 {
+    for at in 0..end {
+        match &mut bytes[at..] {
+            // A cluster of frames. An index names its id, too, but no checksum or timestamp follows there.
+            [0x1f, 0x43, 0xb6, 0x75, rest @ ..] => {
+                if let Some((width, length)) = element_size(rest)
+                    && matches!(rest.get(width..), Some([0xbf, 0x84, ..] | [0xe7, 0x81..=0x88, ..]))
+                {
+                    return (at + 4 + width) as u64 + length;
+                }
+            }
+            // A track of subtitles or photos, or an attached photo.
+            [0x86 | 0x60, 0x80..=u8::MAX, name @ ..] => {
+                findings.is_unchecked |= [b"S_TEXT", b"V_MJPE", b"image/"].iter().any(|it| name.starts_with(*it));
+            }
+            // The tags. Again, what follows tells them from the index.
+            [0x12, 0x54, 0xc3, 0x67, rest @ ..] => {
+                if let Some((width, length)) = element_size(rest)
+                    && matches!(rest.get(width..), Some([0xbf, 0x84, ..] | [0x73, 0x73, ..]))
+                {
+                    let whole = usize::try_from(length).ok().filter(|length| *length < WINDOW / 2);
+                    match whole.and_then(|length| rest.get_mut(width..width + length)) {
+                        Some(tags) => findings.has_position |= clear_tags(tags),
+                        None => findings.is_unchecked = true,
+                    }
+                    return (at + 4 + width) as u64 + length;
+                }
+            }
+            _ => {}
+        }
+    }
+    end as u64
+}
+
+/// Fills the values that are a position with zeros, which are their padding. Returns whether there was one.
+fn clear_tags(tags: &mut [u8]) -> bool {
+    let mut has_position = false;
+    for at in 0..tags.len() {
+        if let [0x44, 0x87, rest @ ..] = &mut tags[at..]
+            && let Some((width, length @ ..128)) = element_size(rest)
+            && let Some(text) = rest.get_mut(width..width + length as usize).filter(|text| is_coordinates(text))
+        {
+            text.fill(0);
+            has_position = true;
+        }
+    }
+    if has_position && let Some(([0xbf, 0x84, checksum @ ..], rest)) = tags.split_first_chunk_mut::<6>() {
+        *checksum = super::crc32(rest).to_le_bytes();
+    }
+    has_position
+}
+
+/// Returns the width and the value of a Matroska size, unless it stands for "unknown".
+fn element_size(bytes: &[u8]) -> Option<(usize, u64)> {
+    let width = bytes.first().filter(|first| **first != 0)?.leading_zeros() as usize + 1;
+    let unknown = (1 << (7 * width)) - 1;
+    Some((width, big_endian(bytes.get(..width)?) & unknown)).filter(|(_, length)| *length != unknown)
+}
+
+/// Whether a text is a place by ISO 6709, such as `+48.1372+011.5756/`.
+fn is_coordinates(text: &[u8]) -> bool {
+    let numbers = text.iter().take(64).take_while(|byte| byte.is_ascii_digit() || b"+-.".contains(byte)).count();
+    let (numbers, rest) = text.split_at(numbers);
+    let is_number =
+        |part: &[u8]| part.first().is_some_and(u8::is_ascii_digit) && part.split(|byte| *byte == b'.').count() <= 2;
+    let parts: Vec<&[u8]> = numbers.split(|byte| b"+-".contains(byte)).collect();
+    matches!(parts[..], [[], latitude, longitude, ..] if is_number(latitude) && is_number(longitude))
+        && (matches!(rest, [b'/'] | [b'/', 0, ..] | [b'C', b'R', b'S', ..])
+            || matches!(rest, [] | [0, ..]) && numbers.contains(&b'.'))
+}
