@@ -4,11 +4,13 @@ use std::{
     io::{BufRead, BufReader, Write},
     path::PathBuf,
     process::{Child, ChildStdout, Command, Stdio},
+    thread,
+    time::{Duration, Instant},
 };
 
 use serde_json::{Value, json};
 
-use crate::{Machine, binary::workspace};
+use crate::{Machine, PATIENCE, binary::workspace};
 
 /// A browser with one page. Dropping it ends the browser.
 pub struct Browser {
@@ -86,6 +88,18 @@ impl Browser {
             result["problems"].as_array().into_iter().flatten().filter_map(Value::as_str).collect();
         assert!(problems.is_empty(), "{script}\n{}", problems.join("\n"));
         result["value"].take()
+    }
+
+    /// Repeats a script that only reads, until it returns this value. A page draws its parts one after the other.
+    #[track_caller]
+    pub fn expect(&mut self, script: &str, wanted: impl Into<Value>) {
+        let (wanted, start) = (wanted.into(), Instant::now());
+        while let found = self.run(script)
+            && found != wanted
+        {
+            assert!(start.elapsed() < PATIENCE, "{script}\nreturns {found}, not {wanted}");
+            thread::sleep(Duration::from_millis(50));
+        }
     }
 }
 

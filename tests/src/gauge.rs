@@ -89,12 +89,12 @@ mod tests {
     #[test]
     #[cfg_attr(not(target_os = "linux"), ignore = "skipped: needs Linux")]
     fn peak_includes_freed_memory_until_reset() {
-        const MUCH: u64 = 64 << 20;
+        const MUCH: u64 = 512 << 20;
         let me = std::process::id();
         forget_peak(me);
         let before = peak(me);
         drop(black_box(vec![1_u8; MUCH as usize]));
-        // Other tests in this process allocate and free memory, too.
+        // Other tests in this process allocate, too: a backtrace alone takes tens of megabytes.
         assert!(peak(me) > before + MUCH / 2);
         forget_peak(me);
         assert!(peak(me) < before + MUCH / 2);

@@ -4,7 +4,6 @@ use std::{
     ffi::{OsStr, OsString},
     path::PathBuf,
     process::{Command, ExitStatus, Stdio},
-    time::Duration,
 };
 
 use crate::{
@@ -185,7 +184,7 @@ impl Launch {
     /// Runs the program to its end, without input. For cases in which it should refuse to start.
     pub fn refused(self) -> Finished {
         let mut chat = Chat::start(self);
-        let status = chat.wait_exit(Duration::from_secs(30));
+        let status = chat.wait_exit(PATIENCE);
         chat.finished(status)
     }
 
@@ -243,6 +242,10 @@ impl Launch {
             .env("DISTCHAT_RUN_DIR", machine.run_dir())
             .env("DISTCHAT_DOWNLOAD_DIR", machine.home())
             .env_remove("RUST_LOG");
+        // The program offers the login name as a nick.
+        for name in ["USER", "USERNAME", "LOGNAME"] {
+            command.env_remove(name);
+        }
     }
 
     /// Returns the command that runs the program, for callers that manage the process themselves. Its three standard
@@ -255,7 +258,13 @@ impl Launch {
                 assert!(umask.is_none(), "nobody has needed that yet");
                 // `ip` replaces itself with the program instead of staying as its parent, so signals reach the program.
                 let mut command = Command::new("ip");
-                command.args(["netns", "exec", namespace]).arg(program);
+                command.args(["netns", "exec", namespace]);
+                if machine.etc().exists() {
+                    // `ip` has made a mount namespace, so only this program sees the files.
+                    let bind = r#"for file in "$0"/*; do mount --bind "$file" "/etc/${file##*/}"; done; exec "$@""#;
+                    command.args(["sh", "-ec", bind]).arg(machine.etc());
+                }
+                command.arg(program);
                 command
             }
             (None, umask) => {

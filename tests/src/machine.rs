@@ -65,6 +65,11 @@ impl Machine {
         self.directory.join("home")
     }
 
+    /// Returns the directory whose files replace those in `/etc`, on a machine in a namespace.
+    pub(crate) fn etc(&self) -> PathBuf {
+        self.directory.join("etc")
+    }
+
     pub(crate) fn run_dir(&self) -> PathBuf {
         self.directory.join("run")
     }

@@ -14,7 +14,7 @@
 //! | `private` | private rooms, direct messages and edits |
 //! | `project` | layering, and documents that name code |
 //! | `relay` | private rooms across a virtual internet: NATs, the mailbox, what the relay learns |
-//! | `release` | compatibility with release 0.4 and with other builds |
+//! | `release` | compatibility with the releases and with other builds |
 //! | `slips` | mistakes of an honest user, which must not reach other people |
 //! | `state` | the name, rooms, reading positions and mutes that all front ends share |
 //! | `tui` | the full-screen chat on a pseudo-terminal |
@@ -23,10 +23,16 @@
 //! | `years` | successors with their history, thinning out, rooms that forget |
 //!
 //! `common` has helpers for several folders, and `random` has numbers for tests that leave something to chance. Tests
-//! that need a network create one (see [`distchat_tests::Lan`]). Where that is not possible, they say so and pass; with
-//! `CI=true` they fail.
+//! that need a network create one (see [`distchat_tests::Lan`]). [`distchat_tests::skip`] handles those that this
+//! machine cannot run, and `budget` the limits of memory and time.
+//!
+//! `cargo test` runs the quick tests, among them at least one of each feature. Mark a test that takes more than a few
+//! seconds `#[ignore = "slow"]`: `cargo test -- --ignored` runs those. One that takes minutes also needs the feature `full`.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test reports by panicking")]
-#![cfg_attr(not(target_os = "linux"), allow(dead_code, unused_imports, reason = "skipped tests use them"))]
+#![cfg_attr(
+    not(all(target_os = "linux", feature = "full")),
+    allow(dead_code, unused_imports, reason = "skipped tests use them")
+)]
 
 /// Lists as ignored the tests and modules that are not compiled on this system.
 #[cfg(not(target_os = "linux"))]
@@ -38,6 +44,7 @@ macro_rules! skipped {
     )+};
 }
 
+mod budget;
 mod cli;
 mod common;
 #[cfg(target_os = "linux")]

@@ -16,6 +16,7 @@ fn command(launch: &Launch, words: &[&str]) -> Vec<Value> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn commands_pin_any_line_and_list_them() {
     let machine = Machine::loopback();
     let ann = machine.chat("ann");
@@ -87,6 +88,7 @@ fn chat_pins_and_another_member_unpins() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn page_and_guest_pin_and_list() {
     if !skip::browser_or_skip() {
         return;

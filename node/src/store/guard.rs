@@ -72,16 +72,24 @@ pub(super) fn unwound(work: impl FnOnce()) {
 
 #[cfg(test)]
 mod tests {
-    use std::{cell::Cell, time::Instant};
+    use std::{
+        cell::{Cell, OnceCell},
+        time::Instant,
+    };
 
     use super::*;
 
     #[test]
     fn a_disk_that_cannot_be_read_for_a_moment_is_no_damage() {
-        let (begun, tries) = (Instant::now(), Cell::new(0));
+        let (begun, tries) = (OnceCell::new(), Cell::new(0));
         let read = || {
             tries.set(tries.get() + 1);
-            if begun.elapsed() < DISTURBANCE { Err(StoreError::damaged("as it seems")) } else { Ok(()) }
+            let now = Instant::now();
+            if now < *begun.get_or_init(|| now) + DISTURBANCE {
+                Err(StoreError::damaged("as it seems"))
+            } else {
+                Ok(())
+            }
         };
         assert_eq!((Patience::default().again(read), tries.get()), (Ok(()), 2));
     }

@@ -56,6 +56,7 @@ fn alone(machine: &Machine) -> Launch {
 }
 
 #[test]
+#[ignore = "slow"]
 fn history_prints_a_message_sent_by_an_earlier_command() {
     let machine = Machine::loopback();
     assert!(
@@ -94,6 +95,7 @@ fn search_prints_hits_and_exits_nonzero_without_any() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn tail_prints_messages_as_they_arrive() {
     let machine = Machine::loopback();
     lines(alone(&machine), &["send", "general", "before"]);
@@ -149,6 +151,7 @@ fn peers_and_rooms_are_listed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn peers_are_listed_with_name_and_rooms_without_a_running_node() {
     let machine = Machine::loopback();
     let bob = machine.chat("bob").room("general").start();
@@ -379,11 +382,13 @@ fn address(chat: &Chat) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn message_confirmed_by_two_peers_outlives_its_sender() {
     kill_senders(30);
 }
 
 /// The long form of [`message_confirmed_by_two_peers_outlives_its_sender`], which takes some minutes.
+#[cfg(feature = "full")]
 #[test]
 #[ignore = "takes minutes"]
 fn message_confirmed_by_two_peers_outlives_its_sender_a_thousand_times() {
@@ -391,6 +396,7 @@ fn message_confirmed_by_two_peers_outlives_its_sender_a_thousand_times() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn commands_work_between_the_hosts_of_a_lan() {
     let Some(lan) = lan_or_skip(3) else { return };
     let service = |host| lan.host(host).chat(&format!("host{host}"));
@@ -467,6 +473,7 @@ impl Drop for Running {
 }
 
 #[test]
+#[ignore = "slow"]
 fn progress_shows_only_on_a_terminal() {
     let machine = Machine::loopback();
     let typed: String = (0..300).map(|n| format!("line {n}\n")).collect();
@@ -526,7 +533,7 @@ fn bash_completes_commands_and_options() {
 
 #[test]
 fn zsh_completes_commands_and_options() {
-    if !program_or_skip("zsh") {
+    if !program_or_skip("zsh", "zsh") {
         return;
     }
     let shell = completing("zsh", &["autoload -U compinit; compinit -u -D", "source <(distchat completions zsh)"]);

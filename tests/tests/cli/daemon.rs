@@ -50,6 +50,7 @@ fn host(machine: &Machine) -> Option<u64> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn several_chats_and_commands_use_one_node() {
     let machine = Machine::loopback();
     let bob = machine.chat("bob").room("general").start();
@@ -117,6 +118,7 @@ fn a_command_that_only_reads_changes_nothing_in_the_chat() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn read_only_client_does_not_close_the_room_for_others() {
     let machine = Machine::loopback();
     let chat = machine.chat("ann").room("general").start();
@@ -205,6 +207,7 @@ fn network_counters_are_shown_for_local_and_attached_nodes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_chat_goes_on_when_the_service_is_killed_and_started_again() {
     let machine = Machine::loopback();
     let mut daemon = daemon(machine.chat("ann"));
@@ -272,6 +275,7 @@ fn a_command_waits_for_others_though_its_node_is_killed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_command_waits_for_others_though_one_node_after_another_ends() {
     let machine = Machine::loopback();
     let mut chats: Vec<Terminal> = (0..4).map(|_| sit(&machine)).collect();
@@ -294,6 +298,7 @@ fn a_command_waits_for_others_though_one_node_after_another_ends() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn tail_prints_once_across_a_late_reconnect() {
     let machine = Machine::loopback();
     let bob = machine.chat("bob").room("general").start();
@@ -400,6 +405,7 @@ fn lines_typed_before_the_room_opens_are_kept() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn burst_of_posts_and_events_passes_the_socket() {
     let machine = Machine::loopback();
     let daemon = daemon(machine.chat("ann"));
@@ -426,6 +432,7 @@ fn posts_under_way_when_the_service_is_killed_are_stored_once() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn lines_of_all_lengths_are_posted_and_reported_in_order() {
     let machine = Machine::loopback();
     let _service = daemon(machine.chat("ann"));

@@ -125,6 +125,7 @@ fn frames(file: &[u8]) -> Vec<usize> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn export_imports_whole_and_idempotently() {
     let ((alice, at_alice), (bob, at_bob)) = (start("alice", None).await, start("bob", None).await);
     let messages = talk(3000, |n| n % 7 == 0);
@@ -162,6 +163,7 @@ async fn export_imports_whole_and_idempotently() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn parts_come_in_any_order() {
     let mut random = Random::new();
     let (node, room) = start("alice", None).await;
@@ -217,6 +219,7 @@ async fn truncated_export_yields_its_whole_messages() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn flipped_bit_imports_no_forged_message() {
     let mut random = Random::new();
     let messages = talk(20, |n| n == 11);

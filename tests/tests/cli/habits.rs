@@ -56,6 +56,7 @@ fn long_line_is_named_and_the_rest_is_sent() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn endless_input_is_refused_at_its_limit() {
     let machine = Machine::loopback();
     for (line, limit) in [
@@ -104,6 +105,7 @@ fn tail_ends_when_its_reader_does() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn surprises_keep_their_effect_and_are_pointed_out() {
     let machine = Machine::loopback();
     assert!(says(&run(&machine, &["send", "r", "first"], b""), "r is a new room, and nobody else is in it"));
@@ -177,6 +179,7 @@ fn search_takes_phrases_and_filters() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn forget_asks_deletes_one_room_and_frees_its_space() {
     let machine = Machine::loopback();
     run(&machine, &["send", "kept", "a whale"], b"");

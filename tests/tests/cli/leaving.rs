@@ -1,6 +1,6 @@
 //! The end of input, signals, and what is safe when the program has ended.
 
-use std::{fs, time::Duration};
+use std::fs;
 
 use distchat_tests::{Chat, Machine, PATIENCE, is, is_message};
 
@@ -68,6 +68,7 @@ fn quit_exits_like_end_of_input() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn reported_messages_survive_sigkill_at_any_time() {
     let mut ann = Machine::loopback().chat("ann").start();
     for round in 0..5 {
@@ -133,7 +134,7 @@ fn departing_peer_is_reported() {
     let peer = ann.ready("peer_id");
     let mark = bob.mark();
     ann.stop();
-    bob.wait_from(mark, "ann gone", Duration::from_secs(30), |event| {
+    bob.wait_from(mark, "ann gone", PATIENCE, |event| {
         is(event, "peer") && event["state"] == "disconnected" && event["peer_id"] == peer
     });
 }

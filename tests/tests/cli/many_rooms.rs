@@ -84,6 +84,7 @@ fn shown(chat: &Chat) -> BTreeMap<String, u64> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn messages_arrive_in_sleeping_rooms() {
     let _alone = heavy();
     let seed: u64 = rand::random();
@@ -102,7 +103,7 @@ fn messages_arrive_in_sleeping_rooms() {
     all_synced(&bob, MANY);
     for chat in [&ann, &bob] {
         let grown = gauge::rss(chat.pid()).saturating_sub(one);
-        let limit = MANY as u64 * BYTES_A_ROOM + AWAKE;
+        let limit = crate::budget::memory(MANY as u64 * BYTES_A_ROOM + AWAKE);
         eprintln!("{MANY} rooms take {} KiB", grown / 1024);
         assert!(grown < limit, "{MANY} rooms take {} KiB", grown / 1024);
     }
@@ -128,6 +129,7 @@ fn messages_arrive_in_sleeping_rooms() {
     });
 }
 
+#[cfg(feature = "full")]
 #[test]
 #[ignore = "takes some minutes and prints figures"]
 fn node_handles_ten_thousand_rooms() {

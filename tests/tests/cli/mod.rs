@@ -8,6 +8,8 @@ pub(crate) mod export;
 #[cfg(unix)]
 mod refusals;
 mod rooms;
+#[cfg(target_os = "linux")]
+mod typed;
 
 mod configuring;
 #[cfg(unix)]

@@ -20,6 +20,7 @@ const NETWORK: i32 = 6;
 const USER_VERSION: std::ops::Range<usize> = 60..64;
 
 #[test]
+#[ignore = "slow"]
 fn invalid_options_are_refused() {
     let refused = |options: &[&str]| Machine::loopback().chat("ann").options(options).refused();
     let too_long = "x".repeat(65);
@@ -70,6 +71,7 @@ fn profile_in_use_is_refused() {
 /// Another user has prepared a directory that leads to the user's own node. Whoever uses it to be somebody else would
 /// speak there under their real name.
 #[test]
+#[ignore = "needs root"]
 fn directory_linked_to_another_profiles_node_is_refused() {
     let machine = Machine::loopback();
     let ann = machine.chat("ann").room("general").start();
@@ -98,6 +100,7 @@ fn stale_lock_is_ignored() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn unreadable_key_is_refused() {
     for key in [&b"not a key\n"[..], b"", b"00ff", &[0xff; 64]] {
         let launch = used_profile();

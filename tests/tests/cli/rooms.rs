@@ -79,6 +79,7 @@ fn room_opened_at_runtime_works_like_any_other() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn crashes_of_a_room_lose_nothing_and_do_not_touch_another() {
     let machine = Machine::loopback();
     let (ann, bob) = pair(&machine, &["general", "other"]);

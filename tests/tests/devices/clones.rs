@@ -14,6 +14,7 @@ fn wait_clone(chat: &Chat) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn clone_is_reported_and_gets_no_notes_until_both_accept() {
     let Some(lan) = skip::lan_or_skip(3) else { return };
     // The clone of a profile with devices has the id of the original.

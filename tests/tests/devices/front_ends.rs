@@ -12,6 +12,7 @@ use crate::{
 };
 
 #[test]
+#[ignore = "slow"]
 fn what_is_read_on_one_device_is_read_on_the_other() {
     let machine = Machine::loopback();
     let (desk, laptop) = (machine.chat("ann").room("general").room("rust"), machine.chat("laptop"));
@@ -36,6 +37,7 @@ fn what_is_read_on_one_device_is_read_on_the_other() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn what_was_read_on_one_device_does_not_notify_on_the_other() {
     let machine = Machine::loopback();
     let rooms = |name| machine.chat(name).room("general").room("rust").room("go");
@@ -85,6 +87,7 @@ fn chat_shows_a_code_holds_it_back_and_asks() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn page_links_a_device_and_lists_it() {
     if !skip::browser_or_skip() {
         return;

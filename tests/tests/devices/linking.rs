@@ -12,6 +12,7 @@ fn device_count(launch: &Launch) -> usize {
 }
 
 #[test]
+#[ignore = "slow"]
 fn wrong_refused_and_used_codes_give_no_key() {
     let Some(lan) = skip::lan_or_skip(3) else { return };
     let [old, new, other] = [0, 1, 2].map(|host| lan.host(host).chat("ann"));
@@ -38,6 +39,7 @@ fn wrong_refused_and_used_codes_give_no_key() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn used_profile_keeps_its_key() {
     let machine = Machine::loopback();
     let (old, used) = (machine.chat("ann"), machine.chat("bob"));
@@ -52,6 +54,7 @@ fn used_profile_keeps_its_key() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn kill_of_either_side_leaves_a_device_or_an_unused_profile() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
     let (old, mut rng) = (lan.host(0).chat("ann"), crate::random::Random::new());

@@ -10,6 +10,7 @@ use crate::{
 };
 
 #[test]
+#[ignore = "slow"]
 fn contacts_leave_the_old_key_and_see_a_rival_claim() {
     let Some(lan) = skip::lan_or_skip(3) else { return };
     let [mut desk, mut stolen, bob] = scene(&lan);
@@ -89,6 +90,7 @@ fn repeating_an_interrupted_retirement_keeps_the_new_key_and_moves_the_rooms_on(
 }
 
 #[test]
+#[ignore = "slow"]
 fn key_that_a_thief_offers_is_not_invited() {
     let machine = Machine::loopback();
     let [ann, thief] = ["ann", "thief"].map(|name| machine.chat(name).options(["--linger", "0"]));

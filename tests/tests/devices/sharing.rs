@@ -18,6 +18,7 @@ pub(super) fn scene(lan: &Lan) -> [Chat; 3] {
 }
 
 #[test]
+#[ignore = "slow"]
 fn direct_message_reaches_the_other_device_with_its_sender_gone() {
     let Some(lan) = skip::lan_or_skip(3) else { return };
     let [desk, mut laptop, mut bob] = scene(&lan);
@@ -56,6 +57,7 @@ fn request_is_answered_on_one_device_for_both() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn new_device_has_rooms_conversations_notes_and_files() {
     let Some(lan) = skip::lan_or_skip(3) else { return };
     let [mut desk, mut bob] =
@@ -83,6 +85,7 @@ fn new_device_has_rooms_conversations_notes_and_files() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn devices_act_apart_and_nothing_goes_to_the_wrong_room() {
     let Some(lan) = skip::lan_or_skip(3) else { return };
     let [desk, mut laptop, bob] = scene(&lan);
@@ -123,6 +126,7 @@ fn devices_act_apart_and_nothing_goes_to_the_wrong_room() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn own_device_is_no_delivery() {
     let Some(lan) = skip::lan_or_skip(3) else { return };
     let [desk, laptop, mut bob] = scene(&lan);

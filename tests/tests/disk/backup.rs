@@ -116,6 +116,7 @@ fn backup_beside_a_running_node_restores_everything() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn backups_of_a_busy_node_are_consistent() {
     let Scene { ann, file, .. } = Scene::new();
     let chat = ann.clone().start();
@@ -132,6 +133,7 @@ fn backups_of_a_busy_node_are_consistent() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn backup_refuses_slips_and_overwrites_nothing() {
     let Scene { ann, folder, file, new } = Scene::new();
     assert_fails(&new, &["backup", &file], 8, "there is no profile `ann`");
@@ -171,6 +173,7 @@ fn restore_never_overwrites_a_profile() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn restore_refuses_a_file_that_is_cut_off_or_altered() {
     let scene = Scene::saved();
     let whole = fs::read(&scene.file).unwrap();
@@ -261,6 +264,7 @@ fn begun(launch: &Launch, command: &[&str], file: &Path) -> Chat {
 }
 
 #[test]
+#[ignore = "slow"]
 fn interrupted_commands_leave_nothing_behind() {
     let scene = Scene::saved();
     let Scene { ann, folder, file, new } = &scene;
@@ -287,6 +291,7 @@ fn interrupted_commands_leave_nothing_behind() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn restored_profile_that_catches_up_continues_its_chain() {
     let machine = Machine::loopback();
     let (ann, file) = (profile(&machine, "ann"), machine.directory().join("ann.backup"));

@@ -112,6 +112,7 @@ impl Pair {
 }
 
 #[test]
+#[ignore = "slow"]
 fn flipped_bit_is_detected_and_history_recovers() {
     let mut pair = Pair::new();
     // Some places in the first page, without which nothing else can be read, and then some on a page of each kind.
@@ -134,6 +135,7 @@ fn flipped_bit_is_detected_and_history_recovers() {
 
 /// When a process is killed, its last messages are only in the write-ahead log.
 #[test]
+#[ignore = "slow"]
 fn flipped_bit_in_the_log_is_detected_and_history_recovers() {
     const FRAME: usize = 24 + PAGE;
     let mut pair = Pair::new();
@@ -174,6 +176,7 @@ fn flipped_bit_in_the_log_is_detected_and_history_recovers() {
 }
 
 /// Damages the whole file, in steps of `DISTCHAT_DAMAGE_STEP` bytes.
+#[cfg(feature = "full")]
 #[test]
 #[ignore = "it takes five minutes"]
 fn damage_at_every_byte_is_survived() {
@@ -195,6 +198,7 @@ fn damage_at_every_byte_is_survived() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_history_that_was_cut_off_comes_back() {
     let mut pair = Pair::new();
     let length = pair.whole.len();

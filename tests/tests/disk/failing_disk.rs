@@ -135,6 +135,7 @@ fn start_without_space_names_the_cause() {
 
 /// The new history needs space beside the damaged one.
 #[test]
+#[ignore = "slow"]
 fn salvage_without_space_does_not_fill_the_disk() {
     let Some(disk) = skip::small_disk_or_skip(SMALL) else { return };
     let machine = Machine::loopback();
@@ -188,6 +189,7 @@ fn fail_and_mend(operations: Operations, error: DiskError) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_disk_that_fails_is_waited_for() {
     thread::scope(|scope| {
         for error in [DiskError::Io, DiskError::Full, DiskError::ReadOnly] {
@@ -210,6 +212,7 @@ fn talkative(machine: &Machine, disk: &FaultyDisk) -> Chat {
 
 /// The program checks the history for damage while it uses it.
 #[test]
+#[ignore = "slow"]
 fn one_read_that_fails_while_the_history_is_looked_through_stops_nothing() {
     let machine = Machine::loopback();
     let Some(disk) = skip::faulty_disk_or_skip(&machine) else { return };
@@ -234,6 +237,7 @@ fn one_read_that_fails_while_the_history_is_looked_through_stops_nothing() {
 
 /// A part of a disk may be unreadable for good. Only what was stored there is lost.
 #[test]
+#[ignore = "slow"]
 fn only_unreadable_sectors_are_lost() {
     let machine = Machine::loopback();
     let Some(disk) = skip::faulty_disk_or_skip(&machine) else { return };
@@ -397,10 +401,12 @@ fn fail_at_each(first: u64, step: usize) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_disk_that_fails_once_loses_nothing() {
     fail_at_each(5, 41);
 }
 
+#[cfg(feature = "full")]
 #[test]
 #[ignore = "several minutes"]
 fn a_disk_that_fails_once_loses_nothing_wherever_it_does() {
@@ -409,6 +415,7 @@ fn a_disk_that_fails_once_loses_nothing_wherever_it_does() {
 
 /// The disk fails for good while a damaged history is salvaged. The start that completes the salvage must report it.
 #[test]
+#[ignore = "slow"]
 fn salvage_is_reported_after_any_interruption() {
     let machine = Machine::loopback();
     let Some(disk) = skip::faulty_disk_or_skip(&machine) else { return };
@@ -447,6 +454,7 @@ fn salvage_is_reported_after_any_interruption() {
 /// SQLite drops a transaction at the end of the log if a byte of it was changed, and overwrites it. Its messages were
 /// acknowledged, and are kept wherever a start is broken off.
 #[test]
+#[ignore = "slow"]
 fn a_changed_byte_of_the_last_transaction_loses_nothing_wherever_a_start_is_broken_off() {
     let machine = Machine::loopback();
     let Some(disk) = skip::faulty_disk_or_skip(&machine) else { return };
@@ -485,6 +493,7 @@ fn a_changed_byte_of_the_last_transaction_loses_nothing_wherever_a_start_is_brok
 
 /// Each wait for the disk takes some milliseconds, and there may be thousands of rooms.
 #[test]
+#[ignore = "slow"]
 fn salvaging_many_rooms_does_not_wait_for_the_disk_in_each_of_them() {
     let machine = Machine::loopback();
     let Some(disk) = skip::faulty_disk_or_skip(&machine) else { return };

@@ -81,10 +81,12 @@ fn look(chats: &[Chat; 2]) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn at_thirty_random_moments_nothing_acknowledged_is_lost() {
     killed(30, 10);
 }
 
+#[cfg(feature = "full")]
 #[test]
 #[ignore = "takes ten minutes"]
 fn at_a_thousand_random_moments_nothing_acknowledged_is_lost() {

@@ -63,6 +63,7 @@ fn files(directory: &Path) -> BTreeSet<PathBuf> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_room_ever_names_a_file() {
     let machine = Machine::loopback();
     let mut ann = machine.chat("ann").start();

@@ -261,6 +261,7 @@ fn seeded() -> Random {
 }
 
 #[test]
+#[ignore = "slow"]
 fn shown_messages_survive_a_power_cut() {
     let machine = Machine::loopback();
     let Some(script) = perform(&machine, 3, 10) else { return };
@@ -273,6 +274,7 @@ fn shown_messages_survive_a_power_cut() {
 
 /// Nor is the user told of any damage.
 #[test]
+#[ignore = "slow"]
 fn power_cut_during_first_start_does_not_block_the_next() {
     let machine = Machine::loopback();
     let Some(disk) = skip::faulty_disk_or_skip(&machine) else { return };
@@ -296,10 +298,12 @@ fn power_cut_during_first_start_does_not_block_the_next() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_power_cut_while_a_damaged_history_is_moved_aside_loses_nothing() {
     cut_power_while_moving_aside(Some(100));
 }
 
+#[cfg(feature = "full")]
 #[test]
 #[ignore = "minutes; `.ci/full power` runs it"]
 fn no_power_cut_while_a_damaged_history_is_moved_aside_loses_anything() {
@@ -379,6 +383,7 @@ fn cut_power_while_moving_aside(sample: Option<u64>) {
     assert!(judged > 40, "{judged}");
 }
 
+#[cfg(feature = "full")]
 #[test]
 #[ignore = "many minutes"]
 fn shown_messages_survive_any_power_cut() {
@@ -389,6 +394,7 @@ fn shown_messages_survive_any_power_cut() {
 }
 
 /// Enough messages that the write-ahead log is written back in between.
+#[cfg(feature = "full")]
 #[test]
 #[ignore = "many minutes"]
 fn shown_messages_survive_a_power_cut_during_checkpoint() {

@@ -79,6 +79,7 @@ fn of_eight_processes_that_start_at_once_one_has_the_profile() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn readable_profile_is_closed_with_a_warning() {
     let machine = Machine::loopback();
     let launch = used(&machine);
@@ -127,6 +128,7 @@ fn the_directories_may_be_links_of_the_user() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn links_in_a_profile_are_refused_and_what_they_lead_to_is_left() {
     let machine = Machine::loopback();
     let launch = used(&machine);
@@ -158,6 +160,7 @@ fn links_in_a_profile_are_refused_and_what_they_lead_to_is_left() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn files_of_another_user_are_refused() {
     if !skip::root_or_skip() {
         return;
@@ -176,6 +179,7 @@ fn files_of_another_user_are_refused() {
 /// Anybody may connect here, as on a system that ignores the mode of a socket.
 #[cfg(target_os = "linux")]
 #[test]
+#[ignore = "needs root"]
 fn the_socket_serves_no_other_user() {
     if !skip::root_or_skip() {
         return;
@@ -212,6 +216,7 @@ fn the_socket_serves_no_other_user() {
 skipped!("skipped: needs Linux": the_socket_serves_no_other_user);
 
 #[test]
+#[ignore = "needs root"]
 fn group_writable_parent_only_warns() {
     if !skip::root_or_skip() {
         return;

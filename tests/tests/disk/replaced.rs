@@ -52,6 +52,7 @@ fn assert_whole(ann: &Launch, later: &[&str]) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn post_after_a_replacement_is_refused_and_earlier_ones_survive_a_kill() {
     for script in [
         REPLACE,
@@ -78,6 +79,7 @@ fn post_after_a_replacement_is_refused_and_earlier_ones_survive_a_kill() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn idle_node_warns_and_verify_reports_it() {
     let ann = launch();
     let mut chat = with_history(&ann);
@@ -148,6 +150,7 @@ fn messages_of_the_replacing_file_are_kept_too() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn history_that_is_overwritten_in_place_takes_no_more_posts() {
     let ann = launch();
     let mut chat = with_history(&ann);
@@ -165,6 +168,7 @@ fn history_that_is_overwritten_in_place_takes_no_more_posts() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn history_that_shrinks_by_forgetting_is_not_taken_for_overwritten() {
     let ann = launch();
     for is_read in [false, true] {
@@ -186,6 +190,7 @@ fn history_that_shrinks_by_forgetting_is_not_taken_for_overwritten() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn copy_that_the_tool_deletes_is_saved_again() {
     let ann = launch();
     let mut chat = with_history(&ann);
@@ -197,6 +202,7 @@ fn copy_that_the_tool_deletes_is_saved_again() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn node_goes_on_when_its_folder_is_moved_back() {
     let ann = launch();
     let mut chat = with_history(&ann);
@@ -238,6 +244,7 @@ fn new_profile_in_the_place_of_a_running_one_gets_none_of_its_history() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn full_disk_delays_the_copy() {
     let Some(disk) = small_disk_or_skip(32 << 20) else { return };
     let ann = launch().data_dir(disk.path());

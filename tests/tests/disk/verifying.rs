@@ -72,6 +72,7 @@ fn codes(report: &RoomReport) -> BTreeSet<&'static str> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_healthy_history_is_found_healthy_and_left_as_it_is() {
     let disk = tempfile::tempdir().unwrap();
     // Some messages refer to others that are not there, which is no fault.
@@ -233,6 +234,7 @@ async fn verify_names_each_fault() {
 
 /// Somebody may write anything into their history, even what has no author.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_room_goes_on_without_the_messages_that_were_overwritten() {
     for value in ["x'00'", "'text'", "printf('%.2000c', 'x')", "7"] {
         let disk = tempfile::tempdir().unwrap();
@@ -257,6 +259,7 @@ async fn a_room_goes_on_without_the_messages_that_were_overwritten() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_database_with_holes_in_it_is_judged_as_far_as_it_can_be_read() {
     let mut random = Random::new();
     let disk = tempfile::tempdir().unwrap();

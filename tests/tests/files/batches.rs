@@ -8,6 +8,7 @@ use super::*;
 use crate::{common::pair, private::wait_event};
 
 #[test]
+#[ignore = "slow"]
 fn file_without_a_holder_does_not_hold_up_those_of_its_sender() {
     let machine = Machine::loopback();
     let (mut ann, mut bob) = pair(&machine, &["general"]);
@@ -52,6 +53,7 @@ fn bad_archive_is_named_and_the_last_version_of_an_entry_counts() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn two_commands_at_once_save_each_file_once() {
     let ann = Machine::loopback().chat("ann").room("general").start();
     let (ann, to) = (ann.launch(), folder(ann.launch(), "in"));

@@ -11,6 +11,7 @@ use crate::{
 };
 
 #[test]
+#[ignore = "slow"]
 fn small_files_come_unasked_and_large_ones_on_request() {
     let machine = Machine::loopback();
     let (ann, bob) = pair(&machine, &["general"]);

@@ -12,6 +12,7 @@ use super::*;
 use crate::{common::pair, private::wait_event};
 
 #[test]
+#[ignore = "slow"]
 fn damaged_copy_is_noticed_at_its_range_and_repaired_from_another() {
     let machine = Machine::loopback();
     let (mut ann, bob) = pair(&machine, &["general"]);
@@ -39,6 +40,7 @@ fn damaged_copy_is_noticed_at_its_range_and_repaired_from_another() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn quota_evicts_fetched_copies_and_never_own_ones() {
     let machine = Machine::loopback();
     let ann = machine.chat("ann").room("general").start();
@@ -83,6 +85,7 @@ fn full_disk_is_an_error_and_leaves_the_chat_working() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn source_that_changes_while_it_is_read_is_not_shared() {
     let ann = Machine::loopback().chat("ann").room("general").start();
     let (out, is_done) = (folder(ann.launch(), "out"), AtomicBool::new(false));

@@ -51,6 +51,7 @@ fn forge(chat: &Chat, name: &str, content: ContentId) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn holder_that_sends_wrong_bytes_is_dropped_for_another() {
     let machine = Machine::loopback();
     let (mut ann, bob) = pair(&machine, &["general"]);
@@ -84,6 +85,7 @@ fn holder_that_sends_wrong_bytes_is_dropped_for_another() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn false_size_is_an_error() {
     let machine = Machine::loopback();
     let (ann, bob) = pair(&machine, &["general"]);
@@ -108,6 +110,7 @@ fn harmful_names_stay_inside_the_folder() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn private_root_in_a_public_room_gets_nobody_the_file() {
     let machine = Machine::loopback();
     let (ann, bob) = pair(&machine, &["general"]);

@@ -1,5 +1,6 @@
 //! Files, with the real program.
 
+mod archives;
 mod batches;
 mod choosing;
 mod commands;
@@ -52,8 +53,8 @@ fn tree(launch: &Launch, name: &str, files: &[&str]) -> PathBuf {
 }
 
 /// Starts the program through another one, which replaces itself with it.
-fn wrapped(launch: &Launch, wrapper: &str) -> Launch {
-    let (script, program) = (folder(launch, "bin").join("distchat"), PathBuf::from(launch.command().get_program()));
+pub(crate) fn wrapped(launch: &Launch, wrapper: &str) -> Launch {
+    let (script, program) = (folder(launch, "bin").join("distchat"), distchat_tests::binary::distchat());
     let lines = format!("#!/bin/sh\nexec {wrapper} '{}' \"$@\"\n", program.display());
     // A file cannot be run while a child of this process has inherited it open for writing.
     let mut write = std::process::Command::new("sh");

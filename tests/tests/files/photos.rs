@@ -1,8 +1,12 @@
-//! Photos with a GPS position.
+//! Photos and videos with a GPS position.
 
-use distchat_tests::Machine;
+use distchat_tests::{Machine, Terminal};
 
 use super::*;
+use crate::tui::enter;
+
+/// The start of a video in a format that the program cannot look into.
+pub(crate) const AVI: &[u8] = b"RIFF\0\0\0\0AVI LIST";
 
 /// Returns a JPEG with an orientation and a latitude, and the same without the latitude.
 pub(crate) fn photo() -> [Vec<u8>; 2] {
@@ -46,4 +50,39 @@ fn share_command_names_a_position_and_removes_it_on_request() {
     assert!(warned.stderr.concat().contains("GPS position"), "{warned:?}");
     command(&ann, &["share", "general", folder, "--as", "removed.tar", "--remove-position"]).run(b"");
     assert!(fetched(&ann, "removed.tar").windows(100).any(|part| part == &without[..100]));
+}
+
+#[test]
+fn other_images_and_videos_lose_their_position() {
+    let ann = Machine::loopback().chat("ann").options(["--linger", "0"]);
+    let exif_after = |start: &[u8]| photo().map(|jpeg| [start, &jpeg[12..76]].concat());
+    let places = [b"\xa9xyz\0\x05\0\0+4+1/", b"free\0\0\0\0\0\0\0\0\0"];
+    for (name, [with, without]) in [
+        ("a.webp", exif_after(b"RIFF\x4c\0\0\0WEBPEXIF\x40\0\0\0")),
+        ("a.heic", exif_after(b"\0\0\0\x0cftypheic\0\0\0\x4cmdat\0\0\0\0")),
+        ("a.mp4", places.map(|place| [&b"\0\0\0\x0cftypisom\0\0\0\x19moov\0\0\0\x11"[..], place].concat())),
+    ] {
+        let path = folder(&ann, "out").join(name);
+        fs::write(&path, with).unwrap();
+        assert_fails(&command(&ann, &["share", "other", text(&path)]).run(b""), 0, "has a GPS position");
+        run(&ann, &["share", "general", text(&path), "--remove-position"]);
+        assert_eq!(fetched(&ann, name), without, "{name}");
+    }
+}
+
+#[test]
+fn position_that_may_stay_is_named_and_a_person_is_asked() {
+    let ann = Machine::loopback().chat("ann").options(["--linger", "0"]);
+    let (trip, warning) = (folder(&ann, "trip"), "a.avi may have a GPS position that cannot be removed");
+    fs::write(trip.join("a.avi"), AVI).unwrap();
+    let sharing = command(&ann, &["share", "general", "--remove-position"]);
+    for (answer, code, shared) in [("n", 2, 0), ("y", 0, 1)] {
+        let mut person = Terminal::start(sharing.clone().options([&trip]), (200, 20));
+        assert!(person.wait_text("share anyway?").contains(warning));
+        enter(&person, answer);
+        assert_eq!((person.wait_exit(), states(&ann, "general").len()), (Some(code), shared));
+    }
+    assert_fails(&command(&ann, &["share", "general", text(&trip)]).run(b""), 0, warning);
+    assert_fails(&sharing.clone().options([&trip]).run(b""), 0, warning);
+    assert_fails(&sharing.options(["--as", "a.avi"]).run(AVI), 0, warning);
 }

@@ -13,6 +13,7 @@ fn saved_names(saved: &[Value]) -> Vec<&str> {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn volume_without_hard_links_takes_files_and_folders() {
     let Some(stick) = skip::exfat_or_skip() else { return };
     let ann = Machine::loopback().chat("ann").room("general").start();
@@ -31,6 +32,7 @@ fn volume_without_hard_links_takes_files_and_folders() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn names_are_found_as_people_type_them() {
     let ann = Machine::loopback().chat("ann").room("general").start();
     let ann = ann.launch();
@@ -56,6 +58,25 @@ fn names_are_found_as_people_type_them() {
 }
 
 #[test]
+fn special_spaces_dashes_and_apostrophes_are_typed_as_plain_ones() {
+    let chat = Machine::loopback().chat("ann").room("general").start();
+    let ann = chat.launch();
+    let shared = ["9.41\u{202f}AM.png", "a b", "a\u{a0}b", "会議\u{3000}資料", "Bob\u{2019}s \u{2013} pl\u{200b}an"];
+    for (at, name) in shared.iter().enumerate() {
+        share(ann, "general", name, 1000 + at);
+    }
+    for (typed, at) in
+        [("9.41 AM.png", 0), ("* am.png", 0), ("a b", 1), ("a\u{a0}b", 2), ("会議 資料", 3), ("Bob's - plan", 4)]
+    {
+        get(ann, "general", typed, 1000 + at);
+    }
+    assert_saved(&chat.ask("/get 9.41 AM.png", "saved"), 1000);
+    let again = chat.ask(&format!("/share {}/9.41 AM.png again", folder(ann, "in").display()), "shared");
+    assert_eq!([&again["name"], &again["caption"]], [shared[0], "again"]);
+}
+
+#[test]
+#[ignore = "slow"]
 fn get_takes_names_patterns_and_all_and_goes_on_where_it_was() {
     let ann = Machine::loopback().chat("ann").room("general").start();
     let (ann, to) = (ann.launch(), folder(ann.launch(), "in").join("new"));
@@ -76,6 +97,7 @@ fn get_takes_names_patterns_and_all_and_goes_on_where_it_was() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn file_that_fails_or_has_no_holder_does_not_hold_up_the_others() {
     let machine = Machine::loopback();
     let (mut ann, bob) = pair(&machine, &["general"]);
@@ -158,6 +180,7 @@ fn hang_up(chat: &Chat) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn hangup_while_saving_leaves_nothing() {
     let ann = Machine::loopback().chat("ann").room("general").start();
     let (proj, to) = (tree(ann.launch(), "proj", &["a"]), folder(ann.launch(), "in"));
@@ -219,6 +242,7 @@ fn folder_is_unpacked_beside_what_exists() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn archives_of_other_programs_stay_inside_the_target() {
     let ann = Machine::loopback().chat("ann").room("general").start();
     let (ann, to) = (ann.launch(), folder(ann.launch(), "in").join("target"));

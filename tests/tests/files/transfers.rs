@@ -8,6 +8,7 @@ use super::*;
 use crate::{common::pair, private::wait_event};
 
 #[test]
+#[ignore = "slow"]
 fn third_host_fetches_from_the_second_after_the_sender_has_left() {
     let Some(lan) = skip::lan_or_skip(3) else { return };
     let launch = |host, name| lan.host(host).chat(name).room("general");
@@ -20,6 +21,7 @@ fn third_host_fetches_from_the_second_after_the_sender_has_left() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn fetch_waits_for_a_holder_also_over_a_restart() {
     let machine = Machine::loopback();
     let (mut ann, mut bob) = pair(&machine, &["general"]);
@@ -44,6 +46,7 @@ fn fetch_waits_for_a_holder_also_over_a_restart() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn transfer_resumes_after_kills_and_a_cut_cable() {
     const SIZE: usize = 45_000_000;
     let Some(lan) = skip::lan_or_skip(2) else { return };
@@ -74,6 +77,7 @@ fn transfer_resumes_after_kills_and_a_cut_cable() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn large_file_is_saved_during_its_fetch_unless_that_stalls() {
     const SIZE: usize = 45_000_000;
     let Some(lan) = skip::lan_or_skip(2) else { return };
@@ -128,6 +132,7 @@ fn file_that_is_deleted_while_it_is_saved_fails() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn partial_holder_serves_what_it_has() {
     let machine = Machine::loopback();
     let (mut ann, bob) = pair(&machine, &["general"]);
@@ -154,6 +159,7 @@ fn partial_holder_serves_what_it_has() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn slow_link_delivers_a_file_and_keeps_its_peer() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
     let _link = lan.slow_link(0, 128, 0);

@@ -56,6 +56,7 @@ fn a_node(machine: &Machine) -> (distchat_tests::Chat, SocketAddr) {
 /// So the test makes no more requests than the bound covers in any order of events. `net::tests::earned` tests many
 /// requests, on the side that holds back the answers.
 #[test]
+#[ignore = "slow"]
 fn peer_that_takes_nothing_gets_a_small_multiple_of_its_requests() {
     const ASKED: usize = 3;
     let machine = Machine::loopback();
@@ -97,6 +98,7 @@ fn reconnecting_does_not_renew_the_allowance() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn peer_that_takes_its_answers_gets_everything_quickly() {
     let machine = Machine::loopback();
     let (_ann, node) = a_node(&machine);

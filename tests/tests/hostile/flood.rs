@@ -38,6 +38,7 @@ fn topic() -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn messages_in_topics_that_nobody_has_are_not_remembered() {
     let Scene { _alone, _machine, ann, bob, node, memory } = Scene::begin();
     let flood = async move {
@@ -54,12 +55,13 @@ fn messages_in_topics_that_nobody_has_are_not_remembered() {
         talk(&bob, &ann, "during the flood", 1000);
         is_told(&ann, "it floods this node without having entered a room");
     });
-    memory.has_not_grown_by(GROWTH);
+    memory.peak_is_within(GROWTH);
 }
 
 /// The sender knows the room's name, so the node can decrypt its frames. That their messages are unsigned is no
 /// offence.
 #[test]
+#[ignore = "slow"]
 fn messages_in_a_room_that_one_has_not_entered_are_read_slowly() {
     let Scene { _alone, _machine, ann, bob, node, memory } = Scene::begin();
     let (room, topic) = (general(), topic());
@@ -83,7 +85,7 @@ fn messages_in_a_room_that_one_has_not_entered_are_read_slowly() {
         talk(&bob, &ann, "during the flood", 1000);
         is_told(&ann, "it floods this node without having entered a room");
     });
-    memory.has_not_grown_by(2 * GROWTH);
+    memory.peak_is_within(2 * GROWTH);
     assert_eq!(ann.fingerprint(), bob.fingerprint());
 }
 
@@ -106,7 +108,7 @@ fn gossip_without_the_room_key_is_dropped_and_charged() {
         is_told(&ann, "it keeps sending malformed gossip frames");
         talk(&bob, &ann, "afterwards", 100);
     });
-    memory.has_not_grown_by(GROWTH);
+    memory.peak_is_within(GROWTH);
 }
 
 /// How many subscriptions, streams or connections a test opens.
@@ -117,6 +119,7 @@ const OF_EACH: usize = 1000;
 const MAX_STREAMS: usize = 128;
 
 #[test]
+#[ignore = "slow"]
 fn ids_of_messages_are_neither_remembered_nor_answered() {
     const CONNECTIONS: u64 = 10;
     const FRAMES: u64 = 30;
@@ -148,10 +151,11 @@ fn ids_of_messages_are_neither_remembered_nor_answered() {
         wait_counter(&ann, "gossip_controls_dropped", (3 * FRAMES * CONNECTIONS) as usize);
     });
     // Ten connections with what is unread on them, and frames that are being decoded. Remembered ids would take 500 MiB.
-    memory.has_not_grown_by(3 * GROWTH);
+    memory.peak_is_within(3 * GROWTH);
 }
 
 #[test]
+#[ignore = "slow"]
 fn ten_thousand_subscriptions_are_bounded() {
     let Scene { _alone, _machine, ann, bob, node, memory } = Scene::begin();
     meanwhile(subscribe_to_many(node, &AtomicUsize::new(0)), || {
@@ -161,7 +165,7 @@ fn ten_thousand_subscriptions_are_bounded() {
         is_told(&ann, "it floods this node without having entered a room");
         talk(&bob, &ann, "afterwards", 100);
     });
-    memory.has_not_grown_by(GROWTH);
+    memory.peak_is_within(GROWTH);
 }
 
 async fn subscribe_to_many(node: SocketAddr, sent: &AtomicUsize) {
@@ -198,6 +202,7 @@ fn subscription(n: usize) -> Vec<u8> {
 const CONNECTIONS: usize = 90;
 
 #[test]
+#[ignore = "slow"]
 fn ten_thousand_streams_are_bounded() {
     /// How much memory an open stream may take: some 3 KiB, or some 9 KiB with an offer that has begun, and its share
     /// of the connection.
@@ -210,7 +215,7 @@ fn ten_thousand_streams_are_bounded() {
         wait_counted("connections were ended for too many streams", &ended, CONNECTIONS);
         talk(&bob, &ann, "afterwards", 100);
     });
-    memory.has_not_grown_by(GROWTH + (CONNECTIONS * MAX_STREAMS) as u64 * A_STREAM);
+    memory.peak_is_within(GROWTH + (CONNECTIONS * MAX_STREAMS) as u64 * A_STREAM);
 }
 
 async fn open_many_streams(node: SocketAddr, opened: &AtomicUsize, ended: &AtomicUsize) {
@@ -266,6 +271,7 @@ async fn begun(connection: &Connection) -> io::Result<Stream> {
 const AT_ONCE: usize = 32;
 
 #[test]
+#[ignore = "slow"]
 fn ten_thousand_connections_of_a_stranger_keep_nobody_out() {
     let _alone = heavy();
     let Some(lan) = skip::lan_or_skip(3) else { return };
@@ -285,7 +291,7 @@ fn ten_thousand_connections_of_a_stranger_keep_nobody_out() {
         eprintln!("{let_in:?} of {tried:?} were let in");
         assert!(gauge::fds(pid) < 400, "{} files", gauge::fds(pid));
     });
-    memory.has_not_grown_by(2 * GROWTH);
+    memory.peak_is_within(2 * GROWTH);
 }
 
 async fn connect_many(node: SocketAddr, tried: &AtomicUsize, let_in: &AtomicUsize) {
@@ -307,6 +313,7 @@ async fn connect_many(node: SocketAddr, tried: &AtomicUsize, let_in: &AtomicUsiz
 }
 
 /// Needs an optimised program, which `DISTCHAT_BIN` names, and a machine that does nothing else.
+#[cfg(feature = "full")]
 #[test]
 #[ignore = "a measurement: how long others wait for each other's messages while strangers open as much as they can"]
 fn measure_latency_during_a_connection_flood() {
@@ -329,6 +336,7 @@ fn measure_latency_during_a_connection_flood() {
 
 /// A stranger with many addresses connects to both nodes that want to meet.
 #[test]
+#[ignore = "slow"]
 fn silent_connections_do_not_block_peers() {
     const ADDRESSES: usize = 16;
     const AT_ONCE: usize = 16;
@@ -365,7 +373,7 @@ fn silent_connections_do_not_block_peers() {
         talk(&ann, &bob, "and after that", 100);
         assert!(gauge::fds(ann.pid()) < 400, "{} files", gauge::fds(ann.pid()));
     });
-    memory.has_not_grown_by(2 * GROWTH);
+    memory.peak_is_within(2 * GROWTH);
 }
 
 /// Connects, and stays silent until the node closes the connection.

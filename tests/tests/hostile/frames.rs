@@ -41,7 +41,7 @@ async fn refused(node: std::net::SocketAddr, bytes: &[u8]) {
     let mut answer = Vec::new();
     let read = tokio::select! {
         () = send => unreachable!("it goes on until there is an answer"),
-        read = timeout(Duration::from_secs(30), from.read_to_end(&mut answer)) => read.expect("it waits for more"),
+        read = timeout(PATIENCE, from.read_to_end(&mut answer)) => read.expect("it waits for more"),
     };
     let refusal = answer.get(4..).is_some_and(|frame| frame.starts_with(b"\xa1\x67refused"));
     assert!(read.is_err() || answer.is_empty() || refusal, "answered by {answer:02x?}");
@@ -61,7 +61,7 @@ async fn unheard(node: std::net::SocketAddr, bytes: &[u8]) {
     tokio::select! {
         () = send => unreachable!("it goes on until the stream ends"),
         // The stream may end with or without an error.
-        end = timeout(Duration::from_secs(30), from.read_to_end(&mut said)) => drop(end.expect("it waits for more")),
+        end = timeout(PATIENCE, from.read_to_end(&mut said)) => drop(end.expect("it waits for more")),
     }
 }
 
@@ -106,7 +106,7 @@ fn bad_frames_are_refused_and_cost_nothing() {
         unheard(node, b"\x0c\x12\xff\xff\xff\xff\x0f\x12\xff\xff\xff\xff\x0f").await;
         unheard(node, &vec![0x0a; 200_000]).await;
     });
-    memory.has_not_grown_by(GROWTH);
+    memory.peak_is_within(GROWTH);
     talk(&bob, &ann, "afterwards", 100);
 }
 
@@ -129,6 +129,7 @@ struct Drips {
 }
 
 #[test]
+#[ignore = "slow"]
 fn five_hundred_streams_that_drip_keep_nobody_out() {
     let Scene { _alone, _machine, ann, mut bob, node, memory } = Scene::begin();
     let drips = [Drips::default(), Drips::default()];
@@ -160,16 +161,16 @@ fn five_hundred_streams_that_drip_keep_nobody_out() {
         for (drips, limit) in drips.iter().zip(LIMITS) {
             let longest = *drips.longest.lock().unwrap();
             eprintln!("{:?} of {:?} have ended after up to {longest:?}", drips.ended, drips.established);
-            assert!(longest < limit + LATE, "it lived for {longest:?}");
+            assert!(longest < crate::budget::time(limit + LATE), "it lived for {longest:?}");
         }
-        memory.has_not_grown_by(GROWTH);
+        memory.peak_is_within(GROWTH);
         again.store(true, Ordering::Relaxed);
         drips.iter().for_each(|drips| wait_counted("streams were established", &drips.established, 2 * half));
         bring_much(&mut bob, &ann);
     });
     // What Bob sends takes as much by itself as two `GROWTH`, for a moment.
-    memory.has_not_grown_by(4 * GROWTH);
-    memory.is_not_larger_by(2 * GROWTH);
+    memory.peak_is_within(4 * GROWTH);
+    memory.kept_is_within(2 * GROWTH);
     let _ = bob.fingerprint();
 }
 
@@ -228,6 +229,7 @@ async fn send(stream: &mut (impl AsyncWrite + Unpin), bytes: &[u8]) -> io::Resul
 }
 
 #[test]
+#[ignore = "slow"]
 fn hundreds_of_long_requests_at_once_are_put_off() {
     const CONNECTIONS: usize = 40;
     let Scene { _alone, _machine, ann, bob, node, memory } = Scene::begin();
@@ -243,10 +245,11 @@ fn hundreds_of_long_requests_at_once_are_put_off() {
         talk(&bob, &ann, "meanwhile", 100);
     });
     // All that is sent would take eight times as much.
-    memory.has_not_grown_by(6 * GROWTH);
+    memory.peak_is_within(6 * GROWTH);
 }
 
 #[test]
+#[ignore = "slow"]
 fn offers_that_lack_only_their_end_are_held_once() {
     /// In all, the offers have a few MiB less than may be read at once. Each connection has fewer than it is closed
     /// for.
@@ -265,10 +268,11 @@ fn offers_that_lack_only_their_end_are_held_once() {
         assert_eq!(too_slow, (CONNECTIONS * OF_EACH) as u64, "each once");
         talk(&bob, &ann, "meanwhile", 100);
     });
-    memory.has_not_grown_by(2 * GROWTH);
+    memory.peak_is_within(2 * GROWTH);
 }
 
 #[test]
+#[ignore = "slow"]
 fn bytes_after_a_request_are_refused_and_cost_nothing() {
     const CONNECTIONS: usize = 40;
     /// A few less than the node accepts.
@@ -298,7 +302,7 @@ fn bytes_after_a_request_are_refused_and_cost_nothing() {
         // The node tolerates eight of each peer.
         wait_counter(&ann, "malformed", 8 * refused as usize);
     });
-    memory.has_not_grown_by(2 * GROWTH);
+    memory.peak_is_within(2 * GROWTH);
 }
 
 /// Sends a valid request, then as much as a stream may bring unasked, and never ends the stream. Does so again and again

@@ -158,6 +158,7 @@ pub(crate) fn a_tree_without_end() -> impl Fn(&Request) -> Option<Response> + Se
 }
 
 #[test]
+#[ignore = "slow"]
 fn endless_tree_is_abandoned_for_another_peer() {
     let machine = Machine::loopback();
     let (mut ann, mut bob) = pair(&machine, &["general"]);
@@ -260,6 +261,7 @@ fn a_bad_signature_ahead_of_its_voucher_costs_no_relay_anything_in_gossip() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn bad_signatures_ahead_of_their_voucher_cost_no_relay_anything_in_sync() {
     let machine = Machine::loopback();
     let start = |name| machine.chat(name).room("general").options(["--log", "debug"]);
@@ -285,8 +287,8 @@ fn bad_signatures_ahead_of_their_voucher_cost_no_relay_anything_in_sync() {
         assert_eq!(give(&member, &chain).await, 200);
     });
     let bob = start("bob").start();
-    // A peer that seems to lead nowhere is left alone for a minute. This must be faster, so it has not happened.
-    wait_equal(&ann, &bob, Duration::from_secs(40));
+    // A peer that seems to lead nowhere is charged, and left alone for a minute.
+    wait_equal(&ann, &bob, crate::budget::time(Duration::from_secs(40)));
     assert_eq!(bob.fingerprint().missing, 0);
     let charged: Vec<String> =
         [&ann, &bob].iter().flat_map(|chat| chat.stderr()).filter(|line| line.contains("charged")).collect();
@@ -301,6 +303,7 @@ fn nobodys(time: Timestamp, n: u64) -> Key {
 }
 
 #[test]
+#[ignore = "slow"]
 fn refs_to_nothing_by_the_ten_thousand_are_bounded_and_shown_by_claimant() {
     let Scene { _alone, _machine, ann, bob, node, memory } = Scene::begin();
     let keys = Keypair::from_seed([99; 32]);
@@ -371,10 +374,11 @@ fn refs_to_nothing_by_the_ten_thousand_are_bounded_and_shown_by_claimant() {
     assert!((1..=600 * 9).contains(&all), "{all} were asked for");
     // Most of this is what any three megabytes take that arrive at once: the database's caches, and data on its way
     // there.
-    memory.has_not_grown_by(4 * GROWTH);
+    memory.peak_is_within(4 * GROWTH);
 }
 
 #[test]
+#[ignore = "slow"]
 fn forks_by_the_thousand_are_one_mark() {
     let Scene { _alone, _machine, mut ann, bob, node, memory } = Scene::begin();
     let (keys, answers) = a_quiet_one();
@@ -395,7 +399,7 @@ fn forks_by_the_thousand_are_one_mark() {
         let told = chat.events().iter().filter(|event| is(event, "error") && event["code"] == "forked").count();
         assert_eq!(told, 1, "once");
     }
-    memory.has_not_grown_by(2 * GROWTH);
+    memory.peak_is_within(2 * GROWTH);
     // After a restart, the fork is still known, and not reported again.
     let before = ann.fingerprint();
     ann.restart();

@@ -73,6 +73,7 @@ async fn flood(node: std::net::SocketAddr, sent: &AtomicUsize, over: &AtomicBool
 }
 
 #[test]
+#[ignore = "slow"]
 fn flooding_member_is_throttled_then_banned() {
     let Scene { _alone, _machine, ann, bob, node, memory } = Scene::begin();
     let (sent, over) = (AtomicUsize::new(0), AtomicBool::new(false));
@@ -88,13 +89,14 @@ fn flooding_member_is_throttled_then_banned() {
     assert!(over.load(Ordering::Relaxed), "it is sent away");
     // Messages on their way to others, and those that gossipsub keeps for peers that have missed them, add up to some
     // seconds of what the node accepts.
-    memory.has_not_grown_by(10 * GROWTH);
+    memory.peak_is_within(10 * GROWTH);
     agree(&ann, &bob);
 }
 
 /// A paused room does not read gossip, so it cannot know whether that was worth sending. Refusing the sender would cut it
 /// off from the node's other rooms, too.
 #[test]
+#[ignore = "slow"]
 fn paused_room_does_not_ban_busy_peer() {
     // 5,000 frames a second, which is less than a node may publish, for longer than a flood is tolerated.
     const TICK: Duration = Duration::from_millis(10);
@@ -125,6 +127,7 @@ fn paused_room_does_not_ban_busy_peer() {
 }
 
 /// Needs an optimised program, which `DISTCHAT_BIN` names, and a machine that does nothing else.
+#[cfg(feature = "full")]
 #[test]
 #[ignore = "a measurement: how long others wait for each other's messages during a flood"]
 fn measure_latency_during_a_gossip_flood() {
@@ -143,6 +146,7 @@ fn measure_latency_during_a_gossip_flood() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn replayed_gossip_is_not_forwarded() {
     const FRAMES: usize = 10_000;
     let _alone = heavy();
@@ -193,7 +197,7 @@ fn replayed_gossip_is_not_forwarded() {
         let heard = observer.connection().heard() - before;
         assert!(heard < 256 * 1024, "{heard} bytes were passed on");
     });
-    memory.has_not_grown_by(GROWTH);
+    memory.peak_is_within(GROWTH);
     talk(&bob, &ann, "afterwards", 100);
     agree(&ann, &bob);
 }

@@ -38,7 +38,10 @@ use std::{
 use distchat_tests::{Chat, Lan, Machine, gauge, is};
 use tokio::{runtime::Builder, sync::oneshot};
 
-use crate::common::{heavy, pair};
+use crate::{
+    budget,
+    common::{heavy, pair},
+};
 
 /// How long others may wait for each other's messages, as the 99th percentile.
 pub(crate) const GOAL: Duration = Duration::from_millis(100);
@@ -119,17 +122,19 @@ impl Memory {
         Self { pid: chat.pid(), before: gauge::rss(chat.pid()), file_pages: gauge::file_pages(chat.pid()) }
     }
 
-    /// Checks that since then the memory has at no time been `limit` bytes larger.
+    /// Checks that since then the memory has at no time grown beyond this [budget].
     #[track_caller]
-    pub(crate) fn has_not_grown_by(&self, limit: u64) {
+    pub(crate) fn peak_is_within(&self, bytes: u64) {
+        let limit = budget::memory(bytes);
         let grown = gauge::peak(self.pid).saturating_sub(self.before);
         eprintln!("from {} KiB it grew by up to {} of {} KiB", self.before / 1024, grown / 1024, limit / 1024);
         assert!(grown < limit, "from {} KiB it grew by up to {} KiB", self.before / 1024, grown / 1024);
     }
 
-    /// Checks that the memory is not `limit` bytes larger now, whatever it was in between.
+    /// Checks that the memory has not grown beyond this [budget] now, whatever it was in between.
     #[track_caller]
-    pub(crate) fn is_not_larger_by(&self, limit: u64) {
+    pub(crate) fn kept_is_within(&self, bytes: u64) {
+        let limit = budget::memory(bytes);
         // The kernel drops and reloads pages of code as it likes, so the node does not keep those.
         let paged_in = gauge::file_pages(self.pid).saturating_sub(self.file_pages);
         let grown = gauge::rss(self.pid).saturating_sub(self.before + paged_in);

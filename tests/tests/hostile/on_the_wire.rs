@@ -78,6 +78,7 @@ fn traffic_is_encrypted_over_tcp() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn traffic_is_encrypted_over_quic() {
     let (ann, bob, packets) = apart_by_quic();
     let secrets = talk(&ann, &bob);
@@ -103,6 +104,7 @@ fn contains(bytes: &[u8], part: &[u8]) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn tampered_byte_only_ends_the_connection() {
     let (ann, bob, link) = apart();
     ann.say_and_wait("before");

@@ -41,6 +41,7 @@ fn browse(node: SocketAddr, request: &str) -> Vec<u8> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_web_page_gets_nothing_out_of_a_node() {
     let machine = Machine::loopback();
     let (ann, bob) = pair(&machine, &["general"]);
@@ -96,6 +97,7 @@ fn nodes_of_other_versions_are_named_and_left_alone() {
 
 /// What a node of another version sends, in the way of that version, must not count as a breach of the protocol.
 #[test]
+#[ignore = "slow"]
 fn a_node_of_another_version_on_the_lan_is_met_once() {
     const OTHER: (&str, &str) = ("distchat/0.3.0", "/distchat/sync/1");
     let Some(lan) = skip::lan_or_skip(3) else {
@@ -133,6 +135,7 @@ fn a_node_of_another_version_on_the_lan_is_met_once() {
 
 /// A node of another version may have sent much before this one has read which version it is.
 #[test]
+#[ignore = "slow"]
 fn traffic_before_identify_is_not_charged() {
     let machine = Machine::loopback();
     let ann = machine.chat("ann").room("general").start();
@@ -193,6 +196,7 @@ fn names_from_strangers_never_reach_a_terminal_raw() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn peer_that_enters_and_disconnects_is_not_listed() {
     let machine = Machine::loopback();
     let ann = machine.chat("ann").room("general").start();

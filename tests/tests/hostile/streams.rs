@@ -21,6 +21,7 @@ fn general() -> RoomId {
 }
 
 #[test]
+#[ignore = "slow"]
 fn late_pings_earn_no_larger_windows() {
     /// More than a node reads of a member at once, in bytes.
     const IN_ALL: usize = 96 * 1024 * 1024;
@@ -35,7 +36,7 @@ fn late_pings_earn_no_larger_windows() {
         wait_counted("bytes were sent", sent, IN_ALL);
         talk(&bob, &ann, "meanwhile", 100);
     });
-    memory.has_not_grown_by(GROWTH);
+    memory.peak_is_within(GROWTH);
     let widest = widest.load(Ordering::Relaxed);
     assert!(widest <= WINDOW, "{widest} bytes might come at once on a stream");
 }
@@ -69,6 +70,7 @@ async fn far_away(node: SocketAddr, in_all: usize, sent: &AtomicUsize, widest: &
 }
 
 #[test]
+#[ignore = "slow"]
 fn data_after_stream_end_closes_the_connection() {
     const CONNECTIONS: usize = 20;
     let Scene { _alone, _machine, ann, bob, node, memory } = Scene::begin();
@@ -88,7 +90,7 @@ fn data_after_stream_end_closes_the_connection() {
     });
     let counters = ann.ask("/counters", "counters");
     assert_eq!(counters["bad_streams"], CONNECTIONS, "{counters}");
-    memory.has_not_grown_by(GROWTH);
+    memory.peak_is_within(GROWTH);
 }
 
 /// Sends a valid request on each of many streams and ends them. Then sends as much on each as a stream may bring, at

@@ -50,6 +50,7 @@ async fn besiege(node: SocketAddr, own: impl Fn(u8) -> Ipv4Addr, tried: &AtomicU
 }
 
 #[test]
+#[ignore = "slow"]
 fn honest_peer_syncs_among_a_thousand_sybils() {
     let Scene { _alone, _machine, ann, mut bob, node, memory: _ } = Scene::begin();
     let (tried, entered) = (AtomicUsize::new(0), AtomicUsize::new(0));
@@ -72,6 +73,7 @@ fn honest_peer_syncs_among_a_thousand_sybils() {
 
 /// Bob must be found by multicast, and be let in, while the attackers are already there.
 #[test]
+#[ignore = "slow"]
 fn newcomer_syncs_on_a_lan_of_a_thousand_sybils() {
     let Some(lan) = skip::lan_or_skip(3) else { return };
     let _alone = heavy();

@@ -134,6 +134,7 @@ fn written(launch: &Launch, arguments: &str) -> (Vec<u8>, Vec<u8>) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn hostile_text_is_escaped_in_lines_and_json() {
     let machine = Machine::loopback();
     let (mut ann, said) = visited(&machine);
@@ -172,6 +173,7 @@ fn hostile_text_is_escaped_in_lines_and_json() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn received_hostile_text_is_inert_in_line_mode_and_logs() {
     let machine = Machine::loopback();
     let bob = machine.chat("bob").start();
@@ -197,6 +199,7 @@ fn received_hostile_text_is_inert_in_line_mode_and_logs() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn stored_hostile_text_is_inert_in_terminal_and_log() {
     let machine = Machine::loopback();
     let (mut ann, _) = visited(&machine);

@@ -22,6 +22,7 @@ fn remembered(event: &Value) -> Vec<&str> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_usual_spelling_connects() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
     for host in 0..2 {
@@ -44,6 +45,7 @@ fn every_usual_spelling_connects() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn name_is_resolved_anew_at_each_redial() {
     let Some(lan) = skip::lan_or_skip(3) else { return };
     lan.names(0, "");
@@ -73,6 +75,7 @@ fn profiles_keep_their_ports_across_restarts() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn address_that_worked_is_remembered_until_it_is_forgotten() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
     let ann = unannounced(&lan, 0, "ann").start();
@@ -93,6 +96,7 @@ fn address_that_worked_is_remembered_until_it_is_forgotten() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn remembered_address_expires_after_thirty_days() {
     let Some(lan) = skip::lan_or_skip(2).filter(|_| skip::clocks_or_skip()) else { return };
     let ann = unannounced(&lan, 0, "ann").start();
@@ -117,6 +121,7 @@ fn closed_port_is_reported_at_every_start() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn tail_says_that_it_may_be_stale_and_sync_catches_up() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
     let (mut ann, mut bob) = (lan.host(0).chat("ann").start(), lan.host(1).chat("bob").start());

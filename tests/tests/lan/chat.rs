@@ -28,6 +28,7 @@ fn two_hosts_of_a_lan_need_nothing_but_the_room() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn hosts_on_a_direct_cable_meet_at_link_local_addresses() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
     for host in 0..2 {
@@ -38,6 +39,7 @@ fn hosts_on_a_direct_cable_meet_at_link_local_addresses() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn mdns_send_that_keeps_failing_is_reported() {
     let Some(lan) = skip::lan_or_skip(1) else { return };
     lan.firewall(0, "out", "udp dport { 5353, 7651 }");
@@ -47,6 +49,7 @@ fn mdns_send_that_keeps_failing_is_reported() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn two_terminals_of_a_laptop_without_a_network_meet() {
     let Some(laptop) = skip::loopback_or_skip() else {
         return;
@@ -62,6 +65,7 @@ fn two_terminals_of_a_laptop_without_a_network_meet() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_host_comes_back_to_a_lan() {
     let Some(lan) = skip::lan_or_skip(2) else {
         return;
@@ -149,6 +153,7 @@ fn message_shows_the_nick_it_was_posted_under() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn crowd_forwards_gossip_to_a_member_that_the_author_no_longer_reaches() {
     const HOSTS: usize = 11;
     let Some(lan) = skip::lan_or_skip(HOSTS) else { return };

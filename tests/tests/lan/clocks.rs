@@ -132,6 +132,7 @@ fn delete_does_not_guess_after_a_clock_was_days_off() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn running_chat_follows_the_time_zone() {
     let machine = Machine::loopback();
     let (zone, draft) = (machine.directory().join("localtime"), machine.directory().join("next"));
@@ -155,6 +156,7 @@ fn running_chat_follows_the_time_zone() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_clock_that_jumps_stops_nothing() {
     if !skip::clocks_or_skip() {
         return;

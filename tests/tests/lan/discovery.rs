@@ -12,6 +12,7 @@ fn pair(lan: &Lan) -> [Chat; 2] {
 }
 
 #[test]
+#[ignore = "slow"]
 fn hosts_meet_by_broadcast_if_the_switch_drops_multicast() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
     lan.drop_multicast();
@@ -31,6 +32,7 @@ fn no_mdns_sends_no_discovery_packet() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn hosts_meet_on_a_lan_without_ipv4() {
     // Only link-local addresses, and a network with a router's prefix.
     for prefix in [None, Some("fd00:")] {
@@ -59,6 +61,7 @@ fn two_subnets_on_one_link_meet() {
 
 /// How few packets an idle crowd sends is a figure: see `examples/figures`.
 #[test]
+#[ignore = "slow"]
 fn newcomer_meets_a_crowd_of_which_only_some_answer() {
     const HOSTS: usize = 20;
     let Some(lan) = skip::lan_or_skip(HOSTS + 1) else { return };

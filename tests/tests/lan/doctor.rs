@@ -92,6 +92,7 @@ fn told(lan: &Lan) -> Launch {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_healthy_lan_has_nothing_to_complain_of() {
     let Some((lan, _bob)) = lan() else { return };
     let found = Diagnosis::of(doctor(&lan));
@@ -114,6 +115,7 @@ fn a_healthy_lan_has_nothing_to_complain_of() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn own_firewall_dropping_incoming_mdns_is_diagnosed() {
     let Some((lan, _bob)) = lan() else { return };
     lan.firewall(0, "in", DISCOVERY);
@@ -123,6 +125,7 @@ fn own_firewall_dropping_incoming_mdns_is_diagnosed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn own_firewall_dropping_outgoing_mdns_is_diagnosed() {
     let Some((lan, _bob)) = lan() else { return };
     lan.firewall(0, "out", DISCOVERY);
@@ -132,6 +135,7 @@ fn own_firewall_dropping_outgoing_mdns_is_diagnosed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn peer_firewall_dropping_incoming_mdns_is_diagnosed() {
     let Some((lan, _bob)) = lan() else { return };
     lan.firewall(1, "in", DISCOVERY);
@@ -152,6 +156,7 @@ fn peer_firewall_dropping_incoming_mdns_is_diagnosed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn peer_firewall_dropping_outgoing_mdns_is_diagnosed() {
     let Some((lan, _bob)) = lan() else { return };
     lan.firewall(1, "out", DISCOVERY);
@@ -162,6 +167,7 @@ fn peer_firewall_dropping_outgoing_mdns_is_diagnosed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn multicast_lost_between_clients_is_diagnosed() {
     let Some((lan, _bob)) = lan() else { return };
     // Like an access point that forwards packets for a single host, but no multicasts.
@@ -173,6 +179,7 @@ fn multicast_lost_between_clients_is_diagnosed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn blocked_mdns_is_only_a_warning_if_broadcasts_pass() {
     let Some((lan, _bob)) = lan() else { return };
     lan.firewall(0, "in", "udp dport 5353");
@@ -182,6 +189,7 @@ fn blocked_mdns_is_only_a_warning_if_broadcasts_pass() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn blockage_is_only_a_warning_while_the_chats_are_connected() {
     let Some((lan, _bob)) = lan() else { return };
     lan.firewall(0, "in", DISCOVERY);
@@ -193,6 +201,7 @@ fn blockage_is_only_a_warning_while_the_chats_are_connected() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn another_subnet_on_the_link_is_no_firewall() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
     lan.move_to(1, "10.77.2.1");
@@ -203,6 +212,7 @@ fn another_subnet_on_the_link_is_no_firewall() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn connections_that_make_no_progress_are_reported() {
     let Some((lan, _bob)) = lan() else { return };
     // Like a tunnel that loses long packets.
@@ -212,6 +222,7 @@ fn connections_that_make_no_progress_are_reported() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn connections_that_keep_dropping_are_reported() {
     let Some((lan, _bob)) = lan() else { return };
     // Like a filter that resets each connection after a while.
@@ -222,6 +233,7 @@ fn connections_that_keep_dropping_are_reported() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn own_firewalled_port_is_diagnosed() {
     let Some((lan, _bob)) = lan() else { return };
     lan.firewall(0, "in", "tcp dport 4001");
@@ -237,6 +249,7 @@ fn own_firewalled_port_is_diagnosed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn firewalled_peer_ports_are_diagnosed() {
     let Some((lan, _bob)) = lan() else { return };
     lan.firewall(1, "in", "tcp dport 4001");
@@ -251,6 +264,7 @@ fn firewalled_peer_ports_are_diagnosed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn peer_ports_without_listener_are_diagnosed() {
     let Some((lan, _bob)) = lan() else { return };
     lan.refusing_firewall(1, "in", "tcp dport 4001");
@@ -265,6 +279,7 @@ fn peer_ports_without_listener_are_diagnosed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_second_interface_swallows_multicasts() {
     let Some((lan, _bob)) = lan() else { return };
     lan.ip(
@@ -280,6 +295,7 @@ fn a_second_interface_swallows_multicasts() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_second_interface_swallows_the_network() {
     let Some((lan, _bob)) = lan() else { return };
     let network = "10.77.0.0/24";
@@ -296,6 +312,7 @@ fn a_second_interface_swallows_the_network() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn empty_lan_is_reported() {
     let Some(lan) = skip::lan_or_skip(1) else { return };
     let found = Diagnosis::of(doctor(&lan));
@@ -313,6 +330,7 @@ fn missing_network_is_reported() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn wrong_clock_is_reported() {
     if !skip::clocks_or_skip() {
         return;
@@ -326,6 +344,7 @@ fn wrong_clock_is_reported() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn profile_files_are_checked() {
     let Some((lan, _bob)) = lan() else { return };
     let mut ann = doctor(&lan).start();
@@ -351,6 +370,7 @@ fn profile_files_are_checked() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn absent_or_blocked_directory_is_reported() {
     let Some((lan, _bob)) = lan() else { return };
     let host: &Machine = lan.host(0);
@@ -366,6 +386,7 @@ fn absent_or_blocked_directory_is_reported() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn full_disk_is_reported() {
     let Some((lan, _bob)) = lan() else { return };
     let disk = Disk::mounted(lan.host(0).directory().join("disk"), "1m");
@@ -396,6 +417,7 @@ impl Drop for Disk {
 }
 
 #[test]
+#[ignore = "slow"]
 fn peer_of_another_version_is_reported() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
     let (stop, stopped) = oneshot::channel();
@@ -445,6 +467,7 @@ fn of_another_version(listening: &SyncSender<()>, stopped: oneshot::Receiver<()>
 }
 
 #[test]
+#[ignore = "slow"]
 fn text_report_explains_findings() {
     let Some((lan, _bob)) = lan() else { return };
     lan.firewall(0, "in", DISCOVERY);
@@ -458,6 +481,7 @@ fn text_report_explains_findings() {
 
 /// SQLite deletes the log of an empty database, even for a process that only reads. The doctor must not cause that.
 #[test]
+#[ignore = "slow"]
 fn remains_of_a_deleted_history_are_left_untouched() {
     let Some(lan) = skip::loopback_or_skip() else { return };
     let mut ann = lan.host(0).chat("ann").room("general").start();

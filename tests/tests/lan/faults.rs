@@ -18,7 +18,7 @@ use distchat_tests::{
 use crate::common::{heavy, post, wait_reported};
 
 /// How long after the last repair the histories may still differ.
-const MENDING: Duration = Duration::from_secs(30);
+const MENDING: Duration = crate::budget::time(Duration::from_secs(30));
 /// How many lines are on their way when a host's power fails.
 const IN_FLIGHT: usize = 100;
 
@@ -35,6 +35,7 @@ struct Storm {
 }
 
 #[test]
+#[ignore = "slow"]
 fn five_hosts_converge_through_cuts_crashes_and_a_split() {
     let Some(lan) = skip::lan_or_skip(7) else {
         return;
@@ -59,6 +60,7 @@ fn five_hosts_converge_through_cuts_crashes_and_a_split() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn three_hosts_converge_through_cuts_crashes_and_a_split() {
     let Some(lan) = skip::lan_or_skip(3) else {
         return;

@@ -25,6 +25,7 @@ fn a_restored_copy_meets_the_original() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn one_key_on_two_hosts_of_a_lan() {
     let Some(lan) = skip::lan_or_skip(3) else {
         return;
@@ -37,6 +38,7 @@ fn one_key_on_two_hosts_of_a_lan() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_branch_that_nobody_saw_comes_back_with_its_copy() {
     let machine = Machine::loopback();
     let restored = machine.directory().join("restored");

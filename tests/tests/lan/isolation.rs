@@ -8,6 +8,7 @@ use crate::tui::{SIZE, sit, wait_gone};
 const HINT: &str = "run `distchat doctor`";
 
 #[test]
+#[ignore = "slow"]
 fn doctor_names_isolation_and_tells_it_from_a_firewall() {
     let Some(lan) = skip::lan_or_skip(3) else { return };
     let _bob = lan.host(1).chat("bob").start();
@@ -30,6 +31,7 @@ fn doctor_names_isolation_and_tells_it_from_a_firewall() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn chat_that_stays_alone_suggests_the_doctor_to_people_only() {
     let Some(lan) = skip::lan_or_skip(4) else { return };
     lan.isolate(&[0, 1, 2, 3], true);

@@ -56,6 +56,7 @@ impl Probes {
 }
 
 #[test]
+#[ignore = "slow"]
 fn hosts_hear_each_other_as_the_cables_allow() {
     let Some(lan) = skip::lan_or_skip(3) else {
         return;

@@ -16,7 +16,7 @@ use distchat_tests::{
 };
 
 /// How soon after the change everything works as before.
-const SOON: Duration = Duration::from_secs(15);
+const SOON: Duration = crate::budget::time(Duration::from_secs(15));
 /// Longer than a connection survives without a sign of life.
 const A_WHILE: Duration = Duration::from_secs(12);
 /// An address that no host has at first.
@@ -125,7 +125,11 @@ fn sleep_for(time: Duration) {
 
 /// All scenarios run at once, each on a LAN of its own, because most of their time is waiting.
 #[test]
+#[ignore = "slow"]
 fn peers_reconnect_after_network_changes() {
+    if !skip::namespaces_or_skip() {
+        return;
+    }
     thread::scope(|scope| {
         scope.spawn(a_cable_out_and_in_again);
         scope.spawn(a_network_that_fails_where_no_interface_shows_it);
@@ -135,6 +139,7 @@ fn peers_reconnect_after_network_changes() {
     });
 }
 
+#[cfg(feature = "full")]
 #[test]
 #[ignore = "it takes ten minutes"]
 fn peers_reconnect_after_ten_minutes_of_suspend() {

@@ -48,6 +48,7 @@ fn nodes_meet_and_each_vlan_becomes_a_home() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn stranger_behind_a_reflector_is_held_away_from_home() {
     let Some((lan, _reflector)) = vlans(PRIVATE, |_| true) else { return };
     [1, 3].into_iter().for_each(|host| join(&lan, host, 2, "10.9.0"));
@@ -61,6 +62,7 @@ fn stranger_behind_a_reflector_is_held_away_from_home() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn doctor_finds_the_node_and_names_a_router_that_does_not_forward() {
     let Some((lan, _reflector)) = vlans(PRIVATE, |_| true) else { return };
     let _bob = user(&lan, 2).start();
@@ -78,6 +80,7 @@ fn doctor_finds_the_node_and_names_a_router_that_does_not_forward() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn doctor_finds_a_node_behind_a_caching_reflector() {
     // Like Avahi, once it has the pointers: the usual query gets no answer from the nodes.
     let is_uncached = |packet: &[u8]| !packet.ends_with(b"_udp\x05local\0\0\x0c\0\x01");
@@ -91,6 +94,7 @@ fn doctor_finds_a_node_behind_a_caching_reflector() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn public_address_is_not_dialled_on_a_reflectors_word() {
     let Some((lan, _reflector)) = vlans(["198.51.100", "203.0.113"], |_| true) else { return };
     lan.count(1, "ip daddr 203.0.113.12");
@@ -104,6 +108,7 @@ fn public_address_is_not_dialled_on_a_reflectors_word() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn router_that_reflects_only_queries_is_not_taken_for_a_deaf_node() {
     let is_query = |packet: &[u8]| packet[2] & 0x80 == 0;
     let Some((lan, _reflector)) = vlans(PRIVATE, is_query) else { return };

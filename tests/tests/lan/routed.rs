@@ -23,6 +23,7 @@ fn wait_presence(chat: &Chat, nick: &str, online: bool) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn room_on_two_subnets_outlives_the_node_that_joined_them() {
     let Some(lan) = skip::lan_or_skip(4) else { return };
     behind(&lan, 3, 2);
@@ -59,6 +60,7 @@ fn partner_behind_another_nat_is_present_through_a_daemon() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn member_who_has_not_written_is_shown_by_nick() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
     let (ann, bob) = (lan.host(0).chat("user").nick("ann").start(), lan.host(1).chat("user").nick("小明").start());

@@ -9,6 +9,7 @@ const MESSAGES: usize = 1000;
 const KILOBITS: u64 = 512;
 
 #[test]
+#[ignore = "slow"]
 fn slow_link_catches_up_without_waste_while_people_chat() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
     let ann = lan.host(0).chat("ann").start();

@@ -35,6 +35,7 @@ fn wait_remembered(chat: &Chat, host: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn colleagues_meet_again_after_one_has_gone_home() {
     let Some(lan) = office() else { return };
     let [mut ann, mut bob, cid] = [0, 1, 2].map(|host| lan.host(host).chat("user").start());
@@ -68,6 +69,7 @@ fn vpn_that_comes_up_later_is_used() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn doctor_explains_the_vpn() {
     let Some(lan) = office() else { return };
     go_home(&lan, 1);

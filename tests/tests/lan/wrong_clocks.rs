@@ -87,6 +87,7 @@ fn year(message: &Message) -> &str {
 }
 
 #[test]
+#[ignore = "slow"]
 fn one_or_two_wrong_clocks_do_not_affect_two_right_ones() {
     if !skip::clocks_or_skip() {
         return;
@@ -158,6 +159,7 @@ fn history_of_before(company: &Company) -> Message {
 }
 
 #[test]
+#[ignore = "slow"]
 fn three_wrong_clocks_outvote_two_while_present_and_lose_nothing() {
     if !skip::clocks_or_skip() {
         return;

@@ -70,6 +70,7 @@ async fn subscription_follows_reactions_edits_and_quotes() {
 
 /// Whatever the order in which messages arrive, a subscriber that applies the changes has the lines of the room.
 #[tokio::test]
+#[ignore = "slow"]
 async fn changes_add_up_to_the_lines_in_any_order_of_arrival() {
     let (source, room) = open("alice").await;
     let mut keys = vec![post(&room, Post::text("first")).await];

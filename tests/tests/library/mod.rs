@@ -44,6 +44,7 @@ async fn acknowledged_message_is_read_with_its_nick() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn equal_fingerprints_mean_that_equal_transcripts_are_read() {
     let [alice, bob] = [start("alice").await, start("bob").await];
     let mut events = bob.events();

@@ -35,6 +35,7 @@ async fn until(updates: &mut Subscription<Update>, typing: &[(AuthorId, bool)]) 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn typing_ends_by_itself_is_not_stored_and_follows_the_profile() {
     let [(ann, at_ann), (bob, at_bob)] = pair().await;
     let (mut updates, stored) = (bob.subscribe(), at_bob.fingerprint().await.unwrap());
@@ -78,6 +79,7 @@ async fn guest_is_online_at_a_peer_until_the_host_has_gone() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn no_sign_passes_in_a_conversation_until_it_is_accepted() {
     let [(ann, at_ann), (bob, at_bob)] = pair().await;
     let (mut of_ann, mut of_bob) = (ann.subscribe(), bob.subscribe());

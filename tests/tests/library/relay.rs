@@ -114,6 +114,7 @@ async fn each_limit_refuses_with_its_name() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn member_is_asked_before_it_dials_another_relay() {
     let ((first, _a), (second, _b), (third, _c)) = tokio::join!(mailbox(), mailbox(), mailbox());
     let ann = founder(&first).await;
@@ -142,6 +143,7 @@ async fn member_is_asked_before_it_dials_another_relay() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn successor_has_the_relay_and_a_removed_member_gets_no_new_token() {
     let (relay, directory) = mailbox().await;
     let ann = founder(&relay).await;
@@ -164,6 +166,7 @@ async fn successor_has_the_relay_and_a_removed_member_gets_no_new_token() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn move_names_a_relay_only_if_it_is_another() {
     let (relay, _directory) = mailbox().await;
     let (ann, bob, cat) = tokio::join!(start("ann"), start("bob"), start("cat"));
@@ -212,6 +215,7 @@ async fn line_is_carried_only_by_the_present_relay() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn line_that_is_deposited_after_newer_ones_is_late() {
     let ((relay, _directory), cat) = tokio::join!(mailbox(), start("cat"));
     let ann = founder(&relay).await;

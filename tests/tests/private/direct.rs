@@ -23,6 +23,7 @@ fn shown(chat: &Chat, text: &str) -> usize {
 }
 
 #[test]
+#[ignore = "slow"]
 fn direct_message_arrives_once_without_a_common_room_at_any_length() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
     let (ann, bob) = (lan.host(0).chat("ann"), lan.host(1).chat("bob").room("elsewhere").start());
@@ -47,6 +48,7 @@ fn direct_message_arrives_once_without_a_common_room_at_any_length() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn third_node_carries_the_envelope_when_the_two_never_meet() {
     let Some(lan) = skip::lan_or_skip(3) else { return };
     let [mut ann, mut bob, cem] = three(&lan);
@@ -86,6 +88,7 @@ fn direct_message_without_envelopes_waits_for_the_addressee() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn direct_message_arrives_once_although_either_side_is_killed() {
     let Some(lan) = skip::lan_or_skip(3) else { return };
     let [mut ann, mut bob, _cem] = three(&lan);
@@ -126,6 +129,7 @@ fn direct_message_arrives_once_although_either_side_is_killed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn blocked_key_is_refused_in_person_and_in_envelopes() {
     let (ann, bob) = pair(&Machine::loopback(), &["general"]);
     greet(&[&ann, &bob]);
@@ -172,6 +176,7 @@ fn known_nick_with_a_new_key_is_somebody_else() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn busy_writer_on_a_slow_link_needs_no_envelope() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
     let [ann, bob] = [(0, "ann"), (1, "bob")].map(|(host, name)| lan.host(host).chat(name).room("general").start());

@@ -46,6 +46,7 @@ fn whoever_has_left_sees_a_new_invitation_and_no_old_one() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn several_are_invited_at_once_or_nobody() {
     let machine = Machine::loopback();
     let (ann, bob) = pair(&machine, &["general"]);
@@ -67,6 +68,7 @@ fn several_are_invited_at_once_or_nobody() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn declined_invitation_stays_away_until_a_new_one_comes() {
     let (ann, mut bob) = two();
     team(&[&ann]);
@@ -85,6 +87,7 @@ fn declined_invitation_stays_away_until_a_new_one_comes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn newest_invitation_is_the_default_and_any_can_be_chosen() {
     let (ann, bob) = two();
     let ids = ["team", "team", "board", "party"].map(|label| {

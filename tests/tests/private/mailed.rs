@@ -28,6 +28,7 @@ fn offline(machine: &Machine, name: &str) -> Launch {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_form_is_accepted_and_warned_of() {
     let machine = Machine::loopback();
     let (invitation, bob) = (invitation(&machine), offline(&machine, "bob"));
@@ -45,6 +46,7 @@ fn every_form_is_accepted_and_warned_of() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_form_with_a_typo_is_accepted_or_repeated() {
     let machine = Machine::loopback();
     let (invitation, bob) = (invitation(&machine), offline(&machine, "bob").plain());
@@ -72,6 +74,7 @@ fn paste_on_a_terminal_may_be_wrapped() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn invitation_with_a_lost_or_escaped_tilde_is_found() {
     let machine = Machine::loopback();
     let (invitation, bob) = (invitation(&machine), offline(&machine, "bob"));

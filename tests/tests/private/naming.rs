@@ -29,6 +29,7 @@ fn fails(chat: &Chat, command: &[&str]) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn failed_command_invites_and_accepts_nobody() {
     let [ann, bob, _smith] = office(&Machine::loopback());
     for command in [

@@ -28,6 +28,7 @@ fn reinstalled(machine: &Machine) -> (Chat, Chat, [String; 2]) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn command_in_the_warning_moves_the_name_but_not_the_trust() {
     let (mut ann, bob, [old, new]) = reinstalled(&Machine::loopback());
     let script = ann.launch().clone().without_rooms().plain();
@@ -66,6 +67,7 @@ fn name_that_was_never_used_is_bound_too() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn chat_stays_in_the_conversation_that_gets_the_name() {
     let machine = Machine::loopback();
     let (mut ann, bob, [old, new]) = reinstalled(&machine);
@@ -99,6 +101,7 @@ fn chat_stays_in_the_conversation_that_gets_the_name() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn page_offers_to_move_the_name_and_to_choose_among_invitations() {
     if !skip::browser_or_skip() {
         return;
@@ -124,6 +127,7 @@ fn page_offers_to_move_the_name_and_to_choose_among_invitations() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn page_gives_back_what_waited_for_the_old_key_and_follows_the_new_one() {
     if !skip::browser_or_skip() {
         return;

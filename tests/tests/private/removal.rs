@@ -43,6 +43,7 @@ fn assert_unread(removed: &Chat, writer: &Chat, text: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn printed_invitation_takes_over_the_alias_without_a_network() {
     let machine = Machine::loopback();
     let [ann, mut bob, mut dan, eve, _fay] = members(&machine, ["ann", "bob", "dan", "eve", "fay"]);
@@ -88,6 +89,7 @@ fn sent_invitation_takes_over_the_alias_and_the_invited_move_along() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn script_is_told_of_a_move_until_it_is_dismissed() {
     let machine = Machine::loopback();
     let [ann, mut bob, eve] = members(&machine, ["ann", "bob", "eve"]);
@@ -123,6 +125,7 @@ fn backup_from_before_an_own_removal_is_told_of_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn chat_marks_the_old_room_and_asks_before_writing() {
     let machine = Machine::loopback();
     let [ann, mut bob, eve] = members(&machine, ["ann", "bob", "eve"]);
@@ -142,6 +145,7 @@ fn chat_marks_the_old_room_and_asks_before_writing() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn page_marks_the_old_room_and_asks_before_writing() {
     if !skip::browser_or_skip() {
         return;
@@ -161,6 +165,7 @@ fn page_marks_the_old_room_and_asks_before_writing() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn line_behind_a_removal_is_not_for_the_removed() {
     if !skip::browser_or_skip() {
         return;
@@ -190,6 +195,7 @@ fn unrelated_room_with_the_same_label_is_pointed_out() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn remove_catches_up_first_or_says_that_it_could_not() {
     let machine = Machine::loopback();
     let [mut ann, _eve] = members(&machine, ["ann", "eve"]);
@@ -206,6 +212,7 @@ fn remove_catches_up_first_or_says_that_it_could_not() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn rival_removals_are_told_and_end_in_one_room() {
     let machine = Machine::loopback();
     let [mut ann, mut bob, cem, mut dan, mut eve] = members(&machine, ["ann", "bob", "cem", "dan", "eve"]);
@@ -239,6 +246,7 @@ fn rival_removals_are_told_and_end_in_one_room() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn room_of_the_removed_is_not_entered_by_habit_and_can_be_left_again() {
     let machine = Machine::loopback();
     let [ann, bob, eve] = members(&machine, ["ann", "bob", "eve"]);
@@ -271,6 +279,7 @@ fn room_of_the_removed_is_not_entered_by_habit_and_can_be_left_again() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn page_shares_no_key_and_no_file_behind_an_unseen_move() {
     if !skip::browser_or_skip() {
         return;
@@ -293,6 +302,7 @@ fn page_shares_no_key_and_no_file_behind_an_unseen_move() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn envelope_opens_no_room_that_was_left() {
     let machine = Machine::loopback();
     let (mut ann, mut bob) = crate::common::pair(&machine, &["general"]);

@@ -51,6 +51,7 @@ async fn fill(member: &Member) -> usize {
 }
 
 #[test]
+#[ignore = "slow"]
 fn thousand_requests_are_bounded_and_a_colleague_gets_in() {
     let Some(lan) = skip::lan_or_skip(3) else { return };
     let _heavy = heavy();

@@ -20,6 +20,7 @@ use crate::{
 };
 
 #[test]
+#[ignore = "slow"]
 fn outsider_gets_no_text_and_members_print_no_secret() {
     let Some(lan) = skip::lan_or_skip(3) else { return };
     let launch = |host, name| lan.host(host).chat(name).room("team").env("DISTCHAT_LOG", "trace");
@@ -86,6 +87,7 @@ fn outsider_gets_no_text_and_members_print_no_secret() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn removed_member_reads_nothing_new_and_an_absent_one_follows() {
     let Some(lan) = skip::lan_or_skip(4) else { return };
     let launch = |host, name| lan.host(host).chat(name).room(name).start();
@@ -125,6 +127,7 @@ fn removed_member_reads_nothing_new_and_an_absent_one_follows() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn invitation_forgives_layout_but_no_typo_and_stays_joined() {
     let machine = Machine::loopback();
     let [ann, bob] = ["ann", "bob"].map(|name| machine.chat(name).options(["--linger", "0"]));

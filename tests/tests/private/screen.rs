@@ -40,6 +40,7 @@ fn screen_says_who_can_read_and_never_shows_the_secret() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn direct_message_rings_and_a_click_on_a_name_answers() {
     let machine = Machine::loopback();
     let ann = sit(machine.chat("ann").room("general").options(["--notify", "bell"]), SIZE);

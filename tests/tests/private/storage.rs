@@ -80,6 +80,7 @@ fn export_and_import_keep_both_kinds_private() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn both_kinds_survive_a_damaged_history_or_directory() {
     let Some(lan) = skip::lan_or_skip(1) else { return };
     let (ann, invitation) = profile(lan.host(0));

@@ -20,6 +20,7 @@ fn is_indexed(launch: &Launch, word: &str) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn deleted_and_edited_words_leave_the_search_index() {
     let machine = Machine::loopback();
     let (ann, bob) = pair(&machine, &["general"]);

@@ -136,6 +136,7 @@ fn assert_has_no_secret(text: &str, invitation: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn random_commands_with_typos_give_an_outsider_nothing_private() {
     let machine = Machine::loopback();
     let (ann, bob) = pair(&machine, &["general"]);

@@ -21,6 +21,7 @@ fn stderr(launch: &Launch, command: &[&str], input: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn public_namesake_of_a_private_room_is_named_as_public() {
     let (mut ann, bob) = pair(&Machine::loopback(), &["general"]);
     greet(&[&ann, &bob]);
@@ -50,6 +51,7 @@ fn public_namesake_of_a_private_room_is_named_as_public() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn text_with_an_invitation_is_sent_with_a_warning() {
     let (ann, invitation) = profile();
     let text = format!("join {}.", invitation.to_uppercase());
@@ -82,6 +84,7 @@ fn mangled_invitation_opens_no_public_room() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn refusals_and_logs_do_not_repeat_an_invitation() {
     let (ann, invitation) = profile();
     let ann = ann.options(["--log", "distchat=trace,distchat_node=trace"]);

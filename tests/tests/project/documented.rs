@@ -85,6 +85,7 @@ fn the_manual_shows_the_program_of_the_front_page() {
     assert_eq!(front, block.lines().collect::<Vec<_>>());
 }
 
+#[cfg(feature = "full")]
 #[test]
 #[ignore = "builds the documentation; `.ci/full interface` runs it"]
 fn interface_exposes_no_foreign_type_by_accident() {

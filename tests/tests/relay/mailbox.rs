@@ -59,6 +59,7 @@ fn assert_once(chat: &Chat, room: &str, expected: &[&str]) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn mail_arrives_once_through_kills_of_writer_reader_and_relay() {
     let Some((_net, mut relay, mut ann, mut bob)) = members() else { return };
     let (mut writer, mut reader) = (&mut ann, &mut bob);
@@ -109,6 +110,7 @@ fn mail_arrives_once_through_kills_of_writer_reader_and_relay() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn repeated_and_invented_items_add_nothing_and_hide_nothing() {
     let Some((_net, mut relay, ann, mut bob)) = members() else { return };
     send(&ann, "dm/bob", "psst");

@@ -1,5 +1,6 @@
 //! Private rooms across the internet: the real program and its relay, behind NAT routers.
 
+mod hosts;
 mod mailbox;
 mod offices;
 mod punching;

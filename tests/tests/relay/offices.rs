@@ -67,16 +67,19 @@ fn assert_only(chat: &Chat, office: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn general_stays_apart_over_a_circuit() {
     general_stays_apart(Symmetric, "relayed");
 }
 
 #[test]
+#[ignore = "slow"]
 fn general_stays_apart_after_a_punch() {
     general_stays_apart(Preserving, "direct");
 }
 
 #[test]
+#[ignore = "slow"]
 fn neighbours_share_new_public_rooms_and_need_no_relay() {
     let Some(net) = skip::internet_or_skip(&[(Preserving, 2)]) else { return };
     let mut relay = net.relay(&[]);

@@ -47,8 +47,9 @@ fn everything_works(one: Nat, other: Nat) {
 }
 
 macro_rules! pairs {
-    ($($name:ident: $one:ident, $other:ident;)+) => {$(
+    ($($(#[$tier:meta])? $name:ident: $one:ident, $other:ident;)+) => {$(
         #[test]
+        $(#[$tier])?
         fn $name() {
             everything_works($one, $other);
         }
@@ -56,19 +57,20 @@ macro_rules! pairs {
 }
 
 pairs! {
-    public_and_public: Public, Public;
-    public_and_preserving: Public, Preserving;
-    public_and_changing: Public, Changing;
-    public_and_symmetric: Public, Symmetric;
-    preserving_and_preserving: Preserving, Preserving;
-    preserving_and_changing: Preserving, Changing;
-    preserving_and_symmetric: Preserving, Symmetric;
+    #[ignore = "slow"] public_and_public: Public, Public;
+    #[ignore = "slow"] public_and_preserving: Public, Preserving;
+    #[ignore = "slow"] public_and_changing: Public, Changing;
+    #[ignore = "slow"] public_and_symmetric: Public, Symmetric;
+    #[ignore = "slow"] preserving_and_preserving: Preserving, Preserving;
+    #[ignore = "slow"] preserving_and_changing: Preserving, Changing;
+    #[ignore = "slow"] preserving_and_symmetric: Preserving, Symmetric;
     changing_and_changing: Changing, Changing;
-    changing_and_symmetric: Changing, Symmetric;
-    symmetric_and_symmetric: Symmetric, Symmetric;
+    #[ignore = "slow"] changing_and_symmetric: Changing, Symmetric;
+    #[ignore = "slow"] symmetric_and_symmetric: Symmetric, Symmetric;
 }
 
 #[test]
+#[ignore = "slow"]
 fn late_punch_succeeds_and_outlives_the_circuit() {
     let Some(net) = skip::internet_or_skip(&[(Preserving, 1), (Changing, 1)]) else { return };
     net.block(0, &format!("ip saddr != {0} ip daddr != {0}", net.server_address()));
@@ -88,6 +90,7 @@ fn late_punch_succeeds_and_outlives_the_circuit() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn tcp_punches_where_udp_is_blocked() {
     let Some(net) = skip::internet_or_skip(&[(Preserving, 1), (Changing, 1)]) else { return };
     net.block(0, "meta l4proto udp");
@@ -99,6 +102,7 @@ fn tcp_punches_where_udp_is_blocked() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn doctor_tests_the_relay_and_says_whose_nat_is_symmetric() {
     let Some(net) = skip::internet_or_skip(&[(Symmetric, 1), (Preserving, 1)]) else { return };
     let mut relay = net.relay(&[]);

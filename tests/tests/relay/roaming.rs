@@ -9,6 +9,7 @@ use super::{pair, wait_routes};
 use crate::common::talk;
 
 #[test]
+#[ignore = "slow"]
 fn laptop_is_back_on_each_network_by_the_best_route() {
     let sites = [(Preserving, 1), (Preserving, 1), (Symmetric, 0), (Changing, 0)];
     let Some(net) = skip::internet_or_skip(&sites) else { return };

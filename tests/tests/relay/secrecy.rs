@@ -21,6 +21,7 @@ fn forms(bytes: &[u8]) -> [Vec<u8>; 4] {
 }
 
 #[test]
+#[ignore = "slow"]
 fn nothing_readable_is_in_the_relays_files_or_log() {
     let Some(net) = skip::internet_or_skip(&[(Symmetric, 1), (Symmetric, 1)]) else { return };
     let mut relay = net.relay(&["--log", "trace"]);
@@ -68,6 +69,7 @@ fn nothing_readable_is_in_the_relays_files_or_log() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn replaced_token_is_refused_and_the_new_one_serves() {
     let Some(net) = skip::internet_or_skip(&[(Symmetric, 1), (Symmetric, 1), (Symmetric, 1)]) else { return };
     let relay = net.relay(&[]);

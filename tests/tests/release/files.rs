@@ -57,6 +57,18 @@ pub(super) fn output(launch: &Launch, command: &[&str]) -> Value {
     finished.stdout.iter().map(|line| parse(line)).collect()
 }
 
+/// Runs the commands that a file has after `>`, and compares what they print with the lines that follow.
+#[track_caller]
+pub(super) fn assert_replays(launch: &Launch, commands: &Path) {
+    let commands = format!("\n{}", fs::read_to_string(commands).unwrap());
+    for mut lines in commands.split("\n> ").skip(1).map(str::lines) {
+        let mut printed = output(launch, &lines.next().unwrap().split(' ').collect::<Vec<_>>());
+        // Whether a relay is known to be down yet depends on timing.
+        printed.as_array_mut().unwrap().retain(|object| object["event"] != "relay_doubt");
+        assert_covers(&printed, &lines.map(parse).collect(), &[]);
+    }
+}
+
 /// Whether `now` says all that `then` said. Objects may have gained fields. Of `varying` fields only the type counts.
 fn covers(now: &Value, then: &Value, varying: &[&str], exact: bool) -> bool {
     match (now, then) {

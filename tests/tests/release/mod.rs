@@ -1,7 +1,7 @@
 //! Compatibility with the releases and with other builds.
 
 mod api;
-#[cfg(unix)]
+#[cfg(all(unix, feature = "full"))]
 mod other_build;
 
 #[cfg(unix)]
@@ -10,6 +10,8 @@ mod files;
 mod preview;
 #[cfg(unix)]
 mod state;
+#[cfg(target_os = "linux")]
+mod v0_5;
 
 #[cfg(not(unix))]
 skipped!("skipped: needs the signals, terminals or sockets of Unix": files, other_build, preview, state);

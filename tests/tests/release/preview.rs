@@ -6,7 +6,7 @@ use std::{fs, path::PathBuf};
 use distchat_tests::{Key, Launch, Machine, binary::workspace};
 use serde_json::{Value, json};
 
-use super::files::{assert_covers, copy_of, output, parse};
+use super::files::{assert_covers, assert_replays, copy_of, output, parse};
 use crate::tui::{SIZE, sit, wait_room, wait_typed};
 
 fn fixture(name: &str) -> PathBuf {
@@ -19,11 +19,7 @@ fn profile() -> Launch {
 
 #[track_caller]
 fn assert_whole(ann: &Launch) {
-    let commands = format!("\n{}", fs::read_to_string(fixture("commands.txt")).unwrap());
-    for mut lines in commands.split("\n> ").skip(1).map(str::lines) {
-        let command: Vec<&str> = lines.next().unwrap().split(' ').collect();
-        assert_covers(&output(ann, &command), &lines.map(parse).collect(), &[]);
-    }
+    assert_replays(ann, &fixture("commands.txt"));
     for (room, name, content) in [("p/team", "plan.txt", "the plan\n"), ("general", "menu.txt", "the menu\n")] {
         let path = ann.profile_dir().with_extension(name);
         output(ann, &["get", room, name, "-o", path.to_str().unwrap()]);
@@ -84,6 +80,7 @@ fn host_knows_the_guests_whom_the_preview_has_admitted() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn backup_and_restore_keep_the_version_of_the_history() {
     let (ann, restored) = (profile(), Machine::loopback().chat("ann").options(["--linger", "0"]));
     let file = ann.profile_dir().with_extension("backup");

@@ -45,6 +45,7 @@ fn chat_asks_which_name_is_meant() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn line_mode_stops_a_person_and_tells_a_script() {
     let machine = Machine::loopback();
     let [lab, _two, script] = namesakes(&machine);

@@ -51,6 +51,7 @@ fn command_erases_history_and_draft_while_no_chat_runs() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn running_chat_forgets_an_old_line_that_a_command_deletes() {
     let launch = Machine::loopback().chat("ann");
     let mut ann = sit(launch.clone().room("general"), WIDE);

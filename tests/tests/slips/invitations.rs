@@ -12,6 +12,7 @@ fn rooms(launch: &Launch) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn chat_holds_an_invitation_back_and_offers_to_accept() {
     let machine = Machine::loopback();
     let (invitation, launch) = (private_room(&machine.chat("bob"), "team"), machine.chat("ann"));

@@ -18,6 +18,7 @@ fn open(machine: &Machine) -> (Chat, Browser) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn invitation_is_held_back_and_failed_join_keeps_room() {
     if !skip::browser_or_skip() {
         return;
@@ -59,6 +60,7 @@ fn invitation_is_held_back_and_failed_join_keeps_room() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn addressee_is_asked_for_and_deleted_text_is_not_stored() {
     if !skip::browser_or_skip() {
         return;

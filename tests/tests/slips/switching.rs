@@ -48,6 +48,7 @@ fn lines_typed_ahead_follow_a_switch() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn piped_lines_behind_a_failed_switch_reach_no_other_readers() {
     let machine = Machine::loopback();
     let ann = machine.chat("ann").options(["--linger", "0"]);

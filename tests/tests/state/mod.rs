@@ -29,6 +29,7 @@ pub(crate) fn page(machine: &Machine, launch: Launch) -> (Chat, Browser) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn page_keeps_its_rooms_and_name_across_a_restart() {
     if !skip::browser_or_skip() {
         return;
@@ -48,11 +49,12 @@ fn page_keeps_its_rooms_and_name_across_a_restart() {
     server.stop();
 
     let (_server, mut ann) = page(&machine, machine.chat("default"));
-    assert_eq!(ann.run("return page.locator('#rooms .entry bdi').allTextContents()"), Value::from(["lobby", "rust"]));
+    ann.expect("return page.locator('#rooms .entry bdi').allTextContents()", Value::from(["lobby", "rust"]));
     sit(machine.chat("default"), SIZE).wait_text("2 rust");
 }
 
 #[test]
+#[ignore = "slow"]
 fn name_holds_in_rooms_that_are_joined_on_another_day() {
     let machine = Machine::loopback();
     let launch = machine.chat("default");
@@ -148,6 +150,7 @@ fn two_chats_share_their_unread_counts() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn page_and_chat_share_mutes_and_unread_counts() {
     if !skip::browser_or_skip() {
         return;

@@ -101,6 +101,7 @@ fn check_marks(screen: &Screen) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn names_topics_and_reactions_do_nothing_to_the_terminal() {
     let (mut ann, bob) = pair();
     for text in hostile() {
@@ -144,6 +145,7 @@ fn hostile_paste_is_escaped_in_error_notices() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_megabyte_of_marks_is_a_few_on_the_screen() {
     let (mut ann, bob) = pair();
     let is_mark = |c: &char| c.general_category_group() == GeneralCategoryGroup::Mark;

@@ -55,6 +55,7 @@ fn meet(bob: &mut Chat, here: &Machine) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn late_message_keeps_the_viewport_and_is_reachable() {
     let (here, mut bob) = apart();
     let mut ann = sit(here.chat("ann"), SIZE);

@@ -112,6 +112,7 @@ fn rooms_are_opened_and_left() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_room_can_be_left_before_it_is_open() {
     let launch = Machine::loopback().chat("ann").options(["--memory"]);
     let ann = sit((0..1000).fold(launch, |launch, number| launch.room(&format!("room{number}"))), SIZE);

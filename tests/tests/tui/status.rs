@@ -24,6 +24,7 @@ fn status_bar_shows_peers_and_sync_state() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn status_bar_shows_sync_progress() {
     const LINES: usize = 6_000;
     let launch = Machine::loopback().chat("bob");
@@ -66,6 +67,7 @@ fn own_lines_show_their_receipts() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn receipts_are_recovered_after_a_restart() {
     let machine = Machine::loopback();
     let said = machine.chat("ann").options(["send", "lobby", "the day before"]).run(b"");

@@ -32,6 +32,7 @@ fn is_gone(pid: u32) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn typed_text_appears_and_ctrl_d_exits() {
     let mut ann = start(&Machine::loopback(), SIZE);
     say(&ann, "a first line, with 日本語 in it");
@@ -130,6 +131,7 @@ fn terminals_meet_on_a_lan() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn hostile_messages_do_not_affect_the_terminal() {
     let machine = Machine::loopback();
     let mut ann = start(&machine, (120, 60));

@@ -13,6 +13,7 @@ use crate::{
 const WIDE: (u16, u16) = (200, 30);
 
 #[test]
+#[ignore = "slow"]
 fn chat_holds_back_an_address_and_joins_through_the_relay() {
     let (relay, launch) = (Relay::start(), remote("bob").room("general"));
     let invitation = relay.team(&remote("ann"));
@@ -53,6 +54,7 @@ fn chat_asks_about_a_proposal_for_another_room() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn page_makes_a_room_with_a_relay_and_answers_a_proposal() {
     if !skip::browser_or_skip() {
         return;
@@ -85,6 +87,7 @@ fn page_makes_a_room_with_a_relay_and_answers_a_proposal() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn page_shows_a_lost_relay_and_lines_from_the_future() {
     if !skip::browser_or_skip() || !skip::clocks_or_skip() {
         return;

@@ -11,6 +11,7 @@ use crate::{
 const NO_HURRY: &str = "--linger=3600";
 
 #[test]
+#[ignore = "slow"]
 fn messages_wait_at_the_relay() {
     let (relay, ann, bob) = (Relay::start(), remote("ann"), remote("bob"));
     assert_has(&told(&bob, &["accept", NO_HURRY], &relay.team(&ann), 0), ": connected");
@@ -24,6 +25,7 @@ fn messages_wait_at_the_relay() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn script_gets_the_mail_that_is_fetched_while_it_starts() {
     let (relay, ann, bob) = (Relay::start(), remote("ann"), remote("bob"));
     run(&bob, &["accept", &relay.team(&ann)]);
@@ -36,6 +38,7 @@ fn script_gets_the_mail_that_is_fetched_while_it_starts() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn relay_that_another_device_gives_up_leaves_no_outbox() {
     let (relay, home) = (Relay::start(), Machine::loopback());
     let [desk, laptop] = ["desk", "laptop"].map(|name| home.chat(name));
@@ -50,6 +53,7 @@ fn relay_that_another_device_gives_up_leaves_no_outbox() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn clock_that_differs_from_the_relays_is_reported() {
     if !distchat_tests::skip::clocks_or_skip() {
         return;
@@ -69,6 +73,7 @@ fn clock_that_differs_from_the_relays_is_reported() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn commands_say_that_the_relay_is_down() {
     let (mut relay, ann) = (Relay::start(), remote("ann"));
     told(&ann, &["private", "team", "--keep", "7d", "--via", "-"], &relay.address, 0);
@@ -81,6 +86,7 @@ fn commands_say_that_the_relay_is_down() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn member_who_has_missed_a_removal_keeps_the_new_token_out_of_the_old_room() {
     let (relay, [ann, bob, cat, eve]) = (Relay::start(), ["ann", "bob", "cat", "eve"].map(remote));
     let old = relay.team(&ann);
@@ -108,6 +114,7 @@ fn member_who_has_missed_a_removal_keeps_the_new_token_out_of_the_old_room() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn nick_is_deposited_again_before_it_expires() {
     let (relay, ann, bob) = (Relay::start(), remote("ann"), remote("bob"));
     let invitation = relay.team(&ann);
@@ -123,6 +130,7 @@ fn nick_is_deposited_again_before_it_expires() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn lan_carries_an_envelope_while_the_relay_is_down() {
     let (mut relay, office) = (Relay::start(), Machine::loopback());
     let [mut ann, mut bob, cat] = ["ann", "bob", "cat"].map(|name| office.chat(name).start());

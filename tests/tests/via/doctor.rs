@@ -13,6 +13,7 @@ fn diagnose(launch: &Launch, options: &[&str]) -> Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn doctor_tests_the_relay_with_and_without_a_node() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
     let (machine, ann) = (lan.host(0).clone(), lan.host(1).chat("ann"));

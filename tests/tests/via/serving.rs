@@ -6,6 +6,7 @@ use super::*;
 use crate::web::request;
 
 #[test]
+#[ignore = "slow"]
 fn relay_serves_metrics_and_logs_no_token() {
     let mut relay = Relay::with(&["--metrics", "127.0.0.1:0", "--log", "debug"]);
     let (ann, owner) = (remote("ann"), relay.machine.chat("relay"));

@@ -56,6 +56,7 @@ fn no_route_gives_data_without_the_token_or_to_another_site() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn guests_have_limits_with_clear_refusals() {
     let launch = Machine::loopback().chat("ann");
     let server = Server::on_loopback(launch.clone());

@@ -65,7 +65,7 @@ fn page_has_colours_and_reconnects_like_safari_15() {
             await page.waitForFunction(() => getComputedStyle(sidebar).backgroundColor === '{colour}')"
         ));
     }
-    assert_eq!(ann.run("return page.isVisible('#too-old')"), false);
+    ann.expect("return page.isVisible('#too-old')", false);
     server.process.kill9();
     ann.run("await page.locator('#offline').waitFor(); await say('after')");
     server.process.begin_again();

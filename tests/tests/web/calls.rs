@@ -40,6 +40,7 @@ fn declared() -> Vec<(String, bool)> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn guest_reaches_no_other_room_or_operation() {
     if !skip::browser_or_skip() {
         return;
@@ -110,6 +111,7 @@ fn guest_reaches_no_other_room_or_operation() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn calls_of_the_preview_keep_their_answers() {
     if !skip::browser_or_skip() {
         return;

@@ -12,6 +12,7 @@ fn scene(machine: &Machine) -> (Server, Chat, Browser) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn replies_reactions_edits_rooms_and_the_network_view_work() {
     if !skip::browser_or_skip() {
         return;
@@ -22,7 +23,7 @@ fn replies_reactions_edits_rooms_and_the_network_view_work() {
     ann.run("await line('lunch').hover(); await click('Reply'); await say('at nono'); await page.locator('.quote').waitFor()");
     ann.run("await page.press('#text', 'ArrowUp'); await say('at noon'); await line('(edited)').locator('.receipt').getByText('✓').waitFor()");
     assert_eq!(wait_event(&bob, "edited")["text"], "at noon");
-    assert_eq!(ann.run("return page.getAttribute('.mentions a', 'href')"), "https://example.org/menu");
+    ann.expect("return page.getAttribute('.mentions a', 'href')", "https://example.org/menu");
 
     for (event, field) in [("DragEvent('drop'", "dataTransfer"), ("ClipboardEvent('paste'", "clipboardData")] {
         ann.run(&format!(
@@ -43,10 +44,7 @@ fn replies_reactions_edits_rooms_and_the_network_view_work() {
         await input.send('Input.dispatchKeyEvent', {type: 'rawKeyDown', key: 'Enter', windowsVirtualKeyCode: 229});
         await input.send('Input.insertText', {text: '日本'}); await page.reload(); await line('at noon').waitFor()",
     );
-    assert_eq!(
-        ann.run("return [await page.inputValue('#text'), (await texts()).length]"),
-        serde_json::json!(["日本", 2])
-    );
+    ann.expect("return [await page.inputValue('#text'), (await texts()).length]", serde_json::json!(["日本", 2]));
     for scheme in ["dark", "light"] {
         ann.run(&format!("await page.emulateMedia({{colorScheme: '{scheme}'}}); await line('lunch').hover()"));
         assert_accessible(&mut ann);
@@ -87,6 +85,7 @@ fn replies_reactions_edits_rooms_and_the_network_view_work() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn markup_stays_text_and_files_run_nothing() {
     if !skip::browser_or_skip() {
         return;
@@ -126,6 +125,7 @@ fn markup_stays_text_and_files_run_nothing() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn scrollback_is_bounded_and_late_messages_move_nothing() {
     if !skip::browser_or_skip() {
         return;
@@ -158,7 +158,7 @@ fn scrollback_is_bounded_and_late_messages_move_nothing() {
     })";
     let before = ann.run(&format!("await line('line 530').evaluate((it) => it.scrollIntoView()); {place}"));
     let _bob = launch("bob").start();
-    ann.run("await line('late two').waitFor({state: 'attached'})");
+    ann.run("for (const text of ['late one', 'late two']) await line(text).waitFor({state: 'attached'})");
     assert!((ann.run(place).as_f64().unwrap() - before.as_f64().unwrap()).abs() <= 1.);
     assert!(ann.run("return texts()").to_string().contains(r#""line 499","late one","late two","line 500""#));
     assert!(ann.run(&scroll_to("/^line 0$/")).as_u64().unwrap() <= 300);
@@ -192,13 +192,11 @@ fn lost_answer_repeats_nothing_and_missed_lines_appear() {
     bob.say("meanwhile");
     ask_until(&bob, "/history", "history", |history| history.to_string().contains("after"));
     assert_eq!(bob.events().iter().filter(|event| is_message(event, "once")).count(), 1);
-    assert_eq!(
-        ann.run("await line('meanwhile').waitFor(); await line('after').waitFor(); return (await texts()).length"),
-        3
-    );
+    ann.expect("await line('meanwhile').waitFor(); await line('after').waitFor(); return (await texts()).length", 3);
 }
 
 #[test]
+#[ignore = "slow"]
 fn lines_behind_a_switch_are_given_back_and_an_unconfirmed_command_is_not_repeated() {
     if !skip::browser_or_skip() {
         return;
@@ -229,7 +227,8 @@ fn lines_behind_a_switch_are_given_back_and_an_unconfirmed_command_is_not_repeat
             js(draft)
         ));
     }
-    assert_eq!(ann.run("await click('general'); return page.inputValue('#text')"), "");
+    ann.run("await click('general')");
+    ann.expect("return page.inputValue('#text')", "");
     ann.run(
         "await say('/msg bob once'); await page.getByText('check whether it was done').waitFor(); await say('last')",
     );

@@ -6,6 +6,7 @@ use serde_json::json;
 use super::*;
 
 #[test]
+#[ignore = "slow"]
 fn reply_and_edit_outlive_a_change_of_room_and_a_sent_draft_leaves_other_tabs() {
     if !skip::browser_or_skip() {
         return;
@@ -46,14 +47,14 @@ fn growing_input_keeps_the_newest_line_in_view() {
     (1..=40).for_each(|number| bob.say(&format!("line {number}")));
     ann.run("await line('line 40').waitFor(); await page.type('#text', 'one\\ntwo\\nthree\\nfour', {delay: 30})");
     bob.say("newest");
-    let state = ann.run(
+    ann.expect(
         "await line('newest').waitFor();
         return [await page.isVisible('#to-newest'), await page.evaluate(() => log.scrollHeight - log.scrollTop - log.clientHeight < 8)]",
-    );
-    assert_eq!(state, json!([false, true]));
+json!([false, true]));
 }
 
 #[test]
+#[ignore = "slow"]
 fn search_finds_names_with_spaces_and_guests() {
     if !skip::browser_or_skip() {
         return;

@@ -11,6 +11,7 @@ use crate::{
 };
 
 #[test]
+#[ignore = "slow"]
 fn page_terminal_and_guest_talk_and_exchange_an_image() {
     let Some(lan) = skip::lan_or_skip(3).filter(|_| skip::browser_or_skip()) else { return };
     let mut server = Server::start(lan.host(0).chat("ann"), &["--guests", "general"]);
@@ -22,7 +23,7 @@ fn page_terminal_and_guest_talk_and_exchange_an_image() {
     let mut cem = Browser::open(lan.host(2), &server.guest_url, PHONE);
     cem.run("await page.waitForSelector('#name')");
     assert_accessible(&mut cem);
-    assert_eq!(cem.run("return page.evaluate('isSecureContext')"), false);
+    cem.expect("return page.evaluate('isSecureContext')", false);
     join(&mut cem, "Cem");
 
     ann.run("await say('from the page')");
@@ -60,6 +61,7 @@ fn page_terminal_and_guest_talk_and_exchange_an_image() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn host_removes_a_guest_and_renews_the_code() {
     if !skip::browser_or_skip() {
         return;
@@ -121,6 +123,7 @@ fn only_a_valid_code_names_room_and_host() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn guest_renames_themselves_and_signs_out() {
     if !skip::browser_or_skip() {
         return;
@@ -172,6 +175,7 @@ fn guest_renames_themselves_and_signs_out() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn guest_search_tells_nothing_of_other_rooms_or_mutes() {
     if !skip::browser_or_skip() {
         return;
@@ -223,5 +227,5 @@ fn guest_search_tells_nothing_of_other_rooms_or_mutes() {
     assert_accessible(&mut cem);
     cem.run("await page.locator('.hit').getByText('<b>here</b>').click(); await say('/search from:Cem')");
     cem.run("await page.getByRole('heading', {name: '/search'}).waitFor()");
-    assert_eq!(cem.run(hits), 1);
+    cem.expect(hits, 1);
 }

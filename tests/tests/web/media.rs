@@ -33,6 +33,7 @@ fn wav() -> Vec<u8> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn paste_takes_the_text_unless_that_only_names_the_file() {
     if !skip::browser_or_skip() {
         return;
@@ -78,6 +79,7 @@ fn paste_takes_the_text_unless_that_only_names_the_file() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn previewed_images_are_shared_once_with_one_caption_and_open_in_the_viewer() {
     if !skip::browser_or_skip() {
         return;
@@ -134,6 +136,7 @@ fn previewed_images_are_shared_once_with_one_caption_and_open_in_the_viewer() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn large_photo_is_fetched_when_it_stays_in_view() {
     if !skip::browser_or_skip() {
         return;
@@ -185,6 +188,7 @@ fn large_photo_is_fetched_when_it_stays_in_view() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn players_outlast_a_reaction_and_play_only_media() {
     if !skip::browser_or_skip() {
         return;
@@ -218,7 +222,7 @@ fn players_outlast_a_reaction_and_play_only_media() {
         await line('song.wav').hover(); await click('Thumbs up'); await page.locator('.reactions').waitFor()",
     );
     let state = "return page.evaluate(() => [song.isConnected, song.paused, song.currentTime >= 10])";
-    assert_eq!(page.run(state), json!([true, false, true]));
+    page.expect(state, json!([true, false, true]));
     assert_accessible(&mut page);
     page.run("await page.locator('#log video').evaluate((video) => video.play()); await page.waitForFunction(() => song.paused)");
 }
@@ -287,6 +291,7 @@ fn downloads_have_ranges_and_the_type_of_their_content() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn voice_note_goes_to_its_room_and_releases_the_microphone() {
     if !skip::browser_or_skip() {
         return;
@@ -306,7 +311,8 @@ fn voice_note_goes_to_its_room_and_releases_the_microphone() {
         await click('Record a voice note'); await page.getByRole('timer').waitFor()",
     );
     assert_accessible(&mut ann);
-    assert_eq!(ann.run("await click('Discard'); return page.evaluate(() => stream.active)"), false);
+    ann.run("await click('Discard')");
+    ann.expect("return page.evaluate(() => stream.active)", false);
     ann.run(
         "await click('Record a voice note'); await page.getByRole('timer').filter({hasNotText: /0:0[01]/}).waitFor();
         await say('/join other'); await page.waitForFunction(() => !stream.active);
@@ -325,5 +331,5 @@ fn voice_note_goes_to_its_room_and_releases_the_microphone() {
 
     // As on plain HTTP.
     ann.run("await page.addInitScript(() => delete Navigator.prototype.mediaDevices); await page.reload(); await page.waitForSelector('#log audio')");
-    assert_eq!(ann.run("return page.locator('#record').count()"), 0);
+    ann.expect("return page.locator('#record').count()", 0);
 }

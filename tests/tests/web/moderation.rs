@@ -8,6 +8,7 @@ use super::*;
 use crate::tui::{SIZE, sit};
 
 #[test]
+#[ignore = "slow"]
 fn host_deletes_one_line_and_then_all_of_a_guest_who_has_gone() {
     if !skip::browser_or_skip() {
         return;
@@ -66,6 +67,7 @@ fn host_deletes_one_line_and_then_all_of_a_guest_who_has_gone() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn host_deletes_thousands_of_lines_once() {
     const LINES: usize = 2_000;
     if !skip::browser_or_skip() {

@@ -3,7 +3,7 @@
 use distchat_tests::{Machine, skip};
 
 use super::*;
-use crate::files::photos::{fetched, photo};
+use crate::files::photos::{AVI, fetched, photo};
 
 #[test]
 fn page_removes_a_position_unless_its_owner_keeps_it() {
@@ -24,6 +24,17 @@ fn page_removes_a_position_unless_its_owner_keeps_it() {
         ann.run("await click('Share'); await page.getByLabel('GPS position').waitFor({state: 'hidden'})");
         assert!(fetched(&launch, name) == *shared, "{name}");
     }
+
+    let [one, two] = ["one.avi", "two.avi"].map(|name| js(file(&launch, name, AVI).to_str().unwrap()));
+    ann.run(&format!(
+        "const asked = (name) => page.getByText(name + ' may have a GPS position that cannot be removed').waitFor();
+        await page.setInputFiles('#picker', [{one}, {two}]); await click('Share'); await asked('one.avi');
+        await page.getByLabel('Caption').press('Enter'); await asked('one.avi');
+        await click('Skip this file'); await asked('two.avi')"
+    ));
+    assert_accessible(&mut ann);
+    ann.run("await click('Share anyway'); await line('two.avi').waitFor()");
+    assert!(!crate::private::run(&launch, &["files", "general"])[0].to_string().contains("one.avi"));
 }
 
 #[test]

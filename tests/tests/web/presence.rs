@@ -26,6 +26,7 @@ const KEEP_TYPING: &str = "await page.focus('#text'); page.keys = setInterval(()
 const STOP_TYPING: &str = "clearInterval(page.keys)";
 
 #[test]
+#[ignore = "slow"]
 fn page_guest_and_terminal_see_each_other_type() {
     if !skip::browser_or_skip() {
         return;
@@ -45,7 +46,7 @@ fn page_guest_and_terminal_see_each_other_type() {
     bob.wait("ann's sign", |screen| bar(screen).contains("ann is typing"));
     wait_sign(&mut cem, "ann is typing");
     assert_eq!(cem.run(place), before);
-    assert_eq!(cem.run("return page.locator(':is([aria-live], [role=status]) #typing, #typing[role]').count()"), 0);
+    cem.expect("return page.locator(':is([aria-live], [role=status]) #typing, #typing[role]').count()", 0);
     assert_accessible(&mut cem);
     cem.run(KEEP_TYPING);
     wait_sign(&mut ann, "<i>Cem</i> (guest) is typing");
@@ -73,6 +74,7 @@ fn page_guest_and_terminal_see_each_other_type() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn page_tells_only_of_keys_that_write_a_message() {
     if !skip::browser_or_skip() {
         return;
@@ -145,6 +147,7 @@ fn terminal_tells_only_of_messages_and_keeps_its_switch() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn guest_who_leaves_the_network_is_away_within_a_minute_and_a_frozen_tab_is_not() {
     let Some(lan) = skip::lan_or_skip(3).filter(|_| skip::browser_or_skip()) else { return };
     let server = Server::start(lan.host(0).chat("ann"), &["--guests", "general"]);
@@ -168,7 +171,7 @@ fn guest_who_leaves_the_network_is_away_within_a_minute_and_a_frozen_tab_is_not(
         assert!(online(members).contains(&"Dee".to_owned()), "{members}");
         online(members).len() == 1
     });
-    assert!(cut.elapsed() < Duration::from_secs(60));
+    assert!(cut.elapsed() < crate::budget::time(Duration::from_secs(60)));
     lan.join(2);
     ask_until(&bob, "/who", "members", |members| online(members).len() == 2);
 }

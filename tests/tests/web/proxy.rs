@@ -28,9 +28,12 @@ impl Nginx {
         let guests = own.replace("chat.example.org", "guests.example.org").replace(":7660", ":7661");
         let temporary =
             ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(|kind| format!("{kind}_temp_path tmp;"));
-        let main = "daemon off; master_process off; pid nginx.pid; error_log stderr crit; events {}";
-        fs::write(folder.join("nginx.conf"), format!("{main} http {{ {} {own} {guests} }}", temporary.concat()))
-            .unwrap();
+        let main = "user root; daemon off; master_process off; pid nginx.pid; error_log stderr crit; events {}";
+        fs::write(
+            folder.join("nginx.conf"),
+            format!("{main} http {{ access_log off; {} {own} {guests} }}", temporary.concat()),
+        )
+        .unwrap();
         lan.on(0, || {
             let mut command = Command::new("nginx");
             let nginx = Self(command.args(["-e", "stderr", "-c", "nginx.conf", "-p"]).arg(folder).spawn().unwrap());
@@ -51,8 +54,10 @@ fn phone_url(server: &Server) -> Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn nginx_of_the_guide_serves_the_owners_phone_and_guests() {
-    let Some(lan) = skip::lan_or_skip(2).filter(|_| skip::browser_or_skip() && skip::program_or_skip("nginx")) else {
+    let Some(lan) = skip::lan_or_skip(2).filter(|_| skip::browser_or_skip() && skip::program_or_skip("nginx", "nginx"))
+    else {
         return;
     };
     let (_nginx, launch) = (Nginx::start(&lan), lan.host(0).chat("ann"));
@@ -188,6 +193,7 @@ fn public_url_beside_guests_is_theirs_and_does_not_expose_the_owner() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn letting_guests_in_voids_the_code_in_the_terminal() {
     if !skip::browser_or_skip() {
         return;

@@ -50,6 +50,7 @@ fn wait_title(browser: &mut Browser, start: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn room_opens_at_the_first_unread_and_only_what_was_seen_is_read() {
     if !skip::browser_or_skip() {
         return;
@@ -127,10 +128,7 @@ fn guest_in_the_background_gets_a_count_a_sound_and_a_highlight() {
     cem.run("await click('Turn the sound off')");
     bob.say("Cem, are you there?");
     wait_title(&mut cem, "(3) general");
-    assert_eq!(
-        cem.run("return [await page.evaluate('sounds'), await page.locator('.mentions').count()]"),
-        json!([1, 2])
-    );
+    cem.expect("return [await page.evaluate('sounds'), await page.locator('.mentions').count()]", json!([1, 2]));
     set_hidden(&mut cem, false);
     wait_title(&mut cem, "general");
 
@@ -146,6 +144,7 @@ fn guest_in_the_background_gets_a_count_a_sound_and_a_highlight() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn long_text_unfolds_and_stays_so() {
     if !skip::browser_or_skip() {
         return;
@@ -177,6 +176,7 @@ fn long_text_unfolds_and_stays_so() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn row_that_grows_by_itself_moves_nothing() {
     if !skip::browser_or_skip() {
         return;

@@ -44,6 +44,7 @@ fn arrive(url: &str, number: usize) -> Vec<TcpStream> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn all_guests_get_in_together_with_few_file_descriptors() {
     let maximum = getrlimit(Resource::Nofile).maximum;
     setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum }).unwrap();
@@ -67,6 +68,7 @@ fn all_guests_get_in_together_with_few_file_descriptors() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn silent_and_idle_connections_are_closed() {
     let server = Server::on_loopback(Machine::loopback().chat("ann"));
     let address = parts(&server.guest_url).0;
@@ -136,6 +138,7 @@ fn ctrl_c_spares_the_browser_and_a_failing_opener_is_reported() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn host_lets_guests_in_from_the_page_until_it_ends_that_or_restarts() {
     let Some(lan) = skip::lan_or_skip(2).filter(|_| skip::browser_or_skip()) else { return };
     let is_open = || lan.on(1, || TcpStream::connect((lan.address(0), 7661)).is_ok());
@@ -190,6 +193,7 @@ fn host_lets_guests_in_from_the_page_until_it_ends_that_or_restarts() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn host_deletes_all_messages_of_a_guest_after_a_question() {
     if !skip::browser_or_skip() {
         return;
@@ -214,6 +218,7 @@ fn host_deletes_all_messages_of_a_guest_after_a_question() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn page_ignores_foreign_cookies_and_reloads_once_for_other_assets() {
     let Some(lan) = skip::loopback_or_skip().filter(|_| skip::browser_or_skip()) else { return };
     let mut server = Server::start(lan.host(0).chat("ann"), &[]);

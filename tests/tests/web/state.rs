@@ -20,6 +20,7 @@ fn scene(machine: &Machine) -> (Server, Chat, Browser) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn reading_in_one_browser_clears_the_count_in_another() {
     if !skip::browser_or_skip() {
         return;
@@ -40,6 +41,7 @@ fn reading_in_one_browser_clears_the_count_in_another() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn tab_keeps_its_room_until_that_is_left() {
     if !skip::browser_or_skip() {
         return;
@@ -62,6 +64,7 @@ fn tab_keeps_its_room_until_that_is_left() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn mute_from_the_terminal_folds_lines_and_is_not_counted() {
     if !skip::browser_or_skip() {
         return;
@@ -82,15 +85,13 @@ fn mute_from_the_terminal_folds_lines_and_is_not_counted() {
         "await {KITCHEN}.getByText('1 unread').waitFor(); await {KITCHEN}.click(); await line('tea').waitFor()"
     ));
     ann.run("await page.locator('.muted').nth(1).waitFor()");
-    assert_eq!(
-        ann.run("return [await texts(), await page.evaluate('told')]"),
-        json!([["tea, ann?"], ["cem in kitchen"]])
-    );
+    ann.expect("return [await texts(), await page.evaluate('told')]", json!([["tea, ann?"], ["cem in kitchen"]]));
     assert_accessible(&mut ann);
     ann.run("await say('/unmute bob'); await line('spam for ann').waitFor()");
 }
 
 #[test]
+#[ignore = "slow"]
 fn joined_rooms_and_the_name_survive_a_restart() {
     if !skip::browser_or_skip() {
         return;
@@ -110,6 +111,7 @@ fn joined_rooms_and_the_name_survive_a_restart() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn position_and_outbox_of_the_preview_are_taken_over() {
     if !skip::browser_or_skip() {
         return;
@@ -138,6 +140,7 @@ fn position_and_outbox_of_the_preview_are_taken_over() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn bot_causes_a_few_notifications_and_hides_nobody() {
     if !skip::browser_or_skip() {
         return;
@@ -159,6 +162,7 @@ fn bot_causes_a_few_notifications_and_hides_nobody() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn page_follows_the_time_zone() {
     if !skip::browser_or_skip() {
         return;

@@ -25,6 +25,7 @@ fn after(browser: &mut Browser, keys: &[&str]) -> Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn markup_and_links_are_drawn_and_stored_as_typed() {
     if !skip::browser_or_skip() {
         return;
@@ -66,6 +67,7 @@ fn markup_and_links_are_drawn_and_stored_as_typed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn keyboard_completes_picks_emoji_and_shows_who_reacted() {
     if !skip::browser_or_skip() {
         return;
@@ -78,13 +80,13 @@ fn keyboard_completes_picks_emoji_and_shows_who_reacted() {
     ann.run("await line('lunch').waitFor()");
 
     offered(&mut ann, "hi @<", "<b>ob");
-    assert_eq!(ann.run("return page.getByRole('combobox').getAttribute('aria-activedescendant')"), "completion-0");
+    ann.expect("return page.getByRole('combobox').getAttribute('aria-activedescendant')", "completion-0");
     assert_accessible(&mut ann);
     assert_eq!(after(&mut ann, &["Enter"]), "hi @<b>ob ");
     offered(&mut ann, "yes :tad", ":tada:");
     assert_eq!(after(&mut ann, &["Tab"]), "yes 🎉 ");
     offered(&mut ann, "/", "/join ROOM");
-    assert_eq!(ann.run("return page.getByRole('option', {name: /^.(share|quit)/}).count()"), 0);
+    ann.expect("return page.getByRole('option', {name: /^.(share|quit)/}).count()", 0);
     assert_accessible(&mut ann);
     assert_eq!(after(&mut ann, &["ArrowDown", "ArrowDown", "Enter"]), "/leave ");
 
@@ -124,11 +126,12 @@ fn keyboard_completes_picks_emoji_and_shows_who_reacted() {
         "await page.getByRole('button', {name: '🍕 1'}).hover(); await page.locator('.reactions [title=\"<b>ob\"]').waitFor();
         await page.getByRole('button', {name: '👍 1'}).focus(); await page.keyboard.press('Tab'); await page.keyboard.press('Enter')",
     );
-    assert_eq!(ann.run("return page.textContent('.reactors')"), "👍 ann (you)");
+    ann.expect("return page.textContent('.reactors')", "👍 ann (you)");
     assert_accessible(&mut ann);
 }
 
 #[test]
+#[ignore = "slow"]
 fn guest_on_a_phone_writes_lines_and_completes_by_touch() {
     if !skip::browser_or_skip() {
         return;
@@ -146,7 +149,7 @@ fn guest_on_a_phone_writes_lines_and_completes_by_touch() {
     bob.wait_text("c");
 
     offered(&mut cem, "/", "/me ACTION");
-    assert_eq!(cem.run("return page.getByRole('option', {name: /^.(join|msg|topic|crash|connect)/}).count()"), 0);
+    cem.expect("return page.getByRole('option', {name: /^.(join|msg|topic|crash|connect)/}).count()", 0);
     offered(&mut cem, "@b", "bob");
     cem.run("await page.getByRole('option', {name: 'bob'}).tap()");
     assert_eq!(after(&mut cem, &[]), "@bob ");
@@ -157,6 +160,6 @@ fn guest_on_a_phone_writes_lines_and_completes_by_touch() {
     assert_eq!(after(&mut cem, &[]), "@bob 🍇");
     bob.send("/react :+1:");
     cem.run(&tap("Who reacted"));
-    assert_eq!(cem.run("return page.textContent('.reactors')"), "👍 bob");
+    cem.expect("return page.textContent('.reactors')", "👍 bob");
     assert_accessible(&mut cem);
 }

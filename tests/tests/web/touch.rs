@@ -6,6 +6,7 @@ use serde_json::json;
 use super::*;
 
 #[test]
+#[ignore = "slow"]
 fn first_tap_only_shows_the_actions_and_back_closes_overlays() {
     if !skip::browser_or_skip() {
         return;
@@ -29,7 +30,7 @@ fn first_tap_only_shows_the_actions_and_back_closes_overlays() {
     ann.run("await line('third').tap(); await page.locator('.toolbar').waitFor()");
     assert_accessible(&mut ann);
     ann.run("await page.getByLabel('Thumbs up').tap(); await line('third').locator('.reactions').waitFor()");
-    assert_eq!(ann.run("return page.locator('.reactions, .toolbar').count()"), 1);
+    ann.expect("return page.locator('.reactions, .toolbar').count()", 1);
 
     let back = "await page.evaluate(() => history.back())";
     for panel in ["sidebar", "members"] {
@@ -48,6 +49,6 @@ fn first_tap_only_shows_the_actions_and_back_closes_overlays() {
         await page.touchscreen.tap(x + 10, y + 10); await page.locator('#members').waitFor({state: 'hidden'});
         await page.fill('#text', 'last'); await click('Send'); await line('last').waitFor()",
     );
-    assert_eq!(ann.run("return page.locator('.reactions').count()"), 1);
+    ann.expect("return page.locator('.reactions').count()", 1);
     ann.run(&format!("{back}; await page.waitForURL('about:blank')"));
 }

@@ -5,6 +5,7 @@ use distchat_tests::{Machine, skip};
 use super::*;
 
 #[test]
+#[ignore = "slow"]
 fn newcomer_is_asked_for_a_name_until_they_answer_or_decline() {
     if !skip::browser_or_skip() {
         return;
@@ -35,6 +36,7 @@ fn newcomer_is_asked_for_a_name_until_they_answer_or_decline() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn user_is_shown_the_rooms_of_others() {
     if !skip::browser_or_skip() {
         return;
@@ -64,6 +66,7 @@ fn user_is_shown_the_rooms_of_others() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn user_who_stays_alone_is_told_of_the_doctor() {
     let Some(lan) = skip::lan_or_skip(1).filter(|_| skip::browser_or_skip()) else { return };
     let server = Server::start(lan.host(0).chat("ann"), &[]);

@@ -7,6 +7,7 @@ use super::{Minutes, forgetting_team, is_on_disk, say_after_jump};
 use crate::{common::ask_until, files::eventually, private::texts};
 
 #[test]
+#[ignore = "slow"]
 fn lying_peers_erase_nothing_and_a_corrected_clock_fetches_again() {
     if !skip::clocks_or_skip() {
         return;

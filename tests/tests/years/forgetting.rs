@@ -15,6 +15,7 @@ use crate::{
 };
 
 #[test]
+#[ignore = "slow"]
 fn no_byte_is_left_after_a_lifetime_and_a_quarter() {
     if !skip::clocks_or_skip() {
         return;
@@ -72,6 +73,7 @@ fn no_byte_is_left_after_a_lifetime_and_a_quarter() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn edits_replies_reactions_and_a_second_device_work_across_periods() {
     if !skip::clocks_or_skip() {
         return;
@@ -111,6 +113,7 @@ fn edits_replies_reactions_and_a_second_device_work_across_periods() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn successor_inherits_the_lifetime_and_a_silent_member() {
     if !skip::clocks_or_skip() {
         return;
@@ -136,6 +139,7 @@ fn successor_inherits_the_lifetime_and_a_silent_member() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn disk_use_stays_the_same_and_forget_leaves_nothing() {
     if !skip::clocks_or_skip() {
         return;

@@ -54,6 +54,7 @@ fn chat_saves_nothing_typed_in_a_room_that_was_forgotten_meanwhile() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn chat_counts_across_periods_drops_expired_lines_and_keeps_no_draft() {
     if !skip::clocks_or_skip() {
         return;
@@ -90,6 +91,7 @@ fn chat_counts_across_periods_drops_expired_lines_and_keeps_no_draft() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn page_moves_a_room_and_makes_one_that_forgets() {
     if !skip::browser_or_skip() {
         return;

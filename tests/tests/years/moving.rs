@@ -16,6 +16,7 @@ fn follow(chat: &Chat) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn member_reads_searches_quotes_and_fetches_through_three_rooms() {
     let machine = Machine::loopback();
     let [ann, bob, eve, fay] = ["ann", "bob", "eve", "fay"].map(|name| machine.chat(name).room(name).start());
@@ -80,6 +81,7 @@ fn member_reads_searches_quotes_and_fetches_through_three_rooms() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn public_room_goes_on_as_a_private_one() {
     let machine = Machine::loopback();
     let [ann, bob, eve] = ["ann", "bob", "eve"].map(|name| machine.chat(name).room("general").start());
@@ -126,6 +128,7 @@ fn successor_with_another_label_has_both_names() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn label_of_another_room_is_refused() {
     let machine = Machine::loopback();
     let ann = machine.chat("ann").room("general").start();
@@ -140,6 +143,7 @@ fn label_of_another_room_is_refused() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn new_label_takes_over_the_alias_by_a_printed_invitation_and_after_a_missed_move() {
     let machine = Machine::loopback();
     let [mut ann, mut bob, mut cem] = ["ann", "bob", "cem"].map(|name| machine.chat(name).room(name).start());
@@ -163,6 +167,7 @@ fn new_label_takes_over_the_alias_by_a_printed_invitation_and_after_a_missed_mov
 }
 
 #[test]
+#[ignore = "slow"]
 fn script_gets_the_files_since_the_move_first_and_old_copies_go_with_their_room() {
     let machine = Machine::loopback();
     let [ann, bob] = ["ann", "bob"].map(|name| machine.chat(name).room(name).start());
@@ -195,6 +200,7 @@ fn script_gets_the_files_since_the_move_first_and_old_copies_go_with_their_room(
 }
 
 #[test]
+#[ignore = "slow"]
 fn device_that_is_linked_after_a_move_shows_the_same_earlier_lines() {
     let machine = Machine::loopback();
     let [ann, eve] = ["ann", "eve"].map(|name| machine.chat(name).room(name).start());

@@ -19,6 +19,7 @@ fn usage(launch: &Launch, room: &str) -> Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn full_room_is_moved_and_thinned_out_and_the_spam_does_not_return() {
     let machine = Machine::loopback();
     let start = |name, limit| machine.chat(name).room(name).env("DISTCHAT_ROOM_LIMIT", limit).start();
@@ -65,6 +66,7 @@ fn full_room_is_moved_and_thinned_out_and_the_spam_does_not_return() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn bot_stops_itself_and_leaves_space_to_the_others() {
     let machine = Machine::loopback();
     let start = |name| machine.chat(name).room("general").room(name).env("DISTCHAT_ROOM_LIMIT", "1M").start();

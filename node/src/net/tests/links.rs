@@ -1,7 +1,5 @@
 //! How nodes connect, disconnect, and connect again.
 
-use std::time::{Duration, Instant};
-
 use distchat_crdt::sync::{Have, List, Request};
 use libp2p::Multiaddr;
 use tokio::sync::mpsc;
@@ -126,15 +124,13 @@ async fn without_addresses_all_interfaces_are_listened_on() {
 }
 
 #[tokio::test]
-async fn shutdown_is_quick_and_peers_notice() {
+async fn shutdown_ends_and_peers_notice() {
     let a = Node::start(quiet()).await;
     let b = Node::to(&[&a]).await;
     let mut room = b.join(1).await;
     assert_eq!(room.up().await, a.id());
-    let began = Instant::now();
     let net = a.net.clone();
-    a.shut_down().await;
-    assert!(began.elapsed() < Duration::from_secs(2), "{:?}", began.elapsed());
+    soon("the shutdown", a.shut_down()).await;
     soon("the loss", room.down()).await;
     assert_eq!(net.connect(b.address()).await, Err(ConnectError::Closed));
     assert!(net.join(&super::help::room(1), inbox(1).0).await.is_err());

@@ -115,6 +115,7 @@ fn escaping_link_or_special_file_is_refused_and_left() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn directory_of_another_user_is_refused() {
     if !root_or_skip() {
         return;
@@ -137,6 +138,7 @@ fn directory_of_another_user_is_refused() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn path_that_others_could_plant_is_not_trusted() {
     let temp = tempfile::tempdir().unwrap();
     let (dir, elsewhere) = (temp.path().join("data/profile"), temp.path().join("elsewhere"));

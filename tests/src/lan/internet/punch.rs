@@ -61,6 +61,7 @@ mod tests {
     use crate::{Nat, skip};
 
     #[test]
+    #[ignore = "needs network namespaces"]
     fn routers_do_what_their_names_say() {
         let nats = [Nat::Public, Nat::Preserving, Nat::Changing, Nat::Symmetric];
         let Some(net) = skip::internet_or_skip(&nats.map(|nat| (nat, 1))) else { return };

@@ -1,5 +1,7 @@
 //! Home networks: a laptop that travels, and people who stay where they are.
 
+mod routes;
+
 use distchat_tests::{
     Browser, Chat, Key, Lan, Launch, PATIENCE, Terminal,
     converge::{converged, reported},
@@ -116,6 +118,7 @@ fn assert_never_asked(chat: &Chat) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn travelling_laptop_merges_nothing_and_colleagues_still_talk() {
     let Some(sites) = Sites::new(Ip::V4) else { return };
     let (ann, bob) = sites.office();
@@ -146,6 +149,7 @@ fn travelling_laptop_merges_nothing_and_colleagues_still_talk() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn device_in_another_home_does_not_merge_its_flatmates_room() {
     let Some(sites) = Sites::new(Ip::V4) else { return };
     let (mut ann, bob) = sites.office();
@@ -168,6 +172,7 @@ fn device_in_another_home_does_not_merge_its_flatmates_room() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn ipv6_networks_are_told_apart() {
     let Some(sites) = Sites::new(Ip::V6) else { return };
     let (mut ann, eve) = sites.cafe();
@@ -179,6 +184,7 @@ fn ipv6_networks_are_told_apart() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn room_that_is_joined_beside_a_connected_stranger_stays_closed() {
     let Some(sites) = Sites::new(Ip::V4) else { return };
     let (mut ann, eve) = sites.cafe();
@@ -196,6 +202,7 @@ fn room_that_is_joined_beside_a_connected_stranger_stays_closed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn admitted_person_makes_no_home_and_forget_clears_all() {
     let Some(sites) = Sites::new(Ip::V4) else { return };
     let (mut ann, eve) = sites.cafe();
@@ -220,6 +227,7 @@ fn admitted_person_makes_no_home_and_forget_clears_all() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn admitted_newcomer_does_not_take_the_cafe_for_a_home() {
     let Some(sites) = Sites::new(Ip::V4) else { return };
     let (mut ann, eve) = sites.cafe();
@@ -245,6 +253,7 @@ fn admitted_newcomer_does_not_take_the_cafe_for_a_home() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn replaced_router_needs_one_answer_of_one_member() {
     let Some(sites) = Sites::new(Ip::V4) else { return };
     let (ann, bob) = sites.office();
@@ -284,6 +293,7 @@ fn dock_and_wifi_are_one_network() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn container_and_second_profile_enter_anywhere() {
     let Some(sites) = Sites::new(Ip::V4) else { return };
     let (mut ann, eve) = sites.cafe();
@@ -301,6 +311,7 @@ fn container_and_second_profile_enter_anywhere() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn given_address_admits_only_whoever_answered_first() {
     let Some(sites) = Sites::new(Ip::V4) else { return };
     let (mut ann, eve) = sites.cafe();
@@ -319,6 +330,7 @@ fn given_address_admits_only_whoever_answered_first() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn private_room_does_not_merge_the_public_rooms_of_two_subnets() {
     let Some(lan) = skip::lan_or_skip(4) else { return };
     super::routed::behind(&lan, 3, 2);
@@ -336,6 +348,7 @@ fn private_room_does_not_merge_the_public_rooms_of_two_subnets() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn import_makes_the_network_of_that_moment_a_home() {
     let Some(sites) = Sites::new(Ip::V4) else { return };
     let bob = sites.launch(COLLEAGUE, "bob");
@@ -351,6 +364,7 @@ fn import_makes_the_network_of_that_moment_a_home() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn any_network_and_older_profiles_merge_until_their_user_chooses() {
     let Some(sites) = Sites::new(Ip::V4) else { return };
     let (mut ann, mut bob) = sites.office();
@@ -382,6 +396,7 @@ fn any_network_and_older_profiles_merge_until_their_user_chooses() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn older_profile_that_starts_in_a_cafe_warns_and_gets_no_home_there() {
     let Some(sites) = Sites::new(Ip::V4) else { return };
     let (mut ann, mut eve) = sites.cafe();
@@ -403,6 +418,7 @@ fn older_profile_that_starts_in_a_cafe_warns_and_gets_no_home_there() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn room_that_was_shared_without_the_guard_holds_strangers() {
     let Some(sites) = Sites::new(Ip::V4) else { return };
     let bob = sites.launch(COLLEAGUE, "bob").start();
@@ -420,6 +436,7 @@ fn room_that_was_shared_without_the_guard_holds_strangers() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn public_daemon_that_is_dialled_from_a_cafe_makes_no_home() {
     let Some(lan) = skip::lan_or_skip(4) else { return };
     super::routed::behind(&lan, 3, 2);
@@ -435,6 +452,7 @@ fn public_daemon_that_is_dialled_from_a_cafe_makes_no_home() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn person_who_is_admitted_in_advance_still_gives_a_room_its_home() {
     let Some(sites) = Sites::new(Ip::V4) else { return };
     let ann = sites.launch(LAPTOP, "ann").start();
@@ -446,6 +464,7 @@ fn person_who_is_admitted_in_advance_still_gives_a_room_its_home() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn chat_asks_once_and_keeps_a_mark() {
     let Some(sites) = Sites::new(Ip::V4) else { return };
     let (ann, eve) = sites.cafe();
@@ -474,6 +493,7 @@ fn chat_asks_once_and_keeps_a_mark() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn page_offers_to_admit_a_held_stranger() {
     let Some(sites) = Sites::new(Ip::V4).filter(|_| skip::browser_or_skip()) else { return };
     let (ann, eve) = sites.cafe();

@@ -1,0 +1,87 @@
+//! Archives that the tar library alone would misread, or read into memory.
+
+use std::{os::unix::fs::FileExt, process::Command};
+
+use distchat_tests::{Machine, skip};
+use tar::{Builder, EntryType, Header};
+
+use super::*;
+
+fn extract(ann: &Launch, archive: &Path) -> Finished {
+    run(ann, &["share", "general", text(archive)]);
+    command(ann, &["get", "general", "--extract", "-o", text(&folder(ann, "in"))]).run(b"")
+}
+
+fn assert_sparse_file_is_named(program: &str, options: &[&str]) {
+    let ann = Machine::loopback().chat("ann").options(["--linger", "0"]);
+    let from = tree(&ann, "from", &["vm/notes", "vm/disk.img"]);
+    fs::File::create(from.join("vm/disk.img")).unwrap().write_all_at(b"end", 1 << 20).unwrap();
+    let mut tar = Command::new(program);
+    assert!(
+        tar.args(options)
+            .args(["-cf", "vm.tar", "vm/disk.img", "vm/notes"])
+            .current_dir(&from)
+            .status()
+            .unwrap()
+            .success()
+    );
+    assert_fails(&extract(&ann, &from.join("vm.tar")), 0, "left out of vm.tar: vm/disk.img (");
+    assert_eq!(names(&folder(&ann, "in").join("vm")), ["notes"], "{options:?}");
+}
+
+#[test]
+fn sparse_file_of_gnu_tar_is_left_out_and_named() {
+    assert_sparse_file_is_named("tar", &["--format=gnu", "--sparse"]);
+    for version in ["0.0", "0.1", "1.0"] {
+        assert_sparse_file_is_named("tar", &["--format=pax", "--sparse-version", version]);
+    }
+}
+
+#[test]
+#[ignore = "needs bsdtar"]
+fn sparse_file_of_bsdtar_is_left_out_and_named() {
+    if skip::program_or_skip("bsdtar", "libarchive-tools") {
+        assert_sparse_file_is_named("bsdtar", &[]);
+    }
+}
+
+/// Returns an archive of an empty file, with an extension header of this kind and length.
+fn with_header(kind: EntryType, length: usize) -> Vec<u8> {
+    let mut archive = Builder::new(Vec::new());
+    for (kind, content) in
+        [(kind, [&b"profile/"[..], &b"n/".repeat(length / 2)].concat()), (EntryType::Regular, Vec::new())]
+    {
+        let mut header = Header::new_gnu();
+        header.set_entry_type(kind);
+        header.set_size(content.len() as u64);
+        archive.append_data(&mut header, "profile/a", &content[..]).unwrap();
+    }
+    archive.into_inner().unwrap()
+}
+
+#[test]
+#[ignore = "slow"]
+fn endless_name_is_refused_in_one_line() {
+    let machine = Machine::loopback();
+    let ann = machine.chat("ann").options(["--linger", "0"]);
+    let (path, new) = (folder(&ann, "out").join("long.tar"), machine.chat("new"));
+    run(&ann, &["send", "general", "hello"]);
+    run(&ann, &["backup", text(&path)]);
+    let label = fs::read(&path).unwrap()[..1024].to_vec();
+    for (kind, length, why) in [
+        (EntryType::GNULongName, 40_000_000, "more than 8 MiB"),
+        (EntryType::XHeader, 9_000_000, "more than 8 MiB"),
+        (EntryType::GNULongName, 100_000, "more than 4096 bytes"),
+        (EntryType::GNULongLink, 100_000, "more than 4096 bytes"),
+    ] {
+        let archive = with_header(kind, length);
+        fs::write(&path, &archive).unwrap();
+        let extracted = extract(&ann, &path);
+        assert_fails(&extracted, 2, why);
+        fs::write(&path, [&label[..], &archive, &[0; 1024]].concat()).unwrap();
+        let restored = command(&new, &["restore", text(&path)]).run(b"");
+        assert_fails(&restored, 9, "nothing was restored");
+        assert!([extracted, restored].iter().all(|it| matches!(&it.stderr[..], [line] if line.len() < 300)));
+        assert!(names(&folder(&ann, "in")).is_empty() && !new.profile_dir().exists());
+    }
+}
