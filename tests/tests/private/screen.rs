@@ -103,13 +103,14 @@ fn edited_and_deleted_text_leaves_screen_and_quotes() {
     ann.wait("the edit", |screen| screen.contains("at ten (edited)") && screen.contains("↪ ann: at ten"));
     assert_eq!(wait_event(&bob, "edited")["text"], "at ten");
 
+    // A chat that starts later may take over the selection.
+    let again = sit(machine.chat("ann").room("general"), SIZE);
+    again.wait_text("at ten (edited)");
     let (column, row) = ann.screen().find("when?").unwrap();
     ann.click(column, row);
     enter(&ann, "/delete");
     ann.wait_text("only your own messages");
-    let again = sit(machine.chat("ann").room("general"), SIZE);
-    again.wait_text("at ten (edited)");
-    // The refused command may have been kept as a draft.
+    // The edit may have been kept as a draft.
     again.key(Key::Ctrl('u'));
     enter(&again, "/delete");
     again.wait_text("stays on members' disks");
