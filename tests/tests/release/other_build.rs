@@ -207,7 +207,8 @@ fn typing_disturbs_neither_its_node_nor_its_peers() {
         terminal.wait_text("3 peers");
         terminal.type_text(text);
     }
-    dee.wait_text("ann is typing");
+    // From 0.5 on, the other node tells that Cem is typing, too.
+    dee.wait("ann typing", |screen| screen.rows().iter().any(|row| row.contains("ann") && row.contains(" typing")));
     for (terminal, text) in [(&cem, "beside its node"), (&ann, "beside its peer")] {
         enter(terminal, "");
         bob.wait_text(text);
