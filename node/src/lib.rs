@@ -39,6 +39,7 @@
 //! that speaks libp2p uses them to identify and address peers. They are re-exported here, so programs that embed this
 //! library need not depend on libp2p.
 
+mod account;
 pub mod compat;
 mod files;
 mod model;
@@ -76,7 +77,7 @@ pub use model::lookalike::look;
 pub use model::post::{Post, PostToken, Posted, Record, Revision, check_nick};
 pub use model::presence::Typist;
 pub use model::private::relay::{FarPeer, Nat, PunchFailure, RelayProposal, RelayState, RoomRelay};
-pub use model::private::{Contact, Invitation, Move, Person, PrivateError, Standing, Trust};
+pub use model::private::{Contact, Exclusion, Invitation, Move, Person, PrivateError, Standing, Succession, Trust};
 pub use model::search::{Found, Hit, Indexing, Query};
 pub use model::secret::Secret;
 pub use model::state::{ProfileState, StateChange, Unread};

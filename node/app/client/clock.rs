@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 
-use super::text::count;
+use super::text::plural::count;
 
 /// Returns the milliseconds since 1970 by this computer's clock.
 pub(crate) fn now_millis() -> u64 {

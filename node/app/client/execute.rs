@@ -62,11 +62,6 @@ fn only_on_screen() -> Problem {
     Problem::new("only-on-screen", "a script gets all messages: filter the output instead")
 }
 
-/// Returns the error that there is no room for typed lines.
-pub(crate) fn no_room() -> Problem {
-    Problem::new("room-not-open", "no room is open; /join ROOM opens one")
-}
-
 /// Carries out a command. Errors are part of the outcome.
 pub(crate) async fn execute(context: Context, command: Command) -> Outcome {
     let mut outcome = Outcome { current: context.current.clone(), ..Outcome::default() };
@@ -84,7 +79,7 @@ async fn try_to(context: &Context, command: Command, outcome: &mut Outcome) -> R
     match command {
         Command::Join(name) => join(context, name, outcome).await?,
         Command::Leave(named) => {
-            let name = named.or_else(|| context.current.clone()).ok_or_else(no_room)?;
+            let name = named.or_else(|| context.current.clone()).ok_or_else(Problem::no_room)?;
             let is_current = context.current.as_ref() == Some(&name);
             match context.node.leave_room(name.clone()).await {
                 // Another program has left it, or it has not been opened yet.
@@ -141,6 +136,8 @@ async fn try_to(context: &Context, command: Command, outcome: &mut Outcome) -> R
             let room = context.room(None)?;
             let info = room.fingerprint().await?;
             reports.push(Report::Fingerprint { room: room.name().clone(), info });
+            let earlier = private::roll::earlier_messages(room.client(), room.name()).await;
+            reports.extend(earlier.map(|it| Report::Notice(format!("this fingerprint does not cover {it}"))));
         }
         Command::Nick(nick) => {
             reports.extend(profile::set_nick(&context.node, context.node.rooms(), &nick, context.is_person()).await?);
@@ -174,7 +171,7 @@ impl Context {
     /// Returns the room `name`, or else the current one.
     fn room(&self, name: Option<&RoomName>) -> Result<Room, Problem> {
         let Some(name) = name.or(self.current.as_ref()) else {
-            return Err(no_room());
+            return Err(Problem::no_room());
         };
         let closed = || Problem::new("room-not-open", format!("the room {name} is not open; /join {name} opens it"));
         Ok(self.node.room(name).ok_or_else(closed)?.with_earlier(self.for_people))

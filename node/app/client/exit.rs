@@ -18,7 +18,7 @@ impl From<Problem> for Failure {
             "not-public" | "any-network" | "not-moved" | "not-thinnable" => USAGE,
             "no-such-file" | "no-such-home" | "no-network" => NOTHING,
             "wrong-bytes" | "wrong-size" | "source-changed" => DAMAGED,
-            "bad-code" | "profile-used" | "retired" | "link-expired" | "link-refused" => USAGE,
+            "device-connected" | "bad-code" | "profile-used" | "retired" | "link-expired" | "link-refused" => USAGE,
             "link-not-found" | "no-link" | "no-such-device" => NOTHING,
             "bad-relay" | "too-many-relays" | "moved-on" => USAGE,
             "no-proposal" => NOTHING,

@@ -196,6 +196,8 @@ struct MessageObject<'a> {
     pinned: bool,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     retired: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    exposed: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     earlier: Option<RoomName>,
 }
@@ -253,6 +255,7 @@ fn message<'a>(room: &'a RoomName, line: &Line) -> MessageObject<'a> {
         deleted: line.body.is_deleted(),
         pinned: line.pinned,
         retired: line.retired,
+        exposed: line.exposed,
         earlier: line.earlier.clone(),
     }
 }

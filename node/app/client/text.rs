@@ -1,8 +1,11 @@
 //! Formats reports as plain lines for people: for a program behind a pipe, and for commands in the chat.
 
 pub(super) mod fold;
+pub(crate) mod plural;
 pub(crate) mod route;
 mod usage;
+
+pub(crate) use self::plural::{count, entries};
 
 use std::borrow::Cow;
 use std::collections::{BTreeSet, HashMap};
@@ -438,10 +441,15 @@ pub(crate) fn divider(before: Option<&RoomName>, after: Option<&RoomName>) -> Op
 
 /// Returns what stands behind the text of a line.
 pub(crate) fn marks(line: &Line) -> String {
-    [(line.edited, " (edited)"), (line.pinned, " (pinned)"), (line.retired, " (by a retired key)")]
-        .into_iter()
-        .filter_map(|(is, mark)| is.then_some(mark))
-        .collect()
+    [
+        (line.edited, " (edited)"),
+        (line.pinned, " (pinned)"),
+        (line.retired, " (by a retired key)"),
+        (line.exposed, " (readable by the removed)"),
+    ]
+    .into_iter()
+    .filter_map(|(is, mark)| is.then_some(mark))
+    .collect()
 }
 
 fn with_notice((data, text): (Vec<String>, Option<String>)) -> impl Iterator<Item = OutputLine> {
@@ -499,15 +507,6 @@ fn member(member: &Member) -> String {
         line += ", writes from more than one device";
     }
     line
-}
-
-/// Counts messages of all kinds. People would take "messages" for the lines that they see.
-pub(crate) fn entries(n: u64) -> String {
-    if n == 1 { "1 entry".to_owned() } else { format!("{n} entries") }
-}
-
-pub(crate) fn count(n: u64, what: &str) -> String {
-    if n == 1 { format!("1 {what}") } else { format!("{n} {what}s") }
 }
 
 #[cfg(test)]

@@ -36,6 +36,8 @@ pub(crate) struct Observed {
 /// What the profile's node knows of its relays.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Relays {
+    /// The moves that the user has not followed, after the mail was fetched.
+    pub(super) moves: Vec<distchat_node::Move>,
     pub(crate) rooms: Vec<RoomRelay>,
     /// The peers that were met there, each with the first digits of its key.
     pub(crate) far: Vec<(String, FarPeer)>,

@@ -49,7 +49,7 @@ pub(super) async fn observe(node: Builder) -> Result<Relays, String> {
             };
             named.push((name, far));
         }
-        Ok(Relays { rooms, far: named })
+        Ok(Relays { rooms, far: named, moves: node.moves().await.unwrap_or_default() })
     };
     let observed = observing.await;
     node.shutdown().await;

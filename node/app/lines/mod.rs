@@ -18,7 +18,7 @@ use futures::future::BoxFuture;
 use tokio::time::{Interval, MissedTickBehavior};
 
 use self::requests::Requests;
-use crate::client::execute::{self, Outcome};
+use crate::client::execute::Outcome;
 use crate::client::outbox::{Finished, Outbox};
 use crate::client::printer::Printer;
 use crate::client::private::report::Private;
@@ -254,7 +254,7 @@ impl Session {
             (Ok(Some(Command::Post(Post::Text { text }))), room) => match room {
                 _ if text.len() > MAX_BODY => self.too_long(text.len()),
                 Some(room) if self.node.room(&room).is_some() => self.outbox.post(self.lines, room, Post::text(text)),
-                _ => self.drop_message(execute::no_room()),
+                _ => self.drop_message(Problem::no_room()),
             },
             (Ok(Some(command)), room) => {
                 self.entering = is_attempt;

@@ -68,6 +68,7 @@ pub(super) struct Line {
     edited: bool,
     pinned: bool,
     retired: bool,
+    exposed: bool,
     /// The room in which it was written, if the user has moved on from that.
     earlier: Option<RoomName>,
     muted: bool,
@@ -135,6 +136,7 @@ impl Line {
             edited: line.edited,
             pinned: line.pinned,
             retired: line.retired,
+            exposed: line.exposed,
             earlier: line.earlier.clone(),
             muted: is_muted(line),
             delay: line.delay.map(|delay| delay.as_secs()),

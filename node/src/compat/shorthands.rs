@@ -76,7 +76,7 @@ impl Room {
         };
         let current = to.iter().filter_map(|key| found.get(key)).flat_map(|all| kinds::current_reactions(all)).cloned();
         let admitted = current.filter(|reaction| slot.access.admits(&reaction.author));
-        Ok(admitted.map(|Annotation { key, author, to, text }| Reaction { key, author, to, emoji: text }).collect())
+        Ok(admitted.map(|Annotation { key, author, to, text, .. }| Reaction { key, author, to, emoji: text }).collect())
     }
 
     /// Returns which of these lines were edited or deleted, in the transcript's order. Messages that are read from the

@@ -197,7 +197,8 @@ impl FileCopy {
     /// Changes the role unless the copy is finished, and raises the rank. Blocks.
     pub(super) fn update(&self, role: Role, rank_ms: u64) -> Result<(), FileError> {
         let (mut location, old) = (lock(&self.location), self.state());
-        let (role, rank_ms) = (if old.role.is_finished() { old.role } else { role }, rank_ms.max(old.rank_ms));
+        let (role, rank_ms) =
+            (if old.role.is_finished() && role != Role::Own { old.role } else { role }, rank_ms.max(old.rank_ms));
         if let Medium::Disk(file) = location.open(OpenOptions::new().create(true))? {
             file.set_modified(UNIX_EPOCH + Duration::from_millis(rank_ms))?;
         }

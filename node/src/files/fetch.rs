@@ -138,7 +138,9 @@ pub(super) async fn attempt(service: &Arc<Service>, job: &Job) -> Result<End, Fi
     // The system reports a failed write only once.
     syncing.next().await.transpose()?;
     let copy = copy.or(known).ok_or(FileError::NotHeld)?;
-    service.blocking(move |_| finish(&copy, rank_ms)).await
+    // The device that has shared it may be gone, so the quota must not evict an own file.
+    let role = if job.file.author == service.shared.signer.author() { Role::Own } else { Role::Fetched };
+    service.blocking(move |_| finish(&copy, role, rank_ms)).await
 }
 
 fn allocate(service: &Service, id: CopyId, rank_ms: u64) -> Result<Arc<FileCopy>, FileError> {
@@ -146,14 +148,14 @@ fn allocate(service: &Service, id: CopyId, rank_ms: u64) -> Result<Arc<FileCopy>
     service.catalog.allocate(&copy).map(|()| copy)
 }
 
-fn finish(copy: &FileCopy, rank_ms: u64) -> Result<End, FileError> {
+fn finish(copy: &FileCopy, role: Role, rank_ms: u64) -> Result<End, FileError> {
     let done = ranges::bytes(&copy.held());
     // A part may have turned out to be damaged meanwhile.
     if done < copy.id.content.size {
         return Ok(End::NoHolder { done, fault: None });
     }
     copy.sync()?;
-    copy.update(Role::Fetched, rank_ms).map(|()| End::Whole)
+    copy.update(role, rank_ms).map(|()| End::Whole)
 }
 
 /// Requests a range and stores it in the copy. Without a copy, asks what the peer holds.

@@ -79,6 +79,12 @@ async fn review(service: &Arc<Service>, slot: &Arc<Slot>, id: CopyId) -> Result<
         (Some(StoredFile { file, .. }), Some(copy)) if role != Some(Role::Part) && !copy.is_whole() => {
             service.want(Job::new(slot, file, copy.state().rank_ms), role == Some(Role::Wanted))
         }
+        // Release 0.5 counts what it has fetched from another device towards the quota.
+        (Some(stored), Some(copy))
+            if role == Some(Role::Fetched) && stored.file.author == service.shared.signer.author() =>
+        {
+            service.blocking(move |_| copy.update(Role::Own, 0)).await
+        }
         _ => Ok(()),
     }
 }

@@ -49,7 +49,7 @@ impl Upload {
         (name, caption): (&str, &str),
         expected: u64,
     ) -> Result<Self, FileError> {
-        room.check_writable()?;
+        room.await_writable().await?;
         let (name, content) =
             (safe_name(name), distchat_crdt::file::ContentId { root: super::blob::empty_root(), size: 0 });
         let manifest =

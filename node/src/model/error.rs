@@ -9,7 +9,7 @@ use thiserror::Error;
 #[error("a nick has 1 to {max} characters, and no control characters: choose another", max = super::limits::MAX_NICK)]
 pub struct NickError;
 
-/// Why a room did not do what it was asked to. Nothing was changed.
+/// Why a room did not do what it was asked to. Nothing was changed, unless the method says otherwise.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum RoomError {
     /// The text is longer than a message's body can be.
@@ -68,7 +68,7 @@ pub enum RoomError {
     /// The system's clock is out of range, so no message can be dated.
     #[error("this machine's clock is out of range: set it")]
     Clock,
-    /// The history could not be read or written.
+    /// The history could not be read or written. This enum cannot grow, so a few refusals of released methods come as this, too.
     #[error("{0}")]
     Store(String),
 }

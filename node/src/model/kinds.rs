@@ -20,6 +20,17 @@ const FIRST_RECORD: u32 = 1 << 16;
 pub(crate) const PIN: u32 = 12;
 pub(crate) const PINNED: &str = "1";
 
+/// The body names an earlier room, and [`Tip`]s in it.
+pub(crate) const CUT: u32 = 16;
+
+/// A message that no other one of its author refers to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Tip {
+    pub(crate) author: AuthorId,
+    pub(crate) key: Key,
+    pub(crate) seq: u64,
+}
+
 pub(crate) const KINDS: &[(u32, Role)] = &[
     (kind::TEXT, Role::Line(|_, _, body| text(body).map(Body::Text))),
     (kind::NICK, Role::Name),
@@ -37,6 +48,7 @@ pub(crate) const KINDS: &[(u32, Role)] = &[
     (kind::DECISION, Role::Decision),
     (kind::RETIRED, Role::Retirement),
     (kind::VIA, Role::Mail),
+    (CUT, Role::Mail),
 ];
 
 /// What the messages of a kind are for.
@@ -92,6 +104,7 @@ impl Role {
 pub(crate) struct Annotation<Text = String> {
     pub(crate) key: Key,
     pub(crate) author: AuthorId,
+    pub(crate) seq: u64,
     pub(crate) to: Key,
     /// What follows the target in the body.
     pub(crate) text: Text,

@@ -67,6 +67,9 @@ pub struct Line {
     /// The room in which it was written, if that is one from which the user has moved on to this one.
     #[serde(default, skip_serializing_if = "is_default")]
     pub earlier: Option<RoomName>,
+    /// Whether it was written there after the move, so that those who were removed may read it.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub exposed: bool,
 }
 
 impl Line {
@@ -93,6 +96,7 @@ impl Line {
             future,
             retired: false,
             earlier: None,
+            exposed: false,
         }
     }
 

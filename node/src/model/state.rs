@@ -24,6 +24,9 @@ pub struct ProfileState {
     /// The alias of the own room, if an older release has given `dm/me` to a contact. It is set at each start.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) notes: Option<RoomName>,
+    /// The rooms that the user has moved on from long ago. They are open only to stay in sync. This, too, is set at each start.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) past: BTreeSet<RoomName>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -152,12 +155,11 @@ impl ProfileState {
     }
 
     /// Whether an open room stays out of the user's list. The node opens conversations by itself, also empty ones, and
-    /// those in which nothing is new since they were left, and the own room.
+    /// those in which nothing is new since they were left, the own room, and rooms that were replaced long ago.
     pub fn is_hidden(&self, room: &RoomInfo) -> bool {
-        room.name.is_conversation()
-            && !self.joined.contains(&room.name)
-            && (self.is_notes(&room.name)
-                || self.rooms.get(&room.name).map_or(0, |marks| marks.left_at) == room.messages)
+        let left_at = self.rooms.get(&room.name).map_or(0, |marks| marks.left_at);
+        let is_idle = room.name.is_conversation() && (self.is_notes(&room.name) || left_at == room.messages);
+        (is_idle || self.past.contains(&room.name)) && !self.joined.contains(&room.name)
     }
 
     /// Applies a change to this copy, and returns whether that made a difference.
@@ -181,7 +183,9 @@ impl ProfileState {
                 self.mark(room, |marks| _ = marks.muted.remove(author))
             }
             StateChange::Lifetime { room, lifetime } => self.mark(room, |marks| marks.lifetime = *lifetime),
-            StateChange::Forgotten(room) => self.unjoin(room) | self.rooms.remove(room).is_some(),
+            StateChange::Forgotten(room) => {
+                self.unjoin(room) | self.past.remove(room) | self.rooms.remove(room).is_some()
+            }
             StateChange::Typing(on) => std::mem::replace(&mut self.typing_off, !on) == *on,
         }
     }

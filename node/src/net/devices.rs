@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
 
 use super::sync::short_frames::ShortFrames;
-use crate::model::secret::Secret;
+use crate::model::{devices::Identity, secret::Secret};
 
 pub(super) const PROTOCOL: StreamProtocol = StreamProtocol::new("/distchat/devices/1");
 /// How many rooms a [`Grant`] names. With the longest names, they still fit into a frame.
@@ -36,17 +36,6 @@ pub(crate) enum Response {
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Identity {
-    pub(crate) id: DeviceId,
-    /// The same on all devices that were linked from each other, so that they know each other at first sight.
-    pub(crate) group: Option<DeviceId>,
-    pub(crate) name: String,
-    /// The id that it has left to a clone, when it accepted that.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) was: Option<DeviceId>,
-}
-
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Outcome {
     Waiting,
@@ -66,6 +55,9 @@ pub(crate) struct Grant {
     pub(crate) nick: Option<String>,
     /// The public rooms to catch up with.
     pub(crate) rooms: Vec<RoomName>,
+    /// Those that the user has left. Both lists together have at most [`MAX_GRANTED_ROOMS`].
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) left: Vec<RoomName>,
 }
 
 /// A request of a peer. Dropping `reply` answers [`Response::Unknown`].

@@ -4,8 +4,8 @@
 //! enter, and its own is answered as if the room were not open. So it never enters, which sync, member records and files
 //! require. Gossip requires only the room's name, so gossipsub is not told that the peer has subscribed.
 //!
-//! The gate decides nothing. It lists who waits, and the node admits them by its home networks. Without those, it holds only far
-//! peers, and knows nothing of the others.
+//! The gate decides nothing. It lists who waits and who is inside, and the node admits and revokes. gossipsub cannot be made to
+//! forget a subscription, so revoking closes the connection.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -23,6 +23,28 @@ use tokio::sync::Notify;
 
 /// How many authors that members have vouched for are remembered, in all rooms. Beyond that, the list begins anew.
 const MAX_VOUCHED: usize = 32 * 1024;
+
+/// Whom a room holds back until they are admitted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Guard {
+    Nobody,
+    /// Far peers, and with home networks all.
+    Public,
+    /// All peers: those who were removed have its name.
+    Earlier,
+}
+
+/// A peer that is in a guarded room, where no home network decides about it.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Visit {
+    pub(crate) peer: PeerId,
+    pub(crate) topic: Topic,
+    pub(crate) author: Option<AuthorId>,
+    pub(crate) is_far: bool,
+    pub(crate) is_waiting: bool,
+    /// Whether anything of the room can reach it. It may wait all the same, if the room was opened anew.
+    pub(crate) is_inside: bool,
+}
 
 /// How a peer is connected.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -75,8 +97,8 @@ pub(crate) struct Gate {
 #[derive(Debug, Default)]
 struct State {
     has_homes: bool,
-    /// The open rooms with gossip, and whether each is guarded.
-    rooms: BTreeMap<Topic, bool>,
+    /// The open rooms with gossip, and their guards.
+    rooms: BTreeMap<Topic, Guard>,
     peers: BTreeMap<PeerId, Connected>,
     /// At most one for each admission, and one import for each room.
     arrivals: Vec<Arrival>,
@@ -91,6 +113,8 @@ struct Connected {
     is_checked: bool,
     /// The rooms that the peer is in, open here or not. Gossip limits their number.
     topics: BTreeSet<Topic>,
+    /// Those of them that gossipsub knows of.
+    heard: BTreeSet<Topic>,
     /// The rooms to which it was admitted, and whether it has entered each.
     admitted: BTreeMap<Topic, bool>,
     /// The open rooms of which it has said that this network is not their home.
@@ -99,8 +123,17 @@ struct Connected {
 
 impl State {
     fn holds(&self, peer: &PeerId, topic: &Topic) -> bool {
-        self.rooms.get(topic) == Some(&true)
-            && self.peers.get(peer).map_or(self.has_homes, |connected| !connected.admitted.contains_key(topic))
+        let connected = self.peers.get(peer);
+        let is_guarded = match self.rooms.get(topic) {
+            Some(Guard::Earlier) => true,
+            Some(Guard::Public) => self.has_homes || connected.is_some_and(|it| it.candidate.route.is_far),
+            Some(Guard::Nobody) | None => false,
+        };
+        is_guarded && connected.is_none_or(|connected| !connected.admitted.contains_key(topic))
+    }
+
+    fn is_public(&self, topic: &Topic) -> bool {
+        self.rooms.get(topic) == Some(&Guard::Public)
     }
 }
 
@@ -130,11 +163,36 @@ impl Gate {
         self.changed.notify_one();
     }
 
-    /// The peers that wait for a room, or have answered at an address that the user gave.
+    /// The peers that wait for a public room, or have answered at an address that the user gave.
     pub(crate) fn candidates(&self) -> Vec<Candidate> {
         let state = self.state();
-        let candidates = state.peers.values().map(|connected| &connected.candidate);
-        candidates.filter(|it| !it.waits_for.is_empty() || it.given.is_some()).cloned().collect()
+        let mut all = Vec::from_iter(state.peers.values().map(|connected| connected.candidate.clone()));
+        all.iter_mut().for_each(|it| it.waits_for.retain(|topic| state.is_public(topic)));
+        all.retain(|it| !it.waits_for.is_empty() || it.given.is_some());
+        all
+    }
+
+    pub(crate) fn visits(&self) -> Vec<Visit> {
+        let (state, mut visits) = (self.state(), Vec::new());
+        let earlier =
+            BTreeSet::from_iter(state.rooms.iter().filter(|(_, it)| **it == Guard::Earlier).map(|(it, _)| *it));
+        for Connected { candidate: Candidate { peer, route, author, waits_for, .. }, heard, admitted, .. } in
+            state.peers.values()
+        {
+            // Without home networks, a near peer waits only if it was far before.
+            let mut topics = earlier.clone();
+            topics.extend(waits_for.iter().filter(|_| route.is_far || !state.has_homes));
+            if route.is_far {
+                topics.extend(heard.iter().chain(admitted.keys()).filter(|topic| state.is_public(topic)));
+            }
+            for topic in topics {
+                let (is_waiting, is_inside) =
+                    (waits_for.contains(&topic), heard.contains(&topic) || admitted.contains_key(&topic));
+                let visit = Visit { peer: *peer, topic, author: *author, is_far: route.is_far, is_waiting, is_inside };
+                visits.extend((is_waiting || is_inside).then_some(visit));
+            }
+        }
+        visits
     }
 
     pub(crate) fn take_arrivals(&self) -> Vec<Arrival> {
@@ -144,9 +202,11 @@ impl Gate {
     /// Notes that a peer has entered a room as this author.
     pub(crate) fn entered(&self, peer: &PeerId, topic: Topic, author: AuthorId) {
         let mut state = self.state();
+        let is_public = state.is_public(&topic);
         let Some(Connected { candidate, admitted, away, .. }) = state.peers.get_mut(peer) else { return };
         // A far peer is on no network here.
-        if !candidate.route.is_far
+        if is_public
+            && !candidate.route.is_far
             && admitted.get_mut(&topic).is_some_and(|has_entered| !std::mem::replace(has_entered, true))
         {
             let (route, is_away) = (candidate.route.clone(), away.contains(&topic));
@@ -158,7 +218,7 @@ impl Gate {
     /// Notes that a room has got new messages by an import.
     pub(crate) fn imported(&self, topic: Topic) {
         let (mut state, import) = (self.state(), Arrival::Import(topic));
-        if state.rooms.get(&topic) == Some(&true) && !state.arrivals.contains(&import) {
+        if state.is_public(&topic) && !state.arrivals.contains(&import) {
             state.arrivals.push(import);
             self.notify();
         }
@@ -193,19 +253,13 @@ impl Gate {
     }
 
     /// Notes that a room is open. Returns the peers that are in it and need no admission.
-    pub(super) fn open(&self, topic: Topic, is_guarded: bool) -> Vec<PeerId> {
+    pub(super) fn open(&self, topic: Topic, guard: Guard) -> Vec<PeerId> {
         let mut state = self.state();
-        state.rooms.insert(topic, is_guarded);
-        let mut free = Vec::new();
-        for connected in state.peers.values_mut().filter(|connected| connected.topics.contains(&topic)) {
-            if is_guarded && !connected.admitted.contains_key(&topic) {
-                connected.candidate.waits_for.insert(topic);
-                self.notify();
-            } else {
-                free.push(connected.candidate.peer);
-            }
-        }
-        free
+        state.rooms.insert(topic, guard);
+        let peers =
+            Vec::from_iter(state.peers.iter().filter(|(_, it)| it.topics.contains(&topic)).map(|(peer, _)| *peer));
+        drop(state);
+        peers.into_iter().filter(|peer| self.subscribed(peer, topic)).collect()
     }
 
     pub(super) fn close(&self, topic: &Topic) {
@@ -231,6 +285,7 @@ impl Gate {
         let waited = connected.candidate.waits_for.remove(&topic);
         if waited {
             connected.admitted.insert(topic, false);
+            connected.heard.insert(topic);
         }
         waited
     }
@@ -241,6 +296,7 @@ impl Gate {
         let (is_open, is_held) = (state.rooms.contains_key(&topic), state.holds(peer, &topic));
         if let Some(connected) = state.peers.get_mut(peer) {
             connected.topics.insert(topic);
+            connected.heard.extend((is_open && !is_held).then_some(topic));
             if is_held && connected.candidate.waits_for.insert(topic) {
                 self.notify();
             }
@@ -251,6 +307,7 @@ impl Gate {
     pub(super) fn unsubscribed(&self, peer: &PeerId, topic: &Topic) {
         if let Some(connected) = self.state().peers.get_mut(peer) {
             connected.topics.remove(topic);
+            connected.heard.remove(topic);
             if connected.candidate.waits_for.remove(topic) {
                 self.notify();
             }
@@ -278,17 +335,19 @@ impl Gate {
     /// Notes a new connection, which may not be the peer's first.
     pub(super) fn connected(&self, peer: PeerId, route: Route) {
         let mut state = self.state();
-        if let Some(Connected { candidate, .. }) = state.peers.get_mut(&peer) {
+        let public = BTreeSet::from_iter(state.rooms.keys().filter(|it| route.is_far && state.is_public(it)).copied());
+        if let Some(Connected { candidate, heard, admitted, .. }) = state.peers.get_mut(&peer) {
+            if route.is_far {
+                // Without home networks, it has needed no admission so far.
+                candidate.waits_for.extend(heard.intersection(&public).filter(|topic| !admitted.contains_key(topic)));
+            }
             let is_inbound = route.is_inbound && (candidate.route.is_inbound || candidate.route.is_far);
             candidate.route = Route { is_inbound, ..route };
             return self.notify();
         }
-        if !state.has_homes && !route.is_far {
-            return;
-        }
         let candidate = Candidate { peer, route, author: None, given: None, waits_for: BTreeSet::new() };
-        let (topics, admitted, away) = Default::default();
-        state.peers.insert(peer, Connected { candidate, is_checked: false, topics, admitted, away });
+        let (topics, heard, admitted, away) = Default::default();
+        state.peers.insert(peer, Connected { candidate, is_checked: false, topics, heard, admitted, away });
     }
 
     /// Notes that a peer has answered at an address that the user gave.

@@ -60,7 +60,7 @@ pub(crate) use discovery::rundir::neighbours;
 pub use error::ConnectError;
 pub(crate) use error::{Closed, NetError, RequestError};
 pub(crate) use files::{FileReply, FileRequest, REQUESTS_PER_PEER};
-pub(crate) use gate::{Arrival, Candidate, Gate, Route};
+pub(crate) use gate::{Arrival, Candidate, Gate, Guard, Route, Visit};
 pub(crate) use gossip::{GossipTicket, MAX_TOPICS};
 pub(crate) use limits::budget::Offence;
 pub(crate) use offline::offline;
@@ -185,7 +185,7 @@ enum Command {
         topic: Topic,
         /// `None` for a room without gossip.
         key: Option<GossipKey>,
-        is_guarded: bool,
+        guard: Guard,
         inbox: Inbox,
         joined: oneshot::Sender<u32>,
     },
@@ -193,6 +193,9 @@ enum Command {
         peer: PeerId,
         topic: Topic,
         is_away: bool,
+    },
+    Revoke {
+        peer: PeerId,
     },
     Leave {
         handle: u32,
@@ -321,12 +324,12 @@ impl Network {
     /// # Errors
     /// If the network task has ended for good.
     pub(crate) async fn join(&self, room: &RoomId, inbox: Inbox) -> Result<u32, Closed> {
-        self.join_with(room.topic(), Some(GossipKey::of(room)), false, inbox).await
+        self.join_with(room.topic(), Some(GossipKey::of(room)), Guard::Nobody, inbox).await
     }
 
     /// Like [`Network::join`], but if there is a gate, peers wait at it until they are [admitted](Network::admit).
-    pub(crate) async fn join_guarded(&self, room: &RoomId, inbox: Inbox) -> Result<u32, Closed> {
-        self.join_with(room.topic(), Some(GossipKey::of(room)), true, inbox).await
+    pub(crate) async fn join_guarded(&self, room: &RoomId, guard: Guard, inbox: Inbox) -> Result<u32, Closed> {
+        self.join_with(room.topic(), Some(GossipKey::of(room)), guard, inbox).await
     }
 
     pub(crate) fn gate(&self) -> Option<&Gate> {
@@ -359,21 +362,21 @@ impl Network {
         let _ = self.commands.send(Command::Admit { peer, topic, is_away }).await;
     }
 
-    /// Like [`Network::join`], but without gossip, whose subscriptions every peer sees.
-    pub(crate) async fn join_directly(&self, topic: Topic, inbox: Inbox) -> Result<u32, Closed> {
-        self.join_with(topic, None, false, inbox).await
+    /// Ends all admissions of a peer, by closing its connections. When it comes back, it waits at the gate again.
+    pub(crate) async fn revoke(&self, peer: PeerId) {
+        // As for `admit`.
+        let _ = self.commands.send(Command::Revoke { peer }).await;
     }
 
-    async fn join_with(
-        &self,
-        topic: Topic,
-        key: Option<GossipKey>,
-        is_guarded: bool,
-        inbox: Inbox,
-    ) -> Result<u32, Closed> {
+    /// Like [`Network::join`], but without gossip, whose subscriptions every peer sees.
+    pub(crate) async fn join_directly(&self, topic: Topic, inbox: Inbox) -> Result<u32, Closed> {
+        self.join_with(topic, None, Guard::Nobody, inbox).await
+    }
+
+    async fn join_with(&self, topic: Topic, key: Option<GossipKey>, guard: Guard, inbox: Inbox) -> Result<u32, Closed> {
         loop {
             let (joined, handle) = oneshot::channel();
-            let join = Command::Join { topic, key: key.clone(), is_guarded, inbox: inbox.clone(), joined };
+            let join = Command::Join { topic, key: key.clone(), guard, inbox: inbox.clone(), joined };
             self.commands.send(join).await.map_err(|_| Closed)?;
             if let Ok(handle) = handle.await {
                 return Ok(handle);

@@ -86,7 +86,8 @@ fn take(command: Command, last: &mut u32, book: &AddressBook, members: &Members)
         | Command::Relay { .. }
         | Command::Signs { .. }
         | Command::Charge { .. }
-        | Command::Admit { .. } => {}
+        | Command::Admit { .. }
+        | Command::Revoke { .. } => {}
         #[cfg(test)]
         Command::Crash => panic!("the network was asked to crash"),
     }

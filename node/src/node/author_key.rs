@@ -3,7 +3,10 @@
 use aws_lc_rs::signature::{Ed25519KeyPair, KeyPair};
 use distchat_crdt::{AuthorId, RoomName, Signature, Signer, private::Conversation};
 
-use crate::model::secret::Secret;
+use crate::{
+    account::{Keys, names::SecretName},
+    model::secret::Secret,
+};
 
 /// Makes the same signatures as [`distchat_crdt::Keypair`], but faster: signing limits how fast one author can write.
 pub(crate) struct AuthorKey {
@@ -31,6 +34,16 @@ impl AuthorKey {
     /// Only for a device that the user has agreed to link.
     pub(super) fn seed(&self) -> Secret<[u8; 32]> {
         self.seed.into()
+    }
+}
+
+impl Keys for AuthorKey {
+    fn conversation_with(&self, other: AuthorId) -> Option<SecretName> {
+        self.conversation(other).map(|conversation| conversation.name().clone().into())
+    }
+
+    fn notes(&self) -> Option<SecretName> {
+        self.own_room().map(Into::into)
     }
 }
 

@@ -98,10 +98,3 @@ impl Builder {
         super::start::start(self).await
     }
 }
-
-impl Node {
-    /// Returns a builder with the default settings.
-    pub fn builder() -> Builder {
-        Builder::default()
-    }
-}

@@ -5,7 +5,8 @@ use thiserror::Error;
 use super::profile::ProfileError;
 use crate::{model::error::NickError, net::NetError, store::StoreError};
 
-/// Why a node did not start. Nothing was changed, except that directories and a key may have been created.
+/// Why a node did not start. Nothing was changed, except that directories and a key may have been created, and the files of an
+/// earlier release migrated.
 #[derive(Debug, Error)]
 #[error(transparent)]
 pub struct StartError(#[from] StartErrorKind);
@@ -43,7 +44,7 @@ impl StartError {
                 Some(name) if name.as_encoded_bytes().starts_with(b"history.sqlite3") => 5,
                 _ => 1,
             },
-            StartErrorKind::Store(_) => 5,
+            StartErrorKind::Store(_) | StartErrorKind::Profile(ProfileError::Newer(_)) => 5,
             StartErrorKind::Net(_) => 6,
             StartErrorKind::Profile(_) | StartErrorKind::Thread => 1,
         }

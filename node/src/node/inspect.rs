@@ -26,14 +26,19 @@ use std::{
     time::Duration,
 };
 
+use distchat_crdt::RoomName;
 use libp2p::{Multiaddr, PeerId};
 
 use super::{
+    account::file::peek,
     config::{Config, default_run_dir},
-    devices::DeviceBook,
-    private::Directory,
 };
-use crate::{model::devices::Device, net, store};
+use crate::{
+    account::plan,
+    model::devices::{Device, DeviceKind},
+    net, store,
+    util::time::now_ms,
+};
 
 /// The state of a history.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -71,6 +76,15 @@ pub fn expiring(profile: &Path) -> io::Result<Vec<PathBuf>> {
     Ok(copies.chain([store::PERIODS.into()]).collect())
 }
 
+/// Returns the aliases of the rooms that forget, in the profile in a directory. Blocks.
+///
+/// # Errors
+/// If the profile cannot be read.
+pub fn forgetting(profile: &Path) -> io::Result<Vec<RoomName>> {
+    let account = peek(profile)?;
+    Ok(account.rooms.current().filter(|it| it.name.expose().lifetime().is_some()).map(|it| it.alias.name()).collect())
+}
+
 /// Copies a history to a new file, as it is at one moment, even if a node has it open. The copy keeps the history's version,
 /// and only its owner can read it. Returns `false` if there is no history. Blocks.
 ///
@@ -88,12 +102,13 @@ pub fn copy_history(path: &Path, to: &Path, goes_on: impl FnMut(u64, u64) -> boo
 /// # Errors
 /// If its list of devices cannot be read.
 pub fn clones(profile: &Path) -> io::Result<Vec<Device>> {
-    DeviceBook::clones_in(profile)
+    Ok(peek(profile)?.devices.list(now_ms()).into_iter().filter(|device| device.kind == DeviceKind::Clone).collect())
 }
 
 /// Whether a joined room of the profile in a directory has a relay. `false` if that cannot be read. Blocks.
 pub fn has_relays(profile: &Path) -> bool {
-    Directory::has_relays(profile)
+    peek(profile)
+        .is_ok_and(|it| it.rooms.iter().any(|room| room.via.relay.is_some() && plan::is_open(&it, room, now_ms())))
 }
 
 /// Returns the nodes of this user on this machine, with their addresses. Blocks for a moment.

@@ -1,6 +1,6 @@
 //! A node: the registry of its rooms, and everything they share.
 
-mod addresses;
+mod account;
 mod author_key;
 mod builder;
 pub(crate) mod config;
@@ -34,16 +34,23 @@ use tokio::{
     sync::{mpsc, oneshot},
     task::JoinHandle,
 };
-use tokio_util::sync::CancellationToken;
+use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
 use self::{
-    config::Config, devices::Devices, error::StartError, homes::HomeNetworks, private::Private, profile::Profile,
+    account::{file::AccountFile, observe},
+    config::Config,
+    devices::Devices,
+    error::StartError,
+    homes::HomeNetworks,
+    private::Private,
+    profile::Profile,
 };
 use crate::{
+    account::{Input, rooms::Earlier},
     files::{self, Files},
     model::{
         error::RoomError,
-        event::{PeerInfo, RoomInfo, RoomState},
+        event::{Event, PeerInfo, RoomInfo, RoomState},
         guest::GuestId,
         line::{Body, Line},
         state::StateChange,
@@ -52,7 +59,7 @@ use crate::{
     net::{AddressBook, ConnectError, Counters},
     room::{self, Access, Overlay, OwnPosts, Room, Shared, Slot},
     store::{RoomNo, Store},
-    util::time::now_ms,
+    util::{restart, time::now_ms},
 };
 pub use builder::Builder;
 pub use devices::{LinkOffer, Linked};
@@ -75,6 +82,7 @@ struct Inner {
     locked: Mutex<Option<Profile>>,
     shared: Arc<Shared>,
     book: AddressBook,
+    account: AccountFile,
     homes: HomeNetworks,
     private: Private,
     devices: Devices,
@@ -86,6 +94,9 @@ struct Inner {
     opening: Arc<tokio::sync::Mutex<()>>,
     starts: mpsc::Sender<Arc<Slot>>,
     restarts: mpsc::Sender<Arc<Slot>>,
+    /// The tasks that need the whole node. They end first.
+    services: TaskTracker,
+    stop_services: CancellationToken,
     stop: CancellationToken,
     stop_network: CancellationToken,
     /// Taken by the first call that shuts the node down.
@@ -145,6 +156,11 @@ impl Node {
         Builder::from(config).start().await
     }
 
+    /// Returns a builder with the default settings.
+    pub fn builder() -> Builder {
+        Builder::default()
+    }
+
     /// The author whose key this node's profile holds.
     pub fn author(&self) -> AuthorId {
         self.0.author
@@ -201,17 +217,17 @@ impl Node {
     /// # Errors
     /// If the room's history cannot be read, the node has shut down, too many rooms are open, or an alias is unknown.
     pub async fn open_room(&self, name: &RoomName) -> Result<Room, RoomError> {
-        let mut name = self.0.private.directory.alias(name);
-        if name.is_secret() {
-            name = Box::pin(self.resolve(&name, &[])).await.map_err(|error| RoomError::Store(error.to_string()))?;
+        let mut alias = self.0.account.read().rooms.alias(name);
+        if alias.is_secret() {
+            alias = Box::pin(self.resolve(name, &[])).await.map_err(|error| RoomError::Store(error.to_string()))?;
         }
         let opening = self.0.in_turn(self.clone().open(name.clone())).await;
-        opening.unwrap_or(Err(RoomError::Crashed(name)))
+        opening.unwrap_or(Err(RoomError::Crashed(alias)))
     }
 
-    /// Opens a public room, or one with this alias. Must be called in turn.
+    /// Opens a public room, or one that the account has. Must be called in turn.
     async fn open(self, name: RoomName) -> Result<Room, RoomError> {
-        let inner = &*self.0;
+        let (inner, name) = (&*self.0, self.0.account.read().rooms.alias(&name));
         if inner.stop.is_cancelled() {
             return Err(RoomError::Closed);
         }
@@ -222,7 +238,7 @@ impl Node {
             return Err(RoomError::TooManyRooms { max: MAX_ROOMS });
         }
         let Shared { store, wakes, .. } = &*inner.shared;
-        let access = Box::pin(self.access(name)).await?;
+        let access = Box::pin(private::access(&self, name)).await?;
         let (room, lifetime) = (access.name.clone(), access.lineage.lifetime);
         if lifetime.is_some() && !access.is_replaced {
             inner.check_forgetting_limit()?;
@@ -252,7 +268,10 @@ impl Node {
 
     /// Returns the open room with this name.
     pub fn room(&self, name: &RoomName) -> Option<Room> {
-        let slot = self.0.rooms().get(&self.0.private.directory.alias(name))?.clone();
+        let alias = self.0.account.read().rooms.alias(name);
+        // The alias of a full name may just be passing to it.
+        let slot =
+            self.0.rooms().get(&alias).filter(|it| alias == *name || it.access.full_name.expose() == name)?.clone();
         Some(self.0.handle(slot))
     }
 
@@ -292,16 +311,18 @@ impl Node {
     }
 
     async fn close(&self, name: &RoomName, is_left: bool) -> Result<(), RoomError> {
-        let (inner, name) = (Arc::clone(&self.0), self.0.private.directory.alias(name));
+        let (inner, name) = (Arc::clone(&self.0), self.0.account.read().rooms.alias(name));
         let node = self.clone();
         let leaving = self.0.in_turn(async move {
-            if is_left && name.is_alias() {
-                node.note_invitations(&name).await;
-                inner.private.directory.edit(&name, |entry| entry.joined = false).await?;
-            } else if is_left && inner.rooms().get(&name).is_some() {
-                inner.homes.book.set_left(RoomId::of(&name).topic(), true);
+            if let Some(entry) = inner.account.read().rooms.find(&name).filter(|_| is_left) {
+                // A history that cannot be read must not keep the room open. Old invitations to it are shown again then.
+                let seen = Box::pin(observe::messages(&node)).await.unwrap_or_default();
+                inner.account.note(Input::Leave(entry.topic(), seen.into())).await?;
             }
             let slot = inner.rooms().remove(&name);
+            if is_left && slot.is_some() && name.is_public() {
+                node.note_public(&name, false).await;
+            }
             if is_left {
                 let messages = slot.as_ref().map_or(0, |slot| slot.info().messages);
                 // The state is full, or the room unknown. Neither may keep a room open.
@@ -313,6 +334,17 @@ impl Node {
         });
         // Panics are caught while a room is left, so this only fails if the runtime shuts down.
         leaving.await.unwrap_or(Err(RoomError::Closed))
+    }
+
+    /// Notes that the user has joined or left a public room. Both must work on a full disk.
+    async fn note_public(&self, room: &RoomName, is_joined: bool) {
+        let topic = RoomId::of(room).topic();
+        let input = if is_joined { Input::Join(topic) } else { Input::Leave(topic, Arc::default()) };
+        if self.0.account.read().rooms.is_left(topic) == is_joined
+            && let Err(error) = self.0.account.note(input).await
+        {
+            self.warn("state-unsaved", format!("it is not remembered whether you are in {room}: {error}"));
+        }
     }
 
     /// Dials an address, and dials it again whenever the connection is lost. A host name is resolved each time.
@@ -398,6 +430,24 @@ impl Node {
         &self.0.shared.events
     }
 
+    fn warn(&self, code: &'static str, message: String) {
+        self.hub().emit(Event::Warning { code: code.into(), message });
+    }
+
+    /// Runs a task until the shutdown, and restarts it like a room if it crashes.
+    fn supervise<F>(&self, name: &'static str, task: impl Fn(Node) -> F + Send + Sync + 'static)
+    where
+        F: Future<Output = ()> + Send + 'static,
+    {
+        let node = self.clone();
+        self.0.services.spawn(self.0.stop_services.clone().run_until_cancelled_owned(async move {
+            if !restart::keep(name, || task(node.clone())).await {
+                let message = format!("the {name} keeps crashing: restart the node; nothing is lost");
+                node.warn("conversations-stopped", message);
+            }
+        }));
+    }
+
     /// Shuts the node down: stores what was written before, closes the connections and the history, and frees the
     /// profile for the next process.
     ///
@@ -409,9 +459,9 @@ impl Node {
             tokio::spawn(async move {
                 let end = async {
                     node.0.files.stop().await;
-                    node.stop_private().await;
+                    private::stop(&node).await;
                     node.review_homes().await;
-                    node.stop_devices().await;
+                    devices::stop(&node).await;
                     node.0.end(tasks).await;
                 };
                 if AssertUnwindSafe(end).catch_unwind().await.is_err() {
@@ -434,7 +484,7 @@ impl Overlay for Inner {
 
     fn successors(&self, room: Topic) -> Vec<Arc<Slot>> {
         let shows = |slot: &&Arc<Slot>| {
-            let is_it = |earlier: &room::Earlier| RoomId::of(earlier.full_name.expose()).topic() == room;
+            let is_it = |earlier: &Earlier| earlier.full_name.topic == room;
             slot.access.period.is_none() && slot.access.lineage.earlier.iter().any(is_it)
         };
         self.rooms().iter().filter(shows).cloned().collect()
@@ -573,7 +623,7 @@ impl Inner {
         join(tasks.network, "the network monitor").await;
         join(tasks.saver, "the task that saves the profile's state").await;
         self.shared.store.close().await;
-        self.private.directory.close().await;
+        self.account.close().await;
         drop(self.locked.lock().unwrap_or_else(PoisonError::into_inner).take());
         self.shared.events.end();
     }

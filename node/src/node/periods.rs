@@ -5,14 +5,12 @@
 
 use std::{sync::Arc, time::Duration};
 
-use distchat_crdt::{
-    RoomName,
-    private::{self, Period},
-};
+use distchat_crdt::{RoomName, private::Period};
 use futures::future::try_join_all;
 
 use super::{Inner, Node, open_slots};
 use crate::{
+    account::plan,
     model::{error::RoomError, event::Event, file::FileError, line::Change, update::Update},
     room::{Access, OwnPosts, Slot},
     store::{PeriodId, RoomNo, Store},
@@ -68,6 +66,17 @@ impl Inner {
         if current < MAX_FORGETTING { Ok(()) } else { Err(RoomError::Store(why())) }
     }
 
+    /// A profile with a retired key is seldom started, so it begins no period: nobody would erase that in time.
+    fn due_periods(&self, anchor: &Slot, now_ms: u64) -> Vec<Period> {
+        let (lineage, is_retired) = (&anchor.access.lineage, self.shared.retirements.has(&self.author));
+        let has_periods = self.account.read().rooms.get(lineage.topic).is_some_and(|it| plan::has_periods(it, now_ms));
+        anchor.set_ending(is_retired || !has_periods);
+        let is_stored =
+            |period: Period| self.shared.periods.ids().contains(&PeriodId::of(lineage.full_name.expose(), period));
+        let all = lineage.lifetime.filter(|_| has_periods).into_iter().flat_map(|lifetime| lifetime.periods_at(now_ms));
+        all.filter(|period| !is_retired || is_stored(*period)).collect()
+    }
+
     /// Whether a room shows other lines at one time than at another.
     async fn has_changed(&self, anchor: &Arc<Slot>, before_ms: u64, now_ms: u64) -> bool {
         let period_at = |time| anchor.access.lineage.lifetime.map(|lifetime| lifetime.period_at(time));
@@ -81,9 +90,7 @@ impl Inner {
     pub(super) async fn turn_periods(&self) -> Result<(), RoomError> {
         let (now_ms, anchors, mut result) = (now_ms(), self.anchors(), Ok(()));
         for anchor in &anchors {
-            let is_due = |period| {
-                anchor.access.lineage.lifetime.is_some_and(|it| it.periods_at(now_ms).any(|due| due == period))
-            };
+            let is_due = |period| self.due_periods(anchor, now_ms).contains(&period);
             self.close_periods(anchor, |period| !is_due(period)).await;
         }
         // Erasing comes first, because it frees space.
@@ -103,12 +110,15 @@ impl Inner {
 
     /// Must be called in turn.
     pub(super) async fn open_periods(&self, anchor: &Arc<Slot>, now_ms: u64) -> Result<(), RoomError> {
-        let Some(lifetime) = anchor.access.lineage.lifetime.filter(|_| !self.stop.is_cancelled()) else {
+        if self.stop.is_cancelled() {
             return Ok(());
-        };
+        }
         let open = anchor.periods();
-        let missing =
-            lifetime.periods_at(now_ms).rev().filter(|it| open.iter().all(|slot| slot.access.period != Some(*it)));
+        let missing = self
+            .due_periods(anchor, now_ms)
+            .into_iter()
+            .rev()
+            .filter(|it| open.iter().all(|slot| slot.access.period != Some(*it)));
         let stores = missing.map(|period| async move {
             Ok::<_, RoomError>((
                 period,
@@ -156,10 +166,16 @@ impl Inner {
     /// out with a warning, so that commands on other rooms go on.
     pub(super) async fn stored_periods(&self, is_wanted: impl Fn(&RoomName) -> bool) -> Vec<StoredPeriod> {
         let mut found = Vec::new();
-        for (room, name) in self.private.directory.forgetting().into_iter().filter(|(room, _)| is_wanted(room)) {
-            for period in private::lifetime(&name).into_iter().flat_map(|lifetime| lifetime.periods_at(now_ms())) {
-                let (room, id) = (room.clone(), PeriodId::of(&name, period));
-                match self.shared.periods.get(&name, period).await {
+        for entry in self.account.read().rooms.sorted() {
+            let (room, name) = (entry.alias.name(), entry.name.expose());
+            for period in name
+                .lifetime()
+                .filter(|_| is_wanted(&room))
+                .into_iter()
+                .flat_map(|lifetime| lifetime.periods_at(now_ms()))
+            {
+                let (room, id) = (room.clone(), PeriodId::of(name, period));
+                match self.shared.periods.get(name, period).await {
                     Ok(Some((store, number))) => found.push(StoredPeriod { room, id, period, store, number }),
                     Ok(None) => {}
                     Err(error) => self.shared.events.emit(Event::Warning {

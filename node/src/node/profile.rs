@@ -61,6 +61,9 @@ pub(crate) enum ProfileError {
     #[error("the key {} is not 64 hex digits: restore it from a backup, or move it away to start as a new \
              author", .0.display())]
     KeyMalformed(PathBuf),
+    /// A later release has written a file.
+    #[error("{} is from a newer version of this program: update it", .0.display())]
+    Newer(PathBuf),
     /// Other users could have tampered with a file or directory.
     #[error("{} is not safe to use: {why}. To use another directory, give it with --data-dir", path.display())]
     Unsafe {

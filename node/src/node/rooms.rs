@@ -1,12 +1,12 @@
 //! The rooms that a node knows without having opened them, and the verification of its history.
 
-use std::{cmp::Reverse, collections::BTreeMap, sync::Arc};
+use std::{cmp::Reverse, collections::BTreeMap};
 
 use distchat_crdt::{AuthorId, RoomId, RoomName, Topic};
 use libp2p::PeerId;
 
-use super::{Node, verification::Verification};
-use crate::model::{error::RoomError, state::StateChange, verify::VerifyError};
+use super::{Node, account::intents, verification::Verification};
+use crate::model::{error::RoomError, verify::VerifyError};
 
 #[cfg(test)]
 mod tests;
@@ -51,7 +51,7 @@ impl Node {
     /// If the history cannot be read or the node has shut down.
     pub async fn stored_rooms(&self) -> Result<Vec<StoredRoom>, RoomError> {
         let rooms = self.0.shared.store.rooms().await?;
-        let stored = |(name, messages)| StoredRoom { name: self.0.private.directory.shown(&name), messages };
+        let stored = |(name, messages)| StoredRoom { name: self.0.account.read().rooms.shown(&name), messages };
         let mut rooms: Vec<StoredRoom> = rooms.into_iter().map(stored).collect();
         for period in self.0.stored_periods(|_| true).await {
             let messages: u64 = period.store.rooms().await?.iter().map(|(_, messages)| messages).sum();
@@ -66,9 +66,9 @@ impl Node {
     /// # Errors
     /// If the history cannot be read or the node has shut down.
     pub async fn line_counts(&self, room: Option<&RoomName>) -> Result<Vec<LineCount>, RoomError> {
-        let directory = &self.0.private.directory;
-        let counts = self.0.shared.store.line_counts(room.map(|room| directory.full_name(room))).await?;
-        let count = |(room, author, lines)| LineCount { room: directory.shown(&room), author, lines };
+        let known = &self.0.account.read().rooms;
+        let counts = self.0.shared.store.line_counts(room.map(|room| known.full_name(room))).await?;
+        let count = |(room, author, lines)| LineCount { room: known.shown(&room), author, lines };
         let mut counts: Vec<LineCount> = counts.into_iter().map(count).collect();
         for period in self.0.stored_periods(|alias| room.is_none_or(|room| room == alias)).await {
             for (_, author, lines) in period.store.line_counts(None).await? {
@@ -87,29 +87,10 @@ impl Node {
     /// again, let it catch up before writing: otherwise others see an author who writes from two places.
     ///
     /// # Errors
-    /// If the history cannot be written or the node has shut down.
+    /// If the history cannot be written or the node has shut down. A part of the room may be gone then: call it again. After a
+    /// kill, the next start finishes it.
     pub async fn forget_room(&self, name: &RoomName) -> Result<bool, RoomError> {
-        let (inner, name) = (Arc::clone(&self.0), self.0.private.directory.alias(name));
-        let forgetting = self.0.in_turn(async move {
-            let open = inner.rooms().remove(&name);
-            if let Some(slot) = open {
-                inner.leave(&slot).await;
-            }
-            drop(inner.rooms().recall(&name));
-            let full_name = inner.private.directory.full_name(&name);
-            let topic = RoomId::of(&full_name).topic();
-            let later = inner.private.directory.later(&full_name);
-            let files = inner.files.remove_shared(&full_name, None, &later).await.and(inner.files.forget(topic).await);
-            files.map_err(|error| RoomError::Store(error.to_string()))?;
-            inner.erase_periods(&full_name).await?;
-            let had = inner.shared.store.forget(full_name).await?;
-            inner.private.directory.forget(&name, topic).await?;
-            inner.homes.book.forget_room(topic);
-            inner.reload_successors(topic);
-            inner.change_state(StateChange::Forgotten(inner.private.directory.shown(&name)))?;
-            Ok(had)
-        });
-        forgetting.await.unwrap_or(Err(RoomError::Closed))
+        Ok(intents::erase(self, name, None).await? > 0)
     }
 
     /// Returns the rooms that connected peers subscribe to, at most `at_most`.
@@ -123,8 +104,8 @@ impl Node {
     pub async fn seen_rooms(&self, at_most: usize) -> Result<Vec<SeenRoom>, RoomError> {
         let mut names: Vec<RoomName> = self.rooms().into_iter().map(|room| room.name).collect();
         names.extend(self.0.shared.store.rooms().await?.into_iter().map(|(name, _)| name));
-        let directory = &self.0.private.directory;
-        let by_topic = |name: RoomName| (RoomId::of(&directory.full_name(&name)).topic(), directory.shown(&name));
+        let known = &self.0.account.read().rooms;
+        let by_topic = |name: RoomName| (RoomId::of(&known.full_name(&name)).topic(), known.shown(&name));
         let names: BTreeMap<Topic, RoomName> = names.into_iter().map(by_topic).collect();
         let seen = self.0.shared.network.subscribers().await.map_err(|_| RoomError::Closed)?;
         let periods: Vec<Topic> = self.0.shared.periods.ids().iter().map(|id| id.topic).collect();
@@ -179,6 +160,6 @@ impl Node {
     pub async fn verify(&self) -> Result<Verification, VerifyError> {
         let shared = &self.0.shared;
         let audit = shared.store.audit(self.0.author, shared.verifier.clone()).await?;
-        Ok(Verification::new(audit, self.0.private.directory.clone()))
+        Ok(Verification::new(audit, self.0.account.read()))
     }
 }

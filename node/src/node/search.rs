@@ -10,7 +10,7 @@ use crate::{
         error::SearchError,
         search::{Found, Hit, Indexing, Query},
     },
-    room,
+    room::{self, Lineage, Part},
     store::{Question, StoredHit},
     util::time::now_ms,
 };
@@ -60,34 +60,45 @@ impl Node {
     /// # Errors
     /// As for [`Node::search`].
     pub async fn find(&self, query: &Query, limit: usize) -> Result<Found, SearchError> {
-        let (directory, shared) = (&self.0.private.directory, &self.0.shared);
-        let named: Vec<RoomName> = query.rooms.iter().map(|room| directory.alias(room)).collect();
-        let mut earlier: Vec<_> = named.iter().flat_map(|room| directory.earlier(room)).collect();
-        earlier.retain(|earlier| !named.contains(&earlier.name));
+        let (known, shared) = (&self.0.account.read().rooms, &self.0.shared);
+        let named: Vec<RoomName> = query.rooms.iter().map(|room| known.alias(room)).collect();
+        let mut parts = Vec::new();
+        for entry in named.iter().filter_map(|room| known.find(room)) {
+            let lineage = Lineage::new(entry.name.secret(), known.earlier(entry));
+            parts
+                .extend(lineage.parts(shared, now_ms()).await.map_err(|error| SearchError::Failed(error.to_string()))?);
+        }
+        let mut earlier = Vec::from_iter(parts.iter().filter_map(|part| Some((&part.earlier.as_ref()?.name, part))));
+        earlier.retain(|(name, _)| !named.contains(name));
         let in_rooms = |rooms: &[RoomName], until_ms: Option<u64>| {
             let (rooms, until_ms) = (
-                rooms.iter().map(|room| directory.full_name(room)).collect(),
+                rooms.iter().map(|room| known.full_name(room)).collect(),
                 until_ms.into_iter().chain(query.until_ms).min(),
             );
             Question::new(&Query { rooms, until_ms, ..query.clone() })
         };
         let mut found = shared.store.find(in_rooms(&named, None)?, limit).await?;
-        for earlier in &earlier {
-            let question = in_rooms(std::slice::from_ref(&earlier.name), Some(earlier.moved_ms + 1))?;
-            found.hits.extend(shared.store.find(question, limit).await?.hits);
+        let counts = |part: &Part, hit: &StoredHit| part.counts(hit.message.author, hit.message.key, hit.message.seq);
+        for (name, part) in earlier.iter().filter(|(_, part)| part.period.is_none()) {
+            let question = in_rooms(std::slice::from_ref(name), Some(part.horizon(Timestamp::MAX).millis() + 1))?;
+            found
+                .hits
+                .extend(shared.store.find(question, limit).await?.hits.into_iter().filter(|hit| counts(part, hit)));
         }
         let is_wanted =
-            |room: &RoomName| named.is_empty() || named.contains(room) || earlier.iter().any(|it| it.name == *room);
+            |room: &RoomName| named.is_empty() || named.contains(room) || earlier.iter().any(|(name, _)| *name == room);
         // An anchor shows no lines, whoever writes there.
         found.hits.retain(|hit| hit.room.lifetime().is_none());
-        for StoredPeriod { room, period, store, .. } in self.0.stored_periods(is_wanted).await {
+        for StoredPeriod { room, id, period, store, .. } in self.0.stored_periods(is_wanted).await {
             // A query may consist of its room alone, and needs some filter then.
             let more = match store.find(in_rooms(&[], Some(Timestamp::MAX.millis()))?, limit).await {
                 Err(_) if period.expiry_ms() <= now_ms() => continue,
                 more => more?,
             };
             let expired = period.expired_through(now_ms());
-            let kept = more.hits.into_iter().filter(|hit| hit.message.key > expired);
+            let part = earlier.iter().map(|(_, part)| part).find(|part| part.topic == id.topic);
+            let kept =
+                more.hits.into_iter().filter(|hit| hit.message.key > expired && part.is_none_or(|it| counts(it, hit)));
             found.hits.extend(kept.map(|hit| StoredHit { room: room.clone(), ..hit }));
             let all = found.indexing.into_iter().chain(more.indexing);
             found.indexing = all.reduce(|sum, it| Indexing { done: sum.done + it.done, of: sum.of + it.of });
@@ -97,11 +108,11 @@ impl Node {
         let horizon = Clocks::default().read(shared.now()).horizon;
         let is_shown = |room, author| {
             author == self.0.author
-                || directory.contact_in(&directory.alias(room)).is_none_or(|with| with.author == author)
+                || known.find(room).and_then(|entry| entry.partner.as_ref()).is_none_or(|with| with.author == author)
         };
         let hits = found.hits.iter().filter(|hit| is_shown(&hit.room, hit.message.author)).map(|hit| {
             let message = room::shown(self.0.author, &hit.message, hit.nick.clone(), horizon);
-            Hit { room: directory.shown(&hit.room), message: (&message).into() }
+            Hit { room: known.shown(&hit.room), message: (&message).into() }
         });
         Ok(Found { hits: hits.collect(), indexing: found.indexing })
     }

@@ -16,24 +16,26 @@ use tokio_util::sync::CancellationToken;
 
 use super::{
     Builder, Inner, Node, Tasks,
+    account::file::AccountFile,
     config::{DEFAULT_PROFILE, default_run_dir},
-    devices::{DeviceBook, Devices},
+    devices::{self, Devices},
     disk,
     error::{StartError, StartErrorKind},
-    homes::{HomeBook, HomeNetworks},
+    homes::{self, HomeNetworks},
     open_slots,
-    private::{Directory, Private},
+    private::{self, Private},
     profile::Profile,
     registry::Registry,
     supervisor::Supervisor,
 };
 use crate::{
+    account::{homes::PublicRooms, plan},
     files::{self, Catalog},
     model::{event::Event, home::HomeGuard, post::check_nick, state::StoredState, update::EventHub},
     net::{self, AddressBook, DEFAULT_PORT, Gate, NetConfig, NetEvent, presence::Heard},
     room::{ChangedRooms, OwnPeers, Retirements, Shared, Wakes, presence},
     store::{self, PeriodStores, Store},
-    util::{poller::Poller, saved::Saved},
+    util::{poller::Poller, saved::Saved, time::now_ms},
 };
 
 /// How many network events, requests for files, frames of presence, and orders to the supervisor may wait.
@@ -45,12 +47,15 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
         check_nick(nick)?;
     }
     let (memory, name, data_dir) = (config.memory, config.profile.clone(), config.data_dir.clone());
-    let opened = tokio::task::spawn_blocking(move || open(memory, &name, data_dir, files.quota)).await;
-    let (profile, (store, periods), book, homes, aliases, devices, state, catalog, warnings) =
+    let opened = tokio::task::spawn_blocking(move || open(memory, &name, data_dir, files.quota, conversations)).await;
+    let (profile, (store, periods), book, homes, account, state, catalog, warnings) =
         opened.map_err(|_| StartErrorKind::Thread)??;
     state.edit(|stored| {
         stored.configured_nick = config.nick.map(|nick| nick.trim().to_owned());
-        stored.state.notes = aliases.notes_alias(profile.key().author()).filter(|alias| !alias.is_notes());
+        let rooms = &account.read().rooms;
+        stored.state.notes = rooms.notes_alias(profile.key().author()).map(|it| it.name()).filter(|it| !it.is_notes());
+        let past = rooms.iter().filter(|room| room.departure().is_some_and(|it| !plan::is_recent(it, now_ms())));
+        stored.state.past = past.map(|room| room.alias.name()).collect();
         false
     });
     let (file_requests, file_request_receiver) = mpsc::channel(QUEUE);
@@ -95,7 +100,7 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
         }
     };
 
-    let default_nick = devices.default_nick(
+    let default_nick = account.read().devices.default_nick(
         (config.profile != DEFAULT_PROFILE)
             .then(|| config.profile.chars().take(crate::model::limits::MAX_NICK).collect()),
     );
@@ -116,6 +121,8 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
         pins: Arc::default(),
         own_peers: OwnPeers::default(),
         retirements,
+        plan: Default::default(),
+        observed: Notify::new(),
         mail: Notify::new(),
         relay_work: Notify::new(),
         changed_files: ChangedRooms::default(),
@@ -139,8 +146,9 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
         directory: profile.dir().map(Path::to_owned),
         author: profile.key().author(),
         warnings: [profile.warnings(), &warnings].concat(),
-        private: Private::new(aliases, profile.key().clone(), conversations, !no_envelopes),
-        devices: Devices::new(devices, device_request_receiver),
+        account,
+        private: Private::new(!no_envelopes),
+        devices: Devices::new(device_request_receiver),
         files: files::Service::start(shared.clone(), files, catalog, file_request_receiver),
         locked: Mutex::new(Some(profile)),
         shared,
@@ -150,12 +158,14 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
         opening: Arc::default(),
         starts,
         restarts,
+        services: Default::default(),
+        stop_services: CancellationToken::new(),
         stop,
         stop_network,
         tasks: Mutex::new(Some(tasks)),
         ended: CancellationToken::new(),
     }));
-    if let Err(error) = node.take_over_nick().await {
+    if let Err(error) = super::state::takeover::take_over_nick(&node).await {
         tracing::warn!(%error, "the last name is looked up again at the next start");
     }
     node.0.shared.overlay.get_or_init(|| Arc::<Inner>::downgrade(&node.0));
@@ -163,10 +173,10 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
     node.0.turn_periods().await.ok();
     node.supervise("eraser of rooms that forget", super::periods::run);
     node.start_homes();
-    node.resume_private().await;
-    node.start_devices().await;
+    Box::pin(private::start(&node)).await;
+    devices::start(&node).await;
     // This comes last, which gives a caller that subscribes a head start of several round trips on the mail.
-    node.start_relays();
+    node.supervise("exchange with relays", private::relays::rounds::run);
     Ok(node)
 }
 
@@ -175,34 +185,38 @@ type Opened = (
     Profile,
     (Store, PeriodStores),
     AddressBook,
-    HomeBook,
-    Directory,
-    DeviceBook,
+    Saved<PublicRooms>,
+    AccountFile,
     Saved<StoredState>,
     Catalog,
     Vec<String>,
 );
 
 /// Opens the profile and its history. This blocks.
-fn open(memory: bool, name: &str, data_dir: Option<PathBuf>, file_quota: u64) -> Result<Opened, StartError> {
+fn open(
+    memory: bool,
+    name: &str,
+    data_dir: Option<PathBuf>,
+    file_quota: u64,
+    conversations: bool,
+) -> Result<Opened, StartError> {
     let profile = if memory { Profile::in_memory(name)? } else { Profile::open(data_dir.as_deref(), name)? };
-    let (directory, lost) = Directory::load(profile.dir())?;
     let periods = PeriodStores::load(profile.dir(), profile.key().author())?;
     let (store, mut warnings) = match profile.history() {
         Some(path) => store::open(&path, profile.key().author())?,
         None => (Store::open(None)?, Vec::new()),
     };
+    let account = AccountFile::load(&profile, conversations, &mut warnings)?;
     let (book, addresses_lost) = AddressBook::load(profile.dir());
-    let (homes, homes_lost) = HomeBook::load(profile.dir(), profile.is_new());
-    let (devices, devices_lost) = DeviceBook::load(profile.dir(), name, profile.key().author());
+    let (homes, homes_lost) = homes::load(profile.dir(), profile.is_new());
     let (state, state_lost) = super::state::load(profile.dir());
     let (catalog, unlisted) = Catalog::load(profile.dir(), file_quota);
-    warnings.extend([lost, addresses_lost, homes_lost, devices_lost, state_lost].into_iter().flatten().chain(unlisted));
-    Ok((profile, (store, periods), book, homes, directory, devices, state, catalog, warnings))
+    warnings.extend([addresses_lost, homes_lost, state_lost].into_iter().flatten().chain(unlisted));
+    Ok((profile, (store, periods), book, homes, account, state, catalog, warnings))
 }
 
 /// Saves the profile's state until `stop`. If that fails, users get a warning.
-async fn save(shared: Arc<Shared>, addresses: AddressBook, homes: HomeBook, stop: CancellationToken) {
+async fn save(shared: Arc<Shared>, addresses: AddressBook, homes: Saved<PublicRooms>, stop: CancellationToken) {
     let events = &shared.events;
     let warn = |code: &'static str, content: &'static str| {
         move |why| {
@@ -212,7 +226,7 @@ async fn save(shared: Arc<Shared>, addresses: AddressBook, homes: HomeBook, stop
     };
     tokio::join!(
         addresses.0.save(&stop, warn("addresses-unsaved", "addresses")),
-        homes.0.save(&stop, warn("homes-unsaved", "home networks")),
+        homes.save(&stop, warn("homes-unsaved", "home networks")),
         shared.state.save(&stop, warn("state-unsaved", "name, joined rooms, reading positions and mutes")),
     );
 }

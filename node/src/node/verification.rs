@@ -1,7 +1,9 @@
 //! Verifying a profile's history.
 
-use super::private::Directory;
+use std::sync::Arc;
+
 use crate::{
+    account::Account,
     model::verify::{RoomReport, Verified, VerifyError},
     store::Audit,
 };
@@ -13,11 +15,11 @@ use crate::{
 /// beginning, whatever is written meanwhile. Until the verification is dropped, the history's `-wal` file grows with
 /// everything that is written.
 #[derive(Debug)]
-pub struct Verification(Audit, Directory);
+pub struct Verification(Audit, Arc<Account>);
 
 impl Verification {
-    pub(super) fn new(audit: Audit, directory: Directory) -> Self {
-        Self(audit, directory)
+    pub(super) fn new(audit: Audit, account: Arc<Account>) -> Self {
+        Self(audit, account)
     }
 
     /// Does the next step, usually some thousand messages. Returns `None` when everything is done.
@@ -28,10 +30,10 @@ impl Verification {
     /// # Errors
     /// If the history cannot be read at all, or the node has shut down. Problems in the history are not errors.
     pub async fn step(&mut self) -> Result<Option<Verified>, VerifyError> {
-        let Self(audit, directory) = self;
+        let Self(audit, account) = self;
         let mut step = audit.step().await?;
         if let Some(Verified::Progress { room, .. } | Verified::Room(RoomReport { room, .. })) = &mut step {
-            *room = directory.shown(room);
+            *room = account.rooms.shown(room);
         }
         Ok(step)
     }

@@ -7,8 +7,9 @@ use distchat_crdt::{
     private::{MAX_DIRECT_BODY, Period},
 };
 
-use super::{Earlier, Lineage, Slot};
+use super::{Lineage, Slot};
 use crate::{
+    account::{rooms::Earlier, successors::HAS_SUCCESSOR},
     model::{private::Standing, secret::Secret},
     util::time::now_ms,
 };
@@ -125,7 +126,7 @@ impl Access {
     /// Returns why users must not write here, if that is so.
     pub(super) fn refusal(&self) -> Option<&'static str> {
         if self.is_replaced {
-            return Some("it has a successor, and removed members would read this");
+            return Some(HAS_SUCCESSOR);
         }
         (self.standing() == Standing::Blocked).then_some("you have blocked this person; `unblock` undoes that")
     }

@@ -10,7 +10,7 @@ use std::{
 
 use distchat_crdt::DeviceId;
 use libp2p::PeerId;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, watch};
 
 /// A connected peer with the user's key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,8 +20,21 @@ pub(crate) struct OwnPeer {
     pub(crate) is_device: bool,
 }
 
+/// Whether a node that has just started knows what the user has decided on their other devices.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Readiness {
+    Waiting,
+    /// No device has answered, and the user has not been told so.
+    Unanswered,
+    #[default]
+    Ready,
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct OwnPeers {
+    pub(crate) readiness: watch::Sender<Readiness>,
+    /// Held by the first of the posts that wait for that, so that they keep their order.
+    pub(super) posting: tokio::sync::Mutex<()>,
     peers: Mutex<BTreeMap<PeerId, OwnPeer>>,
     are_several: AtomicBool,
     /// A peer with the user's key has come or gone.
@@ -31,6 +44,15 @@ pub(crate) struct OwnPeers {
 }
 
 impl OwnPeers {
+    pub(super) fn is_waiting(&self) -> bool {
+        *self.readiness.borrow() == Readiness::Waiting
+    }
+
+    /// Changes the readiness if it is `from`, and returns whether it was.
+    pub(crate) fn advance(&self, from: Readiness, to: Readiness) -> bool {
+        self.readiness.send_if_modified(|it| *it == from && std::mem::replace(it, to) == from)
+    }
+
     pub(crate) fn all(&self) -> BTreeMap<PeerId, OwnPeer> {
         self.lock().clone()
     }
@@ -45,6 +67,7 @@ impl OwnPeers {
 
     /// Returns whether that is new.
     pub(crate) fn note(&self, peer: PeerId, own: OwnPeer) -> bool {
+        own.is_device.then(|| self.advance(Readiness::Unanswered, Readiness::Ready));
         self.lock().insert(peer, own) != Some(own)
     }
 

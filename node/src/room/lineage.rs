@@ -1,41 +1,30 @@
 //! The rooms of the CRDT that front ends show as one: a successor with its earlier rooms, and the periods of each.
 
+use std::sync::Arc;
+
 use distchat_crdt::{
-    Key, RoomId, RoomName, Timestamp, Topic,
+    AuthorId, Key, RoomId, RoomName, Timestamp, Topic,
     clock::FUTURE_LIMIT_MS,
     private::{self, Lifetime, Period},
 };
 
-use super::Shared;
+use super::{
+    Shared,
+    lines::cuts::{Ancestries, Cuts},
+};
 use crate::{
+    account::{cut::Cut, rooms::Earlier},
     model::secret::Secret,
     store::{PeriodId, RoomNo, Store, StoreError},
 };
 
-/// A room that the user has moved on from.
-#[derive(Clone, Debug)]
-pub(crate) struct Earlier {
-    /// Its name for users.
-    pub(crate) name: RoomName,
-    pub(crate) full_name: Secret<RoomName>,
-    /// When the user moved, in milliseconds since 1970.
-    pub(crate) moved_ms: u64,
-    /// What has arrived by then counts as held at the move. That is later if the user has moved on another device.
-    pub(crate) held_ms: u64,
-}
-
-impl Earlier {
-    /// No line behind this place belongs to the successor. One that was held at the move may be dated a little ahead.
-    pub(crate) fn last_place(&self) -> Key {
-        Key::last_of(Timestamp::end_of_millis(self.moved_ms.saturating_add(FUTURE_LIMIT_MS)))
-    }
-}
-
 #[derive(Debug)]
 pub(crate) struct Lineage {
     pub(crate) full_name: Secret<RoomName>,
+    pub(crate) topic: Topic,
     pub(crate) lifetime: Option<Lifetime>,
     pub(crate) earlier: Vec<Earlier>,
+    ancestries: Ancestries,
 }
 
 /// One room of the CRDT that is stored here, and has lines of a lineage.
@@ -46,6 +35,8 @@ pub(crate) struct Part {
     pub(crate) topic: Topic,
     pub(crate) period: Option<Period>,
     pub(crate) earlier: Option<Earlier>,
+    /// Without one, an earlier room counts as far as it was held at the move.
+    pub(crate) cut: Option<Arc<Cut>>,
 }
 
 impl Part {
@@ -55,13 +46,32 @@ impl Part {
 
     /// The time up to which edits, reactions and pins count. Those who were left out can go on posting these.
     pub(crate) fn horizon(&self, horizon: Timestamp) -> Timestamp {
-        self.earlier.as_ref().map_or(horizon, |earlier| horizon.min(Timestamp::end_of_millis(earlier.moved_ms)))
+        horizon.min(self.end(0))
+    }
+
+    /// No line behind this place is shown. One that was held at the move may be dated a little ahead.
+    pub(crate) fn last_place(&self) -> Key {
+        Key::last_of(self.end(FUTURE_LIMIT_MS))
+    }
+
+    fn end(&self, ahead_ms: u64) -> Timestamp {
+        match (&self.cut, &self.earlier) {
+            (Some(cut), _) => cut.end(),
+            (None, Some(earlier)) => Timestamp::end_of_millis(earlier.moved_ms.saturating_add(ahead_ms)),
+            (None, None) => Timestamp::MAX,
+        }
+    }
+
+    /// Whether a message is within the cut, if there is one.
+    pub(crate) fn counts(&self, author: AuthorId, key: Key, seq: u64) -> bool {
+        self.cut.as_ref().is_none_or(|cut| cut.counts(author, key, seq))
     }
 }
 
 impl Lineage {
     pub(crate) fn new(full_name: Secret<RoomName>, earlier: Vec<Earlier>) -> Self {
-        Self { lifetime: private::lifetime(full_name.expose()), full_name, earlier }
+        let (topic, lifetime) = (RoomId::of(full_name.expose()).topic(), private::lifetime(full_name.expose()));
+        Self { full_name, topic, lifetime, earlier, ancestries: Ancestries::default() }
     }
 
     /// Whether it is just one room of the CRDT.
@@ -89,8 +99,14 @@ impl Lineage {
     pub(crate) async fn parts(&self, shared: &Shared, now_ms: u64) -> Result<Vec<Part>, StoreError> {
         let mut parts = Vec::new();
         for (name, earlier) in self.rooms() {
-            let part =
-                |(store, number), topic, period| Part { store, number, topic, period, earlier: earlier.cloned() };
+            let part = |(store, number), topic, period| Part {
+                store,
+                number,
+                topic,
+                period,
+                earlier: earlier.cloned(),
+                cut: None,
+            };
             let Some(lifetime) = private::lifetime(name) else {
                 let stored = shared.store.find_room(name).await?.map(|number| (shared.store.clone(), number));
                 parts.extend(stored.map(|stored| part(stored, RoomId::of(name).topic(), None)));
@@ -99,6 +115,12 @@ impl Lineage {
             for period in lifetime.periods_at(now_ms) {
                 let stored = shared.periods.get(name, period).await?;
                 parts.extend(stored.map(|stored| part(stored, PeriodId::of(name, period).topic, Some(period))));
+            }
+        }
+        let cuts = Box::pin(Cuts::read(&shared.store, &self.earlier)).await?;
+        for Part { store, number, period, earlier, cut, .. } in &mut parts {
+            if let Some(earlier) = earlier {
+                *cut = Box::pin(cuts.of(earlier, *period, (store, *number), &self.ancestries)).await?.map(Arc::new);
             }
         }
         Ok(parts)

@@ -38,10 +38,10 @@ use crate::{
 };
 pub(crate) use access::Access;
 pub(crate) use changed_files::{ChangedRooms, FileChange};
-pub(crate) use devices::{OwnPeer, OwnPeers};
+pub(crate) use devices::{OwnPeer, OwnPeers, Readiness};
 pub use export::{ExportPage, MAX_CARRY_PAGE};
 pub(crate) use failure::RoomFailure;
-pub(crate) use lineage::{Earlier, Lineage};
+pub(crate) use lineage::{Lineage, Part};
 #[cfg(test)]
 pub(crate) use lines::view::{CRASHES, CRASHES_OTHERS};
 pub(crate) use lines::{Detail, Overlay};

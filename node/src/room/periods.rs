@@ -7,7 +7,10 @@
 use std::{
     cmp::Reverse,
     collections::BTreeMap,
-    sync::{Arc, atomic::AtomicU64},
+    sync::{
+        Arc,
+        atomic::{AtomicBool, AtomicU64, Ordering},
+    },
 };
 
 use distchat_crdt::{
@@ -35,6 +38,7 @@ pub(super) struct Series {
     pub(super) routing: tokio::sync::Mutex<Routing>,
     /// When the monotonic clock began, by the system clock as of the last post. This changes when the clock is set.
     pub(super) boot_ms: AtomicU64,
+    is_ending: AtomicBool,
 }
 
 impl Slot {
@@ -53,11 +57,21 @@ impl Slot {
         }
     }
 
+    /// Notes whether the room begins no further periods.
+    pub(crate) fn set_ending(&self, is_ending: bool) {
+        self.series.iter().for_each(|series| series.is_ending.store(is_ending, Ordering::Relaxed));
+    }
+
+    fn is_ending(&self) -> bool {
+        self.series.iter().any(|series| series.is_ending.load(Ordering::Relaxed))
+    }
+
     /// Adds the periods to the anchor's summary.
     pub(super) fn with_periods(&self, mut whole: RoomInfo) -> RoomInfo {
         let (periods, mut prints) = (self.periods(), vec![whole.fingerprint]);
         let current = self.access.lineage.lifetime.map(|lifetime| lifetime.period_at(now_ms()));
-        if whole.sync == SyncState::InSync && periods.iter().all(|slot| slot.access.period != current) {
+        let is_opening = !self.is_ending() && periods.iter().all(|slot| slot.access.period != current);
+        if whole.sync == SyncState::InSync && is_opening {
             whole.sync = SyncState::Comparing;
         }
         for slot in periods {

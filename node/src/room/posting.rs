@@ -1,8 +1,10 @@
 //! Posting in a room.
 
-use std::sync::atomic::Ordering;
+use std::{pin::pin, sync::atomic::Ordering};
 
 use distchat_crdt::{Message, kind};
+use futures::FutureExt;
+use tokio::task::unconstrained;
 
 use super::{Command, Room, slot::Poster};
 use crate::model::{
@@ -119,18 +121,48 @@ impl Room {
         bodies: Vec<Vec<u8>>,
         token: Option<PostToken>,
     ) -> Result<Vec<Message>, RoomError> {
-        match &self.slot.series {
-            Some(series) => Box::pin(self.route(series, kind, bodies, token)).await,
-            None => self.submit(kind, bodies, token, true).await,
+        let mut posting = pin!(async {
+            match &self.slot.series {
+                Some(series) => Box::pin(self.route(series, kind, bodies, token)).await,
+                None => self.submit(kind, bodies, token, true).await,
+            }
+        });
+        let own_peers = &self.shared.own_peers;
+        if self.name().is_private() && own_peers.are_several() {
+            let _turn = unconstrained(own_peers.posting.lock()).await;
+            if ![kind::NICK, kind::RETRACTION].contains(&kind) {
+                Box::pin(self.await_writable()).await?;
+            }
+            // The first poll takes the post's place in its queue.
+            if let Some(posted) = unconstrained(&mut posting).now_or_never() {
+                return posted;
+            }
         }
+        posting.await
+    }
+
+    /// Like [`Room::check_writable`], once the user's other devices have had their time.
+    pub(crate) async fn await_writable(&self) -> Result<(), RoomError> {
+        if self.name().is_private() {
+            self.shared.await_devices().await;
+            let is_replaced = || self.shared.plan().earlier.contains_key(&self.slot.access.lineage.topic);
+            if self.shared.own_peers.are_several() && !self.slot.access.is_replaced && is_replaced() {
+                return Err(self
+                    .slot
+                    .paused("it has just become a new room; send this again to reach that".to_owned()));
+            }
+        }
+        self.check_writable()
     }
 
     /// Fails if users must not write here.
     pub(crate) fn check_writable(&self) -> Result<(), RoomError> {
+        self.shared.check_unretired(self.name())?;
         let retired = &self.shared.retirements;
         let refusal = match self.slot.access.partner() {
-            _ if retired.has(&self.shared.signer.author()) => Some(
-                "your key is retired; write from the profile with the new key, or link a new profile (--name) to that",
+            None if self.shared.plan.borrow().frozen.contains(&self.slot.access.lineage.topic) => Some(
+                "you have moved on from it on another device, or after this backup, and whoever you removed would read this; \
+                 connect to that device or to a member, or `dismiss` the move",
             ),
             Some(partner) if retired.has(&partner) => {
                 Some("this person has retired the key; `contacts` shows the new one, and `rebind` moves the name to it")

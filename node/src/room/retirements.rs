@@ -53,10 +53,6 @@ impl Retirements {
         self.read().values().cloned().collect()
     }
 
-    pub(crate) fn get(&self, author: &AuthorId) -> Option<Retirement> {
-        self.read().get(author).cloned()
-    }
-
     pub(crate) fn since(&self, author: &AuthorId) -> Option<Timestamp> {
         self.read().get(author).map(|retirement| retirement.time)
     }

@@ -46,6 +46,10 @@ impl Room {
         token: Option<PostToken>,
     ) -> Result<Vec<Message>, RoomError> {
         let mut routing = unconstrained(series.routing.lock()).await;
+        if kind == kind::NICK && self.slot.access.is_anchor() && self.check_writable().is_err() {
+            // It may have no present period.
+            return self.post_bodies(kind, bodies, token).await;
+        }
         let role = Role::of(kind);
         let target = bodies.first().and_then(|body| body.first_chunk()).map(Key::from_bytes);
         let part = match target.filter(|_| role.has_target() && !role.is_line()) {

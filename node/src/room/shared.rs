@@ -6,15 +6,19 @@ use std::{
     time::Duration,
 };
 
-use distchat_crdt::{AuthorId, Signer, Verifier, clock::Now};
-use tokio::{sync::Notify, time::Instant};
+use distchat_crdt::{AuthorId, RoomName, Signer, Verifier, clock::Now};
+use tokio::{
+    sync::{Notify, watch},
+    time::Instant,
+};
 
 use super::{
-    ChangedRooms, Overlay, OwnPeers, Retirements, clock::ClockWarnings, lines::view::View, presence::Presence,
-    sleep::Wakes, slot::Slot,
+    ChangedRooms, Overlay, OwnPeers, Readiness, Retirements, clock::ClockWarnings, lines::view::View,
+    presence::Presence, sleep::Wakes, slot::Slot,
 };
 use crate::{
-    model::{state::StoredState, update::EventHub},
+    account::plan::Plan,
+    model::{error::RoomError, event::Event, state::StoredState, update::EventHub},
     net::{Network, Pins},
     store::{PeriodStores, Store},
     util::{
@@ -47,7 +51,11 @@ pub(crate) struct Shared {
     pub(crate) pins: Arc<Pins>,
     pub(crate) own_peers: OwnPeers,
     pub(crate) retirements: Retirements,
-    /// Wakes the courier: there may be a direct message to send, an envelope to open, or an invitation to report.
+    /// What should be open now, and to whom.
+    pub(crate) plan: watch::Sender<Arc<Plan>>,
+    /// Wakes the task that makes the plan: a private room has a new member, or there is an invitation, a move or a via.
+    pub(crate) observed: Notify,
+    /// Wakes the courier: there may be a direct message to send, or an envelope to open.
     pub(crate) mail: Notify,
     /// Wakes the task of relays: a private room was opened or closed, or has a new own message.
     pub(crate) relay_work: Notify,
@@ -58,6 +66,30 @@ pub(crate) struct Shared {
 }
 
 impl Shared {
+    pub(crate) fn plan(&self) -> Arc<Plan> {
+        self.plan.borrow().clone()
+    }
+
+    /// See [`crate::Node::await_devices`].
+    pub(crate) async fn await_devices(&self) {
+        if self.own_peers.is_waiting() {
+            // The sender is a part of this.
+            let _ = self.own_peers.readiness.subscribe().wait_for(|it| *it != Readiness::Waiting).await;
+        }
+        if self.own_peers.advance(Readiness::Unanswered, Readiness::Ready) {
+            let message = "none of your other devices has answered: if you have removed somebody there lately, they can still read \
+                           what you send from here (`devices` lists them)";
+            self.events.emit(Event::Warning { code: "devices-away".into(), message: message.to_owned() });
+        }
+    }
+
+    pub(crate) fn check_unretired(&self, room: &RoomName) -> Result<(), RoomError> {
+        let why =
+            "your key is retired; write from the profile with the new key, or link a new profile (--name) to that";
+        let refusal = || RoomError::Paused { room: room.clone(), why: why.to_owned() };
+        if self.retirements.has(&self.signer.author()) { Err(refusal()) } else { Ok(()) }
+    }
+
     /// Notes that a peer has proved who its author is. Returns whether that is new.
     pub(super) fn first_proof(&self, peer: libp2p::PeerId, author: AuthorId) -> bool {
         self.proven.lock().unwrap_or_else(PoisonError::into_inner).insert(peer, author) != Some(author)

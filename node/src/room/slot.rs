@@ -34,7 +34,7 @@ use crate::{
         line::{Line, Page},
         post::PostToken,
     },
-    net::{self, Doorbell, Inbox, InputSender, Inputs, Network},
+    net::{self, Doorbell, Guard, Inbox, InputSender, Inputs, Network},
     store::{Frontier, RoomNo, Store},
     util::{
         backoff::Backoff,
@@ -331,8 +331,9 @@ impl Slot {
         let joined = match self.access.partner() {
             _ if self.access.is_thinned => Ok(NO_HANDLE),
             Some(_) => network.join_directly(self.id.topic(), self.inbox()).await,
+            None if self.access.is_replaced => network.join_guarded(&self.id, Guard::Earlier, self.inbox()).await,
             None if self.name.is_alias() => network.join(&self.id, self.inbox()).await,
-            None => network.join_guarded(&self.id, self.inbox()).await,
+            None => network.join_guarded(&self.id, Guard::Public, self.inbox()).await,
         };
         if let Ok(handle) = joined {
             self.handle.store(handle, Ordering::Relaxed);

@@ -86,7 +86,7 @@ pub(super) fn key_in(row: &rusqlite::Row<'_>) -> Option<Key> {
 pub(super) fn query(kind: u32) -> String {
     format!(
         "SELECT time, id, substr(bytes, 39, 32), substr(bytes, body_at + 1, min(length(bytes) - 66 - body_at, 40 + ?1)),
-            iif(typeof(bytes) = 'blob' AND length(bytes) > 1024 + ?1, NULL, bytes)
+            iif(typeof(bytes) = 'blob' AND length(bytes) > 1024 + ?1, NULL, bytes), seq
         FROM {} AND room = ?2 AND substr(bytes, body_at + 1, 40) BETWEEN ?3 AND ?4 AND time <= ?5
         ORDER BY substr(bytes, body_at + 1, 40) DESC, time DESC, id DESC LIMIT ?6",
         of_kind(kind)
@@ -123,6 +123,7 @@ impl Scan {
                 visit(Annotation {
                     key: read_key(row)?,
                     author: AuthorId(row.get(2)?),
+                    seq: row.get::<_, i64>(5)?.cast_unsigned(),
                     to: Key::from_bytes(to),
                     text,
                 })?;
@@ -136,8 +137,14 @@ impl Scan {
 fn read(reader: &RoomReader<'_>, kind: u32, to: Key, horizon: Timestamp) -> Result<Vec<Annotation>, StoreError> {
     let mut found = Vec::new();
     let scan = Scan { kind, keys: to..=to, horizon, max_bytes: EMOJI_BYTES, max_rows: Some(MAX_ROWS) };
-    scan.run(reader, |Annotation { key, author, to, text }| {
-        found.extend(text_start(text, EMOJI_BYTES).map(|text| Annotation { key, author, to, text: text.to_owned() }));
+    scan.run(reader, |Annotation { key, author, seq, to, text }| {
+        found.extend(text_start(text, EMOJI_BYTES).map(|text| Annotation {
+            key,
+            author,
+            seq,
+            to,
+            text: text.to_owned(),
+        }));
         Ok(())
     })?;
     found.reverse();

@@ -136,8 +136,13 @@ impl Store {
     }
 
     /// Returns the newest keys that are pinned in this room, also those of lines in other rooms.
-    pub(crate) async fn pinned(&self, room: RoomNo, horizon: Timestamp) -> Result<Vec<Key>, StoreError> {
-        self.read_room(room, move |reader| pinned(reader, horizon)).await
+    pub(crate) async fn pinned(
+        &self,
+        room: RoomNo,
+        horizon: Timestamp,
+        counts: impl Fn(&kinds::Annotation<&[u8]>) -> bool + Send + Sync + 'static,
+    ) -> Result<Vec<Key>, StoreError> {
+        self.read_room(room, move |reader| pinned(reader, horizon, &counts)).await
     }
 
     /// Returns the oldest messages of a kind after a key.
@@ -350,20 +355,25 @@ fn page(
         Page::Before(key, count) => read(BEFORE, key, *count)?,
         Page::After(key, count) => read(AFTER, key, *count)?,
         Page::These(keys) => BTreeSet::from_iter(keys).into_iter().try_for_each(|key| read(AT, key, usize::MAX))?,
-        Page::Pinned => pinned(reader, horizon)?.iter().try_for_each(|key| read(AT, key, usize::MAX))?,
+        Page::Pinned => pinned(reader, horizon, &|_| true)?.iter().try_for_each(|key| read(AT, key, usize::MAX))?,
     }
     messages.sort_by_key(|message| message.key);
     Ok(messages)
 }
 
 /// Returns the newest keys that are pinned.
-fn pinned(reader: &RoomReader<'_>, horizon: Timestamp) -> Result<Vec<Key>, StoreError> {
+fn pinned(
+    reader: &RoomReader<'_>,
+    horizon: Timestamp,
+    counts: &dyn Fn(&kinds::Annotation<&[u8]>) -> bool,
+) -> Result<Vec<Key>, StoreError> {
     let (mut keys, mut decided) = (Vec::new(), None);
     let all =
         about::Scan { kind: kinds::PIN, keys: Key::MIN..=MAX_KEY, horizon, max_bytes: EMOJI_BYTES, max_rows: None };
     all.run(reader, |pin| {
         // Of each key's pins, the last in the order comes first.
-        let holds = text_start(pin.text, EMOJI_BYTES).filter(|_| decided.replace(pin.to) != Some(pin.to));
+        let holds =
+            text_start(pin.text, EMOJI_BYTES).filter(|_| counts(&pin) && decided.replace(pin.to) != Some(pin.to));
         if holds == Some(kinds::PINNED) && keys.len() < MAX_PINNED {
             keys.push(pin.to);
         }

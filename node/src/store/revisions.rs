@@ -27,12 +27,32 @@ impl Store {
     ) -> Result<BTreeMap<Key, Revision>, StoreError> {
         self.read_room(room, move |reader| read(reader, &of, horizon)).await
     }
+
+    /// The same, if only some edits count.
+    pub(crate) async fn revisions_within(
+        &self,
+        room: RoomNo,
+        of: BTreeSet<Key>,
+        horizon: Timestamp,
+        counts: impl Fn(&Annotation<&[u8]>) -> bool + Send + Sync + 'static,
+    ) -> Result<BTreeMap<Key, Revision>, StoreError> {
+        self.read_room(room, move |reader| read_within(reader, &of, horizon, &counts)).await
+    }
 }
 
 pub(super) fn read(
     reader: &RoomReader<'_>,
     of: &BTreeSet<Key>,
     horizon: Timestamp,
+) -> Result<BTreeMap<Key, Revision>, StoreError> {
+    read_within(reader, of, horizon, &|_| true)
+}
+
+fn read_within(
+    reader: &RoomReader<'_>,
+    of: &BTreeSet<Key>,
+    horizon: Timestamp,
+    counts: &dyn Fn(&Annotation<&[u8]>) -> bool,
 ) -> Result<BTreeMap<Key, Revision>, StoreError> {
     let mut found = BTreeMap::<Key, Revision>::new();
     let Some((&first, &last)) = of.first().zip(of.last()) else { return Ok(found) };
@@ -42,10 +62,11 @@ pub(super) fn read(
     for (kind, horizon) in [(kind::RETRACTION, Timestamp::MAX), (kind::EDIT, horizon)] {
         // Without a limit on rows, or others could bury an author's retraction.
         let scan = Scan { kind, keys: first..=last, horizon, max_bytes: MAX_BODY, max_rows: None };
-        scan.run(reader, |Annotation { key, author, to, text }| {
+        scan.run(reader, |revision @ Annotation { key, author, to, text, .. }| {
             // Rows come newest first. So a retraction replaces the one found before, and an edit replaces nothing.
             let text = match kind {
                 kind::RETRACTION => Some(""),
+                _ if !counts(&revision) => None,
                 _ => std::str::from_utf8(text).ok().filter(|text| !text.is_empty() && !found.contains_key(&to)),
             };
             let Some(text) = text.filter(|_| of.contains(&to)) else { return Ok(()) };

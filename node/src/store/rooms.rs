@@ -7,7 +7,7 @@ use super::{
     RoomNo, Store,
     error::StoreError,
     query::IS_LINE,
-    rows::{collect, read_key, read_tip},
+    rows::{collect, read_tip},
 };
 
 /// The tables with rows of a room. `message` is last, so that its triggers find nothing to do.
@@ -127,18 +127,6 @@ impl Store {
                 }
             }
             Ok(false)
-        })
-        .await
-    }
-
-    /// Returns the key of an author's last nick.
-    pub(crate) async fn last_named(&self, room: RoomNo, author: AuthorId) -> Result<Option<Key>, StoreError> {
-        self.on_reader(move |conn| {
-            let mut statement = conn.prepare_cached(
-                "SELECT time, id FROM message INDEXED BY message_nick
-                WHERE room = ? AND kind = 1 AND substr(bytes, 39, 32) = ? ORDER BY time DESC LIMIT 1",
-            )?;
-            Ok(statement.query_row(params![room.0, author.0], read_key).optional()?)
         })
         .await
     }

@@ -12,7 +12,7 @@ const APPLICATION: i64 = 0x4443_6874;
 
 /// One script for each version, in order. A script that was released is never edited; changes go into a new one. Each
 /// version has tables of its own, by which it is known if its number was damaged.
-pub(super) const VERSIONS: [&str; 10] = [V1, V2, V3, V4, V5, V6, V7, V8, V9, V10];
+pub(super) const VERSIONS: [&str; 11] = [V1, V2, V3, V4, V5, V6, V7, V8, V9, V10, V11];
 const NEWEST: i32 = VERSIONS.len() as i32;
 
 /// The first tables.
@@ -248,6 +248,11 @@ const V10: &str = "
 CREATE TABLE IF NOT EXISTS mailbox (
     room INTEGER PRIMARY KEY, id INTEGER NOT NULL, position INTEGER NOT NULL, nick_ms INTEGER NOT NULL
 );
+";
+
+/// Keeps the releases up to 0.5 from opening the profile. They do not read `account.cbor`, and so would unblock everybody.
+const V11: &str = "
+CREATE VIEW IF NOT EXISTS account_format AS SELECT 1 AS version;
 ";
 
 /// How long to wait for a lock. Users may open their history with another program, which may lock it for a moment.

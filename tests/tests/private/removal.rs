@@ -289,7 +289,7 @@ fn page_shares_no_key_and_no_file_behind_an_unseen_move() {
     let server = Server::start(machine.chat("bob"), &["--port", "0"]);
     let mut page = Browser::open(&machine, &server.url, (1280, 800));
     page.run("await page.locator('#rooms').getByRole('button', {name: 'p/team'}).click()");
-    for file in ["key", "private.cbor"] {
+    for file in ["key", "account.cbor"] {
         let path = json!(bob.launch().profile_dir().join(file));
         page.run(&format!("await page.setInputFiles('#picker', {path}); await click('Share')"));
         page.run("await page.getByText('is a file of a profile').last().waitFor(); await click('Cancel')");

@@ -84,7 +84,7 @@ fn export_and_import_keep_both_kinds_private() {
 fn both_kinds_survive_a_damaged_history_or_directory() {
     let Some(lan) = skip::lan_or_skip(1) else { return };
     let (ann, invitation) = profile(lan.host(0));
-    for (file, warning) in [("history.sqlite3", "damaged"), ("private.cbor", "restored from the history")] {
+    for (file, warning) in [("history.sqlite3", "damaged"), ("account.cbor", "restored from the history")] {
         let path = ann.profile_dir().join(file);
         let mut bytes = fs::read(&path).unwrap();
         bytes[..100].fill(0xff);

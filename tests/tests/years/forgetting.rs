@@ -46,7 +46,7 @@ fn no_byte_is_left_after_a_lifetime_and_a_quarter() {
         .iter()
         .filter(|file| file.ends_with("period.sqlite3"))
         .for_each(|file| fs::remove_file(file).unwrap());
-    fs::remove_file(profile.join("private.cbor")).unwrap();
+    fs::remove_file(profile.join("account.cbor")).unwrap();
 
     // A line is dated by the slowest clock, and those of peers do not jump with this one.
     ask_until(&ann, "/peers", "peers", |it| it["peers"].as_array().unwrap().is_empty());

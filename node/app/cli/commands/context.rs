@@ -78,7 +78,7 @@ impl Context {
         let mut answers = self.answers.take().map_or_else(|| stdin(LONGEST), Ok)?;
         let answer = answers.next().await;
         self.answers = Some(answers);
-        Ok(matches!(answer, Some(Input::Line(answer)) if matches!(&*answer.trim().to_lowercase(), "y" | "yes")))
+        Ok(is_yes(answer))
     }
 
     /// Shows the warnings about the profile. If another program runs the node, that one has shown them.
@@ -150,6 +150,10 @@ impl Context {
         self.client.shutdown().await;
         self.printer.stdout.finish().await.map_err(Failure::from)
     }
+}
+
+pub(super) fn is_yes(answer: Option<Input>) -> bool {
+    matches!(answer, Some(Input::Line(answer)) if matches!(&*answer.trim().to_lowercase(), "y" | "yes"))
 }
 
 /// Starts reading stdin, up to a line of more than `limit` bytes.

@@ -11,6 +11,7 @@ use distchat_node::bundle::Writer;
 
 use super::Context;
 use super::progress::Progress;
+use crate::client::private::roll;
 use crate::client::report::Report;
 use crate::client::rpc::Room;
 use crate::process::exit::Failure;
@@ -92,6 +93,17 @@ impl Export {
             let more =
                 if self.target.is_notes() { ", and with several devices those of all your private rooms" } else { "" };
             context.notice(format!("an export is not encrypted, and has the secret of {}{more}", self.target)).await?;
+        }
+        if let Some(earlier) = roll::earlier_messages(&context.client, &self.target).await {
+            context.notice(format!("this export lacks {earlier}: export each room")).await?;
+        }
+        if let Some(lifetime) = full_name.lifetime() {
+            context
+                .notice(format!(
+                    "{} keeps messages for {lifetime}, but this file keeps them until you delete it",
+                    self.target
+                ))
+                .await?;
         }
         let part = self.blocking(move || path.map(|path| PartFile::create(path, is_private)).transpose()).await?;
         let to: Box<dyn Write + Send> = match &part {

@@ -1,12 +1,13 @@
 //! `distchat forget`: deletes a room, or one author's messages in it, from this profile.
 
 use clap::Args;
-use distchat_node::RoomName;
+use distchat_node::{DeviceKind, RoomName};
 
 use super::Context;
 use crate::client::memory::erase;
-use crate::client::private::{self, report::Private};
+use crate::client::private::{self, report::Private, roll};
 use crate::client::report::Report;
+use crate::client::rpc::Client;
 use crate::process::exit::Failure;
 
 /// Delete a room from this profile, and free its space.
@@ -34,6 +35,9 @@ impl Forget {
         if let Some(who) = &self.from {
             return self.thin(context, who).await;
         }
+        for notice in consequences(&context.client, room).await {
+            context.notice(notice).await?;
+        }
         if !self.yes {
             let question = format!("delete {room} from this profile? What no other member has is lost for good");
             context.confirm(&question, &format!("{room} is kept")).await?;
@@ -50,7 +54,7 @@ impl Forget {
         context.client.check_thinnable(room.clone()).await?;
         let mut members = context.client.visit_room(&room).await?.members(private::MEMBERS).await?;
         members.retain(|member| !member.own);
-        let author = private::pick(&room, &members, who)?;
+        let author = roll::pick(&room, &members, who)?;
         if !self.yes {
             let named: String = members.iter().filter(|it| it.author == author).map(private::report::member).collect();
             let question = format!(
@@ -62,4 +66,22 @@ impl Forget {
         let messages = context.client.thin_room(room.clone(), author).await?;
         context.mention(&Report::Private(Private::Thinned { room, author, messages })).await
     }
+}
+
+/// Returns what forgetting a room leaves, and what else it affects. A node of an older release knows of less.
+async fn consequences(node: &Client, room: &RoomName) -> Vec<String> {
+    let mut all =
+        Vec::from_iter(roll::earlier_messages(node, room).await.map(|it| format!("this keeps {it}: forget each room")));
+    for succession in node.successions().await.unwrap_or_default().iter().filter(|it| it.earlier == *room) {
+        all.push(format!("{} then no longer shows the messages and files of {room}", succession.room));
+        let awaited = Vec::from_iter(succession.awaited.iter().map(private::report::person)).join(", ");
+        all.extend(
+            (!awaited.is_empty())
+                .then(|| format!("{room} still carries the invitation for {awaited}, who may not get it")),
+        );
+    }
+    if node.devices().await.unwrap_or_default().iter().any(|device| device.kind == DeviceKind::Linked) {
+        all.push(format!("your other devices leave {room}, too, but keep its messages until you forget it on each"));
+    }
+    all
 }

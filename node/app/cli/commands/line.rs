@@ -89,6 +89,16 @@ impl Selector {
             context.notice(done).await?;
         }
         context.linger().await;
+        let (node, name) = (&context.client, room.name());
+        let is_earlier =
+            name.is_private() && node.successions().await.unwrap_or_default().iter().any(|it| it.earlier == *name);
+        if is_earlier && node.room_info(name).is_none_or(|info| info.peers == 0) && !room.delivered().await? {
+            context
+                .notice(format!(
+                    "nobody else is in {name} now: the others keep the message until you are online together"
+                ))
+                .await?;
+        }
         Ok(())
     }
 }

@@ -158,6 +158,12 @@ impl Verb {
     /// Runs the command, between the warnings about its room.
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
         private::warnings::of_rooms(context, self.named_rooms(context)).await?;
+        let posts = !matches!(self, Self::Line(line::Verb::Pins(_)))
+            && matches!(self, Self::Send(_) | Self::Share(_) | Self::Line(_) | Self::Private(_));
+        if posts && self.clone().target_mut().is_some_and(|room| room.is_private()) {
+            // Another device may have given the alias to a new room. A node of an older release does not wait.
+            let _ = context.client.await_devices().await;
+        }
         let result = self.perform(context).await;
         match self
             .clone()

@@ -2,7 +2,7 @@
 
 pub(crate) mod report;
 
-use distchat_node::{DeviceError, DeviceKind, LinkCode, LinkState};
+use distchat_node::{DeviceError, DeviceId, DeviceKind, LinkCode, LinkState};
 
 use self::report::DeviceReport;
 use super::rpc::{Client, Problem};
@@ -19,6 +19,8 @@ pub(crate) enum Action {
     List,
     /// Accept the clone whose id begins with these digits.
     Accept(String),
+    /// Take such a device off the list.
+    Forget(String),
     /// Show a code, or else the device that waits for an answer.
     Link,
     Answer(bool),
@@ -30,7 +32,8 @@ impl Action {
         match text.to_lowercase().split_whitespace().collect::<Vec<_>>()[..] {
             [] => Ok(Self::List),
             ["accept", id] => Ok(Self::Accept(id.to_owned())),
-            _ => Err("/devices stands alone, or takes accept and the id of a copy".to_owned()),
+            ["forget", id] => Ok(Self::Forget(id.to_owned())),
+            _ => Err("/devices stands alone, or takes accept or forget, and an id".to_owned()),
         }
     }
 
@@ -51,12 +54,13 @@ pub(crate) async fn run(node: &Client, action: Action) -> Result<DeviceReport, P
     Ok(match action {
         Action::List => DeviceReport::List(node.devices().await?),
         Action::Accept(digits) => {
-            let mut clones = node.devices().await?.into_iter().filter(|device| device.kind == DeviceKind::Clone);
-            let is_it = |id: &String| digits.len() >= 4 && id.starts_with(&digits.to_ascii_lowercase());
-            let clone = clones.find(|clone| clone.id.map(|id| id.to_string()).as_ref().is_some_and(is_it));
-            let (id, clone) = clone.and_then(|clone| Some((clone.id?, clone))).ok_or(DeviceError::NoSuchClone)?;
-            node.accept_clone(id).await?;
-            DeviceReport::Accepted { name: clone.name }
+            let (id, name) = find(node, &digits, &[DeviceKind::Clone]).await?.ok_or(DeviceError::NoSuchClone)?;
+            node.accept_clone(id).await.map(|()| DeviceReport::Accepted { name })?
+        }
+        Action::Forget(digits) => {
+            let found = find(node, &digits, &[DeviceKind::Linked, DeviceKind::Clone]).await?;
+            let (id, name) = found.ok_or(DeviceError::NoSuchDevice)?;
+            node.forget_device(id).await.map(|()| DeviceReport::Forgotten { name })?
         }
         Action::Link => match node.link_state().await? {
             Some(LinkState::Asking { name, host }) => DeviceReport::Asking { name, host },
@@ -64,4 +68,11 @@ pub(crate) async fn run(node: &Client, action: Action) -> Result<DeviceReport, P
         },
         Action::Answer(allow) => node.answer_link(allow).await.map(|()| DeviceReport::Answered(allow))?,
     })
+}
+
+/// Returns the id and the name of the device whose id begins with these digits.
+async fn find(node: &Client, digits: &str, kinds: &[DeviceKind]) -> Result<Option<(DeviceId, String)>, Problem> {
+    let is_it = |id: &DeviceId| digits.len() >= 4 && id.to_string().starts_with(&digits.to_ascii_lowercase());
+    let mut devices = node.devices().await?.into_iter().filter(|device| kinds.contains(&device.kind));
+    Ok(devices.find_map(|device| Some((device.id.filter(is_it)?, device.name))))
 }

@@ -12,6 +12,9 @@ pub(crate) enum DeviceReport {
     Accepted {
         name: String,
     },
+    Forgotten {
+        name: String,
+    },
     Code(Secret<String>),
     Asking {
         name: String,
@@ -58,6 +61,9 @@ impl DeviceReport {
     fn outcome(&self) -> Option<String> {
         Some(match self {
             Self::Accepted { name } => format!("{name} is a device of yours, once this one is accepted there, too"),
+            Self::Forgotten { name } => {
+                format!("{name} is off the list. If it was not wiped, it still has your key: `retire` replaces that")
+            }
             Self::Answered(true) => "the device gets your key, and catches up while this one runs".to_owned(),
             Self::Answered(false) => "no key has left, and the code does not work any more".to_owned(),
             Self::Linked { name, author } => format!("this device and {name} are both you ({}) now", author.short()),
@@ -78,6 +84,7 @@ impl DeviceReport {
                 json!({"event": "devices", "devices": devices.iter().map(device).collect::<Value>()})
             }
             Self::Accepted { name } => json!({"event": "device_accepted", "name": name}),
+            Self::Forgotten { name } => json!({"event": "device_forgotten", "name": name}),
             Self::Code(code) => json!({"event": "link_code", "code": code, "seconds": LinkOffer::LIFETIME.as_secs()}),
             Self::Asking { name, host } => json!({"event": "link_asked", "name": name, "host": host}),
             Self::Answered(allowed) => json!({"event": "link_answered", "allowed": allowed}),

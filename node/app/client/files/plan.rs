@@ -13,7 +13,7 @@ use super::{Action, some};
 use crate::client::question::{Question, audience};
 use crate::client::rpc::{Problem, Room};
 use crate::client::slash::Command;
-use crate::client::text::count;
+use crate::client::text::plural::count;
 use crate::photo::unchecked_warning;
 
 /// How many files of a folder, and how many members, are named.

@@ -41,7 +41,7 @@ pub(crate) fn check_no_profile(folder: &Path) -> Result<(), Problem> {
     let has = |name| folder.join(name).is_file();
     let is_key = |file: Metadata| file.is_file() && KEY_SIZES.contains(&file.len());
     let has_key = || fs::metadata(folder.join("key")).is_ok_and(is_key);
-    if !(has_key() && ["lock", "history.sqlite3", "private.cbor"].into_iter().any(has)) {
+    if !(has_key() && ["lock", "history.sqlite3", "account.cbor", "private.cbor"].into_iter().any(has)) {
         return Ok(());
     }
     let why = format!(

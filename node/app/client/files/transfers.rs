@@ -15,7 +15,6 @@ use super::get::Target;
 use super::plan::Plan;
 use super::report::FileReport;
 use super::{Action, Progress, blocking, downloads, find, share};
-use crate::client::execute::no_room;
 use crate::client::report::Report;
 use crate::client::rpc::{Client, Problem, Room};
 
@@ -132,7 +131,7 @@ impl Transfers {
     }
 
     fn job(&mut self, node: &Client, room: Option<RoomName>, action: &Action) -> Result<Job, Problem> {
-        let room = room.ok_or_else(no_room)?;
+        let room = room.ok_or_else(Problem::no_room)?;
         if self.running.len() >= MOST && !matches!(action, Action::Cancel(_)) {
             let why = format!("{MOST} transfers run, which is the limit: /cancel stops them");
             return Err(Problem::new("too-many-transfers", why));

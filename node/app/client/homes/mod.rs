@@ -7,7 +7,6 @@ use std::collections::BTreeSet;
 use distchat_node::{AuthorId, HeldPeer, HomeError, PrivateError, RoomName};
 
 use self::report::HomeReport;
-use super::execute::no_room;
 use super::rpc::{Client, Problem};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,7 +43,7 @@ impl Action {
 
 /// Carries out an action for the room `current`.
 pub(crate) async fn run(node: &Client, current: Option<&RoomName>, action: Action) -> Result<HomeReport, Problem> {
-    let room = || current.cloned().ok_or_else(no_room);
+    let room = || current.cloned().ok_or_else(Problem::no_room);
     Ok(match action {
         Action::Guard(on) => node.set_home_guard(on).await.map(|()| HomeReport::Guard(on))?,
         Action::Add { .. } => HomeReport::Added(node.add_home(room()?).await?),

@@ -1,6 +1,6 @@
 //! Invitations that travel in conversations: choosing which to accept or decline.
 
-use distchat_node::{Contact, Invitation, PrivateError, RoomName, Secret};
+use distchat_node::{Contact, Invitation, PrivateError, RoomName, Secret, Standing};
 
 use super::report::Private;
 use super::{allow, is_key, requests};
@@ -35,6 +35,29 @@ pub(super) async fn accept(
     }
 }
 
+/// Accepts all invitations, the oldest first. It leaves those of strangers, and those between which the user has to choose.
+pub(super) async fn accept_all(node: &Client) -> Result<Vec<Private>, Problem> {
+    let (mut reports, contacts) = (Vec::new(), node.contacts().await?);
+    for key in Vec::from_iter(node.invitations().await?.iter().map(|it| it.key)) {
+        let (invitations, moves) = (node.invitations().await?, node.moves().await?);
+        let Some(invitation) = invitations.iter().find(|it| it.key == key) else { continue };
+        let mut moves = moves.iter().filter(|moved| Some(&moved.room) == invitation.replaces.as_ref());
+        let is_disputed = moves.any(|moved| match moved.invitation {
+            Some(own) if own == key => moved.is_rival,
+            _ => !moved.is_rival && moved.left_out.contains(&invitation.from),
+        });
+        let is_known = contacts.iter().any(|it| it.room == invitation.via && it.standing == Standing::Accepted);
+        if !is_disputed && (is_known || invitation.replaces.is_some()) {
+            reports.push(Private::Joined(node.accept_invitation(key).await?));
+        }
+    }
+    if reports.is_empty() {
+        let why = "no invitation waits that is from a contact and undisputed; `contacts` lists all";
+        return Err(Problem::new("no-invitation", why));
+    }
+    Ok(reports)
+}
+
 /// Declines what `which` selects, which must be from one person, and for one label.
 pub(super) async fn decline(
     node: &Client,
@@ -59,7 +82,7 @@ pub(super) async fn decline(
     Ok(Private::Declined(newest.clone().into()))
 }
 
-/// Returns the invitations and requests that `which` means: an id, a label, a person, or a person and a label. Without it,
+/// Returns the invitations and requests that `which` means: an id, a room, a label, a person, or a person and a label. Without it,
 /// they are those of the current conversation, or else all.
 async fn select(
     node: &Client,
@@ -69,6 +92,11 @@ async fn select(
     let (mut invitations, mut requests) = (node.invitations().await?, requests(node).await?);
     let from = match which.map(|which| which.expose().trim()) {
         None => current.filter(|room| room.is_conversation()).cloned(),
+        Some(which) if invitations.iter().any(|it| replaces(it, which)) => {
+            invitations.retain(|it| replaces(it, which));
+            requests.clear();
+            None
+        }
         Some(which) if invitations.iter().any(|it| is_called(it, which)) => {
             invitations.retain(|it| is_called(it, which));
             requests.clear();
@@ -88,6 +116,10 @@ async fn select(
         requests.retain(|contact| contact.room == *from);
     }
     Ok((invitations, requests))
+}
+
+fn replaces(invitation: &Invitation, alias: &str) -> bool {
+    invitation.replaces.as_ref().is_some_and(|room| room.as_str() == alias)
 }
 
 fn is_called(invitation: &Invitation, word: &str) -> bool {

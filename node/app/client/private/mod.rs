@@ -5,27 +5,30 @@ pub(crate) mod invitees;
 mod mail;
 pub(crate) mod moving;
 pub(crate) mod report;
+pub(crate) mod roll;
 pub(crate) mod secret;
 pub(crate) mod via;
 
 use std::time::Duration;
 
 use distchat_node::{
-    AuthorId, Contact, Invitation, Lifetime, Member, Person, Post, PrivateError, RelayAddress, RoomName, Secret,
-    Standing, Trust, safety_code,
+    AuthorId, Contact, Invitation, Lifetime, Post, PrivateError, RelayAddress, RoomName, Secret, Standing, Trust,
+    safety_code,
 };
 
 use self::invitees::Invitees;
 use self::moving::Moving;
 use self::report::Private;
+use self::roll::Roll;
 use self::via::{Via, report::RelayReport};
 use super::clock;
+pub(crate) use super::rpc::MEMBERS;
 use super::rpc::{Client, Problem};
 
+/// What selects all invitations.
+pub(crate) const ALL: &str = "--all";
 /// For how long a chat that starts reminds its user of an invitation.
 const REMINDED_MS: u64 = 30 * 24 * 60 * 60 * 1000;
-/// How many members of a room are looked at. This is more than can move on together.
-pub(crate) const MEMBERS: usize = 10_000;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Action {
@@ -82,12 +85,12 @@ pub(crate) async fn run(node: &Client, current: Option<&RoomName>, action: Actio
         }
         Action::Via(_, via) => return via.run(node, room()?.clone()).await,
         Action::Move(moving) => {
-            let room = current.ok_or_else(super::execute::no_room)?;
-            let members = moving.members(node, room).await?;
+            let room = current.ok_or_else(Problem::no_room)?;
+            let roll = moving.roll(node, room).await?;
             if !moving.confirmed {
-                return Ok(vec![Private::Moving { room: room.clone(), members }]);
+                return Ok(roll.reports(|members| Private::Moving { room: room.clone(), members }));
             }
-            return moving.go(node, room, members).await;
+            return moving.go(node, room, &roll).await;
         }
         Action::Invite(who) => return invite(node, room()?, who).await,
         Action::Accept(Some(text)) if secret::is_meant(text.expose()) => {
@@ -97,14 +100,15 @@ pub(crate) async fn run(node: &Client, current: Option<&RoomName>, action: Actio
             let why = "this is only a relay's address: an invitation begins with the room's label and a `~`";
             return Err(Problem::new("bad-invitation", why));
         }
+        Action::Accept(Some(text)) if text.expose() == ALL => return invitations::accept_all(node).await,
         Action::Accept(which) => invitations::accept(node, current, which.as_ref()).await?,
         Action::Decline(which) => invitations::decline(node, current, which.as_ref()).await?,
         Action::Remove { who, confirmed } => {
-            let (room, members) = (room()?.clone(), remaining(node, room()?, &who).await?);
+            let (room, roll) = (room()?.clone(), Roll::without(node, room()?, &who).await?);
             if !confirmed {
-                return Ok(vec![Private::Remaining { room, members }]);
+                return Ok(roll.reports(|members| Private::Remaining { room, members }));
             }
-            return replace(node, room, members).await;
+            return roll.replace(node, room).await;
         }
         Action::Message { to, text } => {
             write(node, &to, text, &mut reports).await?;
@@ -112,7 +116,12 @@ pub(crate) async fn run(node: &Client, current: Option<&RoomName>, action: Actio
         }
         Action::Dismiss => {
             node.dismiss_moves(room()?.clone()).await?;
-            Private::Dismissed(room()?.clone())
+            let (room, successions) = (room()?.clone(), node.successions().await.unwrap_or_default());
+            if successions.iter().any(|it| it.earlier == room) {
+                Private::Unawaited(room)
+            } else {
+                Private::Dismissed(room)
+            }
         }
         Action::Block(who) => Private::Contact(node.block(node.contact(who).await?.author).await?),
         Action::Unblock(who) => allow(node, node.contact(who).await?.author).await?,
@@ -129,7 +138,7 @@ pub(crate) async fn run(node: &Client, current: Option<&RoomName>, action: Actio
             let list = Private::Contacts { contacts: node.contacts().await?, invitations: node.invitations().await? };
             let retired =
                 retired(node).await.into_iter().map(|(contact, offered)| Private::Retired { contact, offered });
-            return Ok([list].into_iter().chain(retired).collect());
+            return Ok([list].into_iter().chain(retired).chain(roll::awaited(node).await).collect());
         }
     };
     reports.push(report);
@@ -203,12 +212,19 @@ fn is_key(text: &str) -> bool {
     text.len() >= 8 && text.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
-/// Returns what a user who has joined a room should know. `run` is what stands before a command's name.
+/// Returns what a user who has joined a room, or has invited to one, should know. `run` is what stands before a command's name.
 pub(crate) async fn after_joining(node: &Client, reports: &[Private], run: &str) -> Vec<String> {
     let joined = reports.iter().find_map(|report| if let Private::Joined(room) = report { Some(room) } else { None });
+    if let Some(Private::Invitation { room, .. } | Private::InvitationSent { room, .. }) =
+        reports.iter().find(|it| matches!(it, Private::Invitation { .. } | Private::InvitationSent { .. }))
+    {
+        return Vec::from_iter(
+            roll::earlier_messages(node, room).await.map(|it| format!("a newcomer does not get {it}")),
+        );
+    }
     let Some(room) = joined else { return Vec::new() };
     let others =
-        node.invitations().await.unwrap_or_default().into_iter().rfind(|it| it.replaces.is_none() && is_recent(it));
+        node.invitations().await.unwrap_or_default().into_iter().rfind(|it| it.replaces.is_some() || is_recent(it));
     let other = others.and_then(|other| Private::Invited(other.into()).text(run).1);
     let lifetime = node.full_name(room).await.ok().and_then(|name| name.lifetime());
     let forgets =
@@ -241,65 +257,6 @@ pub(crate) async fn catch_up(node: &Client, room: &RoomName, alone: Duration) ->
     node.open_room(room).await?;
     let failure = super::catch_up::wait(node, room, alone).await.err();
     Ok(failure.map(|why| format!("{why}: whoever has joined lately may be missing here, and then needs an `invite`")))
-}
-
-/// Returns the other members of a room and those who are invited to it, without those with these names or keys.
-pub(crate) async fn remaining(node: &Client, room: &RoomName, removed: &[String]) -> Result<Vec<Member>, Problem> {
-    let invited = match node.invited(room.clone()).await {
-        Err(problem) if problem.code == "node-too-old" || room.is_public() => Vec::new(),
-        invited => invited?,
-    };
-    members_and(node, room, invited, removed).await
-}
-
-/// Like [`remaining`], with these invited persons. Retired keys are left out, and so are the keys that they offer until the
-/// user has accepted them: one may be a thief's.
-pub(crate) async fn members_and(
-    node: &Client,
-    room: &RoomName,
-    invited: Vec<Person>,
-    removed: &[String],
-) -> Result<Vec<Member>, Problem> {
-    let mut members = node.open_room(room).await?.members(MEMBERS).await?;
-    members.retain(|member| !member.own);
-    for Person { author, nick, .. } in invited {
-        if members.iter().all(|member| member.author != author) {
-            let (nick, [nick_shared, online, own, forked]) = (nick.unwrap_or_else(|| author.short()), [false; 4]);
-            members.push(Member { author, nick, nick_shared, online, own, forked, messages: 0, missing: 0 });
-        }
-    }
-    let mut gone = removed.iter().map(|who| pick(room, &members, who)).collect::<Result<Vec<_>, _>>()?;
-    let retirements = node.retirements().await.unwrap_or_default();
-    let contacts = if retirements.is_empty() { Vec::new() } else { node.contacts().await? };
-    let is_accepted = |key: &AuthorId| contacts.iter().any(|it| it.author == *key && it.standing == Standing::Accepted);
-    for retirement in retirements {
-        gone.push(retirement.author);
-        gone.extend(retirement.offered.into_iter().filter(|key| !is_accepted(key)));
-    }
-    members.retain(|member| !gone.contains(&member.author));
-    Ok(members)
-}
-
-/// Returns the one of these members who has this name or key.
-pub(crate) fn pick(room: &RoomName, members: &[Member], who: &str) -> Result<AuthorId, Problem> {
-    let wanted = who.trim_start_matches('@').to_lowercase();
-    let by_key = |member: &&Member| wanted.len() >= 8 && member.author.to_string().starts_with(&wanted);
-    let by_nick = |member: &&Member| member.nick.to_lowercase().replace(' ', "-") == wanted.replace(' ', "-");
-    let mut authors: Vec<AuthorId> = members.iter().filter(by_key).map(|member| member.author).collect();
-    if authors.is_empty() {
-        authors = members.iter().filter(by_nick).map(|member| member.author).collect();
-    }
-    match authors[..] {
-        [] => Err(Problem::new("unknown-person", format!("{room} has no other member {who}"))),
-        [author] => Ok(author),
-        _ => Err(PrivateError::Ambiguous { who: who.to_owned(), authors }.into()),
-    }
-}
-
-/// Moves on to a successor with these members.
-pub(crate) async fn replace(node: &Client, room: RoomName, members: Vec<Member>) -> Result<Vec<Private>, Problem> {
-    let room = node.replace_private(room, members.iter().map(|member| member.author).collect()).await?;
-    Ok(vec![Private::Moved { room, members }])
 }
 
 /// Returns the contacts whose key is retired, with the keys that each offers. A node of an older release knows of none.
@@ -341,11 +298,13 @@ pub(crate) async fn requests(node: &Client) -> Result<Vec<Contact>, Problem> {
 /// Returns the requests, moves, proposals and recent invitations that wait for the user. A node of release 0.4 has none.
 pub(crate) async fn waiting(node: &Client) -> Vec<Private> {
     let requests = requests(node).await.unwrap_or_default().into_iter().map(Private::Request);
-    let invitations = node.invitations().await.unwrap_or_default().into_iter().filter(is_recent);
+    let invitations =
+        node.invitations().await.unwrap_or_default().into_iter().filter(|it| it.replaces.is_some() || is_recent(it));
     let moves = node.moves().await.unwrap_or_default().into_iter().map(|moved| Private::MovedOn(moved.into()));
     let proposals = via::open_proposals(node).await.into_iter().map(|it| RelayReport::Proposed(it.into()));
     requests
         .chain(moves)
+        .chain(roll::awaited(node).await)
         .chain(proposals.map(Private::Relay))
         .chain(invitations.map(|invitation| Private::Invited(invitation.into())))
         .collect()

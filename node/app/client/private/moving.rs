@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use distchat_node::{Member, PrivateError, RoomName, Standing};
+use distchat_node::{PrivateError, RoomName};
 
 use super::report::Private;
-use super::{pick, remaining};
+use super::roll::Roll;
 use crate::client::catch_up;
 use crate::client::rpc::{Client, Problem};
 
@@ -53,30 +53,18 @@ impl Moving {
             .map(|why| format!("{why}: whoever has joined lately may be missing here, and then needs an `invite`")))
     }
 
-    /// Returns who is to be invited. Guests cannot be, and those who are blocked are not.
-    pub(crate) async fn members(&self, node: &Client, room: &RoomName) -> Result<Vec<Member>, Problem> {
+    pub(crate) async fn roll(&self, node: &Client, room: &RoomName) -> Result<Roll, Problem> {
         node.check_move(room.clone(), self.label.clone()).await?;
-        let (mut members, contacts) = (remaining(node, room, &self.without).await?, node.contacts().await?);
-        if let Some(with) = &self.with {
-            let chosen = with.iter().map(|who| pick(room, &members, who)).collect::<Result<Vec<_>, _>>()?;
-            members.retain(|member| chosen.contains(&member.author));
+        match &self.with {
+            Some(with) => Roll::with(node, room, with).await,
+            None => Roll::without(node, room, &self.without).await,
         }
-        let is_blocked =
-            |it: &Member| contacts.iter().any(|c| c.author == it.author && c.standing == Standing::Blocked);
-        members.retain(|member| !member.is_guest() && !is_blocked(member));
-        Ok(members)
     }
 
-    pub(crate) async fn go(
-        &self,
-        node: &Client,
-        room: &RoomName,
-        members: Vec<Member>,
-    ) -> Result<Vec<Private>, Problem> {
-        let authors = members.iter().map(|member| member.author).collect();
-        let new = node.move_room(room.clone(), self.label.clone(), authors).await?;
+    pub(crate) async fn go(&self, node: &Client, room: &RoomName, roll: &Roll) -> Result<Vec<Private>, Problem> {
+        let new = node.move_room(room.clone(), self.label.clone(), roll.authors()).await?;
         let joined = room.is_public().then(|| Private::Joined(new.clone()));
-        Ok(joined.into_iter().chain([Private::Moved { room: new, members }]).collect())
+        Ok(joined.into_iter().chain(roll.reports(|members| Private::Moved { room: new, members })).collect())
     }
 }
 

@@ -1,13 +1,14 @@
 //! What users are told about private rooms and conversations, as text and as JSON.
 
 use distchat_node::{
-    AuthorId, Contact, Invitation, Key, Lifetime, Member, Move, Person, RoomName, Secret, Standing, Trust,
+    AuthorId, Contact, Exclusion, Invitation, Key, Lifetime, Member, Move, Person, RoomName, Secret, Standing,
+    Succession, Trust,
 };
 use serde_json::{Value, json};
 
 use super::secret;
 use super::via::report::RelayReport;
-use crate::client::text::{entries, fold::name};
+use crate::client::text::{fold::name, plural::entries};
 use crate::process::escape::visible;
 
 /// How many invited members a notice names.
@@ -79,6 +80,12 @@ pub(crate) enum Private {
     /// Another member has moved on to a successor.
     MovedOn(Box<Move>),
     Dismissed(RoomName),
+    /// These members are not invited to the successor, although the user has not removed them.
+    Excluded(Vec<(Member, Exclusion)>),
+    /// Members of an earlier room have not followed.
+    Awaited(Succession),
+    /// The user no longer waits for those of this room.
+    Unawaited(RoomName),
     Replaced {
         room: RoomName,
         old: RoomName,
@@ -192,6 +199,13 @@ impl Private {
                 format!("invited to the new {room}: {names}; they use the old room until they accept")
             }
             Self::MovedOn(moved) => format!("{}; {}", moved_on(moved), after_move(moved, run)),
+            Self::Excluded(all) => format!("not invited: {}", list(all.iter().map(excluded))),
+            Self::Awaited(Succession { room, earlier, awaited, .. }) => {
+                let dismiss =
+                    if run == "/" { format!("`/dismiss` in {earlier}") } else { format!("`{run}dismiss {earlier}`") };
+                format!("not in the new {room} yet: {}; {dismiss} stops waiting", list(awaited.iter().map(person)))
+            }
+            Self::Unawaited(room) => format!("you no longer wait for those in {room}; their invitations stay valid"),
             Self::Relay(relay) => relay.notice(run),
             Self::Dismissed(room) => format!("you stay in {room}, with everybody who has been in it"),
             Self::Replaced { room, old } if room.is_conversation() => {
@@ -250,7 +264,12 @@ impl Private {
                 ("moved_on", object)
             }
             Self::Relay(relay) => relay.json(),
-            Self::Dismissed(room) => ("dismissed", json!({"room": room})),
+            Self::Excluded(all) => {
+                let row = |(it, reason): &(Member, _)| json!({"author": it.author, "nick": it.nick, "reason": reason});
+                ("excluded", json!({"members": all.iter().map(row).collect::<Value>()}))
+            }
+            Self::Awaited(succession) => ("awaited", json!(succession)),
+            Self::Dismissed(room) | Self::Unawaited(room) => ("dismissed", json!({"room": room})),
             Self::Replaced { room, old } => ("replaced", json!({"room": room, "old": old})),
             Self::Carried { room, keys } => {
                 ("carried", json!({"room": room, "ids": keys.iter().map(|key| key.id).collect::<Vec<_>>()}))
@@ -260,6 +279,17 @@ impl Private {
         object.as_object_mut().map(|object| object.insert("event".to_owned(), event.into()));
         object
     }
+}
+
+fn excluded((member, exclusion): &(Member, Exclusion)) -> String {
+    let why = match exclusion {
+        Exclusion::Blocked => "you have blocked them",
+        Exclusion::Retired => "this key is retired",
+        Exclusion::Unconfirmed => "you have not accepted this new key",
+        Exclusion::Guest => "guests take no invitations",
+        _ => "they were removed before",
+    };
+    format!("{} because {why}", named(member.author, Some(&member.nick)))
 }
 
 fn with_lifetime(mut object: Value, lifetime: Option<Lifetime>) -> Value {
@@ -361,11 +391,11 @@ fn through(relay: Option<&str>) -> String {
 }
 
 /// Says what can be done about a move.
-fn after_move(moved: &Move, run: &str) -> String {
+pub(crate) fn after_move(moved: &Move, run: &str) -> String {
     let dismiss = if run == "/" { "/dismiss".to_owned() } else { format!("{run}dismiss {}", moved.room) };
     match moved.invitation {
-        Some(_) => format!("`{run}accept {}` goes there, and `{dismiss}` stays", moved.by.author.short()),
-        None => format!("if you are invited, `{run}accept` goes there; `{dismiss}` stays"),
+        Some(key) => format!("`{run}accept {}` goes there, and `{dismiss}` stays", key.id.short()),
+        None => format!("if you are invited, `{run}accept {}` goes there; `{dismiss}` stays", moved.room),
     }
 }
 

@@ -165,9 +165,10 @@ fn moved(room: RoomName, moves: &[Move]) -> Alert {
         lines
             .push("These are separate rooms. The first is the oldest: if all choose it, you stay together.".to_owned());
     }
-    let follow =
-        |moved: &Move| (format!("go to the room of {}", person(&moved.by)), format!("/accept {}", moved.by.author));
-    let mut answers: Vec<_> = named().filter(|moved| moved.invitation.is_some()).map(follow).collect();
+    let follow = |moved: &Move| {
+        Some((format!("go to the room of {}", person(&moved.by)), format!("/accept {}", moved.invitation?.id)))
+    };
+    let mut answers: Vec<_> = named().filter_map(follow).collect();
     let is_better = |moved: &Move| moved.invitation.is_some() && (!moved.is_rival || moved.is_earlier);
     let hint = if moves.iter().any(is_better) { "/accept or /dismiss" } else { "/dismiss" };
     answers.push((format!("stay in this {room}, and do not ask again (/dismiss)"), "/dismiss".to_owned()));

@@ -9,12 +9,14 @@ use crate::client::slash::Command;
 
 /// The answer names the keys, so that nobody who enters meanwhile is invited unseen.
 pub(crate) async fn ask(node: &Client, room: &RoomName, moving: &Moving) -> Result<Question, Problem> {
-    let members = moving.members(node, room).await?;
+    let roll = moving.roll(node, room).await?;
+    let (members, excluded) = (&roll.members, roll.exclusions().and_then(|it| it.text("/").1));
+    let excluded = excluded.map(|it| format!("; {it}")).unwrap_or_default();
     let names =
         if members.is_empty() { "nobody".to_owned() } else { Vec::from_iter(members.iter().map(member)).join(", ") };
     let label = moving.label.label();
     let text = format!(
-        "{room} goes on as a private room, with: {names}.\nTo choose others: `/move {label} without WHO`, or `/move {label} \
+        "{room} goes on as a private room, with: {names}{excluded}.\nTo choose others: `/move {label} without WHO`, or `/move {label} \
          with WHO`."
     );
     let with = Some(members.iter().map(|member| member.author.to_string()).collect());

@@ -41,3 +41,6 @@ pub(crate) use wire::{FrontEnd, IMPORT_PAGE, MAX_FOUND};
 
 #[cfg(test)]
 mod tests;
+
+/// How many members of a room are looked at. This is more than can move on together.
+pub(crate) const MEMBERS: usize = 10_000;

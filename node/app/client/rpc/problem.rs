@@ -27,6 +27,11 @@ impl Problem {
         Self::new("question", format!("invalid request: {why}"))
     }
 
+    /// Returns the error that there is no room for typed lines.
+    pub(crate) fn no_room() -> Self {
+        Self::new("room-not-open", "no room is open; /join ROOM opens one")
+    }
+
     pub(crate) fn unknown_verb(verb: &str) -> Self {
         Self::invalid_request(format_args!("there is no operation `{verb}`"))
     }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use distchat_node::{FarPeer, Nat, PunchFailure, RelayState, RoomRelay};
 
 use crate::client::clock;
+use crate::client::private::report::{after_move, moved_on};
 use crate::client::private::via::mailbox::is_connected;
 use crate::doctor::finding::{Finding, Severity};
 use crate::doctor::observed::Observed;
@@ -17,7 +18,16 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
     }
     let relays = alike.values().map(|(relay, rooms)| of_relay(relay, &rooms.join(", ")));
     let clock = seen.relays.rooms.iter().find_map(of_clock);
-    relays.chain(clock).chain(seen.relays.far.iter().filter_map(|(name, peer)| of_peer(name, peer))).collect()
+    let moves = seen
+        .relays
+        .moves
+        .iter()
+        .map(|moved| Finding::warning("moved-on", moved_on(moved)).fix(after_move(moved, "distchat ")));
+    relays
+        .chain(clock)
+        .chain(moves)
+        .chain(seen.relays.far.iter().filter_map(|(name, peer)| of_peer(name, peer)))
+        .collect()
 }
 
 /// Somebody who works from home expects nobody on their own network.

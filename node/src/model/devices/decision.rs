@@ -27,6 +27,8 @@ pub(crate) enum RoomKey {
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Field {
     Device(DeviceId),
+    /// When the user took a device off the list, in milliseconds since 1970.
+    Unlisted(DeviceId),
     /// The full name of a private room that the user has.
     Room(Topic),
     /// The full name of its successor.
@@ -40,6 +42,10 @@ pub(crate) enum Field {
     Blocked(AuthorId),
     /// 1 if verified, and 2 after a mismatch.
     Trust(AuthorId),
+    /// A further alias of the conversation with this author.
+    Called(AuthorId),
+    /// A contact, and a key that has had their name before.
+    Former(AuthorId, AuthorId),
     /// What a device that is new to a private room or a conversation calls it, if it can. Unset once it is forgotten.
     Alias(Topic),
     /// Whether the node opens a private room or a conversation by itself.
@@ -65,8 +71,7 @@ pub(crate) enum Field {
 /// The file of the profile that holds a field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Part {
-    Devices,
-    Directory,
+    Account,
     Homes,
     State,
 }
@@ -74,15 +79,10 @@ pub(crate) enum Part {
 impl Field {
     pub(crate) fn part(&self) -> Part {
         match self {
-            Self::Device(_) => Part::Devices,
-            Self::Room(_) | Self::Replaced(_) | Self::Alias(_) | Self::Member(_) => Part::Directory,
-            Self::Contact(_) | Self::Blocked(_) | Self::Trust(_) | Self::Relay(_) | Self::Answered(_) => {
-                Part::Directory
-            }
-            Self::Declined(..) | Self::Dismissed(..) | Self::MovedAt(_) | Self::Continues(..) => Part::Directory,
             Self::Home(..) => Part::Homes,
             Self::Nick | Self::TypingOff | Self::Joined(_) | Self::Muted(..) => Part::State,
             Self::Read(_) | Self::LeftAt(_) => Part::State,
+            _ => Part::Account,
         }
     }
 
@@ -94,7 +94,10 @@ impl Field {
     /// Whether its value never goes back, so that the greater one is the newer one.
     pub(super) fn only_grows(&self) -> bool {
         matches!(self, Self::Device(_) | Self::Room(_) | Self::Contact(_) | Self::Declined(..) | Self::Dismissed(..))
-            || matches!(self, Self::Read(_) | Self::LeftAt(_) | Self::MovedAt(_) | Self::Continues(..))
+            || matches!(
+                self,
+                Self::Read(_) | Self::LeftAt(_) | Self::MovedAt(_) | Self::Continues(..) | Self::Unlisted(_)
+            )
     }
 
     /// Whether the greatest of concurrent values holds, and not the last. So a block yields only to what names it.

@@ -17,7 +17,7 @@ pub(crate) type Values = Vec<(Field, Value)>;
 pub(crate) type Wanted<'a> = Vec<(&'a Field, Option<&'a Value>)>;
 
 /// The decisions that no other one replaces.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Ledger {
     live: BTreeMap<Field, BTreeMap<Key, Option<Value>>>,
     /// Replaced decisions that come later in the order than what replaces them, because a clock was ahead.
@@ -42,6 +42,16 @@ impl Ledger {
     /// Returns the value that holds.
     pub(crate) fn get(&self, field: &Field) -> Option<&Value> {
         self.winner(field)?.1.as_ref()
+    }
+
+    /// Whether anything was decided about a field, if only that it has no value.
+    pub(crate) fn has(&self, field: &Field) -> bool {
+        self.winner(field).is_some()
+    }
+
+    /// Returns the values that devices have given a field without knowing of each other, the oldest first.
+    pub(crate) fn concurrent(&self, field: &Field) -> impl Iterator<Item = &Value> + use<'_> {
+        self.live.get(field).into_iter().flat_map(|live| live.values().flatten())
     }
 
     fn keys(&self, field: &Field) -> Vec<Key> {
@@ -74,7 +84,13 @@ impl Agreed {
         self.0.get(field).is_none_or(|base| base.seen != ledger.keys(field))
     }
 
-    fn news(&self, values: &Values, ledger: &Ledger) -> Vec<Decision> {
+    /// Takes these values as agreed before all decisions, so that they are no news.
+    pub(crate) fn assume(&mut self, values: Values) {
+        let changeable = values.into_iter().filter(|(field, _)| !field.only_grows());
+        self.0.extend(changeable.map(|(field, value)| (field, Base { value: Some(value), seen: Vec::new() })));
+    }
+
+    pub(crate) fn news(&self, values: &Values, ledger: &Ledger) -> Vec<Decision> {
         let present = by_field(values);
         // Forgetting a room does not take back that it was replaced.
         let is_forgotten =
@@ -111,6 +127,13 @@ pub(crate) trait Follower {
         let values = self.values();
         let news = self.agreed().news(&values, ledger);
         (values, news)
+    }
+
+    /// Gives up the values of the fields that the ledger has, because they are those of an old copy.
+    fn yield_to(&mut self, ledger: &Ledger) -> bool {
+        let known = self.values().into_iter().filter(|(field, _)| ledger.has(field)).collect();
+        self.agreed().assume(known);
+        true
     }
 
     /// Follows the ledger, which has the [news](Self::news) of the values `posted`. Returns whether anything has changed.

@@ -54,6 +54,18 @@ impl Device {
     }
 }
 
+/// How a machine with the user's key introduces itself to another one.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Identity {
+    pub(crate) id: DeviceId,
+    /// The same on all devices that were linked from each other, so that they know each other at first sight.
+    pub(crate) group: Option<DeviceId>,
+    pub(crate) name: String,
+    /// The id that it has left to a clone, when it accepted that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) was: Option<DeviceId>,
+}
+
 /// How far an offer to link a device has come.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -96,7 +108,9 @@ pub enum DeviceError {
     #[error("this is no link code, or it has a typo: it looks like `link-` and nine groups of four digits and letters")]
     Code,
     /// The profile has something that linking would destroy.
-    #[error("the profile `{0}` has been used, and linking would replace its key: link a new one, with --name")]
+    #[error(
+        "the profile `{0}` has been used, and linking would replace its key: --set-aside keeps it under another name, and links in its place"
+    )]
     Used(String),
     /// No connected node knows the code.
     #[error(
@@ -118,6 +132,14 @@ pub enum DeviceError {
     /// No clone has this id.
     #[error("no copy of this profile has that id: `distchat devices` lists them")]
     NoSuchClone,
+    /// No other device has this id.
+    #[error("none of your other devices has that id: `distchat devices` lists them")]
+    NoSuchDevice,
+    /// The device is connected, so it was not wiped.
+    #[error(
+        "that device is connected now, and has your key: delete its profile first, or `retire` the key if it is lost"
+    )]
+    Connected,
     /// The user's key is retired.
     #[error(
         "this profile's key is retired: show the code on the device with the new key, and link a new profile (--name) here"
@@ -150,7 +172,8 @@ impl DeviceError {
             Self::Expired => "link-expired",
             Self::Refused | Self::Gone => "link-refused",
             Self::NobodyAsks => "no-link",
-            Self::NoSuchClone => "no-such-device",
+            Self::Connected => "device-connected",
+            Self::NoSuchClone | Self::NoSuchDevice => "no-such-device",
             Self::Retired => "retired",
             Self::InMemory => "usage",
             Self::Start(..) => "profile",

@@ -113,6 +113,35 @@ pub struct Move {
     pub relay: Option<String>,
 }
 
+/// Why a member is not invited to a successor: see [`crate::Node::candidates`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Exclusion {
+    /// The user has blocked them.
+    Blocked,
+    /// Their key is retired.
+    Retired,
+    /// A retired key has offered theirs, as a thief could, and the user has not accepted it.
+    Unconfirmed,
+    /// A [`Move`] that the user has not dismissed leaves them out.
+    Removed,
+    /// A guest takes no invitation.
+    Guest,
+}
+
+/// A room that the user has moved on from.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Succession {
+    /// The current room, which shows its lines.
+    pub room: RoomName,
+    /// The earlier room.
+    pub earlier: RoomName,
+    /// Its members who are invited to the current room, and have not followed.
+    pub awaited: Vec<Person>,
+}
+
 /// Why something could not be done with a private room or a conversation.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[non_exhaustive]

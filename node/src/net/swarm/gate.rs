@@ -7,14 +7,14 @@ use libp2p::{Multiaddr, PeerId};
 
 use super::Task;
 use crate::net::{
-    Route,
+    Guard, Route,
     address::{ip, tcp},
     discovery::dial::Reason,
 };
 
 impl Task {
-    pub(super) fn open_gate(&mut self, topic: Topic, is_guarded: bool) {
-        for peer in self.supervised.gate().map(|gate| gate.open(topic, is_guarded)).unwrap_or_default() {
+    pub(super) fn open_gate(&mut self, topic: Topic, guard: Guard) {
+        for peer in self.supervised.gate().map(|gate| gate.open(topic, guard)).unwrap_or_default() {
             self.swarm.behaviour_mut().chat.gossip.replay_subscription(peer, &topic);
         }
     }

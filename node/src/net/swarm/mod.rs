@@ -249,10 +249,10 @@ impl Task {
                 }
                 Command::Admit { peer, topic, is_away: false } => self.admit(peer, topic),
                 Command::Admit { peer, topic, is_away: true } => self.admit_away(peer, topic),
-                Command::Join { topic, key, is_guarded, inbox, joined } => {
+                Command::Join { topic, key, guard, inbox, joined } => {
                     if let Some(key) = &key {
                         self.swarm.behaviour_mut().chat.gossip.subscribe(topic, key.clone());
-                        self.open_gate(topic, is_guarded);
+                        self.open_gate(topic, guard);
                     }
                     let handle = self.rooms.join(topic, inbox.clone(), self.peers.ready().map(|(peer, _)| peer));
                     self.supervised.joined(handle, topic, key, inbox);
@@ -261,6 +261,8 @@ impl Task {
                     }
                     let _ = joined.send(handle);
                 }
+                // This fails if the peer has gone.
+                Command::Revoke { peer } => _ = self.swarm.disconnect_peer_id(peer),
                 Command::Leave { handle } => self.leave(handle),
                 Command::Subscribers { done } => {
                     let _ = done.send(self.subscribers());

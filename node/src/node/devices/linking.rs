@@ -5,25 +5,29 @@
 use std::{fs, io, path::Path, time::Duration};
 
 use distchat_crdt::{
-    AuthorId, RoomName, Signer,
+    AuthorId, RoomId, RoomName, Signer,
     device::{LinkCode, Side},
 };
 use futures::{StreamExt, stream::FuturesUnordered};
 use libp2p::PeerId;
 use tokio::{task::spawn_blocking, time::Instant};
 
-use super::book::{self, DeviceBook};
 use crate::{
+    account::{
+        Account,
+        devices::{Devices, short_name},
+    },
     model::{devices::DeviceError, error::RoomError},
     net::devices::{Grant, Outcome, Request, Response},
     node::{
         Builder, Node,
+        account::file,
         author_key::AuthorKey,
         config::Config,
         error::StartError,
         profile::{self, Profile},
     },
-    util::durable,
+    util::{durable, time::now_ms},
 };
 
 /// How often peers are asked, and for how long each.
@@ -32,7 +36,7 @@ const ANSWER: Duration = Duration::from_secs(5);
 /// For how long the other device may be silent once it was found.
 const SILENCE: Duration = Duration::from_secs(3);
 /// How the names of the files begin that belong to a profile's key.
-const OF_KEY: [&str; 6] = ["history.", "search.", "private.", "state.", "homes.", "chat.cbor"];
+const OF_KEY: [&str; 6] = ["history.", "search.", "account.", "state.", "homes.", "chat.cbor"];
 
 /// A profile that has become a device.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,6 +48,8 @@ pub struct Linked {
     pub from: String,
     /// The public rooms of the other device. Open them to catch up; all others follow by themselves.
     pub rooms: Vec<RoomName>,
+    /// The public rooms that the user has left there. Their history comes only if both devices open them.
+    pub left: Vec<RoomName>,
 }
 
 impl From<StartError> for DeviceError {
@@ -72,7 +78,7 @@ impl Builder {
         }
         check_unused(&config).await?;
         let (data_dir, name) = (config.data_dir.clone(), config.profile.clone());
-        let opening = spawn_blocking(move || (Profile::open(data_dir.as_deref(), &name), book::own_name(&name)));
+        let opening = spawn_blocking(move || (Profile::open(data_dir.as_deref(), &name), file::device_name(&name)));
         let (profile, name) = opening.await.map_err(|_| RoomError::Closed)?;
         let profile = profile.map_err(StartError::from)?;
 
@@ -94,7 +100,7 @@ async fn check_unused(config: &Config) -> Result<(), DeviceError> {
     let node = Node::start(Config { offline: true, nick: None, ..config.clone() }).await?;
     let store = &node.0.shared.store;
     let (authors, has_written) = (store.authors(None).await, store.has_more_than_names().await);
-    let is_alone = node.0.private.directory.is_empty() && !node.0.devices.book.read().has_others();
+    let is_alone = node.0.account.read().rooms.iter().next().is_none() && !node.has_devices();
     node.shutdown().await;
     let knows_others = authors.map_err(RoomError::from)?.iter().any(|(_, author, _)| *author != node.author());
     if !is_alone || knows_others || has_written.map_err(RoomError::from)? {
@@ -162,18 +168,22 @@ async fn ask(node: &Node, code: &LinkCode, peer: PeerId, name: Option<&str>) -> 
 }
 
 /// Blocks.
-fn install(profile: &Profile, grant: &Grant) -> Result<Linked, DeviceError> {
+pub(super) fn install(profile: &Profile, grant: &Grant) -> Result<Linked, DeviceError> {
     let directory = profile.dir().ok_or(DeviceError::InMemory)?;
     let write = || {
         let author = AuthorKey::from_seed(*grant.seed.expose())?.author();
         clear(directory)?;
-        DeviceBook::write_linked(directory, author, grant)?;
+        let mut account = Account::new(author);
+        account.devices = Devices::linked(grant.id, &grant.from, grant.nick.clone(), now_ms());
+        grant.left.iter().for_each(|room| account.rooms.set_joined(RoomId::of(room).topic(), false));
+        file::write(directory, &account)?;
         profile::write_key(directory, grant.seed.expose())?;
         Ok(author)
     };
     let failed = |error: io::Error| RoomError::Store(format!("{} cannot be written: {error}", directory.display()));
-    let rooms = grant.rooms.iter().filter(|room| room.is_public()).cloned().collect();
-    Ok(Linked { author: write().map_err(failed)?, from: book::short_name(&grant.from.name), rooms })
+    let [rooms, left] =
+        [&grant.rooms, &grant.left].map(|all| all.iter().filter(|it| it.is_public()).cloned().collect());
+    Ok(Linked { author: write().map_err(failed)?, from: short_name(&grant.from.name), rooms, left })
 }
 
 /// Removes what belongs to the unused key. The history goes last: its absence beside other files would pass for a loss.

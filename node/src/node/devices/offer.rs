@@ -14,8 +14,8 @@ use distchat_crdt::{
 };
 use libp2p::PeerId;
 
-use super::book::short_name;
 use crate::{
+    account::devices::{DeviceInput, short_name},
     model::{
         devices::{DeviceError, LinkState},
         error::RoomError,
@@ -94,80 +94,71 @@ impl LinkOffer {
     }
 }
 
-impl Node {
-    /// Offers to link a new device. An earlier offer ends.
-    ///
-    /// # Errors
-    /// If the node is in memory or has no conversations, or the user's key is retired.
-    pub fn offer_link(&self) -> Result<LinkOffer, DeviceError> {
-        if !self.0.private.has_conversations() {
-            return Err(PrivateError::Off.into());
-        }
-        if self.0.shared.retirements.has(&self.author()) {
-            return Err(DeviceError::Retired);
-        }
-        self.directory().ok_or(DeviceError::InMemory)?;
-        let (code, made) = (LinkCode::new(rand::random()), (std::time::Instant::now(), now_ms()));
-        let offer = Arc::new(Mutex::new(Offer { code, made, asker: None, state: LinkState::Open }));
-        let earlier = std::mem::replace(&mut *lock(&self.0.devices.offer), Arc::downgrade(&offer));
-        earlier.upgrade().inspect(|earlier| lock(earlier).expire());
-        Ok(LinkOffer(offer))
+pub(super) fn offer_link(node: &Node) -> Result<LinkOffer, DeviceError> {
+    if !node.0.account.has_conversations {
+        return Err(PrivateError::Off.into());
     }
+    if node.0.shared.retirements.has(&node.author()) {
+        return Err(DeviceError::Retired);
+    }
+    node.directory().ok_or(DeviceError::InMemory)?;
+    let (code, made) = (LinkCode::new(rand::random()), (std::time::Instant::now(), now_ms()));
+    let offer = Arc::new(Mutex::new(Offer { code, made, asker: None, state: LinkState::Open }));
+    let earlier = std::mem::replace(&mut *lock(&node.0.devices.offer), Arc::downgrade(&offer));
+    earlier.upgrade().inspect(|earlier| lock(earlier).expire());
+    Ok(LinkOffer(offer))
+}
 
-    /// Returns the stored public rooms that were not left, open ones first. A new device catches up with those that are open.
-    /// From now on the others hold back strangers, even if the user has not chosen yet, so that they can be opened for it.
-    ///
-    /// # Errors
-    /// If the history cannot be read or the node has shut down.
-    pub async fn rooms_for_devices(&self) -> Result<Vec<RoomName>, RoomError> {
-        let mut rooms: Vec<RoomName> = self.stored_rooms().await?.into_iter().map(|room| room.name).collect();
-        rooms.retain(|room| room.is_public() && !self.0.homes.book.is_left(&RoomId::of(room).topic()));
-        rooms.sort_by_key(|room| self.room(room).is_none());
-        rooms.truncate(MAX_GRANTED_ROOMS);
-        for room in rooms.iter().filter(|room| self.room(room).is_none()) {
-            self.guard_carrier(room).await;
-        }
-        Ok(rooms)
+/// Returns the stored public rooms, open ones first: those that the user is in, and those that they have left.
+pub(super) async fn public_rooms(node: &Node) -> Result<(Vec<RoomName>, Vec<RoomName>), RoomError> {
+    let mut rooms: Vec<RoomName> = node.stored_rooms().await?.into_iter().map(|room| room.name).collect();
+    let account = node.0.account.read();
+    let is_left = |room: &RoomName| account.rooms.is_left(RoomId::of(room).topic());
+    rooms.retain(RoomName::is_public);
+    rooms.sort_by_cached_key(|room| (is_left(room), node.room(room).is_none()));
+    rooms.truncate(MAX_GRANTED_ROOMS);
+    for room in rooms.iter().filter(|room| node.room(room).is_none()) {
+        node.guard_carrier(room).await;
     }
+    Ok(rooms.into_iter().partition(|room| !is_left(room)))
+}
 
-    pub(super) async fn answer_link(
-        &self,
-        peer: PeerId,
-        proof: Proof,
-        name: Option<String>,
-    ) -> Result<Response, RoomError> {
-        let Some((proof, state)) = self.check_link(peer, proof, name) else { return Ok(Response::Unknown) };
-        let outcome = match state {
-            LinkState::Open | LinkState::Asking { .. } => Outcome::Waiting,
-            LinkState::Refused => Outcome::Refused,
-            LinkState::Expired => Outcome::Expired,
-            LinkState::Allowed(id) => {
-                let from = self.0.devices.book.change(|book| book.identity_in_group()).await?;
-                let configured = self.0.shared.state.read().configured_nick.clone();
-                let nick = configured.or_else(|| self.0.shared.default_nick.clone());
-                let (seed, rooms) = (self.0.private.key().seed(), self.rooms_for_devices().await?);
-                Outcome::Granted(Grant { seed, id, from, nick, rooms }.into())
-            }
-        };
-        Ok(Response::Link { proof, outcome })
-    }
-
-    /// If a peer knows the code, returns this side's proof, and the state as that peer sees it.
-    fn check_link(&self, peer: PeerId, proof: Proof, name: Option<String>) -> Option<(Proof, LinkState)> {
-        let offer = lock(&self.0.devices.offer).upgrade()?;
-        let mut offer = lock(&offer);
-        let (new, old) = (peer.to_bytes(), self.peer_id().to_bytes());
-        let expected = offer.code.proof(Side::New, &new, &old)?;
-        aws_lc_rs::constant_time::verify_slices_are_equal(&expected.0, &proof.0).ok()?;
-        if let (LinkState::Open, Some(name)) = (offer.state(), name) {
-            let address =
-                self.peers().into_iter().find(|info| info.peer_id == peer).map(|info| info.address.to_string());
-            let host = address.as_ref().and_then(|address| address.split('/').nth(2)).unwrap_or_default().to_owned();
-            (offer.asker, offer.state) = (Some(peer), LinkState::Asking { name: short_name(&name), host });
+pub(super) async fn answer_link(
+    node: &Node,
+    peer: PeerId,
+    proof: Proof,
+    name: Option<String>,
+) -> Result<Response, RoomError> {
+    let Some((proof, state)) = check_link(node, peer, proof, name) else { return Ok(Response::Unknown) };
+    let outcome = match state {
+        LinkState::Open | LinkState::Asking { .. } => Outcome::Waiting,
+        LinkState::Refused => Outcome::Refused,
+        LinkState::Expired => Outcome::Expired,
+        LinkState::Allowed(id) => {
+            let from = node.identity(DeviceInput::Grant).await?;
+            let configured = node.0.shared.state.read().configured_nick.clone();
+            let nick = configured.or_else(|| node.0.shared.default_nick.clone());
+            let (seed, (rooms, left)) = (node.0.account.key.seed(), public_rooms(node).await?);
+            Outcome::Granted(Grant { seed, id, from, nick, rooms, left }.into())
         }
-        let is_spent = offer.asker.is_some_and(|asker| asker != peer) || offer.is_over();
-        Some((offer.code.proof(Side::Old, &new, &old)?, if is_spent { LinkState::Expired } else { offer.state() }))
+    };
+    Ok(Response::Link { proof, outcome })
+}
+
+/// If a peer knows the code, returns this side's proof, and the state as that peer sees it.
+fn check_link(node: &Node, peer: PeerId, proof: Proof, name: Option<String>) -> Option<(Proof, LinkState)> {
+    let offer = lock(&node.0.devices.offer).upgrade()?;
+    let mut offer = lock(&offer);
+    let (new, old) = (peer.to_bytes(), node.peer_id().to_bytes());
+    let expected = offer.code.proof(Side::New, &new, &old)?;
+    aws_lc_rs::constant_time::verify_slices_are_equal(&expected.0, &proof.0).ok()?;
+    if let (LinkState::Open, Some(name)) = (offer.state(), name) {
+        let address = node.peers().into_iter().find(|info| info.peer_id == peer).map(|info| info.address.to_string());
+        let host = address.as_ref().and_then(|address| address.split('/').nth(2)).unwrap_or_default().to_owned();
+        (offer.asker, offer.state) = (Some(peer), LinkState::Asking { name: short_name(&name), host });
     }
+    let is_spent = offer.asker.is_some_and(|asker| asker != peer) || offer.is_over();
+    Some((offer.code.proof(Side::Old, &new, &old)?, if is_spent { LinkState::Expired } else { offer.state() }))
 }
 
 #[cfg(test)]

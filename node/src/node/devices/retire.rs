@@ -3,84 +3,78 @@
 use distchat_crdt::{AuthorId, Key, RoomId, RoomName, Timestamp, device::Retired, kind};
 
 use crate::{
+    account::{Input, marks},
     model::{
-        devices::{DeviceError, Retirement},
+        devices::DeviceError,
         error::RoomError,
         private::{PrivateError, Standing},
     },
-    node::Node,
+    node::{
+        Node,
+        account::{commit, observe},
+    },
     room::{MAX_CARRY_PAGE, Room},
 };
 
-impl Node {
-    /// The keys that are known to be retired, in any room of this profile. The user's own may be among them.
-    pub fn retirements(&self) -> Vec<Retirement> {
-        self.0.shared.retirements.all()
+pub(super) async fn retire(node: &Node, new: &Node, until: Timestamp) -> Result<Vec<RoomName>, DeviceError> {
+    if !(node.0.account.has_conversations && new.0.account.has_conversations) {
+        return Err(PrivateError::Off.into());
     }
+    if new.author() == node.author() {
+        return Err(PrivateError::Key(new.author()).into());
+    }
+    commit(new, Input::Inherit(node.0.account.read())).await?;
+    let nick = observe::people(node, Some(node.author())).await?.person(node.author()).nick;
+    let (state, homes) = (marks::inherited(node.state(), nick), node.0.homes.rooms.read().clone());
+    new.0.shared.state.edit(|stored| std::mem::replace(&mut stored.state, state) != stored.state);
+    new.0.homes.rooms.edit(|own| own.inherit(homes));
 
-    /// Retires the user's key, for good, in every room and conversation that has a message, and offers that of `new`, a new
-    /// profile. The own messages that are here now count as good, up to the time `until`. Others hear of it while either
-    /// profile runs. Returns the private rooms, which the old key can read until [`Node::replace_private`] moves them on.
-    ///
-    /// `new` takes over the name, the public and private rooms, contacts, blocks, trust, mutes and homes. Conversations, notes
-    /// and files stay here. Both nodes should be offline, so that nothing of a thief arrives meanwhile. If this is interrupted,
-    /// call it again with the same profiles.
-    ///
-    /// # Errors
-    /// If a history cannot be read or written, or a node has no conversations.
-    pub async fn retire(&self, new: &Node, until: Timestamp) -> Result<Vec<RoomName>, DeviceError> {
-        if !(self.0.private.has_conversations() && new.0.private.has_conversations()) {
-            return Err(PrivateError::Off.into());
+    let contacts = node.contacts();
+    let is_wanted = |name: &RoomName| contacts.iter().all(|it| it.room != *name || it.standing == Standing::Accepted);
+    let stored = node.stored_rooms().await?.into_iter().filter(|room| room.messages > 0 && is_wanted(&room.name));
+    let mut rooms = Vec::new();
+    for stored in stored {
+        let room = node.open_room(&stored.name).await?;
+        match post_retirement(node, &room, new, until).await {
+            // A full room takes nothing, and must not keep the others from hearing of it.
+            Err(error @ RoomError::Paused { .. }) => node.warn("retirement-unsent", error.to_string()),
+            posted => posted?,
         }
-        if new.author() == self.author() {
-            return Err(PrivateError::Key(new.author()).into());
-        }
-        let private_rooms = new.inherit_directory(self).await?;
-        new.inherit_state(self, self.person(self.author()).await?.nick);
-        new.0.homes.book.inherit(&self.0.homes.book);
-
-        let contacts = self.contacts();
-        let is_wanted =
-            |name: &RoomName| contacts.iter().all(|it| it.room != *name || it.standing == Standing::Accepted);
-        let stored = self.stored_rooms().await?.into_iter().filter(|room| room.messages > 0 && is_wanted(&room.name));
-        let mut rooms = Vec::new();
-        for stored in stored {
-            let room = self.open_room(&stored.name).await?;
-            match self.post_retirement(&room, new, until).await {
-                // A full room takes nothing, and must not keep the others from hearing of it.
-                Err(error @ RoomError::Paused { .. }) => self.warn("retirement-unsent", error.to_string()),
-                posted => posted?,
+        rooms.extend((!room.name().is_conversation()).then_some(room));
+    }
+    // The new profile then carries the envelopes, too.
+    node.hand_over().await?;
+    for room in rooms {
+        let heir = new.open_room(room.full_name()).await?;
+        copy(&room, &heir).await?;
+        for from in room.slot().periods() {
+            if let Some(to) = heir.slot().periods().into_iter().find(|to| to.id == from.id) {
+                copy(&room.part(from), &heir.part(to)).await?;
             }
-            rooms.extend((!room.name().is_conversation()).then_some(room));
         }
-        // The new profile then carries the envelopes, too.
-        self.hand_over().await?;
-        for room in rooms {
-            copy(&room, &new.open_room(room.name()).await?).await?;
-        }
-        Ok(private_rooms)
     }
+    Ok(new.0.account.read().rooms.current().filter(|room| room.is_joined()).map(|room| room.alias.name()).collect())
+}
 
-    async fn post_retirement(&self, room: &Room, new: &Node, until: Timestamp) -> Result<(), RoomError> {
-        let (shared, number, id) = (&self.0.shared, room.slot().number, RoomId::of(room.full_name()));
-        let offered = |message: &distchat_crdt::Message| -> Option<AuthorId> {
-            Retired::read(&id, self.author(), message.body(), &*shared.verifier).map(|claim| claim.successor)
-        };
-        if shared.store.retirements(Some(number)).await?.iter().any(|it| offered(it) == Some(new.author())) {
-            return Ok(());
-        }
-        let mut tips = shared.store.own_tips(number, Key::last_of(until)).await?;
-        // Older releases show only this.
-        let text =
-            format!("I no longer use this key. My new one is {}: check that with me in person.", new.author().short());
-        let text = room.post_body(kind::TEXT, text.into_bytes(), None).await?;
-        // As a tip, it vouches for all own messages before it.
-        if until >= text.time() {
-            tips.insert(0, text.key());
-        }
-        room.post_body(kind::RETIRED, Retired::body(&id, self.author(), &*new.0.shared.signer, &tips), None).await?;
-        room.catch_up().await
+async fn post_retirement(node: &Node, room: &Room, new: &Node, until: Timestamp) -> Result<(), RoomError> {
+    let (shared, number, id) = (&node.0.shared, room.slot().number, RoomId::of(room.full_name()));
+    let offered = |message: &distchat_crdt::Message| -> Option<AuthorId> {
+        Retired::read(&id, node.author(), message.body(), &*shared.verifier).map(|claim| claim.successor)
+    };
+    if shared.store.retirements(Some(number)).await?.iter().any(|it| offered(it) == Some(new.author())) {
+        return Ok(());
     }
+    let mut tips = shared.store.own_tips(number, Key::last_of(until)).await?;
+    // Older releases show only this.
+    let text =
+        format!("I no longer use this key. My new one is {}: check that with me in person.", new.author().short());
+    let text = room.post_body(kind::TEXT, text.into_bytes(), None).await?;
+    // As a tip, it vouches for all own messages before it.
+    if until >= text.time() {
+        tips.insert(0, text.key());
+    }
+    room.post_body(kind::RETIRED, Retired::body(&id, node.author(), &*new.0.shared.signer, &tips), None).await?;
+    room.catch_up().await
 }
 
 async fn copy(from: &Room, to: &Room) -> Result<(), RoomError> {

@@ -3,21 +3,23 @@
 //! A round reads the new decisions, and has each part of the profile post its news and follow the rest: see
 //! [`crate::model::devices::ledger`]. With one device there are no rounds.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
-use distchat_crdt::{Key, kind, sync::SyncState};
+use distchat_crdt::{Key, Timestamp, kind, sync::SyncState};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use crate::{
+    account::{Input, devices::DeviceInput, marks::Following, sharing},
     model::{
         devices::{
-            decision::Decision,
-            ledger::{Follower, Ledger},
+            decision::{Decision, Field},
+            ledger::{Follower, Ledger, Values},
         },
         error::RoomError,
         private::PrivateError,
+        state::StoredState,
     },
-    node::Node,
+    node::{Node, account::commit, state::apply_and_report},
     room::Room,
 };
 
@@ -28,12 +30,16 @@ const RETRY: Duration = Duration::from_millis(500);
 const POSITIONS: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(60));
 /// How long a shutdown waits until a connected device has the last decisions.
 const PARTING: Duration = Duration::from_secs(1);
+/// How long a copy gives the original to post its first decisions.
+const SETTLE: Duration = Duration::from_secs(2);
 /// How many decisions are read, and posted, at once.
 const PAGE: usize = 512;
 
 #[derive(Debug, Default)]
 pub(super) struct Rounds {
-    ledger: Ledger,
+    ledger: Arc<Ledger>,
+    /// Since when the own room of a copy has been in sync.
+    in_sync: Option<Instant>,
     /// How many messages the ledger was made of, and the last of them.
     read: (u64, Option<Key>),
     /// When positions were last posted, and how long the next ones must wait.
@@ -45,8 +51,7 @@ pub(super) struct Rounds {
 
 pub(super) async fn run(node: Node) {
     let (own_peers, mut failure) = (&node.0.shared.own_peers, None);
-    let mut changes =
-        (node.0.shared.state.changes(), node.0.private.directory.changes(), node.0.homes.book.0.changes());
+    let mut changes = (node.0.shared.state.changes(), node.0.account.changes(), node.0.homes.rooms.changes());
     loop {
         while !own_peers.are_several() {
             own_peers.decided.notified().await;
@@ -73,42 +78,62 @@ pub(super) async fn run(node: Node) {
     }
 }
 
-impl Node {
-    /// Posts what the user has decided here, and applies what has come from their other devices. The node does this by itself
-    /// within a moment. A failure is only logged: the next round tries again.
-    pub async fn agree_now(&self) {
-        if !self.0.shared.own_peers.are_several() {
-            return;
-        }
-        // A round holds locks, and must not stop half way with its caller.
-        let node = self.clone();
-        let round = tokio::spawn(async move { Box::pin(node.0.devices.rounds.lock().await.round(&node)).await });
-        if let Err(error) = round.await.unwrap_or(Err(RoomError::Closed.into())) {
-            tracing::warn!(%error, "decisions wait for the next round");
-        }
+/// Runs a round. It holds locks, and so must not stop half way with its caller.
+pub(super) async fn agree(node: &Node) {
+    let node = node.clone();
+    let round = tokio::spawn(async move { Box::pin(node.0.devices.rounds.lock().await.round(&node)).await });
+    if let Err(error) = round.await.unwrap_or(Err(RoomError::Closed.into())) {
+        tracing::warn!(%error, "decisions wait for the next round");
     }
+}
 
-    /// Posts the last decisions. The tasks have ended.
-    pub(in crate::node) async fn stop_devices(&self) {
-        let (devices, own_peers) = (&self.0.devices, &self.0.shared.own_peers);
-        devices.rounds.lock().await.hurry();
-        self.agree_now().await;
-        let last = devices.rounds.lock().await.last_posted.filter(|_| !own_peers.devices().is_empty());
-        if let Some((last, room)) = last.zip(self.0.private.own_alias().and_then(|own| self.room(&own))) {
-            // Either way they are on disk, and are sent when this profile runs again.
-            let _ = timeout(PARTING, room.on_disks(last, 1)).await;
-        }
-        let saw = devices.book.change(|book| own_peers.all().values().for_each(|own| book.saw(&own.id)));
-        if let Err(error) = saw.await {
-            tracing::warn!(%error, "it is not noted when the other devices were last seen");
-        }
-        devices.book.close().await;
+fn open_own_room(node: &Node) -> Option<Room> {
+    node.room(&node.0.account.read().rooms.with(node.author())?.alias)
+}
+
+pub(super) async fn has_decisions(node: &Node) -> bool {
+    let Some(room) = open_own_room(node) else { return false };
+    node.0.shared.store.count_decisions(room.slot().number, Key::last_of(Timestamp::MAX)).await.is_ok_and(|it| it > 0)
+}
+
+/// Posts the last decisions. The tasks have ended.
+pub(in crate::node) async fn stop(node: &Node) {
+    let (rounds, own_peers) = (&node.0.devices.rounds, &node.0.shared.own_peers);
+    rounds.lock().await.release_positions();
+    node.agree_now().await;
+    let last = rounds.lock().await.last_posted.filter(|_| !own_peers.devices().is_empty());
+    if let Some((last, room)) = last.zip(open_own_room(node)) {
+        // Either way they are on disk, and are sent when this profile runs again.
+        let _ = timeout(PARTING, room.on_disks(last, 1)).await;
     }
+    if let Err(error) = note_connected(node).await {
+        tracing::warn!(%error, "it is not noted when the other devices were last seen");
+    }
+}
+
+async fn note_connected(node: &Node) -> Result<(), RoomError> {
+    let connected = node.0.shared.own_peers.all().values().map(|own| own.id).collect();
+    node.0.account.note(Input::Device(DeviceInput::Saw(connected))).await
+}
+
+/// Works on the state as a follower of the ledger.
+fn marks<T>(node: &Node, stored: &mut StoredState, work: impl FnOnce(&mut Following<'_>) -> T) -> T {
+    let apply = |stored: &mut StoredState, change| {
+        if let Err(error) = apply_and_report(stored, change, node.hub()) {
+            tracing::warn!(%error, "a decision of another device does not hold here");
+        }
+    };
+    work(&mut Following { stored, rooms: &node.0.account.read().rooms, apply: &apply })
+}
+
+pub(super) fn state_news(node: &Node, ledger: &Ledger) -> (Values, Vec<Decision>) {
+    let mut stored = node.0.shared.state.read().clone();
+    marks(node, &mut stored, |marks| marks.news(ledger))
 }
 
 impl Rounds {
     /// Lets reading positions go out with the next round.
-    pub(super) fn hurry(&mut self) {
+    pub(super) fn release_positions(&mut self) {
         self.positions = None;
     }
 
@@ -127,27 +152,39 @@ impl Rounds {
             return Ok(true);
         }
         self.refresh(&room).await?;
-        let (book, homes) = (&node.0.devices.book, &node.0.homes.book.0);
+        let (homes, state) = (&node.0.homes.rooms, &node.0.shared.state);
+        if node.0.account.read().is_behind() {
+            let is_in_sync = room.info().sync == SyncState::InSync;
+            self.in_sync = self.in_sync.or_else(|| Some(Instant::now())).filter(|_| is_in_sync);
+            if self.in_sync.is_none_or(|since| since.elapsed() < SETTLE) {
+                return Ok(node.0.shared.own_peers.devices().is_empty());
+            }
+            homes.edit(|homes| homes.yield_to(&self.ledger));
+            state.edit(|stored| marks(node, stored, |marks| marks.yield_to(&self.ledger)));
+            commit(node, Input::CaughtUp(self.ledger.clone())).await?;
+        }
 
-        let (posted, news) = book.read().clone().news(&self.ledger);
+        let before = node.0.account.read();
+        let (posted, news) = sharing::news(&before, &self.ledger);
+        let has_moved = news.iter().any(|decision| matches!(decision.field, Field::Replaced(_)));
         self.post(&room, news).await?;
-        book.change(|book| book.agree(&posted, &self.ledger)).await?;
-
-        let (posted, news) = node.directory_news(&self.ledger);
-        self.post(&room, news).await?;
-        node.follow_in_directory(posted, &self.ledger).await?;
+        commit(node, Input::Agree(posted, self.ledger.clone())).await?;
+        if has_moved || node.0.account.read().rooms != before.rooms {
+            // A device that is here now needs no earlier room to be found.
+            note_connected(node).await?;
+        }
 
         let (posted, news) = homes.read().clone().news(&self.ledger);
         self.post(&room, news).await?;
-        homes.edit(|book| book.agree(&posted, &self.ledger));
+        homes.edit(|homes| homes.agree(&posted, &self.ledger));
         if homes.read().values() != posted {
             node.0.shared.network.gate().inspect(|gate| gate.notify());
         }
 
-        let (posted, mut news) = node.state_news(&self.ledger);
+        let (posted, mut news) = state_news(node, &self.ledger);
         self.pace(&mut news, !node.0.shared.own_peers.devices().is_empty());
         self.post(&room, news).await?;
-        node.follow_in_state(&posted, &self.ledger);
+        state.edit(|stored| marks(node, stored, |marks| marks.agree(&posted, &self.ledger)));
         Ok(true)
     }
 
@@ -188,7 +225,7 @@ impl Rounds {
             for stored in page.iter().filter(|stored| room.slot().access.admits(&stored.author)) {
                 // A later release may know more fields.
                 if let Ok(decision) = ciborium::from_reader(&*stored.body) {
-                    self.ledger.add(stored.key, decision);
+                    Arc::make_mut(&mut self.ledger).add(stored.key, decision);
                 }
             }
         }

@@ -8,12 +8,16 @@ use distchat_crdt::{
 use rand::{RngExt, SeedableRng, rngs::StdRng, seq::IndexedRandom};
 use tempfile::TempDir;
 
-use super::{book::DeviceBook, rounds};
+use super::{linking, rounds};
 use crate::{
     Builder, DeviceError, LinkState, MAX_CARRY_PAGE, Node, Page, Post, Room, Standing, StateChange, Trust,
-    model::devices::decision::{Decision, Field, Value},
+    account::sharing,
+    model::devices::{
+        Identity,
+        decision::{Decision, Field, Value},
+    },
     net::{
-        devices::{Grant, Identity, Outcome, Request, Response},
+        devices::{Grant, Outcome, Request, Response},
         encode_frame,
     },
     node::profile,
@@ -27,7 +31,14 @@ fn author(seed: u8) -> AuthorId {
 
 fn grant(id: u8) -> Grant {
     let from = Identity { id: DeviceId([0; 16]), group: Some(DeviceId([9; 16])), name: "desk".into(), was: None };
-    Grant { seed: [1; 32].into(), id: DeviceId([id; 16]), from, nick: None, rooms: vec!["general".parse().unwrap()] }
+    Grant {
+        seed: [1; 32].into(),
+        id: DeviceId([id; 16]),
+        from,
+        nick: None,
+        left: Vec::new(),
+        rooms: vec!["general".parse().unwrap()],
+    }
 }
 
 fn builder(directory: &TempDir, name: &str) -> Builder {
@@ -39,9 +50,8 @@ fn builder(directory: &TempDir, name: &str) -> Builder {
 async fn device(directory: &TempDir, id: u8) -> Node {
     let path = directory.path().join(id.to_string());
     if !path.exists() {
-        drop(profile::Profile::open(Some(directory.path()), &id.to_string()).unwrap());
-        DeviceBook::write_linked(&path, author(1), &grant(id)).unwrap();
-        profile::write_key(&path, &[1; 32]).unwrap();
+        let profile = profile::Profile::open(Some(directory.path()), &id.to_string()).unwrap();
+        linking::install(&profile, &grant(id)).unwrap();
     }
     builder(directory, &id.to_string()).offline(true).start().await.unwrap()
 }
@@ -59,7 +69,7 @@ async fn carry(from: &Node, to: &Node) {
 /// Everything that devices must agree on, by full names.
 fn summary(node: &Node) -> Vec<String> {
     let ledger = Default::default();
-    let values = [node.directory_news(&ledger).0, node.state_news(&ledger).0].concat();
+    let values = [sharing::news(&node.0.account.read(), &ledger).0, rounds::state_news(node, &ledger).0].concat();
     // An alias is each device's own, and of rival successors each device has followed its own.
     let shown = |(field, value): (Field, Value)| match (field, value) {
         (Field::Alias(_), _) => None,
@@ -73,7 +83,7 @@ fn summary(node: &Node) -> Vec<String> {
 
 async fn act(node: &Node, rng: &mut StdRng) {
     let (other, public): (_, RoomName) = (author(rng.random_range(2..4)), "general".parse().unwrap());
-    let private: Vec<RoomName> = node.aliases().into_values().filter(RoomName::is_private).collect();
+    let private: Vec<RoomName> = node.aliases().into_iter().filter(RoomName::is_private).collect();
     let private = private.choose(rng).cloned();
     let room = private.clone().filter(|_| rng.random()).unwrap_or(public);
     // Some of these are refused, such as the removal from a room that has a successor.
@@ -127,11 +137,11 @@ async fn three_devices_end_in_the_same_state() {
 
 /// Checks that each alias still means its room, or a later one of that.
 async fn carry_and_check(from: &Node, to: &Node) {
-    let directory = &to.0.private.directory;
-    let before: Vec<_> = to.aliases().into_values().map(|alias| (directory.full_name(&alias), alias)).collect();
+    let before: Vec<_> =
+        to.aliases().into_iter().map(|alias| (to.0.account.read().rooms.full_name(&alias), alias)).collect();
     carry(from, to).await;
     for (old, alias) in before {
-        let new = directory.full_name(&alias);
+        let new = to.0.account.read().rooms.full_name(&alias);
         assert!(new == old || distchat_crdt::private::moves_between(&old, &new) > Some(0), "{alias} was rebound");
         assert!(to.room(&alias).is_none_or(|room| *room.full_name() == new), "{alias} is open as another room");
     }
@@ -166,20 +176,8 @@ async fn removal_reaches_another_device_although_the_old_room_is_forgotten() {
     one.agree_now().await;
     one.forget_room(&old).await.unwrap();
     carry(&one, &two).await;
-    assert_eq!(two.0.private.directory.full_name(&team), one.0.private.directory.full_name(&team));
+    assert_eq!(two.0.account.read().rooms.full_name(&team), one.0.account.read().rooms.full_name(&team));
     tokio::join!(one.shutdown(), two.shutdown());
-}
-
-#[test]
-fn copies_with_one_id_accept_each_other_while_apart() {
-    let mut one = super::book::Content::default();
-    let id = one.identity().id;
-    let mut two = one.clone();
-    assert!(!one.meet(&two.identity()) && !two.meet(&one.identity()));
-    one.accept(id).unwrap();
-    assert!(!two.clone().meet(&one.identity()), "one side has not accepted yet");
-    two.accept(id).unwrap();
-    assert!(one.meet(&two.identity()) && two.meet(&one.identity()));
 }
 
 #[tokio::test]
@@ -189,7 +187,7 @@ async fn lost_file_is_no_decision() {
     one.block(author(2)).await.unwrap();
     one.change_state(StateChange::Nick("ann".into())).unwrap();
     one.shutdown().await;
-    for file in ["private.cbor", "state.cbor"] {
+    for file in ["account.cbor", "state.cbor"] {
         std::fs::write(directory.path().join("1").join(file), "damaged").unwrap();
     }
     let one = device(&directory, 1).await;
@@ -276,4 +274,30 @@ async fn device_follows_the_choice_of_a_relay() {
     carry(&laptop, &desk).await;
     assert_eq!(desk.relays().await, []);
     tokio::join!(desk.shutdown(), laptop.shutdown());
+}
+
+#[tokio::test]
+async fn contact_that_a_release_has_called_me_stays_a_conversation() {
+    let directory = TempDir::new().unwrap();
+    let start =
+        async || Node::builder().data_dir(directory.path()).conversations(true).offline(true).start().await.unwrap();
+    let (node, other) = (start().await, author(2));
+    let name = node.join(&node.allow(other).await.unwrap().room).await.unwrap().full_name().clone();
+    node.shutdown().await;
+    let (profile, partner) =
+        (node.directory().unwrap(), node.0.account.read().rooms.with(other).unwrap().partner.clone());
+    let released =
+        ciborium::cbor!({"rooms" => {"dm/me" => {"full_name" => name, "joined" => true, "partner" => partner}}});
+    crate::util::saved::write(&profile.join("private.cbor"), &released.unwrap()).unwrap();
+    std::fs::remove_file(profile.join("account.cbor")).unwrap();
+
+    let node = start().await;
+    for (name, is_hidden) in [(RoomName::parse_local("dm/me").unwrap(), false), (node.state().notes.unwrap(), true)] {
+        node.own_room().await.unwrap();
+        let room = node.open_room(&name).await.unwrap();
+        room.post(&Post::text("hello")).await.unwrap();
+        assert_eq!(node.state().is_hidden(&room.info()), is_hidden, "{name}");
+    }
+    assert_eq!((node.contacts()[0].room.as_str(), node.contacts()[0].author), ("dm/me", other));
+    node.shutdown().await;
 }

@@ -1,32 +1,35 @@
 //! Home networks: `general` is the same room on every LAN, so a laptop that visits two would join their histories.
 //!
 //! The network's gate holds every peer back from every public room, and the [`review`] admits all but strangers outside
-//! of the room's homes. Its [`rules`] go by the [`book`] of the profile, and by a [`survey`] of the interfaces. This guards
-//! against an accident, not against an attacker. Peers that are [`far`] have a rule of their own.
+//! of the room's homes. Its [`rules`] go by the [homes](crate::account::homes) of the profile, and by a [`survey`] of the interfaces. This guards
+//! against an accident, not against an attacker. Far peers and earlier rooms have an [`admission`] of their own.
 
-mod book;
-mod decisions;
-mod far;
+mod admission;
 mod next_hops;
 mod review;
 mod rules;
 mod survey;
 
-use std::time::Duration;
+use std::{path::Path, time::Duration};
 
 use distchat_crdt::{AuthorId, RoomId, RoomName, Topic};
+use libp2p::Multiaddr;
 
-pub(super) use self::book::HomeBook;
 use self::{
     review::{Held, Review},
     survey::Place,
 };
-use super::Node;
+use super::{Node, account::observe};
 use crate::model::{
     error::RoomError,
     home::{HeldPeer, HomeError, HomeGuard, Homes, NetworkId},
 };
-use crate::room::Room;
+use crate::{
+    account::homes::{PublicRoom, PublicRooms},
+    net::{ConnectError, Remembered},
+    room::Room,
+    util::saved::Saved,
+};
 
 /// How often, and after which pause, the interfaces are surveyed for a user until all networks can be told.
 const SURVEYS: usize = 40;
@@ -34,18 +37,40 @@ const PAUSE: Duration = Duration::from_millis(100);
 
 /// A node's part for home networks.
 pub(super) struct HomeNetworks {
-    pub(super) book: HomeBook,
+    pub(super) rooms: Saved<PublicRooms>,
     review: tokio::sync::Mutex<Review>,
 }
 
 impl HomeNetworks {
     /// `guard` is what the node was started with.
-    pub(super) fn new(book: HomeBook, guard: HomeGuard) -> Self {
-        if guard == HomeGuard::On && book.read(|book| book.holds.is_none()) {
-            book.set_holds(true);
+    pub(super) fn new(rooms: Saved<PublicRooms>, guard: HomeGuard) -> Self {
+        if guard == HomeGuard::On {
+            hold_by_default(&rooms);
         }
-        Self { book, review: tokio::sync::Mutex::default() }
+        Self { rooms, review: tokio::sync::Mutex::default() }
     }
+
+    fn room(&self, topic: &Topic) -> PublicRoom {
+        self.rooms.read().room(topic)
+    }
+
+    fn edit_room(&self, topic: Topic, edit: impl FnOnce(&mut PublicRoom)) {
+        self.rooms.edit(|rooms| rooms.edit_room(topic, edit));
+    }
+}
+
+/// Reads `homes.cbor`. Returns a warning if it is lost. Blocks.
+pub(super) fn load(directory: Option<&Path>, is_new: bool) -> (Saved<PublicRooms>, Option<String>) {
+    let lost = "each public room takes the network of the next known member as its home";
+    let (rooms, warning) = Saved::load(directory, "homes.cbor", lost);
+    if is_new || warning.is_some() {
+        hold_by_default(&rooms);
+    }
+    (rooms, warning)
+}
+
+fn hold_by_default(rooms: &Saved<PublicRooms>) {
+    rooms.edit(|rooms| rooms.holds.is_none() && *rooms.holds.insert(true));
 }
 
 fn public_topic(room: &RoomName) -> Result<Topic, HomeError> {
@@ -58,7 +83,7 @@ fn public_topic(room: &RoomName) -> Result<Topic, HomeError> {
 impl Node {
     /// Whether public rooms hold back strangers outside of their home networks: see [`crate::Builder::home_guard`].
     pub fn home_guard(&self) -> HomeGuard {
-        match self.0.shared.network.home_gate().map(|_| self.0.homes.book.read(|book| book.holds)) {
+        match self.0.shared.network.home_gate().map(|_| self.0.homes.rooms.read().holds) {
             None | Some(Some(false)) => HomeGuard::Off,
             Some(None) => HomeGuard::Undecided,
             Some(Some(true)) => HomeGuard::On,
@@ -71,7 +96,7 @@ impl Node {
     /// If the node was started without the guard.
     pub fn set_home_guard(&self, on: bool) -> Result<(), HomeError> {
         let gate = self.0.shared.network.home_gate().ok_or(HomeError::Off)?;
-        self.0.homes.book.set_holds(on);
+        self.0.homes.rooms.edit(|rooms| rooms.holds.replace(on) != Some(on));
         gate.notify();
         Ok(())
     }
@@ -97,7 +122,7 @@ impl Node {
     pub async fn keep_held(&self, room: &RoomName) -> Result<(), HomeError> {
         let (topic, review) = (public_topic(room)?, self.0.homes.review.lock().await);
         for (_, held) in review.held.iter().filter(|((of, _), _)| *of == topic) {
-            self.0.homes.book.edit_room(topic, |entry| entry.add_asked(held.network()));
+            self.0.homes.edit_room(topic, |entry| entry.add_asked(held.network()));
         }
         Ok(())
     }
@@ -109,7 +134,7 @@ impl Node {
     pub async fn admit_author(&self, room: &RoomName, author: AuthorId) -> Result<(), HomeError> {
         let (topic, gate) = (public_topic(room)?, self.0.shared.network.gate().ok_or(HomeError::Off)?);
         let mut review = self.0.homes.review.lock().await;
-        self.0.homes.book.edit_room(topic, |entry| {
+        self.0.homes.edit_room(topic, |entry| {
             entry.add_author(author);
             entry.strangers.retain(|stranger| *stranger != author);
             // The user has chosen the person, and not this network.
@@ -132,7 +157,7 @@ impl Node {
         let topic = public_topic(room)?;
         self.0.shared.network.home_gate().ok_or(HomeError::Off)?;
         let here = self.networks_for(topic).await;
-        Ok(Homes { room: room.clone(), homes: self.0.homes.book.room(&topic).homes, here })
+        Ok(Homes { room: room.clone(), homes: self.0.homes.room(&topic).homes, here })
     }
 
     /// Makes this network a home of a public room, so that everybody on it enters. Of several networks, it takes those
@@ -145,9 +170,9 @@ impl Node {
         if here.is_empty() {
             return Err(HomeError::NoNetwork);
         }
-        self.0.homes.book.edit_room(topic, |entry| here.iter().for_each(|network| entry.add_home(network)));
+        self.0.homes.edit_room(topic, |entry| here.iter().for_each(|network| entry.add_home(network)));
         self.review_homes().await;
-        Ok(Homes { room: room.clone(), homes: self.0.homes.book.room(&topic).homes, here })
+        Ok(Homes { room: room.clone(), homes: self.0.homes.room(&topic).homes, here })
     }
 
     /// Makes a network no longer a home of a public room. Those who have entered there remain known.
@@ -156,11 +181,36 @@ impl Node {
     /// If the room is not public, or has no such home.
     pub fn remove_home(&self, room: &RoomName, home: &NetworkId) -> Result<(), HomeError> {
         let topic = public_topic(room)?;
-        if !self.0.homes.book.room(&topic).is_home(home) {
+        if !self.0.homes.room(&topic).is_home(home) {
             return Err(HomeError::NoSuchHome(room.clone()));
         }
-        self.0.homes.book.edit_room(topic, |entry| entry.homes.retain(|other| !other.matches(home)));
+        self.0.homes.edit_room(topic, |entry| entry.homes.retain(|other| !other.matches(home)));
         Ok(())
+    }
+
+    /// Like [`Node::connect`]. Once the address has worked, later runs of this profile dial it, too, until it has not
+    /// worked for 30 days.
+    ///
+    /// # Errors
+    /// As for [`Node::connect`].
+    pub async fn remember(&self, address: Multiaddr) -> Result<(), ConnectError> {
+        // The user means whoever is there now.
+        self.0.homes.rooms.edit(|rooms| rooms.forget_address(&address));
+        self.0.shared.network.remember(address).await
+    }
+
+    /// The remembered addresses: those given to [`Node::remember`], and those of members on other networks or in a VPN.
+    pub fn remembered(&self) -> Vec<Remembered> {
+        self.0.book.addresses()
+    }
+
+    /// Stops dialling an address, and forgets it. A connection that exists stays. Returns whether the address was known.
+    ///
+    /// # Errors
+    /// If the node has shut down.
+    pub async fn forget(&self, address: Multiaddr) -> Result<bool, ConnectError> {
+        self.0.homes.rooms.edit(|rooms| rooms.forget_address(&address));
+        self.0.shared.network.forget(address).await
     }
 
     /// Opens a stored room only for an envelope. It holds back strangers even if the user has not chosen yet.
@@ -192,7 +242,7 @@ impl Node {
                 break;
             }
             tokio::time::sleep(PAUSE).await;
-            review.refresh(&self.0.homes.book).await;
+            review.refresh(&self.0.homes).await;
         }
         gate.notify();
     }
@@ -200,7 +250,7 @@ impl Node {
     async fn networks_for(&self, topic: Topic) -> Vec<NetworkId> {
         for _ in 0..SURVEYS {
             let mut review = self.0.homes.review.lock().await;
-            review.refresh(&self.0.homes.book).await;
+            review.refresh(&self.0.homes).await;
             if let Some(networks) = review.survey.networks() {
                 let has_held = |network: &NetworkId| {
                     let is_on_it = |held: &Held| matches!(&held.place, Place::On(on) if on.matches(network));
@@ -220,10 +270,10 @@ impl Node {
         let Some(slot) = held.slot.upgrade() else { return Ok(None) };
         Ok(Some(HeldPeer {
             room: slot.name.clone(),
-            person: self.person(held.author).await?,
+            person: observe::people(self, Some(held.author)).await?.person(held.author),
             address: held.address.clone(),
             network: held.place.network().filter(|_| matches!(held.place, Place::On(_))).cloned(),
-            is_new: held.is_past_grace() && !self.0.homes.book.room(&slot.id.topic()).was_asked(&held.network()),
+            is_new: held.is_past_grace() && !self.0.homes.room(&slot.id.topic()).was_asked(&held.network()),
         }))
     }
 }

@@ -10,8 +10,7 @@ use distchat_crdt::{AuthorId, Topic};
 use libp2p::PeerId;
 
 use super::{
-    book::HomeBook,
-    far,
+    HomeNetworks, admission,
     rules::{Rules, Verdict},
     survey::{self, Place, Survey},
 };
@@ -96,15 +95,15 @@ pub(super) async fn run(node: Node) {
         drop(review);
         let is_due = tokio::time::timeout(pause.unwrap_or(Duration::MAX), gate.changed()).await.is_err();
         if (is_due || is_unresolved) && gate.has_homes() {
-            node.0.homes.review.lock().await.refresh(&node.0.homes.book).await;
+            node.0.homes.review.lock().await.refresh(&node.0.homes).await;
         }
     }
 }
 
 impl Review {
     /// Surveys the interfaces again.
-    pub(super) async fn refresh(&mut self, book: &HomeBook) {
-        let (now, known) = (Instant::now(), book.gateways());
+    pub(super) async fn refresh(&mut self, homes: &HomeNetworks) {
+        let (now, known) = (Instant::now(), homes.rooms.read().gateways());
         // After a failure no network is known, so that strangers are held.
         let interfaces = tokio::task::spawn_blocking(move || survey::interfaces(&known)).await.unwrap_or_default();
         self.survey.update(now, interfaces);
@@ -112,7 +111,7 @@ impl Review {
 
     /// Handles everything at the gate. Returns whether anything waits for its network to be told.
     pub(super) async fn run(&mut self, node: &Node, gate: &Gate) -> Result<bool, RoomError> {
-        far::review(node, gate).await?;
+        admission::review(node, gate).await?;
         if !gate.has_homes() {
             return Ok(false);
         }
@@ -124,7 +123,7 @@ impl Review {
         self.unplaced.extend(arrivals);
         self.listeners = listeners;
         if is_stale {
-            self.refresh(&node.0.homes.book).await;
+            self.refresh(&node.0.homes).await;
         }
         self.unplaced.retain(|arrival| !self.rules.note_arrival(node, arrival, &self.survey));
 
@@ -138,7 +137,10 @@ impl Review {
         self.placed.retain(|peer, _| ready.contains(peer));
         for candidate in candidates.iter().filter(|candidate| ready.contains(&candidate.peer)) {
             let given = candidate.given.as_ref().zip(candidate.author);
-            let is_given = given.is_some_and(|(address, author)| node.0.homes.book.is_first_at(address, author));
+            let is_given = given.is_some_and(|(address, author)| {
+                node.0.homes.rooms.edit(|rooms| rooms.note_answer(address, author));
+                node.0.homes.rooms.read().first_at(address) == Some(author)
+            });
             let place = self.place(candidate);
             for (topic, slot) in candidate.waits_for.iter().filter_map(|topic| Some((*topic, slots.get(topic)?))) {
                 let verdict =
@@ -154,13 +156,13 @@ impl Review {
                         );
                     }
                     Verdict::Hold(author) => {
-                        node.0.homes.book.edit_room(topic, |entry| entry.add_stranger(author));
+                        node.0.homes.edit_room(topic, |entry| entry.add_stranger(author));
                         self.warn_unguarded(node, slot, &place);
                         node.0.shared.network.admit(candidate.peer, topic, false).await;
                     }
                     Verdict::Admit => {
                         let is_away =
-                            matches!(&place, Place::On(network) if node.0.homes.book.room(&topic).is_away(network));
+                            matches!(&place, Place::On(network) if node.0.homes.room(&topic).is_away(network));
                         let is_away = is_away && node.home_guard() != HomeGuard::Off;
                         node.0.shared.network.admit(candidate.peer, topic, is_away).await;
                     }

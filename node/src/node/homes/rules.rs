@@ -7,11 +7,9 @@ use std::{
 
 use distchat_crdt::{AuthorId, Topic};
 
-use super::{
-    book::Stage,
-    survey::{Place, Survey},
-};
+use super::survey::{Place, Survey};
 use crate::{
+    account::homes::Stage,
     model::{error::RoomError, guest::GuestId, home::HomeGuard},
     net::{Arrival, Candidate},
     node::Node,
@@ -49,36 +47,36 @@ impl Rules {
 
     /// Notes who has entered a room, and gives it its first home. Returns false if that has to wait.
     pub(super) fn note_arrival(&mut self, node: &Node, arrival: &Arrival, survey: &Survey) -> bool {
-        let book = &node.0.homes.book;
+        let homes = &node.0.homes;
         let (topic, networks) = match arrival {
             Arrival::Import(topic) => (*topic, survey.networks()),
             // The user takes their devices anywhere.
             Arrival::Peer { author, .. } if *author == node.author() => return true,
             Arrival::Peer { topic, author, route, is_away } => {
-                book.edit_room(*topic, |entry| entry.add_author(*author));
+                homes.edit_room(*topic, |entry| entry.add_author(*author));
                 match survey.place(route) {
                     Place::ThisHost => return true,
-                    _ if book.room(topic).strangers.contains(author) => (*topic, Some(BTreeSet::new())),
+                    _ if homes.room(topic).strangers.contains(author) => (*topic, Some(BTreeSet::new())),
                     Place::Unknown => (*topic, Some(BTreeSet::new())),
                     Place::Unresolved => (*topic, None),
                     Place::On(network) if *is_away => {
-                        book.edit_room(*topic, |entry| entry.add_away(network));
+                        homes.edit_room(*topic, |entry| entry.add_away(network));
                         (*topic, Some(BTreeSet::new()))
                     }
                     Place::On(network) => (*topic, Some([network].into())),
                     // The user may have dialled their team from a cafe.
                     Place::Beyond(_) => {
-                        if book.room(topic).stage == Stage::Alone {
+                        if homes.room(topic).stage == Stage::Alone {
                             self.first_beyond.insert(*topic, Instant::now());
-                            book.edit_room(*topic, |entry| entry.stage = Stage::Settled);
+                            homes.edit_room(*topic, |entry| entry.stage = Stage::Settled);
                         }
                         return true;
                     }
                 }
             }
         };
-        let is_first = !node.has_devices() && (book.room(&topic).stage != Stage::Settled || self.awaits_lan(&topic));
-        book.edit_room(topic, |entry| {
+        let is_first = !node.has_devices() && (homes.room(&topic).stage != Stage::Settled || self.awaits_lan(&topic));
+        homes.edit_room(topic, |entry| {
             entry.stage = entry.stage.max(Stage::Shared);
             for network in networks.iter().flatten() {
                 if (is_first && !entry.is_away(network)) || entry.is_home(network) {
@@ -97,19 +95,19 @@ impl Rules {
         candidate: &Candidate,
         place: &Place,
     ) -> Result<Verdict, RoomError> {
-        let (book, shared, topic) = (&node.0.homes.book, &node.0.shared, slot.id.topic());
-        let entry = book.room(&topic);
+        let (homes, shared, topic) = (&node.0.homes, &node.0.shared, slot.id.topic());
+        let entry = homes.room(&topic);
         let is_home = matches!(place, Place::On(network) if entry.is_home(network));
         if node.home_guard() == HomeGuard::Off || *place == Place::ThisHost || is_home {
             return Ok(Verdict::Admit);
         }
-        let is_alone = node.is_alone_in(slot).await?;
+        let is_alone = is_alone_in(node, slot).await?;
         if matches!(place, Place::On(_)) && (is_alone || (self.awaits_lan(&topic) && !node.has_devices())) {
             return Ok(Verdict::Admit);
         }
         let Some(author) = candidate.author else { return Ok(Verdict::Wait) };
         // Colleagues behind a router open new rooms together, too.
-        let is_colleague = || book.read(|book| book.rooms.values().any(|other| other.authors.contains(&author)));
+        let is_colleague = || homes.rooms.read().rooms.values().any(|other| other.authors.contains(&author));
         let is_known = author == node.author()
             || entry.authors.contains(&author)
             || (is_alone && is_colleague())
@@ -123,16 +121,14 @@ impl Rules {
     }
 }
 
-impl Node {
-    /// Whether a room was never shared with another host. That may have happened while the guard was off, or through
-    /// another profile on this host, so its messages count, too. One of several devices cannot know what the others have shared.
-    pub(super) async fn is_alone_in(&self, slot: &Slot) -> Result<bool, RoomError> {
-        let (entry, own) = (self.0.homes.book.room(&slot.id.topic()), self.author());
-        if entry.stage != Stage::Alone || self.has_devices() {
-            return Ok(false);
-        }
-        let is_from_elsewhere =
-            move |author, nick: &[u8]| author != own && !entry.authors.contains(&author) && !GuestId::is_nick(nick);
-        Ok(!self.0.shared.store.any_author(slot.number, is_from_elsewhere).await?)
+/// Whether a room was never shared with another host. That may have happened while the guard was off, or through
+/// another profile on this host, so its messages count, too. One of several devices cannot know what the others have shared.
+async fn is_alone_in(node: &Node, slot: &Slot) -> Result<bool, RoomError> {
+    let (entry, own) = (node.0.homes.room(&slot.id.topic()), node.author());
+    if entry.stage != Stage::Alone || node.has_devices() {
+        return Ok(false);
     }
+    let is_from_elsewhere =
+        move |author, nick: &[u8]| author != own && !entry.authors.contains(&author) && !GuestId::is_nick(nick);
+    Ok(!node.0.shared.store.any_author(slot.number, is_from_elsewhere).await?)
 }

@@ -1,40 +1,34 @@
-//! The other authors of conversations: finding them by name or key, requests, blocking and verifying.
+//! What users do with the other authors of conversations.
 
 use std::collections::BTreeSet;
 
-use distchat_crdt::{AuthorId, RoomName};
+use distchat_crdt::{AuthorId, Key, RoomName};
 
-use super::{
-    directory::{Entries, Entry, Partner},
-    people::{People, alias_for, is_key},
-};
-use crate::model::guest::GuestId;
+use super::courier::{self, Urgency};
 use crate::{
+    account::{
+        Input,
+        contacts::{self, ContactInput, Found},
+        observed::People,
+        rooms::Entry,
+    },
     model::{
         error::RoomError,
         private::{Contact, Person, PrivateError, Standing, Trust},
         update::Update,
     },
-    node::Node,
+    node::{
+        Node,
+        account::{commit_room, observe},
+    },
     room::Room,
 };
-
-/// How many requests may wait before strangers are refused, and before authors of common rooms are.
-const STRANGERS: usize = 32;
-const REQUESTS: usize = 128;
-
-#[derive(PartialEq)]
-enum FoundBy {
-    Me,
-    AliasOrKey,
-    NickInRoom,
-    NickInConversation,
-}
 
 impl Node {
     /// The other authors of this profile's conversations, by alias.
     pub fn contacts(&self) -> Vec<Contact> {
-        self.0.private.directory.read().contacts().filter(|contact| contact.author != self.author()).collect()
+        let account = self.0.account.read();
+        account.rooms.sorted().into_iter().filter_map(Entry::contact).filter(|it| it.author != account.me).collect()
     }
 
     /// Finds a person by key, by at least 8 first digits of a known key, by the alias of a conversation, or by nick.
@@ -45,21 +39,12 @@ impl Node {
     /// # Errors
     /// If nobody fits or several do, the key is not valid, or the contact cannot be saved.
     pub async fn contact(&self, who: &str) -> Result<Contact, PrivateError> {
-        let (who, directory, everybody) = (bare(who), &self.0.private.directory, self.people(None).await?);
-        let (nick, (author, found_by)) = (alias_for(who), self.look_up(who, &everybody)?);
-        if found_by == FoundBy::Me {
-            return self.own_contact().await;
+        let (found, people) = self.look_up(who).await?;
+        if found.is_notes {
+            return self.change_contact(ContactInput::Notes).await;
         }
-        let mut contact = self.add_contact(author, Standing::Accepted).await?;
-        if found_by != FoundBy::AliasOrKey && nick.as_ref() != Some(&contact.room) {
-            self.edit_partner(&contact.room, |partner| partner.called.clone_from(&nick)).await?;
-        }
-        contact.namesakes = nick.iter().flat_map(|nick| everybody.in_rooms().called(nick)).collect();
-        let entries = directory.read();
-        let partner = entries.rooms.get(&contact.room).and_then(|entry| entry.partner.as_ref());
-        let is_former = |author: &AuthorId| partner.is_some_and(|partner| partner.former.contains(author));
-        contact.namesakes.retain(|author| ![contact.author, self.author()].contains(author) && !is_former(author));
-        Ok(contact)
+        let namesakes = contacts::others_called(&self.0.account.read(), found.author, who, &people);
+        Ok(Contact { namesakes, ..self.change_contact(ContactInput::Address(found, people)).await? })
     }
 
     /// Finds a person like [`Node::contact`], but only among [`Node::contacts`], and changes nothing.
@@ -67,8 +52,8 @@ impl Node {
     /// # Errors
     /// If no contact fits, or several people do.
     pub async fn find_contact(&self, who: &str) -> Result<Contact, PrivateError> {
-        let (author, _) = self.look_up(bare(who), &self.people(None).await?)?;
-        self.0.private.directory.read().contact_of(author).ok_or_else(|| unknown(bare(who)))
+        let (found, _) = self.look_up(who).await?;
+        self.0.account.read().rooms.with(found.author).and_then(Entry::contact).ok_or_else(|| contacts::unknown(who))
     }
 
     /// Finds a person for [`Node::invite`] or [`Node::rebind`] like [`Node::contact`], but changes nothing. A nick that is
@@ -77,46 +62,14 @@ impl Node {
     /// # Errors
     /// If nobody fits or several do, or the person is blocked or can have no conversation.
     pub async fn find_person(&self, who: &str) -> Result<Person, PrivateError> {
-        let everybody = self.people(None).await?;
-        let (author, found_by) = self.look_up(bare(who), &everybody)?;
-        let contact = self.0.private.directory.read().contact_of(author).filter(|_| author != self.author());
-        let is_accepted = contact.as_ref().is_some_and(|contact| contact.standing == Standing::Accepted);
-        if found_by == FoundBy::NickInConversation && !is_accepted {
-            return Err(unknown(bare(who)));
-        }
-        match contact {
-            Some(contact) if contact.standing == Standing::Blocked => return Err(PrivateError::Blocked(contact.room)),
-            Some(_) => {}
-            None => _ = self.new_conversation(author, Standing::Accepted, &everybody.in_rooms())?,
-        }
-        Ok(everybody.person(author))
+        let (found, people) = self.look_up(who).await?;
+        found.invitable(&self.0.account.read(), who, &people, self.0.account.keys())
     }
 
-    fn look_up(&self, who: &str, everybody: &People) -> Result<(AuthorId, FoundBy), PrivateError> {
-        let nick = alias_for(who);
-        let alias = nick.clone().or_else(|| RoomName::direct(who).ok());
-        match alias.as_ref().and_then(|alias| self.0.private.directory.read().contact_called(alias)) {
-            Some(contact) if contact.author != self.author() => return Ok((contact.author, FoundBy::AliasOrKey)),
-            None if !alias.is_some_and(|alias| alias.is_notes()) => {}
-            _ => return Ok((self.author(), FoundBy::Me)),
-        }
-        if is_key(who) {
-            let contacts = self.contacts().into_iter().map(|contact| contact.author);
-            let offered = self.retirements().into_iter().flat_map(|retirement| retirement.offered);
-            let known = everybody.authors().chain(contacts).chain(offered).chain(self.0.shared.pins.authors());
-            let digits = who.to_ascii_lowercase();
-            let fitting = known.chain(AuthorId::from_hex(who)).filter(|author| author.to_string().starts_with(&digits));
-            return Ok((the_one(who, fitting.collect())?, FoundBy::AliasOrKey));
-        }
-        let nick = nick.ok_or_else(|| unknown(who))?;
-        let (mut called, found_by) = match everybody.in_rooms().called(&nick) {
-            colleagues if colleagues.is_empty() => (everybody.called(&nick), FoundBy::NickInConversation),
-            colleagues => (colleagues, FoundBy::NickInRoom),
-        };
-        if called.len() > 1 {
-            called.remove(&self.author());
-        }
-        Ok((the_one(who, called)?, found_by))
+    async fn look_up(&self, who: &str) -> Result<(Found, People), PrivateError> {
+        let (people, mut keys) = (observe::people(self, None).await?, self.0.shared.pins.authors());
+        keys.extend(self.retirements().into_iter().flat_map(|retirement| retirement.offered));
+        Ok((contacts::look_up(&self.0.account.read(), who, &people, &keys)?, people))
     }
 
     /// Accepts an author's request, or undoes [`Node::block`].
@@ -124,14 +77,7 @@ impl Node {
     /// # Errors
     /// If the key is not valid, or the decision cannot be saved.
     pub async fn allow(&self, author: AuthorId) -> Result<Contact, PrivateError> {
-        let contact = self.add_contact(author, Standing::Accepted).await?;
-        self.edit_partner(&contact.room, |partner| partner.standing = Standing::Accepted).await?;
-        if let Some(room) = self.room(&contact.room) {
-            room.slot().access.set_standing(Standing::Accepted);
-            self.0.files.watch(room.slot());
-            room.greet(false).await?;
-        }
-        Ok(Contact { standing: Standing::Accepted, ..contact })
+        self.change_author(author, ContactInput::Allow).await
     }
 
     /// Refuses an author's direct messages and invitations, also in envelopes, and leaves the conversation. Its history
@@ -140,10 +86,9 @@ impl Node {
     /// # Errors
     /// As for [`Node::allow`].
     pub async fn block(&self, author: AuthorId) -> Result<Contact, PrivateError> {
-        let contact = self.add_contact(author, Standing::Blocked).await?;
-        self.edit_partner(&contact.room, |partner| partner.standing = Standing::Blocked).await?;
+        let contact = self.change_author(author, ContactInput::Block).await?;
         match self.leave_room(&contact.room).await {
-            Ok(()) | Err(RoomError::Left(_)) => Ok(Contact { standing: Standing::Blocked, ..contact }),
+            Ok(()) | Err(RoomError::Left(_)) => Ok(contact),
             Err(error) => Err(error.into()),
         }
     }
@@ -153,109 +98,94 @@ impl Node {
     /// # Errors
     /// As for [`Node::allow`].
     pub async fn set_trust(&self, author: AuthorId, trust: Trust) -> Result<Contact, PrivateError> {
-        let contact = self.add_contact(author, Standing::Accepted).await?;
-        self.edit_partner(&contact.room, |partner| partner.trust = trust).await?;
-        Ok(Contact { trust, ..contact })
+        self.change_author(author, |author, people| ContactInput::Trust(author, trust, people)).await
     }
 
-    async fn edit_partner(&self, alias: &RoomName, edit: impl FnOnce(&mut Partner)) -> Result<(), PrivateError> {
-        Ok(self.0.private.directory.edit(alias, |entry| _ = entry.partner.as_mut().map(edit)).await?)
+    /// Lets a nick mean this author from now on, and accepts their conversation, which takes over the alias `dm/NICK`.
+    ///
+    /// The conversation that had the alias stays, as `dm/NICK-KEY`, and [`Update::Replaced`] says so. Each key keeps its own
+    /// [`crate::Trust`]. Nothing is sent.
+    ///
+    /// # Errors
+    /// If the author does not go by the nick, has not had it before and was not offered by its retired key,
+    /// the author is blocked, or the change cannot be saved.
+    pub async fn rebind(&self, nick: &str, author: AuthorId) -> Result<Contact, PrivateError> {
+        self.change_contact(ContactInput::Rebind(nick.to_owned(), author, observe::all(self).await?)).await
+    }
+
+    /// Seals all undelivered direct messages now, and opens a stored common room for them if none is open, unless it was left. For a program
+    /// that is about to exit, and can still wait a moment for others to fetch the envelopes.
+    ///
+    /// # Errors
+    /// If the history cannot be used, or the common room refuses. The messages then stay in the outbox.
+    pub async fn hand_over(&self) -> Result<(), PrivateError> {
+        courier::send_envelopes(self, Urgency::OpeningRooms).await.map(drop)
+    }
+
+    /// Returns the own messages of a conversation that another node carries in an envelope, and that the other author has
+    /// not confirmed yet. For that, see [`Room::receipt`].
+    ///
+    /// # Errors
+    /// If the history cannot be read or the node has shut down.
+    pub async fn carried(&self, conversation: &RoomName) -> Result<Vec<Key>, RoomError> {
+        self.room(conversation).ok_or_else(|| RoomError::Left(conversation.clone()))?.carried().await
+    }
+
+    pub(super) async fn change_contact(&self, input: ContactInput) -> Result<Contact, PrivateError> {
+        commit_room(self, Input::Contact(input)).await?.contact().ok_or(PrivateError::ForeignConversation)
+    }
+
+    /// A new contact comes with its namesakes.
+    async fn change_author(
+        &self,
+        author: AuthorId,
+        input: impl FnOnce(AuthorId, People) -> ContactInput,
+    ) -> Result<Contact, PrivateError> {
+        let people = Box::pin(observe::people_for(self, author)).await?;
+        let others = |nick: String| contacts::others_called(&self.0.account.read(), author, &nick, &people);
+        let namesakes = people.nick_in_rooms(author).map(others).unwrap_or_default();
+        Ok(Contact { namesakes, ..self.change_contact(input(author, people)).await? })
+    }
+
+    /// Opens a conversation by its full name, because its alias may be changing.
+    async fn open_conversation(&self, with: AuthorId) -> Result<Room, PrivateError> {
+        let name = self.0.account.read().rooms.with(with).ok_or(PrivateError::Key(with))?.name.secret();
+        Ok(match self.room(name.expose()) {
+            Some(room) => room,
+            None => self.open_room(name.expose()).await?,
+        })
     }
 
     /// Opens the conversation with an author who has something to say. If there is none yet, it begins as a request.
     pub(super) async fn admit(&self, author: AuthorId) -> Result<Room, PrivateError> {
-        let is_new = self.0.private.directory.read().contact_of(author).is_none();
-        let contact = self.add_contact(author, Standing::Request).await?;
-        if contact.standing == Standing::Blocked {
-            return Err(PrivateError::Blocked(contact.room));
+        let is_new = self.0.account.read().rooms.with(author).is_none();
+        let contact = self.change_author(author, ContactInput::Request).await?;
+        if is_new && contact.standing == Standing::Request {
+            self.hub().emit(Update::Request(contact));
         }
-        if is_new {
-            self.0.shared.events.emit(Update::Request(contact.clone()));
-        }
-        self.join(&contact.room).await
+        self.open_conversation(author).await
     }
 
-    /// Returns the full name of the conversation with an author who is no contact yet, if there can be one.
-    fn new_conversation(&self, author: AuthorId, standing: Standing, known: &People) -> Result<RoomName, PrivateError> {
-        let private = &self.0.private;
-        if !private.conversations {
-            return Err(PrivateError::Off);
+    /// Opens the own room: the user's conversation with themselves, which only their devices enter.
+    pub(in crate::node) async fn own_room(&self) -> Result<Room, PrivateError> {
+        if self.0.account.read().rooms.with(self.author()).is_none() {
+            self.change_contact(ContactInput::Notes).await?;
         }
-        let full_name = private.key.conversation(author).ok_or(PrivateError::Key(author))?.name().clone();
-        match known.nick_of(author).filter(|nick| GuestId::is_nick(nick.as_bytes())) {
-            Some(guest) if standing == Standing::Accepted => Err(PrivateError::Guest(guest)),
-            _ => Ok(full_name),
-        }
+        self.open_conversation(self.author()).await
     }
 
-    /// Returns an author's contact, and adds it with this standing if it is new.
-    pub(super) async fn add_contact(&self, author: AuthorId, standing: Standing) -> Result<Contact, PrivateError> {
-        let private = &self.0.private;
-        if let Some(contact) = private.directory.read().contact_of(author).filter(|_| author != self.author()) {
-            return Ok(contact);
-        }
-        let known = self.people(Some(author)).await?.in_rooms();
-        let full_name = self.new_conversation(author, standing, &known)?;
-        let places = if known.authors().next().is_some() { REQUESTS } else { STRANGERS };
-        let nick = known.nick_of(author).and_then(|nick| alias_for(&nick));
-        let mut namesakes = match &nick {
-            Some(nick) => self.people(None).await?.in_rooms().called(nick),
-            None => BTreeSet::new(),
-        };
-        let add = |entries: &mut Entries| {
-            if let Some(contact) = entries.contact_of(author) {
-                return Ok(contact);
-            }
-            let requests = entries.contacts().filter(|contact| contact.standing == Standing::Request).count();
-            if standing == Standing::Request && requests >= places {
-                return Err(PrivateError::TooManyRequests);
-            }
-            namesakes.extend(nick.iter().filter_map(|nick| Some(entries.contact_called(nick)?.author)));
-            namesakes.retain(|other| ![author, self.author()].contains(other));
-            let wanted = match &nick {
-                Some(nick) if namesakes.is_empty() && !entries.is_taken(nick) => nick.to_string(),
-                Some(nick) => format!("{nick}-{}", author.short()),
-                None => format!("dm/{}", author.short()),
-            };
-            let (trust, partner) = (Trust::Unverified, Some(Partner::new(author, standing)));
-            let room = entries.add(&wanted, Entry { joined: false, partner, ..Entry::joined(full_name) });
-            Ok(Contact { author, room, standing, trust, namesakes: namesakes.into_iter().collect() })
-        };
-        private.directory.change(add).await?
-    }
-
-    /// Finds the other author of a conversation that has no alias, and returns the alias that it gets.
+    /// Finds the other author of a conversation that has no alias.
     pub(super) async fn restore_conversation(
         &self,
         name: &RoomName,
         authors: &[AuthorId],
-    ) -> Result<RoomName, PrivateError> {
-        let candidates: BTreeSet<AuthorId> =
-            self.people(None).await?.authors().chain(authors.iter().copied()).collect();
-        let (key, name) = (self.0.private.key.clone(), name.clone());
+    ) -> Result<Contact, PrivateError> {
+        let people = observe::people(self, None).await?;
+        let candidates: BTreeSet<AuthorId> = people.authors().chain(authors.iter().copied()).collect();
+        let (key, name) = (self.0.account.key.clone(), name.clone());
         let is_partner = move |author: &AuthorId| key.conversation(*author).is_some_and(|with| *with.name() == name);
         let found = tokio::task::spawn_blocking(move || candidates.into_iter().find(is_partner)).await;
         let partner = found.ok().flatten().ok_or(PrivateError::ForeignConversation)?;
-        let alias = self.add_contact(partner, Standing::Accepted).await?.room;
-        self.0.private.directory.edit(&alias, |entry| entry.joined = true).await?;
-        Ok(alias)
+        self.change_contact(ContactInput::Restore(partner, people)).await
     }
-}
-
-/// Returns a name without what users put before it.
-fn bare(who: &str) -> &str {
-    let who = who.trim().trim_start_matches('@');
-    who.strip_prefix("dm/").unwrap_or(who)
-}
-
-fn unknown(who: &str) -> PrivateError {
-    PrivateError::UnknownPerson(who.chars().take(64).collect())
-}
-
-fn the_one(who: &str, mut authors: BTreeSet<AuthorId>) -> Result<AuthorId, PrivateError> {
-    if authors.len() > 1 {
-        let who = who.chars().take(64).collect();
-        return Err(PrivateError::Ambiguous { who, authors: authors.into_iter().collect() });
-    }
-    authors.pop_first().ok_or_else(|| unknown(who))
 }

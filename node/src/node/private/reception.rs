@@ -117,8 +117,10 @@ impl Reception {
             }
         } else {
             refuse(reply, Refusal::Unknown);
-            let contact = self.node.0.private.directory.read().contact_of(author).filter(|_| known.is_none());
-            let Some(room) = contact.and_then(|with| self.node.room(&with.room)) else { return };
+            let contact = self.node.0.account.read().rooms.with(author).map(|entry| entry.alias.name());
+            let Some(room) = contact.filter(|_| known.is_none()).and_then(|alias| self.node.room(&alias)) else {
+                return;
+            };
             room.greet(false).await
         };
         if let Err(error) = greeted {
@@ -136,9 +138,8 @@ impl Reception {
             let connected: BTreeSet<PeerId> = shared.network.peers().into_iter().map(|(peer, _)| peer).collect();
             shared.pins.retain(|peer| connected.contains(peer));
         }
-        let private = &self.node.0.private;
-        let conversation = private.key.conversation(enter.author).filter(|_| private.conversations);
-        let pin = (enter.author, conversation.map(|with| RoomId::of(with.name()).topic()));
+        let conversation = self.node.0.account.keys().and_then(|keys| keys.conversation_with(enter.author));
+        let pin = (enter.author, conversation.map(|name| name.topic));
         shared.pins.pin(peer, pin);
         if enter.author == self.node.author() {
             shared.own_peers.changed.notify_one();

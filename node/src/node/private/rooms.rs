@@ -1,51 +1,94 @@
-//! Private rooms: creating them, and invitations.
+//! What users do with private rooms: creating and joining them, invitations, and successors.
 
 use distchat_crdt::{
-    AuthorId, Key, RoomName, kind,
-    private::{self, CONVERSATION, Lifetime, MAX_INVITED, Moved},
-    relay::{RelayAddress, Via},
+    AuthorId, Key, RoomId, RoomName, RoomRef,
+    private::{self, CONVERSATION, Lifetime},
+    relay::RelayAddress,
 };
 
-use super::{directory::Entry, successors::Relation};
 use crate::{
+    account::{
+        Input,
+        contacts::ContactInput,
+        invitations, members, moves,
+        names::{Label, SecretName},
+        rooms::Entry,
+        successors,
+    },
     model::{
         error::RoomError,
-        post::Post,
-        private::{Contact, Invitation, PrivateError, Standing},
+        event::Member,
+        private::{Exclusion, Invitation, Move, Person, PrivateError, Succession},
     },
-    node::Node,
+    node::{
+        Node,
+        account::{carry_out, commit_room, intents, observe, upkeep},
+    },
     room::Room,
 };
 
-/// How many declined invitations are remembered for a conversation. This is more than the store returns.
-const DECLINED: usize = 128;
-
-/// An invitation that is not accepted yet.
-pub(super) struct Pending {
-    pub(super) key: Key,
-    pub(super) from: Contact,
-    pub(super) content: private::Invitation,
-    pub(super) relation: Option<Relation>,
-    pub(super) relay: Option<RelayAddress>,
-}
-
-/// Reads a label as users give it: `team` or `p/team`.
-pub(super) fn label_of(label: &RoomName) -> Result<RoomName, PrivateError> {
-    let label = RoomName::parse(if label.is_private() { label.label() } else { label.as_str() });
-    label.ok().filter(|label| label.as_str() != CONVERSATION).ok_or(PrivateError::Label)
-}
-
-pub(super) fn new_name(label: &RoomName, lifetime: Option<Lifetime>) -> Result<RoomName, PrivateError> {
-    private::name_with(&label_of(label)?, lifetime, &rand::random()).ok_or(PrivateError::Label)
-}
+/// How many members of a room are candidates at most. This is more than can move on together.
+const MAX_CANDIDATES: usize = 10_000;
 
 impl Node {
+    /// The aliases of all private rooms and conversations, also of those that were left, or that only another device has opened.
+    pub fn aliases(&self) -> Vec<RoomName> {
+        self.0.account.read().rooms.sorted().into_iter().map(|entry| entry.alias.name()).collect()
+    }
+
+    /// Returns the name under which this node reports a room. That of a public room stays as it is.
+    ///
+    /// The full name of a private room gets an alias. `dm/WHO` is looked up with [`Node::contact`]. For the full name of a
+    /// conversation, the other author must be known in this profile, or be among `authors`.
+    ///
+    /// # Errors
+    /// If the alias, the person or the other author is unknown, or the alias cannot be saved.
+    pub async fn resolve(&self, name: &RoomName, authors: &[AuthorId]) -> Result<RoomName, PrivateError> {
+        let account = self.0.account.read();
+        if let Some(entry) = account.rooms.find(name) {
+            return Ok(entry.alias.name());
+        }
+        Ok(match name.to_ref() {
+            RoomRef::Public(_) => name.clone(),
+            RoomRef::Secret if self.0.account.key.own_room().as_ref() == Some(name) => {
+                self.change_contact(ContactInput::Notes).await?.room
+            }
+            RoomRef::Secret if name.label() == CONVERSATION => self.restore_conversation(name, authors).await?.room,
+            RoomRef::Secret => {
+                commit_room(self, Input::Adopt(name.clone().into(), observe::all(self).await?)).await?.alias.name()
+            }
+            RoomRef::Direct(who) => self.contact(who).await?.room,
+            RoomRef::Private(label) => {
+                account.rooms.relabelled(label).ok_or(PrivateError::UnknownRoom(name.clone()))?.alias.name()
+            }
+        })
+    }
+
+    /// [Resolves](Node::resolve) a name, and opens the room. A private room or a conversation is also opened at every
+    /// later start, until it is left.
+    ///
+    /// # Errors
+    /// As for [`Node::resolve`] and [`Node::open_room`].
+    pub async fn join(&self, name: &RoomName) -> Result<Room, PrivateError> {
+        if name.is_public() {
+            let room = self.open_room(name).await?;
+            self.note_public(name, true).await;
+            return Ok(room);
+        }
+        let name = Box::pin(self.resolve(name, &[])).await?;
+        let left = self.0.account.read().rooms.find(&name).filter(|entry| !entry.is_joined()).map(Entry::topic);
+        if let Some(room) = left {
+            carry_out(self, Input::Join(room)).await?;
+        }
+        Ok(self.open_room(&name).await?)
+    }
+
     /// Creates a private room, and joins it. Its alias is `p/LABEL`, with a number if that is taken.
     ///
     /// # Errors
     /// If the label is too long or `dm`, or the room cannot be opened.
     pub async fn create_private(&self, label: &RoomName) -> Result<Room, PrivateError> {
-        self.enter_private(&new_name(label, None)?, &[0; 32]).await
+        self.create(label, None, None).await
     }
 
     /// Like [`Node::create_private`], for a room that forgets. A line leaves all views when its lifetime is over, and its
@@ -54,8 +97,22 @@ impl Node {
     /// # Errors
     /// As for [`Node::create_private`], and if 20 such rooms are open.
     pub async fn create_forgetting(&self, label: &RoomName, lifetime: Lifetime) -> Result<Room, PrivateError> {
-        self.0.check_forgetting_limit()?;
-        self.enter_private(&new_name(label, Some(lifetime))?, &[0; 32]).await
+        self.create(label, Some(lifetime), None).await
+    }
+
+    pub(super) async fn create(
+        &self,
+        label: &RoomName,
+        lifetime: Option<Lifetime>,
+        relay: Option<RelayAddress>,
+    ) -> Result<Room, PrivateError> {
+        lifetime.map_or(Ok(()), |_| self.0.check_forgetting_limit())?;
+        self.enter_by(Input::Create(Label::of(label)?, lifetime, relay)).await
+    }
+
+    async fn enter_by(&self, input: Input) -> Result<Room, PrivateError> {
+        let entry = carry_out(self, input).await?.ok_or(RoomError::Closed)?;
+        Ok(self.open_room(entry.name.expose()).await?)
     }
 
     /// Joins a private room by its [invitation](Node::invitation). Case, spaces and line breaks do not matter. A successor takes
@@ -69,42 +126,42 @@ impl Node {
             (None, Some((name, relay))) => (private::read_name(name), Some(relay)),
             (name, _) => (name, None),
         };
-        let name = name.ok_or(PrivateError::Invitation)?;
-        self.enter_via(&name, &self.replaced_by(&name).await?, relay.map(str::parse).transpose()?).await
+        self.accept_from(name.ok_or(PrivateError::Invitation)?.into(), None, relay.map(str::parse).transpose()?).await
     }
 
-    async fn enter_via(
+    /// Joins the room of an [`Invitation`], and accepts the conversation in which it came.
+    ///
+    /// # Errors
+    /// If there is no such invitation, or the room cannot be opened.
+    pub async fn accept_invitation(&self, key: Key) -> Result<Room, PrivateError> {
+        let (seen, account) = (observe::news(self).await?, self.0.account.read());
+        let pending = invitations::pending(&account, &seen).into_iter().find(|pending| pending.key == key);
+        let pending = pending.ok_or(PrivateError::NoInvitation)?;
+        self.accept_from(pending.content.room.clone(), Some(pending.from), pending.relay).await
+    }
+
+    async fn accept_from(
         &self,
-        name: &RoomName,
-        replaces: &[u8; 32],
+        room: SecretName,
+        from: Option<AuthorId>,
         relay: Option<RelayAddress>,
     ) -> Result<Room, PrivateError> {
-        self.check_relay(Some(&self.0.private.directory.alias(name)), relay.as_ref())?;
-        let room = self.enter_private(name, replaces).await?;
-        if let Some(relay) = relay {
-            self.accept_relay(&room, relay).await?;
-        }
-        Ok(room)
+        let seen = observe::all(self).await?;
+        let alias = successors::alias_for(&self.0.account.read(), &room, &seen);
+        let relay = Box::pin(self.try_offer(alias.as_ref(), relay)).await?;
+        self.enter_by(Input::Accept { room, from, relay, seen: observe::all(self).await? }).await
     }
 
     /// Sends an author the invitation to a private room, in their conversation.
     ///
     /// # Errors
-    /// If the room is not private, the author is blocked, or the invitation cannot be stored.
+    /// If the room is not private, or the author is blocked: then nothing has changed. If the history cannot take the invitation,
+    /// the node sends it once it can, also after a restart.
     pub async fn invite(&self, room: &RoomName, author: AuthorId) -> Result<(), PrivateError> {
-        let (name, entries) = (self.private_name(room)?, self.0.private.directory.read());
-        let mut invitation = private::Invitation { room: name.clone(), replaces: [0; 32], invited: Vec::new() };
-        // Older releases recognise a successor only by this, and tell their users who is invited.
-        if let Some((_, old)) = entries.predecessors(&name).next() {
-            let members = self.people(None).await?.in_room(room);
-            let others = members.into_iter().filter(|member| ![author, self.author()].contains(member));
-            invitation.replaces = private::Invitation::mark(old.full_name.expose());
-            invitation.invited = [author].into_iter().chain(others).take(MAX_INVITED).collect();
-        }
-        if let Some((public, _)) = entries.rooms.get(room).and_then(|entry| entry.continues.as_ref()) {
-            invitation.replaces = private::Invitation::mark(public);
-        }
-        self.send_invitation(&self.invitee(author).await?, &invitation).await
+        self.await_devices().await;
+        let topic = self.0.account.read().rooms.private(room)?.topic();
+        self.0.shared.check_unretired(room)?;
+        carry_out(self, Input::Invite { room: topic, to: author, seen: observe::all(self).await? }).await.map(drop)
     }
 
     /// The invitations that have come and were neither accepted nor declined, oldest first. One to a room that the user
@@ -113,18 +170,8 @@ impl Node {
     /// # Errors
     /// If the history cannot be read or the node has shut down.
     pub async fn invitations(&self) -> Result<Vec<Invitation>, RoomError> {
-        self.describe(self.pending().await?).await
-    }
-
-    /// Joins the room of an [`Invitation`], and accepts the conversation in which it came.
-    ///
-    /// # Errors
-    /// If there is no such invitation, or the room cannot be opened.
-    pub async fn accept_invitation(&self, key: Key) -> Result<Room, PrivateError> {
-        let pending = self.pending().await?.into_iter().find(|pending| pending.key == key);
-        let Pending { from, content, relay, .. } = pending.ok_or(PrivateError::NoInvitation)?;
-        self.allow(from.author).await?;
-        self.enter_via(&content.room, &content.replaces, relay).await
+        let (seen, account) = (observe::news(self).await?, self.0.account.read());
+        Ok(invitations::pending(&account, &seen).iter().map(|pending| pending.describe(&account, &seen)).collect())
     }
 
     /// Declines an [`Invitation`], and any other of its sender to the same room. The sender is not told, and can send a new one.
@@ -132,163 +179,144 @@ impl Node {
     /// # Errors
     /// If there is no such invitation, or the decision cannot be saved.
     pub async fn decline_invitation(&self, key: Key) -> Result<(), PrivateError> {
-        let pending = self.pending().await?;
-        let Pending { from, content, .. } =
-            pending.iter().find(|it| it.key == key).ok_or(PrivateError::NoInvitation)?;
-        let same = pending.iter().filter(|it| it.from == *from && it.content.room == content.room);
-        let keys: Vec<Key> = same.map(|it| it.key).collect();
-        let decline = |entry: &mut Entry| {
-            entry.declined.extend(keys);
-            entry.declined.drain(..entry.declined.len().saturating_sub(DECLINED));
-        };
-        Ok(self.0.private.directory.edit(&from.room, decline).await?)
+        carry_out(self, Input::Decline(key, observe::news(self).await?)).await.map(drop)
     }
 
-    /// Notes which invitations to a private room have come before the user leaves it. Their times cannot tell, because clocks
-    /// differ. A failure must not keep the room open.
-    pub(in crate::node) async fn note_invitations(&self, alias: &RoomName) {
-        let Ok(name) = self.private_name(alias) else { return };
-        let noting = async {
-            let mut all = self.0.shared.store.invitations(false).await?;
-            all.retain(|(_, message)| private::Invitation::read(message.body()).is_some_and(|it| it.room == name));
-            let keys = all.iter().map(|(_, message)| message.key()).collect();
-            self.0.private.directory.edit(alias, |entry| entry.invited_before = Some(keys)).await
-        };
-        if let Err(error) = noting.await {
-            tracing::warn!(room = %alias, %error, "new invitations to a room that is left cannot be told from old ones");
-        }
+    /// Returns who was invited to a private room by this node's author, or together with them, and is not blocked. They
+    /// may not have joined yet.
+    ///
+    /// # Errors
+    /// If the room is not private, or the history cannot be read.
+    pub async fn invited(&self, room: &RoomName) -> Result<Vec<Person>, PrivateError> {
+        let topic = self.0.account.read().rooms.private(room)?.topic();
+        let (account, seen) = (self.0.account.read(), observe::all(self).await?);
+        let invited = members::invited(&account, &seen, topic).into_iter();
+        Ok(invited.filter(|it| members::is_reachable(&account, &seen, *it)).map(|it| seen.people.person(it)).collect())
     }
 
-    /// Leaves out invitations to rooms that their members have moved on from.
-    pub(super) async fn pending(&self) -> Result<Vec<Pending>, RoomError> {
-        let (directory, mut pending) = (&self.0.private.directory, Vec::new());
-        let received = self.0.shared.store.invitations(false).await?;
-        let vias = self.vias().await?;
-        let contents = received.iter().filter_map(|(_, message)| private::Invitation::read(message.body()));
-        let moves = contents.map(|it| (private::Invitation::mark(&it.room), it.replaces)).collect();
-        for (conversation, message) in received {
-            let (from, entries) = (directory.contact_in(&directory.alias(&conversation)), directory.read());
-            let Some((from, mut content)) = from.zip(private::Invitation::read(message.body())) else { continue };
-            content.replaces = entries.before_skipped(content.replaces, &moves);
-            // The user may be invited back.
-            let abandoned_ms = entries.abandoned(&content.room).and_then(|(_, entry)| entry.replaced_ms);
-            let is_back = abandoned_ms.is_some_and(|abandoned| message.key().time.millis() > abandoned);
-            let (key, known) = (message.key(), entries.alias_of(&content.room).and_then(|it| entries.rooms.get(it)));
-            let has_left = known.is_some_and(|entry| entry.was_left_before(key));
-            if from.author != message.author()
-                || from.standing == Standing::Blocked
-                || self.0.shared.retirements.has(&from.author)
-                || entries.rooms.get(&from.room).is_some_and(|entry| entry.declined.contains(&key))
-                || (known.is_some() && !is_back && !has_left)
-            {
-                continue;
-            }
-            let relation = entries.relation(&content.room, &content.replaces).filter(|_| !has_left);
-            let is_outdated = match &relation {
-                Some(Relation::Predecessor(_)) => true,
-                Some(Relation::Rival(room)) => self.has_come_over(from.author, key, &directory.full_name(room)).await?,
-                Some(Relation::Successor(_)) | None => false,
-            };
-            let before = vias
-                .about(&content.room, &conversation)
-                .find(|(via, _)| via.author() == from.author && via.key() < key);
-            let relay = before.and_then(|(_, relay)| relay.clone());
-            pending.extend((!is_outdated).then_some(Pending { key, from, content, relation, relay }));
-        }
-        pending.sort_by_key(|pending| pending.key);
-        Ok(pending)
-    }
-
-    pub(super) async fn describe(&self, pending: Vec<Pending>) -> Result<Vec<Invitation>, RoomError> {
-        if pending.is_empty() {
-            return Ok(Vec::new());
-        }
-        let people = self.people(None).await?;
-        let invitation = |Pending { key, from, content, relation, relay }| Invitation {
-            relay: relay.as_ref().map(RelayAddress::place),
-            key,
-            via: from.room,
-            from: people.person(from.author),
-            label: private::label(&content.room).unwrap_or_default().to_owned(),
-            replaces: relation.as_ref().and_then(Relation::replaced).cloned(),
-            lifetime: private::lifetime(&content.room),
-            invited: content.invited.iter().map(|author| people.person(*author)).collect(),
-        };
-        Ok(pending.into_iter().map(invitation).collect())
-    }
-
-    /// Gives a private room an alias, unless it has one.
-    pub(super) async fn add_private(&self, name: RoomName) -> Result<RoomName, RoomError> {
-        self.adopt(&name, &self.replaced_by(&name).await?).await
-    }
-
-    /// Returns the mark of the room that this one continues, as a sent invitation or that room says, or zeros.
-    async fn replaced_by(&self, name: &RoomName) -> Result<[u8; 32], RoomError> {
-        if let Some(sent) =
-            self.pending().await?.iter().find(|it| it.content.room == *name && it.content.replaces != [0; 32])
-        {
-            return Ok(sent.content.replaces);
-        }
-        let mark = private::Invitation::mark(name);
-        let leads_here = |(room, message): &(RoomName, distchat_crdt::Message)| {
-            Moved::read(message.body()).is_some_and(|moved| moved.successor == mark)
-                && (room.is_public() || private::may_follow(room, name))
-        };
-        let marked = self.0.shared.store.all_moves().await?.into_iter().find(leads_here);
-        Ok(marked.map(|(room, _)| private::Invitation::mark(&room)).unwrap_or_default())
-    }
-
-    /// Joins a private room. A newcomer writes their name, so that they are invited to a successor even if they only read.
-    pub(super) async fn enter_private(&self, name: &RoomName, replaces: &[u8; 32]) -> Result<Room, PrivateError> {
-        self.reconsider(name).await?;
-        let is_new = self.0.private.directory.read().alias_of(name).is_none();
-        let room = self.join(&self.adopt(name, replaces).await?).await?;
-        if is_new && room.check_writable().is_ok() {
-            room.catch_up().await?;
-            let nick = room.info().nick.filter(|nick| crate::model::post::check_nick(nick).is_ok());
-            room.post(&Post::Nick { nick: nick.unwrap_or_else(|| self.author().short()) }).await?;
-        }
-        Ok(room)
-    }
-
-    /// Returns the full name of the private room with this alias.
-    pub(super) fn private_name(&self, alias: &RoomName) -> Result<RoomName, PrivateError> {
-        if !alias.is_private() {
-            return Err(PrivateError::NotPrivate(alias.clone()));
-        }
-        let entries = self.0.private.directory.read();
-        Ok(entries.rooms.get(alias).ok_or_else(|| PrivateError::UnknownRoom(alias.clone()))?.full_name.expose().clone())
-    }
-
-    pub(super) async fn invitee(&self, author: AuthorId) -> Result<Contact, PrivateError> {
-        if self.0.shared.retirements.has(&author) {
-            return Err(PrivateError::Retired(author));
-        }
-        let contact = self.add_contact(author, Standing::Accepted).await?;
-        if contact.standing == Standing::Blocked { Err(PrivateError::Blocked(contact.room)) } else { Ok(contact) }
-    }
-
-    pub(super) async fn send_invitation(
+    /// Returns who should move on from an open room, if the user removes these people: all who have joined, have written, are online
+    /// or are invited, and these `others`. Whoever has an [`Exclusion`] stays behind all the same.
+    ///
+    /// # Errors
+    /// If the room is not open, or the history cannot be read.
+    pub async fn candidates(
         &self,
-        to: &Contact,
-        invitation: &private::Invitation,
-    ) -> Result<(), PrivateError> {
-        let conversation = self.join(&to.room).await?;
-        conversation.check_writable()?;
-        // A message of its own, so that older releases still read the invitation.
-        let relay = self.relay_of(&self.0.private.directory.alias(&invitation.room));
-        if relay.is_some() || self.vias().await?.about(&invitation.room, conversation.full_name()).next().is_some() {
-            conversation.post_body(kind::VIA, Via::new(&invitation.room, relay).body(), None).await?;
+        room: &RoomName,
+        removed: &[AuthorId],
+        others: &[AuthorId],
+    ) -> Result<Vec<(Member, Option<Exclusion>)>, PrivateError> {
+        self.await_devices().await;
+        let room = self.room(room).ok_or_else(|| RoomError::Left(room.clone()))?;
+        let (present, account, seen) =
+            (room.members(MAX_CANDIDATES).await?, self.0.account.read(), observe::all(self).await?);
+        let others = Vec::from_iter(present.iter().map(|member| member.author).chain(others.iter().copied()));
+        let mut rest = members::candidates(&account, &seen, RoomId::of(room.full_name()).topic(), removed, &others);
+        let mut all = Vec::from_iter(present.into_iter().filter_map(|it| rest.remove(&it.author).map(|why| (it, why))));
+        for (author, exclusion) in rest.into_iter().take(MAX_CANDIDATES - all.len().min(MAX_CANDIDATES)) {
+            let nick = seen.people.person(author).nick.unwrap_or_else(|| author.short());
+            let [nick_shared, online, own, forked] = [false; 4];
+            all.push((Member { author, nick, nick_shared, online, own, forked, messages: 0, missing: 0 }, exclusion));
         }
-        conversation.post_body(kind::INVITATION, invitation.body(), None).await?;
-        if let Some(lifetime) = private::lifetime(&invitation.room) {
-            // Older releases drop the invitation without a word.
-            let label = invitation.room.label();
-            let text = format!(
-                "I invite you to {label}, which keeps lines for {lifetime}. Without an invitation beside this, update the program."
-            );
-            conversation.post_body(kind::TEXT, text.into_bytes(), None).await?;
+        Ok(all)
+    }
+
+    /// Moves on from a private room with these members only: creates a successor, and invites them to it. See [`Node::candidates`].
+    ///
+    /// The successor takes over the alias. The old room stays readable as `p/LABEL-old`, and refuses new lines. Its members
+    /// are told who is left out: see [`Node::moves`]. The successor has its topic, lifetime and relay, and shows its lines and files
+    /// to those who hold it.
+    ///
+    /// # Errors
+    /// If the room is not private or has a successor, a member is blocked, there are too many, or the decision cannot be saved: then
+    /// nothing has changed. If only the history cannot be written, the move holds, and the node finishes it, also after a restart.
+    pub async fn replace_private(&self, room: &RoomName, members: &[AuthorId]) -> Result<Room, PrivateError> {
+        let label = RoomName::parse(self.0.account.read().rooms.private(room)?.name.expose().label());
+        self.move_room(room, &label.map_err(|_| PrivateError::Label)?, members).await
+    }
+
+    /// Fails if [`Node::move_room`] would refuse this label.
+    ///
+    /// # Errors
+    /// If the label is not valid, or `p/LABEL` means another room.
+    pub fn check_move(&self, room: &RoomName, label: &RoomName) -> Result<(), PrivateError> {
+        successors::names(&self.0.account.read().rooms, room, &Label::of(label)?, Default::default()).map(drop)
+    }
+
+    /// Like [`Node::replace_private`], with a new label, and also for a public room. That keeps its name and stays writable,
+    /// and the successor is `p/LABEL`. The room may be full.
+    ///
+    /// # Errors
+    /// As for [`Node::replace_private`] and [`Node::check_move`].
+    pub async fn move_room(
+        &self,
+        room: &RoomName,
+        label: &RoomName,
+        members: &[AuthorId],
+    ) -> Result<Room, PrivateError> {
+        self.check_move(room, label)?;
+        self.0.shared.check_unretired(room)?;
+        // The list is for this room. If another device has replaced that meanwhile, the move is refused.
+        let old = self.open_room(room).await?;
+        self.await_devices().await;
+        let (seen, room) = (observe::all(self).await?, self.0.account.read().rooms.alias(old.full_name()));
+        self.enter_by(Input::Move { room, label: Label::of(label)?, members: members.to_vec(), seen }).await
+    }
+
+    /// The successors that others have made of this profile's private rooms, and that were neither joined nor dismissed.
+    /// Own ones count if they are from another device, or from after a backup. Those of one room are sorted by age.
+    ///
+    /// # Errors
+    /// If the history cannot be read or the node has shut down.
+    pub async fn moves(&self) -> Result<Vec<Move>, RoomError> {
+        let seen = observe::news(self).await?;
+        Ok(moves::open(&self.0.account.read(), &seen).into_iter().map(|(_, moved)| moved).collect())
+    }
+
+    /// Dismisses the present [moves](Node::moves) of a private room. Their invitations can still be accepted. For an earlier room,
+    /// stops waiting for those who have [not followed](Succession::awaited).
+    ///
+    /// # Errors
+    /// If the room is not private, or the decision cannot be saved.
+    pub async fn dismiss_moves(&self, room: &RoomName) -> Result<(), PrivateError> {
+        let room = self.0.account.read().rooms.private(room)?.topic();
+        carry_out(self, Input::Dismiss(room, observe::news(self).await?)).await.map(drop)
+    }
+
+    /// The rooms that the user has moved on from, and who has not followed yet.
+    ///
+    /// # Errors
+    /// If the history cannot be read or the node has shut down.
+    pub async fn successions(&self) -> Result<Vec<Succession>, RoomError> {
+        let seen = upkeep::refresh(self).await?;
+        Ok(self.0.shared.plan().successions(&self.0.account.read(), &seen.people))
+    }
+
+    /// Fails unless [`Node::thin_room`] can be used on a room.
+    ///
+    /// # Errors
+    /// If the room has no successor here, or forgets.
+    pub fn check_thinnable(&self, room: &RoomName) -> Result<(), PrivateError> {
+        let rooms = &self.0.account.read().rooms;
+        match rooms.find(room) {
+            _ if rooms.full_name(room).lifetime().is_some() => Err(PrivateError::NotThinnable),
+            Some(entry) if entry.departure().is_some() => Ok(()),
+            None if !rooms.later(RoomId::of(room).topic()).is_empty() => Ok(()),
+            _ => Err(PrivateError::NotMoved(rooms.alias(room))),
         }
-        Ok(())
+    }
+
+    /// Deletes an author's messages and files in a room that the user has moved on from, and frees their space. Returns how
+    /// many messages that were. The history's file is rewritten, as by [`Node::forget_room`].
+    ///
+    /// From then on the room takes nothing in and stays off the network, until it is forgotten. Its successor is not affected.
+    ///
+    /// # Errors
+    /// As for [`Node::check_thinnable`], if the author is this node's own, or if the profile cannot be written.
+    pub async fn thin_room(&self, room: &RoomName, author: AuthorId) -> Result<u64, PrivateError> {
+        self.check_thinnable(room)?;
+        if author == self.author() {
+            return Err(PrivateError::NotThinnable);
+        }
+        Ok(intents::erase(self, room, Some(author)).await?)
     }
 }

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     model::{error::RoomError, private::Person},
-    node::Node,
+    node::{Node, account::observe},
 };
 
 const AUTHORS: usize = 5;
@@ -54,11 +54,11 @@ impl Node {
     /// # Errors
     /// If the history cannot be read or the node has shut down.
     pub async fn usage(&self) -> Result<Vec<RoomUsage>, RoomError> {
-        let (store, people, mut all) = (&self.0.shared.store, self.people(None).await?, Vec::new());
+        let (store, people, mut all) = (&self.0.shared.store, observe::people(self, None).await?, Vec::new());
         let periods = self.0.stored_periods(|_: &RoomName| true).await;
         for (name, _) in store.rooms().await? {
             let Some(number) = store.find_room(&name).await? else { continue };
-            let room = self.0.private.directory.shown(&name);
+            let room = self.0.account.read().rooms.shown(&name);
             let mut parts = vec![(store, number, RoomId::of(&name).topic())];
             parts.extend(periods.iter().filter(|it| it.room == room).map(|it| (&it.store, it.number, it.id.topic)));
             let (mut shares, mut files) = (BTreeMap::<AuthorId, (u64, u64)>::new(), Vec::new());

@@ -1,10 +1,9 @@
 //! The user's name, joined rooms, reading positions and mutes, in `state.cbor`.
 //!
 //! A change holds at once, also if the disk is full, and is saved in the background. Aliases and blocks must be on disk
-//! first, so they have a file of their own: see [`super::private`].
+//! first, so they are in the [account](crate::account).
 
-mod decisions;
-mod takeover;
+pub(super) mod takeover;
 #[cfg(test)]
 mod tests;
 
@@ -14,10 +13,10 @@ use distchat_crdt::{AuthorId, Key, RoomName};
 
 use super::{Inner, Node};
 use crate::{
+    account::marks,
     model::{
         error::RoomError,
         line::{Change, Line, Page},
-        post::check_nick,
         state::{ProfileState, StateChange, StoredState, Unread},
         update::{EventHub, Update},
     },
@@ -27,8 +26,6 @@ use crate::{
 const FILE: &str = "state.cbor";
 /// How long a reading position may wait for the disk. It changes with every line on the screen.
 const READ_DELAY: Duration = Duration::from_secs(10);
-/// The limit of joined rooms, of rooms with a position or a mute, and of the mutes in a room.
-const MAX_ENTRIES: usize = 65_536;
 /// How many of a room's newest lines are searched for unread ones, at each attempt.
 const COUNTED: [usize; 3] = [100, 1_000, 10_000];
 
@@ -40,45 +37,13 @@ pub(super) fn load(directory: Option<&Path>) -> (Saved<StoredState>, Option<Stri
     (saved, warning)
 }
 
-/// Checks a change and applies it. Returns whether it made a difference.
-fn apply(stored: &mut StoredState, change: &StateChange) -> Result<bool, RoomError> {
-    let state = &mut stored.state;
-    let entries = match change {
-        StateChange::Nick(nick) => {
-            let nick = check_nick(nick)?;
-            stored.configured_nick.take_if(|configured| configured != nick);
-            // The same name again still replaces the names of single rooms.
-            (state.nick, stored.named_ms) = (Some(nick.to_owned()), now_ms());
-            return Ok(true);
-        }
-        StateChange::Joined(_) => state.joined.len(),
-        StateChange::Forgotten(_) | StateChange::Typing(_) | StateChange::Muted { muted: false, .. } => 0,
-        StateChange::Muted { room, .. } if state.rooms.contains_key(room) => state.muted(room).count(),
-        _ if change.room().is_some_and(|room| state.rooms.contains_key(room)) => 0,
-        _ => state.rooms.len(),
-    };
-    let refusal = match change.room() {
-        Some(room) if room.is_secret() => "a private room's state is kept under its alias: use that".to_owned(),
-        _ if entries >= MAX_ENTRIES => format!("a profile remembers {MAX_ENTRIES} rooms or mutes: forget some first"),
-        _ => {
-            let mut has_changed = state.apply(change);
-            match change {
-                StateChange::Read { room, up_to } if state.read(room) == Some(*up_to) => {
-                    stored.read_ms.insert(room.clone(), now_ms());
-                    has_changed = true;
-                }
-                StateChange::Forgotten(room) => drop(stored.read_ms.remove(room)),
-                _ => {}
-            }
-            return Ok(has_changed);
-        }
-    };
-    Err(RoomError::Store(refusal))
-}
-
 /// Must be called under the lock, so that copies get the changes in the order in which they were applied.
-fn apply_and_report(stored: &mut StoredState, change: StateChange, events: &EventHub) -> Result<bool, RoomError> {
-    let has_changed = apply(stored, &change)?;
+pub(super) fn apply_and_report(
+    stored: &mut StoredState,
+    change: StateChange,
+    events: &EventHub,
+) -> Result<bool, RoomError> {
+    let has_changed = marks::apply(stored, &change, now_ms())?;
     if has_changed {
         events.emit(Update::State(change.clone()));
         if let StateChange::Muted { room, .. } = change {

@@ -14,13 +14,14 @@ use serde::Deserialize;
 
 use super::FILE;
 use crate::{
+    account::marks,
     model::post::check_nick,
     model::{
         error::RoomError,
         state::{ProfileState, ReleasedRoom, StateChange, StoredState},
     },
     node::Node,
-    util::{private, saved},
+    util::{private, saved, time::now_ms},
 };
 
 const CHAT_FILE: &str = "chat.cbor";
@@ -65,37 +66,31 @@ fn changes(room: &RoomName, before: ReleasedRoom, now: &ReleasedRoom) -> Vec<Sta
     changes
 }
 
-impl Node {
-    /// Once, makes the name that a person has in their public rooms the one for rooms in which they have none. If those differ,
-    /// one may be a script's, and a name from a private room is not meant for everybody. A profile that only scripts or the library have used stays as it is.
-    pub(in crate::node) async fn take_over_nick(&self) -> Result<(), RoomError> {
-        let (shared, Some(directory)) = (&self.0.shared, self.directory()) else { return Ok(()) };
-        if shared.state.read().is_nick_taken_over {
-            return Ok(());
-        }
-        let files = [CHAT_FILE, "web.json"].map(|file| directory.join(file));
-        let has_person = tokio::task::spawn_blocking(move || files.iter().any(|file| file.exists())).await;
-        let mut names = BTreeSet::new();
-        if has_person.unwrap_or(false) {
-            let joined = self.state().joined;
-            for (room, _, nick) in shared.store.authors(Some(self.author())).await? {
-                let (nick, is_used) =
-                    (String::from_utf8_lossy(&nick).into_owned(), joined.is_empty() || joined.contains(&room));
-                if is_used
-                    && room.is_public()
-                    && check_nick(&nick).is_ok()
-                    && shared.default_nick.as_ref() != Some(&nick)
-                {
-                    names.insert(nick);
-                }
+/// Once, makes the name that a person has in their public rooms the one for rooms in which they have none. If those differ,
+/// one may be a script's, and a name from a private room is not meant for everybody. A profile that only scripts or the library have used stays as it is.
+pub(in crate::node) async fn take_over_nick(node: &Node) -> Result<(), RoomError> {
+    let (shared, Some(directory)) = (&node.0.shared, node.directory()) else { return Ok(()) };
+    if shared.state.read().is_nick_taken_over {
+        return Ok(());
+    }
+    let files = [CHAT_FILE, "web.json"].map(|file| directory.join(file));
+    let has_person = tokio::task::spawn_blocking(move || files.iter().any(|file| file.exists())).await;
+    let mut names = BTreeSet::new();
+    if has_person.unwrap_or(false) {
+        let joined = node.state().joined;
+        for (room, _, nick) in shared.store.authors(Some(node.author())).await? {
+            let (nick, is_used) =
+                (String::from_utf8_lossy(&nick).into_owned(), joined.is_empty() || joined.contains(&room));
+            if is_used && room.is_public() && check_nick(&nick).is_ok() && shared.default_nick.as_ref() != Some(&nick) {
+                names.insert(nick);
             }
         }
-        shared.state.edit(|stored| {
-            stored.state.nick = stored.state.nick.take().or(names.pop_first().filter(|_| names.is_empty()));
-            !std::mem::replace(&mut stored.is_nick_taken_over, true)
-        });
-        Ok(())
     }
+    shared.state.edit(|stored| {
+        stored.state.nick = stored.state.nick.take().or(names.pop_first().filter(|_| names.is_empty()));
+        !std::mem::replace(&mut stored.is_nick_taken_over, true)
+    });
+    Ok(())
 }
 
 impl ProfileState {
@@ -111,7 +106,7 @@ impl ProfileState {
         let _lock = lock.and_then(|lock| lock.lock().map(|()| lock)).map_err(failed)?;
         let mut stored = saved::read(&path).map_err(failed)?;
         chat_file(&mut stored, directory);
-        if change.map_or(Ok(false), |change| super::apply(&mut stored, change))? {
+        if change.map_or(Ok(false), |change| marks::apply(&mut stored, change, now_ms()))? {
             saved::write(&path, &stored).map_err(failed)?;
         }
         Ok(stored.state)

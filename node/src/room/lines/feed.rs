@@ -60,7 +60,10 @@ impl Feed {
         let is_new = |key: &Key| messages.binary_search_by_key(key, |message| message.key()).is_ok();
         self.last_target = self.last_target.max(targets(Role::has_target).pop_last());
         let retires_key = self.view.vouched.take(slot, shared, &messages).await?;
-        let changes_many = retires_key || renames_lines(commit, self.view.newest_shown);
+        // The cut, and whoever follows, change which lines of earlier rooms are shown.
+        let moves_cut = |it: &&Message| it.kind() == kinds::CUT || (it.kind() == kind::NICK && it.seq() == 0);
+        let has_new_cut = !slot.access.lineage.earlier.is_empty() && messages.iter().any(moves_cut);
+        let changes_many = retires_key || has_new_cut || renames_lines(commit, self.view.newest_shown);
 
         // `None` stands for the next of the lines.
         let (mut lines, mut updates) = (Vec::new(), Vec::new());
@@ -114,11 +117,17 @@ impl Feed {
         if slot.name.is_private() && messages.iter().any(|message| message.author() == shared.signer.author()) {
             shared.relay_work.notify_one();
         }
+        let is_observed = |it: &&Message| {
+            matches!(it.kind(), kind::INVITATION | kind::MOVED | kind::VIA | kind::NICK) || it.seq() == 0
+        };
+        if retires_key || (slot.name.is_alias() && messages.iter().any(is_observed)) {
+            shared.observed.notify_one();
+        }
         if slot.access.is_own_room() {
             shared.own_peers.decided.notify_one();
         }
         let id = slot.anchor().map_or(slot.id, |anchor| anchor.id);
-        if has_deletion || (slot.access.is_replaced && !lines.is_empty()) {
+        if has_deletion || (slot.access.is_replaced && !(lines.is_empty() && targets(Role::has_target).is_empty())) {
             for successor in shared.overlay().map(|overlay| overlay.successors(id.topic())).unwrap_or_default() {
                 if has_deletion {
                     shared.changed_files.mark(successor.id.topic(), FileChange::Any);

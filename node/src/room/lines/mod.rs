@@ -4,6 +4,7 @@
 //! and reports how the lines change. Both take what a kind means from [`crate::model::kinds`]. A [`span`] reads a room that has
 //! several parts.
 
+pub(super) mod cuts;
 pub(super) mod feed;
 pub(super) mod reader;
 pub(super) mod span;

@@ -12,7 +12,7 @@ use crate::{
         post::Revision,
     },
     room::{Shared, Slot},
-    store::{RoomNo, Store, StoreError},
+    store::StoreError,
 };
 
 /// Reads a room as of one moment.
@@ -21,14 +21,11 @@ pub(in crate::room) struct Reader<'a> {
     pub(in crate::room) shared: &'a Shared,
     /// Messages dated later than this are future-dated.
     pub(in crate::room) horizon: Timestamp,
-    /// Where the messages are. A [`Span`] reads other rooms than the slot's.
-    pub(in crate::room) store: &'a Store,
-    pub(in crate::room) number: RoomNo,
 }
 
 impl<'a> Reader<'a> {
     pub(in crate::room) fn new(slot: &'a Slot, shared: &'a Shared, horizon: Timestamp) -> Self {
-        Self { slot, shared, horizon, store: &slot.store, number: slot.number }
+        Self { slot, shared, horizon }
     }
 
     /// Returns all parts of the room, if it has several.
@@ -51,7 +48,7 @@ impl<'a> Reader<'a> {
     }
 
     async fn bare(&self, view: &View, page: Page) -> Result<Vec<Line>, StoreError> {
-        let mut stored = self.store.lines(self.number, page, self.horizon).await?;
+        let mut stored = self.slot.store.lines(self.slot.number, page, self.horizon).await?;
         let expired = self.slot.access.expired_through();
         stored.retain(|line| self.slot.access.admits(&line.author) && line.key > expired);
         let mut lines: Vec<Line> = stored.iter().map(|line| view.stored(line, self.horizon)).collect();
@@ -59,7 +56,7 @@ impl<'a> Reader<'a> {
         Ok(lines)
     }
 
-    /// Reads the revisions that hold for these keys, and applies them to the lines. Marks what a retired key has written.
+    /// Reads the revisions that hold for these keys, and applies them to the lines.
     pub(super) async fn revise(
         &self,
         view: &View,
@@ -68,14 +65,9 @@ impl<'a> Reader<'a> {
     ) -> Result<Vec<Revision>, StoreError> {
         let mut revisions = BTreeMap::new();
         if !keys.is_empty() {
-            revisions = self.store.revisions(self.number, keys, self.horizon).await?;
+            revisions = self.slot.store.revisions(self.slot.number, keys, self.horizon).await?;
         }
-        for line in lines {
-            let revision = revisions.get(&line.key);
-            revision.into_iter().for_each(|revision| kinds::fold_revision(line, revision));
-            let mut written = [line.key].into_iter().chain(revision.map(|revision| revision.key));
-            line.retired = written.any(|key| view.vouched.doubts(&self.shared.retirements, &line.author, key));
-        }
+        fold_revisions(self.shared, view, lines, &revisions);
         Ok(revisions.into_values().collect())
     }
 
@@ -114,9 +106,19 @@ impl<'a> Reader<'a> {
         if keys.is_empty() {
             return Ok(BTreeMap::new());
         }
-        let mut found = self.store.about(self.number, kind, keys.clone(), self.horizon).await?;
+        let mut found = self.slot.store.about(self.slot.number, kind, keys.clone(), self.horizon).await?;
         found.values_mut().for_each(|all| all.retain(|each| self.slot.access.admits(&each.author)));
         Ok(found)
+    }
+}
+
+/// Also marks what a retired key has written.
+pub(super) fn fold_revisions(shared: &Shared, view: &View, lines: &mut [Line], revisions: &BTreeMap<Key, Revision>) {
+    for line in lines {
+        let revision = revisions.get(&line.key);
+        revision.into_iter().for_each(|revision| kinds::fold_revision(line, revision));
+        let mut written = [line.key].into_iter().chain(revision.map(|revision| revision.key));
+        line.retired = written.any(|key| view.vouched.doubts(&shared.retirements, &line.author, key));
     }
 }
 

@@ -7,12 +7,12 @@ use distchat_crdt::{AuthorId, Key, Timestamp, kind};
 
 use super::{
     Detail,
-    reader::{Reader, fold_annotations, fold_quotes, quoted_keys},
+    reader::{fold_annotations, fold_quotes, fold_revisions, quoted_keys},
     view::View,
 };
 use crate::{
     model::{
-        kinds::{self, Annotation, KINDS, Role},
+        kinds::{Annotation, KINDS, Role},
         line::{Line, Page},
     },
     room::{Shared, Slot, lineage::Part, retirements::Vouched},
@@ -56,7 +56,7 @@ impl<'a> Span<'a> {
         if *page == Page::Pinned {
             let mut keys = Vec::new();
             for part in &self.parts {
-                keys.extend(part.store.pinned(part.number, part.horizon(self.horizon)).await?);
+                keys.extend(part.store.pinned(part.number, part.horizon(self.horizon), within(part)).await?);
             }
             wanted = Page::These(keys);
         }
@@ -90,8 +90,8 @@ impl<'a> Span<'a> {
         let mut files = Vec::new();
         for part in &self.parts {
             let selection = match (selection, &part.earlier) {
-                (Selection::Before(key, count), Some(earlier)) => {
-                    Selection::Before(key.iter().copied().chain([earlier.last_place()]).min(), *count)
+                (Selection::Before(key, count), Some(_)) => {
+                    Selection::Before(key.iter().copied().chain([part.last_place()]).min(), *count)
                 }
                 _ => selection.clone(),
             };
@@ -113,7 +113,10 @@ impl<'a> Span<'a> {
         let mut found = BTreeMap::<Key, Vec<Annotation>>::new();
         for part in self.parts.iter().filter(|_| !keys.is_empty()) {
             for (target, all) in part.store.about(part.number, kind, keys.clone(), part.horizon(self.horizon)).await? {
-                found.entry(target).or_default().extend(all);
+                found
+                    .entry(target)
+                    .or_default()
+                    .extend(all.into_iter().filter(|it| part.counts(it.author, it.key, it.seq)));
             }
         }
         found.values_mut().for_each(|all| all.sort_by_key(|each| each.key));
@@ -162,7 +165,7 @@ impl<'a> Span<'a> {
     /// Returns a page of the messages that one part shows as lines.
     async fn select(&self, part: &Part, page: &Page) -> Result<Vec<StoredMessage>, StoreError> {
         let expired = part.expired_through(self.now_ms);
-        let last = part.earlier.as_ref().map_or(Key::last_of(Timestamp::MAX), |earlier| earlier.last_place());
+        let last = part.last_place();
         let (mut next, count) = match *page {
             Page::Newest(count) => (Some(Page::Before(last, count)), count),
             Page::Before(key, count) => (Some(Page::Before(key.min(last), count)), count),
@@ -187,7 +190,7 @@ impl<'a> Span<'a> {
         Ok(shown)
     }
 
-    /// Of an earlier room, the successor shows what was held at the move. Anybody there can give a line an old date, so what
+    /// Without a cut, the successor shows what was held at the move. Anybody there can give a line an old date, so what
     /// arrives later counts only from those who have come along.
     async fn is_shown(
         &self,
@@ -195,6 +198,9 @@ impl<'a> Span<'a> {
         line: &StoredMessage,
         members: &mut BTreeMap<AuthorId, bool>,
     ) -> Result<bool, StoreError> {
+        if let Some(cut) = &part.cut {
+            return Ok(cut.counts(line.author, line.key, line.seq));
+        }
         let Some(earlier) = part.earlier.as_ref().filter(|earlier| line.arrived_ms > earlier.moved_ms) else {
             return Ok(true);
         };
@@ -221,20 +227,15 @@ impl<'a> Span<'a> {
             view.vouched = Vouched::read(store, *number, self.shared).await?;
         }
         let earlier = part.earlier.as_ref().map(|earlier| &earlier.name);
-        let line = |stored| Line { earlier: earlier.cloned(), ..view.stored(stored, self.horizon) };
+        let line = |stored: &StoredMessage| {
+            let exposed = part.cut.as_ref().is_some_and(|cut| cut.exposes(stored.author, stored.key, stored.seq));
+            Line { earlier: earlier.cloned(), exposed, ..view.stored(stored, self.horizon) }
+        };
         let mut lines: Vec<Line> = stored.iter().map(line).collect();
         let keys: BTreeSet<Key> = stored.iter().map(|line| line.key).collect();
-        let reader =
-            Reader { store, number: *number, ..Reader::new(self.slot, self.shared, part.horizon(self.horizon)) };
-        reader.revise(&view, &mut lines, keys.clone()).await?;
-        if earlier.is_some() {
-            // Taking a line back counts after the move, too.
-            let revisions = store.revisions(*number, keys, self.horizon).await?;
-            for line in &mut lines {
-                let retraction = revisions.get(&line.key).filter(|revision| revision.deleted);
-                retraction.into_iter().for_each(|retraction| kinds::fold_revision(line, retraction));
-            }
-        }
+        // Taking a line back counts after the move, too.
+        let revisions = store.revisions_within(*number, keys, part.horizon(self.horizon), within(part)).await?;
+        fold_revisions(self.shared, &view, &mut lines, &revisions);
         Ok(lines)
     }
 
@@ -256,6 +257,12 @@ impl<'a> Span<'a> {
     pub(super) async fn replies(&self, lines: &BTreeSet<Key>) -> Result<Vec<Key>, StoreError> {
         Ok(self.about(kind::REPLY, lines).await?.into_values().flatten().map(|reply| reply.key).collect())
     }
+}
+
+/// Returns [`Part::counts`] for the store's thread.
+fn within(part: &Part) -> impl Fn(&Annotation<&[u8]>) -> bool + Send + Sync + 'static {
+    let cut = part.cut.clone();
+    move |it| cut.as_ref().is_none_or(|cut| cut.counts(it.author, it.key, it.seq))
 }
 
 /// Keeps as many of sorted items as a page asks for.

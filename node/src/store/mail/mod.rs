@@ -4,11 +4,12 @@
 //! others until they were tried, and imported if they are for this node. A row is added in the transaction that stores its
 //! message, so none is missed, however late it arrives. For a private room, `outbox` lists what its [`relay`] lacks.
 
+mod moves;
 pub(super) mod relay;
 
 use std::ops::RangeInclusive;
 
-use distchat_crdt::{Key, Message, RoomName, kind, sync::MAX_PAGE};
+use distchat_crdt::{Key, Message, RoomName, sync::MAX_PAGE};
 use rusqlite::{Connection, ToSql, params};
 
 use super::{
@@ -22,8 +23,6 @@ use super::{
 pub(crate) type Place = (RoomNo, Key);
 
 const CONVERSATIONS: &str = "name GLOB 'dm~*'";
-/// How many of the invitations in a conversation count, and of the moves in a room: the newest.
-const NEWEST: usize = 16;
 /// How many envelopes are read at once, if they are short.
 const ENVELOPES: usize = 4096;
 
@@ -130,42 +129,6 @@ impl Store {
 
     pub(crate) async fn mark_opened(&self, envelopes: Vec<Place>) -> Result<(), StoreError> {
         self.on_writer(move |conn| for_each(conn, "DELETE FROM unopened", &[], &envelopes)).await
-    }
-
-    /// Returns the own invitations, or those that others have sent, each with the full name of its conversation.
-    pub(crate) async fn invitations(&self, own: bool) -> Result<Vec<(RoomName, Message)>, StoreError> {
-        self.newest(CONVERSATIONS, format!("kind = {} AND own = {own}", kind::INVITATION)).await
-    }
-
-    /// Returns the messages that tell of a move, each with the full name of its private room.
-    pub(crate) async fn moves(&self) -> Result<Vec<(RoomName, Message)>, StoreError> {
-        self.newest("name GLOB '*~*'", format!("kind = {}", kind::MOVED)).await
-    }
-
-    /// Like [`Self::moves`], with those in public rooms.
-    pub(crate) async fn all_moves(&self) -> Result<Vec<(RoomName, Message)>, StoreError> {
-        self.newest("true", format!("kind = {}", kind::MOVED)).await
-    }
-
-    /// Returns the newest messages that meet a condition, of each room that meets one. The kind must be above 5.
-    async fn newest(&self, room: &'static str, message: String) -> Result<Vec<(RoomName, Message)>, StoreError> {
-        let suspects = self.0.suspects.clone();
-        self.on_reader(move |conn| {
-            let mut statement = conn.prepare_cached(&format!(
-                "SELECT time, id, bytes FROM message INDEXED BY message_kind
-                WHERE room = ? AND kind > 5 AND {message} ORDER BY time DESC LIMIT ?"
-            ))?;
-            let mut found = Vec::new();
-            for (room, name) in rooms(conn, room)? {
-                let reader = RoomReader { conn, room, suspects: &suspects };
-                let mut rows = statement.query(params![room.0, NEWEST as i64])?;
-                while let Some(row) = rows.next()? {
-                    found.extend(reader.message(row, 2).map(|message| (name.clone(), message)));
-                }
-            }
-            Ok(found)
-        })
-        .await
     }
 }
 

@@ -3,7 +3,7 @@
 //! The invariant: once a room has a row in `mailbox`, each own message of the last 30 days is in that mailbox or in `outbox`.
 //! Both tables are in the history, so they cannot be ahead of it after a restore, a repair or `forget`.
 
-use distchat_crdt::{Key, Message, RoomName, Timestamp, kind};
+use distchat_crdt::{Key, Timestamp, kind};
 use rusqlite::{Connection, OptionalExtension, Transaction, TransactionBehavior, params};
 
 use super::Place;
@@ -65,20 +65,21 @@ impl Store {
         .await
     }
 
-    /// Puts the newest own nick into the outbox once a day, so that it does not expire before the lines that it names.
-    pub(crate) async fn renew_nick(&self, room: RoomNo) -> Result<(), StoreError> {
+    /// Puts the newest own nick into the outbox once a day, so that it does not expire before the lines that it names. Returns
+    /// whether that was due.
+    pub(crate) async fn renew_nick(&self, room: RoomNo) -> Result<bool, StoreError> {
         let (due, now) = ("SELECT 1 FROM mailbox WHERE room = ? AND abs(nick_ms - ?) > ?", now_ms().cast_signed());
         if !self
             .on_reader(move |conn| Ok(conn.prepare_cached(due)?.exists([room.0, now, DAY_MS.cast_signed()])?))
             .await?
         {
-            return Ok(());
+            return Ok(false);
         }
         self.on_writer(move |conn| {
             let enqueue = "INSERT OR IGNORE INTO outbox (room, time, id) SELECT room, time, id FROM message
                 INDEXED BY message_own WHERE room = ? AND own = 1 AND kind = ? ORDER BY time DESC LIMIT 1";
             conn.execute(enqueue, params![room.0, kind::NICK])?;
-            Ok(conn.execute("UPDATE mailbox SET nick_ms = ? WHERE room = ?", [now, room.0]).map(drop)?)
+            Ok(conn.execute("UPDATE mailbox SET nick_ms = ? WHERE room = ?", [now, room.0])? > 0)
         })
         .await
     }
@@ -107,10 +108,5 @@ impl Store {
 
     pub(crate) async fn mark_deposited(&self, room: RoomNo, keys: &[Key]) -> Result<(), StoreError> {
         self.mark_delivered(keys.iter().map(|key| (room, *key)).collect::<Vec<Place>>()).await
-    }
-
-    /// Returns the messages that name a relay, each with the full name of its private room or conversation.
-    pub(crate) async fn vias(&self) -> Result<Vec<(RoomName, Message)>, StoreError> {
-        self.newest("name GLOB '*~*'", format!("kind = {}", kind::VIA)).await
     }
 }

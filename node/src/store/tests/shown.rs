@@ -56,6 +56,7 @@ async fn an_authors_last_reaction_holds() {
     save(&store, room, messages).await.unwrap();
 
     let of = |message: &Message, emoji: &str| Annotation {
+        seq: message.seq(),
         key: message.key(),
         author: message.author(),
         to,

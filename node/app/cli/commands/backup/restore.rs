@@ -14,10 +14,13 @@ use crate::cli::commands::{export::sync_name, progress::Progress};
 use crate::client::report::{BackupReport, Report};
 use crate::client::rpc::{Step, Wrong};
 use crate::process::exit::{DAMAGED, Failure};
+use crate::process::private;
 
 /// The folders in the scratch folder: the profile, and the copy of it that is verified.
 const UNPACKED: &str = "profile";
 const TRIAL: &str = "trial";
+/// This file tells the first start that the original profile may have newer decisions.
+const RESTORED: &str = "restored";
 
 /// Make a profile from a backup, and verify it.
 ///
@@ -77,6 +80,8 @@ impl Restore {
             return Err(refused(Refused::Damaged));
         }
         copy_for_trial(&unpacked, &scratch.path().join(TRIAL)).map_err(|error| unwritten(job, &error))?;
+        let marked = private::file().write(true).create(true).open(unpacked.join(RESTORED));
+        marked.and_then(|_| sync_name(&unpacked.join(RESTORED))).map_err(|error| unwritten(job, &error))?;
         let rooms = fs::read_dir(unpacked.join(FILES)).into_iter().flatten().flatten();
         let files = rooms.filter_map(|room| fs::read_dir(room.path()).ok()).flatten().count() as u64;
         let (file, bytes) = (self.file.display().to_string(), metadata.len());

@@ -83,7 +83,11 @@ impl Backup {
             "{file} is not encrypted, and has your secret key and your private rooms: keep it to yourself{readers}"
         );
         let report = BackupReport { file, profile: job.profile.clone(), time, bytes: metadata.len(), files };
-        Ok([Report::BackedUp(report), Report::Notice(warning)].into_iter().chain(lack).collect())
+        Ok([Report::BackedUp(report), Report::Notice(warning)]
+            .into_iter()
+            .chain(lack)
+            .chain(expiring_notice(&job.directory))
+            .collect())
     }
 
     /// Refuses what is known to be wrong before any work is done.
@@ -174,6 +178,15 @@ impl Backup {
     fn unwritten(&self, error: &dyn std::fmt::Display) -> Failure {
         Failure::unexpected(format!("{} was not written: {error}", self.file.display()))
     }
+}
+
+/// A damaged account is backed up as it is, and the next start reports it. Blocks.
+fn expiring_notice(profile: &Path) -> Option<Report> {
+    let rooms = Vec::from_iter(inspect::forgetting(profile).ok()?.iter().map(ToString::to_string)).join(", ");
+    let text = format!(
+        "the disappearing messages and files of {rooms} are left out; after a restore, members send what is left"
+    );
+    (!rooms.is_empty()).then_some(Report::Notice(text))
 }
 
 fn unread(path: &Path, error: &io::Error) -> Failure {

@@ -3,10 +3,13 @@
 use std::time::Duration;
 
 use clap::Args;
-use distchat_node::{Builder, Config, DeviceError, DeviceId, LinkCode, LinkState, Linked, RoomName, SyncState};
-use futures::future::join_all;
+use distchat_node::{Builder, Config, DeviceError, DeviceId, LinkCode, LinkState, Linked, SyncState};
 use tokio::time::{Instant, sleep};
 
+use super::{
+    aside::{self, Aside},
+    copying,
+};
 use crate::cli::commands::context::Context;
 use crate::client::catch_up;
 use crate::client::devices::report::DeviceReport;
@@ -23,6 +26,10 @@ const POLL: Duration = Duration::from_millis(25);
 const REFUSING: Duration = Duration::from_millis(500);
 /// How long the node goes on for a new device that stays connected, once nothing is sent to it.
 const QUIET: Duration = Duration::from_secs(10);
+/// Files do not show in the state of a room. They get the time that they take at this many bytes a second.
+const SLOW_RATE: u64 = 500_000;
+/// How many public rooms a new device is told of.
+const GRANTED_ROOMS: usize = 200;
 
 /// Make another computer a device of yours.
 ///
@@ -36,6 +43,10 @@ pub(crate) struct Link {
     /// Give the key to the first device that has the code, without asking
     #[arg(short, long)]
     yes: bool,
+
+    /// If this profile has been used, keep it under another name, and link in its place
+    #[arg(long, requires = "code")]
+    set_aside: bool,
 
     /// How long to look for the other device
     #[arg(long, value_name = "SECS", default_value = "30", value_parser = seconds)]
@@ -57,7 +68,14 @@ impl Link {
         let code = LinkCode::read(&text).ok_or(DeviceError::Code)?;
         let asking =
             |name: &str| diagnostics.say(&format!("* the other device asks whether {} gets the key", visible(name)));
-        self.linked = Some(Box::pin(Builder::from(config).link(&code, self.timeout, asking)).await?);
+        let link = || Box::pin(Builder::from(config.clone()).link(&code, self.timeout, asking));
+        self.linked = Some(match link().await {
+            Err(DeviceError::Used(name)) if self.set_aside || aside::is_wanted(&name, diagnostics).await? => {
+                let _aside = Aside::new(super::retire::directory(&config)?, diagnostics)?;
+                link().await?
+            }
+            linked => linked?,
+        });
         Ok(())
     }
 
@@ -86,7 +104,19 @@ impl Link {
             sleep(REFUSING).await;
             return Err(refusal);
         }
-        for room in node.rooms_for_devices().await? {
+        let mut rooms = node.rooms_for_devices().await?;
+        // Those that were left count, too. A node of an older release does not name them to the new device.
+        if let Ok(aliases) = node.aliases().await {
+            let others = node.stored_rooms().await?.into_iter().map(|room| room.name);
+            let others = Vec::from_iter(others.filter(|room| room.is_public() && !rooms.contains(room)));
+            if rooms.len() + others.len() > GRANTED_ROOMS {
+                context.notice(format!("only {GRANTED_ROOMS} public rooms are copied: `export` the others")).await?;
+            } else {
+                rooms.extend(others);
+            }
+            rooms.extend(aliases);
+        }
+        for room in rooms {
             node.visit_room(&room).await?;
         }
         node.answer_link(true).await?;
@@ -122,19 +152,17 @@ impl Link {
         for room in &linked.rooms {
             node.visit_room(room).await?;
         }
-        // A room that the other device has not opened stays empty for now.
-        let wait =
-            async |rooms: &[RoomName]| join_all(rooms.iter().map(|room| catch_up::wait(&node, room, linger))).await;
-        let private = async {
-            if let Err(why) = catch_up::wait(&node, &own, until.saturating_duration_since(Instant::now())).await {
-                return Err(Failure::unconfirmed(format!("{why}: the rest follows when both devices run")));
-            }
-            node.agree_now().await?;
-            let aliases = node.rooms().into_iter().map(|room| room.name).filter(|room| room.is_alias() && *room != own);
-            wait(&aliases.collect::<Vec<_>>()).await;
-            Ok(())
-        };
-        tokio::join!(private, wait(&linked.rooms)).0
+        if let Err(why) = catch_up::wait(&node, &own, until.saturating_duration_since(Instant::now())).await {
+            return Err(Failure::unconfirmed(format!("{why}: the rest follows when both devices run")));
+        }
+        node.agree_now().await?;
+        let rooms = [linked.rooms.clone(), linked.left.clone(), node.aliases().await?].concat();
+        let missing = copying::copy(&node, &rooms, linger).await?;
+        if !missing.is_empty() {
+            let remedy = format!("before you wipe {}, `export` or `get` there what you need", linked.from);
+            context.notice(format!("not copied to this device: {}; {remedy}", missing.join(", "))).await?;
+        }
+        Ok(())
     }
 }
 
@@ -163,12 +191,14 @@ async fn is_connected(node: &Client, id: DeviceId) -> Result<Option<bool>, Probl
 async fn serve(node: &Client, id: DeviceId) -> Result<(), Problem> {
     // Another process's node reports its state only to programs that want its events.
     let (_notices, mut busy) = (node.notices().await, Instant::now());
+    let bytes: u64 = node.usage().await?.iter().map(|room| room.file_bytes).sum();
+    let quiet = QUIET + Duration::from_secs(bytes / SLOW_RATE);
     loop {
         sleep(4 * POLL).await;
         if node.rooms().iter().any(|room| matches!(room.sync, SyncState::Comparing | SyncState::CatchingUp { .. })) {
             busy = Instant::now();
         }
-        if is_connected(node, id).await? != Some(true) || busy.elapsed() >= QUIET {
+        if is_connected(node, id).await? != Some(true) || busy.elapsed() >= quiet {
             return Ok(());
         }
     }

@@ -1,5 +1,7 @@
 //! The commands for one person's devices.
 
+mod aside;
+mod copying;
 mod link;
 mod retire;
 mod retiring;
@@ -18,6 +20,10 @@ pub(crate) struct Devices {
     /// Take the copy with this id for a device of yours; do that on both machines
     #[arg(long, value_name = "ID")]
     accept: Option<String>,
+
+    /// Take the wiped device with this id off the list
+    #[arg(long, value_name = "ID", conflicts_with = "accept")]
+    forget: Option<String>,
 }
 
 impl Devices {
@@ -25,7 +31,8 @@ impl Devices {
         if self.accept.is_none() {
             context.await_peers().await;
         }
-        let report = devices::run(&context.client, self.accept.clone().map_or(Action::List, Action::Accept)).await?;
+        let action = self.accept.clone().map(Action::Accept).or_else(|| self.forget.clone().map(Action::Forget));
+        let report = devices::run(&context.client, action.unwrap_or(Action::List)).await?;
         context.say(&Report::Device(report)).await
     }
 }

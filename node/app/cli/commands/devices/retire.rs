@@ -3,18 +3,24 @@
 //! The new key is made in the profile `NAME.next`, while both nodes are offline. Only then do the folders change their names.
 //! From there on, a file in the new profile says what is left to do, so a command that was interrupted can be repeated.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use clap::Args;
-use distchat_node::{AuthorId, Builder, Config, DeviceError, Node, Person, RoomName, Standing, Timestamp};
+use distchat_node::{
+    AuthorId, Builder, Config, DeviceError, Exclusion, Member, Move, Node, Person, RoomName, Secret, Timestamp,
+};
 use futures::future::join_all;
 use tokio::task::block_in_place;
 
 use super::retiring::{Pending, Retiring};
-use crate::cli::commands::context::Context;
+use crate::cli::commands::{context::Context, private::tell};
 use crate::client::catch_up;
 use crate::client::devices::{RETIRING, report::DeviceReport};
-use crate::client::private::{self, report::Private};
+use crate::client::private::{
+    report::{Private, moved_on},
+    roll::Roll,
+};
 use crate::client::report::Report;
 use crate::client::rpc::{Client, FrontEnd, Problem};
 use crate::client::units::Moment;
@@ -38,7 +44,7 @@ fn named(config: &Config, profile: String) -> Config {
     Config { profile, ..config.clone() }
 }
 
-fn directory(config: &Config) -> Result<PathBuf, Failure> {
+pub(super) fn directory(config: &Config) -> Result<PathBuf, Failure> {
     Ok(config.directory().map_err(DeviceError::from)?.ok_or(DeviceError::InMemory)?)
 }
 
@@ -72,9 +78,16 @@ impl Retire {
         let (old, new, profile) = (retiring.old, retiring.new, retiring.old_profile.clone());
         context.mention(&Report::Device(DeviceReport::Retired { old, new, profile: profile.clone() })).await?;
 
+        let mut latest = BTreeMap::new();
         if here.with_file_name(&profile).exists() {
             context.client = start(context, profile).await?;
             spread(context).await?;
+            for room in retiring.rooms() {
+                match self.catch_up(context, &room).await {
+                    Ok(known) => drop(latest.insert(room, known)),
+                    Err(failure) => context.notice(format!("{room} could not catch up: {}", failure.message)).await?,
+                }
+            }
             context.client.shutdown().await;
         }
         context.client = start(context, config.profile.clone()).await?;
@@ -82,7 +95,7 @@ impl Retire {
         let mut failed = Vec::new();
         while let Some((room, invited)) = retiring.next_room() {
             // The other rooms must move on all the same.
-            if let Err(problem) = self.move_on(context, &room, invited, old).await? {
+            if let Err(problem) = self.move_on(context, (&room, invited), latest.remove(&room), old).await? {
                 failed.push(format!("{} ({problem})", still_read(&room, old)));
             }
             block_in_place(|| retiring.room_is_done(&here))?;
@@ -148,35 +161,81 @@ impl Retire {
         Ok((new.author(), rooms?))
     }
 
+    /// Follows the removals that the old key has not followed yet. Only its profile has their invitations.
+    async fn catch_up(&self, context: &mut Context, room: &RoomName) -> Result<Latest, Failure> {
+        let node = context.client.clone();
+        loop {
+            let moves = Vec::from_iter(node.moves().await?.into_iter().filter(|it| it.room == *room && !it.is_rival));
+            let is_undisputed = |moved: &&Move| moves.iter().all(|it| !it.left_out.contains(&moved.by));
+            let Some((moved, key)) = moves.first().filter(is_undisputed).and_then(|it| Some((it, it.invitation?)))
+            else {
+                break;
+            };
+            context.notice(moved_on(moved)).await?;
+            if !self.yes && !context.agrees("follow them first?").await? {
+                break;
+            }
+            node.accept_invitation(key).await?;
+        }
+        node.visit_room(room).await?;
+        let candidates = node.candidates(room, &[], &[]).await?;
+        Ok(Latest { invitation: node.invitation(room.clone()).await?, candidates })
+    }
+
     /// The inner error concerns only this room.
     async fn move_on(
         &self,
         context: &mut Context,
-        room: &RoomName,
-        invited: Vec<Person>,
+        (room, invited): (&RoomName, Vec<Person>),
+        latest: Option<Latest>,
         old: AuthorId,
     ) -> Result<Result<(), Problem>, Failure> {
-        let mut members = match private::members_and(&context.client, room, invited, &[]).await {
-            Ok(members) => members,
+        let roll = match roll(context, room, invited, latest, old).await {
+            Ok(roll) => roll,
             Err(problem) => return Ok(Err(problem)),
         };
-        // No invitation reaches them.
-        let contacts = context.client.contacts().await?;
-        members
-            .retain(|member| !contacts.iter().any(|it| it.author == member.author && it.standing == Standing::Blocked));
         if !self.yes {
-            let remaining = Private::Remaining { room: room.clone(), members: members.clone() };
-            context.mention(&Report::Private(remaining)).await?;
-            if !members.is_empty() && !context.agrees("move on with these?").await? {
+            tell(context, roll.reports(|members| Private::Remaining { room: room.clone(), members })).await?;
+            if !roll.members.is_empty() && !context.agrees("move on with these?").await? {
                 return context.notice(still_read(room, old)).await.map(Ok);
             }
         }
-        let reports = private::replace(&context.client, room.clone(), members).await;
-        for report in reports.iter().flatten() {
-            context.mention(&Report::Private(report.clone())).await?;
-        }
+        let reports = roll.replace(&context.client, room.clone()).await;
+        tell(context, reports.clone().unwrap_or_default()).await?;
         Ok(reports.map(drop))
     }
+}
+
+/// A private room as the old profile knows it, after catching up.
+struct Latest {
+    invitation: Secret<String>,
+    candidates: Vec<(Member, Option<Exclusion>)>,
+}
+
+/// Brings the new profile into the latest room, and returns who moves on from there.
+async fn roll(
+    context: &Context,
+    room: &RoomName,
+    invited: Vec<Person>,
+    latest: Option<Latest>,
+    old: AuthorId,
+) -> Result<Roll, Problem> {
+    let (node, mut removed) = (&context.client, Vec::new());
+    let mut others = Vec::from_iter(invited.iter().map(|person| person.author));
+    if let Some(Latest { invitation, candidates }) = latest {
+        if node.invitation(room.clone()).await? != invitation {
+            let room = node.accept(invitation).await?;
+            // It is no error if nobody is there.
+            let _ = catch_up::wait(node, &room, context.args.linger).await;
+        }
+        others = candidates.iter().map(|(member, _)| member.author).collect();
+        removed.extend(candidates.into_iter().filter(|(_, exclusion)| *exclusion == Some(Exclusion::Removed)));
+    }
+    node.open_room(room).await?;
+    let gone = Vec::from_iter(removed.iter().map(|(member, _)| member.author));
+    let candidates =
+        node.candidates(room, &gone, &others).await?.into_iter().filter(|(member, _)| member.author != old);
+    Ok(candidates.chain(removed).collect())
 }
 
 fn still_read(room: &RoomName, old: AuthorId) -> String {

@@ -2,11 +2,12 @@
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use distchat_node::{AuthorId, Person, RoomName};
+use distchat_node::{AuthorId, Person, RoomName, inspect};
 use serde::{Deserialize, Serialize};
 
+use super::aside::free_path;
 use crate::cli::commands::export::sync_name;
 use crate::process::exit::Failure;
 
@@ -34,14 +35,28 @@ fn failed(path: &Path) -> impl FnOnce(io::Error) -> Failure {
     move |error| Failure::unexpected(format!("the retirement is not finished: {}: {error}", path.display()))
 }
 
-/// Returns where a profile goes when its key is retired.
-fn retired(profile: &Path) -> PathBuf {
-    let name = profile.file_name().unwrap_or_default().to_string_lossy();
-    let names = std::iter::once(format!("{name}-retired")).chain((2..u32::MAX).map(|n| format!("{name}-retired-{n}")));
-    names.map(|name| profile.with_file_name(name)).find(|path| !path.exists()).unwrap_or_default()
+/// Nobody may ever start the old profile again, so nothing that is to expire stays there. The new one has the messages already.
+fn hand_over_expiring(profile: &Path, next: &Path) -> io::Result<()> {
+    for folder in inspect::expiring(profile)? {
+        let (from, to) = (profile.join(&folder), next.join(&folder));
+        match to.parent().filter(|_| folder.starts_with("files")) {
+            _ if !from.exists() => {}
+            Some(files) => {
+                fs::create_dir_all(files)?;
+                fs::set_permissions(files, from.metadata()?.permissions())?;
+                fs::rename(from, to)?;
+            }
+            None => fs::remove_dir_all(from)?,
+        }
+    }
+    Ok(())
 }
 
 impl Retiring {
+    pub(super) fn rooms(&self) -> Vec<RoomName> {
+        self.rooms.iter().flat_map(|room| RoomName::parse_local(&room.alias)).collect()
+    }
+
     pub(super) fn read(profile: &Path) -> Result<Option<Self>, Failure> {
         let path = profile.join(FILE);
         match fs::read(&path) {
@@ -61,14 +76,15 @@ impl Retiring {
         if profile.join(ADDRESSES).exists() {
             fs::copy(profile.join(ADDRESSES), next.join(ADDRESSES)).map_err(failed(next))?;
         }
-        let old_profile = retired(profile).file_name().unwrap_or_default().to_string_lossy().into_owned();
+        let old_profile = free_path(profile, "retired").file_name().unwrap_or_default().to_string_lossy().into_owned();
         let retiring = Self { old, new, old_profile, rooms: rooms.into_iter().rev().collect() };
         retiring.write(next).map(|()| retiring)
     }
 
     /// Moves `profile` aside, and gives `next` its name.
     pub(super) fn swap(profile: &Path, next: &Path) -> Result<(), Failure> {
-        fs::rename(profile, retired(profile)).map_err(failed(profile))?;
+        hand_over_expiring(profile, next).map_err(failed(profile))?;
+        fs::rename(profile, free_path(profile, "retired")).map_err(failed(profile))?;
         fs::rename(next, profile).and_then(|()| sync_name(profile)).map_err(failed(next))
     }
 

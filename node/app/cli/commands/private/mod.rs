@@ -10,7 +10,9 @@ use clap::Subcommand;
 use distchat_node::{Lifetime, RoomName, Secret};
 
 use super::context::Context;
-use crate::client::private::{self, Action, invitees::Invitees, moving::Moving, report::Private, secret, via::mailbox};
+use crate::client::private::{
+    self, Action, invitees::Invitees, moving::Moving, report::Private, roll::Roll, secret, via::mailbox,
+};
 use crate::client::report::Report;
 use crate::client::units;
 use crate::process::exit::Failure;
@@ -50,6 +52,9 @@ pub(crate) enum Verb {
     Accept {
         /// Whose invitation or request to accept, or `-` for stdin. A room's label may follow, or stand alone
         who: Vec<String>,
+        /// Follow into all new rooms, and accept all invitations of your contacts
+        #[arg(long, conflicts_with = "who")]
+        all: bool,
     },
     /// Decline an invitation that somebody has sent
     Decline {
@@ -86,7 +91,7 @@ pub(crate) enum Verb {
         #[arg(short, long)]
         yes: bool,
     },
-    /// Stay in a private room although others have moved on, and do not be told again
+    /// Stay in a private room although others have moved on, and do not be told again; in an old room, stop waiting for its members
     Dismiss {
         /// The private room, such as p/team
         #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
@@ -135,8 +140,8 @@ impl Verb {
                 context.linger().await;
                 Ok(())
             }
-            Self::Accept { who } => {
-                let which = pasted::invitation(context, &who).await?;
+            Self::Accept { who, all } => {
+                let which = if all { Some(private::ALL.to_owned()) } else { pasted::invitation(context, &who).await? };
                 act(context, None, Action::Accept(which.map(Into::into))).await?;
                 context.linger().await;
                 Ok(())
@@ -185,7 +190,7 @@ pub(super) async fn destination(context: &mut Context, target: &RoomName) -> Res
     tell(context, doubts).await.map(|()| contact.room)
 }
 
-async fn tell(context: &mut Context, reports: Vec<Private>) -> Result<(), Failure> {
+pub(super) async fn tell(context: &mut Context, reports: Vec<Private>) -> Result<(), Failure> {
     for report in reports {
         context.mention(&Report::Private(report)).await?;
     }
@@ -197,12 +202,17 @@ async fn remove(context: &mut Context, room: RoomName, who: &[String], yes: bool
         context.notice(warning).await?;
     }
     warnings::of_alerts(context, &room).await?;
-    let members = private::remaining(&context.client, &room, who).await?;
+    let roll = Roll::without(&context.client, &room, who).await;
+    if roll.is_err() {
+        // This start may have finished a removal that was interrupted.
+        context.linger().await;
+    }
+    let roll = roll?;
     if !yes {
-        tell(context, vec![Private::Remaining { room: room.clone(), members: members.clone() }]).await?;
+        tell(context, roll.reports(|members| Private::Remaining { room: room.clone(), members })).await?;
         context.confirm("move on with these?", &format!("{room} stays as it is")).await?;
     }
-    let reports = private::replace(&context.client, room, members).await?;
+    let reports = roll.replace(&context.client, room).await?;
     tell(context, reports).await?;
     context.linger().await;
     Ok(())
@@ -214,12 +224,12 @@ async fn move_on(context: &mut Context, room: &RoomName, moving: &Moving) -> Res
         context.notice(warning).await?;
     }
     warnings::of_alerts(context, room).await?;
-    let members = moving.members(&context.client, room).await?;
+    let roll = moving.roll(&context.client, room).await?;
     if !moving.confirmed {
-        tell(context, vec![Private::Moving { room: room.clone(), members: members.clone() }]).await?;
+        tell(context, roll.reports(|members| Private::Moving { room: room.clone(), members })).await?;
         context.confirm("move on with these?", &format!("{room} stays as it is")).await?;
     }
-    let reports = moving.go(&context.client, room, members).await?;
+    let reports = moving.go(&context.client, room, &roll).await?;
     tell(context, reports).await?;
     context.linger().await;
     Ok(())

@@ -4,8 +4,7 @@ use std::time::Duration;
 
 use distchat_node::{RelayState, RoomName, RoomRelay};
 
-use crate::client::private::MEMBERS;
-use crate::client::rpc::Client;
+use crate::client::rpc::{Client, MEMBERS};
 
 /// Returns the relay of a private room. For a conversation, returns those of the rooms that can carry its envelopes.
 pub(crate) async fn of(node: &Client, room: &RoomName) -> Vec<RoomRelay> {

@@ -3,6 +3,7 @@
 //! Release 0.4 cannot decode an alias, so its clients are told nothing about private rooms and conversations. Later
 //! clients ask for these with flags, which that release ignores.
 
+mod candidates;
 mod lines;
 pub(super) mod state;
 mod verbs;

@@ -20,6 +20,17 @@ operations! {
         Ok(self.node.accept_clone(device).await?)
     }
 
+    #[operation("forget-device", Once)]
+    fn forget_device(&self, device: DeviceId) {
+        Ok(self.node.forget_device(device).await?)
+    }
+
+    #[operation("await-devices", Read)]
+    fn await_devices(&self) {
+        self.node.await_devices().await;
+        Ok(())
+    }
+
     /// Returns a code, which works only while this client is there.
     #[operation("offer-link", Once, answer = "code")]
     fn offer_link(&self) -> Secret<String> {

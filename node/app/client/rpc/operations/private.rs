@@ -1,6 +1,8 @@
 //! The operations on private rooms and conversations. Most correspond to a method of [`distchat_node::Node`].
 
-use distchat_node::{AuthorId, Contact, Invitation, Key, Lifetime, Move, Person, RoomName, Secret, Trust};
+use distchat_node::{
+    AuthorId, Contact, Exclusion, Invitation, Key, Lifetime, Member, Move, Person, RoomName, Secret, Succession, Trust,
+};
 
 use super::ClientSession;
 use crate::client::rpc::{Problem, operations};
@@ -82,6 +84,26 @@ operations! {
     #[operation("invited", Idempotent, answer = "persons")]
     fn invited(&self, room: RoomName) -> Vec<Person> {
         Ok(self.node.invited(&room).await?)
+    }
+
+    #[operation("candidates", Idempotent)]
+    fn candidates_for_successor(
+        &self,
+        room: RoomName,
+        #[serde(default)] removed: Vec<AuthorId>,
+        #[serde(default)] others: Vec<AuthorId>,
+    ) -> Vec<(Member, Option<Exclusion>)> {
+        Ok(self.node.candidates(&room, &removed, &others).await?)
+    }
+
+    #[operation("successions", Idempotent)]
+    fn successions(&self) -> Vec<Succession> {
+        Ok(self.node.successions().await?)
+    }
+
+    #[operation("aliases", Read, answer = "names")]
+    fn aliases(&self) -> Vec<RoomName> {
+        Ok(self.node.aliases())
     }
 
     #[operation("moves", Idempotent)]

@@ -22,33 +22,31 @@ struct Opened {
     messages: Vec<Vec<u8>>,
 }
 
-impl Node {
-    /// Tries all unopened envelopes, and imports those for this node. Returns whether any have to wait.
-    pub(in crate::node::private) async fn open_envelopes(&self) -> Result<bool, PrivateError> {
-        let (store, mut keys) = (&self.0.shared.store, Keys::new());
-        let (mut after, mut waits, mut done) = (None, false, Vec::new());
-        loop {
-            let own = self.0.private.key.clone();
-            let next = async move {
-                let page = store.unopened(after).await?;
-                let Some(&(last, _)) = page.last() else { return Ok(None) };
-                let sorted = tokio::task::spawn_blocking(move || (last, sort(page, &own, &mut keys), keys)).await;
-                sorted.map(Some).map_err(|_| RoomError::Closed)
-            };
-            // The writer notes one page while the next is tried.
-            let noted = async move { if done.is_empty() { Ok(()) } else { store.mark_opened(done).await } };
-            let (next, noted) = tokio::join!(next, noted);
-            noted.map_err(RoomError::from)?;
-            let Some((last, (foreign, opened), kept)) = next? else { return Ok(waits) };
-            (after, done, keys) = (Some(last), foreign, kept);
-            for (author, Opened { envelopes, messages }) in opened {
-                let imported = async { Ok(self.admit(author).await?.import(messages).await?) };
-                match imported.await {
-                    Ok(_) | Err(PrivateError::Blocked(_)) => done.extend(envelopes),
-                    Err(error) => {
-                        tracing::debug!(%error, "envelopes wait");
-                        waits = true;
-                    }
+/// Tries all unopened envelopes, and imports those for this node. Returns whether any have to wait.
+pub(in crate::node::private) async fn open_envelopes(node: &Node) -> Result<bool, PrivateError> {
+    let (store, mut keys) = (&node.0.shared.store, Keys::new());
+    let (mut after, mut waits, mut done) = (None, false, Vec::new());
+    loop {
+        let own = node.0.account.key.clone();
+        let next = async move {
+            let page = store.unopened(after).await?;
+            let Some(&(last, _)) = page.last() else { return Ok(None) };
+            let sorted = tokio::task::spawn_blocking(move || (last, sort(page, &own, &mut keys), keys)).await;
+            sorted.map(Some).map_err(|_| RoomError::Closed)
+        };
+        // The writer notes one page while the next is tried.
+        let noted = async move { if done.is_empty() { Ok(()) } else { store.mark_opened(done).await } };
+        let (next, noted) = tokio::join!(next, noted);
+        noted.map_err(RoomError::from)?;
+        let Some((last, (foreign, opened), kept)) = next? else { return Ok(waits) };
+        (after, done, keys) = (Some(last), foreign, kept);
+        for (author, Opened { envelopes, messages }) in opened {
+            let imported = async { Ok(node.admit(author).await?.import(messages).await?) };
+            match imported.await {
+                Ok(_) | Err(PrivateError::Blocked(_)) => done.extend(envelopes),
+                Err(error) => {
+                    tracing::debug!(%error, "envelopes wait");
+                    waits = true;
                 }
             }
         }

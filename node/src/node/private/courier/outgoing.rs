@@ -4,19 +4,20 @@ use std::{collections::BTreeMap, time::Duration};
 
 use distchat_crdt::{
     AuthorId, Key, RoomId, RoomName, kind,
-    private::{ENVELOPE_CONTENT, lifetime},
+    private::ENVELOPE_CONTENT,
     sync::{MAX_LOOKED_UP, MAX_PAGE},
 };
 use tokio::time::Instant;
 
 use crate::{
+    account::{plan::Carriers, rooms::Entry},
     model::{
         error::RoomError,
         event::RoomState,
         private::{Contact, PrivateError, Standing},
         update::Update,
     },
-    node::Node,
+    node::{Node, account::observe},
     room::Room,
     store::{Place, RoomNo, Stage},
 };
@@ -42,64 +43,46 @@ pub(in crate::node::private) enum Urgency<'a> {
 struct Outbox<'a> {
     node: &'a Node,
     number: RoomNo,
+    /// The full name: the alias may come to mean another conversation meanwhile.
+    name: RoomName,
     contact: Contact,
 }
 
-impl Node {
-    /// Seals all undelivered direct messages now, and opens a stored common room for them if none is open, unless it was left. For a program
-    /// that is about to exit, and can still wait a moment for others to fetch the envelopes.
-    ///
-    /// # Errors
-    /// If the history cannot be used, or the common room refuses. The messages then stay in the outbox.
-    pub async fn hand_over(&self) -> Result<(), PrivateError> {
-        self.send_envelopes(Urgency::OpeningRooms).await.map(drop)
+/// Works through the outbox. Returns whether anything is left in it.
+pub(in crate::node::private) async fn send_envelopes(
+    node: &Node,
+    mut urgency: Urgency<'_>,
+) -> Result<bool, PrivateError> {
+    let private = &node.0.private;
+    if !node.0.account.has_conversations {
+        return Ok(false);
     }
-
-    /// Returns the own messages of a conversation that another node carries in an envelope, and that the other author has
-    /// not confirmed yet. For that, see [`Room::receipt`].
-    ///
-    /// # Errors
-    /// If the history cannot be read or the node has shut down.
-    pub async fn carried(&self, conversation: &RoomName) -> Result<Vec<Key>, RoomError> {
-        self.room(conversation).ok_or_else(|| RoomError::Left(conversation.clone()))?.carried().await
-    }
-
-    /// Works through the outbox. Returns whether anything is left in it.
-    pub(in crate::node::private) async fn send_envelopes(
-        &self,
-        mut urgency: Urgency<'_>,
-    ) -> Result<bool, PrivateError> {
-        let private = &self.0.private;
-        if !private.conversations {
-            return Ok(false);
+    let _turn = private.outbox.lock().await;
+    let rooms = node.0.shared.store.outbox_rooms().await.map_err(RoomError::from)?;
+    let mut result = Ok(!rooms.is_empty());
+    for (number, name) in rooms {
+        let contact = node.0.account.read().rooms.find(&name).and_then(Entry::contact);
+        let Some(contact) = contact.filter(|contact| contact.standing != Standing::Blocked) else { continue };
+        if node.0.shared.retirements.has(&contact.author) {
+            continue;
         }
-        let _turn = private.outbox.lock().await;
-        let rooms = self.0.shared.store.outbox_rooms().await.map_err(RoomError::from)?;
-        let mut result = Ok(!rooms.is_empty());
-        for (number, name) in rooms {
-            let contact = private.directory.contact_in(&private.directory.alias(&name));
-            let Some(contact) = contact.filter(|contact| contact.standing != Standing::Blocked) else { continue };
-            if self.0.shared.retirements.has(&contact.author) {
-                continue;
-            }
-            // One conversation's failure does not hold up the others.
-            if let Err(error) = (Outbox { node: self, number, contact }).work(&mut urgency).await {
-                result = Err(error);
-            }
+        // One conversation's failure does not hold up the others.
+        if let Err(error) = (Outbox { node, number, name, contact }).work(&mut urgency).await {
+            result = Err(error);
         }
-        result
     }
+    result
 }
 
 impl Outbox<'_> {
     async fn work(&self, urgency: &mut Urgency<'_>) -> Result<(), PrivateError> {
-        let (node, Contact { author, room: alias, standing, .. }) = (self.node, &self.contact);
+        let (node, Contact { author, standing, .. }) = (self.node, &self.contact);
         if *standing == Standing::Request {
             // The user has answered.
             node.allow(*author).await?;
         }
         let is_connected = !node.0.shared.pins.peers_of(*author).is_empty();
-        let room = if is_connected { Some(node.open_room(alias).await?) } else { node.room(alias) };
+        let room = if is_connected { Some(node.open_room(&self.name).await?) } else { node.room(&self.name) };
         let has_entered = |room: &Room| room.slot().status.borrow().peers.iter().any(|peer| peer.author == *author);
         let is_reachable = room.as_ref().is_some_and(has_entered);
         let waits = !self.keys(Stage::Waiting).await?.is_empty();
@@ -149,7 +132,7 @@ impl Outbox<'_> {
 
     async fn seal(&self, may_open: bool) -> Result<(), PrivateError> {
         let (store, author) = (&self.node.0.shared.store, self.contact.author);
-        let conversation = self.node.0.private.key.conversation(author).ok_or(PrivateError::Key(author))?;
+        let conversation = self.node.0.account.key.conversation(author).ok_or(PrivateError::Key(author))?;
         let mut carriers = Vec::new();
         loop {
             let keys = self.keys(Stage::Waiting).await?.into_iter().rev().collect();
@@ -173,41 +156,36 @@ impl Outbox<'_> {
                 let body = conversation.seal(rand::random(), &batch).ok_or(too_long)?;
                 let post = async |room: &Room| room.post_body(kind::ENVELOPE, body.clone(), None).await;
                 let envelope = (carrier.slot().number, post(carrier).await?.key());
-                let copied = if let Some(other) = others.first() { post(other).await.map(drop) } else { Ok(()) };
+                let mut copied = Ok(());
+                for other in others {
+                    copied = copied.and(post(other).await.map(drop));
+                }
                 store.mark_sealed(self.places(&keys), envelope).await.map_err(RoomError::from)?;
                 copied?;
             }
         }
     }
 
-    /// Returns the common rooms that get an envelope: one with a relay, and another if that has more peers, because the relay may
-    /// be down, or unused by the addressee. The first is the one that is expected to carry it soon.
+    /// Returns the rooms that get an envelope: those with a relay, and another if that has more peers, because a relay may be
+    /// down, or unused by the addressee. The first is the one that is expected to carry it soon.
     async fn carriers(&self, may_open: bool) -> Result<Vec<Room>, RoomError> {
-        let people = self.node.people(Some(self.contact.author)).await?.in_rooms();
-        // An envelope would stay in the anchor of a room that forgets.
-        let keeps = |name: &&RoomName| lifetime(&self.node.0.private.directory.full_name(name)).is_none();
-        let common = || people.rooms_of(self.contact.author).filter(keeps);
+        let (node, to) = (self.node, self.contact.author);
+        let (people, account) = (observe::people(node, Some(to)).await?, node.0.account.read());
+        let Carriers { relayed, others } = node.0.shared.plan().carriers(&account, &people, to);
         let takes_messages = |room: &Room| !matches!(room.info().state, RoomState::Paused | RoomState::Failed);
-        let open = || common().filter_map(|name| self.node.room(name)).filter(takes_messages);
-        let stored = common().filter(|name| may_open && self.node.room(name).is_none() && self.may_open(name));
-        let has_relay = |name: &RoomName| self.node.relay_of(name).is_some();
-        let rank = |room: &Room| (has_relay(room.name()).then_some(!room.slot().access.is_replaced), room.info().peers);
-        let best = match (open().max_by_key(rank), stored.max_by_key(|name| has_relay(name))) {
-            (None, Some(stored)) => Some(self.node.open_carrier(stored).await?).filter(takes_messages),
-            (open, _) => open,
-        };
-        let Some(best) = best else { return Ok(Vec::new()) };
-        let is_busier = |room: &Room| room.name() != best.name() && room.info().peers > best.info().peers;
-        let busiest = open().filter(is_busier).max_by_key(|room| room.info().peers);
-        Ok(busiest.into_iter().chain([best]).collect())
-    }
-
-    /// Whether a stored room may be opened for an envelope: not if the user has left it, or it is closed.
-    fn may_open(&self, name: &RoomName) -> bool {
-        match self.node.0.private.directory.read().rooms.get(name) {
-            Some(entry) => entry.is_joined(),
-            None => !name.is_alias() && !self.node.0.homes.book.is_left(&RoomId::of(name).topic()),
+        let open =
+            |names: &[RoomName]| Vec::from_iter(names.iter().filter_map(|it| node.room(it)).filter(takes_messages));
+        let mut carriers = open(&relayed);
+        let is_busier = |room: &Room| carriers.first().is_none_or(|first| room.info().peers > first.info().peers);
+        let busiest = open(&others).into_iter().filter(is_busier).max_by_key(|room| room.info().peers);
+        carriers.splice(..0, busiest);
+        let is_closed =
+            |name: &&RoomName| node.room(name).is_none() && !account.rooms.is_left(RoomId::of(name).topic());
+        if let Some(stored) = relayed.iter().chain(&others).find(is_closed).filter(|_| may_open && carriers.is_empty())
+        {
+            carriers.extend(Some(node.open_carrier(stored).await?).filter(takes_messages));
         }
+        Ok(carriers)
     }
 
     async fn note_carried(&self) -> Result<(), RoomError> {

@@ -4,12 +4,12 @@
 //! set takes each once. What is fetched is an import, and is checked as one.
 
 use std::{
-    sync::Arc,
+    sync::{Arc, OnceLock},
     time::{Duration, Instant},
 };
 
 use distchat_crdt::{
-    Key, Message,
+    Key, Message, Timestamp,
     relay::{RelayAddress, Tag, mailbox_key},
     sync::MAX_GOSSIP,
 };
@@ -17,6 +17,7 @@ use libp2p::PeerId;
 use thiserror::Error;
 
 use crate::{
+    account::{DAY_MS, Input},
     model::error::RoomError,
     net::relay::{
         LinkStatus, peer_id,
@@ -97,7 +98,7 @@ impl Mailbox {
     pub(super) async fn exchange(&self, before: &Progress, always: bool) -> Progress {
         let (store, room) = (&self.slot.store, self.slot.number);
         let after = match store.cursor(room, self.id).await {
-            Ok(None) => store.begin_mailbox(room, self.id).await.map(|()| Some(0)),
+            Ok(None) => store.begin_mailbox(room, self.id).await.and(self.renew_move().await).map(|()| Some(0)),
             known => known.map(|after| after.filter(|_| always || self.number != before.fetched)),
         };
         let mut refused = before.refused.filter(|(at, _)| at.elapsed() < RETRY);
@@ -148,10 +149,17 @@ impl Mailbox {
 
     async fn deposit_outbox(&self) -> Result<bool, Failure> {
         let (store, room) = (&self.slot.store, self.slot.number);
-        store.renew_nick(room).await?;
+        if store.renew_nick(room).await? {
+            self.renew_move().await?;
+        }
+        let (topic, account) = (self.slot.id.topic(), self.node.0.account.read());
         let waiting = store.outbox(room, Stage::Waiting..=Stage::Waiting, BATCH).await?;
         let mut keys: Vec<Key> = waiting.iter().rev().map(|letter| letter.key).collect();
         if keys.is_empty() {
+            let is_awaited = self.node.0.shared.plan().earlier.get(&topic).is_some_and(|it| it.is_undeposited);
+            if is_awaited && account.intents.iter().all(|intent| intent.room().topic != topic) {
+                self.node.0.account.note(Input::Deposited(topic)).await?;
+            }
             return Ok(false);
         }
         let messages = store.read(room, keys.clone(), MAX_GOSSIP).await?;
@@ -164,7 +172,23 @@ impl Mailbox {
         store.mark_deposited(room, &keys).await?;
         // An envelope may have been among them.
         self.node.0.shared.mail.notify_one();
-        Ok(keys.len() < waiting.len() || waiting.len() == BATCH)
+        Ok(keys.len() < waiting.len() || waiting.len() == BATCH || self.slot.access.is_replaced)
+    }
+
+    /// Puts an earlier room's moves into the outbox again, and the envelopes for those who have not followed. The relay deletes
+    /// what is old.
+    async fn renew_move(&self) -> Result<(), StoreError> {
+        let (inner, topic) = (&self.node.0, self.slot.id.topic());
+        let (plan, account) = (inner.shared.plan(), inner.account.read());
+        let Some((earlier, entry)) = plan.earlier.get(&topic).zip(account.rooms.get(topic)) else { return Ok(()) };
+        // Another device's clock may be behind.
+        let since = Timestamp::from_millis(entry.departure().map_or(0, |it| it.at_ms).saturating_sub(DAY_MS));
+        let (key, awaited, keys) = (inner.account.key.clone(), earlier.awaited.clone(), OnceLock::new());
+        let is_awaited = move |envelope: &[u8]| {
+            let keys = keys.get_or_init(|| Vec::from_iter(awaited.iter().filter_map(|it| key.conversation(*it))));
+            keys.iter().any(|conversation| conversation.open(envelope).is_some())
+        };
+        self.slot.store.renew_move(self.slot.number, since, is_awaited).await
     }
 
     /// Deposits concatenated messages. Those of a period are kept until the `newest` one expires.

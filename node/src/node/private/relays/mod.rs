@@ -1,44 +1,52 @@
-//! The relays of private rooms. The user's [`choice`] is in the directory. A task asks the network for links to the relays of
-//! the open rooms, and exchanges [`mail`] with them.
+//! What users do with the relays of private rooms. A task exchanges [`mail`] with them in [`rounds`].
 
-mod choice;
 mod mail;
+pub(in crate::node) mod rounds;
 mod trial;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    pin::pin,
-    sync::Arc,
+    slice::from_ref,
     time::Duration,
 };
 
 use distchat_crdt::{
-    RoomName,
-    relay::{RelayAddress, Tag},
+    Key, RoomName,
+    private::Lifetime,
+    relay::{RelayAddress, RelayAddressError, Tag},
 };
-use futures::{StreamExt, stream};
-use libp2p::PeerId;
 use tokio::{
     sync::{Mutex, watch},
-    time::{sleep, timeout},
+    time::timeout,
 };
 
-pub(super) use self::choice::Choice;
-use self::mail::{Mailbox, Progress, RETRY};
-use super::courier::Urgency;
+use self::{
+    mail::Progress,
+    rounds::{link_status, relayed, want_links},
+    trial::{REPLACED, Trial},
+};
+use super::courier::{self, Urgency};
 use crate::{
-    model::private::relay::{FarPeer, MAX_RELAYS, RelayState, RoomRelay},
-    net::relay::{LinkStatus, Wanted, peer_id},
-    node::{Node, open_slots},
-    room::Slot,
+    account::{
+        Input,
+        relays::{self, Offer, RelayInput},
+    },
+    model::{
+        error::RoomError,
+        private::{
+            PrivateError,
+            relay::{FarPeer, MAX_RELAYS, RelayProposal, RelayState, RoomRelay},
+        },
+        secret::Secret,
+    },
+    net::relay::{LinkStatus, peer_id},
+    node::{
+        Node,
+        account::{carry_out, observe},
+    },
+    room::Room,
 };
 
-/// How many rooms exchange mail at once.
-const AT_ONCE: usize = 6;
-/// The pause between two rounds, in which messages gather for one item.
-const PAUSE: Duration = Duration::from_millis(50);
-/// How long a relay that hangs may keep the links from following the user's choice.
-const SLOW_ROUND: Duration = Duration::from_secs(1);
 /// How long a caller waits for the resolver, which gives each of up to three name servers 5 s.
 const RESOLVING: Duration = Duration::from_secs(20);
 /// How long it then waits for links, and in all.
@@ -54,6 +62,8 @@ pub(super) struct Relays {
     progress: watch::Sender<BTreeMap<(u64, Tag), Progress>>,
     /// The addresses on [`trial`], by the rooms' full names.
     trials: watch::Sender<BTreeMap<RoomName, RelayAddress>>,
+    /// The former hosts of present relays that have not answered. At most one for each change by the user.
+    silent: watch::Sender<BTreeSet<RelayAddress>>,
 }
 
 impl Relays {
@@ -62,37 +72,13 @@ impl Relays {
     }
 }
 
-pub(super) async fn run(node: Node) {
-    let Some(mut links) = node.0.shared.network.links().map(|links| links.changes()) else { return };
-    let mut directory = node.0.private.directory.changes();
-    directory.mark_changed();
-    loop {
-        let mut round = pin!(node.mail_round(false));
-        let has_more = loop {
-            node.want_links();
-            if let Ok(has_more) = timeout(SLOW_ROUND, &mut round).await {
-                break has_more;
-            }
-        };
-        let has_failed = node.0.private.relays.progress.borrow().values().any(|progress| progress.failure.is_some());
-        sleep(PAUSE).await;
-        tokio::select! {
-            () = std::future::ready(()), if has_more => {}
-            () = node.0.shared.relay_work.notified() => {}
-            _ = links.changed() => {}
-            _ = directory.changed() => node.end_unused_mailboxes().await,
-            () = sleep(RETRY), if has_failed => {}
-        }
-    }
-}
-
 impl Node {
     /// The relays of the open private rooms.
     pub async fn relays(&self) -> Vec<RoomRelay> {
-        let (relayed, mut all) = (self.relayed(), Vec::new());
+        let (relayed, mut all) = (relayed(self), Vec::new());
         for (room, address) in relayed.iter().filter(|(slot, _)| slot.access.period.is_none()) {
             let LinkStatus { state, mut problem, welcome, peers, nat, round_trip, clock_offset_ms, .. } =
-                self.link_status(address);
+                link_status(self, address);
             let (mut is_deposited, mut is_fetched) = (true, true);
             for (part, _) in relayed.iter().filter(|(part, _)| part.name == room.name) {
                 is_deposited &= part.store.is_all_deposited(part.number).await.unwrap_or(false);
@@ -132,12 +118,12 @@ impl Node {
     /// That takes 10 s at most, after up to 20 s for slow name servers. It is for a program that is about to exit: a running
     /// node does the same by itself. Cancel safe.
     pub async fn exchange_mail(&self) -> Vec<RoomRelay> {
-        self.exchange_with(self.want_links()).await
+        self.exchange_with(want_links(self)).await
     }
 
     /// Like [`Node::exchange_mail`], but waits only for the present relays of these rooms to connect.
     pub async fn exchange_mail_of(&self, rooms: &[RoomName]) -> Vec<RoomRelay> {
-        let mut addresses = self.want_links();
+        let mut addresses = want_links(self);
         addresses.retain(|address| rooms.iter().any(|room| self.relay_of(room).as_ref() == Some(address)));
         self.exchange_with(addresses).await
     }
@@ -145,110 +131,150 @@ impl Node {
     async fn exchange_with(&self, addresses: Vec<RelayAddress>) -> Vec<RoomRelay> {
         if let Some(links) = self.0.shared.network.links().filter(|_| !addresses.is_empty()) {
             let (node, mut changes) = (self.clone(), links.changes());
-            let private = &self.0.private;
             let is_resolving = |address| {
                 matches!(links.status(address), LinkStatus { state: RelayState::Connecting, is_resolved: false, .. })
             };
             let resolving = async { while addresses.iter().any(is_resolving) && changes.changed().await.is_ok() {} };
-            private.stop.run_until_cancelled(timeout(RESOLVING, resolving)).await;
+            self.0.stop_services.run_until_cancelled(timeout(RESOLVING, resolving)).await;
             let exchange = async move {
-                let is_connecting = |address| node.link_status(address).state == RelayState::Connecting;
+                let is_connecting = |address| link_status(&node, address).state == RelayState::Connecting;
                 let connecting =
                     async { while addresses.iter().any(is_connecting) && changes.changed().await.is_ok() {} };
                 // One relay that does not answer must not cost the others their turn.
                 let _ = timeout(CONNECTING, connecting).await;
                 let mut is_first = true;
-                while node.mail_round(std::mem::take(&mut is_first)).await {}
+                while rounds::round(&node, std::mem::take(&mut is_first)).await {}
                 // The courier tries again, and reports failures.
-                if node.0.private.conversations {
-                    node.open_envelopes().await.ok();
-                    node.send_envelopes(Urgency::Overdue(&mut Default::default())).await.ok();
+                if node.0.account.has_conversations {
+                    courier::open_envelopes(&node).await.ok();
+                    courier::send_envelopes(&node, Urgency::Overdue(&mut Default::default())).await.ok();
                 }
             };
             // A caller that keeps this future without polling it must not hold up the rounds. The result says how far it came.
-            let exchange = private.stop.clone().run_until_cancelled_owned(timeout(EXCHANGING, Box::pin(exchange)));
-            if let Err(error) = private.tasks.spawn(exchange).await {
+            let exchange =
+                self.0.stop_services.clone().run_until_cancelled_owned(timeout(EXCHANGING, Box::pin(exchange)));
+            if let Err(error) = self.0.services.spawn(exchange).await {
                 tracing::error!(%error, "the exchange with relays crashed");
             }
         }
         self.relays().await
     }
 
-    /// The open rooms and periods that have a relay.
-    fn relayed(&self) -> Vec<(Arc<Slot>, RelayAddress)> {
-        let entries = self.0.private.directory.read();
-        let with_relay = |slot: Arc<Slot>| {
-            let entry = entries.rooms.get(&slot.name).filter(|_| !slot.access.is_thinned)?;
-            // The alias may just be passing to a successor.
-            let is_same = slot.anchor().as_ref().unwrap_or(&slot).access.full_name == entry.full_name;
-            let on_trial = self.0.private.relays.trials.borrow().get(entry.full_name.expose()).cloned();
-            Some((slot, on_trial.or_else(|| entry.via.relay.clone()).filter(|_| is_same)?))
+    /// Like [`Node::create_private`] and [`Node::create_forgetting`], for a room whose invitation names a [relay](crate::relay).
+    ///
+    /// # Errors
+    /// As for those, and if the open rooms use too many relays. It is no error if the relay does not answer: see [`Node::relays`].
+    pub async fn create_via(
+        &self,
+        label: &RoomName,
+        lifetime: Option<Lifetime>,
+        relay: RelayAddress,
+    ) -> Result<Room, PrivateError> {
+        self.check_relay(None, Some(&relay))?;
+        self.create(label, lifetime, Some(relay)).await
+    }
+
+    /// Gives a private room a relay, another one, or none. Its members get a [proposal](Node::relay_proposals).
+    /// If only the host changes, the other rooms at that host follow, and their members get one, too.
+    ///
+    /// # Errors
+    /// If the room is not private or cannot be written, the open rooms use too many relays, or the relay refuses. If somebody
+    /// has moved on from the room, it gets the relay, but nothing is proposed.
+    pub async fn set_relay(&self, room: &RoomName, relay: Option<RelayAddress>) -> Result<(), PrivateError> {
+        self.await_devices().await;
+        self.0.account.read().rooms.private(room)?;
+        self.check_relay(Some(room), relay.as_ref())?;
+        let open = self.join(room).await?;
+        let trial = match &relay {
+            Some(relay) => Some(Box::pin(Trial::run(self, &open, relay)).await?),
+            None => None,
         };
-        open_slots(&self.0.rooms).into_iter().filter_map(with_relay).collect()
+        let (seen, account) = (observe::news(self).await?, self.0.account.read());
+        let entry = account.rooms.private(room)?;
+        let would_leak = relays::would_leak(&account, entry, &relay, &seen);
+        carry_out(self, Input::Relay(entry.topic(), RelayInput::Set(relay, seen))).await?;
+        drop(trial);
+        self.leave_former_host().await;
+        if would_leak { Err(PrivateError::MovedOn(room.clone())) } else { Ok(()) }
     }
 
-    /// Another device may have given up a room's relay. Its outbox would then grow with each own message.
-    async fn end_unused_mailboxes(&self) {
-        let relays = &self.0.private.relays;
-        let _turn = relays.turn.lock().await;
-        let is_unused = |slot: &Arc<Slot>| {
-            slot.name.is_private() && self.relay_of(&slot.name).is_none() && relays.trials.borrow().is_empty()
+    /// Waits until the host that a relay has moved from has the proposal. The new one is not dialled until then.
+    async fn leave_former_host(&self) {
+        let (mut changes, is_online) = (self.0.account.changes(), self.0.shared.network.links().is_some());
+        let is_due = || is_online && rounds::former(self).iter().any(rounds::has_moved);
+        // The rounds go on trying.
+        let _ = timeout(RESOLVING, async { while is_due() && changes.changed().await.is_ok() {} }).await;
+    }
+
+    /// The newest proposal in each private room, unless it names the relay that the room has here.
+    ///
+    /// # Errors
+    /// If the history cannot be read or the node has shut down.
+    pub async fn relay_proposals(&self) -> Result<Vec<RelayProposal>, RoomError> {
+        let seen = observe::news(self).await?;
+        Ok(relays::proposals(&self.0.account.read(), &seen))
+    }
+
+    /// Follows or declines a [`RelayProposal`]. Nobody is told.
+    ///
+    /// # Errors
+    /// If it is not the room's newest one, its token was replaced, the open rooms use too many relays, or the answer cannot be
+    /// saved.
+    pub async fn answer_relay(&self, room: &RoomName, proposal: Key, yes: bool) -> Result<(), PrivateError> {
+        let (seen, account) = (observe::news(self).await?, self.0.account.read());
+        let entry = account.rooms.private(room)?;
+        let offer = self.try_offer(Some(room), relays::proposed(entry, proposal, &seen)?.filter(|_| yes)).await?;
+        if offer.zip(entry.via.relay.as_ref()).is_some_and(|(new, old)| new.is_outdated && new.relay.key() == old.key())
+        {
+            return Err(PrivateError::RelayRefuses(REPLACED.to_owned()));
+        }
+        carry_out(self, Input::Relay(entry.topic(), RelayInput::Answer { proposal, yes, seen })).await?;
+        self.leave_former_host().await;
+        Ok(())
+    }
+
+    /// Returns what [`Node::accept`] takes: a private room's full name, and behind an `@` the address of its relay, if it has one.
+    ///
+    /// # Errors
+    /// If the room is not private.
+    pub async fn invitation(&self, room: &RoomName) -> Result<Secret<String>, PrivateError> {
+        self.await_devices().await;
+        let (room, account) = (self.resolve(room, &[]).await?, self.0.account.read());
+        let entry = account.rooms.private(&room)?;
+        let relay = entry.via.relay.as_ref().map(|relay| format!("@{}", relay.expose())).unwrap_or_default();
+        Ok([entry.name.expose().as_str(), &relay].concat().into())
+    }
+
+    /// Checks an address for a new room, or in place of that of `room`. It is outdated if it leads to the room's relay with another
+    /// token or key, while the relay takes the present ones.
+    pub(super) async fn try_offer(
+        &self,
+        room: Option<&RoomName>,
+        relay: Option<RelayAddress>,
+    ) -> Result<Option<Offer>, PrivateError> {
+        self.check_relay(room, relay.as_ref())?;
+        let Some(relay) = relay else { return Ok(None) };
+        let is_rival = |it: &RelayAddress| match it.key() == relay.key() {
+            true => it.token() != relay.token(),
+            false => it.place() == relay.place(),
         };
-        for slot in open_slots(&self.0.rooms).into_iter().filter(is_unused) {
-            if let Err(error) = slot.store.end_mailbox(slot.number).await {
-                tracing::debug!(room = %slot.name, %error, "a former mailbox is forgotten later");
-            }
+        let mut is_outdated = false;
+        if let Some((room, current)) = room.and_then(|room| Some((room, self.relay_of(room).filter(is_rival)?))) {
+            Box::pin(self.exchange_mail_of(from_ref(room))).await;
+            is_outdated = link_status(self, &current).welcome.is_some_and(|(token, _)| token == current.token());
         }
+        Ok(Some(Offer { relay, is_outdated }))
     }
 
-    /// Tells the network which links are needed, and returns their addresses.
-    fn want_links(&self) -> Vec<RelayAddress> {
-        let mut wanted = BTreeMap::<PeerId, Wanted>::new();
-        let current = self.relayed().into_iter().map(|(slot, address)| (Some(slot), address));
-        for (slot, address) in current.chain(self.former_relays().into_iter().map(|(_, address)| (None, address))) {
-            let has_place = |relay: &PeerId| wanted.len() < MAX_RELAYS || wanted.contains_key(relay);
-            let Some(relay) = peer_id(&address).filter(has_place) else { continue };
-            let Wanted { addresses, tags, rooms } = wanted.entry(relay).or_default();
-            addresses.insert(address);
-            tags.extend(slot.as_ref().map(|slot| Tag::of(&slot.id)));
-            rooms.extend(slot.filter(|slot| !slot.access.is_replaced).map(|slot| slot.name.clone()));
-        }
-        let addresses = wanted.values().flat_map(|wanted| &wanted.addresses).cloned().collect();
-        self.0.shared.network.links().inspect(|links| links.want(wanted));
-        addresses
+    fn relay_of(&self, alias: &RoomName) -> Option<RelayAddress> {
+        self.0.account.read().rooms.find(alias)?.via.relay.clone()
     }
 
-    fn link_status(&self, address: &RelayAddress) -> LinkStatus {
-        match self.0.shared.network.links() {
-            Some(links) => links.status(address),
-            None => LinkStatus { state: RelayState::Offline, ..LinkStatus::default() },
-        }
-    }
-
-    /// Exchanges a part of each room's mail. `always` fetches also where the relay has told of nothing new. Returns whether
-    /// there is more.
-    pub(super) async fn mail_round(&self, always: bool) -> bool {
-        let relays = &self.0.private.relays;
-        let (_turn, mut exchanges) = (relays.turn.lock().await, Vec::new());
-        for (slot, address) in self.relayed() {
-            let Some(mailbox) = Mailbox::new(self, slot, &address, &self.link_status(&address)) else { continue };
-            let before = relays.progress(mailbox.id, mailbox.tag);
-            exchanges.push(async move { (mailbox.exchange(&before, always).await, before, mailbox) });
-        }
-        let (mut all, mut warnings) = (BTreeMap::new(), BTreeSet::new());
-        let mut exchanges = stream::iter(exchanges).buffer_unordered(AT_ONCE);
-        while let Some((progress, before, mailbox)) = exchanges.next().await {
-            if let Some(failure) =
-                progress.failure.as_ref().filter(|it| it.is_news() && progress.failure != before.failure)
-            {
-                warnings.insert(format!("{}: {}", mailbox.slot.name, failure.problem(&mailbox.place)));
-            }
-            all.insert((mailbox.id, mailbox.tag), progress);
-        }
-        let has_more = all.values().any(|progress| progress.has_more);
-        relays.progress.send_replace(all);
-        warnings.into_iter().for_each(|warning| self.warn("relay-mail", warning));
-        self.tell_former_relays().await;
-        has_more
+    fn check_relay(&self, room: Option<&RoomName>, relay: Option<&RelayAddress>) -> Result<(), PrivateError> {
+        let Some(relay) = relay else { return Ok(()) };
+        peer_id(relay).ok_or(RelayAddressError::default())?;
+        let others = relayed(self).into_iter().filter(|(slot, _)| Some(&slot.name) != room);
+        let keys: BTreeSet<_> = others.map(|(_, other)| other.key()).chain([relay.key()]).collect();
+        if keys.len() > MAX_RELAYS { Err(PrivateError::TooManyRelays) } else { Ok(()) }
     }
 }

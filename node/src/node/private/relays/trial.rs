@@ -3,6 +3,7 @@
 
 use distchat_crdt::{RoomName, relay::RelayAddress};
 
+use super::rounds::{PAUSE, link_status, want_links};
 use crate::{
     model::private::{PrivateError, relay::RelayState},
     node::Node,
@@ -23,19 +24,19 @@ impl<'a> Trial<'a> {
         room.check_writable()?;
         let trial = Self { node, room: room.full_name().clone() };
         node.0.private.relays.trials.send_modify(|all| drop(all.insert(trial.room.clone(), relay.clone())));
-        node.want_links();
+        want_links(node);
         loop {
             let relays = node.exchange_with(vec![relay.clone()]).await;
             let Some(status) = relays.into_iter().find(|status| status.room == *room.name()) else { return Ok(trial) };
             // Another room's token may keep the link up.
-            let has_other_token = node.link_status(relay).welcome.is_some_and(|(token, _)| token != relay.token());
+            let has_other_token = link_status(node, relay).welcome.is_some_and(|(token, _)| token != relay.token());
             let why = match (status.state, status.problem) {
                 _ if has_other_token => REPLACED.to_owned(),
                 (RelayState::Offline | RelayState::Connecting | RelayState::Unreachable, _) => return Ok(trial),
                 _ if status.is_fetched => return Ok(trial),
                 (_, Some(problem)) => problem,
                 (_, None) => {
-                    tokio::time::sleep(super::PAUSE).await;
+                    tokio::time::sleep(PAUSE).await;
                     // This fails once the node has shut down.
                     room.catch_up().await?;
                     continue;

@@ -1,0 +1,273 @@
+//! The other authors of conversations: finding them by name or key, requests, blocking, verifying and rebinding.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use distchat_crdt::{AuthorId, RoomName};
+
+use super::{
+    Account, Keys, Step,
+    names::{Alias, SecretName, is_key},
+    observed::{Observed, People},
+    rooms::{Entry, Membership, NOTES, Partner, Rooms},
+};
+use crate::model::{
+    guest::GuestId,
+    private::{Person, PrivateError, Standing, Trust},
+};
+
+/// How many requests may wait before strangers are refused, and before authors of common rooms are.
+const STRANGERS: usize = 32;
+const REQUESTS: usize = 128;
+/// How many former keys of a name are remembered.
+pub(super) const FORMER: usize = 64;
+
+#[derive(Clone, Debug)]
+pub(crate) enum ContactInput {
+    /// Adds the own room.
+    Notes,
+    /// The user addresses somebody. A nick is bound to the key from then on.
+    Address(Found, People),
+    /// Somebody has something to say. A new conversation begins as a request.
+    Request(AuthorId, People),
+    /// The history has a conversation that the account lacks.
+    Restore(AuthorId, People),
+    Allow(AuthorId, People),
+    Block(AuthorId, People),
+    Trust(AuthorId, Trust, People),
+    Rebind(String, AuthorId, Arc<Observed>),
+}
+
+pub(super) fn handle(step: &mut Step<'_>, input: ContactInput) -> Result<(), PrivateError> {
+    let is_joined = matches!(input, ContactInput::Request(..) | ContactInput::Restore(..));
+    match input {
+        ContactInput::Notes => add_notes(step)?,
+        ContactInput::Address(Found { author, nick, .. }, people) => {
+            add(step, author, Standing::Accepted, &people)?;
+            if let Some(nick) = nick.filter(|nick| step.account.rooms.called(nick).is_none()) {
+                add(step, author, Standing::Accepted, &people)?.called = Some(nick);
+            }
+        }
+        ContactInput::Request(author, people) => {
+            add(step, author, Standing::Request, &people)?;
+            check_unblocked(&step.account.rooms, author)?;
+        }
+        ContactInput::Restore(author, people) => _ = add(step, author, Standing::Accepted, &people)?,
+        ContactInput::Allow(author, people) => allow(step, author, &people)?,
+        ContactInput::Block(author, people) => {
+            add(step, author, Standing::Blocked, &people)?.standing = Standing::Blocked;
+            step.room.inspect(|room| step.account.rooms.set_joined(*room, false));
+        }
+        ContactInput::Trust(author, trust, people) => add(step, author, Standing::Accepted, &people)?.trust = trust,
+        ContactInput::Rebind(nick, author, seen) => rebind(step, &nick, author, &seen)?,
+    }
+    step.room.filter(|_| is_joined).inspect(|room| step.account.rooms.set_joined(*room, true));
+    Ok(())
+}
+
+fn add_notes(step: &mut Step<'_>) -> Result<(), PrivateError> {
+    let Account { me, rooms, .. } = &mut step.account;
+    if rooms.with(*me).is_none() {
+        let name = step.context.keys.and_then(Keys::notes).ok_or(PrivateError::Off)?;
+        let partner = Partner { trust: Trust::Verified, ..Partner::new(*me, Standing::Accepted) };
+        rooms.add(NOTES, Entry::new(name, Membership::Joined, Some(partner)));
+    }
+    step.room = rooms.with(*me).map(Entry::topic);
+    Ok(())
+}
+
+pub(super) fn allow(step: &mut Step<'_>, author: AuthorId, people: &People) -> Result<(), PrivateError> {
+    add(step, author, Standing::Accepted, people).map(|partner| partner.standing = Standing::Accepted)
+}
+
+/// Makes a contact of somebody who is to get a secret.
+pub(super) fn add_invitee(step: &mut Step<'_>, author: AuthorId, seen: &Observed) -> Result<(), PrivateError> {
+    if seen.is_retired(author) {
+        return Err(PrivateError::Retired(author));
+    }
+    check_unblocked(&step.account.rooms, author)?;
+    allow(step, author, &seen.people)
+}
+
+fn check_unblocked(rooms: &Rooms, author: AuthorId) -> Result<(), PrivateError> {
+    let blocked = rooms.with(author).filter(|entry| entry.standing() == Some(Standing::Blocked));
+    blocked.map_or(Ok(()), |entry| Err(PrivateError::Blocked(entry.alias.name())))
+}
+
+/// Returns an author as a contact. A new one gets this standing.
+fn add<'a>(
+    step: &'a mut Step<'_>,
+    author: AuthorId,
+    standing: Standing,
+    people: &People,
+) -> Result<&'a mut Partner, PrivateError> {
+    let account = &mut step.account;
+    if author == account.me || account.rooms.with(author).is_none() {
+        let name = new_conversation(step.context.keys, author, standing, people)?;
+        let places = if people.rooms_of(author).is_empty() { STRANGERS } else { REQUESTS };
+        let requests = account.rooms.iter().filter(|entry| entry.standing() == Some(Standing::Request)).count();
+        if standing == Standing::Request && requests >= places {
+            return Err(PrivateError::TooManyRequests);
+        }
+        let wanted = match people.nick_in_rooms(author).and_then(|nick| Alias::of_nick(&nick)) {
+            Some(nick) if namesakes(account, author, &nick, people).is_empty() && !account.rooms.is_taken(&nick) => {
+                nick.to_string()
+            }
+            Some(nick) => format!("{nick}-{}", author.short()),
+            None => format!("dm/{}", author.short()),
+        };
+        account.rooms.add(&wanted, Entry::new(name, Membership::Left, Some(Partner::new(author, standing))));
+    }
+    step.room = account.rooms.with(author).map(Entry::topic);
+    account.rooms.partner_mut(author).ok_or(PrivateError::Key(author))
+}
+
+/// Returns the full name of the conversation with an author who is no contact yet, if there can be one.
+fn new_conversation(
+    keys: Option<&dyn Keys>,
+    author: AuthorId,
+    standing: Standing,
+    people: &People,
+) -> Result<SecretName, PrivateError> {
+    let name = keys.ok_or(PrivateError::Off)?.conversation_with(author).ok_or(PrivateError::Key(author))?;
+    match people.nick_in_rooms(author).filter(|nick| GuestId::is_nick(nick.as_bytes())) {
+        Some(guest) if standing == Standing::Accepted => Err(PrivateError::Guest(guest)),
+        _ => Ok(name),
+    }
+}
+
+fn holder<'a>(rooms: &'a Rooms, nick: &RoomName) -> Option<&'a Partner> {
+    rooms.called(nick)?.partner.as_ref()
+}
+
+fn namesakes(account: &Account, author: AuthorId, nick: &Alias, people: &People) -> Vec<AuthorId> {
+    let mut all = people.called_in_rooms(nick);
+    all.extend(holder(&account.rooms, nick).map(|holder| holder.author));
+    let former = account.rooms.with(author).and_then(|entry| entry.partner.as_ref()).map_or(&[][..], |it| &it.former);
+    all.into_iter().filter(|other| ![author, account.me].contains(other) && !former.contains(other)).collect()
+}
+
+/// Returns the other authors whom the user may mean by a name.
+pub(crate) fn others_called(account: &Account, author: AuthorId, who: &str, people: &People) -> Vec<AuthorId> {
+    Alias::of_nick(bare(who)).map(|nick| namesakes(account, author, &nick, people)).unwrap_or_default()
+}
+
+/// Whom a name or a key means.
+#[derive(Clone, Debug)]
+pub(crate) struct Found {
+    pub(crate) author: AuthorId,
+    /// Whether the user has asked for the own room.
+    pub(crate) is_notes: bool,
+    /// The nick by which they were found, unless that is bound already.
+    nick: Option<Alias>,
+    /// Whether they have that nick only in a conversation, where any stranger can choose it.
+    is_claimed: bool,
+}
+
+/// Finds a person by alias, key or nick. `keys` are further authors that digits may stand for.
+pub(crate) fn look_up(account: &Account, who: &str, people: &People, keys: &[AuthorId]) -> Result<Found, PrivateError> {
+    let found = |author| Found { author, is_notes: false, nick: None, is_claimed: false };
+    let (who, nick) = (bare(who), Alias::of_nick(bare(who)));
+    let alias = nick.as_ref().map(Alias::name).or_else(|| RoomName::direct(who).ok());
+    match alias.as_ref().and_then(|alias| holder(&account.rooms, alias)) {
+        Some(partner) if partner.author != account.me => return Ok(found(partner.author)),
+        None if !alias.is_some_and(|alias| alias.is_notes()) => {}
+        _ => return Ok(Found { is_notes: true, ..found(account.me) }),
+    }
+    if is_key(who) {
+        let contacts = account.rooms.iter().filter_map(|entry| Some(entry.partner.as_ref()?.author));
+        let known = people.authors().chain(contacts).chain(keys.iter().copied()).chain(AuthorId::from_hex(who));
+        let digits = who.to_ascii_lowercase();
+        return the_one(who, known.filter(|author| author.to_string().starts_with(&digits)).collect()).map(found);
+    }
+    let nick = nick.ok_or_else(|| unknown(who))?;
+    let colleagues = people.called_in_rooms(&nick);
+    let is_claimed = colleagues.is_empty();
+    let mut called = if is_claimed { people.called(&nick) } else { colleagues };
+    if called.len() > 1 {
+        called.remove(&account.me);
+    }
+    Ok(Found { nick: Some(nick), is_claimed, ..found(the_one(who, called)?) })
+}
+
+impl Found {
+    /// Returns the person, if they can be given an invitation or a name.
+    pub(crate) fn invitable(
+        &self,
+        account: &Account,
+        who: &str,
+        people: &People,
+        keys: Option<&dyn Keys>,
+    ) -> Result<Person, PrivateError> {
+        match account.rooms.standing_of(self.author).filter(|_| self.author != account.me) {
+            standing if self.is_claimed && standing != Some(Standing::Accepted) => return Err(unknown(who)),
+            Some(_) => check_unblocked(&account.rooms, self.author)?,
+            None => _ = new_conversation(keys, self.author, Standing::Accepted, people)?,
+        }
+        Ok(people.person(self.author))
+    }
+}
+
+/// Moves a name to another key. Only aliases change: history, trust and reading position stay with their keys.
+fn rebind(step: &mut Step<'_>, nick: &str, author: AuthorId, seen: &Observed) -> Result<(), PrivateError> {
+    let (name, me) = (Alias::of_nick(bare(nick)).ok_or_else(|| unknown(nick))?, step.account.me);
+    let (holder, called) = (holder(&step.account.rooms, &name), seen.people.called_in_rooms(&name));
+    if name.is_notes() || holder.is_some_and(|holder| holder.author == me) {
+        return Err(PrivateError::Key(me));
+    }
+    if holder.is_none() && !called.contains(&author) {
+        return Err(unknown(nick));
+    }
+    let has_claim = |holder: &Partner| {
+        let is_offered = seen.retirements.iter().any(|it| it.author == holder.author && it.offered.contains(&author));
+        is_offered || holder.author == author || holder.former.contains(&author)
+    };
+    if !holder.is_some_and(has_claim) && !seen.people.called(&name).contains(&author) {
+        return Err(PrivateError::NoNamesake { nick: name.label().to_owned(), author });
+    }
+    let former = holder.map(|holder| holder.author).into_iter().chain(called);
+    let former = former.filter(|other| *other != author).take(FORMER).collect::<BTreeSet<_>>();
+    add_invitee(step, author, seen)?;
+
+    let rooms = &mut step.account.rooms;
+    for partner in rooms.iter_mut().filter_map(|entry| entry.partner.as_mut()) {
+        partner.called.take_if(|called| *called == name);
+    }
+    let mut entry = step.room.and_then(|room| rooms.remove(room)).ok_or(PrivateError::Key(author))?;
+    if let Some(partner) = &mut entry.partner {
+        // Scripts may know the conversation by its alias so far.
+        partner.called = partner.called.take().or(Some(entry.alias.clone())).filter(|called| *called != name);
+        partner.former = former.into_iter().collect();
+    }
+    displace(rooms, &name);
+    rooms.insert(Entry { alias: name, ..entry });
+    Ok(())
+}
+
+/// Frees the alias of a conversation, which gets the digits of its key behind it.
+pub(super) fn displace(rooms: &mut Rooms, alias: &Alias) -> Option<()> {
+    let room = rooms.find(alias).filter(|entry| entry.partner.is_some())?.topic();
+    let mut entry = rooms.remove(room)?;
+    let partner = entry.partner.as_mut()?;
+    let wanted = format!("{alias}-{}", partner.author.short());
+    partner.called.take_if(|called| called.as_str() == wanted);
+    rooms.add(&wanted, entry);
+    Some(())
+}
+
+/// Returns a name without what users put before it.
+fn bare(who: &str) -> &str {
+    let who = who.trim().trim_start_matches('@');
+    who.strip_prefix("dm/").unwrap_or(who)
+}
+
+pub(crate) fn unknown(who: &str) -> PrivateError {
+    PrivateError::UnknownPerson(bare(who).chars().take(64).collect())
+}
+
+fn the_one(who: &str, mut authors: BTreeSet<AuthorId>) -> Result<AuthorId, PrivateError> {
+    if authors.len() > 1 {
+        let who = who.chars().take(64).collect();
+        return Err(PrivateError::Ambiguous { who, authors: authors.into_iter().collect() });
+    }
+    authors.pop_first().ok_or_else(|| unknown(who))
+}

@@ -1,0 +1,105 @@
+//! The cut: which messages of an earlier room its successor shows. PROTOCOL.md specifies the bytes.
+//!
+//! The invariant: the answer depends only on messages, and not on when they arrived. So all members see the same.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
+
+use distchat_crdt::{AuthorId, KEY_LEN, Key, Timestamp};
+
+use super::names::Mark;
+use crate::model::kinds::Tip;
+
+const TIP_LEN: usize = 32 + KEY_LEN + 8;
+const TIPS_PER_MESSAGE: usize = 128;
+/// How many messages a cut has at most. A room with more authors moves without one.
+pub(crate) const MAX_MESSAGES: usize = 24;
+
+/// Returns the bodies of the cut of one room or period. There is at least one.
+pub(crate) fn bodies(part: &Mark, tips: &[Tip]) -> Vec<Vec<u8>> {
+    let bytes = |tip: &Tip| [&tip.author.0[..], &tip.key.to_bytes(), &tip.seq.to_be_bytes()].concat();
+    let body = |tips: &[Tip]| part.iter().copied().chain(tips.iter().flat_map(bytes)).collect();
+    tips.chunks(TIPS_PER_MESSAGE).chain(tips.is_empty().then_some(tips)).map(body).collect()
+}
+
+fn read(body: &[u8], part: &Mark) -> Option<Vec<Tip>> {
+    let (tips, []) = body.strip_prefix(part)?.as_chunks::<TIP_LEN>() else { return None };
+    let tip = |bytes: &[u8; TIP_LEN]| {
+        let (author, rest) = bytes.split_first_chunk()?;
+        let (key, seq) = (Key::from_bytes(rest.first_chunk()?), u64::from_be_bytes(*rest.last_chunk()?));
+        Some(Tip { author: AuthorId(*author), key, seq })
+    };
+    tips.iter().map(tip).collect()
+}
+
+/// The cut of one room or period.
+#[derive(Debug)]
+pub(crate) struct Cut {
+    pub(crate) time: Timestamp,
+    pub(crate) tips: BTreeMap<AuthorId, Vec<Tip>>,
+    /// All that precedes the tips of an author who has forked. For any other, the sequence number tells.
+    pub(crate) ancestors: BTreeMap<AuthorId, Arc<BTreeSet<Key>>>,
+    /// When each author has followed. This stays empty for a public room, which goes on for its own sake.
+    pub(crate) followed: BTreeMap<AuthorId, Timestamp>,
+}
+
+impl Cut {
+    /// Reads the cut of a `part` of a `room` from the successor's messages, in their order. Only the first one's author counts.
+    pub(crate) fn read(messages: &[(Key, AuthorId, &[u8])], room: &Mark, part: &Mark) -> Option<Self> {
+        let (key, mover, _) = messages.iter().find(|(.., body)| read(body, room).is_some())?;
+        let mut tips = BTreeMap::<_, Vec<_>>::new();
+        for tip in messages.iter().filter(|(_, author, _)| author == mover).filter_map(|it| read(it.2, part)).flatten()
+        {
+            tips.entry(tip.author).or_default().push(tip);
+        }
+        Some(Self { time: key.time, tips, ancestors: BTreeMap::new(), followed: BTreeMap::new() })
+    }
+
+    /// Whether the mover had a message when they moved.
+    fn has(&self, author: AuthorId, key: Key, seq: u64) -> bool {
+        match self.ancestors.get(&author) {
+            Some(ancestors) => ancestors.contains(&key),
+            None => self.tips.get(&author).is_some_and(|tips| tips.iter().any(|tip| key <= tip.key && seq <= tip.seq)),
+        }
+    }
+
+    pub(crate) fn counts(&self, author: AuthorId, key: Key, seq: u64) -> bool {
+        self.has(author, key, seq) || self.followed.get(&author).is_some_and(|followed| key.time < *followed)
+    }
+
+    /// Whether a message was written after the move, where those who were removed can read it.
+    pub(crate) fn exposes(&self, author: AuthorId, key: Key, seq: u64) -> bool {
+        key.time > self.time && !self.has(author, key, seq)
+    }
+
+    /// No later message counts.
+    pub(crate) fn end(&self) -> Timestamp {
+        let tips = self.tips.values().flatten().map(|tip| tip.key.time);
+        tips.chain(self.followed.values().copied()).fold(self.time, Ord::max).min(Timestamp::MAX)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn cut_bounds_who_stays_behind_and_a_follower_counts_until_they_follow() {
+        let [ann, bob, eve] = [1, 2, 3].map(|byte| AuthorId([byte; 32]));
+        let (at, room) = (|ms| Key::last_of(Timestamp::from_millis(ms)), [7; 32]);
+        let body = |ms| bodies(&room, &[bob, eve].map(|author| Tip { author, key: at(ms), seq: 4 })).concat();
+        let (first, other) = (body(10), body(99));
+        assert_eq!(first[..64], [room, bob.0].concat());
+        assert!(Cut::read(&[(at(20), ann, &first[..first.len() - 1])], &room, &room).is_none());
+
+        let mut cut = Cut::read(&[(at(20), ann, &first), (at(21), bob, &other)], &room, &room).unwrap();
+        cut.followed.insert(bob, at(40).time);
+        let counts = |author| [(10, 4), (9, 5), (30, 4), (50, 6)].map(|(ms, seq)| cut.counts(author, at(ms), seq));
+        assert_eq!([counts(eve), counts(bob)], [[true, false, false, false], [true, true, true, false]]);
+        assert_eq!([15, 30].map(|ms| cut.exposes(bob, at(ms), 5)), [false, true]);
+        cut.ancestors.insert(eve, Arc::new([at(10)].into()));
+        assert!(!cut.counts(eve, at(9), 3), "a fork with an old date");
+    }
+}

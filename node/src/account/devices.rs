@@ -1,0 +1,211 @@
+//! The user's devices, and the clones of their profile.
+
+use std::collections::BTreeMap;
+
+use distchat_crdt::DeviceId;
+use serde::{Deserialize, Serialize};
+
+use super::{DAY_MS, Step};
+use crate::model::devices::{
+    Device, DeviceKind, Identity,
+    decision::{Field, Value},
+    ledger::Values,
+};
+
+const MAX_DEVICES: usize = 256;
+const MAX_CLONES: usize = 16;
+const MAX_NAME: usize = 64;
+/// For how long a clone is reported after it was last seen.
+const CLONE_MS: u64 = 7 * DAY_MS;
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Devices {
+    id: Option<DeviceId>,
+    group: Option<DeviceId>,
+    /// The id that this profile has left to a clone, when it accepted that.
+    was: Option<DeviceId>,
+    is_linked: bool,
+    /// The name that the user had on the first device, without having chosen one.
+    nick: Option<String>,
+    others: BTreeMap<DeviceId, Other>,
+    clones: BTreeMap<DeviceId, Other>,
+    /// What this device calls itself. It is set at each start.
+    #[serde(skip)]
+    pub(crate) name: String,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+struct Other {
+    name: String,
+    seen_ms: Option<u64>,
+    /// When the user took it off the list. It still has the key, so it is listed again if it comes back.
+    unlisted_ms: Option<u64>,
+}
+
+impl Other {
+    fn is_listed(&self) -> bool {
+        self.unlisted_ms.is_none() || self.seen_ms > self.unlisted_ms
+    }
+
+    fn is_recent(&self, now_ms: u64) -> bool {
+        self.seen_ms.is_some_and(|seen| now_ms.saturating_sub(seen) < CLONE_MS)
+    }
+}
+
+#[derive(Clone, Debug)]
+pub(crate) enum DeviceInput {
+    /// This profile needs an [identity](Devices::identity).
+    Identify,
+    /// The same, to link another device.
+    Grant,
+    /// A peer with the user's key is here.
+    Met(Identity),
+    /// These devices were connected until now.
+    Saw(Vec<DeviceId>),
+    Accept(DeviceId),
+    Unlist(DeviceId),
+}
+
+pub(super) fn handle(step: &mut Step<'_>, input: DeviceInput) {
+    let (id, group, now_ms) = (DeviceId(step.random()), DeviceId(step.random()), step.context.now_ms);
+    let devices = &mut step.account.devices;
+    match input {
+        DeviceInput::Identify => _ = devices.id.get_or_insert(id),
+        DeviceInput::Grant => {
+            (devices.id, devices.group) = (devices.id.or(Some(id)), devices.group.or(Some(group)));
+            // The new device has nothing that this one could catch up with.
+            step.account.baseline = None;
+        }
+        DeviceInput::Met(identity) => devices.meet(&identity, now_ms),
+        DeviceInput::Saw(ids) => {
+            devices.others.iter_mut().filter(|(id, _)| ids.contains(id)).for_each(|(_, it)| it.seen_ms = Some(now_ms));
+        }
+        DeviceInput::Accept(clone) => devices.accept(clone, id),
+        DeviceInput::Unlist(id) => {
+            if let (None, Some(other)) = (devices.clones.remove(&id), devices.others.get_mut(&id)) {
+                other.unlisted_ms = other.seen_ms.max(Some(now_ms));
+            }
+        }
+    }
+}
+
+pub(crate) fn short_name(name: &str) -> String {
+    name.trim().chars().take(MAX_NAME).collect()
+}
+
+impl Devices {
+    /// The devices of a profile that has just got its key from another one.
+    pub(crate) fn linked(id: DeviceId, from: &Identity, nick: Option<String>, now_ms: u64) -> Self {
+        let mut devices = Self { id: Some(id), group: from.group, is_linked: true, nick, ..Self::default() };
+        devices.meet(from, now_ms);
+        devices
+    }
+
+    pub(crate) fn has_others(&self) -> bool {
+        self.others.values().any(Other::is_listed)
+    }
+
+    pub(super) fn has_absent_since(&self, ms: u64) -> bool {
+        self.others.values().any(|other| other.is_listed() && other.seen_ms < Some(ms))
+    }
+
+    pub(crate) fn is_device(&self, id: DeviceId) -> bool {
+        self.id != Some(id) && self.others.contains_key(&id)
+    }
+
+    pub(crate) fn identity(&self) -> Option<Identity> {
+        Some(Identity { id: self.id?, group: self.group, name: self.name.clone(), was: self.was })
+    }
+
+    /// Returns the name of a user who has chosen none. On a linked device, the profile's name is not that of the person.
+    pub(crate) fn default_nick(&self, of_profile: Option<String>) -> Option<String> {
+        if self.is_linked { self.nick.clone() } else { of_profile }
+    }
+
+    pub(crate) fn list(&self, now_ms: u64) -> Vec<Device> {
+        let this = Device { id: self.id, name: self.name.clone(), kind: DeviceKind::This, online: true, seen_ms: None };
+        let others = self.others.iter().filter(|(_, it)| it.is_listed()).map(|it| (it, DeviceKind::Linked));
+        let clones = self.clones.iter().filter(|(_, it)| it.is_recent(now_ms)).map(|it| (it, DeviceKind::Clone));
+        let describe = |((id, it), kind): ((&DeviceId, &Other), _)| Device {
+            id: Some(*id),
+            name: it.name.clone(),
+            kind,
+            online: false,
+            seen_ms: it.seen_ms,
+        };
+        [this].into_iter().chain(others.chain(clones).map(describe)).collect()
+    }
+
+    fn meet(&mut self, Identity { id, group, name, was }: &Identity, now_ms: u64) {
+        // A copy of this profile has its group, but must be accepted here, too.
+        let is_related = match was {
+            Some(_) if *was == self.id => false,
+            Some(_) if *was == self.was => true,
+            _ => group.is_some() && *group == self.group,
+        };
+        let is_device = self.is_device(*id) || (is_related && self.id != Some(*id) && self.others.len() < MAX_DEVICES);
+        self.clones.retain(|clone, known| clone != id && Some(clone) != was.as_ref() && known.is_recent(now_ms));
+        if !is_device && self.clones.len() >= MAX_CLONES {
+            self.clones.pop_first();
+        }
+        let other = if is_device { &mut self.others } else { &mut self.clones }.entry(*id).or_default();
+        (other.name, other.seen_ms) = (short_name(name), other.unlisted_ms.map(|it| it + 1).max(Some(now_ms)));
+    }
+
+    fn accept(&mut self, id: DeviceId, new_id: DeviceId) {
+        let Some(clone) = self.clones.remove(&id) else { return };
+        if self.id == Some(id) {
+            self.was = self.id.replace(new_id);
+        }
+        self.others.insert(id, clone);
+    }
+
+    pub(super) fn values(&self) -> Values {
+        let mut values = Vec::from_iter(self.id.map(|id| (Field::Device(id), Value::Text(self.name.clone()))));
+        for (id, other) in &self.others {
+            values.push((Field::Device(*id), Value::Text(other.name.clone())));
+            values.extend(other.unlisted_ms.map(|ms| (Field::Unlisted(*id), Value::Number(ms))));
+        }
+        values
+    }
+
+    pub(super) fn follow(&mut self, field: &Field, value: Option<&Value>) {
+        match (field, value) {
+            // Only an account that was lost has decisions, and no id.
+            (Field::Device(id), Some(Value::Text(name))) if self.id.is_none() && *name == self.name => {
+                self.id = Some(*id)
+            }
+            (Field::Device(id), Some(Value::Text(name))) if self.id != Some(*id) && self.others.len() < MAX_DEVICES => {
+                self.others.entry(*id).or_insert_with(|| Other { name: short_name(name), ..Other::default() });
+                self.clones.remove(id);
+            }
+            (Field::Unlisted(id), Some(Value::Number(ms))) => {
+                self.others.get_mut(id).into_iter().for_each(|other| other.unlisted_ms = Some((*ms).min(u64::MAX - 1)));
+            }
+            _ => {}
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn copies_with_one_id_accept_each_other_while_apart() {
+        let meets = |one: &mut Devices, other: &Devices| {
+            one.meet(&other.identity().unwrap(), 0);
+            one.is_device(other.id.unwrap())
+        };
+        let id = DeviceId([1; 16]);
+        let mut one = Devices { id: Some(id), ..Devices::default() };
+        let mut two = one.clone();
+        assert!(!meets(&mut one, &two) && !meets(&mut two, &one));
+        one.accept(id, DeviceId([2; 16]));
+        assert!(!meets(&mut two.clone(), &one), "one side has not accepted yet");
+        two.accept(id, DeviceId([3; 16]));
+        assert!(meets(&mut one, &two) && meets(&mut two, &one));
+    }
+}

@@ -1,0 +1,192 @@
+//! What a profile remembers about its public rooms: their homes, and who has entered them.
+//!
+//! Peers change this as they arrive, and the network must not wait for the disk. So it has a file of its own.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use distchat_crdt::{AuthorId, Topic};
+use libp2p::Multiaddr;
+use serde::{Deserialize, Serialize};
+
+use crate::model::{
+    devices::{
+        decision::{Field, Part, Value},
+        ledger::{Agreed, Follower, Ledger, Values, Wanted},
+    },
+    home::NetworkId,
+};
+
+/// How many of each are remembered. Beyond that, the oldest is forgotten.
+const MAX_AUTHORS: usize = 1024;
+const MAX_NETWORKS: usize = 64;
+const MAX_ADDRESSES: usize = 256;
+/// How many subnets a home collects, as its IPv6 prefix changes.
+const MAX_SUBNETS: usize = 16;
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct PublicRooms {
+    /// Whether the user wants strangers to be held, if that is decided.
+    pub(crate) holds: Option<bool>,
+    pub(crate) rooms: BTreeMap<Topic, PublicRoom>,
+    /// Who has answered first at each address that the user gave.
+    answered: Vec<(Multiaddr, AuthorId)>,
+    #[serde(skip_serializing_if = "Agreed::is_empty")]
+    agreed: Agreed,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct PublicRoom {
+    pub(crate) stage: Stage,
+    pub(crate) homes: Vec<NetworkId>,
+    /// The authors who have entered, or whom the user has admitted.
+    pub(crate) authors: Vec<AuthorId>,
+    /// The networks on which a member was met away from the room's homes. They never become a home by themselves.
+    pub(crate) away: Vec<NetworkId>,
+    /// Strangers who have entered because the user had not chosen yet. Their network never becomes a home by itself.
+    pub(crate) strangers: Vec<AuthorId>,
+    /// The networks on which the user was asked about held peers.
+    pub(crate) asked: Vec<NetworkId>,
+}
+
+/// How far a room has come in finding its home. It never goes back.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Stage {
+    /// Nobody from another host has entered.
+    #[default]
+    Alone,
+    /// It is shared with others, but their network is not known. That of the next member to enter becomes its home.
+    Shared,
+    /// Only the user changes its homes.
+    Settled,
+}
+
+impl PublicRoom {
+    pub(crate) fn is_home(&self, network: &NetworkId) -> bool {
+        self.homes.iter().any(|home| home.matches(network))
+    }
+
+    /// Makes a network a home, or adds its subnets to the home that it is.
+    pub(crate) fn add_home(&mut self, network: &NetworkId) {
+        self.stage = Stage::Settled;
+        match self.homes.iter_mut().find(|home| home.matches(network)) {
+            Some(home) if home.subnets.len() < MAX_SUBNETS => home.subnets.extend(network.subnets.iter().cloned()),
+            Some(_) => {}
+            None => _ = remember(&mut self.homes, network.clone(), MAX_NETWORKS),
+        }
+    }
+
+    pub(crate) fn add_author(&mut self, author: AuthorId) {
+        remember(&mut self.authors, author, MAX_AUTHORS);
+    }
+
+    /// Whether a network is known not to be a home. While the room has none, any other may become its first.
+    pub(crate) fn is_away(&self, network: &NetworkId) -> bool {
+        !self.is_home(network) && (!self.homes.is_empty() || self.away.iter().any(|away| away.matches(network)))
+    }
+
+    pub(crate) fn add_away(&mut self, network: NetworkId) {
+        if !self.is_away(&network) {
+            remember(&mut self.away, network, MAX_NETWORKS);
+        }
+    }
+
+    pub(crate) fn add_stranger(&mut self, author: AuthorId) {
+        remember(&mut self.strangers, author, MAX_AUTHORS);
+    }
+
+    pub(crate) fn was_asked(&self, network: &NetworkId) -> bool {
+        self.asked.iter().any(|asked| asked.matches(network))
+    }
+
+    pub(crate) fn add_asked(&mut self, network: NetworkId) {
+        remember(&mut self.asked, network, MAX_NETWORKS);
+    }
+}
+
+/// Returns whether the item is new.
+fn remember<T: PartialEq>(list: &mut Vec<T>, item: T, at_most: usize) -> bool {
+    let is_new = !list.contains(&item);
+    if is_new {
+        list.drain(..(list.len() + 1).saturating_sub(at_most));
+        list.push(item);
+    }
+    is_new
+}
+
+/// Each method that changes something returns whether it has.
+impl PublicRooms {
+    pub(crate) fn room(&self, topic: &Topic) -> PublicRoom {
+        self.rooms.get(topic).cloned().unwrap_or_default()
+    }
+
+    /// The gateways of all homes.
+    pub(crate) fn gateways(&self) -> BTreeSet<String> {
+        self.rooms.values().flat_map(|room| &room.homes).filter_map(|home| home.gateway.clone()).collect()
+    }
+
+    pub(crate) fn edit_room(&mut self, topic: Topic, edit: impl FnOnce(&mut PublicRoom)) -> bool {
+        let before = self.rooms.remove(&topic).unwrap_or_default();
+        let mut after = before.clone();
+        edit(&mut after);
+        let has_changed = after != before;
+        self.rooms.extend((after != PublicRoom::default()).then_some((topic, after)));
+        has_changed
+    }
+
+    pub(crate) fn first_at(&self, address: &Multiaddr) -> Option<AuthorId> {
+        self.answered.iter().find(|(at, _)| at == address).map(|(_, first)| *first)
+    }
+
+    /// Notes that an author has answered at an address that the user gave, unless somebody did so before.
+    pub(crate) fn note_answer(&mut self, address: &Multiaddr, author: AuthorId) -> bool {
+        self.first_at(address).is_none() && remember(&mut self.answered, (address.clone(), author), MAX_ADDRESSES)
+    }
+
+    /// Forgets who has answered at an address, which may end in a peer id.
+    pub(crate) fn forget_address(&mut self, address: &Multiaddr) -> bool {
+        self.answered.extract_if(.., |(at, _)| address.starts_with(at)).count() > 0
+    }
+
+    /// Takes over from the profile whose key this one's replaces.
+    pub(crate) fn inherit(&mut self, old: Self) -> bool {
+        *self = Self { agreed: Agreed::default(), ..old };
+        true
+    }
+}
+
+impl Follower for PublicRooms {
+    const PART: Part = Part::Homes;
+
+    fn values(&self) -> Values {
+        let homes = self.rooms.iter().flat_map(|(topic, entry)| entry.homes.iter().map(move |home| (*topic, home)));
+        let field = |topic, home: &NetworkId, subnet: &String| Field::Home(topic, home.gateway.clone(), subnet.clone());
+        homes
+            .flat_map(|(topic, home)| home.subnets.iter().map(move |it| (field(topic, home, it), Value::Set)))
+            .collect()
+    }
+
+    fn agreed(&mut self) -> &mut Agreed {
+        &mut self.agreed
+    }
+
+    fn follow(&mut self, wanted: &Wanted<'_>, _: &Ledger) {
+        for (field, value) in wanted {
+            let Field::Home(topic, gateway, subnet) = field else { continue };
+            let entry = self.rooms.entry(*topic).or_default();
+            let mut behind_gateway = entry.homes.iter_mut().filter(|home| home.gateway == *gateway);
+            if value.is_none() {
+                behind_gateway.for_each(|home| _ = home.subnets.remove(subnet));
+                entry.homes.retain(|home| !home.subnets.is_empty());
+                continue;
+            }
+            // The subnets behind one router are one home.
+            let mut subnets =
+                behind_gateway.find(|_| gateway.is_some()).map(|home| home.subnets.clone()).unwrap_or_default();
+            subnets.insert(subnet.clone());
+            entry.add_home(&NetworkId { gateway: gateway.clone(), subnets });
+        }
+    }
+}

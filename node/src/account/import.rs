@@ -1,0 +1,78 @@
+//! The account as the releases up to 0.5 keep it, in `private.cbor`, `devices.cbor` and `homes.cbor`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use distchat_crdt::{AuthorId, Key, RoomName, Topic};
+use serde::Deserialize;
+
+use super::{
+    Account,
+    devices::Devices,
+    names::{Alias, Mark, SecretName},
+    rooms::{Entry, Membership, Partner, Via},
+};
+use crate::model::devices::ledger::Agreed;
+
+#[derive(Default, Deserialize)]
+pub(crate) struct PrivateFile {
+    rooms: BTreeMap<Alias, PrivateRoom>,
+    #[serde(default)]
+    agreed: Agreed,
+    #[serde(default)]
+    thinned: BTreeSet<Topic>,
+}
+
+#[derive(Deserialize)]
+struct PrivateRoom {
+    full_name: SecretName,
+    joined: bool,
+    replaced_ms: Option<u64>,
+    partner: Option<Partner>,
+    successor: Option<SecretName>,
+    #[serde(default)]
+    dismissed: Vec<Mark>,
+    #[serde(default)]
+    declined: Vec<Key>,
+    invited_before: Option<Vec<Key>>,
+    continues: Option<(RoomName, u64)>,
+    followed_ms: Option<u64>,
+    #[serde(default)]
+    via: Via,
+}
+
+/// What `devices.cbor` has beside the fields of [`Devices`]. An interrupted link leaves the file of another key.
+#[derive(Default, Deserialize)]
+pub(crate) struct DevicesOwner {
+    pub(crate) author: Option<AuthorId>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct HomesFile {
+    rooms: BTreeMap<Topic, PublicRoom>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct PublicRoom {
+    is_left: bool,
+}
+
+pub(crate) fn account(me: AuthorId, private: PrivateFile, devices: Devices, homes: HomesFile) -> Account {
+    let mut account = Account { devices, agreed: private.agreed, thinned: private.thinned, ..Account::new(me) };
+    for (topic, room) in homes.rooms {
+        account.rooms.set_joined(topic, !room.is_left);
+    }
+    for (alias, room) in private.rooms {
+        let PrivateRoom {
+            full_name, partner, dismissed, declined, invited_before, continues, followed_ms, via, ..
+        } = room;
+        let new = Entry::new(full_name, if room.joined { Membership::Joined } else { Membership::Left }, partner);
+        let mut entry = Entry { alias, dismissed, declined, invited_before, continues, followed_ms, via, ..new };
+        if let Some(at_ms) = room.replaced_ms {
+            entry.depart(at_ms, room.successor);
+        }
+        account.rooms.insert(entry);
+    }
+    account
+}

@@ -1,0 +1,151 @@
+//! The user's name, list of rooms, reading positions and mutes.
+//!
+//! These hold at once, also on a full disk, and change with every line that is read. So they have a file of their own.
+
+use std::collections::BTreeMap;
+
+use distchat_crdt::{RoomName, Topic};
+
+use super::{effects::Renamed, rooms::Rooms};
+use crate::model::{
+    devices::{
+        decision::{Field, Part, RoomKey, Value},
+        ledger::{Agreed, Follower, Ledger, Values, Wanted},
+    },
+    error::RoomError,
+    post::check_nick,
+    state::{ProfileState, StateChange, StoredState},
+};
+
+/// The limit of joined rooms, of rooms with a position or a mute, and of the mutes in a room.
+const MAX_ENTRIES: usize = 65_536;
+
+/// Checks a change and applies it. Returns whether it made a difference.
+pub(crate) fn apply(stored: &mut StoredState, change: &StateChange, now_ms: u64) -> Result<bool, RoomError> {
+    let state = &mut stored.state;
+    let entries = match change {
+        StateChange::Nick(nick) => {
+            let nick = check_nick(nick)?;
+            stored.configured_nick.take_if(|configured| configured != nick);
+            // The same name again still replaces the names of single rooms.
+            (state.nick, stored.named_ms) = (Some(nick.to_owned()), now_ms);
+            return Ok(true);
+        }
+        StateChange::Joined(_) => state.joined.len(),
+        StateChange::Forgotten(_) | StateChange::Typing(_) | StateChange::Muted { muted: false, .. } => 0,
+        StateChange::Muted { room, .. } if state.rooms.contains_key(room) => state.muted(room).count(),
+        _ if change.room().is_some_and(|room| state.rooms.contains_key(room)) => 0,
+        _ => state.rooms.len(),
+    };
+    let refusal = match change.room() {
+        Some(room) if room.is_secret() => "a private room's state is kept under its alias: use that".to_owned(),
+        _ if entries >= MAX_ENTRIES => format!("a profile remembers {MAX_ENTRIES} rooms or mutes: forget some first"),
+        _ => {
+            let mut has_changed = state.apply(change);
+            match change {
+                StateChange::Read { room, up_to } if state.read(room) == Some(*up_to) => {
+                    stored.read_ms.insert(room.clone(), now_ms);
+                    has_changed = true;
+                }
+                StateChange::Forgotten(room) => drop(stored.read_ms.remove(room)),
+                _ => {}
+            }
+            return Ok(has_changed);
+        }
+    };
+    Err(RoomError::Store(refusal))
+}
+
+/// Returns how what is kept under aliases follows their rooms. A successor keeps the marks of its alias, and the earlier room must
+/// not show who is muted either.
+pub(crate) fn after_renaming(state: &ProfileState, renamed: &[Renamed]) -> Vec<StateChange> {
+    let conversations = renamed.iter().filter(|it| it.from.is_conversation());
+    let mut changes: Vec<_> = conversations.clone().map(|it| StateChange::Forgotten(it.from.name())).collect();
+    for Renamed { from, to, .. } in conversations {
+        changes.extend(state.joined.contains(from).then(|| StateChange::Joined(to.name())));
+        changes.extend(state.read(from).map(|up_to| StateChange::Read { room: to.name(), up_to }));
+    }
+    for Renamed { from, to, .. } in renamed {
+        changes.extend(state.muted(from).map(|author| StateChange::Muted { room: to.name(), author, muted: true }));
+    }
+    changes
+}
+
+/// Returns what a new key takes over. `nick` is for a user who has chosen none for all rooms.
+pub(crate) fn inherited(mut state: ProfileState, nick: Option<String>) -> ProfileState {
+    state.nick = state.nick.or(nick);
+    state.joined.retain(|room| !room.is_conversation());
+    state.rooms.retain(|room, _| !room.is_conversation());
+    state
+}
+
+/// The state, while it follows the ledger.
+pub(crate) struct Following<'a> {
+    pub(crate) stored: &'a mut StoredState,
+    pub(crate) rooms: &'a Rooms,
+    /// Applies a change, and reports it.
+    pub(crate) apply: &'a dyn Fn(&mut StoredState, StateChange),
+}
+
+impl Following<'_> {
+    fn name(&self, room: &RoomKey) -> Option<RoomName> {
+        match room {
+            RoomKey::Public(name) => Some(name).filter(|name| name.is_public()),
+            RoomKey::Private(topic) => self.rooms.get(*topic).map(|entry| &*entry.alias),
+        }
+        .cloned()
+    }
+
+    fn change(&self, field: &Field, value: Option<&Value>) -> Option<StateChange> {
+        Some(match (field, value) {
+            (Field::Nick, Some(Value::Text(nick))) => StateChange::Nick(nick.clone()),
+            (Field::TypingOff, off) => StateChange::Typing(off.is_none()),
+            (Field::Joined(room), Some(_)) => StateChange::Joined(self.name(room)?),
+            (Field::Joined(room), None) => StateChange::Left { room: self.name(room)?, messages: 0 },
+            (Field::Read(room), Some(Value::Key(key))) => StateChange::Read { room: self.name(room)?, up_to: *key },
+            (Field::Muted(room, author), muted) => {
+                StateChange::Muted { room: self.name(room)?, author: *author, muted: muted.is_some() }
+            }
+            (Field::LeftAt(room), Some(Value::Number(messages))) => {
+                let room = self.name(room).filter(|room| !self.stored.state.joined.contains(room))?;
+                StateChange::Left { room, messages: *messages }
+            }
+            _ => return None,
+        })
+    }
+}
+
+impl Follower for Following<'_> {
+    const PART: Part = Part::State;
+
+    fn values(&self) -> Values {
+        let topics: BTreeMap<&RoomName, Topic> =
+            self.rooms.iter().map(|entry| (&*entry.alias, entry.topic())).collect();
+        let key = |room: &RoomName| match topics.get(room) {
+            Some(topic) => Some(RoomKey::Private(*topic)),
+            None => room.is_public().then(|| RoomKey::Public(room.clone())),
+        };
+        let state = &self.stored.state;
+        let mut values = Vec::from_iter(state.nick.clone().map(|nick| (Field::Nick, Value::Text(nick))));
+        values.extend(state.typing_off.then_some((Field::TypingOff, Value::Set)));
+        values.extend(state.joined.iter().filter_map(key).map(|room| (Field::Joined(room), Value::Set)));
+        for (room, marks) in state.rooms.iter().filter_map(|(room, marks)| Some((key(room)?, marks))) {
+            values.extend(marks.muted.iter().map(|author| (Field::Muted(room.clone(), *author), Value::Set)));
+            values.extend(marks.read.map(|read| (Field::Read(room.clone()), Value::Key(read))));
+            values.extend((marks.left_at > 0).then_some((Field::LeftAt(room), Value::Number(marks.left_at))));
+        }
+        values
+    }
+
+    fn agreed(&mut self) -> &mut Agreed {
+        &mut self.stored.agreed
+    }
+
+    fn follow(&mut self, wanted: &Wanted<'_>, _: &Ledger) {
+        for (field, value) in wanted {
+            if let Some(change) = self.change(field, *value) {
+                (self.apply)(self.stored, change);
+            }
+        }
+    }
+}

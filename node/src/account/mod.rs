@@ -1,0 +1,241 @@
+//! The account: which rooms the user is in, whom they know, which devices they have, and what is left to do about it.
+//!
+//! This is a pure core, without a runtime, a store, a clock or a random source. [`Account::handle`] takes an [`Input`], and returns
+//! a refusal or the next account. What must follow from a change is an [intent](intents) inside that account. So one write commits
+//! both, and a kill leaves nothing half done. What others have posted comes in as [`Observed`].
+//!
+//! Three queries decide, and the drivers in `node/` obey: [`members::candidates`] says who is invited to a successor, the
+//! [`plan`] says which rooms, periods and relay tags are open, and [`plan::Plan::admits`] says whether a peer may enter.
+
+pub(crate) mod contacts;
+pub(crate) mod cut;
+pub(crate) mod devices;
+pub(crate) mod effects;
+pub(crate) mod homes;
+pub(crate) mod import;
+pub(crate) mod intents;
+pub(crate) mod invitations;
+pub(crate) mod marks;
+pub(crate) mod members;
+pub(crate) mod moves;
+pub(crate) mod names;
+pub(crate) mod observed;
+pub(crate) mod plan;
+mod planted;
+pub(crate) mod relays;
+pub(crate) mod rooms;
+pub(crate) mod sharing;
+#[cfg(test)]
+mod simulator;
+pub(crate) mod successors;
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use distchat_crdt::{AuthorId, Key, RoomId, RoomName, Topic, relay::RelayAddress};
+use serde::{Deserialize, Serialize};
+
+use self::{
+    contacts::ContactInput,
+    devices::{DeviceInput, Devices},
+    effects::Effect,
+    intents::{Intent, Task},
+    names::{Label, SecretName},
+    observed::Observed,
+    relays::RelayInput,
+    rooms::{Entry, Rooms},
+    sharing::Baseline,
+};
+use crate::model::{
+    devices::ledger::{Agreed, Ledger, Values},
+    post::PostToken,
+    private::PrivateError,
+};
+
+pub(crate) const DAY_MS: u64 = 24 * 60 * 60 * 1000;
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Account {
+    pub(crate) me: AuthorId,
+    pub(crate) rooms: Rooms,
+    pub(crate) devices: Devices,
+    /// The rooms, also public ones, in which an author's messages were deleted.
+    pub(crate) thinned: BTreeSet<Topic>,
+    pub(crate) intents: Vec<Intent>,
+    agreed: Agreed,
+    baseline: Option<Baseline>,
+}
+
+/// What the user's secret key derives.
+pub(crate) trait Keys {
+    /// The full name of the conversation with another author, if their key is valid.
+    fn conversation_with(&self, other: AuthorId) -> Option<SecretName>;
+
+    fn notes(&self) -> Option<SecretName>;
+}
+
+/// What a transition needs of the world.
+pub(crate) struct Context<'a> {
+    pub(crate) now_ms: u64,
+    pub(crate) entropy: &'a mut dyn FnMut() -> u8,
+    /// `None` on a node without conversations.
+    pub(crate) keys: Option<&'a dyn Keys>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) enum Input {
+    Create(Label, Option<distchat_crdt::private::Lifetime>, Option<RelayAddress>),
+    /// Gives a private room an alias, unless it has one.
+    Adopt(SecretName, Arc<Observed>),
+    /// Joins a private room by a printed invitation, or by one that `from` has sent.
+    Accept {
+        room: SecretName,
+        from: Option<AuthorId>,
+        relay: Option<relays::Offer>,
+        seen: Arc<Observed>,
+    },
+    Decline(Key, Arc<Observed>),
+    Invite {
+        room: Topic,
+        to: AuthorId,
+        seen: Arc<Observed>,
+    },
+    Move {
+        room: RoomName,
+        label: Label,
+        members: Vec<AuthorId>,
+        seen: Arc<Observed>,
+    },
+    /// Dismisses the moves of a current room, or stops waiting for the invitees of an earlier one.
+    Dismiss(Topic, Arc<Observed>),
+    Join(Topic),
+    Leave(Topic, Arc<Observed>),
+    /// Deletes a room by its full name, or only one author's messages in it.
+    Erase(RoomName, Option<AuthorId>),
+    Contact(ContactInput),
+    Relay(Topic, RelayInput),
+    Device(DeviceInput),
+    /// Messages have arrived, or time has passed.
+    Review(Arc<Observed>),
+    /// These people, who stay behind in an earlier room, have the move.
+    Told(Topic, Vec<AuthorId>),
+    /// The relay of an earlier room has the move.
+    Deposited(Topic),
+    Finished(Vec<PostToken>),
+    /// An intent has failed, and its user was told so.
+    Abandoned(PostToken),
+    /// The profile was restored or copied.
+    Copied,
+    /// A copy has got the decisions of the original.
+    CaughtUp(Arc<Ledger>),
+    /// The ledger has the [news](sharing::news) of these values.
+    Agree(Values, Arc<Ledger>),
+    /// Takes over from the account whose key this one's replaces.
+    Inherit(Arc<Account>),
+}
+
+#[derive(Debug)]
+pub(crate) struct Change {
+    pub(crate) account: Account,
+    /// The room that the input has added or entered.
+    pub(crate) room: Option<Topic>,
+    /// What the driver does once the account is saved. A restart has the same result, so these are not saved.
+    pub(crate) effects: Vec<Effect>,
+}
+
+/// A transition under way. It is dropped if the input is refused.
+struct Step<'a> {
+    account: Account,
+    context: Context<'a>,
+    room: Option<Topic>,
+    warnings: Vec<Effect>,
+}
+
+impl Account {
+    pub(crate) fn new(me: AuthorId) -> Self {
+        let (rooms, devices, thinned, intents, agreed, baseline) = Default::default();
+        Self { me, rooms, devices, thinned, intents, agreed, baseline }
+    }
+
+    /// Devices and intents belong to a key. Another one is left by an interrupted link, or was lost.
+    pub(crate) fn for_key(self, me: AuthorId) -> Self {
+        if self.me == me { self } else { Self { rooms: self.rooms, thinned: self.thinned, ..Self::new(me) } }
+    }
+
+    pub(crate) fn handle(&self, input: Input, context: Context<'_>) -> Result<Change, PrivateError> {
+        let opens = matches!(input, Input::Join(_) | Input::Agree(..) | Input::CaughtUp(_) | Input::Review(_));
+        let mut step = Step { account: self.clone(), context, room: None, warnings: Vec::new() };
+        step.take(input)?;
+        intents::withdraw_invitations(self, &mut step.account);
+        let mut effects = effects::between(self, &step.account, opens, step.context.now_ms);
+        effects.append(&mut step.warnings);
+        Ok(Change { account: step.account, room: step.room, effects })
+    }
+
+    /// Whether this is a copy that must get the original's decisions before it posts its own.
+    pub(crate) fn is_behind(&self) -> bool {
+        self.baseline.is_some()
+    }
+}
+
+impl Step<'_> {
+    fn take(&mut self, input: Input) -> Result<(), PrivateError> {
+        match input {
+            Input::Create(label, lifetime, relay) => successors::create(self, &label, lifetime, relay)?,
+            Input::Adopt(room, seen) => successors::adopt(self, &room, &seen),
+            Input::Accept { room, from, relay, seen } => {
+                if let Some(from) = from {
+                    contacts::allow(self, from, &seen.people)?;
+                }
+                successors::enter(self, &room, &seen);
+                relay.into_iter().for_each(|offer| relays::accept(self, &room, offer, &seen));
+            }
+            Input::Decline(key, seen) => invitations::decline(self, key, &seen)?,
+            Input::Invite { room, to, seen } => successors::invite(self, room, to, &seen)?,
+            Input::Move { room, label, members, seen } => successors::move_on(self, &room, &label, &members, &seen)?,
+            Input::Dismiss(room, seen) => moves::dismiss(self, room, &seen),
+            Input::Join(room) => self.account.rooms.set_joined(room, true),
+            Input::Leave(room, seen) => {
+                self.account.rooms.set_joined(room, false);
+                self.edit(room, |entry| invitations::note_before_leaving(entry, &seen));
+            }
+            Input::Erase(room, author) => {
+                self.account.thinned.extend(author.map(|_| RoomId::of(&room).topic()));
+                self.intend(Task::Erase { room: room.into(), author });
+            }
+            Input::Contact(input) => contacts::handle(self, input)?,
+            Input::Relay(room, input) => relays::handle(self, room, input)?,
+            Input::Device(input) => devices::handle(self, input),
+            Input::Review(seen) => {
+                successors::follow_own_moves(self, &seen);
+                invitations::note_left_rooms(&mut self.account.rooms, &seen);
+                sharing::expire_baseline(self);
+            }
+            Input::Told(room, authors) => self.edit(room, |entry| entry.note_told(authors)),
+            Input::Deposited(room) => self.edit(room, Entry::note_deposited),
+            Input::Finished(tokens) => intents::finish(&mut self.account, &tokens),
+            Input::Abandoned(token) => self.account.intents.retain(|intent| intent.token != token),
+            Input::Copied => sharing::note_copy(self),
+            Input::CaughtUp(ledger) => sharing::yield_to(self, &ledger),
+            Input::Agree(posted, ledger) => sharing::agree(self, &posted, &ledger),
+            Input::Inherit(old) => sharing::inherit(self, &old),
+        }
+        Ok(())
+    }
+
+    fn edit(&mut self, room: Topic, edit: impl FnOnce(&mut Entry)) {
+        self.account.rooms.get_mut(room).map(edit);
+    }
+
+    fn random<const N: usize>(&mut self) -> [u8; N] {
+        std::array::from_fn(|_| (self.context.entropy)())
+    }
+
+    fn intend(&mut self, task: Task) {
+        let token = PostToken(self.random());
+        self.account.intents.push(Intent { token, task });
+    }
+
+    fn warn(&mut self, code: &'static str, message: String) {
+        self.warnings.push(Effect::Warning(code, message));
+    }
+}

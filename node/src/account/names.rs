@@ -1,0 +1,106 @@
+//! The three names of a private room. At the public interface, each is a [`RoomName`].
+
+use std::{fmt, ops::Deref};
+
+use distchat_crdt::{
+    RoomId, RoomName, Topic,
+    private::{self, CONVERSATION},
+};
+use serde::{Deserialize, Serialize};
+
+use crate::model::{
+    lookalike::{is_like_a_key, look},
+    private::PrivateError,
+    secret::Secret,
+};
+
+/// Names a room in a message, so that only its members recognise it.
+pub(crate) type Mark = [u8; 32];
+
+/// What the user calls a private room or a conversation: `p/team` or `dm/bob`.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct Alias(RoomName);
+
+impl Alias {
+    pub(super) fn parse(text: &str) -> Option<Self> {
+        RoomName::parse_local(text).ok().filter(RoomName::is_alias).map(Self)
+    }
+
+    /// The alias of a conversation with somebody of this name. There is none for a name that could pass for a key.
+    pub(super) fn of_nick(nick: &str) -> Option<Self> {
+        let words = nick.split(|c: char| c.is_whitespace() || c == '/').filter(|part| !part.is_empty());
+        Self::parse(&format!("dm/{}", words.collect::<Vec<_>>().join("-")))
+            .filter(|_| !is_key(nick) && !is_like_a_key(&look(nick)))
+    }
+
+    /// A full name without its secret, as `Display` writes it.
+    pub(super) fn redacting(name: &RoomName) -> Self {
+        Self::parse(&name.to_string()).unwrap_or_else(|| Self(name.clone()))
+    }
+
+    pub(crate) fn name(&self) -> RoomName {
+        self.0.clone()
+    }
+}
+
+impl Deref for Alias {
+    type Target = RoomName;
+
+    fn deref(&self) -> &RoomName {
+        &self.0
+    }
+}
+
+impl fmt::Display for Alias {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
+/// Whether a text has enough digits to stand for a key.
+pub(super) fn is_key(text: &str) -> bool {
+    text.len() >= 8 && text.bytes().all(|byte| byte.is_ascii_hexdigit())
+}
+
+/// The full name of a room, which is its key, with the hashes that stand for it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "RoomName", into = "RoomName")]
+pub(crate) struct SecretName {
+    pub(crate) topic: Topic,
+    pub(crate) mark: Mark,
+    name: Secret<RoomName>,
+}
+
+impl SecretName {
+    pub(crate) fn expose(&self) -> &RoomName {
+        self.name.expose()
+    }
+
+    pub(crate) fn secret(&self) -> Secret<RoomName> {
+        self.name.clone()
+    }
+}
+
+impl From<RoomName> for SecretName {
+    fn from(name: RoomName) -> Self {
+        Self { topic: RoomId::of(&name).topic(), mark: private::Invitation::mark(&name), name: name.into() }
+    }
+}
+
+impl From<SecretName> for RoomName {
+    fn from(name: SecretName) -> Self {
+        name.expose().clone()
+    }
+}
+
+/// What a private room's creator has called it: `team`.
+#[derive(Clone, Debug)]
+pub(crate) struct Label(pub(super) RoomName);
+
+impl Label {
+    /// Reads a label as users give it: `team` or `p/team`.
+    pub(crate) fn of(typed: &RoomName) -> Result<Self, PrivateError> {
+        let label = RoomName::parse(if typed.is_private() { typed.label() } else { typed.as_str() });
+        label.ok().filter(|label| label.as_str() != CONVERSATION).map(Self).ok_or(PrivateError::Label)
+    }
+}

@@ -1,0 +1,31 @@
+//! Bugs that the simulator plants, to show that it finds them. Outside of tests, none can be planted.
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Bug {
+    /// Finishing one intent drops all.
+    DropsIntents,
+    /// Somebody whom another member has removed is invited to a successor.
+    InvitesRemoved,
+    /// An earlier room gives up its relay although an invitee has not followed.
+    StopsWaiting,
+    /// An earlier room admits everybody who has its name.
+    AdmitsRemoved,
+    /// A device does not follow another one's move.
+    IgnoresMove,
+    /// A restored profile posts its old decisions as new ones.
+    RevivesBackup,
+}
+
+#[cfg(test)]
+thread_local! {
+    pub(super) static PLANTED: std::cell::Cell<Option<Bug>> = const { std::cell::Cell::new(None) };
+}
+
+impl Bug {
+    pub(super) fn is_planted(self) -> bool {
+        #[cfg(test)]
+        return PLANTED.get() == Some(self);
+        #[cfg(not(test))]
+        false
+    }
+}

@@ -1,0 +1,169 @@
+//! Which relay a private room uses.
+//!
+//! The invariant: only the user's own act makes a node dial a relay: creating a room, accepting an invitation, or `via`. What
+//! another member posts is a proposal.
+
+use std::sync::Arc;
+
+use distchat_crdt::{Key, Topic, relay::RelayAddress};
+
+use super::{
+    Account, DAY_MS, Step,
+    intents::{self, Task},
+    names::SecretName,
+    observed::Observed,
+    rooms::Entry,
+};
+use crate::model::private::{
+    PrivateError,
+    relay::{MAX_RELAYS, RelayProposal},
+};
+
+/// For how long a former relay that does not answer is tried.
+const FORMER_MS: u64 = DAY_MS;
+
+#[derive(Clone, Debug)]
+pub(crate) enum RelayInput {
+    /// The user chooses a relay or none, which is proposed to the members.
+    Set(Option<RelayAddress>, Arc<Observed>),
+    Answer {
+        proposal: Key,
+        yes: bool,
+        seen: Arc<Observed>,
+    },
+    /// A former relay has the proposal, or is given up.
+    Parted(RelayAddress),
+}
+
+/// The relay in an invitation.
+#[derive(Clone, Debug)]
+pub(crate) struct Offer {
+    pub(crate) relay: RelayAddress,
+    /// Whether the relay has taken another token or key of the room since.
+    pub(crate) is_outdated: bool,
+}
+
+pub(super) fn handle(step: &mut Step<'_>, room: Topic, input: RelayInput) -> Result<(), PrivateError> {
+    let Some(entry) = step.account.rooms.get(room).cloned() else { return Ok(()) };
+    match input {
+        RelayInput::Set(relay, seen) => {
+            propose(step, &entry, relay, &seen);
+            follow_host(step, &entry, &seen);
+        }
+        RelayInput::Answer { proposal, yes, seen } => {
+            let proposed = proposed(&entry, proposal, &seen)?;
+            choose(step, &entry, if yes { proposed } else { entry.via.relay.clone() }, Some(proposal));
+            follow_host(step, &entry, &seen);
+        }
+        RelayInput::Parted(relay) => step.edit(room, |entry| entry.via.former.retain(|(former, _)| *former != relay)),
+    }
+    Ok(())
+}
+
+/// Returns the relay of a room's newest proposal, if that has this key.
+pub(crate) fn proposed(room: &Entry, key: Key, seen: &Observed) -> Result<Option<RelayAddress>, PrivateError> {
+    let newest = seen.proposal(&room.name).filter(|it| it.key == key);
+    newest.map(|it| it.content.relay.clone()).ok_or_else(|| PrivateError::NoProposal(room.alias.name()))
+}
+
+fn is_news(room: &Entry, relay: &Option<RelayAddress>, seen: &Observed) -> bool {
+    match seen.proposal(&room.name) {
+        Some(newest) => newest.content.relay != *relay,
+        None => relay.is_some() || room.via.relay.is_some(),
+    }
+}
+
+/// Whether proposing a relay would give its address to somebody who was removed.
+pub(crate) fn would_leak(account: &Account, room: &Entry, relay: &Option<RelayAddress>, seen: &Observed) -> bool {
+    relay.is_some() && is_news(room, relay, seen) && intents::has_removed(account, seen, room)
+}
+
+fn propose(step: &mut Step<'_>, room: &Entry, relay: Option<RelayAddress>, seen: &Observed) {
+    // A room that takes no posts can still give up its relay.
+    if room.is_current() && is_news(room, &relay, seen) && !would_leak(&step.account, room, &relay, seen) {
+        let former = room.via.relay.clone().map(|former| (former, step.context.now_ms));
+        step.edit(room.topic(), |entry| entry.via.former.extend(former));
+        step.intend(Task::Propose(room.name.clone()));
+    }
+    choose(step, room, relay, seen.proposal(&room.name).map(|newest| newest.key));
+}
+
+/// Earlier rooms with the same relay follow. They would keep the node at a relay that the user has left.
+fn choose(step: &mut Step<'_>, room: &Entry, relay: Option<RelayAddress>, answered: Option<Key>) {
+    for earlier in step.account.rooms.earlier(room) {
+        if let Some(entry) = step.account.rooms.get_mut(earlier.full_name.topic)
+            && entry.via.relay == room.via.relay
+        {
+            entry.via.relay.clone_from(&relay);
+        }
+    }
+    let now_ms = step.context.now_ms;
+    step.edit(room.topic(), |Entry { via, .. }| {
+        via.former
+            .retain(|(former, at_ms)| Some(host(former)) != relay.as_ref().map(host) && now_ms < at_ms + FORMER_MS);
+        via.former.truncate(MAX_RELAYS);
+        (via.relay, via.answered) = (relay, answered);
+    });
+}
+
+/// An address without its token.
+pub(crate) fn host(relay: &RelayAddress) -> ([u8; 32], String) {
+    (relay.key(), relay.place())
+}
+
+/// A node has one link to a relay's key. So if a room follows its relay to another host, the user's other rooms there do, too.
+fn follow_host(step: &mut Step<'_>, before: &Entry, seen: &Observed) -> Option<()> {
+    let (old, new) = (before.via.relay.as_ref()?, step.account.rooms.get(before.topic())?.via.relay.clone()?);
+    let has_moved = old.key() == new.key() && old.place() != new.place();
+    let is_there = |it: &&Entry| has_moved && it.is_joined() && it.via.relay.as_ref().map(host) == Some(host(old));
+    for room in Vec::from_iter(step.account.rooms.current().filter(is_there).cloned()) {
+        let relay = RelayAddress::new(new.host(), new.port(), new.key(), room.via.relay.as_ref()?.token())?;
+        propose(step, &room, Some(relay), seen);
+        step.warn("host-changed", format!("{} uses the same relay, and follows it to {}", room.alias, new.place()));
+    }
+    Some(())
+}
+
+/// Gives a room the relay of its invitation, unless that is outdated, or the members are known to have changed from it to the
+/// present one.
+pub(super) fn accept(step: &mut Step<'_>, room: &SecretName, offer: Offer, seen: &Observed) {
+    let Some(entry) = step.account.rooms.get(room.topic).cloned() else { return };
+    let (relay, current, vias) = (Some(offer.relay), &entry.via.relay, seen.vias(room, room.topic));
+    let (newest, is_known) = (vias.first(), vias.iter().any(|it| it.content.relay == relay));
+    if offer.is_outdated {
+        // The room may propose the same address, as if its token were the new one.
+        if let Some(proposal) = newest.filter(|it| it.content.relay == relay) {
+            step.edit(room.topic, |entry| entry.via.answered = Some(proposal.key));
+        }
+    } else if relay != *current && !(is_known && newest.is_some_and(|it| it.content.relay == *current)) {
+        choose(step, &entry, relay, newest.map(|it| it.key).filter(|_| !is_known));
+        follow_host(step, &entry, seen);
+    }
+}
+
+/// The newest proposal in each private room, unless it names the relay that the room has here.
+pub(crate) fn proposals(account: &Account, seen: &Observed) -> Vec<RelayProposal> {
+    let describe = |entry: &Entry| {
+        let newest =
+            seen.proposal(&entry.name).filter(|it| entry.is_joined() && it.content.relay != entry.via.relay)?;
+        let (relay, current) = (newest.content.relay.as_ref(), entry.via.relay.as_ref());
+        Some(RelayProposal {
+            room: entry.alias.name(),
+            key: newest.key,
+            by: seen.people.person(newest.author),
+            relay: relay.map(RelayAddress::place),
+            current: current.map(RelayAddress::place),
+            is_new_token: relay.map(host) == current.map(host),
+            is_declined: entry.via.answered == Some(newest.key),
+        })
+    };
+    account.rooms.current().filter_map(describe).collect()
+}
+
+/// The relays that rooms have left, and that are to get the proposal. It has been posted by then.
+pub(crate) fn former(account: &Account, now_ms: u64) -> Vec<(&Entry, &RelayAddress)> {
+    let is_posted = |entry: &&Entry| account.intents.iter().all(|intent| *intent.room() != entry.name);
+    let all =
+        account.rooms.current().filter(is_posted).flat_map(|it| it.via.former.iter().map(move |former| (it, former)));
+    all.filter(|(_, (_, at_ms))| now_ms < at_ms + FORMER_MS).map(|(entry, (relay, _))| (entry, relay)).collect()
+}

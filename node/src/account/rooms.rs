@@ -1,0 +1,379 @@
+//! The user's private rooms and conversations, their aliases, and how they succeed each other.
+//!
+//! The invariant: full names stay below the node's interface, except where a caller asks for one. Everything above sees
+//! aliases, and so cannot leak a secret.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use distchat_crdt::{AuthorId, Key, RoomId, RoomName, Topic, private, relay::RelayAddress};
+use serde::{Deserialize, Serialize};
+
+use super::{
+    DAY_MS,
+    names::{Alias, Mark, SecretName},
+};
+use crate::model::{
+    lookalike::look,
+    private::{Contact, PrivateError, Standing, Trust},
+};
+
+/// The alias of the own room.
+pub(super) const NOTES: &str = "dm/me";
+/// How many earlier rooms a successor shows. Each page of lines is looked up in all.
+const MAX_EARLIER: usize = 64;
+/// How long a device may take to get what the user held on another one when they moved.
+const CATCHING_UP_MS: u64 = DAY_MS;
+
+/// A private room or a conversation.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Entry {
+    pub(crate) name: SecretName,
+    pub(crate) alias: Alias,
+    pub(crate) membership: Membership,
+    pub(crate) partner: Option<Partner>,
+    /// The successors that the user does not want to be told of. An earlier room's own mark ends the wait for its invitees.
+    pub(super) dismissed: Vec<Mark>,
+    /// Of a conversation: the invitations in it that the user has declined.
+    pub(super) declined: Vec<Key>,
+    /// Of a private room: the invitations to it that had come when it was last left. Older releases do not note them.
+    pub(super) invited_before: Option<Vec<Key>>,
+    /// The public room that it continues, and when the user moved, in milliseconds since 1970.
+    pub(super) continues: Option<(RoomName, u64)>,
+    /// When this device learned from another one that the user has moved from this room, or to it from a public one.
+    pub(super) followed_ms: Option<u64>,
+    pub(crate) via: Via,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) enum Membership {
+    /// The node opens the room by itself.
+    Joined,
+    Left,
+    Moved(Box<Departure>),
+}
+
+/// How the user has moved on from a room, which is an *earlier* one since.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Departure {
+    pub(crate) at_ms: u64,
+    /// The room that has taken over the alias. `None` if that was here first.
+    pub(super) successor: Option<SecretName>,
+    /// Whether the room stays in sync. It does until the user leaves it.
+    pub(super) is_kept: bool,
+    /// Only on the device that has made the move.
+    pub(super) notice: Option<Notice>,
+}
+
+/// Who has got the news of an own move.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(super) struct Notice {
+    pub(super) told: BTreeSet<AuthorId>,
+    pub(super) is_deposited: bool,
+}
+
+/// The other author of a conversation.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Partner {
+    pub(crate) author: AuthorId,
+    pub(crate) standing: Standing,
+    pub(super) trust: Trust,
+    /// A further alias: the nick by which the user has first addressed them.
+    pub(super) called: Option<Alias>,
+    /// The other keys that went by the name when the user moved it to this one. They cause no warning.
+    #[serde(default)]
+    pub(super) former: Vec<AuthorId>,
+}
+
+impl Partner {
+    pub(super) fn new(author: AuthorId, standing: Standing) -> Self {
+        Self { author, standing, trust: Trust::Unverified, called: None, former: Vec::new() }
+    }
+}
+
+/// The user's choice of a relay for a room.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Via {
+    pub(crate) relay: Option<RelayAddress>,
+    /// The last proposal that the user has answered, or overruled.
+    pub(super) answered: Option<Key>,
+    /// The relays that the user has left, and when, until they have the proposal. Members who are away look there.
+    pub(super) former: Vec<(RelayAddress, u64)>,
+}
+
+impl Entry {
+    pub(super) fn new(name: SecretName, membership: Membership, partner: Option<Partner>) -> Self {
+        let (dismissed, declined, invited_before, continues, followed_ms, via) = Default::default();
+        let alias = Alias::redacting(name.expose());
+        Self { name, alias, membership, partner, dismissed, declined, invited_before, continues, followed_ms, via }
+    }
+
+    pub(crate) fn topic(&self) -> Topic {
+        self.name.topic
+    }
+
+    pub(crate) fn departure(&self) -> Option<&Departure> {
+        if let Membership::Moved(departure) = &self.membership { Some(departure) } else { None }
+    }
+
+    pub(super) fn departure_mut(&mut self) -> Option<&mut Departure> {
+        if let Membership::Moved(departure) = &mut self.membership { Some(departure) } else { None }
+    }
+
+    pub(super) fn successor(&self) -> Option<&SecretName> {
+        self.departure()?.successor.as_ref()
+    }
+
+    pub(super) fn depart(&mut self, at_ms: u64, successor: Option<SecretName>) {
+        let is_kept = self.is_joined();
+        self.membership = Membership::Moved(Departure { at_ms, successor, is_kept, notice: None }.into());
+    }
+
+    pub(super) fn note_told(&mut self, authors: Vec<AuthorId>) {
+        if let Some(notice) = self.departure_mut().and_then(|it| it.notice.as_mut()) {
+            notice.told.extend(authors);
+        }
+    }
+
+    pub(super) fn note_deposited(&mut self) {
+        if let Some(notice) = self.departure_mut().and_then(|it| it.notice.as_mut()) {
+            notice.is_deposited = true;
+        }
+    }
+
+    /// Whether the user has not left it.
+    pub(crate) fn is_joined(&self) -> bool {
+        self.departure().map_or(self.membership == Membership::Joined, |departure| departure.is_kept)
+    }
+
+    /// Whether it is a private room without a successor.
+    pub(crate) fn is_current(&self) -> bool {
+        self.partner.is_none() && self.departure().is_none()
+    }
+
+    pub(crate) fn standing(&self) -> Option<Standing> {
+        self.partner.as_ref().map(|partner| partner.standing)
+    }
+
+    pub(crate) fn contact(&self) -> Option<Contact> {
+        let Partner { author, standing, trust, .. } = *self.partner.as_ref()?;
+        Some(Contact { author, room: self.alias.name(), standing, trust, namesakes: Vec::new() })
+    }
+}
+
+/// A room whose lines a successor shows.
+#[derive(Clone, Debug)]
+pub(crate) struct Earlier {
+    /// Its name for users.
+    pub(crate) name: RoomName,
+    pub(crate) full_name: SecretName,
+    /// The room that has come next.
+    pub(crate) successor: SecretName,
+    /// When the user moved, in milliseconds since 1970.
+    pub(crate) moved_ms: u64,
+    /// What has arrived by then counts as held at the move. That is later if the user has moved on another device.
+    pub(crate) held_ms: u64,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Rooms {
+    entries: BTreeMap<Topic, Entry>,
+    /// The public rooms that the user has left. They need no entry, since they have no secret.
+    left: BTreeSet<Topic>,
+}
+
+impl Rooms {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &Entry> {
+        self.entries.values()
+    }
+
+    pub(super) fn iter_mut(&mut self) -> impl Iterator<Item = &mut Entry> {
+        self.entries.values_mut()
+    }
+
+    /// The entries in the order of their aliases.
+    pub(crate) fn sorted(&self) -> Vec<&Entry> {
+        let mut all = Vec::from_iter(self.iter());
+        all.sort_by_key(|entry| &entry.alias);
+        all
+    }
+
+    pub(crate) fn current(&self) -> impl Iterator<Item = &Entry> {
+        self.sorted().into_iter().filter(|entry| entry.is_current())
+    }
+
+    pub(crate) fn get(&self, room: Topic) -> Option<&Entry> {
+        self.entries.get(&room)
+    }
+
+    pub(super) fn get_mut(&mut self, room: Topic) -> Option<&mut Entry> {
+        self.entries.get_mut(&room)
+    }
+
+    /// Finds a room by its alias or its full name.
+    pub(crate) fn find(&self, name: &RoomName) -> Option<&Entry> {
+        if name.is_alias() {
+            self.iter().find(|entry| *entry.alias == *name)
+        } else {
+            self.get(RoomId::of(name).topic())
+        }
+    }
+
+    /// Finds a private room by its alias.
+    pub(crate) fn private(&self, alias: &RoomName) -> Result<&Entry, PrivateError> {
+        if !alias.is_private() {
+            return Err(PrivateError::NotPrivate(alias.clone()));
+        }
+        self.find(alias).ok_or_else(|| PrivateError::UnknownRoom(alias.clone()))
+    }
+
+    pub(super) fn marked(&self, mark: &Mark) -> Option<&Entry> {
+        self.iter().find(|entry| entry.partner.is_none() && entry.name.mark == *mark)
+    }
+
+    /// Returns the conversation with an author.
+    pub(crate) fn with(&self, author: AuthorId) -> Option<&Entry> {
+        self.iter().find(|entry| entry.partner.as_ref().is_some_and(|partner| partner.author == author))
+    }
+
+    pub(super) fn partner_mut(&mut self, author: AuthorId) -> Option<&mut Partner> {
+        self.iter_mut().filter_map(|entry| entry.partner.as_mut()).find(|partner| partner.author == author)
+    }
+
+    pub(crate) fn standing_of(&self, author: AuthorId) -> Option<Standing> {
+        self.with(author)?.standing()
+    }
+
+    /// Returns the conversation with this alias, or with whoever is called so.
+    pub(super) fn called(&self, alias: &RoomName) -> Option<&Entry> {
+        let is_called = |entry: &&Entry| entry.partner.as_ref().is_some_and(|it| it.called.as_deref() == Some(alias));
+        self.find(alias).or_else(|| self.iter().find(is_called))
+    }
+
+    /// Returns what users call a room. Only a known full name changes.
+    pub(crate) fn alias(&self, name: &RoomName) -> RoomName {
+        name.is_secret().then(|| self.find(name)).flatten().map_or(name, |entry| &entry.alias).clone()
+    }
+
+    /// Like [`Self::alias`], for a name from the store, which never comes out with its secret.
+    pub(crate) fn shown(&self, stored: &RoomName) -> RoomName {
+        let alias = self.alias(stored);
+        if alias.is_secret() { Alias::redacting(&alias).name() } else { alias }
+    }
+
+    /// Returns what the store calls a room. Only a known alias changes.
+    pub(crate) fn full_name(&self, name: &RoomName) -> RoomName {
+        self.find(name).map_or(name, |entry| entry.name.expose()).clone()
+    }
+
+    pub(crate) fn is_left(&self, room: Topic) -> bool {
+        self.get(room).map_or(self.left.contains(&room), |entry| !entry.is_joined())
+    }
+
+    pub(crate) fn set_joined(&mut self, room: Topic, is_joined: bool) {
+        match self.entries.get_mut(&room).map(|entry| &mut entry.membership) {
+            Some(Membership::Moved(departure)) => departure.is_kept = is_joined,
+            Some(membership) => *membership = if is_joined { Membership::Joined } else { Membership::Left },
+            None if is_joined => _ = self.left.remove(&room),
+            None => _ = self.left.insert(room),
+        }
+    }
+
+    pub(super) fn left_public(&self) -> impl Iterator<Item = Topic> {
+        self.left.iter().copied()
+    }
+
+    /// Whether an alias is in use, or one that looks like it. That of the own room always is.
+    pub(super) fn is_taken(&self, alias: &Alias) -> bool {
+        let called = self.iter().filter_map(|entry| entry.partner.as_ref()?.called.as_ref());
+        let taken = self.iter().map(|entry| &entry.alias).chain(called).map(|taken| taken.as_str());
+        let taken: Vec<&str> = taken.chain([NOTES]).collect();
+        if taken.contains(&alias.as_str()) || (alias.is_private() && self.relabelled(alias.label()).is_some()) {
+            return true;
+        }
+        let wanted = look(alias.as_str());
+        taken.iter().any(|taken| look(taken) == wanted)
+    }
+
+    pub(super) fn free_alias(&self, wanted: &str) -> Option<Alias> {
+        let numbered = (2..=self.entries.len() * 2 + 2).map(|number| format!("{wanted}-{number}"));
+        let mut aliases = [wanted.to_owned()].into_iter().chain(numbered).filter_map(|alias| Alias::parse(&alias));
+        // The digits of a key tell two conversations apart, although `look` ignores them.
+        aliases.find(|alias| if alias.is_conversation() { self.called(alias).is_none() } else { !self.is_taken(alias) })
+    }
+
+    /// Returns the alias that the own room has, or would get. That is `dm/me`, unless a release has given that to a contact.
+    pub(crate) fn notes_alias(&self, me: AuthorId) -> Option<Alias> {
+        self.with(me).map(|entry| entry.alias.clone()).or_else(|| self.free_alias(NOTES))
+    }
+
+    /// Adds an entry under the alias `wanted`, with a number behind it if that is taken.
+    pub(super) fn add(&mut self, wanted: &str, entry: Entry) {
+        let short = format!("{}/{}", if entry.partner.is_some() { "dm" } else { "p" }, entry.topic().short());
+        let alias = self.free_alias(wanted).or_else(|| self.free_alias(&short)).unwrap_or(entry.alias);
+        self.insert(Entry { alias, ..entry });
+    }
+
+    /// Adds an entry whose alias is known to be free.
+    pub(super) fn insert(&mut self, entry: Entry) {
+        self.entries.insert(entry.topic(), entry);
+    }
+
+    pub(super) fn remove(&mut self, room: Topic) -> Option<Entry> {
+        self.left.remove(&room);
+        self.entries.remove(&room)
+    }
+
+    /// Gives a successor the alias of a room, which becomes `ALIAS-old`.
+    pub(super) fn succeed(&mut self, room: Topic, successor: Entry, at_ms: u64) {
+        let Some(mut old) = self.remove(room) else { return };
+        old.depart(at_ms, Some(successor.name.clone()));
+        self.insert(Entry { alias: old.alias.clone(), ..successor });
+        self.add(&format!("{}-old", old.alias), old);
+    }
+
+    pub(super) fn predecessors<'a>(&'a self, of: &'a SecretName) -> impl Iterator<Item = &'a Entry> {
+        self.iter().filter(|entry| entry.departure().is_some()).filter(move |entry| {
+            entry.successor() == Some(of) || private::moves_between(entry.name.expose(), of.expose()) == Some(1)
+        })
+    }
+
+    /// Returns the room that an earlier one has led to. Its name tells, if the user has forgotten a room in between.
+    pub(super) fn current_after<'a>(&'a self, earlier: &'a Entry) -> Option<&'a Entry> {
+        let chain = std::iter::successors(Some(earlier), |entry| self.get(entry.successor()?.topic));
+        let last = chain.take(self.entries.len()).last()?;
+        let is_later = |it: &&Entry| private::moves_between(last.name.expose(), it.name.expose()) >= Some(0);
+        if last.is_current() { Some(last) } else { self.current().find(is_later) }
+    }
+
+    /// Returns the rooms that have led to this one, each after its successor.
+    pub(crate) fn earlier(&self, room: &Entry) -> Vec<Earlier> {
+        let (mut found, mut next) = (Vec::<Earlier>::new(), Vec::from_iter(room.partner.is_none().then_some(room)));
+        while let Some(later) = next.pop() {
+            let public = later.continues.clone().map(|(name, at_ms)| (name.clone(), name.into(), at_ms, later));
+            let private = self
+                .predecessors(&later.name)
+                .filter_map(|it| Some((it.alias.name(), it.name.clone(), it.departure()?.at_ms, it)));
+            for (name, full_name, moved_ms, entry) in private.chain(public) {
+                if found.len() < MAX_EARLIER && full_name != room.name && found.iter().all(|it| it.name != name) {
+                    let held_ms = entry.followed_ms.map_or(moved_ms, |followed| followed + CATCHING_UP_MS);
+                    next.extend(self.get(full_name.topic));
+                    found.push(Earlier { name, full_name, successor: later.name.clone(), moved_ms, held_ms });
+                }
+            }
+        }
+        found
+    }
+
+    /// Returns the full names of the rooms that show the lines of this one.
+    pub(crate) fn later(&self, room: Topic) -> Vec<RoomName> {
+        let shows = |later: &&Entry| self.earlier(later).iter().any(|it| it.full_name.topic == room);
+        self.iter().filter(shows).map(|entry| entry.name.expose().clone()).collect()
+    }
+
+    /// Returns the successor that has got this label by a move, and has taken over another alias.
+    pub(crate) fn relabelled(&self, label: &str) -> Option<&Entry> {
+        let had_other = |it: &Earlier| it.name.is_private() && it.full_name.expose().label() != label;
+        let is_it = |entry: &&Entry| entry.name.expose().label() == label && self.earlier(entry).iter().any(had_other);
+        if let [entry] = Vec::from_iter(self.current().filter(is_it))[..] { Some(entry) } else { None }
+    }
+}

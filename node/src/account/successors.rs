@@ -1,0 +1,215 @@
+//! Entering private rooms, inviting to them, and moving on to a successor.
+//!
+//! The invariant: however a successor is joined, it takes over its predecessor's alias. So nothing is written to the old
+//! room out of habit.
+
+use distchat_crdt::{
+    AuthorId, RoomName, Topic,
+    private::{self, Lifetime, MAX_INVITED, SECRET_LEN},
+    relay::RelayAddress,
+};
+
+use super::{
+    Account, Step, contacts,
+    intents::Task,
+    invitations::{self, Relation},
+    members,
+    names::{Alias, Label, Mark, SecretName},
+    observed::Observed,
+    rooms::{Entry, Membership, Notice, Rooms},
+};
+use crate::model::{error::RoomError, private::PrivateError};
+
+/// Why nothing is written in an earlier room.
+pub(crate) const HAS_SUCCESSOR: &str = "it has a successor, and removed members would read this";
+
+pub(super) fn create(
+    step: &mut Step<'_>,
+    label: &Label,
+    lifetime: Option<Lifetime>,
+    relay: Option<RelayAddress>,
+) -> Result<(), PrivateError> {
+    let room = SecretName::from(private::name_with(&label.0, lifetime, &step.random()).ok_or(PrivateError::Label)?);
+    add_unrelated(step, &room, None);
+    step.intend(Task::Introduce(room.clone()));
+    if relay.is_some() {
+        step.edit(room.topic, |entry| entry.via.relay = relay);
+        step.intend(Task::Propose(room));
+    }
+    Ok(())
+}
+
+/// Joins a private room. A newcomer writes their name, so that they are invited to a successor even if they only read.
+pub(super) fn enter(step: &mut Step<'_>, room: &SecretName, seen: &Observed) {
+    if invitations::abandoned_ms(&step.account.rooms, room).is_some() {
+        step.account.rooms.remove(room.topic);
+    }
+    let is_new = step.account.rooms.get(room.topic).is_none();
+    adopt(step, room, seen);
+    step.account.rooms.set_joined(room.topic, true);
+    if is_new && step.account.rooms.get(room.topic).is_some_and(Entry::is_current) {
+        step.intend(Task::Introduce(room.clone()));
+    }
+}
+
+/// Gives a private room an alias, unless it has one.
+pub(super) fn adopt(step: &mut Step<'_>, room: &SecretName, seen: &Observed) {
+    step.room = Some(room.topic);
+    if step.account.rooms.get(room.topic).is_some() {
+        return;
+    }
+    let (replaces, now_ms) = (replaced_by(&step.account, room, seen), step.context.now_ms);
+    let rooms = &mut step.account.rooms;
+    match Relation::of(rooms, room, replaces) {
+        None => add_unrelated(step, room, replaces.and_then(|mark| seen.people.public_marked(&mark))),
+        Some(Relation::Predecessor(later)) => {
+            let mut entry = Entry::new(room.clone(), Membership::Joined, None);
+            entry.depart(now_ms, None);
+            rooms.add(&format!("{}-old", rooms.get(later).unwrap_or(&entry).alias), entry);
+        }
+        Some(Relation::Successor(old)) => succeed(rooms, old, room, now_ms),
+        Some(Relation::Rival(old)) => {
+            succeed(rooms, old, room, now_ms);
+            // Others may have chosen the room that the user now abandons.
+            if let Some(old) = rooms.get(old).filter(|old| old.is_joined()).map(|old| old.name.clone()) {
+                announce(step, old, room, Vec::new());
+            }
+        }
+    }
+}
+
+/// Returns the alias that a room has, or would take over.
+pub(crate) fn alias_for(account: &Account, room: &SecretName, seen: &Observed) -> Option<RoomName> {
+    let replaced =
+        || account.rooms.get(Relation::of(&account.rooms, room, replaced_by(account, room, seen))?.replaced()?);
+    account.rooms.get(room.topic).or_else(replaced).map(|entry| entry.alias.name())
+}
+
+/// Returns the room that this one continues, as a sent invitation or that room says.
+fn replaced_by(account: &Account, room: &SecretName, seen: &Observed) -> Option<Mark> {
+    let pending = invitations::pending(account, seen);
+    let sent = pending.iter().filter(|it| it.content.room == *room).find_map(|it| it.replaces);
+    let may_lead_here = |old: Topic| match account.rooms.get(old) {
+        Some(old) => private::may_follow(old.name.expose(), room.expose()).then_some(old.name.mark),
+        None => seen.people.public.get(&old).map(|old| old.mark),
+    };
+    sent.or_else(|| {
+        seen.moves.iter().filter(|it| it.content.successor == room.mark).find_map(|it| may_lead_here(it.room))
+    })
+}
+
+fn add_unrelated(step: &mut Step<'_>, room: &SecretName, public: Option<&RoomName>) {
+    let continues = public.map(|public| (public.clone(), step.context.now_ms));
+    let entry = Entry { continues, ..Entry::new(room.clone(), Membership::Joined, None) };
+    step.account.rooms.add(&room.expose().to_string(), entry);
+    step.room = Some(room.topic);
+}
+
+fn succeed(rooms: &mut Rooms, old: Topic, room: &SecretName, at_ms: u64) {
+    let mut entry = Entry::new(room.clone(), Membership::Joined, None);
+    entry.via.relay = rooms.get(old).and_then(|old| old.via.relay.clone());
+    rooms.succeed(old, entry, at_ms);
+}
+
+fn announce(step: &mut Step<'_>, room: SecretName, successor: &SecretName, left_out: Vec<AuthorId>) {
+    step.edit(room.topic, |entry| entry.departure_mut().into_iter().for_each(|it| it.notice = Some(Notice::default())));
+    step.intend(Task::Announce { room, successor: successor.mark, left_out });
+}
+
+/// Follows a move of the user's own key, once one of its invitations tells the successor. The device that has made it may be off,
+/// or lost.
+pub(super) fn follow_own_moves(step: &mut Step<'_>, seen: &Observed) {
+    let mut own = Vec::from_iter(seen.moves.iter().filter(|it| it.author == step.account.me));
+    own.sort_by_key(|it| it.key);
+    for moved in own {
+        let (rooms, mark) = (&mut step.account.rooms, moved.content.successor);
+        let is_due = |it: &&Entry| it.membership == Membership::Joined && !it.dismissed.contains(&mark);
+        let Some(old) = rooms.get(moved.room).filter(is_due).filter(|_| rooms.marked(&mark).is_none()) else {
+            continue;
+        };
+        let mut named = seen.invitations.iter().map(|it| &it.content.room);
+        if let Some(room) = named.find(|it| it.mark == mark && private::may_follow(old.name.expose(), it.expose())) {
+            let now_ms = step.context.now_ms;
+            succeed(rooms, moved.room, room, moved.key.time.millis().min(now_ms));
+            step.edit(moved.room, |old| old.followed_ms = Some(now_ms));
+        }
+    }
+}
+
+/// Returns the full names of a room, and of a new successor.
+pub(crate) fn names(
+    rooms: &Rooms,
+    room: &RoomName,
+    label: &Label,
+    random: [u8; SECRET_LEN],
+) -> Result<(SecretName, SecretName), PrivateError> {
+    let [_, _, _, part @ ..] = random;
+    let (old, new) = if room.is_public() {
+        (room.clone().into(), private::name(&label.0, &random))
+    } else {
+        let old = &rooms.private(room)?.name;
+        (old.clone(), private::successor_as(old.expose(), &label.0, &part))
+    };
+    let new = new.ok_or(PrivateError::Label)?;
+    let alias = Alias::redacting(&new);
+    let is_own = *alias == *room || (room.is_private() && old.expose().label() == new.label());
+    if !is_own && rooms.is_taken(&alias) { Err(PrivateError::LabelTaken(alias.name())) } else { Ok((old, new.into())) }
+}
+
+pub(super) fn move_on(
+    step: &mut Step<'_>,
+    room: &RoomName,
+    label: &Label,
+    members: &[AuthorId],
+    seen: &Observed,
+) -> Result<(), PrivateError> {
+    let (random, at_ms) = (step.random(), step.context.now_ms);
+    let (old, new) = names(&step.account.rooms, room, label, random)?;
+    if members.len() > MAX_INVITED {
+        return Err(PrivateError::TooManyMembers);
+    }
+    if step.account.rooms.get(old.topic).is_some_and(|old| !old.is_current()) {
+        return Err(RoomError::Paused { room: room.clone(), why: HAS_SUCCESSOR.to_owned() }.into());
+    }
+    let invited = Vec::from_iter(members.iter().copied().filter(|author| *author != step.account.me));
+    invited.iter().try_for_each(|author| open_conversation(step, *author, seen))?;
+    let left_out =
+        members::all(&step.account, seen, old.topic).into_iter().filter(|it| !invited.contains(it)).collect();
+    step.account.rooms.set_joined(old.topic, true);
+    if room.is_public() {
+        add_unrelated(step, &new, Some(room));
+    } else {
+        succeed(&mut step.account.rooms, old.topic, &new, at_ms);
+    }
+    step.room = Some(new.topic);
+    step.intend(Task::Introduce(new.clone()));
+    step.intend(Task::Cut { room: old.clone(), successor: new.clone(), at_ms });
+    announce(step, old.clone(), &new, left_out);
+    step.intend(Task::Invite { room: new.clone(), replaces: Some(old.mark), to: invited.clone(), invited });
+    step.intend(Task::Topic { room: old, successor: new.clone() });
+    // Whoever joins by the bare name is asked.
+    if step.account.rooms.get(new.topic).is_some_and(|entry| entry.via.relay.is_some()) {
+        step.intend(Task::Propose(new));
+    }
+    Ok(())
+}
+
+fn open_conversation(step: &mut Step<'_>, with: AuthorId, seen: &Observed) -> Result<(), PrivateError> {
+    contacts::add_invitee(step, with, seen)?;
+    step.room.inspect(|room| step.account.rooms.set_joined(*room, true));
+    Ok(())
+}
+
+pub(super) fn invite(step: &mut Step<'_>, room: Topic, to: AuthorId, seen: &Observed) -> Result<(), PrivateError> {
+    open_conversation(step, to, seen)?;
+    let account = &step.account;
+    let entry = account.rooms.get(room).ok_or(PrivateError::NoInvitation)?;
+    // Older releases recognise a successor only by this.
+    let private = account.rooms.predecessors(&entry.name).next().map(|old| old.name.mark);
+    let public = entry.continues.as_ref().map(|(public, _)| private::Invitation::mark(public));
+    // The list has those who have yet to follow, or a removal by the newcomer would drop them.
+    let others = members::all(account, seen, room).into_iter().filter(|member| *member != to);
+    let invited = [to].into_iter().chain(others).take(if private.is_some() { MAX_INVITED } else { 0 }).collect();
+    step.intend(Task::Invite { room: entry.name.clone(), replaces: public.or(private), invited, to: vec![to] });
+    Ok(())
+}

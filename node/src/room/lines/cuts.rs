@@ -1,0 +1,84 @@
+//! Reads the [cuts](crate::account::cut) of a room's earlier rooms from the store.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::{Arc, Mutex, PoisonError},
+};
+
+use distchat_crdt::{
+    AuthorId, Key, Message, Timestamp, Topic,
+    private::{Invitation, Period},
+};
+
+use crate::{
+    account::{
+        cut::{Cut, MAX_MESSAGES},
+        names::Mark,
+        rooms::Earlier,
+    },
+    store::{RoomNo, Store, StoreError},
+};
+
+/// What precedes the tips of the authors who have forked, by part and author. Finding that reads all their messages.
+#[derive(Debug, Default)]
+pub(in crate::room) struct Ancestries(Mutex<BTreeMap<(Mark, AuthorId), Ancestry>>);
+
+#[derive(Clone, Debug)]
+struct Ancestry {
+    /// The tips, and how many messages of the author were here.
+    of: (Vec<Key>, u64),
+    keys: Arc<BTreeSet<Key>>,
+}
+
+/// What the successors in a lineage say, by their topics.
+#[derive(Default)]
+pub(in crate::room) struct Cuts {
+    messages: BTreeMap<Topic, Vec<Message>>,
+    /// When each author first wrote their name there, or in a later room.
+    followed: BTreeMap<Topic, BTreeMap<AuthorId, Timestamp>>,
+}
+
+impl Cuts {
+    /// Each earlier room comes after its successor.
+    pub(in crate::room) async fn read(store: &Store, earlier: &[Earlier]) -> Result<Self, StoreError> {
+        let mut cuts = Self::default();
+        for Earlier { successor, .. } in earlier {
+            let next = earlier.iter().find(|it| it.full_name == *successor);
+            let mut followed = next.and_then(|it| cuts.followed.get(&it.successor.topic)).cloned().unwrap_or_default();
+            let named = store.named(Some(successor.expose().clone())).await?;
+            followed.extend(named.into_iter().map(|(_, author, times)| (author, *times.start())));
+            cuts.followed.insert(successor.topic, followed);
+            cuts.messages.insert(successor.topic, store.cuts(successor.expose(), 2 * MAX_MESSAGES).await?);
+        }
+        Ok(cuts)
+    }
+
+    /// Returns the cut of an earlier room, or of one of its periods, if the mover has posted one.
+    pub(in crate::room) async fn of(
+        &self,
+        Earlier { name, full_name, successor, .. }: &Earlier,
+        period: Option<Period>,
+        (store, number): (&Store, RoomNo),
+        Ancestries(known): &Ancestries,
+    ) -> Result<Option<Cut>, StoreError> {
+        let part = period.map_or(full_name.mark, |period| Invitation::mark(&period.name(full_name.expose())));
+        let messages = self.messages.get(&successor.topic).map_or(&[][..], Vec::as_slice);
+        let messages = Vec::from_iter(messages.iter().map(|it| (it.key(), it.author(), it.body())));
+        let Some(mut cut) = Cut::read(&messages, &full_name.mark, &part) else { return Ok(None) };
+        cut.followed = self.followed.get(&successor.topic).filter(|_| name.is_private()).cloned().unwrap_or_default();
+        let known = || known.lock().unwrap_or_else(PoisonError::into_inner);
+        // All that a follower wrote before the move counts, on any branch.
+        for (author, count) in store.forked(number).await? {
+            let Some(tips) = cut.tips.get(&author).filter(|_| !cut.followed.contains_key(&author)) else { continue };
+            let of = (Vec::from_iter(tips.iter().map(|tip| tip.key)), count);
+            let cached = known().get(&(part, author)).filter(|it| it.of == of).map(|it| it.keys.clone());
+            let keys = match cached {
+                Some(keys) => keys,
+                None => store.ancestry(number, author, of.0.clone(), Arc::default()).await?.into(),
+            };
+            known().insert((part, author), Ancestry { of, keys: keys.clone() });
+            cut.ancestors.insert(author, keys);
+        }
+        Ok(Some(cut))
+    }
+}
