@@ -1,1 +1,72 @@
+//! Runs the real account of four people on up to three devices each, through months of virtual time.
+//!
+//! A [`device`] drives the core as a node does, and can crash before any write. The [`network`] carries messages between devices,
+//! and through a mailbox with retention. The [`world`] plays the users, and the [`oracle`] judges from what they did.
+//! `DISTCHAT_SEED` replays one seed and prints its steps. `DISTCHAT_SEEDS` sets how many run.
 
+mod device;
+mod network;
+mod oracle;
+mod world;
+
+use std::{thread, time::Instant};
+
+use self::world::World;
+use super::planted::{Bug, PLANTED};
+
+/// Why a step has ended early.
+#[derive(Debug, PartialEq)]
+enum Stop {
+    Crash,
+    Violation(String),
+}
+
+fn require(holds: bool, violation: impl FnOnce() -> String) -> Result<(), Stop> {
+    if holds { Ok(()) } else { Err(Stop::Violation(violation())) }
+}
+
+fn variable(name: &str) -> Option<u64> {
+    std::env::var(name).ok().map(|value| value.parse().unwrap())
+}
+
+#[test]
+fn invariants_hold() {
+    if let Some(seed) = variable("DISTCHAT_SEED") {
+        let (result, trace) = World::run(seed);
+        eprintln!("{}", trace.join("\n"));
+        return result.unwrap();
+    }
+    let (seeds, started) = (variable("DISTCHAT_SEEDS").unwrap_or(100), Instant::now());
+    let threads = thread::available_parallelism().map_or(1, usize::from);
+    let failure = |seed| World::run(seed).0.err().map(|stop| format!("DISTCHAT_SEED={seed}: {stop:?}"));
+    let failures: Vec<String> = thread::scope(|scope| {
+        let share = |first| scope.spawn(move || Vec::from_iter((first..seeds).step_by(threads).filter_map(failure)));
+        Vec::from_iter((0..threads as u64).map(share)).into_iter().flat_map(|it| it.join().unwrap()).collect()
+    });
+    eprintln!("{seeds} seeds in {:.1?}", started.elapsed());
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
+}
+
+#[test]
+fn seeds_replay_exactly() {
+    assert_eq!(World::run(1), World::run(1));
+    assert_ne!(World::run(1), World::run(2));
+}
+
+#[test]
+fn planted_bugs_are_caught() {
+    for (bug, expected) in [
+        (Bug::DropsIntents, "is not invited"),
+        (Bug::InvitesRemoved, "gives a secret"),
+        (Bug::StopsWaiting, "is not invited"),
+        (Bug::AdmitsRemoved, "admits the removed"),
+        (Bug::IgnoresMove, "disagree"),
+        (Bug::RevivesBackup, "block has returned"),
+    ] {
+        PLANTED.set(Some(bug));
+        let is_caught = |seed: &u64| matches!(World::run(*seed).0, Err(Stop::Violation(it)) if it.contains(expected));
+        let seed = (0..300).find(is_caught).unwrap_or_else(|| panic!("{bug:?} was not caught"));
+        PLANTED.set(None);
+        assert_eq!(World::run(seed).0, Ok(()), "DISTCHAT_SEED={seed} fails without {bug:?}, too");
+    }
+}

@@ -1,5 +1,6 @@
 use std::time::Duration;
 
+use ciborium::cbor;
 use distchat_crdt::{
     AuthorId, DeviceId, Key, Keypair, RoomName, Signer, Timestamp, Topic,
     relay::{RelayAddress, Token},
@@ -286,8 +287,7 @@ async fn contact_that_a_release_has_called_me_stays_a_conversation() {
     node.shutdown().await;
     let (profile, partner) =
         (node.directory().unwrap(), node.0.account.read().rooms.with(other).unwrap().partner.clone());
-    let released =
-        ciborium::cbor!({"rooms" => {"dm/me" => {"full_name" => name, "joined" => true, "partner" => partner}}});
+    let released = cbor!({"rooms" => {"dm/me" => {"full_name" => name, "joined" => true, "partner" => partner}}});
     crate::util::saved::write(&profile.join("private.cbor"), &released.unwrap()).unwrap();
     std::fs::remove_file(profile.join("account.cbor")).unwrap();
 

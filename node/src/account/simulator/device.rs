@@ -1,0 +1,262 @@
+//! One profile, and what its node does for the account.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    rc::Rc,
+    sync::Arc,
+};
+
+use distchat_crdt::{AuthorId, Key, MessageId, Timestamp, Topic, kind, private};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
+
+use super::{Stop, oracle};
+use crate::{
+    account::{
+        Account, Context, Input, Keys, contacts::ContactInput, intents::Task, names::SecretName, observed::Observed,
+        plan::Plan, rooms::Rooms, sharing,
+    },
+    model::{
+        devices::{decision::Decision, ledger::Ledger},
+        private::Standing,
+    },
+};
+
+pub(super) struct Message {
+    pub(super) room: SecretName,
+    pub(super) key: Key,
+    pub(super) author: AuthorId,
+    pub(super) body: Body,
+}
+
+pub(super) enum Body {
+    Plain(u32, Vec<u8>),
+    Decision(Decision),
+    Envelope(AuthorId, Rc<Message>),
+}
+
+/// Stands in for the key agreement.
+struct KeysOf(AuthorId);
+
+impl Keys for KeysOf {
+    fn conversation_with(&self, other: AuthorId) -> Option<SecretName> {
+        let pair = [self.0.min(other), self.0.max(other)];
+        private::name(&private::CONVERSATION.parse().ok()?, &std::array::from_fn(|i| pair[i % 2].0[0])).map(Into::into)
+    }
+
+    fn notes(&self) -> Option<SecretName> {
+        self.conversation_with(self.0)
+    }
+}
+
+/// All that survives a crash, and that a backup holds.
+#[derive(Clone)]
+pub(super) struct Disk {
+    pub(super) account: Account,
+    history: BTreeMap<Topic, BTreeMap<Key, Rc<Message>>>,
+    pub(super) seen: Arc<Observed>,
+    tokens: BTreeSet<(Topic, [u8; 16])>,
+    /// The direct messages that wait for a carrier.
+    unsealed: Vec<(AuthorId, Rc<Message>)>,
+    pub(super) outbox: Vec<Rc<Message>>,
+}
+
+impl Disk {
+    pub(super) fn new(account: Account) -> Self {
+        let (history, seen, tokens, unsealed, outbox) = Default::default();
+        Self { account, history, seen, tokens, unsealed, outbox }
+    }
+
+    pub(super) fn messages(&self, room: Topic) -> impl Iterator<Item = &Rc<Message>> {
+        self.history.get(&room).into_iter().flat_map(BTreeMap::values)
+    }
+
+    fn store(&mut self, message: &Rc<Message>) {
+        let Message { ref room, key, author, ref body } = **message;
+        self.history.entry(room.topic).or_default().insert(key, message.clone());
+        if let Body::Plain(kind, body) = body {
+            let seen = Arc::make_mut(&mut self.seen);
+            seen.add(room.topic, key, author, *kind, body);
+            if *kind == kind::NICK {
+                seen.people.add(room, [(author, &body[..])]);
+                let named = seen.named.entry((room.topic, author)).or_insert(key.time);
+                *named = key.time.max(*named);
+            }
+        }
+    }
+}
+
+pub(super) struct Device {
+    pub(super) disk: Disk,
+    pub(super) plan: Plan,
+    pub(super) now_ms: u64,
+    /// How many more writes succeed before a crash.
+    pub(super) fuse: Option<u32>,
+    pub(super) writes: u64,
+    /// The writes at the last upkeep, and the rooms and the number of decisions after the last round. They spare idle work.
+    kept_up: Option<u64>,
+    agreed: Option<(Rooms, usize)>,
+    notes: SecretName,
+    rng: StdRng,
+}
+
+impl Device {
+    pub(super) fn new(disk: Disk, now_ms: u64, seed: u64) -> Self {
+        let (plan, fuse, writes, kept_up, agreed) = Default::default();
+        let (notes, rng) = (KeysOf(disk.account.me).notes().unwrap(), StdRng::seed_from_u64(seed));
+        Self { disk, plan, now_ms, fuse, writes, kept_up, agreed, notes, rng }
+    }
+
+    pub(super) fn me(&self) -> AuthorId {
+        self.disk.account.me
+    }
+
+    pub(super) fn name(&self) -> &str {
+        &self.disk.account.devices.name
+    }
+
+    /// Reads the account as it was saved, and resumes its work.
+    pub(super) fn restart(&mut self) -> Result<(), Stop> {
+        let (mut bytes, name) = (Vec::new(), self.name().to_owned());
+        ciborium::into_writer(&self.disk.account, &mut bytes).unwrap();
+        self.disk.account = ciborium::from_reader(&bytes[..]).unwrap();
+        (self.disk.account.devices.name, self.fuse, self.kept_up) = (name, None, None);
+        self.upkeep()
+    }
+
+    fn write(&mut self) -> Result<(), Stop> {
+        self.fuse = self.fuse.map(|left| left.checked_sub(1).ok_or(Stop::Crash)).transpose()?;
+        self.writes += 1;
+        Ok(())
+    }
+
+    /// Returns the room that the input has added or entered. The users here ask for nothing that is refused.
+    pub(super) fn commit(&mut self, input: Input) -> Result<Option<Topic>, Stop> {
+        let keys = KeysOf(self.me());
+        let context = Context { now_ms: self.now_ms, entropy: &mut || self.rng.random(), keys: Some(&keys) };
+        let change = self.disk.account.handle(input, context).map_err(|error| Stop::Violation(error.to_string()))?;
+        if change.account != self.disk.account {
+            self.write()?;
+            self.disk.account = change.account;
+        }
+        Ok(change.room)
+    }
+
+    fn post(&mut self, room: &SecretName, body: Body) -> Rc<Message> {
+        self.now_ms += 1;
+        let key = Key { time: Timestamp::from_millis(self.now_ms), id: MessageId(self.rng.random()) };
+        let message = Rc::new(Message { room: room.clone(), key, author: self.me(), body });
+        self.disk.store(&message);
+        message
+    }
+
+    fn post_once(&mut self, room: &SecretName, kind: u32, body: Vec<u8>, token: [u8; 16]) -> Result<(), Stop> {
+        self.write()?;
+        if self.disk.tokens.insert((room.topic, token)) {
+            let message = self.post(room, Body::Plain(kind, body));
+            match self.disk.account.rooms.get(room.topic).and_then(|entry| entry.partner.as_ref()) {
+                Some(partner) => {
+                    oracle::check_direct_message(self, partner.author, &message)?;
+                    self.disk.unsealed.push((partner.author, message));
+                }
+                None => self.disk.outbox.push(message),
+            }
+        }
+        Ok(())
+    }
+
+    /// Somebody has something to say. Returns whether their conversation is open.
+    pub(super) fn answer_call(&mut self, from: AuthorId) -> Result<bool, Stop> {
+        match self.disk.account.rooms.with(from) {
+            Some(entry) if entry.standing() == Some(Standing::Blocked) => return Ok(false),
+            Some(entry) if entry.is_joined() => {}
+            _ => _ = self.commit(Input::Contact(ContactInput::Request(from, self.disk.seen.people.clone())))?,
+        }
+        Ok(true)
+    }
+
+    pub(super) fn receive(&mut self, message: &Rc<Message>) -> Result<(), Stop> {
+        if self.disk.history.get(&message.room.topic).is_some_and(|room| room.contains_key(&message.key)) {
+            return Ok(());
+        }
+        match &message.body {
+            Body::Envelope(to, content) if *to == self.me() && self.answer_call(message.author)? => {
+                self.receive(content)?;
+            }
+            _ => {}
+        }
+        self.write()?;
+        self.disk.store(message);
+        Ok(())
+    }
+
+    pub(super) fn upkeep(&mut self) -> Result<(), Stop> {
+        if self.kept_up == Some(self.writes) {
+            return Ok(());
+        }
+        self.carry_out_intents()?;
+        self.commit(Input::Review(self.disk.seen.clone()))?;
+        self.round()?;
+        self.plan = Plan::of(&self.disk.account, &self.disk.seen, self.now_ms);
+        self.seal();
+        self.kept_up = Some(self.writes);
+        Ok(())
+    }
+
+    fn carry_out_intents(&mut self) -> Result<(), Stop> {
+        for intent in self.disk.account.intents.clone() {
+            if let Task::Introduce(room) = &intent.task {
+                self.post_once(room, kind::NICK, vec![self.me().0[0]], intent.token.0)?;
+            }
+            for post in intent.posts(&self.disk.account, &self.disk.seen) {
+                self.post_once(&post.room, post.kind, post.body, post.token.0)?;
+            }
+            self.commit(Input::Finished(vec![intent.token]))?;
+        }
+        Ok(())
+    }
+
+    fn seal(&mut self) {
+        for (to, message) in std::mem::take(&mut self.disk.unsealed) {
+            let carriers = self.plan.carriers(&self.disk.account, &self.disk.seen.people, to).relayed;
+            self.disk.unsealed.extend(carriers.is_empty().then(|| (to, message.clone())));
+            for carrier in carriers {
+                let envelope = self.post(&carrier.into(), Body::Envelope(to, message.clone()));
+                self.disk.outbox.push(envelope);
+            }
+        }
+    }
+
+    pub(super) fn ledger(&self) -> Arc<Ledger> {
+        let mut ledger = Ledger::default();
+        for message in self.disk.messages(self.notes.topic) {
+            if let Body::Decision(decision) = &message.body {
+                ledger.add(message.key, decision.clone());
+            }
+        }
+        ledger.into()
+    }
+
+    fn decisions(&self) -> usize {
+        self.disk.history.get(&self.notes.topic).map_or(0, BTreeMap::len)
+    }
+
+    fn round(&mut self) -> Result<(), Stop> {
+        let account = &self.disk.account;
+        let is_idle = self.agreed.as_ref().is_some_and(|it| it.1 == self.decisions() && it.0 == account.rooms);
+        if is_idle || !account.devices.has_others() || account.is_behind() {
+            return Ok(());
+        }
+        let mut ledger = self.ledger();
+        let (posted, news) = sharing::news(&self.disk.account, &ledger);
+        if !news.is_empty() {
+            self.write()?;
+        }
+        for decision in news {
+            let key = self.post(&self.notes.clone(), Body::Decision(decision.clone())).key;
+            Arc::make_mut(&mut ledger).add(key, decision);
+        }
+        self.commit(Input::Agree(posted, ledger))?;
+        self.agreed = Some((self.disk.account.rooms.clone(), self.decisions()));
+        Ok(())
+    }
+}

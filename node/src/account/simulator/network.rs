@@ -1,0 +1,104 @@
+//! How messages get from one device to another. The account's plan says which may.
+
+use std::{collections::BTreeMap, rc::Rc};
+
+use distchat_crdt::{Key, Topic, kind};
+
+use super::{
+    Stop,
+    device::{Body, Device, Message},
+    oracle::Oracle,
+};
+use crate::account::{DAY_MS, Input, contacts::ContactInput, devices::DeviceInput, plan, rooms::Entry};
+
+pub(super) const RETENTION_MS: u64 = 30 * DAY_MS;
+
+fn open_rooms(device: &Device) -> impl Iterator<Item = &Entry> {
+    let account = &device.disk.account;
+    account.rooms.iter().filter(|room| plan::is_open(account, room, device.now_ms))
+}
+
+/// Connects two devices, on a LAN or through the relay, until they are in sync.
+pub(super) fn meet(one: &mut Device, other: &mut Device, is_far: bool, oracle: &Oracle) -> Result<(), Stop> {
+    if one.me() == other.me() {
+        greet(one, other)?;
+        greet(other, one)?;
+        greet(one, other)?;
+    }
+    loop {
+        let before = (one.writes, other.writes);
+        send(one, other, is_far, oracle)?;
+        send(other, one, is_far, oracle)?;
+        if before == (one.writes, other.writes) {
+            return Ok(());
+        }
+    }
+}
+
+/// The user accepts each copy of their profile.
+fn greet(device: &mut Device, peer: &mut Device) -> Result<(), Stop> {
+    if peer.disk.account.rooms.with(peer.me()).is_none() {
+        peer.commit(Input::Device(DeviceInput::Identify))?;
+        peer.commit(Input::Contact(ContactInput::Notes))?;
+    }
+    let identity = peer.disk.account.devices.identity().unwrap();
+    device.commit(Input::Device(DeviceInput::Met(identity.clone())))?;
+    if !device.disk.account.devices.is_device(identity.id) {
+        device.commit(Input::Device(DeviceInput::Accept(identity.id)))?;
+    }
+    Ok(())
+}
+
+fn send(from: &mut Device, to: &mut Device, is_far: bool, oracle: &Oracle) -> Result<(), Stop> {
+    from.upkeep()?;
+    let conversation = from.disk.account.rooms.with(to.me()).filter(|it| it.is_joined() && from.me() != to.me());
+    if conversation.is_some_and(|it| from.disk.messages(it.topic()).next().is_some()) {
+        to.answer_call(from.me())?;
+    }
+    let admits = |host: &Device, room, guest: &Device| host.plan.admits(room, guest.me(), is_far) != Some(false);
+    let theirs = Vec::from_iter(open_rooms(to).map(Entry::topic).filter(|room| admits(to, *room, from)));
+    let common = open_rooms(from).map(Entry::topic).filter(|room| theirs.contains(room) && admits(from, *room, to));
+    for room in Vec::from_iter(common) {
+        oracle.check_admission(from, room, to.me(), is_far)?;
+        from.disk.messages(room).try_for_each(|message| to.receive(message))?;
+        if from.plan.earlier.get(&room).is_some_and(|earlier| !earlier.admitted.contains(&to.me())) {
+            from.commit(Input::Told(room, vec![to.me()]))?;
+        }
+    }
+    if from.me() == to.me() && to.disk.account.is_behind() && !from.disk.account.is_behind() {
+        to.commit(Input::CaughtUp(to.ledger()))?;
+    }
+    to.upkeep()
+}
+
+/// The messages under each tag, and when they were last deposited.
+#[derive(Default)]
+pub(super) struct Mailbox(BTreeMap<Topic, BTreeMap<Key, (u64, Rc<Message>)>>);
+
+impl Mailbox {
+    pub(super) fn exchange(&mut self, device: &mut Device) -> Result<(), Stop> {
+        let relayed = open_rooms(device).filter(|room| device.plan.relay(&device.disk.account, room).is_some());
+        for room in Vec::from_iter(relayed.map(Entry::topic)) {
+            let (items, now_ms) = (self.0.entry(room).or_default(), device.now_ms);
+            items.retain(|_, (at_ms, _)| now_ms < *at_ms + RETENTION_MS);
+            items.values().try_for_each(|(_, message)| device.receive(message))?;
+
+            let mut due = Vec::from_iter(device.disk.outbox.extract_if(.., |message| message.room.topic == room));
+            let earlier = device.plan.earlier.get(&room);
+            let is_renewed = |message: &&Rc<Message>| match &message.body {
+                Body::Plain(kind::NICK, _) => message.author == device.me(),
+                Body::Plain(kind::MOVED, _) => earlier.is_some(),
+                Body::Envelope(to, _) => {
+                    message.author == device.me() && earlier.is_some_and(|it| it.awaited.contains(to))
+                }
+                _ => false,
+            };
+            due.extend(device.disk.messages(room).filter(is_renewed).cloned());
+            items.extend(due.into_iter().map(|message| (message.key, (now_ms, message))));
+            if earlier.is_some_and(|it| it.is_undeposited) {
+                device.commit(Input::Deposited(room))?;
+            }
+        }
+        device.upkeep()
+    }
+}

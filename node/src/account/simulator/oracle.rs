@@ -1,0 +1,122 @@
+//! What must hold. It follows from the users' actions and the messages, not from the account's own queries.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use distchat_crdt::{AuthorId, Topic, kind, private};
+
+use super::{
+    Stop,
+    device::{Body, Device, Message},
+    require,
+};
+use crate::{
+    account::{names::SecretName, rooms::Entry},
+    model::private::Standing,
+};
+
+pub(super) const MEMBERS: [AuthorId; 3] = [AuthorId([b'a'; 32]), AuthorId([b'b'; 32]), AuthorId([b'c'; 32])];
+/// The one who gets removed, and blocked.
+pub(super) const OUTCAST: AuthorId = AuthorId([b'x'; 32]);
+
+fn moves_between(from: &SecretName, to: &SecretName) -> Option<i8> {
+    private::moves_between(from.expose(), to.expose())
+}
+
+/// Whether a device has a move that leaves out the outcast, in a room before this one.
+pub(super) fn knows_of_removal(device: &Device, room: &SecretName) -> bool {
+    let mut removals = device.disk.seen.moves.iter().filter(|it| it.content.left_out.contains(&OUTCAST));
+    removals.any(|it| device.disk.account.rooms.get(it.room).and_then(|old| moves_between(&old.name, room)) > Some(0))
+}
+
+pub(super) fn check_direct_message(device: &Device, to: AuthorId, message: &Message) -> Result<(), Stop> {
+    let Body::Plain(kind::INVITATION, body) = &message.body else { return Ok(()) };
+    let is_leak = to == OUTCAST && knows_of_removal(device, &private::Invitation::read(body).unwrap().room.into());
+    require(!is_leak, || format!("{} gives a secret to the removed", device.name()))
+}
+
+struct Move {
+    device: String,
+    successor: SecretName,
+    has_outcast: bool,
+}
+
+#[derive(Default)]
+struct Blocking {
+    is_blocked: bool,
+    /// Where it was decided.
+    devices: BTreeSet<String>,
+}
+
+#[derive(Default)]
+pub(super) struct Oracle {
+    moves: Vec<Move>,
+    blocks: BTreeMap<AuthorId, Blocking>,
+}
+
+impl Oracle {
+    pub(super) fn note_move(&mut self, device: &Device, successor: Topic, has_outcast: bool) {
+        let successor = device.disk.account.rooms.get(successor).unwrap().name.clone();
+        self.moves.push(Move { device: device.name().to_owned(), successor, has_outcast });
+    }
+
+    pub(super) fn note_block(&mut self, device: &Device, is_blocked: bool) {
+        let blocking = self.blocks.entry(device.me()).or_default();
+        blocking.is_blocked = is_blocked;
+        blocking.devices.insert(device.name().to_owned());
+    }
+
+    /// The removed gets into an earlier room only on a LAN, to hear of the move.
+    pub(super) fn check_admission(
+        &self,
+        host: &Device,
+        room: Topic,
+        guest: AuthorId,
+        is_far: bool,
+    ) -> Result<(), Stop> {
+        let rooms = &host.disk.account.rooms;
+        let Some(earlier) = rooms.get(room).filter(|it| it.departure().is_some() && guest == OUTCAST && is_far) else {
+            return Ok(());
+        };
+        let is_current = |it: &&Move| rooms.get(it.successor.topic).is_some_and(Entry::is_current);
+        let mut current = self.moves.iter().filter(is_current);
+        let is_member = current.any(|it| it.has_outcast && moves_between(&earlier.name, &it.successor).is_some());
+        require(is_member, || format!("{} admits the removed to {}", host.name(), earlier.alias))
+    }
+
+    /// Each member has got the secret of each successor, of a rival, or of a later one.
+    pub(super) fn check_invited(&self, devices: &[Device]) -> Result<(), Stop> {
+        for Move { device, successor, .. } in &self.moves {
+            let has_it = |device: &Device| {
+                let invited = device.disk.seen.invitations.iter().map(|it| &it.content.room);
+                let mut rooms = device.disk.account.rooms.iter().map(|it| &it.name).chain(invited);
+                rooms.any(|room| moves_between(successor, room) >= Some(0))
+            };
+            for member in MEMBERS {
+                require(devices.iter().filter(|it| it.me() == member).any(has_it), || {
+                    format!("{} is not invited to {} of {device}", char::from(member.0[0]), successor.topic.short())
+                })?;
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn check_agreement(&self, devices: &[Device]) -> Result<(), Stop> {
+        let summary = |device: &Device| {
+            let describe = |it: &Entry| (it.topic().short(), it.is_current(), it.standing(), it.via.relay.is_some());
+            Vec::from_iter(device.disk.account.rooms.iter().map(describe))
+        };
+        for device in devices {
+            let (name, first) = (device.name(), devices.iter().find(|it| it.me() == device.me()).unwrap());
+            let (mine, theirs) = (summary(device), summary(first));
+            require(mine == theirs, || format!("{name} and {} disagree: {mine:?}, {theirs:?}", first.name()))?;
+            let is_blocked = device.disk.account.rooms.standing_of(OUTCAST) == Some(Standing::Blocked);
+            match self.blocks.get(&device.me()) {
+                Some(last) if last.is_blocked => require(is_blocked, || format!("{name} has lost a block"))?,
+                // A block on another device outranks an unblocking that did not know of it.
+                Some(last) if last.devices.len() > 1 => {}
+                _ => require(!is_blocked, || format!("an old block has returned on {name}"))?,
+            }
+        }
+        Ok(())
+    }
+}
