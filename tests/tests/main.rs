@@ -3,6 +3,7 @@
 //!
 //! | folder | what it tests |
 //! | --- | --- |
+//! | `account` | removals, devices, relays and backups in combination |
 //! | `cli` | the program without a terminal: commands, options, lines and JSON |
 //! | `devices` | one person with several devices: linking, clones, retiring a key |
 //! | `disk` | profiles and histories: permissions, kills, power cuts, damage |
@@ -44,6 +45,8 @@ macro_rules! skipped {
     )+};
 }
 
+#[cfg(target_os = "linux")]
+mod account;
 mod budget;
 mod cli;
 mod common;
@@ -81,4 +84,4 @@ mod years;
 #[cfg(not(unix))]
 skipped!("skipped: needs the signals, terminals or sockets of Unix": tui);
 #[cfg(not(target_os = "linux"))]
-skipped!("skipped: needs /proc or LD_PRELOAD of Linux": devices, files, hostile, pins, private, relay, slips, state, via, web, years);
+skipped!("skipped: needs /proc or LD_PRELOAD of Linux": account, devices, files, hostile, pins, private, relay, slips, state, via, web, years);

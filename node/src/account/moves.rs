@@ -7,6 +7,7 @@ use distchat_crdt::{AuthorId, Key, Topic, private::Moved};
 use super::{
     Account, Step,
     invitations::{self, Pending, Relation},
+    members,
     names::Mark,
     observed::{Observed, Seen},
     rooms::Entry,
@@ -80,7 +81,9 @@ fn posted_claims(account: &Account, seen: &Observed, room: &Entry, before: &[&Se
         if it.author == account.me {
             // Another device has made it, or this one before it was restored.
             let is_apart = |known: &Entry| known.is_current() && known.is_joined() && known.name != room.name;
-            return known.map_or(!is_rival(it), is_apart);
+            let removes =
+                || members::all(account, seen, room.topic()).iter().any(|who| it.content.left_out.contains(who));
+            return known.map_or_else(|| !is_rival(it) || removes(), is_apart);
         }
         // Whoever has switched to a rival may have come back.
         (it.room == room.topic() || known.is_none()) && !(is_rival(it) && seen.has_joined_since(it, room.topic()))

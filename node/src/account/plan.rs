@@ -69,7 +69,9 @@ impl EarlierPlan {
         let mut awaited = &admitted - &followed;
         awaited.retain(|author| is_waiting && members::is_reachable(account, seen, *author));
         if !awaited.is_empty() {
-            awaited = &awaited & &members::all(account, seen, room.topic());
+            // A newcomer never looks here. A member of a room before this one may pass through.
+            let rooms = account.rooms.earlier(room).into_iter().map(|it| it.full_name.topic).chain([room.topic()]);
+            awaited = &awaited & &rooms.flat_map(|room| members::all(account, seen, room)).collect();
         }
         admitted.insert(account.me);
         let notice = departure.notice.as_ref().filter(|it| is_recent(departure, now_ms) && it.told.len() < MAX_TOLD);

@@ -131,10 +131,7 @@ pub(super) fn accept(step: &mut Step<'_>, room: &SecretName, offer: Offer, seen:
     let (relay, current, vias) = (Some(offer.relay), &entry.via.relay, seen.vias(room, room.topic));
     let (newest, is_known) = (vias.first(), vias.iter().any(|it| it.content.relay == relay));
     if offer.is_outdated {
-        // The room may propose the same address, as if its token were the new one.
-        if let Some(proposal) = newest.filter(|it| it.content.relay == relay) {
-            step.edit(room.topic, |entry| entry.via.answered = Some(proposal.key));
-        }
+        step.edit(room.topic, |entry| entry.via.outdated = relay);
     } else if relay != *current && !(is_known && newest.is_some_and(|it| it.content.relay == *current)) {
         choose(step, &entry, relay, newest.map(|it| it.key).filter(|_| !is_known));
         follow_host(step, &entry, seen);
@@ -154,7 +151,8 @@ pub(crate) fn proposals(account: &Account, seen: &Observed) -> Vec<RelayProposal
             relay: relay.map(RelayAddress::place),
             current: current.map(RelayAddress::place),
             is_new_token: relay.map(host) == current.map(host),
-            is_declined: entry.via.answered == Some(newest.key),
+            is_declined: entry.via.answered == Some(newest.key)
+                || (relay.is_some() && relay == entry.via.outdated.as_ref()),
         })
     };
     account.rooms.current().filter_map(describe).collect()

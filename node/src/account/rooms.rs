@@ -96,6 +96,9 @@ pub(crate) struct Via {
     pub(crate) relay: Option<RelayAddress>,
     /// The last proposal that the user has answered, or overruled.
     pub(super) answered: Option<Key>,
+    /// The address in an invitation whose token the relay has replaced. The room may still propose it.
+    #[serde(default)]
+    pub(super) outdated: Option<RelayAddress>,
     /// The relays that the user has left, and when, until they have the proposal. Members who are away look there.
     pub(super) former: Vec<(RelayAddress, u64)>,
 }

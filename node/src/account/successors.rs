@@ -117,9 +117,10 @@ fn announce(step: &mut Step<'_>, room: SecretName, successor: &SecretName, left_
 }
 
 /// Follows a move of the user's own key, once one of its invitations tells the successor. The device that has made it may be off,
-/// or lost.
+/// or lost. A move of a retired key may be a thief's.
 pub(super) fn follow_own_moves(step: &mut Step<'_>, seen: &Observed) {
-    let mut own = Vec::from_iter(seen.moves.iter().filter(|it| it.author == step.account.me));
+    let mut own =
+        Vec::from_iter(seen.moves.iter().filter(|it| it.author == step.account.me && !seen.is_retired(it.author)));
     own.sort_by_key(|it| it.key);
     for moved in own {
         let (rooms, mark) = (&mut step.account.rooms, moved.content.successor);

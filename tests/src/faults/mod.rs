@@ -39,6 +39,8 @@ pub enum DiskError {
     Full = 28,
     /// `EROFS`
     ReadOnly = 30,
+    /// The program is killed instead.
+    Kill = 1000,
 }
 
 /// The disk of one machine's data directory.

@@ -4,7 +4,7 @@
  *
  * FAULTS_CONTROL is a file of eight 64-bit numbers, shared with the test:
  *   0  which operations count: 1 those that change something, 2 those that read, 4 all others that open
- *   1  the error number to fail with
+ *   1  the error number to fail with, or KILL
  *   2  the first operation that fails, counted from 1
  *   3  the first that does not fail any more
  *   4  how many operations there were (written here)
@@ -18,6 +18,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <pthread.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -31,6 +32,7 @@ enum { CHANGES = 1, READS = 2, OPENS = 4 };
 enum { SAID, OPEN, WRITE, TRUNCATE, SYNC, RENAME, UNLINK, MKDIR };
 enum { CREATED = 1, EMPTIED = 2 };
 enum { MOST_FDS = 4096 };
+enum { KILL = 1000 };
 
 static char directory[PATH_MAX];
 static size_t directory_length;
@@ -85,6 +87,8 @@ static int fails(uint64_t kind) {
     if (!control[1] || number < control[2] || number >= control[3])
         return 0;
     __atomic_add_fetch(&control[5], 1, __ATOMIC_SEQ_CST);
+    if (control[1] == KILL)
+        raise(SIGKILL);
     errno = (int)control[1];
     return 1;
 }

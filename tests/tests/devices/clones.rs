@@ -5,7 +5,7 @@ use distchat_tests::{Chat, PATIENCE, is_message, skip};
 use super::{command, copy_profile, link};
 use crate::{common::talk, private::run};
 
-fn wait_clone(chat: &Chat) -> String {
+pub(crate) fn wait_clone(chat: &Chat) -> String {
     let warning = chat.wait_for("the warning", PATIENCE, |event| event["code"] == "clone");
     assert!(warning["message"].as_str().unwrap().contains("distchat retire"), "{warning}");
     let list = chat.ask("/devices", "devices");

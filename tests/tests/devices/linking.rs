@@ -91,7 +91,7 @@ fn one_device_writes_nothing_new() {
     run(&ann, &["--linger", "0", "send", "general", "hello"]);
     drop(offer(&ann, &[]));
     assert_eq!(device_count(&ann), 1);
-    assert!(!ann.profile_dir().join("account.cbor").exists());
+    assert!(run(&ann, &["--linger", "0", "devices"])[0]["devices"][0]["id"].is_null());
     assert_eq!(run(&ann, &["--linger", "0", "rooms"])[0]["rooms"].as_array().unwrap().len(), 2);
     run(&ann, &["send", "dm/me", "a note"]);
     assert_eq!(texts(&ann, "dm/me"), ["a note"]);

@@ -1,6 +1,6 @@
 //! One person with several devices, with the real program on a virtual LAN.
 
-mod clones;
+pub(crate) mod clones;
 mod front_ends;
 mod linking;
 mod retiring;
@@ -21,7 +21,7 @@ fn command(launch: &Launch, words: &[&str]) -> Launch {
 }
 
 /// Starts `distchat link`, and returns it with its code.
-fn offer(old: &Launch, options: &[&str]) -> (Chat, String) {
+pub(crate) fn offer(old: &Launch, options: &[&str]) -> (Chat, String) {
     let offering = Chat::start(command(old, &["link"]).options(options));
     let code = wait_event(&offering, "link_code")["code"].as_str().unwrap().to_owned();
     assert_eq!(offering.events()[0]["code"], code, "the first object has the code");
@@ -41,17 +41,17 @@ fn assert_fails(finished: &Finished, code: i32, words: &str) {
 }
 
 /// Waits until a chat's contact with this key has a standing.
-fn wait_standing(chat: &Chat, author: &str, standing: &str) {
+pub(crate) fn wait_standing(chat: &Chat, author: &str, standing: &str) {
     let is_it = |contact: &Value| contact["author"] == author && contact["standing"] == standing;
     ask_until(chat, "/contacts", "contacts", |list| list["contacts"].as_array().unwrap().iter().any(is_it));
 }
 
-fn wait_open(chat: &Chat, room: &str) {
+pub(crate) fn wait_open(chat: &Chat, room: &str) {
     ask_until(chat, "/rooms", "rooms", |list| list["rooms"].as_array().unwrap().iter().any(|it| it["room"] == room));
 }
 
 /// Copies a profile that is not running, as a disk image would.
-fn copy_profile(from: &Launch, to: &Launch) {
+pub(crate) fn copy_profile(from: &Launch, to: &Launch) {
     fn copy(from: &Path, to: &Path) {
         fs::create_dir_all(to).unwrap();
         fs::set_permissions(to, from.metadata().unwrap().permissions()).unwrap();

@@ -6,7 +6,7 @@ mod inviting;
 mod mailed;
 mod naming;
 mod reinstall;
-mod removal;
+pub(crate) mod removal;
 mod requests;
 mod rooms;
 mod screen;

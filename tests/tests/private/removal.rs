@@ -11,24 +11,24 @@ use crate::{
 };
 
 /// Starts chats that share only `p/team`.
-fn members<const N: usize>(machine: &Machine, names: [&str; N]) -> [Chat; N] {
+pub(crate) fn members<const N: usize>(machine: &Machine, names: [&str; N]) -> [Chat; N] {
     let chats = names.map(|name| machine.chat(name).room(name).start());
     team(&chats.each_ref());
     greet(&chats.each_ref());
     chats
 }
 
-fn invitation(launch: &Launch) -> String {
+pub(crate) fn invitation(launch: &Launch) -> String {
     run(launch, &["invite", "p/team"])[0]["invitation"].as_str().unwrap().to_owned()
 }
 
 /// The same profile, where it finds nobody.
-fn offline(chat: &Chat) -> Launch {
+pub(crate) fn offline(chat: &Chat) -> Launch {
     let run_dir = chat.launch().profile_dir().with_extension("alone");
     chat.launch().clone().without_rooms().options(["--linger", "0", "--run-dir"]).options([run_dir])
 }
 
-fn nicks(persons: &Value) -> Vec<&str> {
+pub(crate) fn nicks(persons: &Value) -> Vec<&str> {
     let mut nicks: Vec<&str> = persons.as_array().unwrap().iter().map(|it| it["nick"].as_str().unwrap()).collect();
     nicks.sort_unstable();
     nicks
@@ -109,19 +109,25 @@ fn script_is_told_of_a_move_until_it_is_dismissed() {
 }
 
 #[test]
-fn backup_from_before_an_own_removal_is_told_of_it() {
+fn backup_from_before_an_own_removal_refuses_the_old_room_and_then_follows() {
     let machine = Machine::loopback();
-    let [mut ann, bob, _eve] = members(&machine, ["ann", "bob", "eve"]);
+    let [mut ann, mut bob, eve] = members(&machine, ["ann", "bob", "eve"]);
     let backup = machine.directory().join("ann.backup").display().to_string();
     run(&machine.chat("ann"), &["backup", &backup]);
     ann.ask("/remove eve yes", "moved");
-    wait_event(&bob, "moved_on");
-    ann.stop();
+    wait_event(&bob, "invited");
+    wait_event(&eve, "moved_on");
+    let successor = invitation(ann.launch());
+    [&mut ann, &mut bob].into_iter().for_each(Chat::stop);
     std::fs::remove_dir_all(ann.launch().profile_dir()).unwrap();
     run(&machine.chat("ann"), &["restore", &backup]);
     run(&machine.chat("ann"), &["tail", "p/team", "--sync"]);
     let told = offline(&ann).options(["send", "p/team", "hello"]).run(b"");
-    assert!(told.stderr.concat().contains("without eve"), "{told:?}");
+    assert!(told.code != Some(0) && told.stderr.concat().contains("without eve"), "{told:?}");
+
+    [&mut bob, &mut ann].into_iter().for_each(Chat::restart);
+    ann.send("/msg bob");
+    crate::files::eventually("the own invitation comes back", || invitation(ann.launch()) == successor);
 }
 
 #[test]
@@ -154,8 +160,8 @@ fn page_marks_the_old_room_and_asks_before_writing() {
     let [ann, bob, eve] = members(&machine, ["ann", "bob", "eve"]);
     let server = Server::start(machine.chat("bob"), &["--port", "0"]);
     let mut page = Browser::open(&machine, &server.url, (1280, 800));
-    ann.ask("/remove eve yes", "moved");
     page.run("await page.locator('#rooms').getByRole('button', {name: 'p/team'}).click()");
+    ann.ask("/remove eve yes", "moved");
     page.run("await page.locator('#alerts').getByText('ann has moved on without eve').waitFor()");
     page.run("await page.locator('#inbox').getByText('without eve').waitFor()");
     page.run("await say('about eve'); await page.getByRole('button', {name: 'go to the room of ann'}).click()");

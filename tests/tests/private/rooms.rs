@@ -121,8 +121,8 @@ fn removed_member_reads_nothing_new_and_an_absent_one_follows() {
     let refused = cem.launch().clone().without_rooms().options(["send", "p/team-old", "out of habit"]).run(b"");
     assert!(refused.code == Some(1) && refused.stderr.concat().contains("successor"), "{refused:?}");
 
-    eve.say("is anybody here?");
-    assert_eq!(room_of(&cem, "is anybody here?"), "p/team-old");
+    let alone = || crate::years::attempt(eve.launch(), &["history", "p/team", "--sync"]).code == Some(7);
+    crate::files::eventually("those who have followed shut her out", alone);
     assert!(!eve.events().iter().any(|event| is_message(event, "without eve") || event["event"] == "invited"));
 }
 

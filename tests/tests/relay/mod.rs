@@ -51,7 +51,7 @@ fn pass_file(from: &Chat, to: &Chat, name: &str, content: &[u8]) {
 }
 
 /// Runs the doctor, and returns its finding with this code.
-fn finding(launch: &Launch, code: &str) -> Option<Value> {
+pub(crate) fn finding(launch: &Launch, code: &str) -> Option<Value> {
     // Without an address to test, it would listen for neighbours for half a minute. Nobody is at this one.
     let finished = launch.clone().without_rooms().options(["doctor", "127.0.0.1:9"]).run(b"");
     // Shown if the test fails.

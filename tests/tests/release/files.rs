@@ -38,7 +38,7 @@ pub(super) fn copy_of(profile: &Path) -> Launch {
     launch
 }
 
-fn copy_privately(from: &Path, to: &Path) {
+pub(super) fn copy_privately(from: &Path, to: &Path) {
     if from.is_dir() {
         fs::create_dir(to).unwrap();
         for entry in fs::read_dir(from).unwrap().map(Result::unwrap) {

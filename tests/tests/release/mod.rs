@@ -6,6 +6,8 @@ mod other_build;
 
 #[cfg(unix)]
 mod files;
+#[cfg(target_os = "linux")]
+mod killed;
 #[cfg(unix)]
 mod preview;
 #[cfg(unix)]

@@ -71,6 +71,45 @@ fn sees_two_devices_as_one_person() {
     }
 }
 
+#[cfg(target_os = "linux")]
+#[test]
+#[ignore = "`.ci/full` runs it with another build"]
+fn device_agrees_with_one_of_this_build() {
+    use crate::{
+        devices::{link, wait_open, wait_standing},
+        files::eventually,
+        private::{greet, removal::invitation, team},
+    };
+
+    let Some(lan) = lan() else { return };
+    for (name, is_first) in [("ann", true), ("bob", false)] {
+        let [this, other] = [lan.host(0).chat(name), other(lan.host(1).chat(name))].map(|it| it.room(name));
+        if other.clone().plain().options(["help", "link"]).run(b"").code != Some(0) {
+            return;
+        }
+        if is_first {
+            link(&this, &other)
+        } else {
+            link(&other, &this)
+        }
+        let [this, other] = [this, other].map(Launch::start);
+        let [eve, fay] = ["eve", "fay"].map(|who| lan.host(0).chat(&format!("{who}-{name}")).nick(who).start());
+        team(&[&this, &eve, &fay]);
+        wait_open(&other, "p/team");
+        other.send("/join p/team");
+        greet(&[&this, &eve, &fay]);
+        for (decides, follows, removed) in [(&this, &other, eve.author()), (&other, &this, fay.author())] {
+            eventually("the member is known", || {
+                let remove = ["remove", "p/team", &removed, "--yes"];
+                decides.launch().clone().without_rooms().options(remove).run(b"").code == Some(0)
+            });
+            eventually("the other device follows", || invitation(follows.launch()) == invitation(decides.launch()));
+            decides.ask(&format!("/block {removed}"), "contact");
+            wait_standing(follows, &removed, "blocked");
+        }
+    }
+}
+
 #[test]
 #[ignore = "`.ci/full` runs it with another build"]
 fn command_runs_beside_its_daemon() {

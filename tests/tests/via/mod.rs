@@ -12,14 +12,14 @@ use serde_json::Value;
 use crate::private::{run, wait_event};
 
 /// A running `distchat relay` on loopback.
-struct Relay {
+pub(crate) struct Relay {
     process: Chat,
-    address: String,
-    machine: Machine,
+    pub(crate) address: String,
+    pub(crate) machine: Machine,
 }
 
 impl Relay {
-    fn start() -> Self {
+    pub(crate) fn start() -> Self {
         Self::with(&[])
     }
 
@@ -43,14 +43,14 @@ impl Relay {
     }
 
     /// Makes `p/team`, and returns its invitation.
-    fn team(&self, launch: &Launch) -> String {
+    pub(crate) fn team(&self, launch: &Launch) -> String {
         assert_eq!(the(&run(launch, &["private", "team", "--via", &self.address]), "via")["state"], "connected");
         invitation(launch)
     }
 }
 
 /// Returns a person on a machine of their own, who meets others only through a relay.
-fn remote(name: &str) -> Launch {
+pub(crate) fn remote(name: &str) -> Launch {
     Machine::loopback().chat(name).nick(name)
 }
 
@@ -63,14 +63,14 @@ fn text(value: &Value) -> String {
 }
 
 #[track_caller]
-fn the(objects: &[Value], kind: &str) -> Value {
+pub(crate) fn the(objects: &[Value], kind: &str) -> Value {
     let Some(object) = objects.iter().find(|object| is(object, kind)) else { panic!("no {kind} in {objects:#?}") };
     object.clone()
 }
 
 /// Runs a command as a person does, checks its exit code, and returns all that it says.
 #[track_caller]
-fn told(launch: &Launch, command: &[&str], input: &str, exit: i32) -> String {
+pub(crate) fn told(launch: &Launch, command: &[&str], input: &str, exit: i32) -> String {
     let Finished { code, stdout, stderr } =
         launch.clone().without_rooms().plain().options(command).run(input.as_bytes());
     let said = [stdout, stderr].concat().join("\n");
@@ -79,6 +79,6 @@ fn told(launch: &Launch, command: &[&str], input: &str, exit: i32) -> String {
 }
 
 #[track_caller]
-fn assert_has(text: &str, part: &str) {
+pub(crate) fn assert_has(text: &str, part: &str) {
     assert!(text.contains(part), "no {part:?} in {text:?}");
 }

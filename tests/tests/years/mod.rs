@@ -22,7 +22,7 @@ use crate::{
 
 const MINUTE: i64 = 60;
 
-fn attempt(launch: &Launch, words: &[&str]) -> Finished {
+pub(crate) fn attempt(launch: &Launch, words: &[&str]) -> Finished {
     launch.clone().without_rooms().options(words).run(b"")
 }
 
@@ -34,12 +34,12 @@ fn assert_refused(launch: &Launch, words: &[&str], why: &str) {
 
 /// Returns the lines of a room with those of its earlier rooms.
 #[track_caller]
-fn whole(launch: &Launch, room: &str) -> Vec<Value> {
+pub(crate) fn whole(launch: &Launch, room: &str) -> Vec<Value> {
     run(launch, &["history", room, "--earlier", "-n", "10000"])
 }
 
 #[track_caller]
-fn line(launch: &Launch, room: &str, text: &str) -> Option<Value> {
+pub(crate) fn line(launch: &Launch, room: &str, text: &str) -> Option<Value> {
     whole(launch, room).into_iter().find(|line| line["text"] == text)
 }
 
@@ -50,20 +50,20 @@ fn found(launch: &Launch, room: &str, word: &str) -> usize {
 }
 
 #[track_caller]
-fn share(launch: &Launch, room: &str, name: &str, content: &[u8]) {
+pub(crate) fn share(launch: &Launch, room: &str, name: &str, content: &[u8]) {
     let shared = launch.clone().without_rooms().options(["share", room, "--as", name]).run(content);
     assert_eq!(shared.code, Some(0), "{shared:?}");
 }
 
 #[track_caller]
-fn get(launch: &Launch, room: &str, name: &str) -> Vec<u8> {
+pub(crate) fn get(launch: &Launch, room: &str, name: &str) -> Vec<u8> {
     let saved = launch.profile_dir().with_extension(name);
     run(launch, &["get", room, name, "-o", saved.to_str().unwrap()]);
     fs::read(saved).unwrap()
 }
 
 /// Returns the files below a folder. Some may be gone by the time they are read.
-fn files(folder: &Path) -> Vec<PathBuf> {
+pub(crate) fn files(folder: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
     entries.flat_map(|path| if path.is_dir() { files(&path) } else { vec![path] }).collect()
 }
@@ -73,7 +73,7 @@ fn size(folder: &Path) -> u64 {
 }
 
 /// Whether a word is in any file of a profile.
-fn is_on_disk(launch: &Launch, word: &str) -> bool {
+pub(crate) fn is_on_disk(launch: &Launch, word: &str) -> bool {
     let has_it = |bytes: Vec<u8>| bytes.windows(word.len()).any(|window| window == word.as_bytes());
     files(&launch.profile_dir()).iter().filter_map(|file| fs::read(file).ok()).any(has_it)
 }

@@ -35,14 +35,14 @@ fn member_reads_searches_quotes_and_fetches_through_three_rooms() {
     [&ann, &bob].iter().for_each(|chat| drop(chat.wait_text("too true")));
 
     ann.ask("/remove eve yes", "moved");
+    eve.send("/edit too forged");
+    eve.say("too late");
+    assert_eq!(room_of(&bob, "too late"), "p/team");
     [&bob, &fay].into_iter().for_each(follow);
     fay.say("ahoy two");
     [&ann, &bob].iter().for_each(|chat| drop(chat.wait_text("ahoy two")));
     share(ann.launch(), "p/team", "second.txt", b"second");
     eventually("the file", || attempt(bob.launch(), &["files", "p/team"]).stdout.concat().contains("second.txt"));
-    eve.send("/edit too forged");
-    eve.say("too late");
-    assert_eq!(room_of(&bob, "too late"), "p/team-old");
     ann.ask("/remove fay yes", "moved");
     follow(&bob);
     ann.say("ahoy three");

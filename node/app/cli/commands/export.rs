@@ -97,14 +97,6 @@ impl Export {
         if let Some(earlier) = roll::earlier_messages(&context.client, &self.target).await {
             context.notice(format!("this export lacks {earlier}: export each room")).await?;
         }
-        if let Some(lifetime) = full_name.lifetime() {
-            context
-                .notice(format!(
-                    "{} keeps messages for {lifetime}, but this file keeps them until you delete it",
-                    self.target
-                ))
-                .await?;
-        }
         let part = self.blocking(move || path.map(|path| PartFile::create(path, is_private)).transpose()).await?;
         let to: Box<dyn Write + Send> = match &part {
             Some(part) => Box::new(Arc::clone(&part.file)),

@@ -133,6 +133,7 @@ pub(super) fn yield_to(step: &mut Step<'_>, ledger: &Ledger) {
         }
         follow::edit(step, field, None);
     }
+    inherited.retain(|(field, _)| ledger.has(field));
     step.account.agreed.assume(inherited);
 }
 

@@ -36,7 +36,7 @@ fn invariants_hold() {
         eprintln!("{}", trace.join("\n"));
         return result.unwrap();
     }
-    let (seeds, started) = (variable("DISTCHAT_SEEDS").unwrap_or(100), Instant::now());
+    let (seeds, started) = (variable("DISTCHAT_SEEDS").unwrap_or(300), Instant::now());
     let threads = thread::available_parallelism().map_or(1, usize::from);
     let failure = |seed| World::run(seed).0.err().map(|stop| format!("DISTCHAT_SEED={seed}: {stop:?}"));
     let failures: Vec<String> = thread::scope(|scope| {
@@ -45,6 +45,14 @@ fn invariants_hold() {
     });
     eprintln!("{seeds} seeds in {:.1?}", started.elapsed());
     assert!(failures.is_empty(), "{}", failures.join("\n"));
+}
+
+/// These reach rare states: a block on a restored copy, a move before the last one's invitations are here, and own rival moves.
+#[test]
+fn rare_seeds_hold() {
+    for seed in [239, 3972, 3231] {
+        assert_eq!(World::run(seed).0, Ok(()), "DISTCHAT_SEED={seed}");
+    }
 }
 
 #[test]

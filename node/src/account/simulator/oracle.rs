@@ -35,6 +35,7 @@ pub(super) fn check_direct_message(device: &Device, to: AuthorId, message: &Mess
 }
 
 struct Move {
+    author: AuthorId,
     device: String,
     successor: SecretName,
     has_outcast: bool,
@@ -56,7 +57,7 @@ pub(super) struct Oracle {
 impl Oracle {
     pub(super) fn note_move(&mut self, device: &Device, successor: Topic, has_outcast: bool) {
         let successor = device.disk.account.rooms.get(successor).unwrap().name.clone();
-        self.moves.push(Move { device: device.name().to_owned(), successor, has_outcast });
+        self.moves.push(Move { author: device.me(), device: device.name().to_owned(), successor, has_outcast });
     }
 
     pub(super) fn note_block(&mut self, device: &Device, is_blocked: bool) {
@@ -83,9 +84,15 @@ impl Oracle {
         require(is_member, || format!("{} admits the removed to {}", host.name(), earlier.alias))
     }
 
-    /// Each member has got the secret of each successor, of a rival, or of a later one.
-    pub(super) fn check_invited(&self, devices: &[Device]) -> Result<(), Stop> {
-        for Move { device, successor, .. } in &self.moves {
+    /// Each member has got the secret of each successor, of a rival, or of a later one. The mailbox alone does that, unless
+    /// the mover's devices may be in rival rooms: a member who sees the mover in their own room no longer looks in the old one.
+    pub(super) fn check_invited(&self, devices: &[Device], all_have_met: bool) -> Result<(), Stop> {
+        for Move { author, device, successor, .. } in &self.moves {
+            let family = Vec::from_iter(self.moves.iter().filter_map(|it| moves_between(successor, &it.successor)));
+            let has_rivals = BTreeSet::from_iter(&family).len() < family.len();
+            if !all_have_met && has_rivals && devices.iter().filter(|it| it.me() == *author).count() > 1 {
+                continue;
+            }
             let has_it = |device: &Device| {
                 let invited = device.disk.seen.invitations.iter().map(|it| &it.content.room);
                 let mut rooms = device.disk.account.rooms.iter().map(|it| &it.name).chain(invited);

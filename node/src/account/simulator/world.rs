@@ -71,11 +71,15 @@ impl World {
         let all = 0..self.devices.len();
         self.step(0, Action::Wait { days: RETENTION_MS / DAY_MS + 5 })?;
         self.settle(all.clone().flat_map(|at| [(at, Action::Mail), (at, Action::Accept)]).collect())?;
-        self.oracle.check_invited(&self.devices)?;
+        self.oracle.check_invited(&self.devices, false)?;
+
+        for (at, with) in all.flat_map(|at| (0..at).map(move |with| (at, with))) {
+            self.step(at, Action::Meet { with, is_far: false })?;
+        }
+        self.oracle.check_invited(&self.devices, true)?;
 
         let first = |at: usize| self.devices.iter().position(|it| it.me() == self.devices[at].me()).unwrap();
-        let meetings = Vec::from_iter(all.map(|at| (at, Action::Meet { with: first(at), is_far: false })));
-        meetings.iter().chain(&meetings).try_for_each(|(at, action)| self.step(*at, *action))?;
+        self.settle((0..self.devices.len()).map(|at| (at, Action::Meet { with: first(at), is_far: false })).collect())?;
         self.oracle.check_agreement(&self.devices)
     }
 

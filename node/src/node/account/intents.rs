@@ -115,7 +115,7 @@ impl Poster<'_> {
         }
     }
 
-    /// Returns the messages of the cut of a room and its periods, or none if they are too many.
+    /// Returns the messages of the cut of a room and its periods.
     async fn cut(&self, room: &SecretName, until: Timestamp) -> Result<Vec<Vec<u8>>, RoomError> {
         let (shared, name) = (&self.node.0.shared, room.expose());
         let Some(number) = shared.store.find_room(name).await? else { return Ok(Vec::new()) };
@@ -125,7 +125,13 @@ impl Poster<'_> {
                 bodies.extend(cut::bodies(&Invitation::mark(&period.name(name)), &store.tips(number, until).await?));
             }
         }
-        Ok(if bodies.len() > cut::MAX_MESSAGES { Vec::new() } else { bodies })
+        if bodies.len() > cut::MAX_MESSAGES {
+            return Err(RoomError::Paused {
+                room: self.account.rooms.alias(name),
+                why: "it has too many authors".into(),
+            });
+        }
+        Ok(bodies)
     }
 }
 

@@ -33,6 +33,7 @@ pub(super) async fn is_wanted(profile: &str, diagnostics: &Diagnostics) -> Resul
 pub(super) struct Aside {
     place: PathBuf,
     kept: PathBuf,
+    pub(super) has_failed: bool,
 }
 
 impl Aside {
@@ -43,15 +44,15 @@ impl Aside {
         let name = kept.file_name().unwrap_or_default().to_string_lossy();
         diagnostics
             .say(&format!("* once this device is linked, `distchat --name {name}` opens the profile that was here"));
-        Ok(Self { place, kept })
+        Ok(Self { place, kept, has_failed: false })
     }
 }
 
 impl Drop for Aside {
     fn drop(&mut self) {
         let undo = || {
-            // Only linking gives the new profile an account.
-            if self.place.join("account.cbor").exists() {
+            // After an interruption, only this tells whether the key has come.
+            if !self.has_failed && self.place.join("account.cbor").exists() {
                 return Ok(());
             }
             if self.place.exists() {

@@ -71,8 +71,8 @@ impl Link {
         let link = || Box::pin(Builder::from(config.clone()).link(&code, self.timeout, asking));
         self.linked = Some(match link().await {
             Err(DeviceError::Used(name)) if self.set_aside || aside::is_wanted(&name, diagnostics).await? => {
-                let _aside = Aside::new(super::retire::directory(&config)?, diagnostics)?;
-                link().await?
+                let mut aside = Aside::new(super::retire::directory(&config)?, diagnostics)?;
+                link().await.inspect_err(|_| aside.has_failed = true)?
             }
             linked => linked?,
         });
@@ -110,7 +110,7 @@ impl Link {
             let others = node.stored_rooms().await?.into_iter().map(|room| room.name);
             let others = Vec::from_iter(others.filter(|room| room.is_public() && !rooms.contains(room)));
             if rooms.len() + others.len() > GRANTED_ROOMS {
-                context.notice(format!("only {GRANTED_ROOMS} public rooms are copied: `export` the others")).await?;
+                context.notice(format!("you have over {GRANTED_ROOMS} public rooms: those that you have left are not copied, so `export` them")).await?;
             } else {
                 rooms.extend(others);
             }

@@ -1,0 +1,142 @@
+//! A second device, and a restored backup.
+
+use std::fs;
+
+use distchat_tests::{Chat, Launch, PATIENCE, is, skip};
+
+use super::{has, remove_eve};
+use crate::{
+    common::{ask_until, talk},
+    devices::{clones::wait_clone, link, offer, wait_standing},
+    files::eventually,
+    private::{author, greet, removal::members, room_of, run, texts, wait_event},
+    via::{assert_has, told},
+    years::{attempt, get, share},
+};
+
+#[test]
+#[ignore = "slow"]
+fn device_that_was_off_writes_to_the_new_room_or_not_at_all() {
+    let Some(lan) = skip::lan_or_skip(2) else { return };
+    let [mut ann, mut bob, eve] = members(lan.host(0), ["ann", "bob", "eve"]);
+    let [desk, spare] = ["desk", "spare"].map(|name| lan.host(1).chat(name));
+    [&desk, &spare].into_iter().for_each(|device| link(ann.launch(), device));
+    remove_eve(&ann, &bob);
+    wait_event(&eve, "moved_on");
+    run(&desk, &["send", "p/team", "about eve"]);
+    assert_eq!(room_of(&bob, "about eve"), "p/team");
+
+    // Only the removed member is there to tell of the move.
+    [&mut ann, &mut bob].into_iter().for_each(Chat::stop);
+    let refused = attempt(&spare, &["send", "p/team", "about eve"]);
+    assert_ne!(refused.code, Some(0), "{refused:?}");
+    assert!(!has(&texts(eve.launch(), "p/team"), "about eve"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn new_device_has_everything_when_the_old_one_is_wiped() {
+    let Some(lan) = skip::lan_or_skip(2) else { return };
+    let [mut ann, bob] = members(lan.host(0), ["ann", "bob"]);
+    talk(&ann, &bob, "in the team");
+    ann.send("/msg bob direct");
+    bob.wait_text("direct");
+    ann.send("/join kitchen");
+    ann.say_and_wait("in the kitchen");
+    let film = vec![7; 6_000_000];
+    share(ann.launch(), "p/team", "film.bin", &film);
+    ["p/team", "dm/bob", "kitchen"].into_iter().for_each(|room| ann.send(&format!("/leave {room}")));
+    ask_until(&ann, "/rooms", "rooms", |list| !list["rooms"].to_string().contains("kitchen"));
+    ann.stop();
+    drop(bob);
+
+    let laptop = lan.host(1).chat("laptop").options(["--file-quota", "1M"]);
+    link(ann.launch(), &laptop);
+    fs::remove_dir_all(ann.launch().profile_dir()).unwrap();
+    let laptop = laptop.options(["--linger", "0"]);
+    for (room, text) in [("p/team", "in the team!"), ("dm/bob", "direct"), ("kitchen", "in the kitchen")] {
+        assert!(has(&texts(&laptop, room), text), "{room}");
+    }
+    assert!(get(&laptop, "p/team", "film.bin") == film);
+
+    let devices = || run(&laptop, &["devices"])[0]["devices"].as_array().unwrap().clone();
+    run(&laptop, &["devices", "--forget", devices()[1]["id"].as_str().unwrap()]);
+    assert_eq!(devices().len(), 1);
+}
+
+#[test]
+#[ignore = "slow"]
+fn alias_and_rebind_hold_on_all_devices() {
+    let Some(lan) = skip::lan_or_skip(3) else { return };
+    let start = |host, name, nick| lan.host(host).chat(name).nick(nick).room("general").start();
+    let (ann, bob) = (start(0, "ann", "ann"), start(2, "bob", "bob"));
+    greet(&[&ann, &bob]);
+    run(ann.launch(), &["send", "dm/bob", "first"]);
+    bob.send("/msg ann second");
+    ann.wait_text("second");
+    link(ann.launch(), &lan.host(1).chat("laptop"));
+    let (laptop, namesake) = (start(1, "laptop", "ann"), start(2, "namesake", "bob"));
+    greet(&[&ann, &namesake]);
+    run(laptop.launch(), &["send", "dm/bob", "for the first bob"]);
+    bob.wait_text("for the first bob");
+
+    ann.ask(&format!("/rebind bob {}", namesake.author()), "rebound");
+    ask_until(&laptop, "/contacts", "contacts", |list| {
+        list["contacts"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .any(|it| it["room"] == "dm/bob" && it["author"] == namesake.author())
+    });
+    run(laptop.launch(), &["send", "dm/bob", "for the new bob"]);
+    namesake.wait_text("for the new bob");
+}
+
+#[test]
+#[ignore = "slow"]
+fn used_profile_is_set_aside_only_if_the_link_succeeds() {
+    let Some(lan) = skip::lan_or_skip(2) else { return };
+    let [ann, mut laptop] = [0, 1].map(|host| lan.host(host).chat("ann").room("general").start());
+    talk(&ann, &laptop, "before");
+    let (used, launch) = (laptop.author(), laptop.launch().clone());
+    laptop.stop();
+    let (_, expired) = offer(&lan.host(0).chat("other"), &[]);
+    assert_has(&attempt(&launch, &["link", &expired]).stderr.concat(), "--set-aside");
+    assert_ne!(attempt(&launch, &["link", &expired, "--set-aside", "--timeout", "1"]).code, Some(0));
+    assert_eq!(author(&launch), used);
+
+    let (_offering, code) = offer(ann.launch(), &["--yes"]);
+    assert_has(&told(&launch, &["link", &code, "--set-aside"], "", 0), "--name ann-before-link");
+    assert_eq!([author(&launch), author(&lan.host(1).chat("ann-before-link"))], [ann.author(), used]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn restored_backup_yields_to_newer_decisions() {
+    let Some(net) = skip::internet_or_skip(&[(distchat_tests::Nat::Preserving, 2)]) else { return };
+    let (relay, ann) = (net.relay(&[]), net.host(0).chat("ann").start());
+    let [bob, eve] = ["bob", "eve"].map(|name| author(&net.host(0).chat(name)));
+    relay.team(&[&ann]);
+    let backup = net.host(0).directory().join("backup").display().to_string();
+    for command in
+        [&["block", &bob][..], &["backup", &backup], &["unblock", &bob], &["block", &eve], &["via", "p/team", "off"]]
+    {
+        run(ann.launch(), command);
+    }
+    run(&net.host(1).chat("ann"), &["restore", &backup]);
+    let copy = net.host(1).chat("ann").start();
+    for chat in [&copy, &ann] {
+        chat.ask(&format!("/devices accept {}", wait_clone(chat)), "device_accepted");
+    }
+    copy.wait_for("the warning", PATIENCE, |event| event["code"] == "block-overruled");
+    let has_relay =
+        |launch: &Launch| run(launch, &["via", "p/team"]).iter().any(|it| is(it, "via") && it["relay"].is_string());
+    for chat in [&copy, &ann] {
+        wait_standing(chat, &eve, "blocked");
+        wait_standing(chat, &bob, "accepted");
+        eventually("the relay is off", || !has_relay(chat.launch()));
+    }
+    copy.ask(&format!("/block {bob}"), "contact");
+    wait_standing(&ann, &bob, "blocked");
+    assert!(!has_relay(ann.launch()));
+}

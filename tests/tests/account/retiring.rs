@@ -1,0 +1,45 @@
+//! Retiring a key beside a removal, and with a room that forgets.
+
+use distchat_tests::{Machine, skip};
+
+use crate::{
+    private::{
+        removal::{members, nicks},
+        run, texts, wait_event,
+    },
+    via::the,
+    years::{get, is_on_disk, share},
+};
+
+#[test]
+#[ignore = "slow"]
+fn retirement_follows_a_removal_first() {
+    let machine = Machine::loopback();
+    let [ann, mut bob, _eve] = members(&machine, ["ann", "bob", "eve"]);
+    ann.ask("/remove eve yes", "moved");
+    wait_event(&bob, "invited");
+    bob.stop();
+    assert_eq!(nicks(&the(&run(bob.launch(), &["retire", "--yes"]), "moved")["members"]), ["ann"]);
+    assert_eq!(wait_event(&ann, "invited")["replaces"], "p/team");
+    assert_eq!(nicks(&wait_event(&ann, "moved_on")["left_out"]).iter().filter(|it| **it != "bob").count(), 0);
+}
+
+#[test]
+#[ignore = "slow"]
+fn nothing_that_expires_stays_in_the_retired_profile() {
+    if !skip::clocks_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let ann = machine.chat("ann").options(["--linger", "0"]);
+    run(&ann, &["private", "team", "--keep", "1d"]);
+    run(&ann, &["send", "p/team", "swordfish"]);
+    share(&ann, "p/team", "note.txt", b"swordfish");
+    run(&ann, &["retire", "--yes"]);
+    assert!(!is_on_disk(&machine.chat("ann-retired"), "swordfish"));
+    assert!(super::has(&super::shown(&ann), "swordfish"));
+    assert_eq!(get(&ann, "p/team", "note.txt"), b"swordfish");
+
+    assert!(texts(&ann.clone().clock("+2d"), "p/team").is_empty());
+    assert!(!is_on_disk(&ann, "swordfish"));
+}

@@ -1,0 +1,63 @@
+//! A released profile is whole after a kill at any step of its migration.
+
+use std::{fs, os::unix::fs::PermissionsExt, path::Path, process::Command};
+
+use distchat_tests::{
+    Machine,
+    binary::workspace,
+    faults::{DiskError, Operations},
+    skip,
+};
+
+use super::files::{copy_privately, output};
+
+/// The other tests check what an undisturbed migration gives.
+fn assert_survives_kills(released: &Path, commands: &[&[&str]]) {
+    let machine = Machine::loopback();
+    let Some(disk) = skip::faulty_disk_or_skip(&machine) else { return };
+    let ann = machine.chat("ann").options(["--linger", "0"]);
+    fs::set_permissions(machine.data_dir(), PermissionsExt::from_mode(0o700)).unwrap();
+    let migrate = |kill_at| {
+        copy_privately(released, &ann.profile_dir());
+        disk.fail(Operations::Changes, DiskError::Kill, kill_at, u64::MAX);
+        let is_killed = disk.under(ann.clone()).options(commands[0]).run(b"").code.is_none();
+        let mut answers = Vec::from_iter(commands.iter().map(|command| output(&ann, command)));
+        answers.iter_mut().for_each(|it| it.as_array_mut().unwrap().retain(|it| it["event"] != "relay_doubt"));
+        fs::remove_dir_all(ann.profile_dir()).unwrap();
+        (is_killed, answers)
+    };
+    let (_, whole) = migrate(u64::MAX);
+    for step in 1.. {
+        let (is_killed, answers) = migrate(step);
+        assert_eq!(answers, whole, "killed at change {step}");
+        if !is_killed {
+            return assert!(step > 5, "the kill does not work");
+        }
+    }
+}
+
+const HISTORY: &[&str] = &["history", "general"];
+
+#[test]
+#[ignore = "slow"]
+fn release_0_4() {
+    assert_survives_kills(&workspace().join("tests/data/release-0.4/profile"), &[HISTORY]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn preview() {
+    let commands = [HISTORY, &["contacts"], &["history", "p/team"]];
+    assert_survives_kills(&workspace().join("tests/data/release-0.5-preview/profile"), &commands);
+}
+
+#[test]
+#[ignore = "slow"]
+fn release_0_5() {
+    // The profile has the address of a relay, so it gets a network of its own.
+    let Some(lan) = skip::loopback_or_skip() else { return };
+    let (archive, folder) = (workspace().join("tests/data/release-0.5/data.tar.gz"), lan.host(0).data_dir());
+    assert!(Command::new("tar").arg("-xzf").arg(archive).current_dir(&folder).status().unwrap().success());
+    let commands = [HISTORY, &["contacts"], &["history", "p/team"], &["devices"]];
+    lan.on(0, || assert_survives_kills(&folder.join("ann"), &commands));
+}
