@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use distchat_crdt::{AuthorId, Topic};
 
-use super::{Account, invitations, moves, names::Mark, observed::Observed, planted::Bug};
+use super::{Account, invitations, moves, names::Mark, observed::Observed, planted::Bug, rooms::Entry};
 use crate::model::{
     guest::GuestId,
     private::{Exclusion, Move, Standing},
@@ -26,6 +26,24 @@ pub(super) fn all(account: &Account, seen: &Observed, room: Topic) -> BTreeSet<A
     let mut all = invited(account, seen, room);
     all.extend(seen.people.in_room(room).into_iter().filter(|author| *author != account.me));
     all
+}
+
+/// The authors of an earlier room whom the mover has neither invited nor left out, because they had not heard of them yet.
+pub(super) fn overlooked(account: &Account, seen: &Observed, earlier: &Entry) -> Option<BTreeSet<AuthorId>> {
+    let (successor, moves) = (earlier.successor()?, Vec::from_iter(seen.moves_in(earlier.topic())));
+    let invitation = seen.invitations.iter().find(|it| it.content.room == *successor)?;
+    moves.iter().find(|it| it.content.successor == successor.mark && it.author == invitation.author)?;
+    let mut rest = &seen.people.in_room(earlier.topic()) - &all(account, seen, successor.topic);
+    rest.retain(|author| is_reachable(account, seen, *author) && !is_removed(account, seen, earlier, *author));
+    Some(rest)
+}
+
+/// Whether a move that has led to this room, or on from it, has left an author out, and they were not let in again.
+pub(super) fn is_removed(account: &Account, seen: &Observed, room: &Entry, author: AuthorId) -> bool {
+    let Some(current) = account.rooms.current_after(room) else { return true };
+    let earlier = account.rooms.earlier(current);
+    let mut moves = earlier.iter().flat_map(|it| seen.moves_in(it.full_name.topic));
+    moves.any(|it| it.content.left_out.contains(&author)) && !all(account, seen, current.topic()).contains(&author)
 }
 
 /// Whether an invitation may be sent to an author.

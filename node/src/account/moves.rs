@@ -45,7 +45,10 @@ pub(super) fn of(account: &Account, seen: &Observed, pending: &[Pending<'_>], ro
     // An invitation is a claim itself: older releases post none, and a full room takes none.
     for invitation in &pending {
         if claims.iter().all(|claim| claim.moved.successor != invitation.content.room.mark) {
-            claims.push(implied_claim(account, seen, invitation));
+            let mut claim = implied_claim(account, seen, invitation);
+            // By its name, the second room that a removed member makes would be a successor.
+            claim.is_rival |= members::is_removed(account, seen, room, claim.author);
+            claims.push(claim);
         }
     }
     claims.retain(|claim| !room.dismissed.contains(&claim.moved.successor));
@@ -80,7 +83,8 @@ fn posted_claims(account: &Account, seen: &Observed, room: &Entry, before: &[&Se
         let known = account.rooms.marked(&it.content.successor);
         if it.author == account.me {
             // Another device has made it, or this one before it was restored.
-            let is_apart = |known: &Entry| known.is_current() && known.is_joined() && known.name != room.name;
+            let is_apart =
+                |known| account.rooms.current_after(known).is_some_and(|it| it.is_joined() && it.name != room.name);
             let removes =
                 || members::all(account, seen, room.topic()).iter().any(|who| it.content.left_out.contains(who));
             return known.map_or_else(|| !is_rival(it) || removes(), is_apart);

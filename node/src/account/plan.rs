@@ -42,13 +42,14 @@ pub(crate) struct Plan {
     /// Who shares a current private room with the user, and is not known to be removed from it.
     colleagues: BTreeSet<AuthorId>,
     /// The rooms that the user's own key has moved on from, to a successor that has not taken over here. They take no posts.
-    pub(crate) frozen: BTreeSet<Topic>,
+    /// Each comes with the alias of that successor, if it is here as a room of its own.
+    pub(crate) frozen: BTreeMap<Topic, Option<RoomName>>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct EarlierPlan {
     current: Option<Topic>,
-    /// The user, and the invitees and members of the current room.
+    /// The user, the invitees and members of the current room, and whom the mover has overlooked.
     pub(crate) admitted: BTreeSet<AuthorId>,
     /// The invitees who have not followed. The move and their invitations are deposited again for them.
     pub(crate) awaited: BTreeSet<AuthorId>,
@@ -64,7 +65,9 @@ impl EarlierPlan {
     fn of(account: &Account, seen: &Observed, room: &Entry, departure: &Departure, now_ms: u64) -> Self {
         let current = account.rooms.current_after(room).map(Entry::topic);
         let mut admitted = current.map(|current| members::all(account, seen, current)).unwrap_or_default();
-        let followed = current.map(|current| seen.people.in_room(current)).unwrap_or_default();
+        let mut followed = current.map(|current| seen.people.in_room(current)).unwrap_or_default();
+        followed
+            .extend(seen.invitations.iter().filter(|it| Some(it.content.room.topic) == current).map(|it| it.author));
         let is_waiting = room.is_joined() && !room.dismissed.contains(&room.name.mark);
         let mut awaited = &admitted - &followed;
         awaited.retain(|author| is_waiting && members::is_reachable(account, seen, *author));
@@ -74,6 +77,7 @@ impl EarlierPlan {
             awaited = &awaited & &rooms.flat_map(|room| members::all(account, seen, room)).collect();
         }
         admitted.insert(account.me);
+        admitted.extend(members::overlooked(account, seen, room).unwrap_or_default());
         let notice = departure.notice.as_ref().filter(|it| is_recent(departure, now_ms) && it.told.len() < MAX_TOLD);
         let awaits_device = is_waiting && account.devices.has_absent_since(departure.at_ms);
         let is_undeposited = room.via.relay.is_some() && notice.is_some_and(|it| !it.is_deposited);
@@ -103,8 +107,12 @@ impl Plan {
                 continue;
             }
             let moves = moves::of(account, seen, &pending, room);
-            if moves.iter().any(|(_, moved)| moved.by.author == account.me && !moved.is_rival) {
-                plan.frozen.insert(room.topic());
+            for (mark, moved) in moves.iter().filter(|(_, moved)| moved.by.author == account.me) {
+                let members = members::all(account, seen, room.topic());
+                if !moved.is_rival || moved.left_out.iter().any(|it| members.contains(&it.author)) {
+                    let other = account.rooms.marked(mark).and_then(|it| account.rooms.current_after(it));
+                    plan.frozen.insert(room.topic(), other.map(|it| it.alias.name()));
+                }
             }
             if room.is_joined() {
                 plan.colleagues

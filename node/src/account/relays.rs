@@ -117,9 +117,15 @@ fn follow_host(step: &mut Step<'_>, before: &Entry, seen: &Observed) -> Option<(
     let has_moved = old.key() == new.key() && old.place() != new.place();
     let is_there = |it: &&Entry| has_moved && it.is_joined() && it.via.relay.as_ref().map(host) == Some(host(old));
     for room in Vec::from_iter(step.account.rooms.current().filter(is_there).cloned()) {
-        let relay = RelayAddress::new(new.host(), new.port(), new.key(), room.via.relay.as_ref()?.token())?;
-        propose(step, &room, Some(relay), seen);
-        step.warn("host-changed", format!("{} uses the same relay, and follows it to {}", room.alias, new.place()));
+        let mut message = format!("{} uses the same relay, and follows it to {}", room.alias, new.place());
+        if room.via.relay.as_ref()?.token() == new.token() {
+            propose(step, &room, Some(new.clone()), seen);
+        } else {
+            // Whoever the new token is to shut out may be a member there.
+            choose(step, &room, Some(new.clone()), seen.proposal(&room.name).map(|newest| newest.key));
+            message += "; its members are not told the new token: `via` with the address does that";
+        }
+        step.warn("host-changed", message);
     }
     Some(())
 }

@@ -45,11 +45,23 @@ pub(super) fn enter(step: &mut Step<'_>, room: &SecretName, seen: &Observed) {
         step.account.rooms.remove(room.topic);
     }
     let is_new = step.account.rooms.get(room.topic).is_none();
+    skipped(&step.account, room, seen).iter().rev().for_each(|between| adopt(step, between, seen));
     adopt(step, room, seen);
     step.account.rooms.set_joined(room.topic, true);
     if is_new && step.account.rooms.get(room.topic).is_some_and(Entry::is_current) {
         step.intend(Task::Introduce(room.clone()));
     }
+}
+
+/// Returns the rooms between a successor and the user's room, the latest first. They have messages, and the cuts.
+fn skipped(account: &Account, room: &SecretName, seen: &Observed) -> Vec<SecretName> {
+    let mut pending = invitations::pending(account, seen);
+    pending.retain(|it| matches!(it.relation, Some(Relation::Successor(_))));
+    let before = |room: &SecretName| {
+        let mark = pending.iter().filter(|it| it.content.room == *room).find_map(|it| it.content.replaces)?;
+        pending.iter().map(|it| &it.content.room).find(|room| room.mark == mark).cloned()
+    };
+    std::iter::successors(before(room), before).take(pending.len()).collect()
 }
 
 /// Gives a private room an alias, unless it has one.
@@ -117,10 +129,12 @@ fn announce(step: &mut Step<'_>, room: SecretName, successor: &SecretName, left_
 }
 
 /// Follows a move of the user's own key, once one of its invitations tells the successor. The device that has made it may be off,
-/// or lost. A move of a retired key may be a thief's.
+/// or lost. A move after the key's retirement is a thief's.
 pub(super) fn follow_own_moves(step: &mut Step<'_>, seen: &Observed) {
-    let mut own =
-        Vec::from_iter(seen.moves.iter().filter(|it| it.author == step.account.me && !seen.is_retired(it.author)));
+    let retired = seen.retirements.iter().find(|it| it.author == step.account.me).map(|it| it.time);
+    let mut own = Vec::from_iter(
+        seen.moves.iter().filter(|it| it.author == step.account.me && retired.is_none_or(|time| it.key.time < time)),
+    );
     own.sort_by_key(|it| it.key);
     for moved in own {
         let (rooms, mark) = (&mut step.account.rooms, moved.content.successor);

@@ -10,6 +10,9 @@ use thiserror::Error;
 pub struct NickError;
 
 /// Why a room did not do what it was asked to. Nothing was changed, unless the method says otherwise.
+///
+/// Creating, joining or accepting a private room, declining and dismissing save the decision first. It holds if the history fails
+/// afterwards, and the node does the rest later: [`crate::Node::aliases`] shows whether a new room is there.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum RoomError {
     /// The text is longer than a message's body can be.

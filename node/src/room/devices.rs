@@ -37,6 +37,8 @@ pub(crate) struct OwnPeers {
     pub(super) posting: tokio::sync::Mutex<()>,
     peers: Mutex<BTreeMap<PeerId, OwnPeer>>,
     are_several: AtomicBool,
+    /// Whether the profile has just been restored or copied.
+    pub(crate) is_fresh_copy: AtomicBool,
     /// A peer with the user's key has come or gone.
     pub(crate) changed: Notify,
     /// There may be decisions to post or to apply.
@@ -80,6 +82,11 @@ impl OwnPeers {
     /// Whether the user has another device, connected or not.
     pub(crate) fn are_several(&self) -> bool {
         self.are_several.load(Ordering::Relaxed)
+    }
+
+    /// Whether the user may have moved on from a room without this profile.
+    pub(crate) fn may_have_moved(&self) -> bool {
+        self.are_several() || self.is_fresh_copy.load(Ordering::Relaxed)
     }
 
     pub(crate) fn set_several(&self, are_several: bool) {

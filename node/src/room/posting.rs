@@ -114,21 +114,27 @@ impl Room {
         self.only(self.post_for_user(kind, vec![body], token).await?)
     }
 
-    /// Posts in the part of the room where it belongs.
+    /// Posts in the part of the room where it belongs. This does not wait for other devices: that wait needs the intents to end.
+    pub(crate) async fn post_in_part(
+        &self,
+        kind: u32,
+        bodies: Vec<Vec<u8>>,
+        token: Option<PostToken>,
+    ) -> Result<Vec<Message>, RoomError> {
+        match &self.slot.series {
+            Some(series) => Box::pin(self.route(series, kind, bodies, token)).await,
+            None => self.submit(kind, bodies, token, true).await,
+        }
+    }
+
     async fn post_for_user(
         &self,
         kind: u32,
         bodies: Vec<Vec<u8>>,
         token: Option<PostToken>,
     ) -> Result<Vec<Message>, RoomError> {
-        let mut posting = pin!(async {
-            match &self.slot.series {
-                Some(series) => Box::pin(self.route(series, kind, bodies, token)).await,
-                None => self.submit(kind, bodies, token, true).await,
-            }
-        });
-        let own_peers = &self.shared.own_peers;
-        if self.name().is_private() && own_peers.are_several() {
+        let (mut posting, own_peers) = (pin!(self.post_in_part(kind, bodies, token)), &self.shared.own_peers);
+        if self.name().is_private() && own_peers.may_have_moved() {
             let _turn = unconstrained(own_peers.posting.lock()).await;
             if ![kind::NICK, kind::RETRACTION].contains(&kind) {
                 Box::pin(self.await_writable()).await?;
@@ -146,7 +152,7 @@ impl Room {
         if self.name().is_private() {
             self.shared.await_devices().await;
             let is_replaced = || self.shared.plan().earlier.contains_key(&self.slot.access.lineage.topic);
-            if self.shared.own_peers.are_several() && !self.slot.access.is_replaced && is_replaced() {
+            if self.shared.own_peers.may_have_moved() && !self.slot.access.is_replaced && is_replaced() {
                 return Err(self
                     .slot
                     .paused("it has just become a new room; send this again to reach that".to_owned()));
@@ -158,12 +164,9 @@ impl Room {
     /// Fails if users must not write here.
     pub(crate) fn check_writable(&self) -> Result<(), RoomError> {
         self.shared.check_unretired(self.name())?;
+        self.shared.check_unfrozen(self.name(), self.slot.access.lineage.topic)?;
         let retired = &self.shared.retirements;
         let refusal = match self.slot.access.partner() {
-            None if self.shared.plan.borrow().frozen.contains(&self.slot.access.lineage.topic) => Some(
-                "you have moved on from it on another device, or after this backup, and whoever you removed would read this; \
-                 connect to that device or to a member, or `dismiss` the move",
-            ),
             Some(partner) if retired.has(&partner) => {
                 Some("this person has retired the key; `contacts` shows the new one, and `rebind` moves the name to it")
             }

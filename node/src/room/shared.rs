@@ -70,6 +70,20 @@ impl Shared {
         self.plan.borrow().clone()
     }
 
+    /// Fails if somebody whom the user has removed elsewhere is still in this room.
+    pub(crate) fn check_unfrozen(&self, room: &RoomName, topic: distchat_crdt::Topic) -> Result<(), RoomError> {
+        let remedy = match self.plan.borrow().frozen.get(&topic) {
+            None => return Ok(()),
+            Some(None) => "connect to that device or to a member".to_owned(),
+            Some(Some(other)) => format!("go on in {other}, which is that new room, or `remove` them here, too"),
+        };
+        let why = format!(
+            "you have moved on from it on another device, or after this backup, and whoever you removed would read this; \
+             {remedy}; `dismiss` allows it all the same"
+        );
+        Err(RoomError::Paused { room: room.clone(), why })
+    }
+
     /// See [`crate::Node::await_devices`].
     pub(crate) async fn await_devices(&self) {
         if self.own_peers.is_waiting() {
@@ -77,9 +91,14 @@ impl Shared {
             let _ = self.own_peers.readiness.subscribe().wait_for(|it| *it != Readiness::Waiting).await;
         }
         if self.own_peers.advance(Readiness::Unanswered, Readiness::Ready) {
-            let message = "none of your other devices has answered: if you have removed somebody there lately, they can still read \
-                           what you send from here (`devices` lists them)";
-            self.events.emit(Event::Warning { code: "devices-away".into(), message: message.to_owned() });
+            let cause = if self.own_peers.are_several() {
+                "none of your other devices has answered (`devices` lists them): if you have removed somebody there lately"
+            } else {
+                "this restored profile has not caught up with its private rooms: if you have removed somebody since the backup"
+            };
+            let message =
+                format!("{cause}, they can read what you send now, and you must send it again in the new room");
+            self.events.emit(Event::Warning { code: "devices-away".into(), message });
         }
     }
 

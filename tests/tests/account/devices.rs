@@ -50,10 +50,10 @@ fn new_device_has_everything_when_the_old_one_is_wiped() {
     ann.stop();
     drop(bob);
 
-    let laptop = lan.host(1).chat("laptop").options(["--file-quota", "1M"]);
+    let laptop = lan.host(1).chat("laptop");
     link(ann.launch(), &laptop);
     fs::remove_dir_all(ann.launch().profile_dir()).unwrap();
-    let laptop = laptop.options(["--linger", "0"]);
+    let laptop = laptop.options(["--linger", "0", "--file-quota", "1M"]);
     for (room, text) in [("p/team", "in the team!"), ("dm/bob", "direct"), ("kitchen", "in the kitchen")] {
         assert!(has(&texts(&laptop, room), text), "{room}");
     }
@@ -139,4 +139,71 @@ fn restored_backup_yields_to_newer_decisions() {
     copy.ask(&format!("/block {bob}"), "contact");
     wait_standing(&ann, &bob, "blocked");
     assert!(!has_relay(ann.launch()));
+}
+
+#[test]
+#[ignore = "slow"]
+fn room_can_be_created_while_a_post_waits_for_other_devices() {
+    let Some(lan) = skip::lan_or_skip(2) else { return };
+    let [mut ann] = members(lan.host(0), ["ann"]);
+    link(ann.launch(), &lan.host(1).chat("laptop"));
+    ann.restart_as(|launch| launch.without_rooms().room("p/team"));
+    ann.say("waiting");
+    run(ann.launch(), &["private", "other"]);
+    ann.wait_text("waiting");
+    ann.wait_for("the warning", PATIENCE, |event| event["code"] == "devices-away");
+}
+
+#[test]
+#[ignore = "slow"]
+fn first_message_after_a_restore_does_not_reach_the_removed() {
+    let machine = distchat_tests::Machine::loopback();
+    let [mut ann, bob, eve] = members(&machine, ["ann", "bob", "eve"]);
+    let backup = machine.directory().join("backup").display().to_string();
+    run(ann.launch(), &["backup", &backup]);
+    remove_eve(&ann, &bob);
+    wait_event(&eve, "moved_on");
+    ann.stop();
+    fs::remove_dir_all(ann.launch().profile_dir()).unwrap();
+    run(ann.launch(), &["restore", &backup]);
+    if attempt(ann.launch(), &["send", "p/team", "about eve"]).code == Some(0) {
+        assert_eq!(room_of(&bob, "about eve"), "p/team");
+    }
+    assert!(!has(&texts(eve.launch(), "p/team"), "about eve"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn removals_on_two_devices_both_hold() {
+    let Some(lan) = skip::lan_or_skip(2) else { return };
+    let [mut ann, _dan, _eve] = members(lan.host(0), ["ann", "dan", "eve"]);
+    let laptop = lan.host(1).chat("laptop");
+    link(ann.launch(), &laptop);
+    lan.cut(1);
+    run(&laptop, &["remove", "p/team", "dan", "--yes", "--linger", "0"]);
+    ann.ask("/remove eve yes", "moved");
+    lan.join(1);
+    ann.restart();
+    let laptop = laptop.start();
+    let refusal = |chat: &Chat| attempt(chat.launch(), &["send", "p/team", "hello"]).stderr.concat();
+    eventually("both refuse", || [&ann, &laptop].iter().all(|chat| refusal(chat).contains("go on in p/team-2")));
+    run(ann.launch(), &["remove", "p/team", "dan", "--yes"]);
+    run(ann.launch(), &["send", "p/team", "alone at last"]);
+    assert_eq!(room_of(&laptop, "alone at last"), "p/team-2");
+    assert_has(&refusal(&laptop), "go on in p/team-2");
+}
+
+#[test]
+#[ignore = "slow"]
+fn second_device_accepts_an_invitation_that_the_first_has_got() {
+    let Some(lan) = skip::lan_or_skip(2) else { return };
+    let [ann, bob, _eve] = members(lan.host(0), ["ann", "bob", "eve"]);
+    let laptop = lan.host(1).chat("laptop");
+    link(bob.launch(), &laptop);
+    ann.ask("/remove eve yes", "moved");
+    wait_event(&bob, "invited");
+    drop(ann);
+    run(&laptop, &["accept", "p/team"]);
+    wait_event(&bob, "replaced");
+    assert_has(&told(bob.launch(), &["accept", "p/team"], "", 2), "no invitation to this room waits");
 }

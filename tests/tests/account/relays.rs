@@ -104,7 +104,8 @@ fn members_are_asked_when_the_relay_moves_with_its_key() {
     let copy = host.directory().join(key.strip_prefix(old.machine.directory()).unwrap());
     fs::create_dir_all(copy.parent().unwrap()).unwrap();
     fs::copy(key, copy).unwrap();
-    let new = Chat::start(host.chat("relay").options(["relay", "--public", "127.0.0.1"]));
+    let free = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string();
+    let new = Chat::start(host.chat("relay").listen(&free).options(["relay", "--public", &free]));
     let address = wait_event(&new, "relay")["address"].as_str().unwrap().to_owned();
     assert_ne!(address, old.address);
     let place = the(&run(&ann, &["via", "p/team", &address]), "via")["relay"].clone();

@@ -48,7 +48,7 @@ fn killed_removal_finishes_at_the_next_start() {
     }
     replace(&killed, ann.launch());
 
-    assert_has(&told(ann.launch(), &remove, "", 8), "eve is removed from p/team already");
+    assert_has(&told(ann.launch(), &remove, "", 8), "eve is out of p/team already");
     assert_eq!(wait_event(&bob, "invited")["replaces"], "p/team");
     ann.restart_as(|launch| launch.without_rooms().room("p/team"));
     assert_eq!(wait_event(&eve, "moved_on")["invited"], false);
@@ -96,7 +96,7 @@ fn earlier_room_syncs_on_day_40() {
     let laptop = lan.host(1).chat("laptop").clock("+40d");
     link(ann.launch(), &laptop);
     let early = line(&laptop, "p/team", "early?").unwrap();
-    run(ann.launch(), &["delete", "p/team", "--id", early["id"].as_str().unwrap()]);
+    run(ann.launch(), &["delete", "p/team-old", "--id", early["id"].as_str().unwrap()]);
     eventually("the deletion arrives", || !has(&shown(bob.launch()), "early?"));
 }
 
@@ -165,4 +165,57 @@ fn commands_say_what_they_leave_out_and_what_else_they_affect() {
     ] {
         assert_has(&told(ann.launch(), command, "n\n", code), notice);
     }
+}
+
+fn wait_invitations(chat: &Chat, count: usize) {
+    crate::common::ask_until(chat, "/contacts", "contacts", |it| it["invitations"].as_array().unwrap().len() == count);
+}
+
+#[test]
+#[ignore = "slow"]
+fn accepting_all_does_not_follow_the_removed() {
+    let machine = Machine::loopback();
+    let [ann, bob, eve] = members(&machine, ["ann", "bob", "eve"]);
+    remove_eve(&ann, &bob);
+    ["one", "two"].into_iter().for_each(|label| drop(run(eve.launch(), &["move", "p/team", label, "--yes"])));
+    wait_invitations(&bob, 2);
+    told(bob.launch(), &["accept", "--all"], "", 8);
+    assert_eq!(invitation(bob.launch()), invitation(ann.launch()));
+}
+
+#[test]
+#[ignore = "slow"]
+fn member_who_has_missed_two_removals_gets_the_room_between() {
+    let machine = Machine::loopback();
+    let [ann, bob, dan, _eve, _fay] = members(&machine, ["ann", "bob", "dan", "eve", "fay"]);
+    ann.ask("/remove eve yes", "moved");
+    ann.say_and_wait("in between");
+    ann.ask("/remove fay yes", "moved");
+    let newest = invitation(ann.launch());
+    for (chat, which) in [(&bob, "p/team"), (&dan, &newest)] {
+        wait_invitations(chat, 2);
+        run(chat.launch(), &["accept", which]);
+        assert_eq!(invitation(chat.launch()), newest);
+        eventually("both show the same", || shown(chat.launch()) == shown(ann.launch()));
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn follower_tells_a_member_whom_the_mover_did_not_know() {
+    let machine = Machine::loopback();
+    let [mut ann, bob, eve] = members(&machine, ["ann", "bob", "eve"]);
+    drop(eve);
+    ann.stop();
+    let mut dan = machine.chat("dan").room(&invitation(bob.launch())).start();
+    talk(&dan, &bob, "new here");
+    dan.stop();
+    run(&offline(&ann), &["remove", "p/team", "eve", "--yes"]);
+    ann.restart();
+    wait_invitations(&bob, 1);
+    eventually("bob has the move", || shown(bob.launch()).concat().contains("without eve"));
+    bob.ask("/accept", "joined");
+    ann.stop();
+    dan.restart();
+    assert_eq!(nicks(&wait_event(&dan, "moved_on")["left_out"]), ["eve"]);
 }

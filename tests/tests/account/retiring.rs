@@ -8,7 +8,7 @@ use crate::{
         run, texts, wait_event,
     },
     via::the,
-    years::{get, is_on_disk, share},
+    years::{attempt, get, is_on_disk, share},
 };
 
 #[test]
@@ -21,6 +21,7 @@ fn retirement_follows_a_removal_first() {
     bob.stop();
     assert_eq!(nicks(&the(&run(bob.launch(), &["retire", "--yes"]), "moved")["members"]), ["ann"]);
     assert_eq!(wait_event(&ann, "invited")["replaces"], "p/team");
+    assert_eq!(attempt(ann.launch(), &["accept", "--all"]).code, Some(8), "the new key is not confirmed");
     assert_eq!(nicks(&wait_event(&ann, "moved_on")["left_out"]).iter().filter(|it| **it != "bob").count(), 0);
 }
 
@@ -42,4 +43,18 @@ fn nothing_that_expires_stays_in_the_retired_profile() {
 
     assert!(texts(&ann.clone().clock("+2d"), "p/team").is_empty());
     assert!(!is_on_disk(&ann, "swordfish"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn retirement_goes_on_from_the_room_that_the_lost_device_has_made() {
+    let Some(lan) = skip::lan_or_skip(2) else { return };
+    let [lost, bob, _eve] = members(lan.host(0), ["ann", "bob", "eve"]);
+    let desk = lan.host(1).chat("desk");
+    crate::devices::link(lost.launch(), &desk);
+    super::remove_eve(&lost, &bob);
+    drop(lost);
+    let printed = run(&desk, &["retire", "--yes"]);
+    assert_eq!(nicks(&the(&printed, "moved")["members"]), ["bob"]);
+    assert!(super::has(&super::shown(&desk), "without eve!"), "{printed:#?}");
 }

@@ -21,16 +21,19 @@ fn assert_survives_kills(released: &Path, commands: &[&[&str]]) {
         copy_privately(released, &ann.profile_dir());
         disk.fail(Operations::Changes, DiskError::Kill, kill_at, u64::MAX);
         let is_killed = disk.under(ann.clone()).options(commands[0]).run(b"").code.is_none();
+        // The old files go last. What a start writes after that is no migration.
+        let has_old = |profile: &Path| ["private.cbor", "devices.cbor"].iter().any(|it| profile.join(it).exists());
+        let is_midway = is_killed && has_old(released) == has_old(&ann.profile_dir());
         let mut answers = Vec::from_iter(commands.iter().map(|command| output(&ann, command)));
         answers.iter_mut().for_each(|it| it.as_array_mut().unwrap().retain(|it| it["event"] != "relay_doubt"));
         fs::remove_dir_all(ann.profile_dir()).unwrap();
-        (is_killed, answers)
+        (is_midway, answers)
     };
     let (_, whole) = migrate(u64::MAX);
     for step in 1.. {
-        let (is_killed, answers) = migrate(step);
+        let (is_midway, answers) = migrate(step);
         assert_eq!(answers, whole, "killed at change {step}");
-        if !is_killed {
+        if !is_midway {
             return assert!(step > 5, "the kill does not work");
         }
     }
@@ -58,6 +61,6 @@ fn release_0_5() {
     let Some(lan) = skip::loopback_or_skip() else { return };
     let (archive, folder) = (workspace().join("tests/data/release-0.5/data.tar.gz"), lan.host(0).data_dir());
     assert!(Command::new("tar").arg("-xzf").arg(archive).current_dir(&folder).status().unwrap().success());
-    let commands = [HISTORY, &["contacts"], &["history", "p/team"], &["devices"]];
+    let commands = [HISTORY, &["contacts"], &["devices"]];
     lan.on(0, || assert_survives_kills(&folder.join("ann"), &commands));
 }

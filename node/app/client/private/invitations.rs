@@ -7,11 +7,7 @@ use super::{allow, is_key, requests};
 use crate::client::rpc::{Client, Problem};
 
 /// Accepts what `which` selects. Of one person's invitations, that is the newest.
-pub(super) async fn accept(
-    node: &Client,
-    current: Option<&RoomName>,
-    which: Option<&Secret<String>>,
-) -> Result<Private, Problem> {
+async fn accept(node: &Client, current: Option<&RoomName>, which: Option<&Secret<String>>) -> Result<Private, Problem> {
     let (mut invitations, requests) = select(node, current, which).await?;
     // In a room that was moved, the user means its successor.
     let is_successor = |it: &Invitation| it.replaces.is_some() && it.replaces.as_ref() == current;
@@ -35,10 +31,32 @@ pub(super) async fn accept(
     }
 }
 
-/// Accepts all invitations, the oldest first. It leaves those of strangers, and those between which the user has to choose.
-pub(super) async fn accept_all(node: &Client) -> Result<Vec<Private>, Problem> {
-    let (mut reports, contacts) = (Vec::new(), node.contacts().await?);
-    for key in Vec::from_iter(node.invitations().await?.iter().map(|it| it.key)) {
+/// Accepts what `which` selects. A room's name follows all its moves, and [`ALL`](super::ALL) those of all rooms.
+pub(super) async fn accept_several(
+    node: &Client,
+    current: Option<&RoomName>,
+    which: Option<&Secret<String>>,
+) -> Result<Vec<Private>, Problem> {
+    let word = which.map_or("", |which| which.expose().trim());
+    let joined = match accept_undisputed(node, |it| word == super::ALL || replaces(it, word)).await {
+        Err(problem) if problem.code == "node-too-old" && word != super::ALL => Vec::new(),
+        joined => joined?,
+    };
+    match (&joined[..], word) {
+        ([], super::ALL) => Err(Problem::new(
+            "no-invitation",
+            "no invitation waits that is from a contact and undisputed; `contacts` lists all",
+        )),
+        ([], _) => Ok(vec![accept(node, current, which).await?]),
+        _ => Ok(joined.into_iter().map(Private::Joined).collect()),
+    }
+}
+
+/// Accepts the oldest first. It leaves the invitations of strangers and of unconfirmed new keys, and those between which the user has
+/// to choose.
+async fn accept_undisputed(node: &Client, is_meant: impl Fn(&Invitation) -> bool) -> Result<Vec<RoomName>, Problem> {
+    let (mut joined, mut failure, contacts) = (Vec::new(), None, node.contacts().await?);
+    for key in Vec::from_iter(node.invitations().await?.iter().filter(|it| is_meant(it)).map(|it| it.key)) {
         let (invitations, moves) = (node.invitations().await?, node.moves().await?);
         let Some(invitation) = invitations.iter().find(|it| it.key == key) else { continue };
         let mut moves = moves.iter().filter(|moved| Some(&moved.room) == invitation.replaces.as_ref());
@@ -47,15 +65,18 @@ pub(super) async fn accept_all(node: &Client) -> Result<Vec<Private>, Problem> {
             _ => !moved.is_rival && moved.left_out.contains(&invitation.from),
         });
         let is_known = contacts.iter().any(|it| it.room == invitation.via && it.standing == Standing::Accepted);
-        if !is_disputed && (is_known || invitation.replaces.is_some()) {
-            reports.push(Private::Joined(node.accept_invitation(key).await?));
+        let is_offered = node.retirements().await?.iter().any(|it| it.offered.contains(&invitation.from.author));
+        if !is_disputed && (is_known || (invitation.replaces.is_some() && !is_offered)) {
+            match node.accept_invitation(key).await {
+                Ok(room) if joined.contains(&room) => {}
+                Ok(room) => joined.push(room),
+                Err(problem) => failure = Some(problem),
+            }
         }
     }
-    if reports.is_empty() {
-        let why = "no invitation waits that is from a contact and undisputed; `contacts` lists all";
-        return Err(Problem::new("no-invitation", why));
-    }
-    Ok(reports)
+    let Some(mut problem) = failure else { return Ok(joined) };
+    problem.message.extend(joined.iter().map(|room| format!("; you are in {room} now")));
+    Err(problem)
 }
 
 /// Declines what `which` selects, which must be from one person, and for one label.
@@ -101,6 +122,11 @@ async fn select(
             invitations.retain(|it| is_called(it, which));
             requests.clear();
             None
+        }
+        Some(which) if RoomName::parse_local(which).is_ok_and(|name| name.is_alias() && name.is_private()) => {
+            let why = "no invitation to this room waits: it has not come yet, you have accepted or declined it, or you have blocked \
+                       its sender. `contacts` lists what waits, and a member can `invite` you again";
+            return Err(Problem::new(PrivateError::Invitation.code(), why));
         }
         Some(which) => Some(match (sender(node, which).await, which.rsplit_once(' ')) {
             (Err(_), Some((who, label))) => {

@@ -100,8 +100,7 @@ pub(crate) async fn run(node: &Client, current: Option<&RoomName>, action: Actio
             let why = "this is only a relay's address: an invitation begins with the room's label and a `~`";
             return Err(Problem::new("bad-invitation", why));
         }
-        Action::Accept(Some(text)) if text.expose() == ALL => return invitations::accept_all(node).await,
-        Action::Accept(which) => invitations::accept(node, current, which.as_ref()).await?,
+        Action::Accept(which) => return invitations::accept_several(node, current, which.as_ref()).await,
         Action::Decline(which) => invitations::decline(node, current, which.as_ref()).await?,
         Action::Remove { who, confirmed } => {
             let (room, roll) = (room()?.clone(), Roll::without(node, room()?, &who).await?);

@@ -107,6 +107,12 @@ pub(super) fn note_copy(step: &mut Step<'_>) {
     }
 }
 
+/// On its first day, a copy asks the members of its private rooms whether the original has moved on.
+pub(crate) fn is_fresh_copy(account: &Account, now_ms: u64) -> bool {
+    account.baseline.as_ref().is_some_and(|it| now_ms < it.at_ms + DAY_MS)
+        && account.rooms.current().any(Entry::is_joined)
+}
+
 pub(super) fn expire_baseline(Step { account, context, .. }: &mut Step<'_>) {
     account.baseline.take_if(|baseline| context.now_ms > baseline.at_ms + BEHIND_MS && !account.devices.has_others());
 }

@@ -12,7 +12,7 @@ use crate::{
     },
     model::{
         error::RoomError,
-        kinds::CUT,
+        kinds::{self, CUT},
         line::Change,
         post::{Post, check_nick},
         state::StateChange,
@@ -88,7 +88,8 @@ impl Poster<'_> {
                 room.catch_up().await?;
                 let nick = room.info().nick.filter(|nick| check_nick(nick).is_ok());
                 let nick = nick.unwrap_or_else(|| self.account.me.short());
-                room.post_once(&Post::Nick { nick }, intent.token).await.map(drop)
+                let (kind, body) = kinds::encode(&Post::Nick { nick })?;
+                room.post_in_part(kind, vec![body], Some(intent.token)).await.map(drop)
             }
             Task::Cut { room, successor, at_ms } => {
                 let bodies = self.cut(room, Timestamp::end_of_millis(at_ms + FUTURE_LIMIT_MS)).await?;
@@ -97,9 +98,10 @@ impl Poster<'_> {
             // Opening a room that was forgotten meanwhile would bring it back.
             Task::Topic { room, .. } if self.node.0.shared.store.find_room(room.expose()).await?.is_none() => Ok(()),
             Task::Topic { room, successor } => {
-                let topic = self.open(room).await?.topic().await?;
-                let Some(text) = topic.as_ref().and_then(|topic| topic.current()) else { return Ok(()) };
-                let part = self.open(successor).await?.current_part().await?;
+                let (topic, successor) = (self.open(room).await?.topic().await?, self.open(successor).await?);
+                let has_own = successor.topic().await?.is_some();
+                let Some(text) = topic.as_ref().and_then(|it| it.current()).filter(|_| !has_own) else { return Ok(()) };
+                let part = successor.current_part().await?;
                 part.post_body(distchat_crdt::kind::TOPIC, text.into(), Some(intent.token)).await.map(drop)
             }
             _ => {
@@ -161,7 +163,13 @@ pub(in crate::node) async fn finish_erasing(node: &Node) -> Result<u64, RoomErro
         if let Task::Erase { room, author } = task {
             result = delete(node, room, *author).await;
             let end = if result.is_ok() { Input::Finished(vec![*token]) } else { Input::Abandoned(*token) };
-            node.0.account.note(end).await?;
+            let unsaved = |error| match error {
+                RoomError::Store(why) => RoomError::Store(format!(
+                    "{why}; the deletion is repeated at the next start, so do not use the room until then"
+                )),
+                other => other,
+            };
+            node.0.account.note(end).await.map_err(unsaved)?;
         }
     }
     result

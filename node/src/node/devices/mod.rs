@@ -166,7 +166,9 @@ pub(super) async fn start(node: &Node) {
         rounds::agree(node).await;
     }
     shared.own_peers.set_several(node.has_devices());
-    if node.has_devices() && shared.network.gate().is_some() && !shared.retirements.has(&node.author()) {
+    let is_fresh_copy = crate::account::sharing::is_fresh_copy(&account, crate::util::time::now_ms());
+    shared.own_peers.is_fresh_copy.store(is_fresh_copy, std::sync::atomic::Ordering::Relaxed);
+    if shared.own_peers.may_have_moved() && shared.network.gate().is_some() && !shared.retirements.has(&node.author()) {
         shared.own_peers.readiness.send_replace(Readiness::Waiting);
         node.supervise("wait for other devices", readiness::run);
     }

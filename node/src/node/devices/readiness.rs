@@ -1,4 +1,5 @@
-//! A node that has just started waits for the user's other devices: one may have removed somebody meanwhile.
+//! A node that has just started waits for the user's other devices: one may have removed somebody meanwhile. A restored profile
+//! waits for the members of its private rooms instead.
 
 use std::time::Duration;
 
@@ -21,7 +22,11 @@ pub(super) async fn run(node: Node) {
     // Posts must not wait for ever if this is cancelled.
     let _release = Release(&node);
     let readiness = loop {
-        if node.own_room().await.is_ok_and(|room| room.info().sync == SyncState::InSync) {
+        if !own_peers.are_several() {
+            if has_heard_members(&node).await {
+                break Readiness::Ready;
+            }
+        } else if node.own_room().await.is_ok_and(|room| room.info().sync == SyncState::InSync) {
             node.agree_now().await;
             if !node.0.account.read().is_behind() {
                 break Readiness::Ready;
@@ -45,6 +50,14 @@ impl Drop for Release<'_> {
     fn drop(&mut self) {
         self.0.0.shared.own_peers.advance(Readiness::Waiting, Readiness::Unanswered);
     }
+}
+
+async fn has_heard_members(node: &Node) -> bool {
+    let (relays, account) = (node.relays().await, node.0.account.read());
+    account.rooms.current().filter(|entry| entry.is_joined()).all(|entry| {
+        node.room(&entry.alias).is_some_and(|room| room.info().sync == SyncState::InSync)
+            || relays.iter().any(|relay| relay.room == *entry.alias && relay.is_fetched)
+    })
 }
 
 async fn is_catching_up(node: &Node) -> bool {

@@ -161,6 +161,7 @@ impl Node {
         self.await_devices().await;
         let topic = self.0.account.read().rooms.private(room)?.topic();
         self.0.shared.check_unretired(room)?;
+        self.0.shared.check_unfrozen(room, topic)?;
         carry_out(self, Input::Invite { room: topic, to: author, seen: observe::all(self).await? }).await.map(drop)
     }
 

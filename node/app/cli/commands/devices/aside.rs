@@ -44,6 +44,10 @@ impl Aside {
         let name = kept.file_name().unwrap_or_default().to_string_lossy();
         diagnostics
             .say(&format!("* once this device is linked, `distchat --name {name}` opens the profile that was here"));
+        for room in block_in_place(|| distchat_node::inspect::forgetting(&kept)).unwrap_or_default() {
+            let remedy = format!("`distchat --name {name} forget {room}` erases them");
+            diagnostics.say(&format!("* the disappearing messages of {room} stay there until it runs: {remedy}"));
+        }
         Ok(Self { place, kept, has_failed: false })
     }
 }

@@ -164,6 +164,7 @@ impl Retire {
     /// Follows the removals that the old key has not followed yet. Only its profile has their invitations.
     async fn catch_up(&self, context: &mut Context, room: &RoomName) -> Result<Latest, Failure> {
         let node = context.client.clone();
+        let before = node.invitation(room.clone()).await?;
         loop {
             let moves = Vec::from_iter(node.moves().await?.into_iter().filter(|it| it.room == *room && !it.is_rival));
             let is_undisputed = |moved: &&Move| moves.iter().all(|it| !it.left_out.contains(&moved.by));
@@ -177,7 +178,22 @@ impl Retire {
             }
             node.accept_invitation(key).await?;
         }
+        // Asking for these lets the node follow the moves of the user's other devices.
+        node.successions().await?;
         node.visit_room(room).await?;
+        if node.invitation(room.clone()).await? != before {
+            // It is no error if nobody is there.
+            let _ = catch_up::wait(&node, room, context.args.linger).await;
+        }
+        if node.moves().await?.iter().any(|it| it.room == *room && it.by.author == node.author()) {
+            let old = node.author().short();
+            let remedy = format!("ask a member there to `remove` {old}, and to invite your new key");
+            context
+                .notice(format!(
+                    "another device of yours has made a newer {room}, which the old key still reads: {remedy}"
+                ))
+                .await?;
+        }
         let candidates = node.candidates(room, &[], &[]).await?;
         Ok(Latest { invitation: node.invitation(room.clone()).await?, candidates })
     }

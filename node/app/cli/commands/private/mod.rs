@@ -8,8 +8,10 @@ use std::time::Duration;
 
 use clap::Subcommand;
 use distchat_node::{Lifetime, RoomName, Secret};
+use futures::future::join_all;
 
 use super::context::Context;
+use crate::client::catch_up;
 use crate::client::private::{
     self, Action, invitees::Invitees, moving::Moving, report::Private, roll::Roll, secret, via::mailbox,
 };
@@ -142,6 +144,9 @@ impl Verb {
             }
             Self::Accept { who, all } => {
                 let which = if all { Some(private::ALL.to_owned()) } else { pasted::invitation(context, &who).await? };
+                if !which.as_deref().is_some_and(secret::is_meant) {
+                    fetch_invitations(context).await;
+                }
                 act(context, None, Action::Accept(which.map(Into::into))).await?;
                 context.linger().await;
                 Ok(())
@@ -188,6 +193,19 @@ pub(super) async fn destination(context: &mut Context, target: &RoomName) -> Res
     let mut doubts = Vec::new();
     let contact = private::addressee(&context.client, target.as_str(), &mut doubts).await?;
     tell(context, doubts).await.map(|()| contact.room)
+}
+
+/// Another device of the user may hold invitations that this one lacks. It is no error if none answers.
+async fn fetch_invitations(context: &Context) {
+    let node = &context.client;
+    if node.attached_to().is_none() && node.await_devices().await.is_ok() {
+        let is_here =
+            |device: &distchat_node::Device| device.kind == distchat_node::DeviceKind::Linked && device.online;
+        if node.devices().await.is_ok_and(|devices| devices.iter().any(is_here)) {
+            let rooms = Vec::from_iter(node.rooms().into_iter().filter(|room| room.name.is_conversation()));
+            join_all(rooms.iter().map(|room| catch_up::wait(node, &room.name, context.args.linger))).await;
+        }
+    }
 }
 
 pub(super) async fn tell(context: &mut Context, reports: Vec<Private>) -> Result<(), Failure> {
