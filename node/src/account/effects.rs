@@ -47,7 +47,8 @@ pub(super) fn between(before: &Account, after: &Account, opens: bool, now_ms: u6
             effects.extend(standing.map(|standing| Effect::Standing(alias(), standing)));
             effects.extend(left_relay(old, new));
         }
-        if !opens {
+        // No command opens a room that the user has skipped.
+        if !opens && (old.is_some() || new.departure().is_none()) {
             continue;
         }
         if old.is_none() {

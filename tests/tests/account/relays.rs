@@ -104,8 +104,12 @@ fn members_are_asked_when_the_relay_moves_with_its_key() {
     let copy = host.directory().join(key.strip_prefix(old.machine.directory()).unwrap());
     fs::create_dir_all(copy.parent().unwrap()).unwrap();
     fs::copy(key, copy).unwrap();
-    let free = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string();
-    let new = Chat::start(host.chat("relay").listen(&free).options(["relay", "--public", &free]));
+    let free = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    let new = Chat::start(host.chat("relay").listen(&format!("/ip4/127.0.0.1/tcp/{}", free.port())).options([
+        "relay",
+        "--public",
+        &free.to_string(),
+    ]));
     let address = wait_event(&new, "relay")["address"].as_str().unwrap().to_owned();
     assert_ne!(address, old.address);
     let place = the(&run(&ann, &["via", "p/team", &address]), "via")["relay"].clone();

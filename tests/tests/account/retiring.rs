@@ -4,7 +4,7 @@ use distchat_tests::{Machine, skip};
 
 use crate::{
     private::{
-        removal::{members, nicks},
+        removal::{invitation, members, nicks},
         run, texts, wait_event,
     },
     via::the,
@@ -47,14 +47,24 @@ fn nothing_that_expires_stays_in_the_retired_profile() {
 
 #[test]
 #[ignore = "slow"]
-fn retirement_goes_on_from_the_room_that_the_lost_device_has_made() {
+fn retirement_goes_on_from_the_lost_devices_room_or_fails_with_a_remedy() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
     let [lost, bob, _eve] = members(lan.host(0), ["ann", "bob", "eve"]);
     let desk = lan.host(1).chat("desk");
     crate::devices::link(lost.launch(), &desk);
     super::remove_eve(&lost, &bob);
+    let old = lost.author();
     drop(lost);
-    let printed = run(&desk, &["retire", "--yes"]);
+    // The secret of that room comes only until Bob has heard of the retirement.
+    let retired = attempt(&desk, &["retire", "--yes"]);
+    let printed = Vec::from_iter(retired.stdout.iter().map(|line| serde_json::from_str(line).unwrap()));
     assert_eq!(nicks(&the(&printed, "moved")["members"]), ["bob"]);
-    assert!(super::has(&super::shown(&desk), "without eve!"), "{printed:#?}");
+    if retired.code != Some(0) {
+        crate::via::assert_has(&retired.stderr.concat(), "ask a member there to `remove`");
+        run(bob.launch(), &["remove", "p/team", &old, "--yes"]);
+        run(&desk, &["accept", &invitation(bob.launch())]);
+        assert_eq!(invitation(&desk), invitation(bob.launch()));
+    } else {
+        assert!(super::has(&super::shown(&desk), "without eve!"), "{retired:?}");
+    }
 }

@@ -79,7 +79,9 @@ impl World {
         self.oracle.check_invited(&self.devices, true)?;
 
         let first = |at: usize| self.devices.iter().position(|it| it.me() == self.devices[at].me()).unwrap();
-        self.settle((0..self.devices.len()).map(|at| (at, Action::Meet { with: first(at), is_far: false })).collect())?;
+        for (at, with) in Vec::from_iter((0..self.devices.len()).map(|at| (at, first(at)))).repeat(2) {
+            self.step(at, Action::Meet { with, is_far: false })?;
+        }
         self.oracle.check_agreement(&self.devices)
     }
 

@@ -94,6 +94,13 @@ impl Retire {
         spread(context).await?;
         let mut failed = Vec::new();
         while let Some((room, invited)) = retiring.next_room() {
+            if latest.get(&room).is_some_and(|it| it.is_behind) {
+                failed.push(format!(
+                    "another device of yours has made a newer {room}, which the old key still reads: ask a member there to `remove` {}, \
+                     and to `invite` {new}",
+                    old.short()
+                ));
+            }
             // The other rooms must move on all the same.
             if let Err(problem) = self.move_on(context, (&room, invited), latest.remove(&room), old).await? {
                 failed.push(format!("{} ({problem})", still_read(&room, old)));
@@ -185,17 +192,9 @@ impl Retire {
             // It is no error if nobody is there.
             let _ = catch_up::wait(&node, room, context.args.linger).await;
         }
-        if node.moves().await?.iter().any(|it| it.room == *room && it.by.author == node.author()) {
-            let old = node.author().short();
-            let remedy = format!("ask a member there to `remove` {old}, and to invite your new key");
-            context
-                .notice(format!(
-                    "another device of yours has made a newer {room}, which the old key still reads: {remedy}"
-                ))
-                .await?;
-        }
+        let is_behind = node.moves().await?.iter().any(|it| it.room == *room && it.by.author == node.author());
         let candidates = node.candidates(room, &[], &[]).await?;
-        Ok(Latest { invitation: node.invitation(room.clone()).await?, candidates })
+        Ok(Latest { invitation: node.invitation(room.clone()).await?, candidates, is_behind })
     }
 
     /// The inner error concerns only this room.
@@ -226,6 +225,8 @@ impl Retire {
 struct Latest {
     invitation: Secret<String>,
     candidates: Vec<(Member, Option<Exclusion>)>,
+    /// Whether another device has made a successor whose secret has not come. Members send nothing to a retired key.
+    is_behind: bool,
 }
 
 /// Brings the new profile into the latest room, and returns who moves on from there.
@@ -238,7 +239,7 @@ async fn roll(
 ) -> Result<Roll, Problem> {
     let (node, mut removed) = (&context.client, Vec::new());
     let mut others = Vec::from_iter(invited.iter().map(|person| person.author));
-    if let Some(Latest { invitation, candidates }) = latest {
+    if let Some(Latest { invitation, candidates, .. }) = latest {
         if node.invitation(room.clone()).await? != invitation {
             let room = node.accept(invitation).await?;
             // It is no error if nobody is there.
