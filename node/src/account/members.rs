@@ -46,6 +46,22 @@ pub(super) fn is_removed(account: &Account, seen: &Observed, room: &Entry, autho
     moves.any(|it| it.content.left_out.contains(&author)) && !all(account, seen, current.topic()).contains(&author)
 }
 
+/// Who has come along to a room that this device knows from another one, as long as no invitation says so. `None` if the moves are
+/// not here either.
+pub(super) fn presumed(account: &Account, seen: &Observed, room: Topic) -> Option<BTreeSet<AuthorId>> {
+    let (mut members, mut left_out) = (BTreeSet::new(), BTreeSet::new());
+    for earlier in account.rooms.get(room).map(|room| account.rooms.earlier(room)).unwrap_or_default() {
+        let is_hearsay = account.rooms.get(earlier.full_name.topic).is_some_and(|it| it.followed_ms.is_some());
+        if !is_hearsay || seen.invitations.iter().any(|it| it.content.room == earlier.successor) {
+            break;
+        }
+        let moved = seen.moves_in(earlier.full_name.topic).find(|it| it.content.successor == earlier.successor.mark)?;
+        left_out.extend(&moved.content.left_out);
+        members.extend(all(account, seen, earlier.full_name.topic));
+    }
+    Some(&members - &left_out)
+}
+
 /// Whether an invitation may be sent to an author.
 pub(crate) fn is_reachable(account: &Account, seen: &Observed, author: AuthorId) -> bool {
     account.rooms.standing_of(author) != Some(Standing::Blocked) && !seen.is_retired(author)
@@ -81,6 +97,7 @@ pub(crate) fn candidates(
             _ => (removed_before.contains(&author) && !Bug::InvitesRemoved.is_planted()).then_some(Exclusion::Removed),
         }
     };
-    let members = all(account, seen, room).into_iter().chain(others.iter().copied());
+    let presumed = presumed(account, seen, room).unwrap_or_default();
+    let members = all(account, seen, room).into_iter().chain(presumed).chain(others.iter().copied());
     members.filter(|author| *author != account.me && !removed.contains(author)).map(|it| (it, exclusion(it))).collect()
 }

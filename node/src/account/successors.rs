@@ -22,6 +22,8 @@ use crate::model::{error::RoomError, private::PrivateError};
 
 /// Why nothing is written in an earlier room.
 pub(crate) const HAS_SUCCESSOR: &str = "it has a successor, and removed members would read this";
+pub(super) const MEMBERS_UNKNOWN: &str =
+    "this device does not know its members yet; connect to your other device, or to a member";
 
 pub(super) fn create(
     step: &mut Step<'_>,
@@ -186,10 +188,16 @@ pub(super) fn move_on(
     if step.account.rooms.get(old.topic).is_some_and(|old| !old.is_current()) {
         return Err(RoomError::Paused { room: room.clone(), why: HAS_SUCCESSOR.to_owned() }.into());
     }
+    let mut known = members::all(&step.account, seen, old.topic);
+    match members::presumed(&step.account, seen, old.topic) {
+        None if known.is_empty() && members.is_empty() => {
+            return Err(RoomError::Paused { room: room.clone(), why: MEMBERS_UNKNOWN.to_owned() }.into());
+        }
+        presumed => known.extend(presumed.unwrap_or_default()),
+    }
     let invited = Vec::from_iter(members.iter().copied().filter(|author| *author != step.account.me));
     invited.iter().try_for_each(|author| open_conversation(step, *author, seen))?;
-    let left_out =
-        members::all(&step.account, seen, old.topic).into_iter().filter(|it| !invited.contains(it)).collect();
+    let left_out = known.into_iter().filter(|it| !invited.contains(it)).collect();
     step.account.rooms.set_joined(old.topic, true);
     if room.is_public() {
         add_unrelated(step, &new, Some(room));

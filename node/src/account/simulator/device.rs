@@ -129,7 +129,7 @@ impl Device {
         Ok(())
     }
 
-    /// Returns the room that the input has added or entered. The users here ask for nothing that is refused.
+    /// Returns the room that the input has added or entered. A refusal is a violation, unless the caller expects it.
     pub(super) fn commit(&mut self, input: Input) -> Result<Option<Topic>, Stop> {
         let keys = KeysOf(self.me());
         let context = Context { now_ms: self.now_ms, entropy: &mut || self.rng.random(), keys: Some(&keys) };

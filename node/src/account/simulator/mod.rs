@@ -50,7 +50,7 @@ fn invariants_hold() {
 /// These reach rare states: a block on a restored copy, a move before the last one's invitations are here, and own rival moves.
 #[test]
 fn rare_seeds_hold() {
-    for seed in [239, 3972, 3231] {
+    for seed in [239, 3972, 4156, 3231] {
         assert_eq!(World::run(seed).0, Ok(()), "DISTCHAT_SEED={seed}");
     }
 }

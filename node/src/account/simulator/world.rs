@@ -23,6 +23,7 @@ use crate::{
         names::Label,
         plan::Plan,
         relays::Offer,
+        successors::MEMBERS_UNKNOWN,
     },
     model::private::Standing,
 };
@@ -227,8 +228,10 @@ impl World {
         let candidates = members::candidates(account, &seen, room.topic(), removes.then_some(OUTCAST).as_slice(), &[]);
         let members = Vec::from_iter(candidates.into_iter().filter(|(_, why)| why.is_none()).map(|(author, _)| author));
         let (label, has_outcast) = (Label(room.name.expose().label().parse().unwrap()), members.contains(&OUTCAST));
-        let successor = device.commit(Input::Move { room: room.alias.name(), label, members, seen })?;
-        self.oracle.note_move(device, successor.unwrap(), has_outcast);
+        match device.commit(Input::Move { room: room.alias.name(), label, members, seen }) {
+            Err(Stop::Violation(refusal)) if refusal.contains(MEMBERS_UNKNOWN) => {}
+            successor => self.oracle.note_move(device, successor?.unwrap(), has_outcast),
+        }
         Ok(())
     }
 }
