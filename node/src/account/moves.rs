@@ -42,6 +42,11 @@ pub(super) fn of(account: &Account, seen: &Observed, pending: &[Pending<'_>], ro
     let is_for_room = |it: &&Pending<'_>| it.relation.and_then(Relation::replaced) == Some(room.topic());
     let pending: Vec<_> = pending.iter().filter(is_for_room).collect();
     let mut claims = posted_claims(account, seen, room, &before);
+    for it in bypassed_removals(account, seen, room) {
+        if claims.iter().all(|claim| claim.moved.successor != it.content.successor) {
+            claims.push(Claim { key: it.key, author: it.author, moved: it.content.clone(), is_rival: true });
+        }
+    }
     // An invitation is a claim itself: older releases post none, and a full room takes none.
     for invitation in &pending {
         if claims.iter().all(|claim| claim.moved.successor != invitation.content.room.mark) {
@@ -94,6 +99,23 @@ fn posted_claims(account: &Account, seen: &Observed, room: &Entry, before: &[&Se
     };
     let all = seen.moves_in(room.topic()).chain(before.iter().copied()).filter(is_open);
     all.map(|it| Claim { key: it.key, author: it.author, moved: it.content.clone(), is_rival: is_rival(it) }).collect()
+}
+
+/// Returns the moves, however far back, by which one member of this room has removed another, and which do not lead here.
+fn bypassed_removals<'a>(account: &Account, seen: &'a Observed, room: &Entry) -> Vec<&'a Seen<Moved>> {
+    let rooms = &account.rooms;
+    let earlier = Vec::from_iter(rooms.earlier(room).iter().filter_map(|it| rooms.get(it.full_name.topic)));
+    let is_apart = |known| rooms.current_after(known).is_some_and(|it| it.is_joined() && it.name != room.name);
+    let is_open = |it: &&Seen<Moved>| {
+        let mark = &it.content.successor;
+        let is_settled = |entry: &Entry| entry.dismissed.contains(mark) || seen.has_joined_since(it, entry.topic());
+        rooms.marked(mark).is_none_or(is_apart) && !earlier.iter().copied().chain([room]).any(is_settled)
+    };
+    let removes = |it: &&Seen<Moved>| {
+        let members = members::all(account, seen, room.topic());
+        members.contains(&it.author) && it.content.left_out.iter().any(|who| members.contains(who))
+    };
+    earlier.iter().flat_map(|it| seen.moves_in(it.topic())).filter(is_open).filter(removes).collect()
 }
 
 fn implied_claim(account: &Account, seen: &Observed, invitation: &Pending<'_>) -> Claim {

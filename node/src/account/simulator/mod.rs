@@ -47,10 +47,10 @@ fn invariants_hold() {
     assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
-/// These reach rare states: a block on a restored copy, a move before the last one's invitations are here, and own rival moves.
+/// These reach rare states: a block on a restored copy, a move before the last one's invitations are here, and removals in rival rooms.
 #[test]
 fn rare_seeds_hold() {
-    for seed in [239, 3972, 4156, 3231] {
+    for seed in [239, 3972, 4156, 3231, 6046, 7736, 9986] {
         assert_eq!(World::run(seed).0, Ok(()), "DISTCHAT_SEED={seed}");
     }
 }
