@@ -1,6 +1,6 @@
 //! Drives the [account](crate::account), and decides nothing.
 //!
-//! Each change is saved in the [`file`], and then the open rooms follow its [`effects`]. One task does the [`upkeep`]: it
+//! Each change is saved in the [`mod@file`], and then the open rooms follow its [`effects`]. One task does the [`upkeep`]: it
 //! [`observe`]s the history, makes the plan, and carries out the [`intents`].
 
 mod effects;
