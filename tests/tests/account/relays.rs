@@ -43,6 +43,16 @@ fn member_is_told_and_invited_after_35_days() {
 #[test]
 #[ignore = "slow"]
 fn removed_member_at_home_gets_nothing_of_the_office() {
+    remove_member_at_home(false);
+}
+
+#[test]
+#[ignore = "slow"]
+fn removed_member_at_home_gets_nothing_after_a_new_token() {
+    remove_member_at_home(true);
+}
+
+fn remove_member_at_home(replaces_token: bool) {
     let Some(net) = skip::internet_or_skip(&[(Preserving, 3), (Preserving, 1)]) else { return };
     let relay = net.relay(&[]);
     let start = |(at, name)| net.host(at).chat(name).room("general").start();
@@ -60,6 +70,12 @@ fn removed_member_at_home_gets_nothing_of_the_office() {
 
     remove_eve(&ann, &bob);
     wait_event(&eve, "moved_on");
+    if replaces_token {
+        let new = run(&net.host(net.server()).chat("server"), &["relay", "--new-token"]).remove(0);
+        for chat in [&ann, &bob] {
+            run(chat.launch(), &["via", "p/team", new["address"].as_str().unwrap()]);
+        }
+    }
     run(ann.launch(), &["send", "general", "about eve"]);
     bob.wait_text("about eve");
     eve.stop();
