@@ -168,6 +168,22 @@ fixed_bytes!(
     64
 );
 
+fixed_bytes!(
+    /// A team's id: a hash of its founder's key and its first entry.
+    TeamId,
+    32
+);
+fixed_bytes!(
+    /// The id of an entry of a roster: a hash of all its bytes.
+    EntryId,
+    32
+);
+fixed_bytes!(
+    /// A hash of all joins and revocations in a roster.
+    Epoch,
+    32
+);
+
 impl RoomId {
     /// Returns the id of the room with this name.
     pub fn of(name: &RoomName) -> Self {

@@ -17,6 +17,7 @@
 //! | [`private`] | names that cannot be guessed, the keys of conversations, envelopes and invitations |
 //! | [`relay`] | a relay's address, and the tags and keys of its mailbox |
 //! | [`device`] | the code that links a device, and the retirement of a key |
+//! | [`team`] | the roster of a team, and who it makes a member |
 //!
 //! ```
 //! use std::sync::Arc;
@@ -67,6 +68,7 @@ pub mod relay;
 mod room;
 mod sign;
 pub mod sync;
+pub mod team;
 
 pub use author::AuthorLog;
 pub use batch::{Claim, Commit, Snapshot};

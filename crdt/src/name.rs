@@ -7,7 +7,10 @@ use thiserror::Error;
 use unicode_normalization::UnicodeNormalization;
 use unicode_properties::{GeneralCategory, GeneralCategoryGroup, UnicodeGeneralCategory};
 
-use crate::private::{self, CONVERSATION};
+use crate::{
+    private::{self, CONVERSATION},
+    team::{self, TeamId},
+};
 
 /// The longest room name, in characters after normalisation.
 pub const MAX_ROOM_NAME: usize = 64;
@@ -23,8 +26,8 @@ pub const MAX_ROOM_NAME: usize = 64;
 /// # Ok::<(), distchat_crdt::RoomNameError>(())
 /// ```
 ///
-/// The name of a [private room](crate::private) is a secret, so a node calls such a room by an *alias*: `p/team`, or
-/// `dm/ann` for a conversation. This type also holds aliases. They mean something only in one profile, and have no room id.
+/// The name of a [private room](crate::private) is a secret, so a node calls such a room by an *alias*: `p/team`, `dm/ann` for a
+/// conversation, or `acme/dev` for a room of a [team]. This type also holds aliases. They mean something only in one profile, and have no room id.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RoomName(Arc<str>);
 
@@ -42,7 +45,7 @@ pub struct RoomName(Arc<str>);
 pub enum RoomRef<'a> {
     /// A room that everybody can enter who knows this name.
     Public(&'a str),
-    /// The private room that has this label in one profile.
+    /// The private room that has this label in one profile, or in one of its [teams](RoomName::team).
     Private(&'a str),
     /// The conversation with whom one profile calls so.
     Direct(&'a str),
@@ -76,6 +79,11 @@ impl RoomName {
     /// # Errors
     /// If the text is not a room name; the error says which rule it breaks.
     pub fn parse(text: &str) -> Result<Self, RoomNameError> {
+        if let Some((team, rest)) = team::split_name(text.trim()).filter(|(_, rest)| !rest.contains('/'))
+            && let Some(private) = Self::parse(rest).ok().filter(|it| it.is_secret() && it.label() != CONVERSATION)
+        {
+            return Ok(private.in_team(team));
+        }
         // Refuse a text that is far too long before doing any work on it.
         let trimmed = text.trim();
         let typed = trimmed.chars().take(16 * MAX_ROOM_NAME + 1).count();
@@ -102,14 +110,19 @@ impl RoomName {
         Self(digits.to_ascii_lowercase().into())
     }
 
+    /// Makes the full name of a private room that of a team's room.
+    pub(crate) fn in_team(&self, team: TeamId) -> Self {
+        Self(format!("{}/{}", team.digits(), self.0).into())
+    }
+
     /// Like [`RoomName::parse`], but also accepts an alias.
     ///
     /// # Errors
-    /// If the text, or the part after `p/` or `dm/`, is not a room name.
+    /// If the text, or a part beside its slash, is not a room name.
     pub fn parse_local(text: &str) -> Result<Self, RoomNameError> {
-        let split = text.trim().split_once('/').map(|(prefix, rest)| (prefix.to_ascii_lowercase(), rest));
+        let split = text.trim().split_once('/').map(|(prefix, rest)| (Self::parse(prefix), rest));
         match split {
-            Some((prefix, rest)) if prefix == "p" || prefix == CONVERSATION => {
+            Some((Ok(prefix), rest)) if team::is_prefix(prefix.as_str()) => {
                 Ok(Self(format!("{prefix}/{}", Self::parse(rest)?.0).into()))
             }
             _ => Self::parse(text),
@@ -127,6 +140,7 @@ impl RoomName {
     /// Tells which sort of room this refers to.
     pub fn to_ref(&self) -> RoomRef<'_> {
         match self.0.split_once('/') {
+            Some(_) if !self.is_alias() => RoomRef::Secret,
             Some((CONVERSATION, who)) => RoomRef::Direct(who),
             Some((_, label)) => RoomRef::Private(label),
             None if self.is_secret() => RoomRef::Secret,
@@ -147,14 +161,24 @@ impl RoomName {
         matches!(self.to_ref(), RoomRef::Public(_))
     }
 
-    /// Whether this is the alias of a private room, and not of a conversation.
+    /// Whether this is the alias of a private room or of a team's room, and not of a conversation.
     pub fn is_private(&self) -> bool {
         matches!(self.to_ref(), RoomRef::Private(_))
     }
 
     /// Whether this is the alias of a private room or a conversation.
     pub fn is_alias(&self) -> bool {
-        self.0.contains('/')
+        self.0.contains('/') && self.team_id().is_none()
+    }
+
+    /// The team in the alias of a team's room: `acme` of `acme/dev`.
+    pub fn team(&self) -> Option<&str> {
+        self.0.split_once('/').map(|(team, _)| team).filter(|team| *team != "p" && self.is_private())
+    }
+
+    /// The team in the full name of a team's room.
+    pub fn team_id(&self) -> Option<TeamId> {
+        team::split_name(&self.0).map(|(team, _)| team)
     }
 
     /// Whether this is the alias of a conversation.
@@ -219,7 +243,7 @@ impl fmt::Display for RoomName {
         match private::label(self) {
             None => f.write_str(&self.0),
             Some(CONVERSATION) => f.write_str("dm/unknown"),
-            Some(label) => write!(f, "p/{label}"),
+            Some(label) => write!(f, "{}/{label}", self.team_id().map_or("p".to_owned(), |team| team.short())),
         }
     }
 }

@@ -10,7 +10,7 @@ mod successor;
 
 use data_encoding::BASE32_NOPAD;
 
-use crate::{RoomName, id::sha256};
+use crate::{RoomName, id::sha256, team};
 pub use conversation::{Conversation, ENVELOPE_CONTENT, MAX_DIRECT_BODY, safety_code};
 pub use invitation::{Invitation, MAX_INVITED};
 pub use period::{Lifetime, LifetimeError, Period};
@@ -61,7 +61,7 @@ struct Parts<'a> {
 
 impl<'a> Parts<'a> {
     fn of(name: &'a RoomName) -> Option<Self> {
-        let split = name.as_str().rsplit_once('~');
+        let split = team::split_name(name.as_str()).map_or(name.as_str(), |(_, rest)| rest).rsplit_once('~');
         let (head, digits) = split.filter(|(head, digits)| !head.is_empty() && digits.len() == 32)?;
         let bytes = BASE32_NOPAD.decode(digits.to_ascii_uppercase().as_bytes()).ok()?;
         let (&secret, sum) = bytes.split_first_chunk()?;
@@ -77,7 +77,7 @@ impl<'a> Parts<'a> {
 /// Reads a private room's name as people pass it on: in any case, and with spaces or line breaks anywhere.
 pub fn read_name(text: &str) -> Option<RoomName> {
     let name = RoomName::parse(&text.split_whitespace().collect::<String>()).ok()?;
-    label(&name).is_some_and(|label| label != CONVERSATION).then_some(name)
+    label(&name).is_some_and(|label| label != CONVERSATION && name.team_id().is_none()).then_some(name)
 }
 
 fn checksum(domain: &[u8], head: &str, secret: &[u8; SECRET_LEN]) -> [u8; 3] {

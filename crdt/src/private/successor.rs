@@ -18,7 +18,7 @@ pub fn successor(room: &RoomName, random: &[u8; SUCCESSOR_RANDOM_LEN]) -> Option
 
 /// Like [`successor`], with a label of its own. It inherits the lifetime.
 pub fn successor_as(room: &RoomName, label: &RoomName, random: &[u8; SUCCESSOR_RANDOM_LEN]) -> Option<RoomName> {
-    let Parts { lifetime, mut secret, .. } = Parts::of(room)?;
+    let Parts { lifetime, mut secret, .. } = movable(room)?;
     let [_, _, moves, rest @ ..] = &mut secret;
     (*moves, *rest) = (moves.wrapping_add(1), *random);
     name_with(label, lifetime, &secret)
@@ -27,13 +27,18 @@ pub fn successor_as(room: &RoomName, label: &RoomName, random: &[u8; SUCCESSOR_R
 /// Returns how many moves lead from one room to another: less than 0 if `to` is the older one, 0 for rival successors,
 /// and `None` if the names show no relation.
 pub fn moves_between(from: &RoomName, to: &RoomName) -> Option<i8> {
-    let (from, to) = (Parts::of(from)?, Parts::of(to)?);
+    let (from, to) = (movable(from)?, movable(to)?);
     moves_by_secret(&from, &to).filter(|moves| from.label == to.label && moves.unsigned_abs() <= MAX_MOVES)
 }
 
 /// Whether a room may be the next successor of another, under any label. Of unrelated rooms, one pair in 16 million is.
 pub fn may_follow(from: &RoomName, to: &RoomName) -> bool {
-    Parts::of(from).zip(Parts::of(to)).is_some_and(|(from, to)| moves_by_secret(&from, &to) == Some(1))
+    movable(from).zip(movable(to)).is_some_and(|(from, to)| moves_by_secret(&from, &to) == Some(1))
+}
+
+/// The room of a team never moves.
+fn movable(room: &RoomName) -> Option<Parts<'_>> {
+    Parts::of(room).filter(|_| room.team_id().is_none())
 }
 
 fn moves_by_secret(from: &Parts<'_>, to: &Parts<'_>) -> Option<i8> {

@@ -85,7 +85,7 @@ impl RelayAddress {
     }
 
     /// Reads exactly what [`Self::expose`] writes.
-    pub(super) fn exact(text: &str) -> Option<Self> {
+    pub(crate) fn exact(text: &str) -> Option<Self> {
         let mut parts = text.rsplitn(3, ':');
         let code = BASE32_NOPAD.decode(parts.next()?.to_ascii_uppercase().as_bytes()).ok()?;
         let (port, (key, rest)) = (parts.next()?.parse().ok()?, code.split_first_chunk()?);

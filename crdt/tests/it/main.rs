@@ -17,6 +17,7 @@
 //! - `vouching`: a peer is not charged for delivering unsigned messages that others vouch for
 //! - `endless`: peers whose trees lead to nothing new are left alone after some KiB
 //! - `schedules`: every order of events when two replicas meet
+//! - `team`: the laws of a roster, and its rules case by case
 //! - `world`: the network and the disks that the other tests run on
 
 #![allow(missing_docs, unreachable_pub, clippy::print_stdout, clippy::unwrap_used)]
@@ -36,6 +37,7 @@ mod pausing;
 mod receipts;
 mod relaying;
 mod schedules;
+mod team;
 mod vectors;
 mod vouching;
 mod world;

@@ -1,0 +1,74 @@
+//! What a team leaves in a relay's mailbox: messages under a key of the roster, and the roster itself in *parcels*.
+
+use std::fmt;
+
+use super::{MAX_ENTRY, TeamId, entry::is_signed};
+use crate::{
+    AuthorId, Keypair, RoomId, Signature, Signer,
+    id::sha256,
+    private::Conversation,
+    sync::{GossipKey, MAX_GOSSIP, SEAL_LEN},
+};
+
+/// How many bytes a parcel carries.
+pub const MAX_PARCEL: usize = MAX_ENTRY + 12 * 1024;
+/// A one-time key, sealed for one reader.
+const SLOT: usize = 32 + SEAL_LEN;
+/// For how many readers one item has space. Further ones get another.
+const READERS: usize = (MAX_GOSSIP - MAX_PARCEL - 32 - 1 - 96) / SLOT;
+
+/// The secret from which the keys of a team's messages in a mailbox derive.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub struct MailboxKey(pub [u8; 32]);
+
+impl MailboxKey {
+    /// Returns the key of one room's items.
+    pub fn of_room(&self, room: &RoomId) -> GossipKey {
+        GossipKey::of(&RoomId(sha256(&[b"distchat/1/team-mailbox\0", &self.0, &room.0])))
+    }
+}
+
+impl fmt::Debug for MailboxKey {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("MailboxKey(..)")
+    }
+}
+
+fn signed(team: TeamId, content: &[u8]) -> Vec<u8> {
+    [b"distchat/1/parcel\0".as_slice(), &team.0, content].concat()
+}
+
+/// Signs content, and returns the items in which only these readers find it. `None` if it exceeds [`MAX_PARCEL`].
+pub fn seal_parcel(
+    team: TeamId,
+    signer: &dyn Signer,
+    readers: &[AuthorId],
+    content: &[u8],
+    random: [u8; 32],
+) -> Option<Vec<Vec<u8>>> {
+    let (sender, key) = (Keypair::from_seed(random).author(), sha256(&[b"distchat/1/parcel-key\0", &random]));
+    let signature = (content.len() <= MAX_PARCEL).then(|| signer.sign(&signed(team, content)))?;
+    let sealed = GossipKey::of(&RoomId(key)).seal(&[&signer.author().0[..], &signature.0, content].concat())?;
+    // The sender's key is used once, so the nonce can be fixed.
+    let slot = |reader: &AuthorId| Conversation::between(&random, sender, *reader)?.seal([0; 24], &key);
+    let slots = Vec::from_iter(readers.iter().filter_map(slot));
+    Some(
+        slots
+            .chunks(READERS)
+            .map(|slots| [&sender.0[..], &[slots.len() as u8], &slots.concat(), &sealed].concat())
+            .collect(),
+    )
+}
+
+/// Returns the author and the content of an item, if it is for the reader with this Ed25519 seed.
+pub fn open_parcel(team: TeamId, seed: &[u8; 32], reader: AuthorId, item: &[u8]) -> Option<(AuthorId, Vec<u8>)> {
+    let (sender, [count, rest @ ..]) = item.split_first_chunk()? else { return None };
+    let (slots, sealed) = rest.split_at_checked(usize::from(*count) * SLOT)?;
+    let conversation = Conversation::between(seed, reader, AuthorId(*sender))?;
+    let key = slots.chunks(SLOT).find_map(|slot| conversation.open(slot))?;
+    let opened = GossipKey::of(&RoomId(key.try_into().ok()?)).open(sealed)?;
+    let (author, rest) = opened.split_first_chunk()?;
+    let (signature, content) = rest.split_first_chunk()?;
+    is_signed(AuthorId(*author), &signed(team, content), &Signature(*signature))
+        .then(|| (AuthorId(*author), content.to_vec()))
+}
