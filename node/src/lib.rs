@@ -60,6 +60,7 @@ pub use distchat_crdt::{
     private::{Lifetime, LifetimeError, MAX_DIRECT_BODY, safety_code},
     relay::{RelayAddress, RelayAddressError},
     sync::{Imported, MAX_LOOKED_UP, SyncState},
+    team::Role,
 };
 pub use files::{AUTO_FETCH, CopyOnDisk, CopyReader, Files, MAX_READ, Upload};
 pub use libp2p::{Multiaddr, PeerId};
@@ -81,6 +82,9 @@ pub use model::private::{Contact, Exclusion, Invitation, Move, Person, PrivateEr
 pub use model::search::{Found, Hit, Indexing, Query};
 pub use model::secret::Secret;
 pub use model::state::{ProfileState, StateChange, Unread};
+pub use model::team::{
+    JoinRefusal, OpenInvitation, Team, TeamChange, TeamError, TeamEvent, TeamEventKind, TeamMember, TeamStanding,
+};
 pub use model::text::is_unspaced;
 pub use model::text::links::links;
 pub use model::text::mention::mentioned;
@@ -90,6 +94,8 @@ pub use net::{ConnectError, Counters, DEFAULT_PORT, Remembered, probe};
 pub use node::config::Config;
 pub use node::error::StartError;
 pub use node::verification::Verification;
-pub use node::{AuthorUsage, Builder, LineCount, LinkOffer, Linked, Node, RoomUsage, SeenRoom, StoredRoom, inspect};
+pub use node::{
+    AuthorUsage, Builder, LineCount, LinkOffer, Linked, Node, RoomUsage, SeenRoom, StoredRoom, Teams, inspect,
+};
 pub use room::{ExportPage, MAX_BATCH, MAX_CARRY_PAGE, Room};
 pub use util::restart;

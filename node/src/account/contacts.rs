@@ -48,7 +48,10 @@ pub(super) fn handle(step: &mut Step<'_>, input: ContactInput) -> Result<(), Pri
             }
         }
         ContactInput::Request(author, people) => {
-            add(step, author, Standing::Request, &people)?;
+            let is_by_team = step.account.rooms.with(author).is_none()
+                && step.account.teams.with(step.account.me, author).next().is_some();
+            add(step, author, if is_by_team { Standing::Accepted } else { Standing::Request }, &people)?.is_by_team |=
+                is_by_team;
             check_unblocked(&step.account.rooms, author)?;
         }
         ContactInput::Restore(author, people) => _ = add(step, author, Standing::Accepted, &people)?,
@@ -76,7 +79,8 @@ fn add_notes(step: &mut Step<'_>) -> Result<(), PrivateError> {
 }
 
 pub(super) fn allow(step: &mut Step<'_>, author: AuthorId, people: &People) -> Result<(), PrivateError> {
-    add(step, author, Standing::Accepted, people).map(|partner| partner.standing = Standing::Accepted)
+    add(step, author, Standing::Accepted, people)
+        .map(|partner| (partner.standing, partner.is_by_team) = (Standing::Accepted, false))
 }
 
 /// Makes a contact of somebody who is to get a secret.

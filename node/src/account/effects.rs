@@ -36,10 +36,16 @@ pub(crate) struct Renamed {
 /// Unless the change `opens` rooms, its command does that, to return the room or the error.
 pub(super) fn between(before: &Account, after: &Account, opens: bool, now_ms: u64) -> Vec<Effect> {
     let (mut renamed, mut effects) = (Vec::new(), Vec::new());
-    for new in after.rooms.iter() {
+    // A newcomer to a team sees its first room first.
+    let order = Vec::from_iter(after.teams.iter().flat_map(|it| &it.team().rooms).map(|room| room.topic));
+    let mut rooms = Vec::from_iter(
+        after.rooms.iter().filter(|new| before.rooms.get(new.topic()) != Some(new) || new.departure().is_some()),
+    );
+    rooms.sort_by_cached_key(|new| order.iter().position(|room| *room == new.topic()));
+    for new in rooms {
         let (old, alias) = (before.rooms.get(new.topic()), || new.alias.clone());
         if let Some(old) = old.filter(|old| *old != new) {
-            if old.alias != new.alias || old.is_current() != new.is_current() {
+            if old.alias != new.alias || old.departure().is_some() != new.departure().is_some() {
                 let is_taken_over = old.alias != new.alias && after.rooms.find(&old.alias).is_some();
                 renamed.push(Renamed { from: old.alias.clone(), to: alias(), is_taken_over });
             }

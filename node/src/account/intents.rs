@@ -15,6 +15,7 @@ use super::{
     observed::{Observed, People},
     planted::Bug,
     rooms::Entry,
+    teams,
 };
 use crate::model::{
     post::PostToken,
@@ -57,6 +58,16 @@ pub(crate) enum Task {
         room: SecretName,
         successor: SecretName,
     },
+    /// Post an invitation in a conversation.
+    InviteToTeam {
+        room: SecretName,
+        invitation: distchat_crdt::team::Invitation,
+    },
+    /// Say in a room that a team has taken it over.
+    Farewell {
+        room: SecretName,
+        text: String,
+    },
     /// Post the room's relay.
     Propose(SecretName),
     Erase {
@@ -78,6 +89,7 @@ impl Intent {
     pub(crate) fn room(&self) -> &SecretName {
         match &self.task {
             Task::Introduce(room) | Task::Propose(room) => room,
+            Task::InviteToTeam { room, .. } | Task::Farewell { room, .. } => room,
             Task::Cut { successor, .. } | Task::Topic { successor, .. } => successor,
             Task::Announce { room, .. } | Task::Invite { room, .. } | Task::Erase { room, .. } => room,
         }
@@ -120,6 +132,14 @@ impl Intent {
                     post(&conversation.name, kind::INVITATION, invitation.body());
                     update_hint(room).into_iter().for_each(|text| post(&conversation.name, kind::TEXT, text.into()));
                 }
+            }
+            (Task::InviteToTeam { room, invitation }, Some(entry)) if entry.standing() != Some(Standing::Blocked) => {
+                post(room, kind::INVITATION, teams::invitations::body(invitation));
+                let hint = format!(
+                    "I invite you to the team {}. If you see no invitation, update the program.",
+                    invitation.label
+                );
+                post(room, kind::TEXT, hint.into());
             }
             (Task::Propose(room), Some(entry)) if entry.via.relay.is_none() || !has_removed(account, seen, entry) => {
                 post(room, kind::VIA, via(entry));
@@ -183,7 +203,10 @@ fn forget(account: &mut Account, room: Topic) {
     if contact.is_some_and(|contact| contact.standing == Standing::Blocked || contact.trust != Trust::Unverified) {
         return account.rooms.set_joined(room, false);
     }
-    account.rooms.remove(room);
+    match account.rooms.get(room).and_then(|entry| entry.team) {
+        Some(team) => teams::rooms::forget(account, team, room),
+        None => drop(account.rooms.remove(room)),
+    }
     account.thinned.remove(&room);
     account.intents.retain(|intent| intent.room().topic != room);
 }

@@ -7,6 +7,7 @@ use super::{
     names::{Mark, SecretName},
     observed::{Invite, Observed, Seen},
     rooms::{Entry, Membership, Rooms},
+    teams,
 };
 use crate::model::private::{Invitation, PrivateError, Standing};
 
@@ -120,6 +121,7 @@ impl<'a> Pending<'a> {
             invited: seen.people.persons(&self.content.invited),
             lifetime: self.content.room.expose().lifetime(),
             relay: self.relay.as_ref().map(RelayAddress::place),
+            is_team: false,
         }
     }
 }
@@ -130,9 +132,16 @@ fn relay_of(seen: &Observed, Seen { room, key, author, content }: &Seen<Invite>)
 
 pub(super) fn decline(step: &mut Step<'_>, key: Key, seen: &Observed) -> Result<(), PrivateError> {
     let pending = pending(&step.account, seen);
-    let one = pending.iter().find(|it| it.key == key).ok_or(PrivateError::NoInvitation)?;
-    let same = pending.iter().filter(|it| it.from == one.from && it.content.room == one.content.room);
-    let (conversation, keys) = (one.conversation.topic(), Vec::from_iter(same.map(|it| it.key)));
+    let (conversation, keys) = match pending.iter().find(|it| it.key == key) {
+        Some(one) => {
+            let same = pending.iter().filter(|it| it.from == one.from && it.content.room == one.content.room);
+            (one.conversation.topic(), same.map(|it| it.key).collect())
+        }
+        None => {
+            let to_team = teams::invitations::pending(&step.account, seen).into_iter().find(|it| it.key == key);
+            (to_team.ok_or(PrivateError::NoInvitation)?.room, vec![key])
+        }
+    };
     step.edit(conversation, |entry| {
         entry.declined.extend(keys);
         entry.declined.drain(..entry.declined.len().saturating_sub(DECLINED));

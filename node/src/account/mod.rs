@@ -6,6 +6,7 @@
 //!
 //! Three queries decide, and the drivers in `node/` obey: [`members::candidates`] says who is invited to a successor, the
 //! [`plan`] says which rooms, periods and relay tags are open, and [`plan::Plan::admits`] says whether a peer may enter.
+//! For the rooms of a team, [`teams::Record::policy`] says that.
 
 pub(crate) mod contacts;
 pub(crate) mod cut;
@@ -28,10 +29,15 @@ pub(crate) mod sharing;
 #[cfg(test)]
 mod simulator;
 pub(crate) mod successors;
+pub(crate) mod teams;
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use distchat_crdt::{AuthorId, Key, RoomId, RoomName, Topic, relay::RelayAddress};
+use distchat_crdt::{
+    AuthorId, Key, RoomId, RoomName, Signer, Topic,
+    relay::RelayAddress,
+    team::{self, TeamId},
+};
 use serde::{Deserialize, Serialize};
 
 use self::{
@@ -44,6 +50,7 @@ use self::{
     relays::RelayInput,
     rooms::{Entry, Rooms},
     sharing::Baseline,
+    teams::{Founding, TeamInput, Teams},
 };
 use crate::model::{
     devices::ledger::{Agreed, Ledger, Values},
@@ -57,6 +64,8 @@ pub(crate) const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 pub(crate) struct Account {
     pub(crate) me: AuthorId,
     pub(crate) rooms: Rooms,
+    #[serde(default)]
+    pub(crate) teams: Teams,
     pub(crate) devices: Devices,
     /// The rooms, also public ones, in which an author's messages were deleted.
     pub(crate) thinned: BTreeSet<Topic>,
@@ -79,6 +88,8 @@ pub(crate) struct Context<'a> {
     pub(crate) entropy: &'a mut dyn FnMut() -> u8,
     /// `None` on a node without conversations.
     pub(crate) keys: Option<&'a dyn Keys>,
+    /// Signs the entries of rosters.
+    pub(crate) signer: Option<&'a dyn Signer>,
 }
 
 #[derive(Clone, Debug)]
@@ -114,6 +125,10 @@ pub(crate) enum Input {
     Contact(ContactInput),
     Relay(Topic, RelayInput),
     Device(DeviceInput),
+    Found(Founding),
+    /// Asks to join a team under this nick.
+    JoinTeam(team::Invitation, String),
+    Team(TeamId, TeamInput),
     /// Messages have arrived, or time has passed.
     Review(Arc<Observed>),
     /// These people, who stay behind in an earlier room, have the move.
@@ -152,17 +167,29 @@ struct Step<'a> {
 
 impl Account {
     pub(crate) fn new(me: AuthorId) -> Self {
-        let (rooms, devices, thinned, intents, agreed, baseline) = Default::default();
-        Self { me, rooms, devices, thinned, intents, agreed, baseline }
+        let (rooms, teams, devices, thinned, intents, agreed, baseline) = Default::default();
+        Self { me, rooms, teams, devices, thinned, intents, agreed, baseline }
     }
 
     /// Devices and intents belong to a key. Another one is left by an interrupted link, or was lost.
     pub(crate) fn for_key(self, me: AuthorId) -> Self {
-        if self.me == me { self } else { Self { rooms: self.rooms, thinned: self.thinned, ..Self::new(me) } }
+        if self.me == me {
+            self
+        } else {
+            Self { rooms: self.rooms, teams: self.teams, thinned: self.thinned, ..Self::new(me) }
+        }
     }
 
     pub(crate) fn handle(&self, input: Input, context: Context<'_>) -> Result<Change, PrivateError> {
-        let opens = matches!(input, Input::Join(_) | Input::Agree(..) | Input::CaughtUp(_) | Input::Review(_));
+        let opens = matches!(
+            input,
+            Input::Join(_)
+                | Input::Agree(..)
+                | Input::CaughtUp(_)
+                | Input::Review(_)
+                | Input::Found(_)
+                | Input::Team(..)
+        );
         let mut step = Step { account: self.clone(), context, room: None, warnings: Vec::new() };
         step.take(input)?;
         intents::withdraw_invitations(self, &mut step.account);
@@ -205,7 +232,11 @@ impl Step<'_> {
             Input::Contact(input) => contacts::handle(self, input)?,
             Input::Relay(room, input) => relays::handle(self, room, input)?,
             Input::Device(input) => devices::handle(self, input),
+            Input::Found(founding) => teams::commands::found(self, founding)?,
+            Input::JoinTeam(invitation, nick) => teams::invitations::accept(self, &invitation, nick)?,
+            Input::Team(team, input) => teams::handle(self, team, input)?,
             Input::Review(seen) => {
+                teams::rooms::follow(self);
                 successors::follow_own_moves(self, &seen);
                 invitations::note_left_rooms(&mut self.account.rooms, &seen);
                 sharing::expire_baseline(self);

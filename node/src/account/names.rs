@@ -100,7 +100,8 @@ pub(crate) struct Label(pub(super) RoomName);
 impl Label {
     /// Reads a label as users give it: `team` or `p/team`.
     pub(crate) fn of(typed: &RoomName) -> Result<Self, PrivateError> {
-        let label = RoomName::parse(if typed.is_private() { typed.label() } else { typed.as_str() });
+        let label =
+            RoomName::parse(if typed.is_private() && typed.team().is_none() { typed.label() } else { typed.as_str() });
         label.ok().filter(|label| label.as_str() != CONVERSATION).map(Self).ok_or(PrivateError::Label)
     }
 }

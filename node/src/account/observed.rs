@@ -108,6 +108,7 @@ pub(crate) struct Observed {
     pub(crate) people: People,
     /// Sent and received ones.
     pub(super) invitations: Vec<Seen<Invite>>,
+    pub(super) team_invitations: Vec<Seen<distchat_crdt::team::Invitation>>,
     pub(super) moves: Vec<Seen<Moved>>,
     vias: Vec<Seen<Via>>,
     pub(crate) retirements: Vec<Retirement>,
@@ -118,6 +119,8 @@ pub(crate) struct Observed {
 impl Observed {
     /// Takes in a message, if it is an invitation, a move or a via.
     pub(crate) fn add(&mut self, room: Topic, key: Key, author: AuthorId, kind: u32, body: &[u8]) {
+        let to_team = (kind == kind::INVITATION).then(|| super::teams::invitations::read(body)).flatten();
+        self.team_invitations.extend(to_team.map(|content| Seen { room, key, author, content }));
         match kind {
             kind::INVITATION => self.invitations.extend(private::Invitation::read(body).map(|it| {
                 let replaces = Some(it.replaces).filter(|mark| *mark != Mark::default());
@@ -130,7 +133,10 @@ impl Observed {
     }
 
     pub(crate) fn has_messages(&self) -> bool {
-        !(self.invitations.is_empty() && self.moves.is_empty() && self.vias.is_empty())
+        !(self.invitations.is_empty()
+            && self.team_invitations.is_empty()
+            && self.moves.is_empty()
+            && self.vias.is_empty())
     }
 
     pub(super) fn is_retired(&self, author: AuthorId) -> bool {

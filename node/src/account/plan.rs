@@ -39,7 +39,7 @@ pub(crate) fn has_periods(room: &Entry, now_ms: u64) -> bool {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Plan {
     pub(crate) earlier: BTreeMap<Topic, EarlierPlan>,
-    /// Who shares a current private room with the user, and is not known to be removed from it.
+    /// Who shares a team or a current private room with the user, and is not known to be removed from it.
     colleagues: BTreeSet<AuthorId>,
     /// The rooms that the user's own key has moved on from, to a successor that has not taken over here. They take no posts.
     /// Each comes with the alias of that successor, if it is here as a room of its own.
@@ -78,8 +78,12 @@ impl EarlierPlan {
         }
         admitted.insert(account.me);
         admitted.extend(members::overlooked(account, seen, room).unwrap_or_default());
+        if let Some(team) = room.team {
+            admitted = account.teams.get(team).map(|it| it.policy(account.me).admitted).unwrap_or_default();
+            awaited.clear();
+        }
         let notice = departure.notice.as_ref().filter(|it| is_recent(departure, now_ms) && it.told.len() < MAX_TOLD);
-        let awaits_device = is_waiting && account.devices.has_absent_since(departure.at_ms);
+        let awaits_device = is_waiting && room.team.is_none() && account.devices.has_absent_since(departure.at_ms);
         let is_undeposited = room.via.relay.is_some() && notice.is_some_and(|it| !it.is_deposited);
         Self { current, admitted, awaited, awaits_device, is_undeposited, told: notice.map(|it| it.told.clone()) }
     }
@@ -101,7 +105,8 @@ impl Plan {
     pub(crate) fn of(account: &Account, seen: &Observed, now_ms: u64) -> Self {
         let (mut plan, pending) = (Self::default(), invitations::pending(account, seen));
         plan.colleagues.insert(account.me);
-        for room in account.rooms.iter().filter(|room| room.partner.is_none()) {
+        plan.colleagues.extend(account.teams.iter().flat_map(|team| team.policy(account.me).admitted));
+        for room in account.rooms.iter().filter(|room| room.is_current() || room.departure().is_some()) {
             if let Some(departure) = room.departure() {
                 plan.earlier.insert(room.topic(), EarlierPlan::of(account, seen, room, departure, now_ms));
                 continue;
@@ -142,7 +147,14 @@ impl Plan {
     }
 
     pub(crate) fn carriers(&self, account: &Account, people: &People, to: AuthorId) -> Carriers {
-        let (common, mut carriers) = (people.rooms_of(to), Carriers::default());
+        let (mut common, mut carriers) = (people.rooms_of(to), Carriers::default());
+        // The rooms of a team carry envelopes only between its members, and two of them are enough.
+        common.retain(|room| account.rooms.get(*room).is_none_or(|room| room.team.is_none()));
+        for team in account.teams.with(account.me, to) {
+            let lasting =
+                team.team().rooms.iter().filter(|it| it.name.lifetime().is_none() && !account.rooms.is_left(it.topic));
+            common.extend(lasting.map(|room| room.topic).take(2));
+        }
         let awaiting = Vec::from_iter(self.earlier.iter().filter(|(_, it)| it.awaited.contains(&to)));
         // They may follow before the envelope comes.
         let ahead = awaiting.iter().flat_map(|(room, it)| it.current.into_iter().chain([**room]));
@@ -169,7 +181,7 @@ impl Plan {
     /// Describes each earlier room, the nearest to its current one first.
     pub(crate) fn successions(&self, account: &Account, people: &People) -> Vec<Succession> {
         let mut all = Vec::new();
-        for room in account.rooms.current() {
+        for room in account.rooms.sorted().into_iter().filter(|room| room.departure().is_none()) {
             for earlier in account.rooms.earlier(room) {
                 let awaited = self.earlier.get(&earlier.full_name.topic).into_iter().flat_map(|it| &it.awaited);
                 all.push(Succession {

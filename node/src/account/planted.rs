@@ -14,6 +14,14 @@ pub(super) enum Bug {
     IgnoresMove,
     /// A restored profile posts its old decisions as new ones.
     RevivesBackup,
+    /// A member is admitted to a team's rooms without having confirmed its removals.
+    TrustsAbsent,
+    /// A removed member gets the roster.
+    GivesRoster,
+    /// The key of a team's mailbox stays after a removal.
+    KeepsKey,
+    /// Imported messages are served although the roster is older.
+    ServesImport,
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use distchat_crdt::{AuthorId, Key, RoomId, RoomName, Topic, private, relay::RelayAddress};
+use distchat_crdt::{AuthorId, Key, RoomId, RoomName, Topic, private, relay::RelayAddress, team::TeamId};
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -15,6 +15,7 @@ use super::{
 use crate::model::{
     lookalike::look,
     private::{Contact, PrivateError, Standing, Trust},
+    team::TeamError,
 };
 
 /// The alias of the own room.
@@ -42,6 +43,9 @@ pub(crate) struct Entry {
     /// When this device learned from another one that the user has moved from this room, or to it from a public one.
     pub(super) followed_ms: Option<u64>,
     pub(crate) via: Via,
+    /// The team whose room this is, or which has brought it along.
+    #[serde(default)]
+    pub(crate) team: Option<TeamId>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -82,11 +86,14 @@ pub(crate) struct Partner {
     /// The other keys that went by the name when the user moved it to this one. They cause no warning.
     #[serde(default)]
     pub(super) former: Vec<AuthorId>,
+    /// Whether they are accepted only as long as they share a team with the user.
+    #[serde(default)]
+    pub(super) is_by_team: bool,
 }
 
 impl Partner {
     pub(super) fn new(author: AuthorId, standing: Standing) -> Self {
-        Self { author, standing, trust: Trust::Unverified, called: None, former: Vec::new() }
+        Self { author, standing, trust: Trust::Unverified, called: None, former: Vec::new(), is_by_team: false }
     }
 }
 
@@ -105,9 +112,21 @@ pub(crate) struct Via {
 
 impl Entry {
     pub(super) fn new(name: SecretName, membership: Membership, partner: Option<Partner>) -> Self {
-        let (dismissed, declined, invited_before, continues, followed_ms, via) = Default::default();
+        let (dismissed, declined, invited_before, continues, followed_ms, via, team) = Default::default();
         let alias = Alias::redacting(name.expose());
-        Self { name, alias, membership, partner, dismissed, declined, invited_before, continues, followed_ms, via }
+        Self {
+            name,
+            alias,
+            membership,
+            partner,
+            dismissed,
+            declined,
+            invited_before,
+            continues,
+            followed_ms,
+            via,
+            team,
+        }
     }
 
     pub(crate) fn topic(&self) -> Topic {
@@ -148,9 +167,9 @@ impl Entry {
         self.departure().map_or(self.membership == Membership::Joined, |departure| departure.is_kept)
     }
 
-    /// Whether it is a private room without a successor.
+    /// Whether it is a private room without a successor, and of no team.
     pub(crate) fn is_current(&self) -> bool {
-        self.partner.is_none() && self.departure().is_none()
+        self.partner.is_none() && self.departure().is_none() && self.team.is_none()
     }
 
     pub(crate) fn standing(&self) -> Option<Standing> {
@@ -223,6 +242,9 @@ impl Rooms {
 
     /// Finds a private room by its alias.
     pub(crate) fn private(&self, alias: &RoomName) -> Result<&Entry, PrivateError> {
+        if alias.team().is_some() {
+            return Err(TeamError::TeamRoom(alias.clone()).into());
+        }
         if !alias.is_private() {
             return Err(PrivateError::NotPrivate(alias.clone()));
         }
@@ -290,7 +312,9 @@ impl Rooms {
         let called = self.iter().filter_map(|entry| entry.partner.as_ref()?.called.as_ref());
         let taken = self.iter().map(|entry| &entry.alias).chain(called).map(|taken| taken.as_str());
         let taken: Vec<&str> = taken.chain([NOTES]).collect();
-        if taken.contains(&alias.as_str()) || (alias.is_private() && self.relabelled(alias.label()).is_some()) {
+        if taken.contains(&alias.as_str())
+            || (alias.is_private() && alias.team().is_none() && self.relabelled(alias.label()).is_some())
+        {
             return true;
         }
         let wanted = look(alias.as_str());
@@ -345,7 +369,7 @@ impl Rooms {
         let chain = std::iter::successors(Some(earlier), |entry| self.get(entry.successor()?.topic));
         let last = chain.take(self.entries.len()).last()?;
         let is_later = |it: &&Entry| private::moves_between(last.name.expose(), it.name.expose()) >= Some(0);
-        if last.is_current() { Some(last) } else { self.current().find(is_later) }
+        if last.departure().is_none() { Some(last) } else { self.current().find(is_later) }
     }
 
     /// Returns the rooms that have led to this one, each after its successor.

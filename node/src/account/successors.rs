@@ -17,6 +17,7 @@ use super::{
     names::{Alias, Label, Mark, SecretName},
     observed::Observed,
     rooms::{Entry, Membership, Notice, Rooms},
+    teams,
 };
 use crate::model::{error::RoomError, private::PrivateError};
 
@@ -71,6 +72,9 @@ pub(super) fn adopt(step: &mut Step<'_>, room: &SecretName, seen: &Observed) {
     step.room = Some(room.topic);
     if step.account.rooms.get(room.topic).is_some() {
         return;
+    }
+    if let Some(team) = room.expose().team_id() {
+        return teams::rooms::add(&mut step.account, team, room);
     }
     let (replaces, now_ms) = (replaced_by(&step.account, room, seen), step.context.now_ms);
     let rooms = &mut step.account.rooms;
@@ -217,7 +221,7 @@ pub(super) fn move_on(
     Ok(())
 }
 
-fn open_conversation(step: &mut Step<'_>, with: AuthorId, seen: &Observed) -> Result<(), PrivateError> {
+pub(super) fn open_conversation(step: &mut Step<'_>, with: AuthorId, seen: &Observed) -> Result<(), PrivateError> {
     contacts::add_invitee(step, with, seen)?;
     step.room.inspect(|room| step.account.rooms.set_joined(*room, true));
     Ok(())

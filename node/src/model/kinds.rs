@@ -22,6 +22,8 @@ pub(crate) const PINNED: &str = "1";
 
 /// The body names an earlier room, and [`Tip`]s in it.
 pub(crate) const CUT: u32 = 16;
+/// Only in the export of a team's room. The body has the ids of the last revocations that its author knew.
+pub(crate) const REVOCATIONS: u32 = 17;
 
 /// A message that no other one of its author refers to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

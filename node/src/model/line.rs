@@ -70,6 +70,12 @@ pub struct Line {
     /// Whether it was written there after the move, so that those who were removed may read it.
     #[serde(default, skip_serializing_if = "is_default")]
     pub exposed: bool,
+    /// Whether its author is no member of the room's team now. Such a line concerns nobody, and is never [`Change::Added`].
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub non_member: bool,
+    /// Whether it is not known to be from before they left or were removed, either.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub after_removal: bool,
 }
 
 impl Line {
@@ -97,13 +103,15 @@ impl Line {
             retired: false,
             earlier: None,
             exposed: false,
+            non_member: false,
+            after_removal: false,
         }
     }
 
     /// Whether another author mentions the user, who has this nick, or answers one of their lines.
     pub fn concerns(&self, nick: &str) -> bool {
         let answers = self.quote.as_ref().and_then(|quote| quote.line.as_ref()).is_some_and(|quoted| quoted.own);
-        !self.own && (answers || !mentioned(self.body.text(), nick).is_empty())
+        !self.own && !self.non_member && (answers || !mentioned(self.body.text(), nick).is_empty())
     }
 
     /// Whether it asks for the user's attention: it [concerns](Self::concerns) them, or is a direct message.

@@ -17,6 +17,7 @@ pub(crate) mod search;
 pub(crate) mod secret;
 pub(crate) mod serial;
 pub(crate) mod state;
+pub(crate) mod team;
 pub(crate) mod text;
 pub(crate) mod update;
 pub(crate) mod verify;

@@ -113,7 +113,7 @@ impl Unread {
     pub fn among(lines: &[Line], read: Option<Key>, room: &RoomInfo) -> Self {
         let mut unread = Self::default();
         for line in lines.iter().filter(|line| read.is_some_and(|read| line.key > read)) {
-            if !line.own && !line.future && !line.muted && !line.body.is_deleted() {
+            if !line.own && !line.after_removal && !line.future && !line.muted && !line.body.is_deleted() {
                 unread.lines += 1;
                 unread.mentions += u64::from(line.is_for(&room.name, room.nick.as_deref().unwrap_or_default()));
             }

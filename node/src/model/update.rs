@@ -106,6 +106,13 @@ pub enum Update {
     },
     /// Another member has chosen a relay for a private room.
     RelayProposed(Box<RelayProposal>),
+    /// A [team](crate::Teams::list) has changed.
+    Team {
+        /// Its name.
+        team: String,
+        /// What users should be told, if anything.
+        event: Option<Box<super::team::TeamEvent>>,
+    },
 }
 
 impl From<Event> for Update {

@@ -17,9 +17,12 @@ use std::{
 use distchat_crdt::{
     AuthorId, Topic, Zip215,
     sync::{Enter, Peer, verify_peer},
+    team::TeamId,
 };
 use libp2p::{Multiaddr, PeerId};
 use tokio::sync::Notify;
+
+use super::teams::clearance::Clearances;
 
 /// How many authors that members have vouched for are remembered, in all rooms. Beyond that, the list begins anew.
 const MAX_VOUCHED: usize = 32 * 1024;
@@ -32,6 +35,8 @@ pub(crate) enum Guard {
     Public,
     /// All peers: those who were removed have its name.
     Earlier,
+    /// All peers that are not inside this team.
+    Team(TeamId),
 }
 
 /// A peer that is in a guarded room, where no home network decides about it.
@@ -92,6 +97,7 @@ pub(crate) enum Arrival {
 pub(crate) struct Gate {
     state: Arc<Mutex<State>>,
     changed: Arc<Notify>,
+    pub(crate) teams: Clearances,
 }
 
 #[derive(Debug, Default)]
@@ -122,9 +128,10 @@ struct Connected {
 }
 
 impl State {
-    fn holds(&self, peer: &PeerId, topic: &Topic) -> bool {
+    fn holds(&self, peer: &PeerId, topic: &Topic, teams: &Clearances) -> bool {
         let connected = self.peers.get(peer);
         let is_guarded = match self.rooms.get(topic) {
+            Some(Guard::Team(team)) => return !teams.is_inside(*team, *peer),
             Some(Guard::Earlier) => true,
             Some(Guard::Public) => self.has_homes || connected.is_some_and(|it| it.candidate.route.is_far),
             Some(Guard::Nobody) | None => false,
@@ -138,8 +145,8 @@ impl State {
 }
 
 impl Gate {
-    pub(crate) fn new(has_homes: bool) -> Self {
-        Self { state: Arc::new(State { has_homes, ..State::default() }.into()), changed: Arc::default() }
+    pub(crate) fn new(has_homes: bool, teams: Clearances) -> Self {
+        Self { state: Arc::new(State { has_homes, ..State::default() }.into()), changed: Arc::default(), teams }
     }
 
     /// Whether the node was started with home networks.
@@ -181,7 +188,8 @@ impl Gate {
         {
             // Without home networks, a near peer waits only if it was far before.
             let mut topics = earlier.clone();
-            topics.extend(waits_for.iter().filter(|_| route.is_far || !state.has_homes));
+            topics
+                .extend(waits_for.iter().filter(|topic| state.is_public(topic) && (route.is_far || !state.has_homes)));
             if route.is_far {
                 topics.extend(heard.iter().chain(admitted.keys()).filter(|topic| state.is_public(topic)));
             }
@@ -249,7 +257,16 @@ impl Gate {
 
     /// Whether a peer is held back from a room.
     pub(super) fn holds(&self, peer: &PeerId, topic: &Topic) -> bool {
-        self.state().holds(peer, topic)
+        self.state().holds(peer, topic, &self.teams)
+    }
+
+    /// Whether a peer in a team's room has yet to confirm a change of its members.
+    pub(super) fn is_stale(&self, peer: PeerId, topic: &Topic) -> bool {
+        matches!(self.state().rooms.get(topic), Some(Guard::Team(team)) if self.teams.is_stale(*team, peer))
+    }
+
+    pub(super) fn rooms_of(&self, team: TeamId) -> Vec<Topic> {
+        self.state().rooms.iter().filter(|(_, guard)| **guard == Guard::Team(team)).map(|(topic, _)| *topic).collect()
     }
 
     /// Notes that a room is open. Returns the peers that are in it and need no admission.
@@ -293,7 +310,7 @@ impl Gate {
     /// Notes that a peer is in a room. Returns whether gossipsub may know that: the room is open, and does not hold it.
     pub(super) fn subscribed(&self, peer: &PeerId, topic: Topic) -> bool {
         let mut state = self.state();
-        let (is_open, is_held) = (state.rooms.contains_key(&topic), state.holds(peer, &topic));
+        let (is_open, is_held) = (state.rooms.contains_key(&topic), state.holds(peer, &topic, &self.teams));
         if let Some(connected) = state.peers.get_mut(peer) {
             connected.topics.insert(topic);
             connected.heard.extend((is_open && !is_held).then_some(topic));
@@ -334,6 +351,7 @@ impl Gate {
 
     /// Notes a new connection, which may not be the peer's first.
     pub(super) fn connected(&self, peer: PeerId, route: Route) {
+        self.teams.connected(peer);
         let mut state = self.state();
         let public = BTreeSet::from_iter(state.rooms.keys().filter(|it| route.is_far && state.is_public(it)).copied());
         if let Some(Connected { candidate, heard, admitted, .. }) = state.peers.get_mut(&peer) {
@@ -360,6 +378,7 @@ impl Gate {
 
     pub(super) fn retain(&self, is_connected: impl Fn(&PeerId) -> bool) {
         self.state().peers.retain(|peer, _| is_connected(peer));
+        self.teams.retain(is_connected);
         self.notify();
     }
 

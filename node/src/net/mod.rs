@@ -16,7 +16,7 @@
 //! * [`discovery`] finds peers, [`transport`] connects to them, [`limits`] bounds what they may cost.
 //! * The [`gate`] holds peers back from rooms until the node admits them.
 //! * [`relay`] has what is needed to meet peers across the internet.
-//! * The protocols: [`gossip`], [`sync`], [`files`], [`presence`], [`devices`], and [`probe`], which tests the network between two nodes.
+//! * The protocols: [`gossip`], [`sync`], [`files`], [`presence`], [`devices`], [`teams`], and [`probe`], which tests the network between two nodes.
 
 mod address;
 mod counters;
@@ -35,6 +35,7 @@ pub mod probe;
 pub(crate) mod relay;
 mod swarm;
 mod sync;
+pub(crate) mod teams;
 mod transport;
 
 #[cfg(test)]
@@ -45,6 +46,7 @@ use std::{path::PathBuf, sync::Arc};
 use distchat_crdt::{
     AuthorId, RoomId, Signer, Topic, file,
     sync::{GossipKey, Request, Response, Verdict},
+    team::TeamId,
 };
 use libp2p::{Multiaddr, PeerId};
 use tokio::sync::{mpsc, oneshot, watch};
@@ -98,6 +100,8 @@ pub(crate) struct NetConfig {
     pub(crate) presence: Option<mpsc::Sender<Heard>>,
     /// Where the requests of the user's other devices go.
     pub(crate) devices: Option<mpsc::Sender<devices::Asked>>,
+    /// Where greetings about teams go.
+    pub(crate) teams: Option<mpsc::Sender<teams::Asked>>,
     /// Whether a reception is going to join.
     pub(crate) has_reception: bool,
     /// Without a gate, no room is guarded.
@@ -210,6 +214,18 @@ enum Command {
         peer: PeerId,
         request: devices::Request,
         reply: oneshot::Sender<devices::Response>,
+    },
+    Greet {
+        peer: PeerId,
+        frame: Box<teams::Frame>,
+        reply: teams::Reply,
+    },
+    LetIn {
+        peer: PeerId,
+        team: TeamId,
+    },
+    Expel {
+        peer: PeerId,
     },
     Relay {
         relay: PeerId,
@@ -412,6 +428,29 @@ impl Network {
     /// Like [`Network::request_file`], in the protocol for devices.
     pub(crate) async fn ask_device(&self, peer: PeerId, request: devices::Request) -> Option<devices::Response> {
         self.ask(|reply| Command::Device { peer, request, reply }).await
+    }
+
+    /// Returns `None` if the greeting fails.
+    pub(crate) async fn greet(&self, peer: PeerId, frame: Box<teams::Frame>) -> Option<Option<Box<teams::Frame>>> {
+        self.ask(|reply| Command::Greet { peer, frame, reply }).await
+    }
+
+    /// Opens a team's rooms to a peer that has [come inside](teams::clearance).
+    pub(crate) async fn let_in(&self, peer: PeerId, team: TeamId) {
+        // As for `admit`.
+        let _ = self.commands.send(Command::LetIn { peer, team }).await;
+    }
+
+    /// Waits until a team, or each, has no [stale](teams::clearance) peer. Cancel safe.
+    pub(crate) async fn settle(&self, team: Option<TeamId>) {
+        if let Some(gate) = self.gate().filter(|gate| !gate.teams.is_settled(team)) {
+            let settled = gate.teams.settle(team, |peer| self.commands.try_send(Command::Expel { peer }).is_ok());
+            futures::future::select(Box::pin(settled), Box::pin(self.commands.closed())).await;
+        }
+    }
+
+    pub(crate) fn peer_changes(&self) -> watch::Receiver<Vec<(PeerId, Multiaddr)>> {
+        self.peers.clone()
     }
 
     /// Sends signs of presence to those of these peers that have entered the room with this (own) handle, and know such signs.

@@ -83,6 +83,9 @@ fn take(command: Command, last: &mut u32, book: &AddressBook, members: &Members)
         Command::Request(_)
         | Command::File { .. }
         | Command::Device { .. }
+        | Command::Greet { .. }
+        | Command::LetIn { .. }
+        | Command::Expel { .. }
         | Command::Relay { .. }
         | Command::Signs { .. }
         | Command::Charge { .. }

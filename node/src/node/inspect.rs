@@ -82,7 +82,13 @@ pub fn expiring(profile: &Path) -> io::Result<Vec<PathBuf>> {
 /// If the profile cannot be read.
 pub fn forgetting(profile: &Path) -> io::Result<Vec<RoomName>> {
     let account = peek(profile)?;
-    Ok(account.rooms.current().filter(|it| it.name.expose().lifetime().is_some()).map(|it| it.alias.name()).collect())
+    Ok(account
+        .rooms
+        .sorted()
+        .into_iter()
+        .filter(|it| it.departure().is_none() && it.name.expose().lifetime().is_some())
+        .map(|it| it.alias.name())
+        .collect())
 }
 
 /// Copies a history to a new file, as it is at one moment, even if a node has it open. The copy keeps the history's version,
@@ -107,8 +113,10 @@ pub fn clones(profile: &Path) -> io::Result<Vec<Device>> {
 
 /// Whether a joined room of the profile in a directory has a relay. `false` if that cannot be read. Blocks.
 pub fn has_relays(profile: &Path) -> bool {
-    peek(profile)
-        .is_ok_and(|it| it.rooms.iter().any(|room| room.via.relay.is_some() && plan::is_open(&it, room, now_ms())))
+    peek(profile).is_ok_and(|it| {
+        it.teams.iter().any(|team| crate::account::teams::mail::relay(team, it.me).is_some())
+            || it.rooms.iter().any(|room| room.via.relay.is_some() && plan::is_open(&it, room, now_ms()))
+    })
 }
 
 /// Returns the nodes of this user on this machine, with their addresses. Blocks for a moment.

@@ -18,6 +18,7 @@ mod search;
 mod start;
 mod state;
 mod supervisor;
+mod teams;
 pub(crate) mod verification;
 
 use std::{
@@ -68,6 +69,7 @@ pub use rooms::{
     LineCount, SeenRoom, StoredRoom,
     usage::{AuthorUsage, RoomUsage},
 };
+pub use teams::Teams;
 
 /// A running node. Cloning is cheap; the node runs until [`Node::shutdown`].
 #[derive(Clone)]
@@ -86,6 +88,7 @@ struct Inner {
     homes: HomeNetworks,
     private: Private,
     devices: Devices,
+    teams: teams::Driver,
     files: Arc<files::Service>,
     /// The open rooms. The monitors of network and disk have them, too.
     rooms: Arc<Mutex<Registry>>,
@@ -285,6 +288,11 @@ impl Node {
         Files::new(self.0.files.clone(), room.clone())
     }
 
+    /// Returns the user's teams.
+    pub fn teams(&self) -> Teams {
+        Teams(self.clone())
+    }
+
     /// The open rooms, in the order in which they were opened. A failed room is still open.
     pub fn rooms(&self) -> Vec<RoomInfo> {
         self.0.rooms().iter().filter(|slot| slot.access.period.is_none()).map(|slot| slot.info()).collect()
@@ -460,6 +468,7 @@ impl Node {
                 let end = async {
                     node.0.files.stop().await;
                     private::stop(&node).await;
+                    Box::pin(teams::stop(&node)).await;
                     node.review_homes().await;
                     devices::stop(&node).await;
                     node.0.end(tasks).await;
@@ -475,6 +484,10 @@ impl Node {
 }
 
 impl Overlay for Inner {
+    fn note(&self, input: Input) -> futures::future::BoxFuture<'_, Result<(), RoomError>> {
+        Box::pin(self.account.note(input))
+    }
+
     fn apply(&self, room: &Slot, line: &mut Line) {
         line.muted = self.shared.state.read().state.is_muted(&room.name, line.author);
         if let Body::File(status) = &mut line.body {
@@ -494,7 +507,9 @@ impl Overlay for Inner {
 impl Inner {
     fn new_slot(&self, access: Access, stored: (Store, RoomNo), own_posts: OwnPosts) -> Arc<Slot> {
         let Shared { network, wakes, .. } = &*self.shared;
-        Slot::new(access, stored, self.stop.child_token(), &network.peer_id(), wakes.clone(), own_posts)
+        let slot = Slot::new(access, stored, self.stop.child_token(), &network.peer_id(), wakes.clone(), own_posts);
+        slot.store.set_filter(slot.number, room::filter(&slot, &self.shared));
+        slot
     }
 
     fn handle(&self, slot: Arc<Slot>) -> Room {

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use distchat_crdt::{RoomName, Timestamp, clock::Clocks};
+use distchat_crdt::{RoomName, Timestamp, Topic, clock::Clocks};
 
 use super::{Node, periods::StoredPeriod};
 use crate::{
@@ -89,6 +89,17 @@ impl Node {
             |room: &RoomName| named.is_empty() || named.contains(room) || earlier.iter().any(|(name, _)| *name == room);
         // An anchor shows no lines, whoever writes there.
         found.hits.retain(|hit| hit.room.lifetime().is_none());
+        // A hit cannot be marked as written after its author's removal.
+        let is_vouched = |room: &RoomName, period: Option<Topic>, StoredHit { message, .. }: &StoredHit| {
+            let Some(entry) = known.find(room).filter(|it| it.departure().is_none()) else { return true };
+            let topic = period.unwrap_or(entry.topic());
+            shared
+                .account()
+                .teams
+                .state(entry.team)
+                .is_none_or(|it| it.vouches_for(topic, message.author, message.key.time, message.seq))
+        };
+        found.hits.retain(|hit| is_vouched(&hit.room, None, hit));
         for StoredPeriod { room, id, period, store, .. } in self.0.stored_periods(is_wanted).await {
             // A query may consist of its room alone, and needs some filter then.
             let more = match store.find(in_rooms(&[], Some(Timestamp::MAX.millis()))?, limit).await {
@@ -97,8 +108,11 @@ impl Node {
             };
             let expired = period.expired_through(now_ms());
             let part = earlier.iter().map(|(_, part)| part).find(|part| part.topic == id.topic);
-            let kept =
-                more.hits.into_iter().filter(|hit| hit.message.key > expired && part.is_none_or(|it| counts(it, hit)));
+            let kept = more.hits.into_iter().filter(|hit| {
+                hit.message.key > expired
+                    && is_vouched(&room, Some(id.topic), hit)
+                    && part.is_none_or(|it| counts(it, hit))
+            });
             found.hits.extend(kept.map(|hit| StoredHit { room: room.clone(), ..hit }));
             let all = found.indexing.into_iter().chain(more.indexing);
             found.indexing = all.reduce(|sum, it| Indexing { done: sum.done + it.done, of: sum.of + it.of });

@@ -61,6 +61,7 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
     let (file_requests, file_request_receiver) = mpsc::channel(QUEUE);
     let (heard, heard_receiver) = mpsc::channel(QUEUE);
     let (device_requests, device_request_receiver) = mpsc::channel(QUEUE);
+    let (greetings, greeting_receiver) = mpsc::channel(QUEUE);
     let events = EventHub::new();
     let verifier = Arc::new(Zip215::new(rand::random()));
     // A history that cannot be read is reported when a room is opened, which also reads its retirements.
@@ -80,9 +81,10 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
         files: Some(file_requests),
         presence: Some(heard),
         devices: Some(device_requests),
+        teams: Some(greetings),
         // A peer's gate learns this node's author from the reception, too.
         has_reception: conversations || home_guard != HomeGuard::Off,
-        gate: Some(Gate::new(home_guard != HomeGuard::Off)),
+        gate: Some(Gate::new(home_guard != HomeGuard::Off, account.clearances.clone())),
         poller: poller.clone(),
     };
     let (net_events, net_event_receiver) = mpsc::channel(QUEUE);
@@ -121,6 +123,7 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
         pins: Arc::default(),
         own_peers: OwnPeers::default(),
         retirements,
+        account: account.changes(),
         plan: Default::default(),
         observed: Notify::new(),
         mail: Notify::new(),
@@ -149,6 +152,7 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
         account,
         private: Private::new(!no_envelopes),
         devices: Devices::new(device_request_receiver),
+        teams: super::teams::Driver::new(greeting_receiver),
         files: files::Service::start(shared.clone(), files, catalog, file_request_receiver),
         locked: Mutex::new(Some(profile)),
         shared,
@@ -173,8 +177,10 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
     node.0.turn_periods().await.ok();
     node.supervise("eraser of rooms that forget", super::periods::run);
     node.start_homes();
+    Box::pin(super::teams::recover(&node)).await;
     Box::pin(private::start(&node)).await;
     devices::start(&node).await;
+    super::teams::start(&node);
     // This comes last, which gives a caller that subscribes a head start of several round trips on the mail.
     node.supervise("exchange with relays", private::relays::rounds::run);
     Ok(node)

@@ -83,6 +83,11 @@ impl Access {
         self.lineage.lifetime.is_some() && self.period.is_none()
     }
 
+    /// The team that decides who is here. One that has brought this room along does so as for any earlier room.
+    pub(crate) fn team(&self) -> Option<distchat_crdt::team::TeamId> {
+        self.lineage.team.filter(|_| !self.is_replaced)
+    }
+
     /// The place up to which no line is shown.
     pub(crate) fn expired_through(&self) -> Key {
         match self.period {

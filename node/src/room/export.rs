@@ -3,12 +3,16 @@
 use std::sync::Arc;
 
 use distchat_crdt::{
-    Key,
+    Draft, Key, Message, Timestamp,
     sync::{Imported, MAX_PAGE},
+    team::EntryId,
 };
 
 use super::{Command, Room};
-use crate::model::error::RoomError;
+use crate::{
+    account::{Input, teams::TeamInput},
+    model::{error::RoomError, kinds::REVOCATIONS},
+};
 
 /// How many bytes of messages are exported or imported in one call, at most.
 pub const MAX_CARRY_PAGE: usize = MAX_PAGE;
@@ -20,6 +24,18 @@ pub struct ExportPage {
     pub messages: Vec<Vec<u8>>,
     /// Where the next page begins: the value for `before`. `None` if there are no older messages.
     pub next: Option<Key>,
+}
+
+impl ExportPage {
+    /// How many messages of the room it has. The export of a team's room may begin with one more, which names the team's
+    /// removals. [`Room::import`] needs that, and neither stores nor counts it.
+    pub fn count(&self) -> usize {
+        self.messages.len() - usize::from(self.messages.first().is_some_and(|first| as_revocations(first).is_some()))
+    }
+}
+
+fn as_revocations(bytes: &[u8]) -> Option<Message> {
+    Message::decode(bytes).ok().filter(|it| (it.kind(), it.time()) == (REVOCATIONS, Timestamp(0)))
 }
 
 impl Room {
@@ -65,7 +81,54 @@ impl Room {
         if self.lifetime().is_some() {
             return Err(RoomError::Store(format!("{} forgets, and so cannot be exported", self.name())));
         }
-        self.export_slot(before, max_bytes).await
+        let space = max_bytes
+            .min(MAX_CARRY_PAGE)
+            .saturating_sub(self.slot.access.team().map_or(0, |_| distchat_crdt::MAX_MESSAGE));
+        let mut page = self.export_slot(before, space).await?;
+        // A member may have posted a message that looks like the note, to stop whoever imports it.
+        page.messages.retain(|bytes| self.slot.access.team().is_none() || as_revocations(bytes).is_none());
+        // It is made after the page was read, so that it is at least as new.
+        if before.is_none() && !page.messages.is_empty() {
+            page.messages.splice(..0, self.revocations()?);
+        }
+        Ok(page)
+    }
+
+    /// Returns a message that keeps a node with an older roster from passing an export on to the removed.
+    fn revocations(&self) -> Result<Option<Vec<u8>>, RoomError> {
+        let account = self.shared.account();
+        let known = self
+            .slot
+            .access
+            .team()
+            .and_then(|team| account.teams.get(team))
+            .map(|it| it.revocations(self.slot.id.topic()));
+        let Some(known) = known.filter(|known| !known.is_empty()) else { return Ok(None) };
+        let body = known.iter().flat_map(|id| id.0).collect();
+        let draft = Draft {
+            room: self.slot.id,
+            seq: 0,
+            time: Timestamp(0),
+            prev: None,
+            seen: Vec::new(),
+            kind: REVOCATIONS,
+            body,
+        };
+        let message = draft.sign(&*self.shared.signer).map_err(|error| RoomError::Store(error.to_string()))?;
+        Ok(Some(message.bytes().to_vec()))
+    }
+
+    /// Takes that message out of an import, and has the account note it.
+    async fn note_revocations(&self, messages: &mut Vec<Vec<u8>>) -> Result<(), RoomError> {
+        let Some((team, node)) = self.slot.access.team().zip(self.shared.overlay()) else { return Ok(()) };
+        let notes = Vec::from_iter(messages.extract_if(.., |bytes| as_revocations(bytes).is_some()));
+        for note in
+            notes.iter().filter_map(|bytes| as_revocations(bytes)).filter(|it| self.shared.verifier.verify_one(it))
+        {
+            let ids = note.body().as_chunks().0.iter().copied().map(EntryId).collect();
+            node.note(Input::Team(team, TeamInput::Importing(self.slot.id.topic(), ids))).await?;
+        }
+        Ok(())
     }
 
     /// Of a room that forgets, this exports the anchor.
@@ -111,7 +174,8 @@ impl Room {
     /// # Errors
     /// If the messages have more than [`MAX_CARRY_PAGE`] bytes, the room has failed, is paused or was left, or the
     /// messages could not be stored. In all these cases none was imported.
-    pub async fn import(&self, messages: Vec<Vec<u8>>) -> Result<Imported, RoomError> {
+    pub async fn import(&self, mut messages: Vec<Vec<u8>>) -> Result<Imported, RoomError> {
+        Box::pin(self.note_revocations(&mut messages)).await?;
         self.import_as(messages, false).await
     }
 

@@ -23,6 +23,7 @@ pub(crate) struct Lineage {
     pub(crate) full_name: Secret<RoomName>,
     pub(crate) topic: Topic,
     pub(crate) lifetime: Option<Lifetime>,
+    pub(crate) team: Option<distchat_crdt::team::TeamId>,
     pub(crate) earlier: Vec<Earlier>,
     ancestries: Ancestries,
 }
@@ -71,7 +72,14 @@ impl Part {
 impl Lineage {
     pub(crate) fn new(full_name: Secret<RoomName>, earlier: Vec<Earlier>) -> Self {
         let (topic, lifetime) = (RoomId::of(full_name.expose()).topic(), private::lifetime(full_name.expose()));
-        Self { full_name, topic, lifetime, earlier, ancestries: Ancestries::default() }
+        Self {
+            team: full_name.expose().team_id(),
+            full_name,
+            topic,
+            lifetime,
+            earlier,
+            ancestries: Ancestries::default(),
+        }
     }
 
     /// Whether it is just one room of the CRDT.

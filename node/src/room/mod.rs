@@ -45,7 +45,7 @@ pub(crate) use lineage::{Lineage, Part};
 #[cfg(test)]
 pub(crate) use lines::view::{CRASHES, CRASHES_OTHERS};
 pub(crate) use lines::{Detail, Overlay};
-pub(crate) use lines::{span::Span, view::shown};
+pub(crate) use lines::{span::Span, team::filter, view::shown};
 pub(crate) use opening::glance;
 pub(crate) use own_posts::OwnPosts;
 pub(crate) use pausing::stand_in;
@@ -104,18 +104,20 @@ impl Room {
     }
 
     /// Returns the authors who have written here or are here now, at most `at_most`: first this node's author, then
-    /// those who are here, then those who wrote most.
+    /// those who are here, then those who wrote most. A team's room has the team's members instead.
     ///
     /// # Errors
     /// As for [`Room::fingerprint`].
     pub async fn members(&self, at_most: usize) -> Result<Vec<Member>, RoomError> {
         let ask = |room: Self| async move { room.call(|reply| Command::Members { at_most, reply }).await };
         let own = ask(self.clone()).await?;
-        Ok(if self.slot.access.is_anchor() {
+        let mut all = if self.slot.access.is_anchor() {
             periods::members(own, self.ask_periods(ask).await?, at_most)
         } else {
             own
-        })
+        };
+        lines::team::Membership::of(&self.slot, &self.shared).complete(&mut all, at_most);
+        Ok(all)
     }
 
     /// Returns the 32-byte fingerprint of the room's messages on disk, and how many these are.

@@ -108,7 +108,11 @@ impl Room {
 
     pub(crate) async fn post_message(&self, post: &Post, token: Option<PostToken>) -> Result<Message, RoomError> {
         let (kind, body) = kinds::encode(post)?;
-        if !matches!(post, Post::Nick { .. } | Post::Retraction { .. }) {
+        // No member would ever get a retraction by somebody who is out of the team.
+        let is_out = |team| {
+            self.shared.account().teams.get(team).is_none_or(|it| it.role(self.shared.signer.author()).is_none())
+        };
+        if kind != kind::NICK && (kind != kind::RETRACTION || self.slot.access.team().is_some_and(is_out)) {
             self.check_writable()?;
         }
         self.only(self.post_for_user(kind, vec![body], token).await?)
@@ -149,7 +153,12 @@ impl Room {
 
     /// Like [`Room::check_writable`], once the user's other devices have had their time.
     pub(crate) async fn await_writable(&self) -> Result<(), RoomError> {
-        if self.name().is_private() {
+        let account = self.shared.account();
+        let may_remove = account
+            .teams
+            .state(self.slot.access.team())
+            .is_none_or(|it| it.role(account.me) >= Some(distchat_crdt::team::Role::Admin));
+        if self.name().is_private() && may_remove {
             self.shared.await_devices().await;
             let is_replaced = || self.shared.plan().earlier.contains_key(&self.slot.access.lineage.topic);
             if self.shared.own_peers.may_have_moved() && !self.slot.access.is_replaced && is_replaced() {
@@ -165,6 +174,10 @@ impl Room {
     pub(crate) fn check_writable(&self) -> Result<(), RoomError> {
         self.shared.check_unretired(self.name())?;
         self.shared.check_unfrozen(self.name(), self.slot.access.lineage.topic)?;
+        if let Some(why) = crate::account::teams::rooms::refusal(&self.shared.account(), self.slot.access.lineage.topic)
+        {
+            return Err(self.slot.paused(why));
+        }
         let retired = &self.shared.retirements;
         let refusal = match self.slot.access.partner() {
             Some(partner) if retired.has(&partner) => {

@@ -17,7 +17,7 @@ use super::{
     presence::Presence, sleep::Wakes, slot::Slot,
 };
 use crate::{
-    account::plan::Plan,
+    account::{Account, plan::Plan},
     model::{error::RoomError, event::Event, state::StoredState, update::EventHub},
     net::{Network, Pins},
     store::{PeriodStores, Store},
@@ -51,6 +51,7 @@ pub(crate) struct Shared {
     pub(crate) pins: Arc<Pins>,
     pub(crate) own_peers: OwnPeers,
     pub(crate) retirements: Retirements,
+    pub(crate) account: watch::Receiver<Arc<Account>>,
     /// What should be open now, and to whom.
     pub(crate) plan: watch::Sender<Arc<Plan>>,
     /// Wakes the task that makes the plan: a private room has a new member, or there is an invitation, a move or a via.
@@ -66,6 +67,17 @@ pub(crate) struct Shared {
 }
 
 impl Shared {
+    pub(crate) fn account(&self) -> Arc<Account> {
+        self.account.borrow().clone()
+    }
+
+    /// A team's room calls this before it takes anything in: see [`crate::net::teams::clearance`].
+    pub(super) async fn await_clearance(&self, slot: &Slot) {
+        if let Some(team) = slot.access.team() {
+            self.network.settle(Some(team)).await;
+        }
+    }
+
     pub(crate) fn plan(&self) -> Arc<Plan> {
         self.plan.borrow().clone()
     }

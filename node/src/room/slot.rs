@@ -332,7 +332,10 @@ impl Slot {
             _ if self.access.is_thinned => Ok(NO_HANDLE),
             Some(_) => network.join_directly(self.id.topic(), self.inbox()).await,
             None if self.access.is_replaced => network.join_guarded(&self.id, Guard::Earlier, self.inbox()).await,
-            None if self.name.is_alias() => network.join(&self.id, self.inbox()).await,
+            None if self.name.is_alias() => match self.access.team() {
+                Some(team) => network.join_guarded(&self.id, Guard::Team(team), self.inbox()).await,
+                None => network.join(&self.id, self.inbox()).await,
+            },
             None => network.join_guarded(&self.id, Guard::Public, self.inbox()).await,
         };
         if let Ok(handle) = joined {

@@ -120,13 +120,10 @@ impl Scan {
             if reader.is_sound(row, 4)?
                 && let Some((to, text)) = row.get_ref(3)?.as_blob().unwrap_or_default().split_first_chunk()
             {
-                visit(Annotation {
-                    key: read_key(row)?,
-                    author: AuthorId(row.get(2)?),
-                    seq: row.get::<_, i64>(5)?.cast_unsigned(),
-                    to: Key::from_bytes(to),
-                    text,
-                })?;
+                let (key, author, seq) = (read_key(row)?, AuthorId(row.get(2)?), row.get::<_, i64>(5)?.cast_unsigned());
+                if reader.has_effect(author, key, seq) {
+                    visit(Annotation { key, author, seq, to: Key::from_bytes(to), text })?;
+                }
             }
         }
         Ok(())

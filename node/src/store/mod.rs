@@ -24,6 +24,7 @@ mod rows;
 mod schema;
 mod search;
 mod size;
+pub(crate) mod teams;
 #[cfg(test)]
 mod tests;
 mod tokens;
@@ -150,6 +151,7 @@ struct Inner {
     anchor: Arc<Anchor>,
     patience: guard::Patience,
     suspects: SuspectRooms,
+    filters: teams::Filters,
     /// Rooms that have been scrubbed to the end, or found damaged, since the store was opened. A scrub holds the lock,
     /// so only one runs at a time.
     scrubbed: tokio::sync::Mutex<BTreeSet<RoomNo>>,
@@ -176,7 +178,9 @@ impl Store {
         let reading = shared_path.map(|path| [(); READERS].map(|()| schema::open_reader(path)));
         let (writer, queue) = mpsc::channel(QUEUE);
         let (suspects, patience) = (SuspectRooms::default(), guard::Patience::default());
-        let (search, search_thread) = start_search(shared_path, &writer, pace, suspects.clone(), patience.clone())?;
+        let filters = teams::Filters::default();
+        let (search, search_thread) =
+            start_search(shared_path, &writer, pace, suspects.clone(), filters.clone(), patience.clone())?;
         let disk = Arc::new(disk::Disk::new(None));
         let anchor = Arc::new(Anchor::new(&conn, path, disk.clone()));
         let work = writer::Writer::new(conn, path, disk.clone(), anchor.clone(), patience.clone(), search.clone());
@@ -207,6 +211,7 @@ impl Store {
             anchor,
             patience,
             suspects,
+            filters,
             scrubbed: tokio::sync::Mutex::default(),
             threads: threads.into(),
             has_reports: AtomicBool::new(true),
@@ -496,8 +501,8 @@ impl Store {
         room: RoomNo,
         work: impl Fn(&RoomReader<'_>) -> Result<T, StoreError> + Send + 'static,
     ) -> Result<T, StoreError> {
-        let suspects = self.0.suspects.clone();
-        self.on_reader(move |conn| work(&RoomReader { conn, room, suspects: &suspects })).await
+        let (suspects, filter) = (self.0.suspects.clone(), self.0.filters.of(room));
+        self.on_reader(move |conn| work(&RoomReader { conn, room, suspects: &suspects, filter: filter.clone() })).await
     }
 
     fn job<T: Send + 'static>(
@@ -526,6 +531,7 @@ fn start_search(
     writer: &mpsc::Sender<writer::Task>,
     pace: search::Pace,
     suspects: SuspectRooms,
+    filters: teams::Filters,
     patience: guard::Patience,
 ) -> Result<(search::Search, io::Result<JoinHandle<()>>), StoreError> {
     let source = match path {
@@ -537,7 +543,7 @@ fn start_search(
         }
         None => search::Source::Writer(writer.downgrade()),
     };
-    let history = search::History { source, suspects, patience, path: path.map(Path::to_owned) };
+    let history = search::History { source, suspects, filters, patience, path: path.map(Path::to_owned) };
     Ok(search::Search::start(path.map(|path| path.with_file_name("search.sqlite3")), history, pace))
 }
 

@@ -400,7 +400,10 @@ fn topic(reader: &RoomReader<'_>, horizon: Timestamp) -> Result<Option<RoomTopic
     let mut statement = reader.conn.prepare_cached(TOPICS)?;
     let mut rows = statement.query(params![reader.room.0, horizon.min(Timestamp::MAX).0.cast_signed()])?;
     while let Some(row) = rows.next()? {
-        let Some(message) = reader.message(row, 2) else { continue };
+        let Some(message) = reader.message(row, 2).filter(|it| reader.has_effect(it.author(), it.key(), it.seq()))
+        else {
+            continue;
+        };
         // Skip a topic that is not valid UTF-8.
         if let Ok(text) = String::from_utf8(message.body().to_vec()) {
             return Ok(Some(RoomTopic { key: message.key(), author: message.author(), text }));

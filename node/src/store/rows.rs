@@ -35,9 +35,14 @@ pub(super) struct RoomReader<'a> {
     pub(super) conn: &'a Connection,
     pub(super) room: RoomNo,
     pub(super) suspects: &'a SuspectRooms,
+    pub(super) filter: Option<super::teams::Filter>,
 }
 
 impl RoomReader<'_> {
+    pub(super) fn has_effect(&self, author: distchat_crdt::AuthorId, key: Key, seq: u64) -> bool {
+        self.filter.as_ref().is_none_or(|filter| filter(author, key.time, seq))
+    }
+
     /// Decodes the message of this key.
     pub(super) fn decode(&self, key: &Key, bytes: &[u8]) -> Option<Message> {
         let message = Message::decode(bytes).ok().filter(|message| message.key() == *key);

@@ -12,7 +12,7 @@ const APPLICATION: i64 = 0x4443_6874;
 
 /// One script for each version, in order. A script that was released is never edited; changes go into a new one. Each
 /// version has tables of its own, by which it is known if its number was damaged.
-pub(super) const VERSIONS: [&str; 11] = [V1, V2, V3, V4, V5, V6, V7, V8, V9, V10, V11];
+pub(super) const VERSIONS: [&str; 12] = [V1, V2, V3, V4, V5, V6, V7, V8, V9, V10, V11, V12];
 const NEWEST: i32 = VERSIONS.len() as i32;
 
 /// The first tables.
@@ -253,6 +253,11 @@ CREATE TABLE IF NOT EXISTS mailbox (
 /// Keeps the releases up to 0.5 from opening the profile. They do not read `account.cbor`, and so would unblock everybody.
 const V11: &str = "
 CREATE VIEW IF NOT EXISTS account_format AS SELECT 1 AS version;
+";
+
+/// The [copies of rosters](super::teams).
+const V12: &str = "
+CREATE TABLE IF NOT EXISTS roster (no INTEGER PRIMARY KEY, team BLOB NOT NULL, bytes BLOB NOT NULL);
 ";
 
 /// How long to wait for a lock. Users may open their history with another program, which may lock it for a moment.

@@ -46,7 +46,7 @@ impl Store {
     ) -> Result<Vec<Message>, StoreError> {
         let suspects = self.0.suspects.clone();
         self.on_writer(move |conn| {
-            let reader = RoomReader { conn, room, suspects: &suspects };
+            let reader = RoomReader { conn, room, suspects: &suspects, filter: None };
             let last = "SELECT time, id FROM post_token WHERE room = ? AND token = ?";
             let mut next = conn.query_row(last, params![room.0, token.0], read_key).optional()?;
             let mut read =

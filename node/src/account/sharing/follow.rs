@@ -36,7 +36,7 @@ pub(super) fn all(step: &mut Step<'_>, wanted: &Wanted<'_>, ledger: &Ledger) {
 }
 
 fn is_private(name: &RoomName) -> bool {
-    name.is_secret() && name.label() != CONVERSATION
+    name.is_secret() && name.label() != CONVERSATION && name.team_id().is_none()
 }
 
 /// Gives one room its successor, if any is due.
@@ -83,6 +83,10 @@ fn add(step: &mut Step<'_>, field: &Field, value: Option<&Value>, ledger: &Ledge
 pub(super) fn edit(step: &mut Step<'_>, field: &Field, value: Option<&Value>) -> Option<()> {
     let rooms = &mut step.account.rooms;
     match (field, value) {
+        (Field::Team(team), Some(Value::Text(alias))) => _ = step.account.teams.add(*team, alias),
+        (Field::Closed(room), _) => rooms.set_joined(rooms.get(*room)?.topic(), value.is_none()),
+        (Field::Member(room) | Field::Relay(room) | Field::Dismissed(room, _) | Field::Continues(room, _), _)
+            if rooms.get(*room)?.team.is_some() => {}
         (Field::Member(room), _) => rooms.set_joined(rooms.get(*room)?.topic(), value.is_some()),
         // Both devices have moved on by themselves. The later time holds.
         (Field::MovedAt(room), Some(Value::Number(at_ms))) => rooms.get_mut(*room)?.departure_mut()?.at_ms = *at_ms,
@@ -114,6 +118,7 @@ fn edit_partner(partner: &mut Partner, field: &Field, value: Option<&Value>) {
         (Field::Former(_, key), Some(_), _) if partner.former.len() < FORMER => partner.former.push(*key),
         (Field::Former(_, key), ..) => partner.former.retain(|former| former != key),
         (Field::Trust(_), ..) => partner.trust = trust.map_or(Trust::Unverified, |(_, trust)| *trust),
+        (Field::Contact(_), Some(Value::Number(1)), Standing::Accepted) => partner.is_by_team = false,
         (Field::Blocked(_), Some(_), _) => partner.standing = Standing::Blocked,
         (Field::Blocked(_), None, _) | (_, Some(Value::Number(1)), Standing::Request) => {
             partner.standing = Standing::Accepted;

@@ -5,7 +5,7 @@
 mod aliases;
 mod follow;
 
-use distchat_crdt::Topic;
+use distchat_crdt::{Topic, team::Role};
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -34,6 +34,13 @@ pub(super) struct Baseline {
 
 fn values(account: &Account) -> Values {
     let mut values = account.devices.values();
+    values.extend(
+        account
+            .teams
+            .iter()
+            .filter(|it| it.has_roster())
+            .map(|it| (Field::Team(it.id()), Value::Text(it.alias.clone()))),
+    );
     let is_notes = |entry: &Entry| entry.partner.as_ref().is_some_and(|partner| partner.author == account.me);
     account
         .rooms
@@ -46,10 +53,15 @@ fn values(account: &Account) -> Values {
 
 fn add_values(entry: &Entry, values: &mut Values) {
     let topic = entry.topic();
+    // Each device gets these rooms from the roster.
+    if entry.team.is_some() {
+        return values.extend((!entry.is_joined()).then_some((Field::Closed(topic), Value::Set)));
+    }
     match &entry.partner {
         None => values.push((Field::Room(topic), Value::Name(entry.name.secret()))),
-        Some(Partner { author, standing, trust, called, former }) => {
-            values.push((Field::Contact(*author), Value::Number((*standing != Standing::Request).into())));
+        Some(Partner { author, standing, trust, called, former, is_by_team }) => {
+            values
+                .push((Field::Contact(*author), Value::Number((*standing != Standing::Request && !is_by_team).into())));
             values.extend((*standing == Standing::Blocked).then_some((Field::Blocked(*author), Value::Set)));
             let trust = TRUSTS.iter().find(|(_, known)| known == trust);
             values.extend(trust.map(|(number, _)| (Field::Trust(*author), Value::Number(*number))));
@@ -110,7 +122,8 @@ pub(super) fn note_copy(step: &mut Step<'_>) {
 /// On its first day, a copy asks the members of its private rooms whether the original has moved on.
 pub(crate) fn is_fresh_copy(account: &Account, now_ms: u64) -> bool {
     account.baseline.as_ref().is_some_and(|it| now_ms < it.at_ms + DAY_MS)
-        && account.rooms.current().any(Entry::is_joined)
+        && (account.rooms.current().any(Entry::is_joined)
+            || account.teams.iter().any(|it| it.role(account.me) >= Some(Role::Admin)))
 }
 
 pub(super) fn expire_baseline(Step { account, context, .. }: &mut Step<'_>) {
@@ -157,4 +170,5 @@ pub(super) fn inherit(Step { account, context, .. }: &mut Step<'_>, old: &Accoun
     }
     old.rooms.left_public().for_each(|room| account.rooms.set_joined(room, false));
     account.thinned.extend(&old.thinned);
+    account.teams.inherit(&old.teams, account.me);
 }

@@ -132,7 +132,8 @@ impl Device {
     /// Returns the room that the input has added or entered. A refusal is a violation, unless the caller expects it.
     pub(super) fn commit(&mut self, input: Input) -> Result<Option<Topic>, Stop> {
         let keys = KeysOf(self.me());
-        let context = Context { now_ms: self.now_ms, entropy: &mut || self.rng.random(), keys: Some(&keys) };
+        let context =
+            Context { now_ms: self.now_ms, entropy: &mut || self.rng.random(), keys: Some(&keys), signer: None };
         let change = self.disk.account.handle(input, context).map_err(|error| Stop::Violation(error.to_string()))?;
         if change.account != self.disk.account {
             self.write()?;

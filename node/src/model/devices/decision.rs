@@ -57,6 +57,10 @@ pub(crate) enum Field {
     Declined(Topic, Key),
     /// The room, and the mark of a successor.
     Dismissed(Topic, Topic),
+    /// What a device that is new to a team calls it, if it can.
+    Team(distchat_crdt::team::TeamId),
+    /// Whether the user has left this room of a team.
+    Closed(Topic),
     /// A subnet of a public room's home, behind the gateway with this hardware address.
     Home(Topic, Option<String>, String),
     Nick,

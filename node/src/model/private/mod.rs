@@ -88,6 +88,9 @@ pub struct Invitation {
     /// The host and port of the relay that this node uses if it accepts.
     #[serde(default)]
     pub relay: Option<String>,
+    /// Whether it is to a team, which the label names.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_team: bool,
 }
 
 /// A successor that another member has made of a private room. All of this is as that member says.
@@ -243,6 +246,9 @@ pub enum PrivateError {
     /// The relay has another token or key than the address, or is at a limit.
     #[error("nothing was changed: {0}")]
     RelayRefuses(String),
+    /// A team refused.
+    #[error(transparent)]
+    Team(#[from] super::team::TeamError),
 }
 
 /// Repeats what the user has typed, but not what may be the secret of an invitation.
@@ -283,6 +289,7 @@ impl PrivateError {
             Self::MovedOn(_) => "moved-on",
             Self::Off => "no-conversations",
             Self::Room(error) => error.code(),
+            Self::Team(error) => error.code(),
         }
     }
 }

@@ -32,6 +32,7 @@ use crate::net::{
     probe::{self, ECHO_PROTOCOL, EchoCodec, ProbeCodec},
     relay::{self, RelayIds, punch::Punch, scoped::Scoped},
     sync::codec::{self, Codec},
+    teams::{self, TeamCodec},
     transport,
 };
 
@@ -48,6 +49,8 @@ const MAX_REQUESTS: usize = 64;
 const SHORT_REQUESTS: usize = 4;
 /// The same for signs of presence, which do not wait for each other.
 const PRESENCE_REQUESTS: usize = 8;
+/// The same for greetings: one for each team, in both directions.
+const TEAM_REQUESTS: usize = 2 * crate::model::team::MAX_TEAMS;
 /// How long a connection may be idle: practically for ever, since a quiet room is no reason to disconnect.
 pub(crate) const IDLE: Duration = Duration::from_secs(365 * 24 * 3600);
 
@@ -83,6 +86,7 @@ pub(super) struct Chat {
     pub(super) files: request_response::Behaviour<FileCodec>,
     pub(super) presence: request_response::Behaviour<PresenceCodec>,
     pub(super) devices: request_response::Behaviour<DevicesCodec>,
+    pub(super) teams: request_response::Behaviour<TeamCodec>,
     pub(super) near: request_response::Behaviour<NearCodec>,
     identify: identify::Behaviour,
 }
@@ -128,6 +132,7 @@ impl Chat {
             files: requests(StreamProtocol::new(FILE_PROTOCOL), REQUEST_TIMEOUT, file_streams),
             presence: requests(StreamProtocol::new(presence::wire::PROTOCOL), SHORT_TIMEOUT, PRESENCE_REQUESTS),
             devices: requests(devices::PROTOCOL, SHORT_TIMEOUT, SHORT_REQUESTS),
+            teams: requests(teams::PROTOCOL, SHORT_TIMEOUT, TEAM_REQUESTS),
             near: requests(far::PROTOCOL, SHORT_TIMEOUT, SHORT_REQUESTS),
             identify: identify::Behaviour::new(identify),
         })

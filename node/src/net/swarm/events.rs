@@ -122,6 +122,7 @@ impl Task {
             ChatEvent::Away(event) => self.on_away(event),
             ChatEvent::Files(event) => self.on_files(event),
             ChatEvent::Devices(event) => self.on_devices(event),
+            ChatEvent::Teams(event) => self.on_teams(event),
             ChatEvent::Presence(event) => self.on_presence(event),
             ChatEvent::Echo(event) => self.on_echo(event),
             ChatEvent::Sync(event) => self.on_sync(event),
@@ -196,6 +197,9 @@ impl Task {
                 let _ = self.swarm.disconnect_peer_id(peer);
             }
             End::Last { ready, address } => {
+                if self.teams.expelled.remove(&peer) {
+                    self.swarm.behaviour_mut().refused.unblock_peer(peer);
+                }
                 self.inbound.disconnected(&peer);
                 self.pacer.disconnected(&peer).for_each(|reply| self.send_reply(reply));
                 self.supervised.gate().inspect(|gate| gate.retain(|other| *other != peer));

@@ -62,7 +62,11 @@ impl Task {
             return self.answer_file((channel, Response::Absent.into()));
         };
         let (reply, answer) = oneshot::channel();
-        if self.files.serving.len() >= MAX_SERVING || service.try_send(FileRequest { request, reply }).is_err() {
+        let is_stale = self.supervised.gate().is_some_and(|gate| gate.is_stale(peer, &request.topic));
+        if is_stale
+            || self.files.serving.len() >= MAX_SERVING
+            || service.try_send(FileRequest { request, reply }).is_err()
+        {
             return self.answer_file((channel, Response::Busy.into()));
         }
         self.files.serving.push(answer.map(|reply| (channel, reply.unwrap_or(Response::Busy.into()))).boxed());

@@ -18,6 +18,7 @@ mod requests;
 mod shutdown;
 pub(super) mod start;
 mod supervision;
+mod teams;
 mod upkeep;
 
 use std::{
@@ -106,6 +107,7 @@ struct Task {
     probed: Probes,
     files: FileRequests,
     devices: DeviceRequests,
+    teams: teams::TeamRequests,
     notices: Notices,
     relays: Relays,
     listeners: Listeners,
@@ -196,6 +198,7 @@ impl Task {
                 Some(done) = self.probed.working.next() => self.answer_probe(done),
                 Some(served) = self.files.serving.next() => self.answer_file(served),
                 Some(served) = self.devices.serving.next() => self.answer_device(served),
+                Some(served) = self.teams.serving.next() => self.answer_greeting(served),
                 _ = retry.tick(), if self.rooms.waiting() => self.rooms.flush(),
                 () = sleep_until(page_at.unwrap_or_else(Instant::now).into()), if page_at.is_some() => self.send_paced(),
                 _ = wake.tick(), if self.rooms.are_due() => self.rooms.wake_due(),
@@ -237,6 +240,9 @@ impl Task {
                 Command::Request(request) => requests.push(request),
                 Command::File { peer, request, reply } => self.request_file(peer, request, reply),
                 Command::Device { peer, request, reply } => self.ask_device(peer, request, reply),
+                Command::Greet { peer, frame, reply } => self.greet(peer, frame, reply),
+                Command::LetIn { peer, team } => self.let_in(peer, team),
+                Command::Expel { peer } => self.expel(peer),
                 Command::Relay { relay, request, reply } => self.ask_relay(relay, request, reply),
                 Command::Signs { handle, peers, signs } => self.send_signs(handle, &peers, &signs),
                 Command::Charge { peer, offence } => self.charge(peer, offence),
@@ -368,6 +374,7 @@ impl Task {
             self.swarm.behaviour_mut().refused.unblock_peer(released);
         }
         self.swarm.behaviour_mut().refused.block_peer(peer);
+        self.teams.expelled.remove(&peer);
         self.dialer.refuse(now, peer, now + REFUSED);
     }
 

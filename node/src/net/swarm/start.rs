@@ -159,6 +159,7 @@ pub(super) async fn task(
         probed: Probes::default(),
         files: FileRequests::default(),
         devices: DeviceRequests::default(),
+        teams: Default::default(),
         relays: Relays::new(relays, &supervised.links),
         notices: Notices::default(),
         listeners: Listeners::new(supervised.clone()),

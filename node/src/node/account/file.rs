@@ -16,6 +16,7 @@ use tokio::sync::{Mutex, watch};
 use crate::{
     account::{Account, Change, Context, Input, Keys, devices::short_name, effects::Effect, import, rooms::Entry},
     model::{error::RoomError, private::PrivateError},
+    net::teams::clearance::Clearances,
     node::{
         author_key::AuthorKey,
         config::DEFAULT_PROFILE,
@@ -57,6 +58,8 @@ pub(in crate::node) struct AccountFile {
     pub(in crate::node) has_conversations: bool,
     /// Held while intents are carried out, or a plan is made. So each invitation is either intended or observed.
     pub(super) work: Mutex<()>,
+    /// The gate has these, too. They get the policies of teams before anybody sees a change.
+    pub(in crate::node) clearances: Clearances,
 }
 
 impl AccountFile {
@@ -74,8 +77,10 @@ impl AccountFile {
             None => Account::new(key.author()),
         };
         account.devices.name = device_name(profile.name());
+        let clearances = Clearances::default();
+        clearances.set_policies(account.teams.policies(account.me));
         let (account, place) = (watch::Sender::new(account.into()), Arc::new(place.into()));
-        Ok(Self { account, place, key, has_conversations, work: Mutex::default() })
+        Ok(Self { account, place, key, has_conversations, work: Mutex::default(), clearances })
     }
 
     pub(in crate::node) fn read(&self) -> Arc<Account> {
@@ -93,12 +98,12 @@ impl AccountFile {
     /// Takes an input, all or nothing. Once the file is being written, this completes even if the caller is gone.
     pub(super) async fn apply(&self, input: Input) -> Result<(Option<Entry>, Vec<Effect>), PrivateError> {
         let place = self.place.clone().lock_owned().await;
-        let Change { account, room, effects } = handle(&self.read(), input, self.keys())?;
+        let Change { account, room, effects } = handle(&self.read(), input, self.keys(), Some(&*self.key))?;
         let result = (room.and_then(|room| account.rooms.get(room).cloned()), effects);
         if account == *self.read() {
             return Ok(result);
         }
-        let sender = self.account.clone();
+        let (sender, clearances) = (self.account.clone(), self.clearances.clone());
         let written = tokio::task::spawn_blocking(move || {
             match &*place {
                 Place::At(directory) => write(directory, &account).map_err(|error| {
@@ -107,6 +112,7 @@ impl AccountFile {
                 Place::InMemory => {}
                 Place::Closed => return Err(RoomError::Closed),
             }
+            clearances.set_policies(account.teams.policies(account.me));
             sender.send_replace(account.into());
             Ok(())
         });
@@ -128,8 +134,13 @@ impl AccountFile {
     }
 }
 
-fn handle(account: &Account, input: Input, keys: Option<&dyn Keys>) -> Result<Change, PrivateError> {
-    account.handle(input, Context { now_ms: now_ms(), entropy: &mut rand::random, keys })
+fn handle(
+    account: &Account,
+    input: Input,
+    keys: Option<&dyn Keys>,
+    signer: Option<&dyn Signer>,
+) -> Result<Change, PrivateError> {
+    account.handle(input, Context { now_ms: now_ms(), entropy: &mut rand::random, keys, signer })
 }
 
 fn origin(directory: &Path) -> Option<SystemTime> {
@@ -172,7 +183,7 @@ fn open(directory: &Path, me: AuthorId, warnings: &mut Vec<String>) -> Result<Ac
         }
     };
     let is_copied = is_copied || directory.join(RESTORED).exists();
-    if is_copied && let Ok(change) = handle(&account, Input::Copied, None) {
+    if is_copied && let Ok(change) = handle(&account, Input::Copied, None, None) {
         account = change.account;
     }
     let is_unsaved = is_copied || (!path.exists() && account != Account::new(me));

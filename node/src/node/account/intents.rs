@@ -59,7 +59,8 @@ fn consequence(task: &Task) -> Option<(&'static str, &'static str)> {
         Task::Announce { .. } => ("move-unmarked", "only its invitation tells the others of the new room"),
         Task::Topic { .. } => ("topic-unsent", "the new room lacks the topic of the old one"),
         Task::Propose(_) => ("proposal-unsent", "the members are not told of the relay"),
-        Task::Invite { .. } | Task::Erase { .. } => return None,
+        Task::Farewell { .. } => ("move-unmarked", "those outside of the team are not told where the room continues"),
+        Task::Invite { .. } | Task::InviteToTeam { .. } | Task::Erase { .. } => return None,
     })
 }
 
@@ -103,6 +104,10 @@ impl Poster<'_> {
                 let Some(text) = topic.as_ref().and_then(|it| it.current()).filter(|_| !has_own) else { return Ok(()) };
                 let part = successor.current_part().await?;
                 part.post_body(distchat_crdt::kind::TOPIC, text.into(), Some(intent.token)).await.map(drop)
+            }
+            Task::Farewell { room, text } => {
+                let part = self.open(room).await?.current_part().await?;
+                part.post_body(distchat_crdt::kind::TEXT, text.clone().into(), Some(intent.token)).await.map(drop)
             }
             _ => {
                 let mut result = Ok(());
@@ -159,7 +164,8 @@ pub(in crate::node) async fn erase(node: &Node, room: &RoomName, author: Option<
 /// Carries out the intents that erase. One that fails is given up: later, the room may be in use again. Must be called in turn.
 pub(in crate::node) async fn finish_erasing(node: &Node) -> Result<u64, RoomError> {
     let mut result = Ok(0);
-    for Intent { token, task } in &node.0.account.read().intents {
+    let before = node.0.account.read();
+    for Intent { token, task } in &before.intents {
         if let Task::Erase { room, author } = task {
             result = delete(node, room, *author).await;
             let end = if result.is_ok() { Input::Finished(vec![*token]) } else { Input::Abandoned(*token) };
@@ -170,6 +176,7 @@ pub(in crate::node) async fn finish_erasing(node: &Node) -> Result<u64, RoomErro
                 other => other,
             };
             node.0.account.note(end).await.map_err(unsaved)?;
+            crate::node::teams::forget_rosters(node, &before).await?;
         }
     }
     result

@@ -27,6 +27,18 @@ pub(in crate::node) async fn people(node: &Node, only: Option<AuthorId>) -> Resu
             people.add(&room.clone().into(), rows.iter().map(|(_, author, nick)| (*author, &nick[..])));
         }
     }
+    // A member who has not written yet goes by the name under which they have joined.
+    for team in node.0.account.read().teams.iter().map(|record| record.team()) {
+        let is_silent = |author| {
+            only.is_none_or(|only| only == author)
+                && team.role(author).is_some()
+                && people.nick_in_rooms(author).is_none()
+        };
+        let silent = Vec::from_iter(
+            team.nicks.iter().map(|(author, nick)| (*author, nick.as_bytes())).filter(|it| is_silent(it.0)),
+        );
+        team.rooms.first().into_iter().for_each(|room| people.add(&room.name.clone().into(), silent.iter().copied()));
+    }
     Ok(people)
 }
 
@@ -58,7 +70,10 @@ pub(in crate::node) async fn news(node: &Node) -> Result<Arc<Observed>, RoomErro
     let account = node.0.account.read();
     let seen =
         if account.rooms.iter().next().is_some() { Box::pin(messages(node)).await? } else { Observed::default() };
-    let has_guards = account.rooms.iter().any(|entry| entry.departure().is_some() || entry.via.relay.is_some());
+    let has_guards = account
+        .rooms
+        .iter()
+        .any(|entry| entry.departure().is_some() || (entry.is_current() && entry.via.relay.is_some()));
     let has_far = !node.far_peers().is_empty();
     if seen.has_messages() || has_guards || has_far { Box::pin(with_people(node, seen)).await } else { Ok(seen.into()) }
 }

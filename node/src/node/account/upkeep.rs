@@ -7,7 +7,7 @@ use tokio::time::sleep;
 
 use super::{commit, intents, observe};
 use crate::{
-    account::{Account, Input, invitations, moves, names::Mark, observed::Observed, plan::Plan, relays},
+    account::{Account, Input, invitations, moves, names::Mark, observed::Observed, plan::Plan, relays, teams},
     model::{error::RoomError, update::Update},
     node::Node,
     util::time::now_ms,
@@ -37,6 +37,9 @@ pub(in crate::node) fn waiting(account: &Account, seen: &Observed) -> Vec<(Repor
     for it in invitations::pending(account, seen) {
         all.push((Reported::Invitation(it.key, it.relay.clone()), Update::Invited(it.describe(account, seen).into())));
     }
+    for it in teams::invitations::describe_pending(account, seen) {
+        all.push((Reported::Invitation(it.key, None), Update::Invited(it.into())));
+    }
     for it in relays::proposals(account, seen).into_iter().filter(|it| !it.is_declined && it.by.author != account.me) {
         all.push((Reported::Proposal(it.key), Update::RelayProposed(it.into())));
     }
@@ -50,6 +53,7 @@ pub(in crate::node) async fn run(node: Node, mut reported: BTreeSet<Reported>) {
         let posted = resume(&node).await;
         let telling = async {
             let seen = refresh(&node).await?;
+            (!seen.retirements.is_empty()).then(|| node.0.teams.changed.notify_one());
             let before = std::mem::take(&mut reported);
             for (what, update) in waiting(&node.0.account.read(), &seen) {
                 if !before.contains(&what) && node.0.account.has_conversations {

@@ -54,10 +54,11 @@ impl Drop for Release<'_> {
 
 async fn has_heard_members(node: &Node) -> bool {
     let (relays, account) = (node.relays().await, node.0.account.read());
-    account.rooms.current().filter(|entry| entry.is_joined()).all(|entry| {
-        node.room(&entry.alias).is_some_and(|room| room.info().sync == SyncState::InSync)
-            || relays.iter().any(|relay| relay.room == *entry.alias && relay.is_fetched)
-    })
+    account.teams.iter().all(|team| team.role(account.me).is_none() || crate::node::teams::has_heard(node, team))
+        && account.rooms.current().filter(|entry| entry.is_joined()).all(|entry| {
+            node.room(&entry.alias).is_some_and(|room| room.info().sync == SyncState::InSync)
+                || relays.iter().any(|relay| relay.room == *entry.alias && relay.is_fetched)
+        })
 }
 
 async fn is_catching_up(node: &Node) -> bool {

@@ -4,6 +4,7 @@ use distchat_crdt::{
     AuthorId, Key, RoomId, RoomName, RoomRef,
     private::{self, CONVERSATION, Lifetime},
     relay::RelayAddress,
+    team,
 };
 
 use crate::{
@@ -13,12 +14,13 @@ use crate::{
         invitations, members, moves,
         names::{Label, SecretName},
         rooms::Entry,
-        successors,
+        successors, teams,
     },
     model::{
         error::RoomError,
         event::Member,
         private::{Exclusion, Invitation, Move, Person, PrivateError, Succession},
+        team::TeamError,
     },
     node::{
         Node,
@@ -47,6 +49,10 @@ impl Node {
         let account = self.0.account.read();
         if let Some(entry) = account.rooms.find(name) {
             return Ok(entry.alias.name());
+        }
+        if let Some(team) = name.team() {
+            account.teams.find(team)?.check_member(account.me)?;
+            return Err(TeamError::UnknownRoom(name.clone()).into());
         }
         Ok(match name.to_ref() {
             RoomRef::Public(_) => name.clone(),
@@ -118,15 +124,25 @@ impl Node {
     /// Joins a private room by its [invitation](Node::invitation). Case, spaces and line breaks do not matter. A successor takes
     /// over the alias of the room that it replaces.
     ///
+    /// With the [invitation to a team](crate::Teams::invite), this waits up to 15 s for a member, and returns the team's first room.
+    ///
     /// # Errors
-    /// If the text has a typo, or the room cannot be opened.
+    /// If the text has a typo, the room cannot be opened, or a team has refused or [not answered](TeamError::Waiting).
     pub async fn accept(&self, invitation: &str) -> Result<Room, PrivateError> {
+        if let Some(invitation) = team::Invitation::read(invitation) {
+            return Box::pin(self.teams().join(invitation)).await;
+        }
+        let typo = if team::Invitation::is_meant(invitation) {
+            TeamError::Invitation.into()
+        } else {
+            PrivateError::Invitation
+        };
         // A label may have an `@`, too.
         let (name, relay) = match (private::read_name(invitation), invitation.rsplit_once('@')) {
             (None, Some((name, relay))) => (private::read_name(name), Some(relay)),
             (name, _) => (name, None),
         };
-        self.accept_from(name.ok_or(PrivateError::Invitation)?.into(), None, relay.map(str::parse).transpose()?).await
+        self.accept_from(name.ok_or(typo)?.into(), None, relay.map(str::parse).transpose()?).await
     }
 
     /// Joins the room of an [`Invitation`], and accepts the conversation in which it came.
@@ -135,6 +151,13 @@ impl Node {
     /// If there is no such invitation, or the room cannot be opened.
     pub async fn accept_invitation(&self, key: Key) -> Result<Room, PrivateError> {
         let (seen, account) = (observe::news(self).await?, self.0.account.read());
+        if let Some(sent) = teams::invitations::pending(&account, &seen).into_iter().find(|it| it.key == key) {
+            let joined = Box::pin(self.teams().join(sent.content.clone())).await;
+            if let Err(PrivateError::Team(TeamError::Refused(_))) = joined {
+                self.decline_invitation(key).await.ok();
+            }
+            return joined;
+        }
         let pending = invitations::pending(&account, &seen).into_iter().find(|pending| pending.key == key);
         let pending = pending.ok_or(PrivateError::NoInvitation)?;
         self.accept_from(pending.content.room.clone(), Some(pending.from), pending.relay).await
@@ -172,7 +195,10 @@ impl Node {
     /// If the history cannot be read or the node has shut down.
     pub async fn invitations(&self) -> Result<Vec<Invitation>, RoomError> {
         let (seen, account) = (observe::news(self).await?, self.0.account.read());
-        Ok(invitations::pending(&account, &seen).iter().map(|pending| pending.describe(&account, &seen)).collect())
+        let mut all = teams::invitations::describe_pending(&account, &seen);
+        all.extend(invitations::pending(&account, &seen).iter().map(|pending| pending.describe(&account, &seen)));
+        all.sort_by_key(|invitation| invitation.key);
+        Ok(all)
     }
 
     /// Declines an [`Invitation`], and any other of its sender to the same room. The sender is not told, and can send a new one.

@@ -63,12 +63,19 @@ impl Feed {
         // The cut, and whoever follows, change which lines of earlier rooms are shown.
         let moves_cut = |it: &&Message| it.kind() == kinds::CUT || (it.kind() == kind::NICK && it.seq() == 0);
         let has_new_cut = !slot.access.lineage.earlier.is_empty() && messages.iter().any(moves_cut);
-        let changes_many = retires_key || has_new_cut || renames_lines(commit, self.view.newest_shown);
+        // Bots act on what is reported, and front ends notify. What a non-member writes is only there to be read.
+        let membership = super::team::Membership::of(slot, shared);
+        let has_non_member = messages.iter().any(|message| !membership.has(message.author()));
+        let changes_many =
+            has_non_member || retires_key || has_new_cut || renames_lines(commit, self.view.newest_shown);
 
         // `None` stands for the next of the lines.
         let (mut lines, mut updates) = (Vec::new(), Vec::new());
         let is_read = shared.events.has_readers();
         for message in &messages {
+            if has_non_member && !membership.has(message.author()) && message.kind() != kind::NICK {
+                continue;
+            }
             if !is_read && message.kind() == kind::TEXT && Some(message.key()) > self.last_target {
                 // No service follows plain texts.
                 self.view.passed(message.key(), horizon);
@@ -84,7 +91,8 @@ impl Feed {
             lines.iter().map(|line| line.key).take_while(|key| Some(*key) <= self.last_target).collect();
         let revised = &targets(Role::is_revision) | &awaited;
         let mut revisions = reader.revise(&self.view, &mut lines, revised.clone()).await?;
-        revisions.retain(|revision| is_new(&revision.key) || is_new(&revision.to));
+        let has_deletion = revisions.iter().any(|it| it.deleted && (is_new(&it.key) || is_new(&it.to)));
+        revisions.retain(|revision| (is_new(&revision.key) || is_new(&revision.to)) && membership.has(revision.author));
 
         let mut changes = Vec::new();
         if shared.events.has_subscribers() {
@@ -103,10 +111,9 @@ impl Feed {
         }
 
         // From here on nothing can panic.
-        let has_deletion = revisions.iter().any(|revision| revision.deleted);
         if has_deletion {
             shared.changed_files.mark(slot.id.topic(), FileChange::Any);
-        } else if lines.iter().any(|line| matches!(line.body, Body::File(_))) {
+        } else if has_non_member || lines.iter().any(|line| matches!(line.body, Body::File(_))) {
             shared.changed_files.mark(slot.id.topic(), FileChange::Shared);
         }
         if slot.access.partner().is_some()
@@ -120,7 +127,7 @@ impl Feed {
         let is_observed = |it: &&Message| {
             matches!(it.kind(), kind::INVITATION | kind::MOVED | kind::VIA | kind::NICK) || it.seq() == 0
         };
-        if retires_key || (slot.name.is_alias() && messages.iter().any(is_observed)) {
+        if retires_key || (slot.name.is_alias() && slot.access.team().is_none() && messages.iter().any(is_observed)) {
             shared.observed.notify_one();
         }
         if slot.access.is_own_room() {

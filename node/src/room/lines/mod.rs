@@ -8,6 +8,7 @@ pub(super) mod cuts;
 pub(super) mod feed;
 pub(super) mod reader;
 pub(super) mod span;
+pub(super) mod team;
 pub(super) mod view;
 
 use std::sync::Arc;
@@ -36,6 +37,9 @@ pub(crate) trait Overlay: Send + Sync {
 
     /// Returns the open rooms that show lines of this one, as an earlier room.
     fn successors(&self, room: Topic) -> Vec<Arc<Slot>>;
+
+    /// Gives the account an input that has no effect on open rooms.
+    fn note(&self, input: crate::account::Input) -> futures::future::BoxFuture<'_, Result<(), RoomError>>;
 }
 
 /// How much is folded into lines.
@@ -141,8 +145,13 @@ impl Room {
     pub async fn records(&self, kind: u16, after: Key, oldest: usize) -> Result<Vec<Record>, RoomError> {
         let mut stored = Vec::new();
         for slot in self.holders()? {
-            let after = after.max(slot.access.expired_through());
-            stored.extend(slot.store.of_kind(slot.number, kinds::record(kind), after, oldest).await?);
+            let (membership, enough) = (team::Membership::of(&slot, &self.shared), stored.len().saturating_add(oldest));
+            let mut next = Some(after.max(slot.access.expired_through()));
+            while let Some(after) = next.filter(|_| stored.len() < enough) {
+                let page = slot.store.of_kind(slot.number, kinds::record(kind), after, oldest).await?;
+                next = page.last().filter(|_| page.len() == oldest).map(|last| last.key);
+                stored.extend(page.into_iter().filter(|it| membership.vouches_for(it.author, it.key, it.seq)));
+            }
         }
         stored.sort_by_key(|stored| stored.key);
         let admitted = stored.into_iter().take(oldest).filter(|stored| self.slot.access.admits(&stored.author));

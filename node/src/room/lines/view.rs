@@ -237,7 +237,7 @@ fn delay(key: Key, arrived_ms: u64) -> Duration {
 }
 
 /// A name as it is shown: never empty, and never very long.
-fn shown_nick(body: &[u8], author: &AuthorId) -> String {
+pub(super) fn shown_nick(body: &[u8], author: &AuthorId) -> String {
     #[cfg(test)]
     assert_ne!(body, CRASHES.as_bytes());
     let start = body.get(..NICK_BYTES).unwrap_or(body);

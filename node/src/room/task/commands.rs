@@ -165,6 +165,7 @@ impl Task {
         if self.to_post.is_empty() {
             return Ok(());
         }
+        self.shared.await_clearance(&self.slot).await;
         let (said, waiting) = std::mem::take(&mut self.to_post).into_iter().unzip();
         let ticket = self.tickets.next();
         let outputs = self.replica.handle(self.shared.now(), Input::Say { ticket, said });

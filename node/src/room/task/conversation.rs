@@ -75,7 +75,8 @@ impl Task {
         let (network, handle) = (&self.shared.network, self.slot.handle());
         if self.slot.access.partner().is_none() {
             network.home_gate().inspect(|gate| gate.entered(&peer, self.slot.id.topic(), author));
-            self.slot.name.is_private().then(|| self.shared.observed.notify_one());
+            (self.slot.name.is_private() && self.slot.access.team().is_none())
+                .then(|| self.shared.observed.notify_one());
             return network.entered(handle, peer, author);
         }
         network.entered_directly(handle, peer, (self.slot.access.standing() == Standing::Accepted).then_some(author));

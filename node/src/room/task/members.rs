@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use distchat_crdt::AuthorId;
 
 use super::Task;
-use crate::model::event::Member;
+use crate::{model::event::Member, room::lines::team::Membership};
 
 impl Task {
     /// The authors who have written here or are here now, at most `at_most`, in the order of [`crate::room::Room::members`].
@@ -31,8 +31,11 @@ impl Task {
         let silent =
             here.iter().filter(|author| !room.authors().contains_key(author)).map(|author| (*author, 0, false));
         let authors = room.authors().iter().map(|(author, log)| (*author, log.count(), log.is_forked()));
-        let mut all: Vec<(AuthorId, u64, bool)> =
-            authors.chain(silent).filter(|(author, ..)| self.slot.access.admits(author)).collect();
+        let membership = Membership::of(&self.slot, &self.shared);
+        let mut all: Vec<(AuthorId, u64, bool)> = authors
+            .chain(silent)
+            .filter(|(author, ..)| self.slot.access.admits(author) && (*author == own || membership.has(*author)))
+            .collect();
         let rank = |(author, messages, _): &(AuthorId, u64, bool)| {
             (std::cmp::Reverse((*author == own, here.contains(author), *messages)), *author)
         };

@@ -271,6 +271,7 @@ impl Task {
 
     /// Gives an input to the replica, and carries out its outputs.
     async fn handle(&mut self, input: Input) -> Result<(), RoomFailure> {
+        self.shared.await_clearance(&self.slot).await;
         let (before, is_gossip) = (self.replica.room().index().len(), matches!(input, Input::Frame { .. }));
         let is_from_peer = !matches!(input, Input::Import { .. });
         let outputs = self.replica.handle(self.shared.now(), input);

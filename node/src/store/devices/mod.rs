@@ -45,7 +45,9 @@ impl Store {
             let (first, last) = room.map_or((i64::MIN, i64::MAX), |room| (room.0, room.0));
             let (mut rows, mut found) = (statement.query(params![first, last, MAX_RETIREMENTS])?, Vec::new());
             while let Some(row) = rows.next()? {
-                found.extend(RoomReader { conn, room: RoomNo(row.get(3)?), suspects: &suspects }.message(row, 2));
+                found.extend(
+                    RoomReader { conn, room: RoomNo(row.get(3)?), suspects: &suspects, filter: None }.message(row, 2),
+                );
             }
             Ok(found)
         })

@@ -115,7 +115,7 @@ impl Store {
             let (mut page, mut bytes) = (Vec::new(), 0);
             while let Some(row) = rows.next()? {
                 let place = (RoomNo(row.get(3)?), read_key(row)?);
-                let envelope = RoomReader { conn, room: place.0, suspects: &suspects }.message(row, 2);
+                let envelope = RoomReader { conn, room: place.0, suspects: &suspects, filter: None }.message(row, 2);
                 bytes += envelope.as_ref().map_or(0, |envelope| envelope.bytes().len());
                 if bytes > MAX_PAGE || page.len() == ENVELOPES {
                     break;

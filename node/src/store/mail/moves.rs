@@ -44,7 +44,12 @@ impl Store {
                 );
                 for (room, _) in rooms(conn, &format!("{condition} AND EXISTS ({has_any})"))? {
                     for side in ["AND own ORDER BY time DESC", "AND NOT own ORDER BY time DESC"] {
-                        found.extend(of_kind(&RoomReader { conn, room, suspects: &suspects }, kind, side, NEWEST)?);
+                        found.extend(of_kind(
+                            &RoomReader { conn, room, suspects: &suspects, filter: None },
+                            kind,
+                            side,
+                            NEWEST,
+                        )?);
                     }
                 }
             }

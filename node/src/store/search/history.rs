@@ -68,6 +68,7 @@ pub(super) struct Text {
 pub(in crate::store) struct History {
     pub(in crate::store) source: Source,
     pub(in crate::store) suspects: SuspectRooms,
+    pub(in crate::store) filters: crate::store::teams::Filters,
     pub(in crate::store) patience: Patience,
     /// The history's file, if it is on disk.
     pub(in crate::store) path: Option<PathBuf>,
@@ -110,8 +111,8 @@ impl History {
         room: RoomNo,
         work: impl Fn(&RoomReader<'_>) -> Result<T, StoreError> + Send + 'static,
     ) -> Result<Option<T>, StoreError> {
-        let suspects = self.suspects.clone();
-        match self.read(move |conn| work(&RoomReader { conn, room, suspects: &suspects })) {
+        let (suspects, filter) = (self.suspects.clone(), self.filters.of(room));
+        match self.read(move |conn| work(&RoomReader { conn, room, suspects: &suspects, filter: filter.clone() })) {
             Err(error) if error.is_damage() => {
                 if !self.suspects.contains(room) {
                     tracing::warn!(room = room.0, %error, "part of a room cannot be searched");

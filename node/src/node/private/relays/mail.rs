@@ -12,10 +12,12 @@ use distchat_crdt::{
     Key, Message, Timestamp,
     relay::{RelayAddress, Tag, mailbox_key},
     sync::MAX_GOSSIP,
+    team::Roster,
 };
 use libp2p::PeerId;
 use thiserror::Error;
 
+use super::rosters;
 use crate::{
     account::{DAY_MS, Input},
     model::error::RoomError,
@@ -54,7 +56,7 @@ impl Failure {
         format!("messages wait for the relay {place}: {self}")
     }
 
-    fn of(response: Option<Response>) -> Self {
+    pub(super) fn of(response: Option<Response>) -> Self {
         if let Some(Response::Refused(refusal)) = response { Self::Refused(refusal) } else { Self::Silent }
     }
 }
@@ -74,6 +76,15 @@ pub(super) struct Progress {
     pub(super) failure: Option<Failure>,
     /// When and why a deposit was refused. It is not sent again for each message that comes.
     refused: Option<(Instant, Refusal)>,
+    skipped: Option<Skipped>,
+}
+
+/// A team's room has fetched past an item that a later roster may open. The stored cursor stays before that.
+#[derive(Clone, Copy)]
+struct Skipped {
+    /// How many entries the roster had.
+    entries: usize,
+    position: u64,
 }
 
 pub(super) struct Mailbox {
@@ -97,6 +108,8 @@ impl Mailbox {
     /// Fetches a page and deposits an item. `always` fetches also if the relay has told of nothing new.
     pub(super) async fn exchange(&self, before: &Progress, always: bool) -> Progress {
         let (store, room) = (&self.slot.store, self.slot.number);
+        let mut skipped = before.skipped.filter(|it| Some(it.entries) == self.roster().map(|it| it.entries().len()));
+        let always = always || skipped.is_some() != before.skipped.is_some();
         let after = match store.cursor(room, self.id).await {
             Ok(None) => store.begin_mailbox(room, self.id).await.and(self.renew_move().await).map(|()| Some(0)),
             known => known.map(|after| after.filter(|_| always || self.number != before.fetched)),
@@ -104,7 +117,7 @@ impl Mailbox {
         let mut refused = before.refused.filter(|(at, _)| at.elapsed() < RETRY);
         let fetching = async {
             let Some(after) = after? else { return Ok(false) };
-            self.fetch(after, after > 0 && !before.has_more).await
+            self.fetch(after, after > 0 && !before.has_more, &mut skipped).await
         };
         let depositing = async {
             let Some((_, refusal)) = refused else { return self.deposit_outbox().await };
@@ -119,6 +132,7 @@ impl Mailbox {
             has_more: fetching == Ok(true) || depositing == Ok(true),
             failure: depositing.and(fetching).err(),
             refused,
+            skipped,
         }
     }
 
@@ -126,14 +140,31 @@ impl Mailbox {
         self.node.0.shared.network.ask_relay(self.relay, request).await
     }
 
-    async fn fetch(&self, after: u64, is_new_mail: bool) -> Result<bool, Failure> {
+    fn roster(&self) -> Option<Roster> {
+        Some(self.node.0.account.read().teams.get(self.slot.access.team()?)?.roster.clone())
+    }
+
+    /// The removed still have the older keys of a team, so what they deposit is left out.
+    fn open(&self, item: &[u8], roster: Option<&Roster>) -> Option<Vec<Message>> {
+        let room = &self.slot.id;
+        let Some(team) = roster.map(Roster::team) else {
+            return Message::decode_all(&mailbox_key(room).open(item)?).ok();
+        };
+        let mut messages =
+            Message::decode_all(&team.keys.iter().rev().find_map(|key| key.of_room(room).open(item))?).ok()?;
+        let are_known = messages.iter().all(|it| team.nicks.contains_key(&it.author()));
+        messages.retain(|it| team.vouches_for(room.topic(), it.author(), it.time(), it.seq()));
+        are_known.then_some(messages)
+    }
+
+    async fn fetch(&self, cursor: u64, is_new_mail: bool, skipped: &mut Option<Skipped>) -> Result<bool, Failure> {
+        let (after, roster) = (skipped.map_or(cursor, |it| it.position), self.roster());
         let (items, last, more) = match self.ask(Request::Fetch { tag: self.tag, after }).await {
             Some(Response::Page { items, last, more }) => (items, last, more),
             other => return Err(Failure::of(other)),
         };
-        let key = mailbox_key(&self.slot.id);
-        let opened: Vec<_> = items.iter().filter_map(|item| Message::decode_all(&key.open(item)?).ok()).collect();
-        if opened.len() < items.len() {
+        let opened: Vec<_> = items.iter().filter_map(|item| self.open(item, roster.as_ref())).collect();
+        if opened.len() < items.len() && roster.is_none() {
             let (room, count) = (&self.slot.name, items.len() - opened.len());
             tracing::warn!(%room, relay = self.place, count, "items that no member has sealed are ignored");
         }
@@ -141,7 +172,9 @@ impl Mailbox {
             let messages = opened.iter().flatten().map(|message| message.bytes().to_vec()).collect();
             self.node.0.handle(self.slot.clone()).import_as(messages, is_new_mail).await?;
         }
-        if last != after {
+        if let Some(roster) = roster.filter(|_| skipped.is_some() || opened.len() < items.len()) {
+            skipped.get_or_insert(Skipped { entries: roster.entries().len(), position: last }).position = last;
+        } else if last != after {
             self.slot.store.advance_cursor(self.slot.number, last).await?;
         }
         Ok(more && last != after)
@@ -160,6 +193,9 @@ impl Mailbox {
             if is_awaited && account.intents.iter().all(|intent| intent.room().topic != topic) {
                 self.node.0.account.note(Input::Deposited(topic)).await?;
             }
+            return Ok(false);
+        }
+        if self.slot.access.team().is_some_and(|team| !rosters::is_fetched(&self.node, team)) {
             return Ok(false);
         }
         let messages = store.read(room, keys.clone(), MAX_GOSSIP).await?;
@@ -199,7 +235,11 @@ impl Mailbox {
         if keep == Some(0) {
             return Ok(());
         }
-        let item = mailbox_key(&self.slot.id).seal(messages).and_then(Item::new);
+        let key = match self.slot.access.team() {
+            Some(team) => rosters::deposit_key(&self.node, team).await?.of_room(&self.slot.id),
+            None => mailbox_key(&self.slot.id),
+        };
+        let item = key.seal(messages).and_then(Item::new);
         let item = item.ok_or(RoomError::TooLong { len: messages.len(), max: MAX_GOSSIP })?;
         match self.ask(Request::Deposit { tag: self.tag, keep, item }).await {
             Some(Response::Deposited) => Ok(()),

@@ -1,8 +1,9 @@
 //! What users do with the relays of private rooms. A task exchanges [`mail`] with them in [`rounds`].
 
 mod mail;
+pub(in crate::node) mod rosters;
 pub(in crate::node) mod rounds;
-mod trial;
+pub(in crate::node) mod trial;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -60,6 +61,7 @@ pub(super) struct Relays {
     turn: Mutex<()>,
     /// The result of the last round, by the id of the mailbox and the tag.
     progress: watch::Sender<BTreeMap<(u64, Tag), Progress>>,
+    rosters: watch::Sender<BTreeMap<distchat_crdt::team::TeamId, rosters::Progress>>,
     /// The addresses on [`trial`], by the rooms' full names.
     trials: watch::Sender<BTreeMap<RoomName, RelayAddress>>,
     /// The former hosts of present relays that have not answered. At most one for each change by the user.
@@ -80,6 +82,13 @@ impl Node {
             let LinkStatus { state, mut problem, welcome, peers, nat, round_trip, clock_offset_ms, .. } =
                 link_status(self, address);
             let (mut is_deposited, mut is_fetched) = (true, true);
+            if let Some(team) = room.access.team() {
+                // Without the roster, the members cannot open the messages.
+                is_deposited =
+                    self.0.account.read().teams.get(team).is_some_and(crate::account::teams::mail::is_deposited);
+                problem =
+                    problem.or(rosters::progress(self, team).failure.map(|failure| failure.problem(&address.place())));
+            }
             for (part, _) in relayed.iter().filter(|(part, _)| part.name == room.name) {
                 is_deposited &= part.store.is_all_deposited(part.number).await.unwrap_or(false);
                 let progress = welcome.map(|(_, mailbox)| self.0.private.relays.progress(mailbox, Tag::of(&part.id)));
@@ -270,7 +279,11 @@ impl Node {
         self.0.account.read().rooms.find(alias)?.via.relay.clone()
     }
 
-    fn check_relay(&self, room: Option<&RoomName>, relay: Option<&RelayAddress>) -> Result<(), PrivateError> {
+    pub(in crate::node) fn check_relay(
+        &self,
+        room: Option<&RoomName>,
+        relay: Option<&RelayAddress>,
+    ) -> Result<(), PrivateError> {
         let Some(relay) = relay else { return Ok(()) };
         peer_id(relay).ok_or(RelayAddressError::default())?;
         let others = relayed(self).into_iter().filter(|(slot, _)| Some(&slot.name) != room);

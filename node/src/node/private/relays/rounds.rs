@@ -10,9 +10,12 @@ use std::{
 use distchat_crdt::relay::{RelayAddress, Tag};
 use futures::{StreamExt, stream};
 use libp2p::PeerId;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-use super::mail::{Failure, Mailbox, RETRY};
+use super::{
+    mail::{Failure, Mailbox, RETRY},
+    rosters,
+};
 use crate::{
     account::{
         Input,
@@ -50,12 +53,14 @@ pub(in crate::node) async fn run(node: Node) {
         };
         let has_failed = node.0.private.relays.progress.borrow().values().any(|progress| progress.failure.is_some());
         sleep(PAUSE).await;
+        let roster_at = rosters::deadline(&node);
         tokio::select! {
             () = std::future::ready(()), if has_more => {}
             () = node.0.shared.relay_work.notified() => {}
             _ = links.changed() => {}
             _ = account.changed() => {}
             _ = plan.changed() => end_unused_mailboxes(&node).await,
+            () = sleep_until(roster_at.unwrap_or_else(Instant::now)), if roster_at.is_some() => {}
             () = sleep(RETRY), if has_failed => {}
         }
     }
@@ -104,15 +109,17 @@ pub(super) fn want_links(node: &Node) -> Vec<RelayAddress> {
     // There is one link to a key. It goes to the host that is on trial, or that the members are to be called away from.
     let mut pinned = Vec::from_iter(relays.trials.borrow().values().cloned());
     pinned.extend(former.iter().filter(|it| has_moved(it)).map(|(_, address)| address.clone()));
-    let current = relayed(node).into_iter().map(|(slot, address)| (Some(slot), address));
-    for (slot, address) in current.chain(former.into_iter().map(|(_, address)| (None, address))) {
+    let current = relayed(node).into_iter().map(|(slot, address)| (Some(Tag::of(&slot.id)), Some(slot), address));
+    let teams = rosters::wanted(node).into_iter().map(|(team, address)| (team.map(|team| team.tag()), None, address));
+    for (tag, slot, address) in current.chain(teams).chain(former.into_iter().map(|(_, address)| (None, None, address)))
+    {
         let has_place = |relay: &PeerId| wanted.len() < MAX_RELAYS || wanted.contains_key(relay);
         let is_pinned_away =
             pinned.iter().find(|it| it.key() == address.key()).is_some_and(|it| it.place() != address.place());
         let Some(relay) = peer_id(&address).filter(|relay| has_place(relay) && !is_pinned_away) else { continue };
         let Wanted { addresses, tags, rooms } = wanted.entry(relay).or_default();
         addresses.insert(address);
-        tags.extend(slot.as_ref().map(|slot| Tag::of(&slot.id)));
+        tags.extend(tag);
         rooms.extend(slot.filter(|slot| !slot.access.is_replaced).map(|slot| slot.name.clone()));
     }
     let addresses = wanted.values().flat_map(|wanted| &wanted.addresses).cloned().collect();
@@ -132,6 +139,8 @@ pub(super) fn link_status(node: &Node, address: &RelayAddress) -> LinkStatus {
 pub(in crate::node) async fn round(node: &Node, always: bool) -> bool {
     let relays = &node.0.private.relays;
     let (_turn, mut exchanges) = (relays.turn.lock().await, Vec::new());
+    Box::pin(rosters::round(node, always || node.0.stop_services.is_cancelled())).await;
+    let before = node.0.account.read();
     for (slot, address) in relayed(node) {
         let Some(mailbox) = Mailbox::new(node, slot, &address, &link_status(node, &address)) else { continue };
         let before = relays.progress(mailbox.id, mailbox.tag);
@@ -146,7 +155,8 @@ pub(in crate::node) async fn round(node: &Node, always: bool) -> bool {
         }
         all.insert((mailbox.id, mailbox.tag), progress);
     }
-    let has_more = all.values().any(|progress| progress.has_more);
+    // A deposit may have added a key to a roster.
+    let has_more = before.teams != node.0.account.read().teams || all.values().any(|progress| progress.has_more);
     relays.progress.send_replace(all);
     warnings.into_iter().for_each(|warning| node.warn("relay-mail", warning));
     for former in former(node) {

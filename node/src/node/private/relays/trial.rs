@@ -13,14 +13,14 @@ use crate::{
 pub(super) const REPLACED: &str = "the token in this address was replaced";
 
 /// While this exists, a room uses a relay that is not saved.
-pub(super) struct Trial<'a> {
+pub(in crate::node) struct Trial<'a> {
     node: &'a Node,
     room: RoomName,
 }
 
 impl<'a> Trial<'a> {
     /// Passes if all mail was fetched, or the relay is out of reach.
-    pub(super) async fn run(node: &'a Node, room: &Room, relay: &RelayAddress) -> Result<Self, PrivateError> {
+    pub(in crate::node) async fn run(node: &'a Node, room: &Room, relay: &RelayAddress) -> Result<Self, PrivateError> {
         room.check_writable()?;
         let trial = Self { node, room: room.full_name().clone() };
         node.0.private.relays.trials.send_modify(|all| drop(all.insert(trial.room.clone(), relay.clone())));

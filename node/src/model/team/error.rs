@@ -1,0 +1,131 @@
+//! Why something could not be done with a team.
+
+use distchat_crdt::{RoomName, private::MAX_LABEL};
+use serde::{Deserialize, Serialize};
+use thiserror::Error;
+
+use super::{MAX_MEMBERS, MAX_ROOMS, MAX_TEAMS};
+
+/// Why a member does not let somebody in.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Error, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum JoinRefusal {
+    /// Somebody has joined by the invitation.
+    #[error(
+        "this invitation was already used, and each is for one person: ask an admin for a new one, or `link` a second computer of yours"
+    )]
+    Used,
+    /// It is older than a week.
+    #[error("this invitation has expired, as each does after a week: ask an admin for a new one")]
+    Expired,
+    /// It was cancelled, or its author is no admin any more.
+    #[error("this invitation was cancelled: ask an admin for a new one")]
+    Cancelled,
+    /// It was sent to somebody else.
+    #[error("this invitation is for somebody else: ask an admin for your own")]
+    Foreign,
+    /// It was made before its holder left or was removed.
+    #[error("this invitation is from before you left or were removed: ask an admin for a new one")]
+    Outdated,
+    /// The team is at its limit.
+    #[error("the team is full: it can have {MAX_MEMBERS} members")]
+    Full,
+}
+
+/// Why something could not be done with a team. Nothing has changed, unless the variant says otherwise.
+#[derive(Clone, Debug, PartialEq, Eq, Error)]
+#[non_exhaustive]
+pub enum TeamError {
+    /// The name is not valid.
+    #[error("a team's name has 1 to {MAX_LABEL} letters, digits and `-`, and is neither `p` nor `dm`: choose another")]
+    Name,
+    /// No team has this name.
+    #[error("this profile has no team {0}, and only a team's rooms have its name and a slash: `team` lists yours")]
+    Unknown(String),
+    /// The team has no such room.
+    #[error("there is no room {0}: `team` lists the rooms, and `team room {0}` creates it")]
+    UnknownRoom(RoomName),
+    /// The name is not of the form `TEAM/ROOM`.
+    #[error("{0} is no room of a team: write TEAM/ROOM, such as acme/dev")]
+    NotTeamRoom(RoomName),
+    /// A command for private rooms was given a team's room.
+    #[error("{0} belongs to a team: use `team invite`, `team remove` or `team via`, which hold for all its rooms")]
+    TeamRoom(RoomName),
+    /// A team or a room has this name already.
+    #[error("{0} exists already: choose another name")]
+    Taken(String),
+    /// The history of this room cannot be brought along.
+    #[error(
+        "{0} cannot be brought into the team: name a current room of yours that is not yet in this team, and no direct messages"
+    )]
+    Source(RoomName),
+    /// The user is not in this team.
+    #[error("you are not a member of {0}: an admin can invite you")]
+    Outside(String),
+    /// See [`super::TeamStanding::Behind`].
+    #[error(
+        "this computer does not know who is in {0} now, so its rooms stay offline: connect to a member who is up to date"
+    )]
+    Behind(String),
+    /// Somebody is not in the team.
+    #[error("the team has no member {0}: `team members` lists them")]
+    NoMember(String),
+    /// Somebody is in the team already.
+    #[error("{0} is a member already")]
+    IsMember(String),
+    /// The user is no admin.
+    #[error("only an admin can do that: `team members` shows whom to ask")]
+    NeedsAdmin,
+    /// The user is not the owner.
+    #[error("only the owner can change roles or remove an admin: `team members` shows whom to ask")]
+    NeedsOwner,
+    /// The team would have no owner.
+    #[error("the owner cannot leave, step down or be removed: `team owner` hands the team over first")]
+    IsOwner,
+    /// The text is no invitation.
+    #[error("this invitation to a team has a typo, or is cut off: copy all of it again")]
+    Invitation,
+    /// No member has answered. The node keeps the invitation, also across restarts, and joins as soon as one does.
+    #[error(
+        "you have not joined {0} yet, because no member who knows this invitation is online; it is saved, and you join by yourself once you are both online"
+    )]
+    Waiting(String),
+    /// A member has refused.
+    #[error(transparent)]
+    Refused(JoinRefusal),
+    /// The profile has as many teams as it can.
+    #[error("a profile can have {MAX_TEAMS} teams: leave one, and `forget` its rooms")]
+    TooManyTeams,
+    /// The team has as many members and open invitations as it can.
+    #[error("a team can have {MAX_MEMBERS} members, and open invitations count: cancel one, or remove somebody")]
+    TooManyMembers,
+    /// The team has as many rooms as it can.
+    #[error("a team can have {MAX_ROOMS} rooms, and archived ones count: create a second team")]
+    TooManyRooms,
+    /// The roster is full.
+    #[error("this team has had too many changes: create a new one, and bring the rooms along with `--from`")]
+    TooManyChanges,
+}
+
+impl TeamError {
+    /// A short name for programs.
+    pub fn code(&self) -> &'static str {
+        match self {
+            Self::Name | Self::Taken(_) => "bad-label",
+            Self::Unknown(_) => "no-such-team",
+            Self::UnknownRoom(_) => "no-such-room",
+            Self::NotTeamRoom(_) | Self::Source(_) => "bad-room",
+            Self::TeamRoom(_) => "team-room",
+            Self::Outside(_) => "not-a-member",
+            Self::Behind(_) => "team-behind",
+            Self::NoMember(_) => "unknown-person",
+            Self::IsMember(_) => "already-member",
+            Self::NeedsAdmin | Self::NeedsOwner | Self::IsOwner => "not-allowed",
+            Self::Invitation => "bad-invitation",
+            Self::Waiting(_) => "team-waiting",
+            Self::Refused(_) => "invitation-refused",
+            Self::TooManyTeams | Self::TooManyMembers | Self::TooManyRooms | Self::TooManyChanges => "team-limit",
+        }
+    }
+}

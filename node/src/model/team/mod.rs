@@ -1,0 +1,183 @@
+//! The data of teams. None of it contains a secret.
+
+mod error;
+pub(crate) mod greeting;
+
+use std::fmt;
+
+use distchat_crdt::{AuthorId, RoomName, relay::RelayAddress, team::Role};
+use serde::{Deserialize, Serialize};
+
+pub use self::error::{JoinRefusal, TeamError};
+use super::private::Person;
+
+/// How many teams a profile has, and how many members and rooms a team. Archived rooms count.
+pub(crate) const MAX_TEAMS: usize = 16;
+pub(crate) const MAX_MEMBERS: usize = 300;
+pub(crate) const MAX_ROOMS: usize = 128;
+
+/// A team, as far as this node knows.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Team {
+    /// What this profile calls it: `acme` in `acme/general`.
+    pub name: String,
+    /// Whether the user is in it.
+    pub standing: TeamStanding,
+    /// The user's role, while they are.
+    pub role: Option<Role>,
+    /// The owner comes first, then the admins.
+    pub members: Vec<TeamMember>,
+    /// The aliases of all its rooms, the oldest first.
+    pub rooms: Vec<RoomName>,
+    /// Those that are read-only.
+    pub archived: Vec<RoomName>,
+    /// The invitations that can still be used.
+    pub invitations: Vec<OpenInvitation>,
+    /// The host and port of its relay.
+    pub relay: Option<String>,
+    /// The latest changes, the oldest first.
+    pub log: Vec<TeamEvent>,
+    /// What an admin should look at: removals that were undone, and invitations that several people have used.
+    pub alerts: Vec<TeamEvent>,
+    /// Whether another member or the relay is known to have all changes that this node has, and none is still being told.
+    pub is_in_sync: bool,
+}
+
+/// Whether the user is in a team. Its rooms have no network unless they are a member.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum TeamStanding {
+    /// They are.
+    Member,
+    /// They have an invitation, and wait for a member to be online.
+    Joining,
+    /// A member has refused their invitation.
+    Refused(JoinRefusal),
+    /// This node must hear from a member first, for example after an import.
+    Behind,
+    /// They were removed.
+    Removed,
+    /// They have left.
+    Left,
+}
+
+/// A member of a team.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct TeamMember {
+    /// Who.
+    pub person: Person,
+    /// What they may do.
+    pub role: Role,
+    /// Whether they are the user.
+    pub own: bool,
+    /// Whether they are connected to this node.
+    pub online: bool,
+    /// Whether they are not known to have heard of the last removal. Until then, the removed can read what they write.
+    pub is_unaware: bool,
+    /// The others who have used the same invitation. A removal takes them, too, unless they are admins.
+    pub came_with: Vec<Person>,
+}
+
+/// An invitation to a team that nobody has used yet.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct OpenInvitation {
+    /// Identifies it for [`TeamChange::Cancel`].
+    pub id: AuthorId,
+    /// Who has made it.
+    pub by: Person,
+    /// To whom it was sent.
+    pub to: Option<Person>,
+    /// When it expires, in milliseconds since 1970.
+    pub expires_ms: u64,
+}
+
+/// What the user can change about a team.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum TeamChange {
+    /// Removes a member from all rooms.
+    Remove(AuthorId),
+    /// Gives a member a role. A former owner stays an admin.
+    Role(AuthorId, Role),
+    /// The user leaves, and keeps what they have.
+    Leave,
+    /// Ends an [`OpenInvitation`].
+    Cancel(AuthorId),
+    /// Makes a room read-only, or undoes that.
+    Archive(RoomName, bool),
+    /// Sets the relay, or none. A member who is no admin can only give this device an address.
+    Relay(Option<RelayAddress>),
+}
+
+/// Something that has happened in a team. `Display` gives a sentence, in which the names are raw.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct TeamEvent {
+    /// When, as its author says, in milliseconds since 1970.
+    pub time_ms: u64,
+    /// Who has acted.
+    pub by: Person,
+    /// What they have done.
+    pub kind: TeamEventKind,
+}
+
+/// See [`TeamEvent`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum TeamEventKind {
+    /// They have founded it.
+    Created,
+    /// They have joined.
+    Joined,
+    /// They have joined by the same invitation as this person.
+    SharedInvitation(Person),
+    /// They have left, or retired their key.
+    Left,
+    /// They have removed this person.
+    Removed(Person),
+    /// Their removal of this person does not count, because the role of either has changed at the same time.
+    RemovalUndone(Person),
+    /// They have given this person a role.
+    Role(Person, Role),
+    /// They have created this room.
+    Room(RoomName),
+    /// They have archived this room, or undone that.
+    Archived(RoomName, bool),
+    /// They have set the relay at this host and port, or none.
+    Relay(Option<String>),
+}
+
+impl fmt::Display for TeamEvent {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        use TeamEventKind as Kind;
+        let name = |person: &Person| person.nick.clone().unwrap_or_else(|| person.author.short());
+        let deed = match &self.kind {
+            Kind::Created => "created the team".to_owned(),
+            Kind::Joined => "joined".to_owned(),
+            Kind::SharedInvitation(other) => {
+                format!("and {} joined with the same invitation; removing one removes both", name(other))
+            }
+            Kind::Left => "left".to_owned(),
+            Kind::Removed(who) => format!("removed {}", name(who)),
+            Kind::RemovalUndone(who) => format!(
+                "removed {0}, but roles changed at the same time, so {0} is still a member and reads along; the owner can remove {0} again",
+                name(who)
+            ),
+            Kind::Role(who, Role::Owner) => format!("made {} the owner", name(who)),
+            Kind::Role(who, Role::Admin) => format!("made {} an admin", name(who)),
+            Kind::Role(who, _) => format!("made {} an ordinary member", name(who)),
+            Kind::Room(room) => format!("created {room}"),
+            Kind::Archived(room, true) => format!("archived {room}"),
+            Kind::Archived(room, false) => format!("unarchived {room}"),
+            Kind::Relay(Some(place)) => format!("set the relay to {place}"),
+            Kind::Relay(None) => "turned the relay off".to_owned(),
+        };
+        write!(f, "{} {deed}", name(&self.by))
+    }
+}

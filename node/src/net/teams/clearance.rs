@@ -1,0 +1,158 @@
+//! Which peers are inside a team's rooms, and whether they still may be.
+//!
+//! A peer comes *inside* by confirming the team's epoch as a member, and stays until it disconnects. When the policy changes, it
+//! is *stale* until it confirms again. The invariant: while a team has a stale peer, its rooms take nothing in. So nothing that
+//! was written after a removal is here for the removed to get, or for a member who would pass it on.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+use distchat_crdt::{
+    AuthorId,
+    team::{Epoch, TeamId},
+};
+use libp2p::PeerId;
+use tokio::{
+    sync::watch,
+    time::{Instant, timeout},
+};
+
+use crate::model::team::greeting::Policy;
+
+/// How long a member has to confirm, and how long the removed stay connected to be told.
+const CONFIRMING: Duration = Duration::from_secs(2);
+const TELLING: Duration = Duration::from_millis(150);
+const POLL: Duration = Duration::from_millis(50);
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Clearances(watch::Sender<State>);
+
+#[derive(Debug, Default)]
+struct State {
+    policies: BTreeMap<TeamId, Policy>,
+    /// When each peer has connected. What it has confirmed before does not count.
+    sessions: BTreeMap<PeerId, Instant>,
+    inside: BTreeMap<(TeamId, PeerId), (AuthorId, Epoch)>,
+    /// When each stale peer is disconnected. `None` once that is under way.
+    stale: BTreeMap<(TeamId, PeerId), Option<Instant>>,
+}
+
+impl Clearances {
+    /// This must precede anything else that follows from a new roster.
+    pub(crate) fn set_policies(&self, new: BTreeMap<TeamId, Policy>) {
+        self.0.send_if_modified(|State { policies, inside, stale, .. }| {
+            for (key @ (team, _), (author, epoch)) in &*inside {
+                match new.get(team) {
+                    Some(policy) if policy.admits(*author, *epoch) => _ = stale.remove(key),
+                    policy => {
+                        let is_excluded = policy.is_some_and(|it| it.excluded.contains(author));
+                        stale
+                            .entry(*key)
+                            .or_insert(Some(Instant::now() + if is_excluded { TELLING } else { CONFIRMING }));
+                    }
+                }
+            }
+            std::mem::replace(policies, new) != *policies
+        });
+    }
+
+    /// Notes that a peer enforces an epoch. Returns whether it has come inside by that.
+    pub(crate) fn confirm(&self, team: TeamId, peer: PeerId, author: AuthorId, epoch: Epoch) -> bool {
+        let mut is_new = false;
+        self.0.send_if_modified(|State { policies, sessions, inside, stale }| {
+            let is_admitted =
+                sessions.contains_key(&peer) && policies.get(&team).is_some_and(|it| it.admits(author, epoch));
+            is_new = is_admitted && inside.insert((team, peer), (author, epoch)).is_none();
+            is_admitted && stale.remove(&(team, peer)).is_some()
+        });
+        is_new
+    }
+
+    pub(crate) fn sessions(&self) -> BTreeMap<PeerId, Instant> {
+        self.0.borrow().sessions.clone()
+    }
+
+    pub(crate) fn authors_inside(&self, team: TeamId) -> BTreeSet<AuthorId> {
+        self.0.borrow().inside.iter().filter(|(key, _)| key.0 == team).map(|(_, (author, _))| *author).collect()
+    }
+
+    pub(crate) fn is_inside(&self, team: TeamId, peer: PeerId) -> bool {
+        self.0.borrow().inside.contains_key(&(team, peer))
+    }
+
+    pub(in crate::net) fn is_stale(&self, team: TeamId, peer: PeerId) -> bool {
+        self.0.borrow().stale.contains_key(&(team, peer))
+    }
+
+    /// Whether no peer is stale, in one team or in any.
+    pub(crate) fn is_settled(&self, team: Option<TeamId>) -> bool {
+        !self.0.borrow().stale.keys().any(|key| team.is_none_or(|team| key.0 == team))
+    }
+
+    /// Waits until that is so. `expel` gets the peers whose time is over, and returns false to be called again. Cancel safe.
+    pub(in crate::net) async fn settle(&self, team: Option<TeamId>, expel: impl Fn(PeerId) -> bool) {
+        let mut changes = self.0.subscribe();
+        while !self.is_settled(team) {
+            self.0.send_if_modified(|state| {
+                state
+                    .stale
+                    .iter_mut()
+                    .for_each(|((_, peer), due)| _ = due.take_if(|due| *due <= Instant::now() && expel(*peer)));
+                false
+            });
+            // Either way it is time to look again.
+            let _ = timeout(POLL, changes.changed()).await;
+        }
+    }
+
+    pub(in crate::net) fn connected(&self, peer: PeerId) {
+        self.0.send_modify(|state| _ = state.sessions.entry(peer).or_insert_with(Instant::now));
+    }
+
+    pub(in crate::net) fn retain(&self, is_connected: impl Fn(&PeerId) -> bool) {
+        self.0.send_modify(|state| {
+            state.sessions.retain(|peer, _| is_connected(peer));
+            state.inside.retain(|(_, peer), _| is_connected(peer));
+            state.stale.retain(|(_, peer), _| is_connected(peer));
+        });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Mutex;
+
+    use super::*;
+
+    const TEAM: TeamId = TeamId([1; 32]);
+
+    fn policy(epoch: u8, admitted: &[u8], excluded: &[u8]) -> BTreeMap<TeamId, Policy> {
+        let authors = |all: &[u8]| all.iter().map(|byte| AuthorId([*byte; 32])).collect();
+        [(TEAM, Policy { epoch: Epoch([epoch; 32]), admitted: authors(admitted), excluded: authors(excluded) })].into()
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn rooms_wait_until_each_peer_has_confirmed_or_is_gone() {
+        let (all, peers) = (Clearances::default(), [(); 3].map(|()| PeerId::random()));
+        let confirm =
+            |who: u8, epoch| all.confirm(TEAM, peers[usize::from(who)], AuthorId([who; 32]), Epoch([epoch; 32]));
+        peers.iter().for_each(|peer| all.connected(*peer));
+        all.set_policies(policy(1, &[0, 1, 2], &[]));
+        assert!(!confirm(0, 9), "another epoch");
+        assert!(confirm(0, 1) && confirm(1, 1) && confirm(2, 1) && all.is_settled(None));
+
+        all.set_policies(policy(2, &[0, 1], &[2]));
+        assert!(!confirm(0, 2) && !confirm(2, 2));
+        let expelled = Mutex::new(Vec::new());
+        let expel = |peer| {
+            expelled.lock().unwrap().push(peer);
+            true
+        };
+        assert!(timeout(2 * CONFIRMING, all.settle(Some(TEAM), expel)).await.is_err(), "they are still connected");
+        assert_eq!(*expelled.lock().unwrap(), [peers[2], peers[1]]);
+        all.retain(|peer| *peer == peers[0]);
+        assert!(all.is_settled(None) && !all.is_inside(TEAM, peers[1]));
+    }
+}

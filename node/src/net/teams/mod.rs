@@ -1,0 +1,35 @@
+//! The frames in which nodes greet each other about a team, and the [`clearance`] that results.
+
+pub(crate) mod clearance;
+
+use distchat_crdt::{AuthorId, Signature, sync::Proof};
+use libp2p::{PeerId, StreamProtocol};
+use serde::{Deserialize, Serialize};
+use tokio::sync::oneshot;
+
+use super::sync::short_frames::ShortFrames;
+use crate::model::team::greeting::Greeting;
+
+pub(super) const PROTOCOL: StreamProtocol = StreamProtocol::new("/distchat/team/1");
+
+/// The answer is `None` from a node that does not have the team.
+pub(super) type TeamCodec = ShortFrames<Box<Frame>, Option<Box<Frame>>, { 256 * 1024 }>;
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Frame {
+    pub(crate) team: Proof,
+    pub(crate) author: AuthorId,
+    /// Over the sender's peer id, as in an enter.
+    pub(crate) signature: Signature,
+    pub(crate) greeting: Greeting,
+}
+
+/// Dropping this fails the request, which is then repeated.
+pub(crate) type Reply = oneshot::Sender<Option<Box<Frame>>>;
+
+#[derive(Debug)]
+pub(crate) struct Asked {
+    pub(crate) peer: PeerId,
+    pub(crate) frame: Box<Frame>,
+    pub(crate) reply: Reply,
+}

@@ -1,0 +1,80 @@
+//! What the roster means for the messages of a team's room.
+
+use std::sync::Arc;
+
+use distchat_crdt::{AuthorId, Key, Topic, team::TeamId};
+
+use crate::{
+    account::Account,
+    model::{event::Member, line::Line},
+    room::{Shared, Slot},
+    store::teams::Filter,
+};
+
+/// The roster of a room or period as of one moment. Without one, everybody counts.
+pub(in crate::room) struct Membership {
+    account: Arc<Account>,
+    team: Option<TeamId>,
+    room: Topic,
+}
+
+impl Membership {
+    pub(in crate::room) fn of(slot: &Slot, shared: &Shared) -> Self {
+        Self { account: shared.account(), team: slot.access.team(), room: slot.id.topic() }
+    }
+
+    pub(super) fn in_part(self, room: Topic) -> Self {
+        Self { room, ..self }
+    }
+
+    pub(in crate::room) fn has(&self, author: AuthorId) -> bool {
+        self.account.teams.state(self.team).is_none_or(|team| team.members.contains_key(&author))
+    }
+
+    pub(super) fn vouches_for(&self, author: AuthorId, key: Key, seq: u64) -> bool {
+        self.account.teams.state(self.team).is_none_or(|team| team.vouches_for(self.room, author, key.time, seq))
+    }
+
+    /// In an earlier room, the cut says what counts.
+    pub(super) fn mark(&self, lines: &mut [Line]) {
+        for line in lines {
+            line.non_member = !self.has(line.author);
+            line.after_removal = line.earlier.is_none() && !self.vouches_for(line.author, line.key, line.seq);
+        }
+    }
+
+    /// Adds the members who have not written here, and are not online.
+    pub(in crate::room) fn complete(&self, members: &mut Vec<Member>, at_most: usize) {
+        let Some(team) = self.account.teams.state(self.team) else { return };
+        for (&author, nick) in team.nicks.iter().filter(|(author, _)| self.has(**author)) {
+            let nick = super::view::shown_nick(nick.as_bytes(), &author);
+            let nick_shared =
+                team.nicks.iter().any(|(other, same)| *same == nick && *other != author && self.has(*other));
+            match members.iter_mut().find(|member| member.author == author) {
+                Some(member) if member.nick == author.short() => {
+                    (member.nick, member.nick_shared) = (nick, nick_shared)
+                }
+                Some(_) => {}
+                None => members.push(Member {
+                    author,
+                    nick,
+                    nick_shared,
+                    online: false,
+                    own: false,
+                    forked: false,
+                    messages: 0,
+                    missing: 0,
+                }),
+            }
+        }
+        members.truncate(at_most);
+    }
+}
+
+/// Returns [`Membership::vouches_for`] for the store's threads, with the roster of the moment of each call.
+pub(crate) fn filter(slot: &Slot, shared: &Shared) -> Option<Filter> {
+    let (team, room, account) = (slot.access.team()?, slot.id.topic(), shared.account.clone());
+    Some(Arc::new(move |author, time, seq| {
+        account.borrow().teams.state(Some(team)).is_none_or(|it| it.vouches_for(room, author, time, seq))
+    }))
+}
