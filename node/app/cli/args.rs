@@ -277,6 +277,12 @@ impl Args {
         for room in rooms.chain(self.verb.as_mut().and_then(Verb::target_mut)) {
             secret::check_room(node, room).await?;
             mailbox::look_for(node, room).await;
+            if let Some(team) = room.team()
+                && node.resolve(room, Vec::new()).await.is_err()
+            {
+                // Another member may have created it meanwhile.
+                crate::client::team::sync::catch_up(node, team, self.linger).await?;
+            }
             *room = node.resolve(room, Vec::new()).await?;
         }
         Ok(())

@@ -22,6 +22,7 @@ Examples:
   distchat tail general -f --json          print new messages, for a program to read
   distchat send dm/ana hello               write to one person
   distchat share general photo.jpg         share a file; `get general photo.jpg` saves it
+  distchat team create acme                make a team; `team invite acme` lets a colleague in
   distchat private team                    make p/team, which only invited people can read
   distchat private ops --keep 7d           make one that forgets its lines after a week
   distchat relay --public example.org      run a relay, and print its address
@@ -65,7 +66,8 @@ Exit codes:
   5  the history is from a newer version or cannot be opened (a damaged one is replaced)
   6  cannot listen on an address, or connect to it
   7  `--wait`: the message or file is stored here, but not yet by as many others as requested;
-     `--sync`: the room could not catch up; `get --timeout`: the time is up
+     `--sync`: the room could not catch up; `get --timeout`: the time is up;
+     `accept`: no member of the team is online
   8  nothing was found: no such room, person, file or profile, or no message with these words
   9  `import`, `verify`, `share`, `get`, `backup`, `restore`: something is damaged
      or was changed

@@ -242,6 +242,7 @@ async fn show_warnings(events: Option<Events>, verb: &Verb, diagnostics: &Diagno
     if let Some(mut events) = events {
         while let Some(notification) = events.next().await {
             if let Notification::Update(Update::Event(Event::Warning { code, message, .. })) = notification
+                && !(code == "invitation-refused" && verb.reports_relay())
                 && !(code.starts_with("relay-") && verb.reports_relay())
             {
                 diagnostics.say(&format!("* {}", visible(&message)));

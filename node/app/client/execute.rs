@@ -12,6 +12,7 @@ use super::question::{addressee, switch};
 use super::report::{COPIES_STAY, Report};
 use super::rpc::{Client, Problem, Room};
 use super::slash::{self, Command, DefaultTarget};
+use super::team;
 use super::{counts, devices, files, homes, profile, search};
 
 /// What a command starts from.
@@ -98,6 +99,7 @@ async fn try_to(context: &Context, command: Command, outcome: &mut Outcome) -> R
             message(context, &to, text, outcome).await.inspect_err(|problem| outcome.unsent = Some(problem.clone()))?;
         }
         Command::Private(action) => in_private(context, action, outcome).await?,
+        Command::Team(action) => Box::pin(in_team(context, *action, outcome)).await?,
         Command::Home(action) => reports.push(home(context, action).await?),
         Command::Device(action) => reports.push(Report::Device(devices::run(&context.node, action).await?)),
         Command::File(action) => outcome.transfer = Some(action),
@@ -242,6 +244,37 @@ async fn in_private(context: &Context, action: Action, outcome: &mut Outcome) ->
         outcome.reports.push(Report::Private(report));
     }
     outcome.reports.extend(notices.into_iter().map(Report::Notice));
+    Ok(())
+}
+
+async fn in_team(context: &Context, mut action: team::Action, outcome: &mut Outcome) -> Result<(), Problem> {
+    if let Some(asked) = team::confirm::of(&context.node, &action).await? {
+        if !asked.is_given && !context.asks {
+            return Err(Problem::new(
+                "usage",
+                format!("{} Nothing was done: add --yes to {}.", asked.text, asked.label),
+            ));
+        } else if !asked.is_given {
+            let question = super::question::Question::new("team", asked.text)
+                .answer(asked.label, Command::Team(asked.action.into()));
+            outcome.reports.push(Report::Question(question.into()));
+            return Ok(());
+        }
+        action = asked.action;
+    }
+    match team::run(&context.node, action.clone()).await? {
+        team::Done::Created(room) => {
+            profile::open_as(&context.node, &room, context.nick.as_deref()).await?;
+            (outcome.entered, outcome.current) = (Some(room.clone()), Some(room.clone()));
+            let mut reports = vec![Private::Joined(room)];
+            reports.extend(via::try_new(&context.node, &reports, TRY_RELAY).await);
+            outcome.reports.extend(reports.into_iter().map(Report::Private));
+        }
+        team::Done::Reported(reports) => outcome.reports.extend(reports.into_iter().map(|it| Report::Team(it.into()))),
+    }
+    outcome
+        .reports
+        .extend(team::sync::spread(&context.node, &action, TRY_RELAY).await?.map(|it| Report::Team(it.into())));
     Ok(())
 }
 

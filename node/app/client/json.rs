@@ -198,6 +198,10 @@ struct MessageObject<'a> {
     retired: bool,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     exposed: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    non_member: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    after_removal: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     earlier: Option<RoomName>,
 }
@@ -256,6 +260,8 @@ fn message<'a>(room: &'a RoomName, line: &Line) -> MessageObject<'a> {
         pinned: line.pinned,
         retired: line.retired,
         exposed: line.exposed,
+        non_member: line.non_member,
+        after_removal: line.after_removal,
         earlier: line.earlier.clone(),
     }
 }
@@ -310,6 +316,7 @@ pub(crate) fn render(report: &Report) -> Vec<OutputLine> {
         Report::Usage(rooms) => return vec![encode(&serde_json::json!({"event": "usage", "rooms": rooms}))],
         Report::Device(device) => return vec![encode(&device.json())],
         Report::Private(private) => return vec![encode(&private.json())],
+        Report::Team(team) => return vec![encode(&team.json())],
         Report::File(file) => return vec![encode(&file.json())],
         Report::Web { url, guest_url, phone_url } => {
             let web = serde_json::json!({"event": "web", "url": url, "guest_url": guest_url, "phone_url": phone_url});

@@ -24,6 +24,7 @@ pub(crate) mod address;
 pub(crate) mod clock;
 pub(crate) mod files;
 pub(crate) mod slash;
+pub(crate) mod team;
 #[cfg(test)]
 pub(crate) mod testing;
 pub(crate) mod text;

@@ -42,6 +42,8 @@ pub(crate) enum Report {
     Home(HomeReport),
     /// Something about the user's devices.
     Device(DeviceReport),
+    /// Something about a team.
+    Team(Box<super::team::TeamReport>),
     /// Something about a file.
     File(Box<FileReport>),
     /// A message that a command has sent, and that is on this machine's disk.
@@ -148,6 +150,7 @@ impl Report {
             Update::Invited(invitation) => Self::Private(Private::Invited(invitation)),
             Update::Moved(moved) => Self::Private(Private::MovedOn(moved)),
             Update::RelayProposed(proposal) => Self::Private(Private::Relay(RelayReport::Proposed(proposal))),
+            Update::Team { team, event } => Self::Team(super::team::TeamReport::Event { team, event: *event? }.into()),
             Update::Held(peer) => Self::Home(HomeReport::Held(peer)),
             Update::Carried { room, keys } => Self::Private(Private::Carried { room, keys }),
             Update::Replaced { room, old } => Self::Private(Private::Replaced { room, old }),

@@ -44,11 +44,16 @@ const TARGET: Key = Key::MIN;
 pub(crate) const COMMANDS: &[Slash] = &[
     slash("/join ROOM", "open a room, or switch to it if it is open", |arg| {
         let text = arg.given("the name of a room")?;
-        Ok(if via::invitation::names_relay(text) || room(text)?.is_secret() {
-            Command::Private(Action::Accept(Some(arg.text.to_owned().into())))
-        } else {
-            Command::Join(room(text)?)
-        })
+        Ok(
+            if via::invitation::names_relay(text)
+                || via::invitation::to_team(text) != Ok(None)
+                || room(text)?.is_secret()
+            {
+                Command::Private(Action::Accept(Some(arg.text.to_owned().into())))
+            } else {
+                Command::Join(room(text)?)
+            },
+        )
     }),
     slash("/leave [ROOM]", "leave a room; its history is kept", |arg| {
         arg.optional().map(room).transpose().map(Command::Leave)
@@ -104,6 +109,9 @@ pub(crate) const COMMANDS: &[Slash] = &[
     }),
     slash("/unmute WHO", "show a muted member's messages again", |arg| {
         Ok(Command::Unmute(arg.given("a name or a key")?.into()))
+    }),
+    slash("/team [COMMAND]", "list teams; or create, room, invite, remove, members", |arg| {
+        super::team::Action::parse(arg.text).map(|action| Command::Team(action.into()))
     }),
     slash("/private LABEL", "make a private room; add --keep 7d, --via ADDRESS", |arg| {
         let (rest, relay) = without_relay(arg.given("a label")?)?;
@@ -335,6 +343,7 @@ pub(crate) enum Command {
     /// Something to write into the current room. If it is about a message, the front end sets its target.
     Post(Post),
     Private(Action),
+    Team(Box<super::team::Action>),
     Home(homes::Action),
     Device(devices::Action),
     File(files::Action),

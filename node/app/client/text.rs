@@ -107,6 +107,7 @@ impl TextView {
             Report::Home(home) => lines.extend(with_notice(home.text(self.run))),
             Report::Usage(rooms) => lines.extend(usage::rows(rooms).into_iter().map(OutputLine::Data)),
             Report::Device(device) => lines.extend(with_notice(device.text(self.run, &self.clock))),
+            Report::Team(team) => lines.extend(with_notice(team.text(self.run, &self.clock))),
             Report::File(file) => lines.extend(with_notice(file.text(&self.clock))),
             Report::Catalogue { rooms } if rooms.is_empty() => lines.push(notice("there are no rooms")),
             Report::Catalogue { rooms } => lines.extend(rooms.iter().map(|row| OutputLine::Data(self::row(row)))),
@@ -445,6 +446,7 @@ pub(crate) fn marks(line: &Line) -> String {
         (line.edited, " (edited)"),
         (line.pinned, " (pinned)"),
         (line.retired, " (by a retired key)"),
+        (line.after_removal, " (no longer a member)"),
         (line.exposed, " (readable by the removed)"),
     ]
     .into_iter()

@@ -39,6 +39,9 @@ pub(super) struct Waiting {
     namesake: Option<String>,
     /// The relay that an invitation names.
     relay: Option<String>,
+    /// Whether it is to a team.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    team: bool,
 }
 
 operations! {
@@ -67,12 +70,12 @@ operations! {
             let (label, moved) = (Some(escaped(&invitation.label)), moved.map(|moved| escaped(&moved_on(moved))));
             let (room, author, id) = (invitation.via, invitation.from.author, Some(invitation.key.id.to_string()));
             let relay = invitation.relay.as_deref().map(escaped);
-            waiting.push(Waiting { room, author, label, moved, id, namesake: None, relay });
+            waiting.push(Waiting { room, author, label, moved, id, namesake: None, relay, team: invitation.is_team });
         }
         for contact in private::requests(node).await? {
             let namesake = (!contact.namesakes.is_empty()).then(|| nick(&contact).to_owned());
             let (room, author) = (contact.room, contact.author);
-            waiting.push(Waiting { room, author, label: None, moved: None, id: None, namesake, relay: None });
+            waiting.push(Waiting { room, author, label: None, moved: None, id: None, namesake, relay: None, team: false });
         }
         Ok(waiting)
     }

@@ -26,6 +26,7 @@ pub(super) const TABLES: &[&[Operation<Caller>]] = &[
     guests::SEARCH,
     presence::OPERATIONS,
     completion::OPERATIONS,
+    super::teams::OPERATIONS,
     compat::OPERATIONS,
 ];
 

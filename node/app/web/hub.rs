@@ -56,6 +56,8 @@ pub(super) enum Push {
         text: String,
     },
     Inbox,
+    /// A team has changed.
+    Teams,
     /// Who is typing in a room. This is repeated while anybody is.
     Typing {
         room: RoomName,
@@ -139,6 +141,11 @@ pub(super) async fn run(web: &Web, mut events: Events) {
                 }
                 Notification::Update(Update::State(StateChange::Lifetime { .. } | StateChange::Forgotten(_))) => {
                     load_settings(web).await;
+                }
+                Notification::Update(Update::Team { team, event }) => {
+                    let notice =
+                        event.map(|event| Push::Notice { text: super::lines::escaped(&format!("{team}: {event}")) });
+                    web.hub.push(Audience::Owner, &notice.unwrap_or(Push::Teams));
                 }
                 Notification::Update(Update::Presence { room, typing }) => {
                     audiences(web, &room).for_each(|to| web.hub.push(to, &presence::typing(&room, &typing, to)));

@@ -69,6 +69,8 @@ pub(super) struct Line {
     pinned: bool,
     retired: bool,
     exposed: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    after_removal: bool,
     /// The room in which it was written, if the user has moved on from that.
     earlier: Option<RoomName>,
     muted: bool,
@@ -137,6 +139,7 @@ impl Line {
             pinned: line.pinned,
             retired: line.retired,
             exposed: line.exposed,
+            after_removal: line.after_removal,
             earlier: line.earlier.clone(),
             muted: is_muted(line),
             delay: line.delay.map(|delay| delay.as_secs()),

@@ -25,6 +25,7 @@ mod saved;
 mod sidebar;
 mod socket;
 mod submit;
+mod teams;
 #[cfg(test)]
 mod tests;
 mod welcome;

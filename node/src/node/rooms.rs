@@ -107,7 +107,13 @@ impl Node {
         let known = &self.0.account.read().rooms;
         let by_topic = |name: RoomName| (RoomId::of(&known.full_name(&name)).topic(), known.shown(&name));
         let names: BTreeMap<Topic, RoomName> = names.into_iter().map(by_topic).collect();
-        let seen = self.0.shared.network.subscribers().await.map_err(|_| RoomError::Closed)?;
+        let mut seen = self.0.shared.network.subscribers().await.map_err(|_| RoomError::Closed)?;
+        // Those who were removed from a team still subscribe to its rooms.
+        for (topic, peers) in &mut seen {
+            let team = known.get(*topic).and_then(|room| room.team);
+            peers.retain(|peer| team.is_none_or(|team| self.0.account.clearances.is_inside(team, *peer)));
+        }
+        seen.retain(|(_, peers)| !peers.is_empty());
         let periods: Vec<Topic> = self.0.shared.periods.ids().iter().map(|id| id.topic).collect();
         let seen = seen.into_iter().filter(|(topic, _)| !periods.contains(topic)).map(|(topic, peers)| SeenRoom {
             topic,

@@ -35,7 +35,7 @@ impl ExportPage {
 }
 
 fn as_revocations(bytes: &[u8]) -> Option<Message> {
-    Message::decode(bytes).ok().filter(|it| (it.kind(), it.time()) == (REVOCATIONS, Timestamp(0)))
+    Message::decode(bytes).ok().filter(|it| (it.kind(), it.time()) == (REVOCATIONS, Timestamp(1)))
 }
 
 impl Room {
@@ -108,7 +108,7 @@ impl Room {
         let draft = Draft {
             room: self.slot.id,
             seq: 0,
-            time: Timestamp(0),
+            time: Timestamp(1),
             prev: None,
             seen: Vec::new(),
             kind: REVOCATIONS,

@@ -38,6 +38,7 @@ pub(super) async fn run(context: &mut Context) -> Result<(), Failure> {
                 | Update::Invited(_)
                 | Update::Held(_)
                 | Update::Moved(_)
+                | Update::Team { .. }
                 | Update::RelayProposed(_)
                 | Update::Event(
                     Event::Room { .. } | Event::ClockOff { .. } | Event::Forked { .. } | Event::Warning { .. }

@@ -117,19 +117,24 @@ impl Export {
         let of = room.fingerprint().await?.messages;
         let progress = Progress::new(self.target.as_str(), of);
         let (mut writer, mut before) = (Writer::new(BufWriter::new(to), full_name), None);
+        let mut messages = 0;
         loop {
             let page = room.export(before).await?;
+            let page = distchat_node::ExportPage {
+                messages: page.messages.into_iter().map(|it| it.0).collect(),
+                next: page.next,
+            };
+            messages += page.count() as u64;
             let written = self.blocking(move || {
                 for message in &page.messages {
-                    writer.push(&message.0)?;
+                    writer.push(message)?;
                 }
                 Ok(writer)
             });
             writer = written.await?;
-            progress.set(writer.messages(), of.max(writer.messages()));
+            progress.set(messages, of.max(messages));
             before = page.next;
             if before.is_none() {
-                let messages = writer.messages();
                 return self.blocking(move || writer.finish()?.flush().map(|()| messages)).await;
             }
         }

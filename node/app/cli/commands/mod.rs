@@ -26,6 +26,7 @@ mod rooms;
 mod search;
 mod send;
 mod tail;
+mod team;
 mod verify;
 mod web;
 
@@ -50,6 +51,7 @@ pub(crate) enum Verb {
     Share(files::Share),
     Files(files::List),
     Get(files::Get),
+    Team(team::Team),
     #[command(flatten)]
     Private(private::Verb),
     Link(devices::Link),
@@ -160,11 +162,14 @@ impl Verb {
         private::warnings::of_rooms(context, self.named_rooms(context)).await?;
         let posts = !matches!(self, Self::Line(line::Verb::Pins(_)))
             && matches!(self, Self::Send(_) | Self::Share(_) | Self::Line(_) | Self::Private(_));
-        if posts && self.clone().target_mut().is_some_and(|room| room.is_private()) {
+        if posts && self.clone().target_mut().is_some_and(|room| room.is_private() && room.team().is_none()) {
             // Another device may have given the alias to a new room. A node of an older release does not wait.
             let _ = context.client.await_devices().await;
         }
         let result = self.perform(context).await;
+        if let Some(room) = self.clone().target_mut().filter(|_| posts && result.is_ok()) {
+            team::check_posted(context, room).await?;
+        }
         match self
             .clone()
             .target_mut()
@@ -190,6 +195,7 @@ impl Verb {
             Self::Files(list) => list.run(context).await,
             Self::Get(get) => get.run(context).await,
             Self::Private(verb) => verb.run(context).await,
+            Self::Team(team) => Box::pin(team.run(context)).await,
             Self::Link(link) => link.run(context).await,
             Self::Devices(devices) => devices.run(context).await,
             Self::Retire(retire) => Box::pin(retire.run(context)).await,

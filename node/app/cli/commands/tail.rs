@@ -61,7 +61,10 @@ impl Tail {
             Some(events) => events,
             None => context.client.events().await,
         };
-        let mut printed = Printed::default();
+        let mut printed = Printed {
+            is_for_bot: self.follow && !std::io::IsTerminal::is_terminal(&std::io::stdout()),
+            ..Printed::default()
+        };
         match self.since {
             Some(since) => {
                 printed.last = since.place();
@@ -69,11 +72,11 @@ impl Tail {
             }
             None => {
                 // Read at least one message, even if none is to be printed: it tells where to continue.
-                let lines = room.lines(Page::Newest(self.newest.max(1))).await?;
+                let mut lines = room.lines(Page::Newest(self.newest.max(1))).await?;
                 if self.follow {
                     printed.last = newest_before_now(&room, &lines).await?;
                 }
-                lines.iter().for_each(|line| _ = printed.read(line));
+                lines.retain(|line| printed.read(line));
                 let lines = if self.newest == 0 { Vec::new() } else { lines };
                 show(context, &room, lines).await?;
             }
@@ -113,11 +116,13 @@ struct Printed {
     ahead: BTreeSet<Key>,
     /// Messages that were read from the room, and whose events may still come.
     read: HashSet<MessageId>,
+    /// Whether a program may act on the messages. It gets only those of current members.
+    is_for_bot: bool,
 }
 
 impl Default for Printed {
     fn default() -> Self {
-        Self { last: Key::MIN, ahead: BTreeSet::new(), read: HashSet::new() }
+        Self { last: Key::MIN, ahead: BTreeSet::new(), read: HashSet::new(), is_for_bot: false }
     }
 }
 
@@ -125,7 +130,7 @@ impl Printed {
     /// Notes a message that was read from the room. Returns whether to print it.
     fn read(&mut self, line: &Line) -> bool {
         self.read.insert(line.key.id);
-        self.mark_printed(line)
+        self.mark_printed(line) && !(self.is_for_bot && line.non_member)
     }
 
     /// Notes a message that an event reports. Returns whether to print it.

@@ -12,8 +12,8 @@ pub(crate) mod via;
 use std::time::Duration;
 
 use distchat_node::{
-    AuthorId, Contact, Invitation, Lifetime, Post, PrivateError, RelayAddress, RoomName, Secret, Standing, Trust,
-    safety_code,
+    AuthorId, Contact, Invitation, Lifetime, Post, PrivateError, RelayAddress, RoomName, Secret, Standing, TeamError,
+    Trust, safety_code,
 };
 
 use self::invitees::Invitees;
@@ -72,6 +72,7 @@ pub(crate) async fn run(node: &Client, current: Option<&RoomName>, action: Actio
         _ => None,
     };
     let room = || match named.as_ref().or(current) {
+        Some(room) if room.team().is_some() => Err(TeamError::TeamRoom(room.clone()).into()),
         Some(room) if room.is_private() => Ok(room),
         Some(room) => Err(PrivateError::NotPrivate(room.clone()).into()),
         None => Err(Problem::new("room-not-open", "no private room is open; /private LABEL makes one")),
@@ -250,6 +251,9 @@ async fn alias_warning(node: &Client, room: &RoomName) -> Option<String> {
 
 /// Lets a private room catch up, so that its newest members are known. Returns a warning if it cannot.
 pub(crate) async fn catch_up(node: &Client, room: &RoomName, alone: Duration) -> Result<Option<String>, Problem> {
+    if room.team().is_some() {
+        return Err(TeamError::TeamRoom(room.clone()).into());
+    }
     if !room.is_private() {
         return Err(PrivateError::NotPrivate(room.clone()).into());
     }

@@ -132,6 +132,9 @@ impl Private {
 
     fn notice(&self, run: &str) -> Option<String> {
         Some(match self {
+            Self::Joined(room) if room.team().is_some() => {
+                format!("you are in {room}, which the whole team has; `{run}team` lists its rooms")
+            }
             Self::Joined(room) => format!("you are in the private room {room}; `{run}invite` lets others in"),
             Self::Invitation { room, lifetime, .. } => {
                 let keeps = lifetime.map(|it| format!(", which keeps lines for {it}")).unwrap_or_default();
@@ -223,13 +226,17 @@ impl Private {
         let members = |members: &[Member]| -> Value {
             members.iter().map(|member| json!({"author": member.author, "nick": member.nick})).collect()
         };
-        let invitation = |Invitation { key, via, from, label, replaces, invited, lifetime, relay, .. }: &Invitation| {
-            let mut object = json!({"id": key.id, "via": via, "from": from, "label": label, "replaces": replaces, "invited": invited});
-            if let Some((fields, relay)) = object.as_object_mut().zip(relay.as_ref()) {
-                fields.insert("relay".to_owned(), json!(relay));
-            }
-            with_lifetime(object, *lifetime)
-        };
+        let invitation =
+            |Invitation { key, via, from, label, replaces, invited, lifetime, relay, is_team, .. }: &Invitation| {
+                let mut object = json!({"id": key.id, "via": via, "from": from, "label": label, "replaces": replaces, "invited": invited});
+                if let Some((fields, relay)) = object.as_object_mut().zip(relay.as_ref()) {
+                    fields.insert("relay".to_owned(), json!(relay));
+                }
+                if *is_team {
+                    object["team"] = true.into();
+                }
+                with_lifetime(object, *lifetime)
+            };
         let (event, mut object) = match self {
             Self::Joined(room) => ("joined", json!({"room": room})),
             Self::Invitation { room, text, lifetime } => {
@@ -436,6 +443,7 @@ fn invited(invitation: &Invitation) -> String {
     let what = match &invitation.replaces {
         Some(old) if invitation.invited.is_empty() => format!("{from} invites you to a new room in place of {old}"),
         Some(old) => format!("{from} moves {old} to a new room, and invites only {with}"),
+        None if invitation.is_team => format!("{from} invites you to the team {}", invitation.label),
         None => {
             let keeps = invitation.lifetime.map(|it| format!(", which keeps lines for {it}")).unwrap_or_default();
             format!("{from} invites you to the private room {}{keeps}", invitation.label)

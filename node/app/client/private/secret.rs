@@ -11,7 +11,9 @@ use crate::client::rpc::{Client, Problem};
 
 /// How many characters follow the `~`, and how many a label has at most.
 const DIGITS: usize = 32;
-const LABEL: usize = 31;
+pub(super) const LABEL: usize = 31;
+/// How many follow `~team~`.
+pub(super) const TEAM_DIGITS: usize = 80;
 /// How many characters an encoding or a quotation may make of one.
 const GROWTH: usize = 16;
 
@@ -48,6 +50,18 @@ fn all(text: &str) -> impl Iterator<Item = Found> {
     let separators = mail::decoded(text).filter(|(c, _)| is_tilde(*c) || is_dash(*c) || "_`^".contains(*c));
     let separated = separators.filter_map(|(separator, at)| {
         let (before, after) = (text.get(..at.start)?, text.get(at.end..)?);
+        if is_tilde(separator)
+            && before.get(before.len().saturating_sub(5)..).is_some_and(|end| end.eq_ignore_ascii_case("~team"))
+        {
+            // It is to a team. A line break may follow its first digits.
+            let digits =
+                after.char_indices().filter(|(_, c)| !c.is_whitespace()).take_while(|(_, c)| c.is_ascii_alphanumeric());
+            if let Some((last, _)) =
+                digits.take(TEAM_DIGITS).skip(DIGITS).last().filter(|_| whole(before, after, DIGITS).is_none())
+            {
+                return Some(Found { room: None, digits: at.end..at.end + last + 1 });
+            }
+        }
         // Behind a character in place of the `~`, only the checksum tells an invitation. Prose has more gaps, and is not tried.
         let (room, length) = match whole(before, after, if is_tilde(separator) { DIGITS } else { 2 }) {
             Some((room, length)) => (Some(room), length),

@@ -244,7 +244,10 @@ fn read_by_retired(room: &RoomName, key: AuthorId) -> Alert {
         text: format!("{summary}. Whoever has that key gets all that is written here."),
         summary,
         hint: "/remove it",
-        answers: vec![("move on without it".to_owned(), format!("/remove {key}"))],
+        answers: vec![match room.team() {
+            Some(team) => ("remove it".to_owned(), format!("/team remove {team} {key}")),
+            None => ("move on without it".to_owned(), format!("/remove {key}")),
+        }],
         is_new: false,
     }
 }

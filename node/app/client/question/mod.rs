@@ -81,6 +81,7 @@ pub(crate) async fn about_line(
 pub(crate) fn audience(room: &RoomName) -> String {
     match room.to_ref() {
         RoomRef::Public(_) => format!("{room}, which is open to the LAN"),
+        RoomRef::Private(_) if room.team().is_some() => format!("{room}, which the whole team can read"),
         RoomRef::Private(_) | RoomRef::Secret => format!("{room}, which all who are ever invited can read"),
         // An older release may have given this alias to a contact.
         RoomRef::Direct(_) if room.is_notes() => room.to_string(),

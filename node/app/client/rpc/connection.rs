@@ -12,7 +12,7 @@ use tokio::time::{Instant, MissedTickBehavior};
 use tokio_util::codec::{Framed, LinesCodec, LinesCodecError};
 use tokio_util::sync::CancellationToken;
 
-use super::compat::{Watched, Watcher};
+use super::compat::{Watched, Watcher, teams};
 use super::operation::{encode, verb_of};
 use super::operations::ClientSession;
 use super::problem::Problem;
@@ -77,6 +77,9 @@ struct Connection<'a> {
     out: VecDeque<String>,
     events: Option<Watched>,
     watcher: Watcher,
+    knows_teams: bool,
+    /// Whether the node has had any. Events may follow when the last one is forgotten.
+    has_teams: bool,
     known: State,
     state_sent: Instant,
     /// The number of the last request that was taken up.
@@ -94,6 +97,8 @@ pub(super) async fn attend(stream: Stream, host: Arc<Host>) {
         out: VecDeque::new(),
         events: None,
         watcher: Watcher::default(),
+        knows_teams: false,
+        has_teams: false,
         known: State::default(),
         state_sent: Instant::now(),
         last: None,
@@ -141,8 +146,15 @@ impl Connection<'_> {
         SinkExt::<String>::flush(&mut self.lines).await
     }
 
+    fn hides_teams(&mut self, json: &str) -> bool {
+        self.has_teams |= !self.host.node.teams().is_empty();
+        // An invitation comes before its team.
+        !self.knows_teams && (self.has_teams || json.contains(r#""is_team":"#))
+    }
+
     fn send(&mut self, frame: &FromNode) {
         match encode(frame).and_then(|line| limited(line, MAX_ANSWER)) {
+            Ok(line) if self.hides_teams(&line) => self.out.extend(teams::hidden(&line)),
             Ok(line) => self.out.push_back(line),
             Err(problem) => tracing::error!(%problem, "a line for a client is left out"),
         }
@@ -166,6 +178,9 @@ impl Connection<'_> {
             self.take_events(Some(event));
         }
         self.send_state();
+        // An answer that is about nothing else is to a request about a team.
+        let result =
+            result.map(|answer| self.hides_teams(&answer).then(|| teams::hidden(&answer)).flatten().unwrap_or(answer));
         match result.and_then(|answer| limited(format!(r#"{{"id":{id},"answer":{answer}}}"#), MAX_ANSWER)) {
             Ok(line) => self.out.push_back(line),
             Err(problem) => self.send(&FromNode::Problem { id, problem }),
@@ -189,6 +204,7 @@ impl Connection<'_> {
         if events.iter().any(|event| matches!(event, Update::Event(Event::Room { .. }))) {
             self.send_state();
         }
+        events.retain(|update| self.knows_teams || !matches!(update, Update::Team { .. }));
         let watcher = self.watcher;
         events.into_iter().filter_map(|update| watcher.frame(update)).for_each(|frame| self.send(&frame));
     }
@@ -235,6 +251,7 @@ impl Connection<'_> {
             Err(problem) => return self.send(&FromNode::Problem { id, problem }),
         };
         self.last = Some(id);
+        self.knows_teams |= teams::are_asked_for(&request);
         if verb_of(&request) == "watch" && self.events.is_none() {
             self.watcher = Watcher::deserialize(&request).unwrap_or_default();
             self.events = Some(self.watcher.watch(&self.host.node));

@@ -46,4 +46,14 @@ macro_rules! problem_from {
         }
     )+};
 }
-problem_from!(DeviceError, FileError, HomeError, PrivateError, RoomError, SearchError, ConnectError, VerifyError);
+problem_from!(
+    DeviceError,
+    FileError,
+    HomeError,
+    PrivateError,
+    RoomError,
+    SearchError,
+    ConnectError,
+    VerifyError,
+    distchat_node::TeamError
+);

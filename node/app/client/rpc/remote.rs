@@ -284,7 +284,11 @@ impl Attached {
         let id = self.next;
         let adapted = compat::request_for(self.level, request).map(|fields| fields.to_string());
         let json = adapted.as_deref().unwrap_or(&request.json);
-        let line = format!(r#"{},"id":{id}}}"#, json.strip_suffix('}').unwrap_or(json));
+        let line = format!(
+            r#"{}{},"id":{id}}}"#,
+            json.strip_suffix('}').unwrap_or(json),
+            compat::asking_for_teams(self.level)
+        );
         if line.len() > MAX_QUESTION {
             let length = line.len();
             let message = format!("the request has {length} bytes, and the limit is {MAX_QUESTION}: do it in parts");

@@ -27,8 +27,8 @@ use super::problem::Problem;
 
 /// The protocol's version. Increased by every change that an older version would not understand.
 pub(super) const VERSION: u32 = 1;
-/// Increased by additions that a client must know of before it uses them. Released nodes have level 0.
-pub(super) const LEVEL: u32 = 1;
+/// Increased by additions that a client must know of before it uses them. Release 0.4 has level 0, and 0.5 has 1.
+pub(super) const LEVEL: u32 = 2;
 /// Maximum length of a request in bytes. Enough for a text of maximum length with every character escaped.
 pub(super) const MAX_QUESTION: usize = 1 << 20;
 /// Maximum length of a line from the node in bytes. More than [`MAX_FOUND`] messages of maximum length take.

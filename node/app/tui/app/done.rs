@@ -203,6 +203,13 @@ impl App {
                 let rows = [code.expose(), "", &how_to_link(), "Any key returns to the chat, which then asks you."];
                 self.effects.push(Effect::Bare(rows.map(str::to_owned).into()));
             }
+            Report::Team(report) => {
+                let crate::client::team::TeamReport::Invitation { text, .. } = &**report else { return false };
+                let notice = report.text("/", &crate::client::clock::Clock::local()).1.unwrap_or_default();
+                self.effects.push(Effect::Bare(
+                    [text.expose(), "", &notice, "Any key returns to the chat."].map(str::to_owned).into(),
+                ));
+            }
             Report::File(file) => {
                 let (FileReport::List { room, .. }, (rows, None)) = (&**file, file.text(&self.clock)) else {
                     return false;

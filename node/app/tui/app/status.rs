@@ -57,6 +57,7 @@ pub(super) fn audience(app: &App, room: &RoomView) -> (&'static str, String, Sty
         (RoomRef::Public(_), _) => ("public", "open to the LAN".to_owned(), plain),
         (RoomRef::Private(_) | RoomRef::Secret, _) => match app.state.lifetime(&room.name) {
             Some(lifetime) => ("forgets", format!("private, keeps {lifetime}"), theme.good),
+            None if room.name.team().is_some() => ("team", "team".to_owned(), theme.good),
             None => ("private", "private".to_owned(), theme.good),
         },
         (RoomRef::Direct(_), None) => ("direct", "conversation".to_owned(), theme.good),

@@ -2,11 +2,13 @@
 //!
 //! A [`device`] drives the core as a node does, and can crash before any write. The [`network`] carries messages between devices,
 //! and through a mailbox with retention. The [`world`] plays the users, and the [`oracle`] judges from what they did.
+//! [`teams`] has a world of its own.
 //! `DISTCHAT_SEED` replays one seed and prints its steps. `DISTCHAT_SEEDS` sets how many run.
 
 mod device;
 mod network;
 mod oracle;
+mod teams;
 mod world;
 
 use std::{thread, time::Instant};
@@ -29,16 +31,28 @@ fn variable(name: &str) -> Option<u64> {
     std::env::var(name).ok().map(|value| value.parse().unwrap())
 }
 
+/// Runs a seed, and returns the verdict and the steps.
+type Run = fn(u64) -> (Result<(), Stop>, Vec<String>);
+
 #[test]
 fn invariants_hold() {
+    run_seeds(World::run);
+}
+
+#[test]
+fn invariants_of_teams_hold() {
+    run_seeds(teams::run);
+}
+
+fn run_seeds(run: Run) {
     if let Some(seed) = variable("DISTCHAT_SEED") {
-        let (result, trace) = World::run(seed);
+        let (result, trace) = run(seed);
         eprintln!("{}", trace.join("\n"));
         return result.unwrap();
     }
     let (seeds, started) = (variable("DISTCHAT_SEEDS").unwrap_or(300), Instant::now());
     let threads = thread::available_parallelism().map_or(1, usize::from);
-    let failure = |seed| World::run(seed).0.err().map(|stop| format!("DISTCHAT_SEED={seed}: {stop:?}"));
+    let failure = |seed| run(seed).0.err().map(|stop| format!("DISTCHAT_SEED={seed}: {stop:?}"));
     let failures: Vec<String> = thread::scope(|scope| {
         let share = |first| scope.spawn(move || Vec::from_iter((first..seeds).step_by(threads).filter_map(failure)));
         Vec::from_iter((0..threads as u64).map(share)).into_iter().flat_map(|it| it.join().unwrap()).collect()
@@ -58,23 +72,37 @@ fn rare_seeds_hold() {
 #[test]
 fn seeds_replay_exactly() {
     assert_eq!(World::run(1), World::run(1));
+    assert_eq!(teams::run(1), teams::run(1));
     assert_ne!(World::run(1), World::run(2));
 }
 
 #[test]
 fn planted_bugs_are_caught() {
-    for (bug, expected) in [
-        (Bug::DropsIntents, "is not invited"),
-        (Bug::InvitesRemoved, "gives a secret"),
-        (Bug::StopsWaiting, "is not invited"),
-        (Bug::AdmitsRemoved, "admits the removed"),
-        (Bug::IgnoresMove, "disagree"),
-        (Bug::RevivesBackup, "block has returned"),
-    ] {
+    catch(
+        World::run,
+        &[
+            (Bug::DropsIntents, "is not invited"),
+            (Bug::InvitesRemoved, "gives a secret"),
+            (Bug::StopsWaiting, "is not invited"),
+            (Bug::AdmitsRemoved, "admits the removed"),
+            (Bug::IgnoresMove, "disagree"),
+            (Bug::RevivesBackup, "block has returned"),
+        ],
+    );
+}
+
+#[test]
+fn planted_bugs_of_teams_are_caught() {
+    let bugs = [Bug::TrustsAbsent, Bug::GivesRoster, Bug::KeepsKey, Bug::ServesImport];
+    catch(teams::run, &bugs.map(|bug| (bug, "after their removal")));
+}
+
+fn catch(run: Run, bugs: &[(Bug, &str)]) {
+    for &(bug, expected) in bugs {
         PLANTED.set(Some(bug));
-        let is_caught = |seed: &u64| matches!(World::run(*seed).0, Err(Stop::Violation(it)) if it.contains(expected));
+        let is_caught = |seed: &u64| matches!(run(*seed).0, Err(Stop::Violation(it)) if it.contains(expected));
         let seed = (0..300).find(is_caught).unwrap_or_else(|| panic!("{bug:?} was not caught"));
         PLANTED.set(None);
-        assert_eq!(World::run(seed).0, Ok(()), "DISTCHAT_SEED={seed} fails without {bug:?}, too");
+        assert_eq!(run(seed).0, Ok(()), "DISTCHAT_SEED={seed} fails without {bug:?}, too");
     }
 }

@@ -46,7 +46,7 @@ pub(crate) fn compose(record: &Record, me: AuthorId, to: AuthorId, theirs: Optio
     // The claim comes last: the entries may show that the user has joined already.
     let is_outside = theirs.unaware.is_none()
         && (missing.as_ref().is_some_and(Vec::is_empty) || (theirs.removal.is_some() && record.is_joining));
-    greeting.claim = record.claim.clone().filter(|_| is_outside);
+    greeting.claim = record.claim.clone().filter(|_| is_outside && !theirs.heads.is_empty());
     greeting.entries = pages(missing.unwrap_or_default()).next().unwrap_or_default();
     if !is_member && record.standing(me) == TeamStanding::Member {
         greeting.refusal = theirs.claim.as_ref().and_then(|claim| invitations::judge(record, claim, now_ms)?.err());

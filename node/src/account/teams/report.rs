@@ -88,7 +88,14 @@ impl Report<'_> {
             record.team().log.iter().chain(record.notice.iter().flat_map(|notice| &notice.removal))
         }
         let known = BTreeSet::from_iter(since.into_iter().flat_map(entries).map(Entry::id));
-        let new = entries(self.record).rev().filter(|entry| !known.contains(&entry.id()));
+        // Several members may have written the same join.
+        let mut claims = BTreeSet::new();
+        let mut is_first = |entry: &&Entry| match entry.action() {
+            Action::Join(claim) => claims.insert((claim.invitation, claim.member)),
+            _ => true,
+        };
+        since.into_iter().flat_map(entries).for_each(|entry| _ = is_first(&entry));
+        let new = entries(self.record).rev().filter(|entry| !known.contains(&entry.id())).filter(is_first);
         let mut log = Vec::from_iter(new.filter_map(|entry| self.event(entry)).take(LOG));
         log.reverse();
         log

@@ -11,7 +11,10 @@ use distchat_crdt::{
 };
 use futures::{StreamExt, stream::FuturesUnordered};
 use libp2p::PeerId;
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::{
+    sync::Mutex,
+    time::{Instant, sleep, sleep_until, timeout},
+};
 
 use super::{
     has_heard,
@@ -35,19 +38,27 @@ const MAX_TURNS: usize = 256;
 /// For how long a node that was alone waits for a second opinion before it lets a member in, and for its relay.
 const SECOND_OPINION: Duration = Duration::from_secs(1);
 const RELAY_OPINION: Duration = Duration::from_secs(3);
+/// How long a claim waits for the answer of another member.
+const CLAIMING: Duration = Duration::from_secs(3);
 const POLL: Duration = Duration::from_millis(20);
 
 struct Exchange {
     node: Node,
     me: PeerId,
     signature: Signature,
+    /// A newcomer asks one member at a time, or each would write a join.
+    claiming: Mutex<()>,
 }
 
 pub(super) async fn run(node: Node) {
     let (shared, driver, clearances) = (&node.0.shared, &node.0.teams, &node.0.account.clearances);
     let me = shared.network.peer_id();
-    let exchange =
-        Exchange { node: node.clone(), me, signature: sign_peer(&*shared.signer, &Peer::new(&me.to_bytes())) };
+    let exchange = Exchange {
+        node: node.clone(),
+        claiming: Mutex::default(),
+        me,
+        signature: sign_peer(&*shared.signer, &Peer::new(&me.to_bytes())),
+    };
     let (mut requests, mut account, mut peers) =
         (driver.requests.lock().await, node.0.account.changes(), shared.network.peer_changes());
     let (mut asking, mut answering, mut admitting) =
@@ -128,7 +139,8 @@ impl Exchange {
         let team =
             self.node.0.account.read().teams.iter().map(Record::id).find(|team| self.is_about((*team, peer), &frame));
         let Some(team) = team else { return reply.send(None).ok().and(None) };
-        let (record, next) = self.take((team, peer), &frame).await?;
+        let (record, mut next) = self.take((team, peer), &frame).await?;
+        self.node.0.teams.links.note_asked((team, peer), &frame.greeting, next.claim.take().is_some());
         reply.send(Some(self.frame((team, peer), next))).ok()?;
         self.confirmed(&record, peer, &frame)
     }
@@ -148,12 +160,18 @@ impl Exchange {
         let (mut record, me) = (self.record(team)?, self.node.author());
         let mut sent = author
             .map_or_else(|| greetings::opening(&record), |to| greetings::compose(&record, me, to, None, now_ms()));
+        let mut turn = None;
         for _ in 0..MAX_TURNS {
             let answer = self.node.0.shared.network.greet(peer, self.frame(id, sent.clone())).await?;
             let Some(answer) = answer.filter(|answer| self.is_about(id, answer)) else {
                 return Some((Progress::Foreign, None));
             };
-            let (after, next) = self.take(id, &answer).await?;
+            let (mut after, mut next) = self.take(id, &answer).await?;
+            if next.claim.is_some() && turn.is_none() {
+                turn = Some(timeout(CLAIMING, self.claiming.lock()).await);
+                after = self.record(team)?;
+                next = greetings::compose(&after, me, answer.author, Some(&answer.greeting), now_ms());
+            }
             if greetings::is_over(&sent, &answer.greeting, &next) {
                 return Some((
                     Progress::Told(Version::of(&record, me, Some(answer.author)).into()),

@@ -66,7 +66,7 @@ impl Teams {
     /// If the history cannot be read or the node has shut down.
     pub async fn list(&self) -> Result<Vec<Team>, RoomError> {
         let Self(node) = self;
-        if node.0.account.read().teams.is_empty() {
+        if self.is_empty() {
             return Ok(Vec::new());
         }
         let (people, account, links) = (observe::people(node, None).await?, node.0.account.read(), &node.0.teams.links);
@@ -81,6 +81,11 @@ impl Teams {
         }));
         all.sort_by(|one, other| one.name.cmp(&other.name));
         Ok(all)
+    }
+
+    /// Whether there are none. This is cheap.
+    pub fn is_empty(&self) -> bool {
+        self.0.0.account.read().teams.is_empty()
     }
 
     /// One of these.

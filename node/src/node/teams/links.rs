@@ -62,6 +62,9 @@ struct Link {
     author: Option<AuthorId>,
     /// Whether it has had all entries of this node, as of its last greeting: then these were the heads here.
     has: BTreeSet<EntryId>,
+    heads: BTreeSet<EntryId>,
+    /// Whether it is to be greeted again, although nothing has changed here.
+    is_due: bool,
 }
 
 #[derive(Default)]
@@ -96,11 +99,12 @@ impl Links {
             let link =
                 links.entry((team.id(), peer)).or_insert_with(|| Link { session: Some(session), ..Link::default() });
             match &link.progress {
-                Progress::Greeting | Progress::Foreign => {}
-                Progress::Told(version) if **version == Version::of(team, account.me, link.author) => {}
+                Progress::Greeting => {}
+                Progress::Foreign if !link.is_due => {}
+                Progress::Told(version) if !link.is_due && **version == Version::of(team, account.me, link.author) => {}
                 Progress::Failed(at) if *at + link.pause > Instant::now() => retries.push(*at + link.pause),
                 _ => {
-                    link.progress = Progress::Greeting;
+                    (link.progress, link.is_due) = (Progress::Greeting, false);
                     due.push(((team.id(), peer), link.author));
                 }
             }
@@ -113,8 +117,8 @@ impl Links {
             let has_failed = matches!(progress, Progress::Failed(_));
             link.pause = if has_failed { (2 * link.pause).clamp(RETRY.0, RETRY.1) } else { Duration::ZERO };
             // Its own greeting may have overtaken its answer.
-            let has_spoken = matches!(progress, Progress::Foreign) && link.author.take().is_some();
-            link.progress = if has_spoken { Progress::New } else { progress };
+            link.is_due |= link.author.take_if(|_| matches!(progress, Progress::Foreign)).is_some();
+            link.progress = progress;
         }
     }
 
@@ -134,9 +138,14 @@ impl Links {
             if has_all {
                 link.has.clone_from(heads);
             }
-            if matches!(link.progress, Progress::Foreign) {
-                link.progress = Progress::New;
-            }
+        }
+    }
+
+    /// Notes that a peer has greeted first. It may have got the team only now, or the invitation of which the user has a claim.
+    pub(super) fn note_asked(&self, id: LinkId, greeting: &Greeting, has_claim: bool) {
+        if let Some(link) = self.state().links.get_mut(&id) {
+            let has_news = std::mem::replace(&mut link.heads, greeting.heads.clone()) != greeting.heads;
+            link.is_due |= matches!(link.progress, Progress::Foreign) || (has_news && has_claim);
         }
     }
 

@@ -156,6 +156,9 @@ impl Link {
             return Err(Failure::unconfirmed(format!("{why}: the rest follows when both devices run")));
         }
         node.agree_now().await?;
+        for team in node.teams().await? {
+            crate::client::team::sync::wait(&node, &team.name, until.saturating_duration_since(Instant::now())).await?;
+        }
         let rooms = [linked.rooms.clone(), linked.left.clone(), node.aliases().await?].concat();
         let missing = copying::copy(&node, &rooms, linger).await?;
         if !missing.is_empty() {

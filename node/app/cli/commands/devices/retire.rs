@@ -48,6 +48,27 @@ pub(super) fn directory(config: &Config) -> Result<PathBuf, Failure> {
     Ok(config.directory().map_err(DeviceError::from)?.ok_or(DeviceError::InMemory)?)
 }
 
+/// Says what the new key is to each team, and whether the old one is known to be out.
+async fn report_teams(context: &mut Context, old: AuthorId) -> Result<(), Failure> {
+    for team in context.client.teams().await? {
+        let (name, new) = (&team.name, context.client.author());
+        let next = match team.role {
+            None => format!(
+                "ask an admin to check that `team members {name}` lacks {}, and to run `team invite {name} {new}`",
+                old.short()
+            ),
+            Some(distchat_node::Role::Owner) => {
+                "your new key is the owner; leave distchat running until `team members` shows that all have heard"
+                    .to_owned()
+            }
+            Some(_) => "your new key is an ordinary member, until the owner makes it an admin".to_owned(),
+        };
+        crate::client::team::sync::wait(&context.client, name, context.args.linger).await?;
+        context.notice(format!("your old key has left the team {name}: {next}")).await?;
+    }
+    Ok(())
+}
+
 impl Retire {
     /// The context's node is offline, unless it is another program's.
     pub(in crate::cli::commands) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
@@ -92,6 +113,7 @@ impl Retire {
         }
         context.client = start(context, config.profile.clone()).await?;
         spread(context).await?;
+        report_teams(context, old).await?;
         let mut failed = Vec::new();
         while let Some((room, invited)) = retiring.next_room() {
             if latest.get(&room).is_some_and(|it| it.is_behind) {

@@ -1,6 +1,6 @@
 //! The commands for private rooms and conversations.
 
-mod pasted;
+pub(super) mod pasted;
 pub(super) mod via;
 pub(super) mod warnings;
 
@@ -50,7 +50,7 @@ pub(crate) enum Verb {
         /// Names or keys, one in each argument
         who: Vec<String>,
     },
-    /// Join a private room by the invitation on stdin, or accept what somebody has sent
+    /// Join a team or a private room by the invitation on stdin, or accept what somebody has sent
     Accept {
         /// Whose invitation or request to accept, or `-` for stdin. A room's label may follow, or stand alone
         who: Vec<String>,
@@ -177,9 +177,12 @@ pub(super) async fn act(context: &mut Context, room: Option<&RoomName>, action: 
     let mut reports = private::run(&context.client, room, action).await?;
     reports.extend(private::via::try_new(&context.client, &reports, Duration::MAX).await);
     let notices = private::after_joining(&context.client, &reports, "distchat ").await;
-    tell(context, reports).await?;
+    tell(context, reports.clone()).await?;
     for notice in notices {
         context.notice(notice).await?;
+    }
+    for team in reports.iter().filter_map(|it| if let Private::Joined(room) = it { room.team() } else { None }) {
+        super::team::fetch_history(context, team).await?;
     }
     Ok(())
 }

@@ -20,7 +20,10 @@ pub(super) async fn invitation(context: &mut Context, words: &[String]) -> Resul
 }
 
 /// Parses an argument. `-` stands for stdin, which keeps the token out of the shell's history.
-pub(super) async fn address(context: &mut Context, argument: &str) -> Result<Box<RelayAddress>, Failure> {
+pub(in crate::cli::commands) async fn address(
+    context: &mut Context,
+    argument: &str,
+) -> Result<Box<RelayAddress>, Failure> {
     let text = match argument {
         "-" => read(context, "address", " of the relay", |text| via::address(text).is_err()).await?.unwrap_or_default(),
         _ => argument.to_owned(),
@@ -43,6 +46,7 @@ async fn read(
 fn is_unfinished(text: &str) -> bool {
     let is_name = !secret::is_meant(text) && text.split_whitespace().count() <= 1;
     !is_name
+        && !matches!(via::invitation::to_team(text), Ok(Some(_)))
         && secret::find(text)
             .and_then(|found| found.room)
             .is_none_or(|room| via::invitation::relay(text, &room).is_err())

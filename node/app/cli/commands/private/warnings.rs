@@ -52,7 +52,10 @@ pub(in crate::cli::commands) async fn of_text(
 /// older release knows of none.
 pub(in crate::cli::commands) async fn of_alerts(context: &mut Context, room: &RoomName) -> Result<(), Failure> {
     if let Some(key) = retired_reader(&context.client, room).await.as_ref().map(AuthorId::short) {
-        let remedy = format!("`distchat remove {room} {key}` moves on");
+        let remedy = match room.team() {
+            Some(team) => format!("`distchat team remove {team} {key}` ends that"),
+            None => format!("`distchat remove {room} {key}` moves on"),
+        };
         context.notice(format!("the retired key {key} still reads {room}: {remedy}")).await?;
     }
     let texts: Vec<_> = if room.is_alias() {

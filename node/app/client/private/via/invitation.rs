@@ -3,6 +3,7 @@
 //! The invariant: an invitation that shows any trace of a relay is accepted with that relay, or not at all. Without it, the
 //! user would wait in an empty room.
 
+use distchat_crdt::team::Invitation;
 use distchat_node::{RelayAddress, RoomName, Secret};
 
 use crate::client::private::{mail, secret};
@@ -12,14 +13,45 @@ use crate::client::rpc::{Client, Problem};
 const CODE: usize = 80;
 /// How many characters behind the room's secret are searched.
 const REACH: usize = 2_000;
+const TEAM: &str = "~team~";
 
 /// Joins the room whose invitation is in this text.
 pub(in crate::client::private) async fn accept(node: &Client, text: Secret<String>) -> Result<RoomName, Problem> {
+    if let Some(invitation) = to_team(text.expose())? {
+        // A node of an older release would blame the invitation.
+        node.teams().await?;
+        return node.accept(invitation.expose().into()).await;
+    }
     let Some(room) = secret::find(text.expose()).and_then(|found| found.room) else { return node.accept(text).await };
     let Some(relay) = relay(text.expose(), &room)? else { return node.accept(room.as_str().to_owned().into()).await };
     // A node of an older release would blame the invitation.
     node.relays().await?;
     node.accept(format!("{}@{}", room.as_str(), relay.expose()).into()).await
+}
+
+/// Returns the invitation to a team in a text, if one is meant.
+pub(crate) fn to_team(text: &str) -> Result<Option<Invitation>, Problem> {
+    let read = |text: &String| {
+        text.to_ascii_lowercase().match_indices(TEAM).find_map(|(at, _)| {
+            let end = at + TEAM.len() + secret::TEAM_DIGITS;
+            // Only the checksum tells where the label begins.
+            let mut starts = text.get(..at)?.char_indices().rev().take(2 * secret::LABEL);
+            let invitation = starts.find_map(|(start, _)| Invitation::read(text.get(start..end)?))?;
+            let rest = text.get(end..)?;
+            let relay = leading(rest);
+            (relay.is_some() || !has_trace(rest)).then_some(Invitation { relay, ..invitation })
+        })
+    };
+    let originals = mail::originals(text);
+    let (found, is_private) = (originals.iter().find_map(read), secret::find(text).is_some_and(|it| it.room.is_some()));
+    // A public room may have such a name.
+    let is_meant =
+        text.chars().count() > distchat_crdt::MAX_ROOM_NAME && originals.iter().any(|it| Invitation::is_meant(it));
+    if found.is_none() && is_meant && !is_private {
+        Err(distchat_node::TeamError::Invitation.into())
+    } else {
+        Ok(found)
+    }
 }
 
 /// Returns the relay that a text names in the invitation to `room`. A mail may have that several times, some of them cut off.

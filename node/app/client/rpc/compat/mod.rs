@@ -6,6 +6,7 @@
 mod candidates;
 mod lines;
 pub(super) mod state;
+pub(super) mod teams;
 mod verbs;
 
 use distchat_node::{Multiaddr, Node, PeerInfo, Query, RoomInfo, RoomName, Update};
@@ -19,7 +20,7 @@ use super::operation::verb_of;
 use super::problem::Problem;
 use super::wire::{FromNode, Request, State};
 
-/// `rooms` and `peers` leave aliases out, and `private` has the whole lists.
+/// `rooms` and `peers` leave aliases out, and `private` those of teams. If that is any, `teams` has the whole lists.
 #[derive(Serialize, Deserialize)]
 pub(super) struct EncodedState {
     peer_id: String,
@@ -28,6 +29,8 @@ pub(super) struct EncodedState {
     listen: Vec<Multiaddr>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     private: Option<Lists>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    teams: Option<Lists>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -36,19 +39,29 @@ struct Lists {
     peers: Vec<PeerInfo>,
 }
 
-impl From<State> for EncodedState {
-    fn from(State { peer_id, mut rooms, mut peers, listen }: State) -> Self {
+impl State {
+    /// Leaves rooms out. Returns the lists as they were, if they have changed.
+    fn hide(&mut self, is_hidden: fn(&RoomName) -> bool) -> Option<Lists> {
+        let Self { rooms, peers, .. } = self;
         let mut names = rooms.iter().map(|room| &room.name).chain(peers.iter().flat_map(|peer| &peer.rooms));
-        let private = names.any(RoomName::is_alias).then(|| Lists { rooms: rooms.clone(), peers: peers.clone() });
-        rooms.retain(|room| !room.name.is_alias());
-        peers.iter_mut().for_each(|peer| peer.rooms.retain(|room| !room.is_alias()));
-        Self { peer_id, rooms, peers, listen, private }
+        let whole = names.any(is_hidden).then(|| Lists { rooms: rooms.clone(), peers: peers.clone() });
+        rooms.retain(|room| !is_hidden(&room.name));
+        peers.iter_mut().for_each(|peer| peer.rooms.retain(|room| !is_hidden(room)));
+        whole
+    }
+}
+
+impl From<State> for EncodedState {
+    fn from(mut state: State) -> Self {
+        let (teams, private) = (state.hide(|room| room.team().is_some()), state.hide(RoomName::is_alias));
+        let State { peer_id, rooms, peers, listen } = state;
+        Self { peer_id, rooms, peers, listen, private, teams }
     }
 }
 
 impl From<EncodedState> for State {
-    fn from(EncodedState { peer_id, rooms, peers, listen, private }: EncodedState) -> Self {
-        let Lists { rooms, peers } = private.unwrap_or(Lists { rooms, peers });
+    fn from(EncodedState { peer_id, rooms, peers, listen, private, teams }: EncodedState) -> Self {
+        let Lists { rooms, peers } = teams.or(private).unwrap_or(Lists { rooms, peers });
         Self { peer_id, rooms, peers, listen }
     }
 }
@@ -111,6 +124,11 @@ pub(super) fn request_for(level: u32, request: &Request) -> Option<Value> {
     let mut fields = request.fields();
     fields.as_object_mut()?.extend(changes.as_object()?.clone());
     Some(fields)
+}
+
+/// Returns the field by which each request asks a node of this level for teams.
+pub(super) fn asking_for_teams(level: u32) -> &'static str {
+    if level > 1 { r#","teams":true"# } else { "" }
 }
 
 /// A released node ignores a post's token.

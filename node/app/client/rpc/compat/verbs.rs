@@ -11,6 +11,7 @@ pub(crate) fn released_operation(request: &Value) -> Option<&'static Operation<C
     let verb = match verb_of(request) {
         "act" | "reply" => "say",
         "set-topic" | "set-nick" | "edit" | "delete" => "react",
+        "verify-step" if request["teams"] != true => "verify-step",
         "stored-rooms" | "seen-rooms" | "verify-step" if request.get("private") == Some(&true.into()) => return None,
         verb => verb,
     };
@@ -49,10 +50,10 @@ operations! {
     }
 
     #[operation("verify-step", Read, answer = "verified")]
-    fn verify_public_step(&self) -> Option<Step> {
+    fn verify_public_step(&self, #[serde(default)] private: bool) -> Option<Step> {
         loop {
             match self.verify_step().await? {
-                Some(Step::Progress { room, .. } | Step::Room(Judged { room, .. })) if room.is_alias() => {}
+                Some(Step::Progress { room, .. } | Step::Room(Judged { room, .. })) if room.team().is_some() || (room.is_alias() && !private) => {}
                 step => return Ok(step),
             }
         }

@@ -11,6 +11,7 @@ mod private;
 mod relays;
 mod rooms;
 mod state;
+mod teams;
 
 use std::sync::Arc;
 
@@ -36,6 +37,7 @@ pub(crate) const TABLES: &[&[Operation<ClientSession>]] = &[
     state::OPERATIONS,
     presence::OPERATIONS,
     devices::OPERATIONS,
+    teams::OPERATIONS,
 ];
 
 /// One client's access to the node, with what it keeps from one request to the next.
