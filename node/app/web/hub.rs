@@ -56,8 +56,10 @@ pub(super) enum Push {
         text: String,
     },
     Inbox,
-    /// A team has changed.
-    Teams,
+    /// A team has changed. `news` says what somebody else has done.
+    Teams {
+        news: Option<String>,
+    },
     /// Who is typing in a room. This is repeated while anybody is.
     Typing {
         room: RoomName,
@@ -143,9 +145,9 @@ pub(super) async fn run(web: &Web, mut events: Events) {
                     load_settings(web).await;
                 }
                 Notification::Update(Update::Team { team, event }) => {
-                    let notice =
-                        event.map(|event| Push::Notice { text: super::lines::escaped(&format!("{team}: {event}")) });
-                    web.hub.push(Audience::Owner, &notice.unwrap_or(Push::Teams));
+                    let event = event.filter(|event| event.by.author != web.node.author());
+                    let news = event.map(|event| super::lines::escaped(&format!("{team}: {event}")));
+                    web.hub.push(Audience::Owner, &Push::Teams { news });
                 }
                 Notification::Update(Update::Presence { room, typing }) => {
                     audiences(web, &room).for_each(|to| web.hub.push(to, &presence::typing(&room, &typing, to)));

@@ -15,6 +15,7 @@ mod proxy;
 mod reading;
 mod serving;
 mod state;
+mod teams;
 mod text;
 mod touch;
 mod welcome;

@@ -4,13 +4,15 @@ import { Composer } from "./composer/composer.js";
 import { Outbox, Partners, submit } from "./composer/outbox.js";
 import { call, isConnected, tryLater } from "./connection.js";
 import { confirm, openDialog } from "./dialogs.js";
-import { Remembered, attempt, byId, h, isAttended, sleep, toast } from "./dom.js";
+import { Remembered, attempt, byId, h, isAttended, sleep, toast, update } from "./dom.js";
 import { notify } from "./notify.js";
 import { showAlerts } from "./panels/alerts.js";
 import { showHint } from "./panels/hint.js";
 import { showMembers } from "./panels/members.js";
 import { showInbox, showRooms } from "./panels/sidebar.js";
 import { GuestPositions, Positions } from "./positions.js";
+import { keepResult, showTeamBanners } from "./teams/banners.js";
+import { followTeams, loadTeams, teamNameOf, teams } from "./teams/list.js";
 import { isFor } from "./transcript/line.js";
 import { toggleReaction } from "./transcript/reactions.js";
 import { Transcript } from "./transcript/transcript.js";
@@ -25,11 +27,12 @@ const TICK_MS = 400;
 const [OLD_MS, POSITION_MS] = [5000, 5000];
 
 /** @type {(room: Room) => string} */
-function describe({ kind, peers, sync, state, lifetime }) {
+function describe({ name, kind, peers, sync, state, lifetime }) {
   const catchingUp = typeof sync === "object" && `catching up: ${sync.catching_up.held} of ${sync.catching_up.of}`;
   const link = peers === 0 ? "no other node" : `${peers} ${peers === 1 ? "peer" : "peers"}`;
   const trouble = ["paused", "failed"].includes(state) && state;
-  const audience = lifetime ? `${AUDIENCE[kind]}, keeps ${lifetime}` : AUDIENCE[kind];
+  const readers = teamNameOf(name) ? "The whole team" : AUDIENCE[kind];
+  const audience = lifetime ? `${readers}, keeps ${lifetime}` : readers;
   return [audience, link, trouble || catchingUp || (sync === "in_sync" && "in sync")].filter(Boolean).join(" · ");
 }
 
@@ -63,7 +66,7 @@ export class Chat {
       lastOwn: () =>
         this.#transcript?.visible.findLast((line) => line.author === state.me && !line.deleted && !line.earlier),
       // A room that was just entered is not listed yet.
-      forgets: (room) => room.startsWith("p/") && this.#info(room)?.lifetime !== null,
+      forgets: (room) => (room.startsWith("p/") || !!teamNameOf(room)) && this.#info(room)?.lifetime !== null,
     });
     this.#typing = new Typing(state, this.#remembered, this.command);
     this.#partners = new Partners(this.#remembered, (from, to) => {
@@ -81,7 +84,27 @@ export class Chat {
     const wanted = this.#tab.get("room") || this.#remembered.get("room");
     const last = state.rooms.find(({ name }) => name === wanted) ?? state.rooms[0];
     this.open(last?.name ?? "");
+    followTeams(() => this.#showState());
+    this.#loadTeams();
     void this.#keepUpToDate();
+  }
+
+  get me() {
+    return this.#state.me;
+  }
+
+  get rooms() {
+    return this.#state.rooms;
+  }
+
+  /** @type {import("./teams/dialog.js").OpenTeam} */
+  #openTeam = async (name, tab) => (await import("./teams/dialog.js")).showTeam(this, name, tab);
+
+  /** @type {(invitation: string) => Promise<void>} */
+  joinTeam = async (invitation) => (await import("./teams/start.js")).joinTeam(this, invitation);
+
+  #loadTeams() {
+    if (!this.#state.guest) void loadTeams().catch(tryLater);
   }
 
   /** @type {(room: string, key?: string) => void} */
@@ -124,13 +147,14 @@ export class Chat {
         (await import("./panels/search.js")).showHits(title, hits, (room, key) => this.open(room, key)),
       );
     else if (data.length) openDialog(title, h("pre", {}, data.join("\n")), ...notices.map((text) => h("p", {}, text)));
+    else if ("line" in input && /^\/team\s+remove\s/i.test(input.line)) notices.forEach(keepResult);
     else notices.forEach((text) => toast(text));
     if (!posted && !this.#state.guest) void this.#showWaiting().catch(tryLater);
   }
 
   async #showWaiting() {
     await this.#partners.refresh();
-    await showInbox(this.command, (room) => (this.open(room), this.command("/accept", room)));
+    await showInbox(this.command, (room) => (this.open(room), this.command("/accept", room)), this.joinTeam);
     // In a room that others hold this node back from, the answer takes seconds.
     void showAlerts(() => this.room, this.command).catch(tryLater);
   }
@@ -141,6 +165,9 @@ export class Chat {
     if (push.push === "state") {
       this.#state = push;
       this.#showState();
+    } else if (push.push === "teams") {
+      if (push.news) toast(push.news);
+      this.#loadTeams();
     } else if (push.push === "lines") this.#receiveLines(push);
     else if (push.push === "notice") toast(push.text, true);
     else if (push.push === "inbox") void this.#showWaiting().catch(tryLater);
@@ -150,6 +177,7 @@ export class Chat {
       for (const { name } of push.room ? [{ name: push.room }] : this.#state.rooms) this.#positions.stale.add(name);
       if (!push.room) this.#transcript?.resume();
       else if (push.room === this.room) this.#transcript?.reload();
+      if (!push.room) this.#loadTeams();
       if (!push.room && !this.#state.guest) this.receive({ push: "inbox" });
     }
     // The timers of a tab in the background may wait for a minute.
@@ -223,10 +251,16 @@ export class Chat {
 
   #showState() {
     const info = this.#info(this.room);
-    byId("room-name").textContent = this.room || "No room";
+    const team = teamNameOf(this.room);
+    update(byId("room-name"), this.room, () =>
+      team
+        ? [h("span", { class: "team-prefix" }, `${team}/`), new Text(this.room.slice(team.length + 1))]
+        : [new Text(this.room || "No room")],
+    );
     byId("room-state").textContent = info ? describe(info) : "";
     byId("own-nick").textContent = info?.nick ?? this.#state.me.slice(0, 8);
-    showRooms(this.#state.rooms, this.room, this.#positions, (room) => this.open(room));
+    showRooms(this.#state.rooms, this.room, this.#positions, (room) => this.open(room), this.#openTeam);
+    showTeamBanners(this.room, this.#openTeam);
   }
 
   async #showAbout() {
@@ -238,7 +272,7 @@ export class Chat {
     byId("topic").textContent = byId("topic").title = topic ?? "";
     showHint(reader.room, hint, this.command);
     this.#typing.name(members);
-    showMembers(reader, members, (line) => attempt(() => this.command(line, reader.room)));
+    showMembers(reader, members, (line) => attempt(() => this.command(line, reader.room)), this.#openTeam);
     if (!reader.isGuest) await this.#showWaiting();
   }
 
@@ -271,6 +305,8 @@ export class Chat {
       await this.#noteSeen();
       await this.#recount();
       if (tick % 2 === 0 && !document.hidden) await this.#refreshVisible().catch(tryLater);
+      // No push reports a new name, or an invitation that expires.
+      if (tick % 12 === 0 && !document.hidden && teams.length) this.#loadTeams();
       if (tick % 6 === 0 && !document.hidden) await this.#showAbout().catch(tryLater);
     }
   }

@@ -22,7 +22,8 @@ function begin(state) {
   byId("unencrypted").hidden = location.protocol === "https:";
   const chat = new Chat(state);
   const account = () => import("./panels/account.js");
-  onClick("add-room", async () => (await import("./panels/join.js")).showJoin(chat.room, chat.command));
+  onClick("add-room", async () => (await import("./panels/join.js")).showJoin(chat.room, chat.command, chat.joinTeam));
+  onClick("add-team", async () => (await import("./teams/start.js")).showStart(chat));
   onClick("rename", async () => (await account()).rename(chat.reader(), chat.command));
   onClick("sign-out", async () => (await account()).signOut(state.me));
   byId("sign-out").hidden = !state.guest;

@@ -37,6 +37,7 @@ export interface Operations {
   "search-room": { takes: { room: string; words: string }; returns: Hit[] };
   "sign-out-phones": { takes: {}; returns: null };
   "submit": { takes: { room?: string | null; input: Input; token?: string | null; again?: boolean; answer?: string | null; partner?: string | null }; returns: Output };
+  "team-list": { takes: {}; returns: Team[] };
   "typing": { takes: { room: string; typing: boolean }; returns: null };
 }
 
@@ -59,7 +60,7 @@ export type Hit = { room: string; line: Excerpt };
 export type HostingChoice = { room: string; guests: number };
 export type HostingStatus = { room: string | null; at_start: string | null; choices: HostingChoice[]; is_encrypted: boolean; notices: string[] };
 export type Input = { line: string } | { post: Post };
-export type Line = Excerpt & { markup?: Block[] | null; action: boolean; deleted: boolean; edited: boolean; pinned: boolean; retired: boolean; exposed: boolean; earlier: string | null; muted: boolean; delay: number | null; reply: Quote | null; file: File | null; reactions: Reactions[]; delivery: Delivery | null; settled: boolean };
+export type Line = Excerpt & { markup?: Block[] | null; action: boolean; deleted: boolean; edited: boolean; pinned: boolean; retired: boolean; exposed: boolean; after_removal?: boolean; earlier: string | null; muted: boolean; delay: number | null; reply: Quote | null; file: File | null; reactions: Reactions[]; delivery: Delivery | null; settled: boolean };
 export type Lines = { lines: Line[]; more: boolean };
 export type LinkCode = { code: string; how: string };
 export type ListedGuest = { author: string; name: string; online: boolean };
@@ -74,7 +75,7 @@ export type PhoneCode = { code: string; url: string; qr: boolean[][]; minutes: n
 export type PhoneStatus = { url: string | null; is_valid: boolean };
 export type Position = { read: string | null; unread: number; mentions: number };
 export type Post = { do: "say"; text: string } | { do: "act"; text: string } | { do: "reply"; to: string; text: string } | { do: "react"; to: string; emoji: string } | { do: "set-topic"; text: string } | { do: "set-nick"; nick: string } | { do: "edit"; to: string; text: string } | { do: "delete"; to: string } | { do: "pin"; to: string; pinned: boolean } | { do: "post-record"; kind: number; body: number[] };
-export type Push = State & { push: "state" } | { push: "lines"; room: string; kind: RoomKind; added: Line[]; changed: Line[] } | { push: "reload"; room: string | null } | { push: "position"; room: string } | { push: "left"; room: string } | { push: "notice"; text: string } | { push: "inbox" } | { push: "typing"; room: string; authors: string[] } | { push: "named"; room: string; author: string; from: string };
+export type Push = State & { push: "state" } | { push: "lines"; room: string; kind: RoomKind; added: Line[]; changed: Line[] } | { push: "reload"; room: string | null } | { push: "position"; room: string } | { push: "left"; room: string } | { push: "notice"; text: string } | { push: "inbox" } | { push: "teams"; news: string | null } | { push: "typing"; room: string; authors: string[] } | { push: "named"; room: string; author: string; from: string };
 export type Question = { title: string; text: string[]; answers: string[] };
 export type Quote = { key: string; author: string | null; nick: string | null; text: string | null };
 export type Reactions = { emoji: string; authors: string[] };
@@ -86,4 +87,8 @@ export type SpanStyle = "strike" | "bold" | "italic" | "code" | "link";
 export type State = { me: string; guest: boolean; hosts: boolean; typing_off: boolean; rooms: Room[] };
 export type Statistics = { by_gossip: number; by_anti_entropy: number; restarts: number };
 export type SyncState = "alone" | "comparing" | { catching_up: { held: number; of: number } } | "in_sync";
-export type Waiting = { room: string; author: string; label: string | null; moved: string | null; id: string | null; namesake: string | null; relay: string | null };
+export type Team = { name: string; role: string | null; standing: string; joining: boolean; behind: boolean; members: TeamMember[]; rooms: string[]; archived: string[]; invitations: TeamInvitation[]; relay: string | null; log: TeamEvent[]; alerts: string[] };
+export type TeamEvent = { time_ms: number; text: string };
+export type TeamInvitation = { id: string; by: string; to: string | null; expires_ms: number };
+export type TeamMember = { author: string; nick: string; role: string; online: boolean; unaware: boolean };
+export type Waiting = { room: string; author: string; label: string | null; moved: string | null; id: string | null; namesake: string | null; relay: string | null; team?: boolean };

@@ -18,6 +18,8 @@ pub(super) struct Team {
     standing: String,
     /// Whether they have an invitation that has not worked yet.
     joining: bool,
+    /// Whether this node must hear from a member first.
+    behind: bool,
     members: Vec<TeamMember>,
     rooms: Vec<RoomName>,
     archived: Vec<RoomName>,
@@ -71,6 +73,7 @@ impl From<distchat_node::Team> for Team {
             role: team.role.filter(|_| team.standing == TeamStanding::Member).map(role),
             standing: standing(&team),
             joining: matches!(team.standing, TeamStanding::Joining | TeamStanding::Refused(_)),
+            behind: team.standing == TeamStanding::Behind,
             members: members.collect(),
             invitations: invitations.collect(),
             relay: team.relay.as_deref().map(escaped),

@@ -7,8 +7,15 @@ use std::path::Path;
 use syn::{Attribute, Fields, FnArg, GenericArgument, Item, LitStr, Pat, PathArguments, ReturnType, Signature, Type};
 
 /// Where types are looked up, in this order.
-const FOLDERS: [&str; 6] =
-    ["app/web", "app/web/guests", "app/web/remote", "src/model", "../crdt/src/sync/replica", "app/markup"];
+const FOLDERS: [&str; 7] = [
+    "app/web",
+    "app/web/guests",
+    "app/web/remote",
+    "app/web/teams",
+    "src/model",
+    "../crdt/src/sync/replica",
+    "app/markup",
+];
 const STRINGS: [&str; 9] =
     ["str", "String", "Key", "HexKey", "AuthorId", "RoomName", "Fingerprint", "Multiaddr", "PostToken"];
 const NUMBERS: [&str; 5] = ["u8", "u16", "u32", "u64", "usize"];

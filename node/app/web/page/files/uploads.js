@@ -1,6 +1,7 @@
 // Where files come from: the picker, a drop, a paste and the microphone.
 
 import { attempt, button, byId, svg } from "../dom.js";
+import { whyReadOnly } from "../teams/list.js";
 
 /** @import { Reader } from "../transcript/line.js" */
 
@@ -27,6 +28,8 @@ function pastedFiles(clipboard) {
 /** @type {(reader: () => Reader) => Reader} */
 function inRoom(reader) {
   if (!reader().room) throw new Error("Open a room first.");
+  const why = whyReadOnly(reader().room);
+  if (why) throw new Error(why);
   return reader();
 }
 

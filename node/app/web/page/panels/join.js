@@ -16,8 +16,8 @@ const REFRESH_MS = 2000;
  */
 const withoutHash = (name) => name.replace(/^#(?=.)/, "");
 
-/** @type {(room: string, command: Command) => Promise<void>} */
-export async function showJoin(room, command) {
+/** @type {(room: string, command: Command, joinTeam: (invitation: string) => unknown) => Promise<void>} */
+export async function showJoin(room, command, joinTeam) {
   const times = { "": "for good", "1h": "for an hour", "1d": "for a day", "7d": "for a week", "30d": "for 30 days" };
   const keep = h(
     "select",
@@ -28,6 +28,7 @@ export async function showJoin(room, command) {
   const relay = () => via.value.replace(/\s/g, "");
   const choices = {
     Join: (/** @type {string} */ name) => {
+      if (/~team~/i.test(name)) return joinTeam(name);
       if (name.includes("~") || hasSecret(name)) return command(`/accept ${name}`);
       if (keep.value) throw new Error("Only a new private room can forget: choose “Create as private”.");
       if (relay()) throw new Error("Only a private room can use a relay: choose “Create as private”.");

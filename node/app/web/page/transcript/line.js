@@ -58,6 +58,8 @@ export function renderLine(line, reader) {
     h("div", { class: "head" }, ...nameOf(line), h("small", {}, clock(line.time), lateness(line))),
     line.pinned && h("div", {}, h("small", {}, "📌 Pinned")),
     line.exposed && h("div", {}, h("small", {}, "⚠ Written in the old room: whoever was removed can read this")),
+    line.after_removal &&
+      h("div", {}, h("small", {}, "⚠ Its author may have written this after they left the team or were removed")),
     line.retired && h("div", {}, h("small", {}, "⚠ By a retired key: somebody else may have written this")),
     reply && h("button", { class: "quote", click: () => reader.jump(reply.key) }, ...quoted),
     line.deleted && h("div", { class: "text deleted dim" }, "This message was deleted."),

@@ -1,0 +1,94 @@
+// A dialog whose controls run commands. It comes back after a question, and its results stay until the next command.
+
+import { Problem, call, tryLater } from "../connection.js";
+import { choose, openDialog } from "../dialogs.js";
+import { h, messageOf } from "../dom.js";
+import { keepResult } from "./banners.js";
+import { followTeams, loadTeams } from "./list.js";
+
+/** @import { Chat } from "../chat.js" */
+/** @import { Output } from "../types.js" */
+
+export class CommandDialog {
+  #title;
+  #redraw;
+  #results = h("div", { class: "results", role: "status" });
+  /** @type {ReturnType<typeof openDialog> | undefined} */
+  #opened;
+  #isBusy = false;
+  content = h("div", { class: "stack team" });
+
+  /**
+   * @param {Chat} chat
+   * @param {string} title
+   * @param {() => void} redraw Runs whenever the teams may have changed while the dialog is open.
+   */
+  constructor(chat, title, redraw = () => {}) {
+    this.chat = chat;
+    this.#title = title;
+    this.#redraw = redraw;
+  }
+
+  open() {
+    this.#opened = openDialog(this.#title, this.#results, this.content);
+    followTeams(this.#redraw, this.#opened.closed);
+    this.#redraw();
+  }
+
+  close() {
+    this.#opened?.close();
+  }
+
+  get isOpen() {
+    return this.content.closest("dialog[open]") !== null;
+  }
+
+  /** @type {(texts: string[], isError?: boolean) => void} */
+  tell(texts, isError = false) {
+    if (!this.isOpen) return texts.forEach(keepResult);
+    const card = (/** @type {string} */ text) => h("p", { class: isError ? "card error" : "card" }, text);
+    this.#results.replaceChildren(...texts.map(card));
+    if (texts.length) this.#results.scrollIntoView({ block: "nearest" });
+  }
+
+  /**
+   * Returns null if the command was cancelled or has failed.
+   * @type {(line: string, meanwhile?: string) => Promise<Output | null>}
+   */
+  async run(line, meanwhile) {
+    // A double click must not make two invitations.
+    if (this.#isBusy) return null;
+    this.#setBusy(true);
+    if (meanwhile) this.tell([meanwhile]);
+    try {
+      const output = await this.#submit(line);
+      await loadTeams().catch(tryLater);
+      // A user who has closed the dialog may be typing in another room by now.
+      if (output?.entered && this.isOpen) (this.close(), this.chat.open(output.entered));
+      // With a room or an invitation, the first notice only names the commands to type next.
+      this.tell(output?.notices.slice(output.entered || output.data.length ? 1 : 0) ?? []);
+      return output;
+    } catch (error) {
+      this.tell([messageOf(error)], !(error instanceof Problem && error.code === "team-waiting"));
+      return null;
+    } finally {
+      this.#setBusy(false);
+    }
+  }
+
+  /** @param {boolean} isBusy */
+  #setBusy(isBusy) {
+    this.#isBusy = isBusy;
+    // Unlike `disabled`, this leaves the focus where it is.
+    this.content.setAttribute("aria-busy", String(isBusy));
+  }
+
+  /** @type {(line: string, answer?: string) => Promise<Output | null>} */
+  async #submit(line, answer) {
+    const output = await call("submit", { input: { line }, answer });
+    if (!output.question) return output;
+    const chosen = await choose({ ...output.question, title: this.#title });
+    this.open();
+    return chosen === null ? null : this.#submit(line, chosen);
+  }
+}

@@ -1,0 +1,71 @@
+// The forms and rows of the teams' dialogs. What a user types becomes one word of a command, and never an option.
+
+import { hasSecret } from "../composer/composer.js";
+import { attempt, h } from "../dom.js";
+import { teamNameOf } from "./list.js";
+
+/** @import { Attributes, Child } from "../dom.js" */
+/** @import { Room } from "../types.js" */
+
+/** @type {(attributes?: Attributes) => HTMLInputElement} */
+export const textInput = (attributes) =>
+  h("input", { dir: "auto", autocomplete: "off", autocapitalize: "off", spellcheck: "false", ...attributes });
+
+/** @type {(choices: [value: string, text: string][]) => HTMLOptionElement[]} */
+export const options = (choices) => choices.map(([value, text]) => h("option", { value }, text));
+
+/** @type {(label: string, action: () => unknown, ...fields: Child[]) => HTMLFormElement} */
+export const form = (label, action, ...fields) =>
+  h(
+    "form",
+    { class: "stack", submit: (event) => (event.preventDefault(), void attempt(action)) },
+    ...fields,
+    h("div", {}, h("button", { class: "primary" }, label)),
+  );
+
+/** @type {(about: Child[], ...buttons: Child[]) => HTMLElement} */
+export const row = (about, ...buttons) =>
+  h("li", { class: "between" }, h("div", {}, ...about), h("div", { class: "buttons" }, ...buttons));
+
+/**
+ * Asks for the name of a team or a room, and shows what becomes of it: `design-team` of "Design Team".
+ * @type {(label: string, prefix?: string) => {element: HTMLElement, name: () => string}}
+ */
+export function nameField(label, prefix = "") {
+  const [input, preview] = [textInput({ required: true }), h("small")];
+  const name = () => {
+    const typed = input.value.trim().toLowerCase();
+    const words = typed.slice(typed.startsWith(prefix) ? prefix.length : 0).match(/[\p{L}\p{N}][\p{L}\p{M}\p{N}]*/gu);
+    return words ? prefix + words.join("-") : "";
+  };
+  input.addEventListener("input", () => {
+    if (hasSecret(input.value)) input.setCustomValidity("This looks like an invitation, not a name.");
+    else input.setCustomValidity(name() ? "" : "A name needs a letter or a digit.");
+    preview.textContent = input.validity.valid && name() !== input.value ? `It will be called ${name()}.` : "";
+  });
+  return { element: h("div", {}, h("label", {}, label, input), preview), name };
+}
+
+/** @type {(label: string, required: boolean) => {element: HTMLElement, address: () => string}} */
+export function relayField(label, required) {
+  const input = textInput({ required, placeholder: "HOST:PORT:CODE" });
+  // Mail breaks long lines.
+  const address = () => input.value.replace(/\s/g, "");
+  input.addEventListener("input", () =>
+    input.setCustomValidity(
+      !input.value || /^\P{Pd}.*:/u.test(address()) ? "" : "Paste the whole address that the relay prints.",
+    ),
+  );
+  return { element: h("label", {}, label, input), address };
+}
+
+/**
+ * Offers the rooms whose history can come into a team.
+ * @type {(rooms: Room[], team?: string) => {element: HTMLElement, option: () => string}}
+ */
+export function historyField(rooms, team = "") {
+  const sources = rooms.filter(({ name, kind }) => kind !== "direct" && teamNameOf(name) !== team);
+  const select = h("select", {}, ...options([["", "No room"]]), ...options(sources.map(({ name }) => [name, name])));
+  const element = h("label", { hidden: sources.length === 0 }, "Bring along the history of", select);
+  return { element, option: () => select.value && `--from=${select.value}` };
+}

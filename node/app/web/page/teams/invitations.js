@@ -1,0 +1,111 @@
+// Inviting people to a team, and the invitations that are still open.
+
+import { call, tryLater } from "../connection.js";
+import { button, h, update } from "../dom.js";
+import { form, options, row, textInput } from "./fields.js";
+import { isAdmin, teams } from "./list.js";
+
+/** @import { Tab } from "./dialog.js" */
+/** @import { Room, Team, TeamInvitation } from "../types.js" */
+
+const DAY_MS = 86_400_000;
+
+/**
+ * Returns the names of the people in the user's teams and open rooms, by their keys.
+ * @type {(rooms: Room[]) => Promise<Map<string, string>>}
+ */
+async function knownPeople(rooms) {
+  const people = new Map(teams.flatMap((team) => team.members).map(({ author, nick }) => [author, nick]));
+  for (const { name } of rooms.filter(({ name }) => !teams.some((team) => team.rooms.includes(name)))) {
+    const about = await call("about", { room: name }).catch(tryLater);
+    for (const { author, nick, guest } of about?.members ?? []) if (!guest) people.set(author, nick);
+  }
+  return people;
+}
+
+/** @type {(invitation: string) => HTMLElement} */
+function copyable(invitation) {
+  const text = h("code", { class: "invitation" }, invitation);
+  const copy = button("Copy", async () => {
+    await navigator.clipboard.writeText(invitation);
+    copy.textContent = "Copied";
+  });
+  const how = "Give it to one person, who pastes it under “Join or create a team”. It is shown only this once.";
+  return h("div", { class: "card" }, text, h("div", { class: "between" }, h("small", {}, how), copy));
+}
+
+/** @type {Tab} */
+function sendingForm(dialog, name) {
+  const typed = textInput({
+    required: true,
+    pattern: "\\s*[^\\s\\p{Pd}]\\S*\\s*",
+    title: "One name without spaces, or a key",
+  });
+  const other = h("label", {}, "Their name or key", typed);
+  const adjust = () => (other.hidden = typed.disabled = picked.value !== "");
+  /** @type {HTMLSelectElement} */
+  const picked = h("select", { change: adjust });
+  const send = async () => {
+    if (await dialog.run(`/team invite ${name} ${picked.value || typed.value}`)) (element.reset(), adjust());
+  };
+  const element = form("Send the invitation", send, h("label", {}, "Or send one to", picked), other);
+  /** @type {Promise<Map<string, string>> | undefined} */
+  let known;
+  const show = async (/** @type {Team} */ { members }) => {
+    const people = [...(await (known ??= knownPeople(dialog.chat.rooms)))]
+      .filter(([author]) => members.every((member) => member.author !== author))
+      .sort(([, a], [, b]) => a.localeCompare(b));
+    const before = picked.value;
+    // Anybody can take a name, and an invitation opens the whole history.
+    const choices = options(people.map(([author, nick]) => [author, `${nick} (${author.slice(0, 8)})`]));
+    for (const choice of choices) choice.selected = choice.value === before;
+    update(picked, people, () => [...options([["", "Choose a person, or type below"]]), ...choices]);
+    adjust();
+  };
+  return { element, show };
+}
+
+/** @type {Tab} */
+export function invitationsTab(dialog, name) {
+  const [made, open, whoCan, sending] = [h("div", { hidden: true }), h("div"), h("p"), sendingForm(dialog, name)];
+  const create = async () => {
+    const invitation = (await dialog.run(`/team invite ${name}`))?.data[0];
+    if (invitation) (made.replaceChildren(copyable(invitation)), (made.hidden = false));
+  };
+  /** @type {(invitation: TeamInvitation) => HTMLElement} */
+  const entry = ({ id, by, to, expires_ms }) => {
+    const days = Math.round((expires_ms - Date.now()) / DAY_MS);
+    const facts = [
+      "from ",
+      h("bdi", {}, by),
+      ` · ${days > 1 ? `${days} days left` : "expires soon"} · ${id.slice(0, 8)}`,
+    ];
+    const about = [h("bdi", {}, to === null ? "For one person" : `For ${to}`), h("small", {}, ...facts)];
+    return row(
+      about,
+      button("Cancel", () => dialog.run(`/team cancel ${name} ${id}`)),
+    );
+  };
+  const controls = h(
+    "div",
+    { class: "stack" },
+    h("p", {}, "With an invitation, one person can join within a week, and read the history of all rooms."),
+    h("div", {}, button("Create an invitation", create, { class: "primary" })),
+    made,
+    sending.element,
+    open,
+  );
+  const show = (/** @type {Team} */ team) => {
+    const { invitations, members } = team;
+    [controls.hidden, whoCan.hidden] = [!isAdmin(team), isAdmin(team)];
+    const admins = members.filter(isAdmin).map(({ nick }) => nick);
+    whoCan.textContent = `Only admins can invite people. Ask ${admins.join(" or ")}.`;
+    if (isAdmin(team)) sending.show(team);
+    // It has been used or cancelled.
+    if (invitations.every(({ to }) => to !== null)) made.hidden = true;
+    update(open, invitations, () =>
+      invitations.length ? [h("h3", {}, "Open invitations"), h("ul", {}, ...invitations.map(entry))] : [],
+    );
+  };
+  return { element: h("div", {}, whoCan, controls), show };
+}

@@ -1,0 +1,47 @@
+// The user's teams, as the program has last listed them.
+
+import { call } from "../connection.js";
+
+/** @import { Team } from "../types.js" */
+
+/** @type {Team[]} */
+export let teams = [];
+const changes = new EventTarget();
+let [asked, answered] = [0, 0];
+
+export async function loadTeams() {
+  const number = ++asked;
+  const listed = await call("team-list");
+  // Answers can overtake each other.
+  if (number < answered) return;
+  [teams, answered] = [listed, number];
+  changes.dispatchEvent(new Event("change"));
+}
+
+/** @type {(listener: () => void, signal?: AbortSignal) => void} */
+export const followTeams = (listener, signal) => changes.addEventListener("change", listener, { signal });
+
+/**
+ * Returns `acme` for `acme/dev`, also before the team is listed.
+ * @type {(room: string) => string | undefined}
+ */
+export const teamNameOf = (room) => /^(?!p\/|dm\/)([^/]+)\//.exec(room)?.[1];
+
+/** @type {(name: string | undefined) => Team | undefined} */
+export const findTeam = (name) => teams.find((team) => team.name === name);
+
+/** @type {(who: {role: string | null}) => boolean} */
+export const isAdmin = ({ role }) => role === "admin" || role === "owner";
+
+/**
+ * Says why the user cannot write in a room, or nothing if they can.
+ * @type {(room: string) => string}
+ */
+export function whyReadOnly(room) {
+  const team = findTeam(teamNameOf(room));
+  if (team && !team.role) return `${team.name}: ${team.standing}.`;
+  // A room that was just created is not listed either, hence the suffix.
+  if (team && !team.rooms.includes(room) && /-old(-?\d+)?$/.test(room))
+    return "This is history that was brought into the team. You can read it, but not write.";
+  return team?.archived.includes(room) ? "This room is archived. You can read it, but not write." : "";
+}

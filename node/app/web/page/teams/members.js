@@ -1,0 +1,52 @@
+// Who is in a team, and who has changed what.
+
+import { button, h, timeFormat, update } from "../dom.js";
+import { row } from "./fields.js";
+import { isAdmin } from "./list.js";
+
+/** @import { Tab } from "./dialog.js" */
+/** @import { Team, TeamMember } from "../types.js" */
+
+const dateTime = timeFormat({ dateStyle: "medium", timeStyle: "short" });
+
+/** @type {Tab} */
+export function membersTab(dialog, name) {
+  /** @type {(member: TeamMember, team: Team) => HTMLElement} */
+  const entry = ({ author, nick, role, online, unaware }, team) => {
+    const [isOwn, owns] = [author === dialog.chat.me, team.role === "owner"];
+    const hasNamesake = team.members.some((other) => other.nick === nick && other.author !== author);
+    const facts = [hasNamesake && author.slice(0, 8), role, isOwn ? "you" : online ? "online" : "away"];
+    const about = [
+      h("span", { class: online || isOwn ? "dot online" : "dot" }),
+      h("bdi", {}, nick),
+      h("small", {}, facts.filter(Boolean).join(" · ")),
+      unaware && h("p", { class: "error" }, "has not yet heard of the removal"),
+    ];
+    if (isOwn) return row(about);
+    /** @type {(label: string, line: string) => HTMLElement} */
+    const action = (label, line) => button(label, () => dialog.run(line), { "aria-label": `${label}: ${nick}` });
+    return row(
+      about,
+      action("Message", `/msg ${author}`),
+      owns && role === "member" && action("Make admin", `/team admin ${name} ${author}`),
+      owns && role === "admin" && action("Undo admin", `/team admin ${name} ${author} --off`),
+      owns && action("Hand over", `/team owner ${name} ${author}`),
+      (owns || (isAdmin(team) && role === "member")) && action("Remove", `/team remove ${name} ${author}`),
+    );
+  };
+  const element = h("ul");
+  return {
+    element,
+    show: (team) => update(element, [team.role, team.members], () => team.members.map((each) => entry(each, team))),
+  };
+}
+
+/** @type {Tab} */
+export function changesTab() {
+  const element = h("ul");
+  /** @type {(event: Team["log"][0]) => HTMLElement} */
+  const entry = ({ text, time_ms }) =>
+    // The time is its author's word, and may be no date at all.
+    row([h("bdi", {}, text)], !isNaN(new Date(time_ms).getTime()) && h("small", {}, dateTime(time_ms)));
+  return { element, show: ({ log }) => update(element, log, () => log.map(entry).reverse()) };
+}

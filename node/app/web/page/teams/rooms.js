@@ -1,0 +1,44 @@
+// The rooms of a team, and a new one.
+
+import { button, h, update } from "../dom.js";
+import { form, historyField, nameField, options, row } from "./fields.js";
+import { isAdmin } from "./list.js";
+
+/** @import { Tab } from "./dialog.js" */
+/** @import { Team } from "../types.js" */
+
+const TIMES = { "": "Off", "1h": "After an hour", "1d": "After a day", "7d": "After a week", "30d": "After 30 days" };
+
+/** @type {Tab} */
+export function roomsTab(dialog, name) {
+  const isOpen = (/** @type {string} */ room) => dialog.chat.rooms.some((each) => each.name === room);
+  /** @type {(room: string, team: Team) => HTMLElement} */
+  const entry = (room, team) => {
+    const isArchived = team.archived.includes(room);
+    const facts = [isArchived && "archived", !isOpen(room) && "closed"].filter(Boolean).join(" · ");
+    /** @type {(label: string, line: string) => HTMLElement} */
+    const action = (label, line) => button(label, () => dialog.run(line), { "aria-label": `${label} ${room}` });
+    return row(
+      [h("bdi", {}, room), h("small", {}, facts)],
+      action("Open", `/join ${room}`),
+      isAdmin(team) &&
+        (isArchived ? action("Unarchive", `/team archive ${room} --off`) : action("Archive", `/team archive ${room}`)),
+    );
+  };
+  const [room, history] = [nameField("The room’s name", `${name}/`), historyField(dialog.chat.rooms, name)];
+  const [list, keep] = [h("ul"), h("select", {}, ...options(Object.entries(TIMES)))];
+  const creation = form(
+    "Create the room",
+    () => dialog.run(`/team room ${room.name()} ${history.option()} ${keep.value && `--keep=${keep.value}`}`),
+    h("h3", {}, "A new room for all members"),
+    room.element,
+    h("label", {}, "Disappearing messages (cannot be changed later)", keep),
+    history.element,
+  );
+  const show = (/** @type {Team} */ team) => {
+    const { role, rooms, archived } = team;
+    creation.hidden = !role;
+    update(list, [role, rooms, archived, rooms.map(isOpen)], () => rooms.map((each) => entry(each, team)));
+  };
+  return { element: h("div", { class: "stack" }, list, creation), show };
+}

@@ -1,0 +1,39 @@
+// A team's relay, and leaving the team.
+
+import { button, h, update } from "../dom.js";
+import { form, relayField } from "./fields.js";
+import { isAdmin } from "./list.js";
+
+/** @import { Tab } from "./dialog.js" */
+/** @import { Team } from "../types.js" */
+
+/** @type {Tab} */
+export function settingsTab(dialog, name) {
+  const [state, leaving] = [h("div", { class: "between" }), h("div")];
+  const field = relayField("A relay’s address", true);
+  const scope = h("small", {}, "This holds for your computer only. An admin sets the relay for everybody.");
+  const set = async () => {
+    if (await dialog.run(`/team via ${name} ${field.address()}`)) setting.reset();
+  };
+  const setting = form("Use this relay", set, field.element, scope);
+  const show = (/** @type {Team} */ team) => {
+    const { role, relay, joining } = team;
+    scope.hidden = isAdmin(team);
+    update(state, [role, relay], () => [
+      h(
+        "p",
+        {},
+        relay
+          ? `The team uses the relay ${relay}.`
+          : "The team has no relay. It needs one to work across the internet.",
+      ),
+      ...(relay && isAdmin(team) ? [button("Turn off", () => dialog.run(`/team via ${name} off`))] : []),
+    ]);
+    update(leaving, [role, joining], () => [
+      role === "owner"
+        ? h("p", {}, "As the owner, you can leave once you have handed the team over, under “Members”.")
+        : button(joining ? "Give up joining" : "Leave the team", () => dialog.run(`/team leave ${name}`)),
+    ]);
+  };
+  return { element: h("div", { class: "stack" }, state, setting, h("h3", {}, "Leaving"), leaving), show };
+}

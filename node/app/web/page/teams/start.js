@@ -1,0 +1,61 @@
+// Creating a team, and joining one.
+
+import { hasSecret } from "../composer/composer.js";
+import { h } from "../dom.js";
+import { CommandDialog } from "./command-dialog.js";
+import { form, historyField, nameField, relayField, textInput } from "./fields.js";
+import { teams } from "./list.js";
+
+/** @import { Chat } from "../chat.js" */
+
+const JOINING = "Looking for a member of the team… This can take 15 seconds.";
+
+/**
+ * A saved invitation works once a member is online. The dialog must not go on saying that the user has not joined.
+ * @type {(chat: Chat, title: string) => CommandDialog}
+ */
+function joiningDialog(chat, title) {
+  const before = teams.filter((team) => team.role).map((team) => team.name);
+  const dialog = new CommandDialog(chat, title, () => {
+    const room = teams.find((team) => team.role && !before.includes(team.name))?.rooms[0];
+    // While the user's own command runs, this does nothing.
+    if (room) void dialog.run(`/join ${room}`);
+  });
+  return dialog;
+}
+
+/**
+ * Joins by a pasted invitation, or by the id of one that was sent.
+ * @type {(chat: Chat, invitation: string) => Promise<void>}
+ */
+export async function joinTeam(chat, invitation) {
+  const dialog = joiningDialog(chat, "Join a team");
+  dialog.open();
+  await dialog.run(`/accept ${invitation}`, JOINING);
+}
+
+/** @param {Chat} chat */
+export function showStart(chat) {
+  const dialog = joiningDialog(chat, "Join or create a team");
+  const invitation = textInput({ required: true });
+  // `/accept` would take any other text for a person's name.
+  const join = () =>
+    hasSecret(invitation.value)
+      ? dialog.run(`/accept ${invitation.value}`, JOINING)
+      : dialog.tell(["This is not an invitation. Ask an admin of the team for one, and paste all of it."], true);
+  const [team, history] = [nameField("The team’s name"), historyField(chat.rooms)];
+  const relay = relayField("A relay’s address, if it is to work across the internet", false);
+  const create = () =>
+    dialog.run(`/team create ${team.name()} ${history.option()} ${relay.address() && `--via=${relay.address()}`}`);
+  dialog.content.append(
+    h(
+      "p",
+      { class: "dim" },
+      "All members of a team have all its rooms, with their history. Admins invite and remove people.",
+    ),
+    form("Join the team", join, h("label", {}, "Your invitation", invitation)),
+    h("h3", {}, "A new team"),
+    form("Create the team", create, team.element, history.element, relay.element),
+  );
+  dialog.open();
+}
