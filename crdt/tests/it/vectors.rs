@@ -14,6 +14,7 @@ mod malformed;
 mod messages;
 mod private;
 mod rules;
+mod teams;
 
 use std::{collections::BTreeMap, fs};
 
@@ -82,10 +83,18 @@ fn written(document: &str) -> BTreeMap<String, String> {
 fn every_vector_of_the_document_is_true_and_none_is_missing() {
     let mut written = written(&document());
     let mut wrong = String::new();
-    for Vector { name, lines } in
-        [messages::all(), malformed::all(), index::all(), frames::all(), bundles::all(), private::all(), files::all()]
-            .into_iter()
-            .flatten()
+    for Vector { name, lines } in [
+        messages::all(),
+        malformed::all(),
+        index::all(),
+        frames::all(),
+        bundles::all(),
+        private::all(),
+        files::all(),
+        teams::all(),
+    ]
+    .into_iter()
+    .flatten()
     {
         let computed = lines.join("\n");
         if written.remove(&name).as_ref() != Some(&computed) {
@@ -138,6 +147,11 @@ fn the_document_states_the_limits_as_they_are() {
         ("MAX_DIRECT_BODY", crdt::private::MAX_DIRECT_BODY as u64),
         ("MAX_INVITED", crdt::private::MAX_INVITED as u64),
         ("MAX_BUNDLE_CONTENT", crdt::bundle::MAX_BUNDLE_CONTENT as u64),
+        ("MAX_ENTRY", crdt::team::MAX_ENTRY as u64),
+        ("MAX_ENTRIES", crdt::team::MAX_ENTRIES as u64),
+        ("MAX_TIPS", crdt::team::MAX_TIPS as u64),
+        ("MAX_PARCEL", crdt::team::MAX_PARCEL as u64),
+        ("INVITATION_MS", crdt::team::INVITATION_MS),
     ];
     let document = document();
     let rows: BTreeMap<&str, &str> = document.lines().filter_map(row).collect();
