@@ -36,4 +36,4 @@ mod tui;
 #[path = "../../../node/app/web/mod.rs"]
 mod web;
 
-pub use targets::{Target, target};
+pub use targets::{Target, rewritten_greeting, target};

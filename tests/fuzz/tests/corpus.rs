@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use data_encoding::BASE64;
+use data_encoding::{BASE64, HEXLOWER};
 
 fn replay(name: &str) {
     let target = distchat_fuzz::target(name).unwrap();
@@ -27,5 +27,14 @@ macro_rules! replayed {
     )+};
 }
 replayed!(
-    address, bundle, file, frame, line, markup, mdns, members, message, presence, relay, replica, screen, socket, store
+    address, bundle, file, frame, line, markup, mdns, members, message, presence, relay, replica, roster, screen,
+    socket, store, team
 );
+
+#[test]
+fn team_greeting_is_encoded_as_the_protocol_says() {
+    let protocol = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../PROTOCOL.md")).unwrap();
+    let (vector, _) = protocol.split_once("\nteam-greeting =").unwrap().1.split_once("```").unwrap();
+    let bytes = HEXLOWER.decode(String::from_iter(vector.split_whitespace()).as_bytes()).unwrap();
+    assert_eq!(distchat_fuzz::rewritten_greeting(&bytes), Some(bytes));
+}

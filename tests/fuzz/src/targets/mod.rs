@@ -12,15 +12,19 @@ mod message;
 mod presence;
 mod relay;
 mod replica;
+mod roster;
 mod screen;
 mod socket;
 mod store;
+mod team;
+
+pub use team::rewritten_greeting;
 
 /// Takes bytes, and panics if the code under test does something wrong with them.
 pub type Target = fn(&[u8]);
 
 /// All targets, by the names of their files in `corpus/`.
-const TARGETS: [(&str, Target); 15] = [
+const TARGETS: [(&str, Target); 17] = [
     ("address", address::run),
     ("bundle", bundle::run),
     ("file", file::run),
@@ -33,9 +37,11 @@ const TARGETS: [(&str, Target); 15] = [
     ("presence", presence::run),
     ("relay", relay::run),
     ("replica", replica::run),
+    ("roster", roster::run),
     ("screen", screen::run),
     ("socket", socket::run),
     ("store", store::run),
+    ("team", team::run),
 ];
 
 /// Returns the target with this name.
