@@ -18,6 +18,7 @@
 //! | `release` | compatibility with the releases and with other builds |
 //! | `slips` | mistakes of an honest user, which must not reach other people |
 //! | `state` | the name, rooms, reading positions and mutes that all front ends share |
+//! | `team` | teams: joining, roles, and that a removal holds |
 //! | `tui` | the full-screen chat on a pseudo-terminal |
 //! | `via` | the relay's command, and choosing a relay in every front end |
 //! | `web` | the web page in Chromium, and its routes |
@@ -72,6 +73,8 @@ mod release;
 mod slips;
 #[cfg(target_os = "linux")]
 mod state;
+#[cfg(target_os = "linux")]
+mod team;
 #[cfg(unix)]
 mod tui;
 #[cfg(target_os = "linux")]
@@ -84,4 +87,4 @@ mod years;
 #[cfg(not(unix))]
 skipped!("skipped: needs the signals, terminals or sockets of Unix": tui);
 #[cfg(not(target_os = "linux"))]
-skipped!("skipped: needs /proc or LD_PRELOAD of Linux": account, devices, files, hostile, pins, private, relay, slips, state, via, web, years);
+skipped!("skipped: needs /proc or LD_PRELOAD of Linux": account, devices, files, hostile, pins, private, relay, slips, state, team, via, web, years);

@@ -21,6 +21,7 @@ mod identity;
 mod impostor;
 mod member;
 mod serving;
+mod team;
 mod varint;
 
 pub use awaiting::Awaiting;

@@ -484,10 +484,10 @@ fn listen(launch: &Launch) -> UnixListener {
 }
 
 /// A program that speaks the protocol without any of our code.
-struct Raw(BufReader<UnixStream>);
+pub(crate) struct Raw(BufReader<UnixStream>);
 
 impl Raw {
-    fn attach(launch: &Launch) -> (Self, Value) {
+    pub(crate) fn attach(launch: &Launch) -> (Self, Value) {
         let stream = UnixStream::connect(launch.profile_dir().join("socket")).unwrap();
         stream.set_read_timeout(Some(PATIENCE)).unwrap();
         let mut raw = Self(BufReader::new(stream));
@@ -521,14 +521,14 @@ impl Raw {
         self.0.get_mut().write_all(format!("{line}\n").as_bytes()).unwrap();
     }
 
-    fn ask(&mut self, question: Value) -> Value {
+    pub(crate) fn ask(&mut self, question: Value) -> Value {
         self.say(&question.to_string());
         self.until(|line| line["id"] == question["id"])
     }
 
     /// Reads lines up to the first one that `wanted` accepts, and returns it.
     #[track_caller]
-    fn until(&mut self, wanted: impl Fn(&Value) -> bool) -> Value {
+    pub(crate) fn until(&mut self, wanted: impl Fn(&Value) -> bool) -> Value {
         let (start, mut last) = (Instant::now(), Value::Null);
         while start.elapsed() < PATIENCE {
             last = self.line().expect("more to read");

@@ -16,7 +16,7 @@ mod configuring;
 mod leaving;
 
 #[cfg(unix)]
-mod daemon;
+pub(crate) mod daemon;
 mod input;
 
 #[cfg(unix)]

@@ -259,3 +259,73 @@ fn typing_disturbs_neither_its_node_nor_its_peers() {
         "{counters}"
     );
 }
+
+/// Release 0.5 has private rooms and devices, but no teams.
+#[cfg(target_os = "linux")]
+fn is_just_before_teams(launch: &Launch) -> bool {
+    let has = |command| launch.clone().plain().options(["help", command]).run(b"").code == Some(0);
+    has("link") && !has("team")
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+#[ignore = "`.ci/full` runs it with a release"]
+fn release_gets_nothing_of_a_team_by_invitation_export_or_link() {
+    use crate::{
+        team::{GENERAL, found, invite},
+        years::{attempt, is_on_disk},
+    };
+
+    let Some(lan) = lan() else { return };
+    let [bob, laptop] = ["bob", "laptop"].map(|name| other(lan.host(1).chat(name)));
+    if !is_just_before_teams(&bob) {
+        return;
+    }
+    let (ann, export) = (lan.host(0).chat("ann").start(), lan.host(0).directory().join("export").display().to_string());
+    found(&[&ann], "");
+    ann.say_and_wait("swordfish");
+    succeeds(ann.launch().clone(), &["export", GENERAL, "-o", &export]);
+    for command in [["accept", &invite(&ann)], ["import", &export]] {
+        let finished = attempt(&bob, &command);
+        assert!(matches!(finished.code, Some(1..=9)) && !is_on_disk(&bob, "swordfish"), "{finished:?}");
+    }
+
+    crate::devices::link(ann.launch(), &laptop);
+    let laptop = laptop.start();
+    ann.ask("/team room acme/dev", "joined");
+    ann.say_and_wait("swordfish");
+    ann.ask("/private own", "joined");
+    ann.say("for both devices");
+    crate::files::eventually("the device follows", || is_on_disk(laptop.launch(), "for both devices"));
+    assert!(!is_on_disk(laptop.launch(), "swordfish"));
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+#[ignore = "`.ci/full` runs it with a release"]
+fn release_attaches_to_a_daemon_with_teams() {
+    let machine = Machine::loopback();
+    let (this, released) = (machine.chat("ann"), other(machine.chat("ann")));
+    if !is_just_before_teams(&released) {
+        return;
+    }
+    let daemon = this.clone().options(["daemon"]).room("general").start();
+    let bob = machine.chat("bob").room("general").start();
+    succeeds(this.clone(), &["team", "create", "own"]);
+    let (lines, screen) = (released.clone().room("general").start(), sit(released.clone().room("general"), SIZE));
+    wait_company(&screen);
+    crate::team::found(&[&bob], "");
+    bob.ask(&format!("/team invite acme {}", daemon.author()), "team_invitation_sent");
+    succeeds(this.clone(), &["accept", &crate::team::invite(&bob)]);
+    succeeds(machine.chat("bob"), &["send", "acme/general", "--wait", "1", "lunch is swordfish"]);
+
+    succeeds(released.clone(), &["send", "general", "lunch is at noon"]);
+    screen.wait_text("lunch is at noon");
+    enter(&screen, "I will come");
+    [&lines, &bob].into_iter().for_each(|chat| drop(chat.wait_text("I will come")));
+    for command in ["rooms", "peers", "contacts", "usage", "verify", "devices", "search lunch", "history general"] {
+        let printed = succeeds(released.clone(), &Vec::from_iter(command.split(' ')));
+        assert!(!printed.contains("swordfish") && !printed.contains("acme/"), "{printed}");
+    }
+    assert!(!lines.events().iter().any(|event| event.to_string().contains("swordfish")));
+}

@@ -1,0 +1,98 @@
+//! Rooms, roles and keys.
+
+use distchat_tests::skip;
+use serde_json::json;
+
+use super::*;
+use crate::private::{self, author, texts};
+
+#[test]
+#[ignore = "slow"]
+fn rooms_bring_their_history_forget_and_are_archived_for_all() {
+    if !skip::clocks_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let [ann, eve] = ["ann", "eve"].map(|name| machine.chat(name).start());
+    private::team(&[&ann, &eve]);
+    eve.say("of old");
+    ann.wait_text("of old");
+    found(&[&ann], "");
+    assert_has(&told(ann.launch(), &["team", "room", "acme/dev", "--from", "p/team", "--yes"], "", 0), "read");
+    run(ann.launch(), &["team", "room", "acme/tmp", "--keep", "1d"]);
+    run(ann.launch(), &["send", "acme/dev", SECRET]);
+    run(ann.launch(), &["send", "acme/tmp", "mayfly"]);
+    let mut bob = machine.chat("bob").start();
+    accept(&bob, &invite(&ann));
+    assert!(wait_line(&bob, "acme/dev", "of old")["earlier"].is_string());
+    wait_line(&bob, "acme/tmp", "mayfly");
+    assert_kept(&bob, &eve);
+
+    assert_refused(bob.launch(), &["team", "archive", "acme/dev"], "only an admin");
+    run(ann.launch(), &["team", "archive", "acme/dev"]);
+    wait_team(&bob, "archived", json!(["acme/dev"]));
+    assert_has(&attempt(bob.launch(), &["send", "acme/dev", "too late"]).stderr.concat(), "archived");
+    run(ann.launch(), &["team", "archive", "acme/dev", "--off"]);
+    wait_team(&bob, "archived", json!([]));
+    run(bob.launch(), &["send", "acme/dev", "again", "--wait", "1"]);
+    assert_eq!(texts(ann.launch(), "acme/dev"), ["of old", SECRET, "again"]);
+
+    bob.stop();
+    drop((ann, eve));
+    assert!(texts(&bob.launch().clone().clock("+2d"), "acme/tmp").is_empty());
+    assert!(!is_on_disk(bob.launch(), "mayfly"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn owner_leaves_only_after_handing_over() {
+    let [ann, bob, eve] = team_on(&Machine::loopback(), ["ann", "bob", "eve"]);
+    private::team(&[&bob, &eve]);
+    crate::common::talk(&bob, &eve, "in private");
+    assert_refused(ann.launch(), &["team", "leave", "acme", "--yes"], "hands the team over");
+    assert_refused(bob.launch(), &["team", "remove", "acme", "eve", "--yes"], "only an admin");
+    assert_refused(bob.launch(), &["team", "invite", "acme"], "only an admin");
+    run(ann.launch(), &["team", "owner", "acme", "bob", "--yes"]);
+    wait_team(&bob, "role", "owner");
+    assert_refused(ann.launch(), &["team", "admin", "acme", "eve"], "only the owner");
+
+    run(ann.launch(), &["team", "leave", "acme", "--yes"]);
+    wait_team(&ann, "standing", "left");
+    wait_members(&bob, &["bob", "eve"]);
+    post(&bob, SECRET);
+    assert_kept(&eve, &ann);
+    assert_has(&told(bob.launch(), &["team", "remove", "acme", "eve", "--yes"], "", 0), "p/team");
+    let log = told(bob.launch(), &[], "/team log acme\n", 0);
+    ["ann made bob the owner", "ann left", "bob removed eve"].iter().for_each(|line| assert_has(&log, line));
+}
+
+#[test]
+fn only_members_write_directly_without_a_request() {
+    let machine = Machine::loopback();
+    let [ann, bob] = team([machine.chat("ann").env("DISTCHAT_REQUESTS", "false"), machine.chat("bob")]);
+    run(&machine.chat("zed"), &["send", &format!("dm/{}", ann.author()), "buy this", "--wait", "1"]);
+    run(bob.launch(), &["send", "dm/ann", "lunch?"]);
+    ann.wait_text("lunch?");
+    assert!(!ann.events().iter().any(|event| distchat_tests::is_message(event, "buy this")));
+}
+
+#[test]
+#[ignore = "slow"]
+fn retired_keys_are_out_and_the_new_key_owns_the_team() {
+    let [mut ann, bob, mut dan] = team_on(&Machine::loopback(), ["ann", "bob", "dan"]);
+    for (chat, advice) in [(&mut dan, "team invite acme"), (&mut ann, "acme")] {
+        let old = chat.author();
+        chat.stop();
+        let thief = super::intruder::Intruder::of(chat);
+        assert_has(&told(chat.launch(), &["retire", "--yes"], "", 0), advice);
+        eventually("the old key is out", || members(bob.launch(), |it| it["author"] == old).is_empty());
+        thief.assert_held_back(&bob);
+    }
+    let owner = author(ann.launch());
+    assert_eq!(members(bob.launch(), |it| it["role"] == "owner" && it["author"] == owner), ["ann"]);
+
+    [&mut ann, &mut dan].into_iter().for_each(Chat::restart);
+    accept(&dan, &invite(&ann));
+    post(&dan, "with a new key");
+    [&ann, &bob].into_iter().for_each(|chat| drop(chat.wait_text("with a new key")));
+}
