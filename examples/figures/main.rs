@@ -31,6 +31,7 @@
 //! | `file-class` | `--joiners` hosts fetch `--megabytes` at once, each on a link of `--kbit` |
 //! | `get` | `distchat get` saves `--megabytes`, through a daemon and on its own; so does plain TCP |
 //! | `idle` | wake-ups of each front end, alone on a LAN |
+//! | `teams` | a team of `--hosts` (default 20) with 40 rooms, against private rooms; removals; newcomers to `--messages` |
 //! | `relay-accept` | from accepting an invitation to the first screen, at 50 ms to the relay |
 //! | `relay-message` | a message over a circuit, against plain TCP through the relay's host |
 //! | `relay-file` | 100 MB at 100 Mbit/s and 50 ms, punched and relayed, against raw TCP |
@@ -74,7 +75,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail};
 use tokio::task::block_in_place;
 
-const ROWS: [&str; 22] = [
+const ROWS: [&str; 23] = [
     "latency",
     "broadcasts",
     "joiner",
@@ -97,6 +98,7 @@ const ROWS: [&str; 22] = [
     "file-class",
     "get",
     "idle",
+    "teams",
 ];
 
 /// The rows of the README's figures.
@@ -113,7 +115,7 @@ struct Options {
     times: usize,
     keep: Option<PathBuf>,
     link: slow_link::Link,
-    hosts: usize,
+    hosts: Option<usize>,
     megabytes: u64,
 }
 
@@ -127,7 +129,7 @@ impl Options {
             times: 1,
             keep: None,
             link,
-            hosts: 60,
+            hosts: None,
             megabytes: 20,
         };
         let rows = [&ROWS[..], &relay::ROWS].concat();
@@ -142,7 +144,7 @@ impl Options {
                     options.link.round_trip_ms = value()?.parse().context("--round-trip takes a number")?
                 }
                 "--joiners" => options.link.joiners = value()?.parse().context("--joiners takes a number")?,
-                "--hosts" => options.hosts = value()?.parse().context("--hosts takes a number")?,
+                "--hosts" => options.hosts = Some(value()?.parse().context("--hosts takes a number")?),
                 "--megabytes" => options.megabytes = value()?.parse().context("--megabytes takes a number")?,
                 "--keep" => options.keep = Some(value()?.into()),
                 "headlines" => {
@@ -213,8 +215,12 @@ async fn main() -> Result<()> {
                 "idle" => println!("  skipped: needs the pseudo-terminals of Unix"),
                 #[cfg(unix)]
                 "idle" => block_in_place(idle::run)?,
+                #[cfg(not(target_os = "linux"))]
+                "teams" => println!("  skipped: needs the network namespaces of Linux"),
+                #[cfg(target_os = "linux")]
+                "teams" => block_in_place(|| private::teams::run(options.hosts.unwrap_or(20), options.messages))?,
                 row if relay::ROWS.contains(&row) => block_in_place(|| relay::run(row, &empty))?,
-                _ => block_in_place(|| crowd::run(options.hosts))?,
+                _ => block_in_place(|| crowd::run(options.hosts.unwrap_or(60)))?,
             }
             std::fs::remove_dir_all(&empty)?;
         }

@@ -2,6 +2,8 @@
 
 #[cfg(target_os = "linux")]
 pub(crate) mod forgetting;
+#[cfg(target_os = "linux")]
+pub(crate) mod teams;
 
 use std::{
     path::Path,
