@@ -134,7 +134,7 @@ mod tests {
 
     #[test]
     fn alias_is_no_room_name() {
-        assert!(RoomName::parse("p/team").is_err() && RoomName::parse_local("q/team").is_err());
+        assert!(RoomName::parse("p/team").is_err() && RoomName::parse_local("~/team").is_err());
         assert!(RoomName::parse_local("p/").is_err() && RoomName::parse_local("p/a/b").is_err());
         assert_eq!(RoomName::parse_local(" DM/Ann ").unwrap().as_str(), "dm/ann");
     }

@@ -80,6 +80,8 @@ pub struct TeamRoom {
     pub name: RoomName,
     /// Its topic.
     pub topic: Topic,
+    /// Who has created it.
+    pub by: AuthorId,
     /// The rooms whose history it shows, each after its successor.
     pub earlier: Vec<EarlierRoom>,
     /// Whether it is read-only.
@@ -216,7 +218,13 @@ impl Team {
             Action::Join(claim) => _ = self.nicks.entry(claim.member).or_insert_with(|| claim.nick.clone()),
             Action::Room(name, earlier) if counts && self.rooms.iter().all(|room| room.name != *name) => {
                 let topic = RoomId::of(name).topic();
-                self.rooms.push(TeamRoom { name: name.clone(), topic, earlier: earlier.clone(), is_archived: false });
+                self.rooms.push(TeamRoom {
+                    name: name.clone(),
+                    topic,
+                    by: entry.author(),
+                    earlier: earlier.clone(),
+                    is_archived: false,
+                });
             }
             // A member may have used a key before it became void.
             Action::Key(key) => self.keys.push(*key),

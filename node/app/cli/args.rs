@@ -362,7 +362,7 @@ mod tests {
     fn usage_error_is_one_line() {
         refused(&["--room", ""], "empty");
         refused(&["--room", "a b"], "space");
-        refused(&["--room", "a/b"], "slash");
+        refused(&["--room", "a/b/c"], "slash");
         refused(&["--room", &"x".repeat(65)], "64");
         refused(&["--room", "\u{1b}[31m"], "control");
         refused(&["--name", "../up"], "letters");

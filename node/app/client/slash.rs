@@ -623,7 +623,7 @@ mod tests {
             ("jion x", "unknown-command", "no command /jion"),
             ("join", "usage", "usage: /join ROOM"),
             ("join a b", "usage", "space"),
-            ("join a/b", "usage", "slash"),
+            ("join a/b/c", "usage", "slash"),
             ("leave a b", "usage", "usage: /leave"),
             ("help jion", "usage", "no command /jion"),
             ("me", "usage", "usage: /me ACTION"),

@@ -85,7 +85,9 @@ impl EarlierPlan {
         let notice = departure.notice.as_ref().filter(|it| is_recent(departure, now_ms) && it.told.len() < MAX_TOLD);
         let awaits_device = is_waiting && room.team.is_none() && account.devices.has_absent_since(departure.at_ms);
         let is_undeposited = room.via.relay.is_some() && notice.is_some_and(|it| !it.is_deposited);
-        Self { current, admitted, awaited, awaits_device, is_undeposited, told: notice.map(|it| it.told.clone()) }
+        let removed = account.teams.state(room.team).into_iter().flat_map(|team| team.former.keys());
+        let told = notice.map(|it| it.told.iter().chain(removed).copied().collect());
+        Self { current, admitted, awaited, awaits_device, is_undeposited, told }
     }
 
     fn uses_relay(&self) -> bool {

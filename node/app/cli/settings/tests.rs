@@ -211,7 +211,7 @@ fn environment_error_names_the_variable() {
              distchat --help)",
         ),
         ("DISTCHAT_JSON=maybe", "environment: invalid value 'maybe' for 'DISTCHAT_JSON': value was not a boolean"),
-        ("DISTCHAT_ROOM=a,b/c", "environment: invalid value 'b/c' for 'DISTCHAT_ROOM': "),
+        ("DISTCHAT_ROOM=a,b/c/d", "environment: invalid value 'b/c/d' for 'DISTCHAT_ROOM': "),
         ("DISTCHAT_NAME=..", "environment: invalid value '..' for 'DISTCHAT_NAME': "),
     ] {
         let reason = loaded("", variable, None).unwrap_err();

@@ -25,8 +25,9 @@ impl Room {
     }
 
     /// Says whether lines of earlier rooms are read. A script gets them only if it asks: it may read those rooms, too.
+    /// A team's room always has them.
     pub(crate) fn with_earlier(self, is_wanted: bool) -> Self {
-        Self { since_move: !is_wanted, ..self }
+        Self { since_move: !is_wanted && self.name().team().is_none(), ..self }
     }
 
     pub(crate) fn name(&self) -> &RoomName {

@@ -87,6 +87,9 @@ pub(crate) enum Action {
         /// Make them an ordinary member again
         #[arg(long)]
         off: bool,
+        /// Do not ask
+        #[arg(short, long)]
+        yes: bool,
     },
     /// Hand the team over to a member; you stay an admin
     Owner {

@@ -49,7 +49,7 @@ pub(crate) async fn of(node: &Client, action: &Action) -> Result<Option<Confirma
                 names(&people),
                 known.name
             );
-            (text, format!("remove {}", names(&people)), yes)
+            (text + &undoing(&known, &people), format!("remove {}", names(&people)), yes)
         }
         Action::Owner { team, who, yes } => {
             let person = node.team_member(team.clone(), who.clone()).await?;
@@ -61,6 +61,16 @@ pub(crate) async fn of(node: &Client, action: &Action) -> Result<Option<Confirma
                 yes,
             )
         }
+        Action::Admin { team, who, off: true, yes } => {
+            let person = node.team_member(team.clone(), who.clone()).await?;
+            node.check_team_change(team.clone(), TeamChange::Role(person.author, Role::Member)).await?;
+            let warning = undoing(&node.team(team.clone()).await?, std::slice::from_ref(&person));
+            if warning.is_empty() {
+                return Ok(None);
+            }
+            *who = person.author.to_string();
+            (warning.trim().to_owned(), format!("make {} an ordinary member", name(&person)), yes)
+        }
         Action::Leave { team, yes } if node.team(team.clone()).await?.role.is_some() => {
             node.check_team_change(team.clone(), TeamChange::Leave).await?;
             let text = "You leave on all your devices, and can still read what you have. What you have sent but nobody has received is not \
@@ -71,6 +81,18 @@ pub(crate) async fn of(node: &Client, action: &Action) -> Result<Option<Confirma
     };
     let is_given = std::mem::replace(yes, true);
     Ok(Some(Confirmation { text, label, action, is_given }))
+}
+
+/// Warns if admins lose their role while this node may not know what they have done.
+fn undoing(team: &Team, people: &[Person]) -> String {
+    let admins =
+        team.members.iter().filter(|it| it.role == Role::Admin && !team.is_in_sync && people.contains(&it.person));
+    match names(admins.map(|it| &it.person)) {
+        admins if admins.is_empty() => admins,
+        admins => format!(
+            " This computer is not up to date with the team. Whoever {admins} removed since comes back and reads along, and whoever they invited is out."
+        ),
+    }
 }
 
 /// Says who will read a room that is brought into a team, and who stays behind.
@@ -86,8 +108,12 @@ async fn readers(node: &Client, from: &mut RoomName, team: Option<&Team>) -> Res
     }
     let members = Vec::from_iter(team.iter().flat_map(|team| &team.members).filter(|it| !it.own).map(|it| &it.person));
     let now = if members.is_empty() { String::new() } else { format!("{}, and ", names(members.iter().copied())) };
+    let whom = match from.team() {
+        Some(old) if node.team(old.to_owned()).await?.role < Some(Role::Admin) => "you, and goes on without you",
+        _ => "members",
+    };
     let mut text = format!(
-        "The whole history of {from} will be read by {now}everybody who ever joins the team. {from} becomes read-only for members."
+        "The whole history of {from} will be read by {now}everybody who ever joins the team. {from} becomes read-only for {whom}."
     );
     let present = node.visit_room(from).await?.members(crate::client::rpc::MEMBERS).await?;
     let outside = Vec::from_iter(

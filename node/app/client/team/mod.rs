@@ -52,7 +52,7 @@ pub(crate) async fn run(node: &Client, action: Action) -> Result<Done, Problem> 
         Action::Invite { team, who } => return invite(node, team, &who).await.map(Done::Reported),
         Action::Cancel { team, which } => return cancel(node, team, which.expose()).await.map(Done::Reported),
         Action::Remove { team, who, .. } => return remove(node, team, who).await.map(Done::Reported),
-        Action::Admin { team, who, off } => {
+        Action::Admin { team, who, off, .. } => {
             let person = node.team_member(team.clone(), who).await?;
             let (role, what) = if off { (Role::Member, "an ordinary member") } else { (Role::Admin, "an admin") };
             let text = format!("{} is {what} of {team}", report::name(&person));

@@ -38,7 +38,7 @@ pub(crate) enum Command {
         to: Option<AuthorId>,
         seen: Arc<Observed>,
     },
-    /// The user gives up their key. An admin lets the new one in, and the owner hands over to it.
+    /// The user gives up their key. The owner lets the new one in, and hands over to it.
     Retire {
         heir: AuthorId,
         nick: String,
@@ -88,7 +88,7 @@ pub(super) fn run(step: &mut Step<'_>, id: TeamId, command: Command) -> Result<(
         Command::Invite { invitation, to, seen } => invitations::invite(step, invitation, to, &seen),
         Command::Retire { heir, nick, tips } => {
             let role = record(step, id).check_member(me)?;
-            if role >= Role::Admin && record(step, id).team().role(heir).is_none() {
+            if role == Role::Owner && record(step, id).team().role(heir).is_none() {
                 let secret = step.random();
                 let invitation = invitations::new(record(step, id), secret);
                 append(step, id, &Action::Invite { key: invitation.key(), to: Some(heir) })?;

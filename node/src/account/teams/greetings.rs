@@ -35,8 +35,11 @@ pub(crate) fn compose(record: &Record, me: AuthorId, to: AuthorId, theirs: Optio
     let Some(theirs) = theirs else { return greeting };
 
     let mut missing = roster.since(&theirs.heads);
-    if missing.is_none() {
+    // Somebody who gets no entries never comes to know these heads.
+    if missing.is_none() || (!is_member && theirs.heads != greeting.heads && !theirs.heads.is_empty()) {
         greeting.have = Blob::new(roster.entries().flat_map(|it| it.id().0.into_iter().take(PREFIX)).collect());
+    }
+    if missing.is_none() {
         missing = theirs.have.as_ref().map(|have| {
             let have = BTreeSet::from_iter(have.chunks(PREFIX));
             roster.entries().filter(|it| !have.contains(&it.id().0[..PREFIX])).collect()

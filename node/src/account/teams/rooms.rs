@@ -5,7 +5,7 @@
 use distchat_crdt::{
     RoomName, Topic,
     private::Lifetime,
-    team::{Action, EarlierRoom, TeamId, TeamRoom},
+    team::{Action, EarlierRoom, Role, TeamId, TeamRoom},
 };
 
 use super::{Record, commands};
@@ -56,7 +56,10 @@ pub(super) fn create(
     let Some(source) = source else { return Ok(()) };
     step.intend(Task::Cut { room: source.clone(), successor: room.clone(), at_ms });
     step.intend(Task::Topic { room: source.clone(), successor: room });
-    if source.expose().is_secret() && source.expose().team_id().is_none() {
+    if let Some(other) = source.expose().team_id() {
+        // If the user is no admin there, the room goes on without them.
+        commands::append(step, other, &Action::Archive(source.topic, true)).ok();
+    } else if source.expose().is_secret() {
         step.edit(source.topic, |entry| {
             entry.departure_mut().into_iter().for_each(|it| it.notice = Some(Notice::default()))
         });
@@ -160,6 +163,12 @@ fn bring_along(step: &mut Step<'_>, id: TeamId, room: &TeamRoom) -> Option<()> {
         let known = rooms.get(name.topic).cloned();
         // A room that has gone elsewhere here, or is this team's already, stays as it is.
         if known.as_ref().is_some_and(|it| it.team == Some(id) || it.successor().is_some_and(|other| *other != next)) {
+            continue;
+        }
+        // Only an admin of another team ends one of its rooms for others.
+        let (me, other) = (step.account.me, known.as_ref().and_then(|it| step.account.teams.get(it.team?)));
+        if room.by != me && other.is_some_and(|it| it.role(me).is_some() && it.team().role(room.by) < Some(Role::Admin))
+        {
             continue;
         }
         let mut entry = known.clone().unwrap_or_else(|| Entry::new(name, Membership::Joined, None));

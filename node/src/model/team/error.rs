@@ -68,6 +68,11 @@ pub enum TeamError {
         "this computer does not know who is in {0} now, so its rooms stay offline: connect to a member who is up to date"
     )]
     Behind(String),
+    /// An admin with another device, or on a restored profile, steps down only after hearing from the team.
+    #[error(
+        "this would undo what you have done in the team on another device, or since this backup: try again when a member is online"
+    )]
+    Unheard,
     /// Somebody is not in the team.
     #[error("the team has no member {0}: `team members` lists them")]
     NoMember(String),
@@ -118,7 +123,7 @@ impl TeamError {
             Self::NotTeamRoom(_) | Self::Source(_) => "bad-room",
             Self::TeamRoom(_) => "team-room",
             Self::Outside(_) => "not-a-member",
-            Self::Behind(_) => "team-behind",
+            Self::Behind(_) | Self::Unheard => "team-behind",
             Self::NoMember(_) => "unknown-person",
             Self::IsMember(_) => "already-member",
             Self::NeedsAdmin | Self::NeedsOwner | Self::IsOwner => "not-allowed",

@@ -23,7 +23,7 @@ pub(crate) struct Greeting {
     pub(crate) heads: BTreeSet<EntryId>,
     /// The sender has stored this, and enforces it.
     pub(crate) epoch: Option<Epoch>,
-    /// All entries of the sender, if it lacks a head of the receiver.
+    /// All entries of the sender, if it lacks a head of the receiver, or gives the receiver no entries.
     pub(crate) have: Option<Blob<{ PREFIX * MAX_ENTRIES }>>,
     pub(crate) entries: Vec<Entry>,
     pub(crate) claim: Option<Claim>,

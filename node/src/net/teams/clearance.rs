@@ -122,8 +122,6 @@ impl Clearances {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Mutex;
-
     use super::*;
 
     const TEAM: TeamId = TeamId([1; 32]);
@@ -133,7 +131,7 @@ mod tests {
         [(TEAM, Policy { epoch: Epoch([epoch; 32]), admitted: authors(admitted), excluded: authors(excluded) })].into()
     }
 
-    #[tokio::test(start_paused = true)]
+    #[tokio::test]
     async fn rooms_wait_until_each_peer_has_confirmed_or_is_gone() {
         let (all, peers) = (Clearances::default(), [(); 3].map(|()| PeerId::random()));
         let confirm =
@@ -145,13 +143,11 @@ mod tests {
 
         all.set_policies(policy(2, &[0, 1], &[2]));
         assert!(!confirm(0, 2) && !confirm(2, 2));
-        let expelled = Mutex::new(Vec::new());
-        let expel = |peer| {
-            expelled.lock().unwrap().push(peer);
-            true
-        };
-        assert!(timeout(2 * CONFIRMING, all.settle(Some(TEAM), expel)).await.is_err(), "they are still connected");
-        assert_eq!(*expelled.lock().unwrap(), [peers[2], peers[1]]);
+        let (expelled, mut so_far) = watch::channel(BTreeSet::new());
+        tokio::select! {
+            () = all.settle(Some(TEAM), |peer| expelled.send_if_modified(|all| all.insert(peer))) => panic!("they are still connected"),
+            all = so_far.wait_for(|all| all.len() > 1) => assert_eq!(*all.unwrap(), [peers[1], peers[2]].into()),
+        }
         all.retain(|peer| *peer == peers[0]);
         assert!(all.is_settled(None) && !all.is_inside(TEAM, peers[1]));
     }

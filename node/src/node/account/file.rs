@@ -14,7 +14,10 @@ use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use tokio::sync::{Mutex, watch};
 
 use crate::{
-    account::{Account, Change, Context, Input, Keys, devices::short_name, effects::Effect, import, rooms::Entry},
+    account::{
+        Account, Change, Context, Input, Keys, devices::short_name, effects::Effect, import, rooms::Entry,
+        teams::TeamInput,
+    },
     model::{error::RoomError, private::PrivateError},
     net::teams::clearance::Clearances,
     node::{
@@ -98,10 +101,15 @@ impl AccountFile {
     /// Takes an input, all or nothing. Once the file is being written, this completes even if the caller is gone.
     pub(super) async fn apply(&self, input: Input) -> Result<(Option<Entry>, Vec<Effect>), PrivateError> {
         let place = self.place.clone().lock_owned().await;
+        let is_heard = matches!(input, Input::Team(_, TeamInput::Greeted(..) | TeamInput::Mail(_)));
         let Change { account, room, effects } = handle(&self.read(), input, self.keys(), Some(&*self.key))?;
         let result = (room.and_then(|room| account.rooms.get(room).cloned()), effects);
         if account == *self.read() {
             return Ok(result);
+        }
+        if is_heard {
+            // Another member's removal is enforced also if it cannot be saved.
+            self.clearances.set_policies(account.teams.policies(account.me));
         }
         let (sender, clearances) = (self.account.clone(), self.clearances.clone());
         let written = tokio::task::spawn_blocking(move || {

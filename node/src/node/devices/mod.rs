@@ -130,7 +130,7 @@ impl Node {
     ///
     /// `new` takes over the name, the public and private rooms, contacts, blocks, trust, mutes and homes. Conversations, notes
     /// and files stay here. Both nodes should be offline, so that nothing of a thief arrives meanwhile. If this is interrupted,
-    /// call it again with the same profiles.
+    /// call it again with the same profiles. For teams, [`crate::Teams::retire`] follows.
     ///
     /// # Errors
     /// If a history cannot be read or written, or a node has no conversations.

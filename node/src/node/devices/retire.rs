@@ -42,7 +42,6 @@ pub(super) async fn retire(node: &Node, new: &Node, until: Timestamp) -> Result<
         }
         rooms.extend((!room.name().is_conversation()).then_some(room));
     }
-    crate::node::teams::retire(node, new, until).await?;
     // The new profile then carries the envelopes, too.
     node.hand_over().await?;
     for room in rooms {

@@ -2,7 +2,12 @@
 
 use std::time::Duration;
 
-use distchat_crdt::{AuthorId, RoomName, Timestamp, private::Lifetime, relay::RelayAddress, team::Invitation};
+use distchat_crdt::{
+    AuthorId, RoomName, Timestamp,
+    private::Lifetime,
+    relay::RelayAddress,
+    team::{Invitation, Role},
+};
 use tokio::time::timeout;
 
 use super::{own_nick, tips};
@@ -171,7 +176,17 @@ impl Teams {
     /// # Errors
     /// The reason why it does not.
     pub fn check(&self, team: &str, change: &TeamChange) -> Result<(), TeamError> {
-        commands::check(&self.record(team)?, self.0.author(), change)
+        let (Self(node), record, account) = (self, self.record(team)?, self.0.0.account.read());
+        commands::check(&record, account.me, change)?;
+        // Giving up a role voids what the user has done with it elsewhere, if that is not known here.
+        let steps_down = matches!(change, TeamChange::Leave | TeamChange::Role(_, Role::Owner))
+            && record.role(account.me) >= Some(Role::Admin);
+        let has_heard = node.0.teams.links.is_delivered(&record) || rosters::is_fetched(node, record.id());
+        if steps_down && (account.devices.has_others() || account.is_behind()) && !has_heard {
+            Err(TeamError::Unheard)
+        } else {
+            Ok(())
+        }
     }
 
     /// Changes a team. Nothing that this node takes in after a removal reaches the removed person through honest nodes.
@@ -189,6 +204,9 @@ impl Teams {
                 trial = Some(Box::pin(Trial::run(node, &room, relay)).await?);
             }
         }
+        if self.check(team, &change) == Err(TeamError::Unheard) {
+            return Err(TeamError::Unheard.into());
+        }
         let going = match change {
             TeamChange::Remove(who) => report::came_with(&record, who).chain([who]).collect(),
             TeamChange::Leave => vec![node.author()],
@@ -197,6 +215,30 @@ impl Teams {
         self.command(&record, Command::Change(change, tips(node, &record, &going, Timestamp::MAX).await?)).await?;
         drop(trial);
         Ok(())
+    }
+
+    /// Takes a key that [`Node::retire`] has given up out of its teams. The owner hands over to the key of `new` first; any other
+    /// new key needs an invitation. `new` gets what it needs to tell the members.
+    ///
+    /// Let this node be [in sync](Team::is_in_sync) before: what the key has done on another device and is not known here is undone.
+    ///
+    /// # Errors
+    /// If the key is not retired, a team is behind, or a profile cannot be written. The other teams are done all the same.
+    pub async fn retire(&self, new: &Node) -> Result<(), PrivateError> {
+        let (Self(node), account, heir, mut result) = (self, self.0.0.account.read(), new.author(), Ok(None));
+        let until = node.0.shared.retirements.since(&account.me).ok_or(PrivateError::Key(account.me))?;
+        for team in account.teams.iter().filter(|team| team.role(account.me).is_some()) {
+            let command = Command::Retire {
+                heir,
+                nick: own_nick(node).await?,
+                tips: tips(node, team, &[account.me], until).await?,
+            };
+            result = result.and(commit(node, Input::Team(team.id(), TeamInput::Command(command))).await);
+        }
+        for team in node.0.account.read().teams.iter() {
+            commit(new, Input::Team(team.id(), TeamInput::Recover(team.roster.entries().cloned().collect()))).await?;
+        }
+        result.map(drop)
     }
 
     pub(in crate::node) async fn join(&self, invitation: Invitation) -> Result<Room, PrivateError> {

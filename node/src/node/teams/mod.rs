@@ -13,23 +13,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use distchat_crdt::{
     AuthorId, RoomId, Timestamp,
     clock::FUTURE_LIMIT_MS,
+    sync::SyncState,
     team::{Entry, EntryId, MAX_TIPS, TeamId, Tip},
 };
 use tokio::sync::{Mutex, Notify, mpsc};
 
 pub use self::handle::Teams;
 use self::links::Links;
-use super::{
-    Node,
-    account::{commit, observe},
-    private::relays::rosters,
-};
+use super::{Node, account::observe, private::relays::rosters};
 use crate::{
     account::{
         Input,
-        teams::{Record, TeamInput, commands::Command},
+        teams::{Record, TeamInput},
     },
-    model::{error::RoomError, private::PrivateError},
+    model::error::RoomError,
     net::teams::Asked,
     util::time::now_ms,
 };
@@ -118,29 +115,26 @@ pub(super) fn has_heard(node: &Node, team: &Record) -> bool {
 }
 
 /// Returns how far authors have written in the rooms of a team, up to a time. The latest tips are kept if there are too many.
+///
+/// Other members may have more of a room that is not in sync here. There, all that is dated before now counts.
 async fn tips(node: &Node, team: &Record, authors: &[AuthorId], until: Timestamp) -> Result<Vec<Tip>, RoomError> {
-    let (shared, mut tips) = (&node.0.shared, Vec::new());
+    let (shared, now, mut tips) = (&node.0.shared, until.min(Timestamp::end_of_millis(now_ms())), Vec::new());
     let until = until.min(Timestamp::end_of_millis(now_ms() + FUTURE_LIMIT_MS));
     for room in &team.team().rooms {
-        let mut parts = Vec::from_iter(
-            shared.store.find_room(&room.name).await?.map(|it| (room.topic, (shared.store.clone(), it))),
-        );
+        let is_whole = node.room(&room.name).is_some_and(|room| room.info().sync == SyncState::InSync);
+        let mut parts =
+            vec![(room.topic, shared.store.find_room(&room.name).await?.map(|it| (shared.store.clone(), it)))];
         for period in room.name.lifetime().into_iter().flat_map(|lifetime| lifetime.periods_at(now_ms())) {
-            parts.extend(
-                shared
-                    .periods
-                    .get(&room.name, period)
-                    .await?
-                    .map(|it| (RoomId::of(&period.name(&room.name)).topic(), it)),
-            );
+            parts.push((RoomId::of(&period.name(&room.name)).topic(), shared.periods.get(&room.name, period).await?));
         }
-        for (topic, (store, number)) in parts {
+        for (topic, stored) in parts {
             for &author in authors {
-                tips.extend(store.reach(number, author, until).await?.map(|(time, seq)| Tip {
-                    chain: Tip::chain(topic, author),
-                    time,
-                    seq,
-                }));
+                let held = match &stored {
+                    Some((store, number)) => store.reach(*number, author, until).await?,
+                    None => None,
+                };
+                let reach = if is_whole { held } else { Some((held.map_or(now, |(time, _)| time.max(now)), u64::MAX)) };
+                tips.extend(reach.map(|(time, seq)| Tip { chain: Tip::chain(topic, author), time, seq }));
             }
         }
     }
@@ -155,18 +149,4 @@ async fn own_nick(node: &Node) -> Result<String, RoomError> {
     let stored = node.0.shared.state.read();
     let chosen = stored.configured_nick.clone().or_else(|| stored.state.nick.clone());
     Ok(chosen.or(written).or_else(|| node.0.shared.default_nick.clone()).unwrap_or_default())
-}
-
-/// Takes the user's key out of their teams. The new profile gets the rosters, and so can tell the members.
-pub(super) async fn retire(node: &Node, new: &Node, until: Timestamp) -> Result<(), PrivateError> {
-    let (account, nick) = (node.0.account.read(), own_nick(node).await?);
-    for team in account.teams.iter().filter(|team| team.role(account.me).is_some()) {
-        let command = Command::Retire {
-            heir: new.author(),
-            nick: nick.clone(),
-            tips: tips(node, team, &[account.me], until).await?,
-        };
-        commit(node, Input::Team(team.id(), TeamInput::Command(command))).await?;
-    }
-    commit(new, Input::Inherit(node.0.account.read())).await.map(drop)
 }

@@ -28,12 +28,12 @@ pub(super) async fn run(node: Node, mut reported: Arc<Account>) {
     reported.teams.iter().filter(|it| it.standing(reported.me) == TeamStanding::Behind).for_each(|it| warn(&node, it));
     loop {
         let mut result = copy_rosters(&node).await.and(note_heard(&node).await);
-        let account = node.0.account.read();
+        let (account, mut is_reported) = (node.0.account.read(), true);
         for team in account.teams.iter() {
             let (before, inside) = (reported.teams.get(team.id()), node.0.account.clearances.authors_inside(team.id()));
             if before.is_none_or(|it| it.roster != team.roster || it.standing(account.me) != team.standing(account.me))
             {
-                result = result.and(Box::pin(report(&node, before, team)).await);
+                result = result.and(Box::pin(report(&node, before, team)).await.inspect_err(|_| is_reported = false));
             }
             if online.insert(team.id(), inside.clone()).unwrap_or_default() != inside || before != Some(team) {
                 node.hub().emit(Update::Team { team: team.alias.clone(), event: None });
@@ -43,7 +43,9 @@ pub(super) async fn run(node: Node, mut reported: Arc<Account>) {
         for gone in reported.teams.iter().filter(|team| account.teams.get(team.id()).is_none()) {
             node.hub().emit(Update::Team { team: gone.alias.clone(), event: None });
         }
-        reported = account;
+        if is_reported {
+            reported = account;
+        }
         if let Err(error) = &result {
             tracing::warn!(%error, "the upkeep of teams is tried again");
         }
@@ -93,7 +95,7 @@ async fn report(node: &Node, before: Option<&Record>, team: &Record) -> Result<(
     Ok(())
 }
 
-/// A key that was retired by a device that did not know the team is still in the roster.
+/// Takes the keys that were retired out of the roster. That of the owner stays until it has handed over.
 async fn copy_retirements(node: &Node, team: &Record) -> Result<(), RoomError> {
     let (shared, me) = (&node.0.shared, node.author());
     let is_due = |author| author != me && team.team().role(author).is_some_and(|role| role < Role::Owner);

@@ -5,6 +5,7 @@ mod copying;
 mod link;
 mod retire;
 mod retiring;
+mod teams;
 
 use clap::Args;
 

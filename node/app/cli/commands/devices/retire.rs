@@ -48,27 +48,6 @@ pub(super) fn directory(config: &Config) -> Result<PathBuf, Failure> {
     Ok(config.directory().map_err(DeviceError::from)?.ok_or(DeviceError::InMemory)?)
 }
 
-/// Says what the new key is to each team, and whether the old one is known to be out.
-async fn report_teams(context: &mut Context, old: AuthorId) -> Result<(), Failure> {
-    for team in context.client.teams().await? {
-        let (name, new) = (&team.name, context.client.author());
-        let next = match team.role {
-            None => format!(
-                "ask an admin to check that `team members {name}` lacks {}, and to run `team invite {name} {new}`",
-                old.short()
-            ),
-            Some(distchat_node::Role::Owner) => {
-                "your new key is the owner; leave distchat running until `team members` shows that all have heard"
-                    .to_owned()
-            }
-            Some(_) => "your new key is an ordinary member, until the owner makes it an admin".to_owned(),
-        };
-        crate::client::team::sync::wait(&context.client, name, context.args.linger).await?;
-        context.notice(format!("your old key has left the team {name}: {next}")).await?;
-    }
-    Ok(())
-}
-
 impl Retire {
     /// The context's node is offline, unless it is another program's.
     pub(in crate::cli::commands) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
@@ -99,9 +78,9 @@ impl Retire {
         let (old, new, profile) = (retiring.old, retiring.new, retiring.old_profile.clone());
         context.mention(&Report::Device(DeviceReport::Retired { old, new, profile: profile.clone() })).await?;
 
-        let mut latest = BTreeMap::new();
+        let (mut latest, mut failed) = (BTreeMap::new(), Vec::new());
         if here.with_file_name(&profile).exists() {
-            context.client = start(context, profile).await?;
+            context.client = start(context, profile.clone()).await?;
             spread(context).await?;
             for room in retiring.rooms() {
                 match self.catch_up(context, &room).await {
@@ -109,12 +88,11 @@ impl Retire {
                     Err(failure) => context.notice(format!("{room} could not catch up: {}", failure.message)).await?,
                 }
             }
-            context.client.shutdown().await;
+            failed.extend(Box::pin(super::teams::retire(context, named(&config, profile), config.clone())).await?);
         }
         context.client = start(context, config.profile.clone()).await?;
         spread(context).await?;
-        report_teams(context, old).await?;
-        let mut failed = Vec::new();
+        super::teams::report(context, old).await?;
         while let Some((room, invited)) = retiring.next_room() {
             if latest.get(&room).is_some_and(|it| it.is_behind) {
                 failed.push(format!(

@@ -86,3 +86,25 @@ fn has_trace(rest: &str) -> bool {
     let has_at = !rest.starts_with(" @") && mail::originals(rest).iter().any(|rest| rest.starts_with('@'));
     has_at || secret::has_token(rest)
 }
+
+#[cfg(test)]
+mod tests {
+    use distchat_crdt::{relay::Token, team::TeamId};
+
+    use super::*;
+
+    #[test]
+    fn invitation_to_a_team_is_found_in_a_mail_and_never_repeated() {
+        let relay = RelayAddress::new("relay.example.org", 7652, [9; 32], Token([7; 15]));
+        let sent = Invitation { label: "acme".into(), team: TeamId([1; 32]), secret: [2; 15], relay };
+        let text = sent.expose();
+        let quoted = format!("Hello,\n> {}\n> {}\n> {}.\nSee you", &text[..50], &text[50..120], &text[120..]);
+        for mail in [quoted, format!("run `distchat accept {text}`"), text.to_uppercase()] {
+            assert_eq!(to_team(&mail), Ok(Some(sent.clone())), "{mail}");
+        }
+        for cut in [&text[..80], &text[..100], &text[1..]] {
+            assert_eq!(to_team(cut).unwrap_err().code, "bad-invitation");
+            assert!(!secret::hide(cut).contains(&text[60..75]));
+        }
+    }
+}

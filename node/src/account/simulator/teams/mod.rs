@@ -3,6 +3,7 @@
 //! The invariant: what a node writes after it knows of a removal never reaches the removed person, unless they were invited again,
 //! or a revocation of the remover has voided the removal. Rooms are modelled as one set of lines, and meetings are between two.
 
+mod cases;
 mod device;
 
 use std::{collections::BTreeSet, sync::Arc};
@@ -10,7 +11,7 @@ use std::{collections::BTreeSet, sync::Arc};
 use distchat_crdt::{
     AuthorId,
     relay::{RelayAddress, Token},
-    team::{Action as Entry, EntryId, Invitation, Role, Roster, TeamId},
+    team::{Action as Entry, EntryId, Invitation, Role, Roster},
 };
 use rand::{RngExt, SeedableRng, rngs::StdRng};
 
@@ -19,7 +20,7 @@ use super::{Stop, require};
 use crate::{
     account::{
         DAY_MS, Input,
-        teams::{Founding, TeamInput, commands::Command, invitations, rooms},
+        teams::{TeamInput, commands::Command, invitations, rooms},
     },
     model::team::{TeamChange, TeamStanding},
 };
@@ -68,13 +69,13 @@ struct World {
     trace: Vec<String>,
 }
 
+fn relay() -> Option<RelayAddress> {
+    RelayAddress::new("relay.example.org", 7652, [9; 32], Token([7; 15]))
+}
+
 pub(super) fn run(seed: u64) -> (Result<(), Stop>, Vec<String>) {
-    let (mut founder, now_ms) = (Device::new(0, TeamId([0; 32])), 20_000 * DAY_MS + seed);
-    let relay = RelayAddress::new("relay.example.org", 7652, [9; 32], Token([7; 15])).ok();
-    founder.now_ms = now_ms;
-    founder.commit(Input::Found(Founding { name: "acme".into(), nick: "0".into(), relay, from: None })).unwrap();
-    let whole = founder.account.teams.find("acme").unwrap().roster.clone();
-    founder.team = whole.id();
+    let founder = cases::founder(20_000 * DAY_MS + seed);
+    let (whole, now_ms) = (founder.record().unwrap().roster.clone(), founder.now_ms);
     let devices =
         [founder].into_iter().chain((1..PEOPLE as u8).map(|person| Device::new(person, whole.id()))).collect();
     let (backups, mailbox, invitation, voided, trace) = Default::default();
@@ -167,7 +168,10 @@ impl World {
         match action {
             Action::Meet { with, turns } => {
                 if let Ok([one, other]) = self.devices.get_disjoint_mut([at, with]) {
-                    one.greet(other, turns).and_then(|()| other.greet(one, turns))?;
+                    one.greet(other, turns)?;
+                    if turns.is_none() {
+                        other.greet(one, turns)?;
+                    }
                 }
             }
             Action::Mail => self.mailbox.exchange(device)?,

@@ -1,0 +1,97 @@
+//! Single cases that random runs do not reach: limits, long rosters, and retirements.
+
+use std::sync::Arc;
+
+use distchat_crdt::{
+    Draft, Keypair, RoomId, Timestamp, kind,
+    team::{Invitation, TeamId},
+};
+
+use super::device::{Device, Mailbox};
+use crate::{
+    account::{
+        DAY_MS, Input,
+        teams::{Founding, TeamInput, commands::Command, invitations},
+    },
+    model::team::{MAX_MEMBERS, MAX_ROOMS, MAX_TEAMS, TeamChange, TeamStanding},
+};
+
+fn found(device: &mut Device, name: String) -> bool {
+    device.commit(Input::Found(Founding { name, nick: "0".into(), relay: super::relay(), from: None })).unwrap()
+}
+
+pub(super) fn founder(now_ms: u64) -> Device {
+    let mut founder = Device::new(0, TeamId([0; 32]));
+    founder.now_ms = now_ms;
+    assert!(found(&mut founder, "acme".into()));
+    founder.team = founder.account.teams.find("acme").unwrap().id();
+    founder
+}
+
+fn invite(admin: &mut Device) -> Option<Invitation> {
+    let invitation = invitations::new(admin.record()?, *u128::from(admin.now_ms).to_le_bytes().first_chunk()?);
+    let command = Command::Invite { invitation: invitation.clone(), to: None, seen: Arc::default() };
+    admin.take(TeamInput::Command(command)).unwrap().then_some(invitation)
+}
+
+fn join(person: u8, invitation: Option<Invitation>, at: &mut Device) -> Device {
+    let mut newcomer = Device::new(person, at.team);
+    newcomer.commit(Input::JoinTeam(invitation.unwrap(), String::new())).unwrap();
+    newcomer.greet(at, None).unwrap();
+    newcomer
+}
+
+fn standing(device: &Device) -> TeamStanding {
+    device.record().unwrap().standing(device.me())
+}
+
+#[test]
+fn limits_are_enforced_and_a_long_roster_travels() {
+    let mut owner = founder(0);
+    let (mut away, last) = (join(1, invite(&mut owner), &mut owner), invite(&mut owner));
+    assert_eq!((0..MAX_MEMBERS).map_while(|_| invite(&mut owner)).count(), MAX_MEMBERS - 3);
+    let room = |number| Command::Room { label: format!("r{number}").parse().unwrap(), lifetime: None, from: None };
+    assert_eq!(
+        (0..MAX_ROOMS).take_while(|it| owner.take(TeamInput::Command(room(*it))).unwrap()).count(),
+        MAX_ROOMS - 1
+    );
+    assert_eq!((0..MAX_TEAMS).take_while(|it| found(&mut owner, format!("t{it}"))).count(), MAX_TEAMS - 1);
+
+    let (newcomer, mut mailbox) = (join(2, last, &mut owner), Mailbox::default());
+    assert_eq!((standing(&newcomer), newcomer.account.rooms.iter().count()), (TeamStanding::Member, MAX_ROOMS));
+    mailbox.exchange(&mut owner).and_then(|()| mailbox.exchange(&mut away)).unwrap();
+    assert_eq!(away.record().unwrap().roster, owner.record().unwrap().roster);
+    owner.now_ms += 8 * DAY_MS;
+    assert!(invite(&mut owner).is_some(), "expired invitations take no place");
+}
+
+#[test]
+fn newcomer_stays_if_the_member_who_let_them_in_was_removed() {
+    let mut owner = founder(0);
+    let (invitation, mut removed) = (invite(&mut owner), join(1, invite(&mut owner), &mut owner));
+    owner.take(TeamInput::Command(Command::Change(TeamChange::Remove(removed.me()), Vec::new()))).unwrap();
+    let mut newcomer = join(2, invitation, &mut removed);
+    owner.now_ms += 8 * DAY_MS;
+    newcomer.greet(&mut owner, None).and_then(|()| removed.greet(&mut newcomer, None)).unwrap();
+    assert_eq!(newcomer.record().unwrap().roster, owner.record().unwrap().roster);
+    assert_eq!([&newcomer, &removed].map(standing), [TeamStanding::Member, TeamStanding::Removed]);
+}
+
+#[test]
+fn copied_retirement_counts_as_a_leave_except_for_the_owner() {
+    let mut owner = founder(0);
+    let [mut retired, mut copier] = [1, 2].map(|person| join(person, invite(&mut owner), &mut owner));
+    let draft = Draft {
+        room: RoomId([1; 32]),
+        seq: 0,
+        time: Timestamp(1),
+        prev: None,
+        seen: Vec::new(),
+        kind: kind::RETIRED,
+        body: Vec::new(),
+    };
+    let copy = |person| TeamInput::Retired(draft.sign(&Keypair::from_seed([person; 32])).unwrap(), Vec::new());
+    assert_eq!([0, 1].map(|person| copier.take(copy(person)).unwrap()), [false, true]);
+    copier.greet(&mut owner, None).and_then(|()| retired.greet(&mut owner, None)).unwrap();
+    assert_eq!([&owner, &retired].map(standing), [TeamStanding::Member, TeamStanding::Left]);
+}
