@@ -115,6 +115,11 @@ impl RoomName {
         Self(format!("{}/{}", team.digits(), self.0).into())
     }
 
+    /// The text, without the id before the full name of a team's room.
+    pub(crate) fn without_team(&self) -> &str {
+        team::split_name(&self.0).map_or(&self.0, |(_, rest)| rest)
+    }
+
     /// Like [`RoomName::parse`], but also accepts an alias.
     ///
     /// # Errors

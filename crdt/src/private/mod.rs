@@ -10,7 +10,7 @@ mod successor;
 
 use data_encoding::BASE32_NOPAD;
 
-use crate::{RoomName, id::sha256, team};
+use crate::{RoomName, id::sha256};
 pub use conversation::{Conversation, ENVELOPE_CONTENT, MAX_DIRECT_BODY, safety_code};
 pub use invitation::{Invitation, MAX_INVITED};
 pub use period::{Lifetime, LifetimeError, Period};
@@ -61,7 +61,7 @@ struct Parts<'a> {
 
 impl<'a> Parts<'a> {
     fn of(name: &'a RoomName) -> Option<Self> {
-        let split = team::split_name(name.as_str()).map_or(name.as_str(), |(_, rest)| rest).rsplit_once('~');
+        let split = name.without_team().rsplit_once('~');
         let (head, digits) = split.filter(|(head, digits)| !head.is_empty() && digits.len() == 32)?;
         let bytes = BASE32_NOPAD.decode(digits.to_ascii_uppercase().as_bytes()).ok()?;
         let (&secret, sum) = bytes.split_first_chunk()?;

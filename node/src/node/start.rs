@@ -54,7 +54,9 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
         stored.configured_nick = config.nick.map(|nick| nick.trim().to_owned());
         let rooms = &account.read().rooms;
         stored.state.notes = rooms.notes_alias(profile.key().author()).map(|it| it.name()).filter(|it| !it.is_notes());
-        let past = rooms.iter().filter(|room| room.departure().is_some_and(|it| !plan::is_recent(it, now_ms())));
+        let past = rooms.iter().filter(|room| {
+            room.departure().is_some_and(|it| room.alias.team().is_some() || !plan::is_recent(it, now_ms()))
+        });
         stored.state.past = past.map(|room| room.alias.name()).collect();
         false
     });

@@ -96,3 +96,19 @@ fn retired_keys_are_out_and_the_new_key_owns_the_team() {
     post(&dan, "with a new key");
     [&ann, &bob].into_iter().for_each(|chat| drop(chat.wait_text("with a new key")));
 }
+
+#[test]
+#[ignore = "slow"]
+fn slips_lead_to_no_dead_end() {
+    let machine = Machine::loopback();
+    let [ann, bob] = team_on(&machine, ["ann", "bob"]);
+    run(bob.launch(), &["team", "create", "tpyo"]);
+    assert_refused(bob.launch(), &["team", "room", "tpyo/dev", "--from", "acme/general"], "only an admin");
+    for command in [&["team", "leave", "tpyo"][..], &["forget", "tpyo/general", "--yes"]] {
+        run(bob.launch(), command);
+    }
+    assert_refused(bob.launch(), &["team", "members", "tpyo"], "no team tpyo");
+
+    assert_refused(bob.launch(), &["accept", &invite(&ann)], "was not used");
+    assert_has(&told(ann.launch(), &["team", "remove", "acme", "bob", "--yes"], "", 0), "still open");
+}

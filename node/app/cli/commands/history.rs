@@ -33,7 +33,7 @@ pub(crate) struct History {
     #[arg(long, value_name = "WHEN", value_parser = Moment::parse)]
     until: Option<Moment>,
 
-    /// With --json, also print the lines of the rooms from which you have moved on to this one
+    /// With --json, also print the lines of the rooms from which you have moved on to this one; a team's room always has them
     #[arg(long)]
     earlier: bool,
 

@@ -122,11 +122,12 @@ impl Verb {
     /// Whether the command itself says what is wrong with the relay that it needs.
     pub(super) fn reports_relay(&self) -> bool {
         use private::Verb::{Accept, Invite, Private, Via};
-        matches!(
-            self,
-            Self::Send(send::Send { lines: false, .. })
-                | Self::Private(Accept { .. } | Invite { .. } | Private { .. } | Via { .. })
-        )
+        matches!(self, Self::Team(team) if team.is_about_relay())
+            || matches!(
+                self,
+                Self::Send(send::Send { lines: false, .. })
+                    | Self::Private(Accept { .. } | Invite { .. } | Private { .. } | Via { .. })
+            )
     }
 
     /// Returns what kind of program runs the node if this command starts it.

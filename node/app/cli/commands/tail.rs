@@ -198,6 +198,12 @@ async fn follow(
             {
                 context.say(&Report::Revised { room: name, revision }).await?;
             }
+            // A command that runs the node shows all warnings anyway.
+            Notification::Update(Update::Event(Event::Warning { code, message }))
+                if code == "team-removed" && context.client.attached_to().is_some() =>
+            {
+                context.notice(message).await?;
+            }
             Notification::Gone => between = Some(Vec::new()),
             Notification::Update(_) => {}
         }

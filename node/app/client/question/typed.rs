@@ -41,11 +41,18 @@ fn invitation(line: &str, command: Option<&Command>) -> Option<Question> {
     // With these, the user has said where it is to go.
     if let Some(
         Command::Private(Action::Accept(_) | Action::Message { .. } | Action::Via(..))
+        | Command::Team(_)
         | Command::Search(_)
         | Command::Leave(_),
     ) = command
     {
         return None;
+    }
+    if let Ok(Some(team)) = crate::client::private::via::invitation::to_team(line).map(|it| it.map(|it| it.label)) {
+        let text =
+            format!("This is an invitation to the team {team}. The first person who uses it can read all its rooms.");
+        let accept = Command::Private(Action::Accept(Some(line.to_owned().into())));
+        return Some(Question::new("invitation", text).answer(format!("accept it, and join {team}"), accept));
     }
     let has_digits = || command.is_some_and(is_published) && secret::has_digits(line);
     let room = secret::find(line).map(|found| found.room).or_else(|| has_digits().then_some(None))?;

@@ -49,7 +49,14 @@ pub(crate) async fn of(node: &Client, action: &Action) -> Result<Option<Confirma
                 names(&people),
                 known.name
             );
-            (text + &undoing(&known, &people), format!("remove {}", names(&people)), yes)
+            let open = Vec::from_iter(known.invitations.iter().filter(|it| it.to.is_none()).map(|it| it.id.short()))
+                .join(", ");
+            let open = if open.is_empty() {
+                open
+            } else {
+                format!(" These invitations are still open, so cancel any that they may have: {open}.")
+            };
+            (text + &open + &undoing(&known, &people), format!("remove {}", names(&people)), yes)
         }
         Action::Owner { team, who, yes } => {
             let person = node.team_member(team.clone(), who.clone()).await?;
@@ -70,6 +77,10 @@ pub(crate) async fn of(node: &Client, action: &Action) -> Result<Option<Confirma
             }
             *who = person.author.to_string();
             (warning.trim().to_owned(), format!("make {} an ordinary member", name(&person)), yes)
+        }
+        Action::Leave { team, yes } if node.team(team.clone()).await?.members.len() == 1 => {
+            let text = "You are its only member, so the team ends on this computer. Its rooms stay readable; once you `forget` them, it is gone.";
+            (text.to_owned(), format!("leave {team}"), yes)
         }
         Action::Leave { team, yes } if node.team(team.clone()).await?.role.is_some() => {
             node.check_team_change(team.clone(), TeamChange::Leave).await?;
@@ -108,12 +119,13 @@ async fn readers(node: &Client, from: &mut RoomName, team: Option<&Team>) -> Res
     }
     let members = Vec::from_iter(team.iter().flat_map(|team| &team.members).filter(|it| !it.own).map(|it| &it.person));
     let now = if members.is_empty() { String::new() } else { format!("{}, and ", names(members.iter().copied())) };
-    let whom = match from.team() {
-        Some(old) if node.team(old.to_owned()).await?.role < Some(Role::Admin) => "you, and goes on without you",
-        _ => "members",
-    };
+    if let Some(old) = from.team()
+        && node.team(old.to_owned()).await?.role == Some(Role::Member)
+    {
+        return Err(distchat_node::TeamError::ForeignSource(from.clone()).into());
+    }
     let mut text = format!(
-        "The whole history of {from} will be read by {now}everybody who ever joins the team. {from} becomes read-only for {whom}."
+        "The whole history of {from} will be read by {now}everybody who ever joins the team. {from} becomes read-only for members, so give bots and scripts the new name."
     );
     let present = node.visit_room(from).await?.members(crate::client::rpc::MEMBERS).await?;
     let outside = Vec::from_iter(

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use distchat_node::{SyncState, Team, TeamStanding};
+use distchat_node::{SyncState, Team, TeamEventKind, TeamStanding};
 use tokio::time::{Instant, sleep};
 
 use super::{Action, TeamReport, report::names};
@@ -69,6 +69,12 @@ pub(crate) async fn spread(node: &Client, action: &Action, patience: Duration) -
         Err(problem) if problem.code == "no-such-team" => return Ok(None),
         team => team?,
     };
+    // The last member has nobody to tell.
+    if team.role.is_none()
+        && team.log.last().is_none_or(|it| it.kind != TeamEventKind::Left || it.by.author != node.author())
+    {
+        return Ok(None);
+    }
     let is_heard = has_company(&team) || team.relay.is_some() || team.role.is_none();
     let team = wait(node, name, if is_heard { patience } else { Duration::ZERO }).await?;
     let unaware = names(team.members.iter().filter(|member| member.is_unaware).map(|member| &member.person));

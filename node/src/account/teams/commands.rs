@@ -11,7 +11,7 @@ use distchat_crdt::{
     team::{self, Action, Invitation, MailboxKey, Role, Roster, TeamId, Tip},
 };
 
-use super::{Founding, Record, invitations, rooms};
+use super::{Founding, Notice, Record, invitations, rooms};
 use crate::{
     account::{Step, observed::Observed},
     model::{
@@ -75,6 +75,11 @@ pub(super) fn run(step: &mut Step<'_>, id: TeamId, command: Command) -> Result<(
             invitations::abandon(&mut step.account, id);
             Ok(())
         }
+        // A roster always has an owner. So the last member gives the team up only here.
+        Command::Change(TeamChange::Leave, _) if record(step, id).team().members.keys().eq([&me]) => {
+            record(step, id).notice = Some(Notice { from: me, removal: None });
+            Ok(())
+        }
         Command::Change(TeamChange::Relay(relay), _) => set_relay(step, id, relay),
         Command::Change(change, tips) => {
             let room = if let TeamChange::Archive(room, _) = &change {
@@ -107,7 +112,7 @@ pub(crate) fn check(record: &Record, me: AuthorId, change: &TeamChange) -> Resul
     let own = record.check_member(me)?;
     let role = |who: &AuthorId| record.team().role(*who).ok_or_else(|| TeamError::NoMember(who.short()));
     match change {
-        TeamChange::Leave if own == Role::Owner => Err(TeamError::IsOwner),
+        TeamChange::Leave if own == Role::Owner && record.team().members.len() > 1 => Err(TeamError::IsOwner),
         TeamChange::Leave => Ok(()),
         TeamChange::Role(..) if own < Role::Owner => Err(TeamError::NeedsOwner),
         _ if own < Role::Admin => Err(TeamError::NeedsAdmin),

@@ -47,8 +47,7 @@ pub(crate) fn compose(record: &Record, me: AuthorId, to: AuthorId, theirs: Optio
     }
     let missing = if is_member || Bug::GivesRoster.is_planted() { missing } else { Some(Vec::new()) };
     // The claim comes last: the entries may show that the user has joined already.
-    let is_outside = theirs.unaware.is_none()
-        && (missing.as_ref().is_some_and(Vec::is_empty) || (theirs.removal.is_some() && record.is_joining));
+    let is_outside = theirs.unaware.is_none() && missing.as_ref().is_some_and(Vec::is_empty);
     greeting.claim = record.claim.clone().filter(|_| is_outside && !theirs.heads.is_empty());
     greeting.entries = pages(missing.unwrap_or_default()).next().unwrap_or_default();
     if !is_member && record.standing(me) == TeamStanding::Member {
@@ -102,10 +101,6 @@ fn take_news(
     // What lacks a parent comes again with that.
     roster.merge(entries.into_iter().chain(removal.clone())).ok();
     let team = roster.team();
-    // Somebody who is out could go on signing entries with old parents.
-    if from != me && record.removal_of(from, me).is_some() && team.role(from).is_none() {
-        return;
-    }
 
     let is_believed = team.role(from).is_some() || record.role(me).is_none();
     if removal.is_some() {

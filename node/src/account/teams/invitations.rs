@@ -39,8 +39,19 @@ pub(super) fn expires_ms(invite: &Invite) -> u64 {
     invite.entry.time_ms() + INVITATION_MS
 }
 
-pub(super) fn open(record: &Record, now_ms: u64) -> impl Iterator<Item = (&AuthorId, &Invite)> {
-    let is_needed = |it: &Invite| it.used_by.is_empty() && it.to.is_none_or(|to| record.team().role(to).is_none());
+/// Whether an invitation is from before somebody left or was removed.
+fn is_outdated(record: &Record, invite: &Invite, who: AuthorId) -> bool {
+    record
+        .team()
+        .log
+        .iter()
+        .any(|it| it.excludes() == Some(who) && !record.roster.precedes(&it.id(), &invite.entry.id()))
+}
+
+pub(crate) fn open(record: &Record, now_ms: u64) -> impl Iterator<Item = (&AuthorId, &Invite)> {
+    let is_needed = |it: &Invite| {
+        it.used_by.is_empty() && it.to.is_none_or(|to| record.team().role(to).is_none() && !is_outdated(record, it, to))
+    };
     record
         .team()
         .invitations
@@ -97,7 +108,6 @@ pub(super) fn abandon(account: &mut Account, id: TeamId) {
 pub(super) fn judge(record: &Record, claim: &Claim, now_ms: u64) -> Option<Result<(), JoinRefusal>> {
     let team = record.team();
     let invite = team.invitations.get(&claim.invitation)?;
-    let mut exclusions = team.log.iter().filter(|it| it.excludes() == Some(claim.member));
     // Whoever had let them in was removed at the same time.
     let was_in_time = team.void.iter().any(|it| matches!(it.action(), Action::Join(void) if void == claim));
     let reasons = [
@@ -105,7 +115,7 @@ pub(super) fn judge(record: &Record, claim: &Claim, now_ms: u64) -> Option<Resul
         (invite.is_cancelled, JoinRefusal::Cancelled),
         (invite.to.is_some_and(|to| to != claim.member), JoinRefusal::Foreign),
         (now_ms > expires_ms(invite) && !was_in_time, JoinRefusal::Expired),
-        (exclusions.any(|it| !record.roster.precedes(&it.id(), &invite.entry.id())), JoinRefusal::Outdated),
+        (is_outdated(record, invite, claim.member), JoinRefusal::Outdated),
         (team.members.len() >= MAX_MEMBERS, JoinRefusal::Full),
     ];
     Some(reasons.into_iter().find(|(applies, _)| *applies).map_or(Ok(()), |(_, refusal)| Err(refusal)))

@@ -116,6 +116,15 @@ impl Record {
             (Some(_), _) => TeamStanding::Member,
             _ if self.is_joining => self.refusal.map_or(TeamStanding::Joining, TeamStanding::Refused),
             (_, Some(Action::Leave(_) | Action::Retire(..))) => TeamStanding::Left,
+            // The last member has given it up, or it is inherited from a retired key.
+            (_, None)
+                if self
+                    .notice
+                    .as_ref()
+                    .map_or(self.has_roster() && !self.team().former.contains_key(&me), |it| it.from == me) =>
+            {
+                TeamStanding::Left
+            }
             _ if self.has_roster() || self.notice.is_some() => TeamStanding::Removed,
             _ => TeamStanding::Behind,
         }
@@ -165,7 +174,9 @@ impl Record {
         self.unaware.retain(|author| *author != me && team.members.contains_key(author));
         self.awaited.retain(|_, ids| ids.iter().any(|id| roster.get(id).is_none()));
         self.notice.take_if(|notice| {
-            !notice.is_believed(team, me)
+            let is_needed = notice.from == me && notice.removal.is_none() && team.members.len() > 1;
+            is_needed
+                || !notice.is_believed(team, me)
                 || notice.removal.as_ref().map_or(has_joined, |entry| roster.get(&entry.id()).is_some())
         });
         if self.role(me).is_some() {

@@ -57,7 +57,7 @@ pub(super) fn create(
     step.intend(Task::Cut { room: source.clone(), successor: room.clone(), at_ms });
     step.intend(Task::Topic { room: source.clone(), successor: room });
     if let Some(other) = source.expose().team_id() {
-        // If the user is no admin there, the room goes on without them.
+        // This fails if the user has left that team.
         commands::append(step, other, &Action::Archive(source.topic, true)).ok();
     } else if source.expose().is_secret() {
         step.edit(source.topic, |entry| {
@@ -91,6 +91,10 @@ pub(crate) fn check_new(
     }
     let can_come = |it: &&Entry| it.partner.is_none() && it.departure().is_none() && it.team != Some(record.id());
     let source = |from: &RoomName| match account.rooms.find(from).filter(can_come) {
+        // The room would go on in its team without the user.
+        Some(entry) if entry.team.and_then(|it| account.teams.get(it)?.role(account.me)) == Some(Role::Member) => {
+            Err(TeamError::ForeignSource(from.clone()).into())
+        }
         Some(entry) => Ok(entry.name.clone()),
         None if from.is_public() => Ok(from.clone().into()),
         None => Err(TeamError::Source(from.clone()).into()),

@@ -60,12 +60,20 @@ pub enum TeamError {
         "{0} cannot be brought into the team: name a current room of yours that is not yet in this team, and no direct messages"
     )]
     Source(RoomName),
+    /// The room belongs to a team in which the user is no admin.
+    #[error("only an admin of its team can take {0} to another one; if that team has no admin left, leave it first")]
+    ForeignSource(RoomName),
+    /// The user was a member without the invitation.
+    #[error(
+        "you are in {0} already, so this invitation was not used, and still lets one person in: pass it on, or have an admin cancel it"
+    )]
+    Unused(String),
     /// The user is not in this team.
     #[error("you are not a member of {0}: an admin can invite you")]
     Outside(String),
     /// See [`super::TeamStanding::Behind`].
     #[error(
-        "this computer does not know who is in {0} now, so its rooms stay offline: connect to a member who is up to date"
+        "this computer does not know who is in {0} now, so its rooms stay offline: connect to a member who is up to date, or `forget` a room that you have imported"
     )]
     Behind(String),
     /// An admin with another device, or on a restored profile, steps down only after hearing from the team.
@@ -125,8 +133,8 @@ impl TeamError {
             Self::Outside(_) => "not-a-member",
             Self::Behind(_) | Self::Unheard => "team-behind",
             Self::NoMember(_) => "unknown-person",
-            Self::IsMember(_) => "already-member",
-            Self::NeedsAdmin | Self::NeedsOwner | Self::IsOwner => "not-allowed",
+            Self::IsMember(_) | Self::Unused(_) => "already-member",
+            Self::ForeignSource(_) | Self::NeedsAdmin | Self::NeedsOwner | Self::IsOwner => "not-allowed",
             Self::Invitation => "bad-invitation",
             Self::Waiting(_) => "team-waiting",
             Self::Refused(_) => "invitation-refused",

@@ -87,7 +87,7 @@ pub(crate) struct Listed {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Error, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Refusal {
-    #[error("its token was replaced; get the new address from a member, and give it to `via`")]
+    #[error("its token was replaced; get the new address from a member, and give it to `via` or `team via`")]
     Token,
     #[error("it serves as many nodes as its --max-connections allows")]
     Connections,

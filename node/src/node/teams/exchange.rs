@@ -118,8 +118,8 @@ impl Exchange {
     async fn take(&self, (team, peer): LinkId, Frame { author, greeting, .. }: &Frame) -> Option<(Record, Greeting)> {
         let noted =
             self.node.0.account.note(Input::Team(team, TeamInput::Greeted(*author, greeting.clone().into()))).await;
-        noted.inspect_err(|error| tracing::warn!(%error, "a change of a team is taken later")).ok()?;
         let record = self.record(team)?;
+        noted.inspect_err(|error| tracing::warn!(%error, "a change of a team is taken later")).ok()?;
         self.node.0.teams.links.note(&record, peer, *author, greeting);
         self.node.0.teams.links.has_heard().then(|| self.node.0.teams.changed.notify_one());
         let next = greetings::compose(&record, self.node.author(), *author, Some(greeting), now_ms());

@@ -180,6 +180,7 @@ impl Teams {
         commands::check(&record, account.me, change)?;
         // Giving up a role voids what the user has done with it elsewhere, if that is not known here.
         let steps_down = matches!(change, TeamChange::Leave | TeamChange::Role(_, Role::Owner))
+            && record.team().members.len() > 1
             && record.role(account.me) >= Some(Role::Admin);
         let has_heard = node.0.teams.links.is_delivered(&record) || rosters::is_fetched(node, record.id());
         if steps_down && (account.devices.has_others() || account.is_behind()) && !has_heard {
@@ -242,7 +243,7 @@ impl Teams {
     }
 
     pub(in crate::node) async fn join(&self, invitation: Invitation) -> Result<Room, PrivateError> {
-        let (Self(node), id) = (self, invitation.team);
+        let (Self(node), id, key) = (self, invitation.team, invitation.key());
         node.check_relay(None, invitation.relay.as_ref())?;
         self.carry_out(Input::JoinTeam(invitation, own_nick(node).await?)).await?;
         if node.0.shared.network.gate().is_some() {
@@ -258,6 +259,9 @@ impl Teams {
             return Err(TeamError::Refused(refusal).into());
         }
         upkeep::refresh(node).await?;
+        if invitations::open(&record, now_ms()).any(|(open, _)| *open == key) {
+            return Err(TeamError::Unused(record.alias).into());
+        }
         let first = record.team().rooms.iter().min_by_key(|room| room.is_archived).ok_or(RoomError::Closed)?;
         node.join(&first.name).await
     }

@@ -73,7 +73,9 @@ impl Relay {
             let address = tokio::task::spawn_blocking(move || read(&directory)).await;
             let address = address.map_err(|error| Failure::unexpected(error.to_string()))??;
             if self.new_token {
-                notice("the old address no longer works: give each room this one, with `distchat via ROOM ADDRESS`");
+                notice(
+                    "the old address no longer works: give each room this one, with `distchat via ROOM ADDRESS`, and each team, with `distchat team via TEAM ADDRESS`",
+                );
             }
             return self.print(&address, None, json);
         }

@@ -12,7 +12,7 @@ use super::{
 use crate::{
     client::{
         catch_up,
-        private::{report::Private, via},
+        private::{after_joining, report::Private, via},
         report::Report,
         rpc::Problem,
         team::{self, Action, Done, confirm, sync},
@@ -31,6 +31,10 @@ pub(crate) struct Team {
 }
 
 impl Team {
+    pub(super) fn is_about_relay(&self) -> bool {
+        matches!(self.action, Some(Action::Create { .. } | Action::Via { .. }))
+    }
+
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
         let (mut action, node) = (self.action.clone().unwrap_or(Action::List), context.client.clone());
         if let Action::Create { via: Some(address), .. } | Action::Via { address: Some(address), .. } = &mut action
@@ -51,7 +55,11 @@ impl Team {
             Done::Created(room) => {
                 let mut reports = vec![Private::Joined(room)];
                 reports.extend(via::try_new(&node, &reports, Duration::MAX).await);
+                let notices = after_joining(&node, &reports, "distchat ").await;
                 tell(context, reports).await?;
+                for notice in notices {
+                    context.notice(notice).await?;
+                }
             }
             Done::Reported(reports) => {
                 for report in reports {

@@ -29,8 +29,8 @@ export function settingsTab(dialog, name) {
       ),
       ...(relay && isAdmin(team) ? [button("Turn off", () => dialog.run(`/team via ${name} off`))] : []),
     ]);
-    update(leaving, [role, joining], () => [
-      role === "owner"
+    update(leaving, [role, joining, members.length], () => [
+      role === "owner" && members.length > 1
         ? h("p", {}, "As the owner, you can leave once you have handed the team over, under “Members”.")
         : button(joining ? "Give up joining" : "Leave the team", () => dialog.run(`/team leave ${name}`)),
     ]);

@@ -225,7 +225,8 @@ impl Link {
     /// Dials the first of these addresses. If none is left, the attempt has failed.
     fn dial_next(&mut self, io: &mut Io<'_>, mut rest: Vec<Multiaddr>, failure: Option<DialFailure>) {
         if rest.is_empty() {
-            let why = "has another key, so it was set up anew: get its new address, and give that to `via`";
+            let why =
+                "has another key, so it was set up anew: get its new address, and give that to `via` or `team via`";
             return match DialFailure::after(failure, &DialError::NoAddresses) {
                 DialFailure::WrongKey => self.fail(io, RelayState::WrongKey, why),
                 DialFailure::Other(cause) => self.unreachable(io, &cause),

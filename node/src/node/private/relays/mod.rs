@@ -98,7 +98,7 @@ impl Node {
             }
             if welcome.is_some_and(|(token, _)| token != address.token()) && !room.access.is_replaced {
                 let why = "its address has a replaced token, and works only through another room of yours";
-                problem.get_or_insert(format!("{why}: give the new one to `via`"));
+                problem.get_or_insert(format!("{why}: give the new one to `via` or `team via`"));
             }
             let (room, relay) = (room.name.clone(), address.place());
             let round_trip_ms = round_trip.and_then(|time| time.as_millis().try_into().ok());
