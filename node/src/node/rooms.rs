@@ -90,7 +90,8 @@ impl Node {
     /// If the history cannot be written or the node has shut down. A part of the room may be gone then: call it again. After a
     /// kill, the next start finishes it.
     pub async fn forget_room(&self, name: &RoomName) -> Result<bool, RoomError> {
-        Ok(intents::erase(self, name, None).await? > 0)
+        let (before, erased) = (self.0.account.read(), intents::erase(self, name, None).await?);
+        super::teams::forget_rosters(self, &before).await.map(|()| erased > 0)
     }
 
     /// Returns the rooms that connected peers subscribe to, at most `at_most`.

@@ -42,3 +42,17 @@ pub(super) async fn wait(context: &Context, name: &RoomName) -> Result<(), Failu
     let caught_up = catch_up::wait(&context.client, name, context.args.linger).await;
     caught_up.map_err(|why| Failure::unconfirmed(format!("{why}: newer messages may be missing")))
 }
+
+/// A node that ends with `accept` fetches all rooms of the team first.
+pub(super) async fn with_team(context: &mut Context, team: &str) -> Result<(), Failure> {
+    /// For how long nothing may arrive.
+    const STALLED: std::time::Duration = std::time::Duration::from_secs(6);
+    if context.client.attached_to().is_none()
+        && !crate::client::team::sync::rooms(&context.client, team, STALLED).await?
+    {
+        context
+            .notice(format!("not all of the history of {team} is here yet: the rest comes while distchat runs"))
+            .await?;
+    }
+    Ok(())
+}

@@ -164,8 +164,7 @@ pub(in crate::node) async fn erase(node: &Node, room: &RoomName, author: Option<
 /// Carries out the intents that erase. One that fails is given up: later, the room may be in use again. Must be called in turn.
 pub(in crate::node) async fn finish_erasing(node: &Node) -> Result<u64, RoomError> {
     let mut result = Ok(0);
-    let before = node.0.account.read();
-    for Intent { token, task } in &before.intents {
+    for Intent { token, task } in &node.0.account.read().intents {
         if let Task::Erase { room, author } = task {
             result = delete(node, room, *author).await;
             let end = if result.is_ok() { Input::Finished(vec![*token]) } else { Input::Abandoned(*token) };
@@ -176,7 +175,6 @@ pub(in crate::node) async fn finish_erasing(node: &Node) -> Result<u64, RoomErro
                 other => other,
             };
             node.0.account.note(end).await.map_err(unsaved)?;
-            crate::node::teams::forget_rosters(node, &before).await?;
         }
     }
     result

@@ -182,7 +182,7 @@ pub(super) async fn act(context: &mut Context, room: Option<&RoomName>, action: 
         context.notice(notice).await?;
     }
     for team in reports.iter().filter_map(|it| if let Private::Joined(room) = it { room.team() } else { None }) {
-        super::team::fetch_history(context, team).await?;
+        super::catch_up::with_team(context, team).await?;
     }
     Ok(())
 }

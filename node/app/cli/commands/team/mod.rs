@@ -112,16 +112,6 @@ async fn prepare(context: &mut Context, action: &Action) -> Result<(), Failure> 
     Ok(())
 }
 
-/// A node that ends with `accept` fetches all rooms first.
-pub(super) async fn fetch_history(context: &mut Context, team: &str) -> Result<(), Failure> {
-    if context.client.attached_to().is_none() && !sync::rooms(&context.client, team, 2 * PATIENCE).await? {
-        context
-            .notice(format!("not all of the history of {team} is here yet: the rest comes while distchat runs"))
-            .await?;
-    }
-    Ok(())
-}
-
 /// A node that has just started may hear only after a post that its user was removed.
 pub(super) async fn check_posted(context: &Context, room: &RoomName) -> Result<(), Failure> {
     let Some(team) = room.team().filter(|_| context.client.attached_to().is_none()) else { return Ok(()) };

@@ -17,7 +17,7 @@ export function settingsTab(dialog, name) {
   };
   const setting = form("Use this relay", set, field.element, scope);
   const show = (/** @type {Team} */ team) => {
-    const { role, relay, joining } = team;
+    const { role, relay, joining, members } = team;
     scope.hidden = isAdmin(team);
     update(state, [role, relay], () => [
       h(
