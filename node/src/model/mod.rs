@@ -10,6 +10,7 @@ pub(crate) mod kinds;
 pub(crate) mod limits;
 pub(crate) mod line;
 pub(crate) mod lookalike;
+mod person;
 pub(crate) mod post;
 pub(crate) mod presence;
 pub(crate) mod private;

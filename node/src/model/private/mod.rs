@@ -12,6 +12,7 @@ use thiserror::Error;
 
 use self::relay::MAX_RELAYS;
 use super::error::RoomError;
+pub use super::person::Person;
 
 /// Whether an author's direct messages are wanted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -54,16 +55,6 @@ pub struct Contact {
     pub trust: Trust,
     /// Other authors who go by the same name. [`crate::Node::contacts`] leaves this empty.
     pub namesakes: Vec<AuthorId>,
-}
-
-/// An author, and their name if this profile knows one.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct Person {
-    /// The author.
-    pub author: AuthorId,
-    /// The name, which is raw.
-    pub nick: Option<String>,
 }
 
 /// An invitation that has come in a conversation, and was not accepted yet.

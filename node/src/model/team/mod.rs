@@ -9,7 +9,7 @@ use distchat_crdt::{AuthorId, RoomName, relay::RelayAddress, team::Role};
 use serde::{Deserialize, Serialize};
 
 pub use self::error::{JoinRefusal, TeamError};
-use super::private::Person;
+use super::person::Person;
 
 /// How many teams a profile has, and how many members and rooms a team. Archived rooms count.
 pub(crate) const MAX_TEAMS: usize = 16;
