@@ -18,6 +18,7 @@
 //! | `link` | a new device is linked to a daemon with `--messages`; a plain catch-up for comparison |
 //! | `opening` | a node starts on a room of `--messages`: first screen, fingerprint, memory |
 //! | `search` | queries of every kind over `--messages` lines, and the size of the index |
+//! | `inbox` | a daemon with `--messages` answers for the inbox and for a thread |
 //! | `private` | a private room and a conversation against a public room; trying `--messages` envelopes for others |
 //! | `forgetting` | a room that forgets: latency, two years on a fast clock, and erasing beside another room; needs libfaketime |
 //! | `echo` | the program on a terminal, from a key to its echo: joining `--messages`, idle, and at 5,000 a second |
@@ -55,6 +56,8 @@ mod files;
 mod history;
 #[cfg(unix)]
 mod idle;
+#[cfg(unix)]
+mod inbox;
 mod joiner;
 mod least;
 mod link;
@@ -75,7 +78,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail};
 use tokio::task::block_in_place;
 
-const ROWS: [&str; 23] = [
+const ROWS: [&str; 24] = [
     "latency",
     "broadcasts",
     "joiner",
@@ -85,6 +88,7 @@ const ROWS: [&str; 23] = [
     "link",
     "opening",
     "search",
+    "inbox",
     "private",
     "forgetting",
     "echo",
@@ -212,7 +216,9 @@ async fn main() -> Result<()> {
                 "file-class" => block_in_place(|| files::class(&empty, options.megabytes * 1_000_000, options.link))?,
                 "get" => block_in_place(|| files::get(&empty, options.megabytes * 1_000_000))?,
                 #[cfg(not(unix))]
-                "idle" => println!("  skipped: needs the pseudo-terminals of Unix"),
+                "idle" | "inbox" => println!("  skipped: needs the pseudo-terminals or sockets of Unix"),
+                #[cfg(unix)]
+                "inbox" => block_in_place(|| inbox::run(options.messages))?,
                 #[cfg(unix)]
                 "idle" => block_in_place(idle::run)?,
                 #[cfg(not(target_os = "linux"))]

@@ -73,6 +73,7 @@ pub use model::event::{
 pub use model::file::{ByteSize, FileError, FileState, FileStatus, SharedFile};
 pub use model::guest::GuestId;
 pub use model::home::{HeldPeer, HomeError, HomeGuard, Homes, NetworkId};
+pub use model::inbox::{Concern, InboxItem, Mention, NotifyLevel, Thread};
 pub use model::line::{Body, Change, Delivery, Line, Page, Quote, Reactions};
 pub use model::lookalike::look;
 pub use model::post::{Post, PostToken, Posted, Record, Revision, check_nick};
@@ -95,7 +96,7 @@ pub use node::config::Config;
 pub use node::error::StartError;
 pub use node::verification::Verification;
 pub use node::{
-    AuthorUsage, Builder, LineCount, LinkOffer, Linked, Node, RoomUsage, SeenRoom, StoredRoom, Teams, inspect,
+    AuthorUsage, Builder, Inbox, LineCount, LinkOffer, Linked, Node, RoomUsage, SeenRoom, StoredRoom, Teams, inspect,
 };
 pub use room::{ExportPage, MAX_BATCH, MAX_CARRY_PAGE, Room};
 pub use util::restart;

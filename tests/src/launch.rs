@@ -241,6 +241,8 @@ impl Launch {
             .env("XDG_RUNTIME_DIR", machine.run_dir())
             .env("DISTCHAT_RUN_DIR", machine.run_dir())
             .env("DISTCHAT_DOWNLOAD_DIR", machine.home())
+            // A daemon would notify on the desktop of whoever runs the tests.
+            .env("DBUS_SESSION_BUS_ADDRESS", "disabled:")
             .env_remove("RUST_LOG");
         // The program offers the login name as a nick.
         for name in ["USER", "USERNAME", "LOGNAME"] {

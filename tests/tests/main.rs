@@ -9,6 +9,7 @@
 //! | `disk` | profiles and histories: permissions, kills, power cuts, damage |
 //! | `files` | sharing and fetching files |
 //! | `hostile` | peers that break the rules |
+//! | `inbox` | notifications without a window, and the inbox with devices, removals and disappearing messages |
 //! | `lan` | nodes on a virtual LAN: how they meet, and what they do when the network fails |
 //! | `library` | what programs that embed the library can rely on |
 //! | `pins` | pinned lines in every front end |
@@ -58,6 +59,8 @@ mod disk;
 mod files;
 #[cfg(target_os = "linux")]
 mod hostile;
+#[cfg(target_os = "linux")]
+mod inbox;
 mod lan;
 mod library;
 #[cfg(target_os = "linux")]
@@ -87,4 +90,4 @@ mod years;
 #[cfg(not(unix))]
 skipped!("skipped: needs the signals, terminals or sockets of Unix": tui);
 #[cfg(not(target_os = "linux"))]
-skipped!("skipped: needs /proc or LD_PRELOAD of Linux": account, devices, files, hostile, pins, private, relay, slips, state, team, via, web, years);
+skipped!("skipped: needs /proc or LD_PRELOAD of Linux": account, devices, files, hostile, inbox, pins, private, relay, slips, state, team, via, web, years);

@@ -17,11 +17,11 @@ use tracing_subscriber::EnvFilter;
 use super::commands::Verb;
 use super::help;
 use crate::client::address;
+use crate::client::notify::{self, desktop::Notify};
 use crate::client::private::{secret, via::mailbox};
 use crate::client::rpc::{Client, Problem};
 use crate::client::session;
 use crate::client::units::{seconds, size};
-use crate::tui::terminal::notify::Notify;
 use crate::tui::theme::Ground;
 
 /// The default log filter: warnings of this project's own crates, except those of the supervisor, which are shown as
@@ -147,9 +147,21 @@ pub(crate) struct Args {
     #[arg(long, value_name = "THEME", default_value = "dark")]
     pub(crate) theme: Ground,
 
-    /// How to notify you when somebody mentions you in a room that you are not looking at
+    /// How to notify you of messages that you are not looking at; unless this is set, `daemon` and `web` use the desktop
     #[arg(long, value_name = "HOW", default_value = "off")]
     pub(crate) notify: Notify,
+
+    /// Whether that was chosen in any way, and is not the default.
+    #[arg(skip)]
+    pub(crate) notify_is_given: bool,
+
+    /// Run this command for each notification, with the event as JSON on stdin
+    #[arg(long, value_name = "COMMAND", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    pub(crate) notify_command: Option<String>,
+
+    /// Give the text of the message to --notify-command, too
+    #[arg(long)]
+    pub(crate) notify_text: bool,
 
     /// Do not use the mouse, so that text can be selected without Shift
     #[arg(long)]
@@ -286,6 +298,16 @@ impl Args {
             *room = node.resolve(room, Vec::new()).await?;
         }
         Ok(())
+    }
+
+    /// Returns how this program notifies in the background. A chat shows desktop notifications itself.
+    pub(super) fn notifications(&self) -> notify::Options {
+        notify::Options {
+            desktop: self.verb.is_some() && (!self.notify_is_given || self.notify == Notify::Desktop),
+            expects_desktop: self.notify_is_given,
+            command: self.notify_command.clone(),
+            with_text: self.notify_text,
+        }
     }
 
     /// Returns the options of a chat on this node.

@@ -17,6 +17,7 @@ use tokio::sync::mpsc;
 
 use self::args::Args;
 use self::commands::{Context, Job, Verb};
+use crate::client::notify;
 use crate::client::printer::{Printer, View};
 use crate::client::private::secret;
 use crate::client::rpc::{Client, Events, FrontEnd, Notification};
@@ -158,7 +159,9 @@ async fn start(
     let failure = match client {
         Ok(Ok((client, args))) if mode == Mode::Terminal => {
             let (session, theme, mouse, notify) = (args.session(&client), args.theme, !args.no_mouse, args.notify);
-            return Box::pin(tui::run(client, tui::Options { session, theme, mouse, notify }, signals, logs)).await;
+            let chat =
+                Box::pin(tui::run(client.clone(), tui::Options { session, theme, mouse, notify }, signals, logs));
+            return notify::beside(client, args.notifications(), chat).await;
         }
         Ok(Ok((client, args))) => return Box::pin(serve(client, &args, view(), signals, diagnostics)).await,
         Ok(Err(failure)) => failure,
@@ -215,7 +218,8 @@ async fn serve(
     let Some(verb) = args.verb.clone() else {
         let stdin = started(&client, Stdin::start(ENDLESS)).await?;
         let options = args.session(&client);
-        return Session::new(client, stdin, printer, signals, options, args.stay).await.run().await;
+        let chat = Box::pin(Session::new(client.clone(), stdin, printer, signals, options, args.stay).await.run());
+        return notify::beside(client, args.notifications(), chat).await;
     };
     // A daemon reports warnings itself, and so does another process whose node this command only uses.
     let shows_warnings = verb != Verb::Daemon && (client.attached_to().is_none() || !args.connect.is_empty());
@@ -260,7 +264,11 @@ fn builder(args: &Args) -> Builder {
         false => HomeGuard::Undecided,
     };
     let builder = Builder::from(config(args)).conversations(true).envelopes(!args.no_envelopes).home_guard(guard);
-    builder.file_quota(args.file_quota).fetch_files_up_to(if args.keep_files { u64::MAX } else { AUTO_FETCH })
+    builder.notifications(true).file_quota(args.file_quota).fetch_files_up_to(if args.keep_files {
+        u64::MAX
+    } else {
+        AUTO_FETCH
+    })
 }
 
 /// Returns the library's configuration.

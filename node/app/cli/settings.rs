@@ -132,8 +132,13 @@ pub(crate) fn load(
     let options = options(&command).map(setting).collect();
     let nick_is_new = matches!(sources.get("nick"), Some(Source::Flag | Source::Environment(_)));
     let rooms_are_given = sources.contains_key("room");
+    let notify_is_given = sources.contains_key("notify");
     let rooms_are_typed = sources.get("room") == Some(&Source::Flag);
-    Ok(Settings { args: Args { nick_is_new, rooms_are_given, rooms_are_typed, ..args::of(&matches)? }, file, options })
+    Ok(Settings {
+        args: Args { nick_is_new, notify_is_given, rooms_are_given, rooms_are_typed, ..args::of(&matches)? },
+        file,
+        options,
+    })
 }
 
 /// Returns the options that can be given in every way, with their names.

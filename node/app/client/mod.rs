@@ -10,6 +10,7 @@ pub(crate) mod homes;
 mod json;
 pub(crate) mod memory;
 pub(crate) mod nearby;
+pub(crate) mod notify;
 pub(crate) mod outbox;
 pub(crate) mod printer;
 pub(crate) mod private;

@@ -50,8 +50,30 @@ pub(super) fn push_line(block: &mut Block, line: &str) {
     }
 }
 
+/// Returns the links of a line, also those that begin with `www.` and have no scheme.
+fn all_links(line: &str) -> Vec<std::ops::Range<usize>> {
+    const SCHEME: &str = "https://";
+    let lower = line.to_ascii_lowercase();
+    let is_free = |before: &str| !before.ends_with(|c| is_in_word(c) || "/.@-=\\".contains(c));
+    let has_domain = |rest: &str| {
+        let host = rest.split(|c: char| !c.is_alphanumeric() && !".-".contains(c)).next().unwrap_or_default();
+        host.split('.').take_while(|label| !label.is_empty()).count() > 2
+    };
+    let is_start =
+        |at: &usize| line.split_at_checked(*at).is_some_and(|(before, rest)| is_free(before) && has_domain(rest));
+    // Each gets a scheme, so that it ends where any link would.
+    let (mut completed, mut inserted, mut from) = (String::new(), Vec::new(), 0);
+    for at in lower.match_indices("www.").map(|(at, _)| at).filter(is_start) {
+        completed.extend(line.get(std::mem::replace(&mut from, at)..at).into_iter().chain([SCHEME]));
+        inserted.push(completed.len());
+    }
+    completed.extend(line.get(from..));
+    let original = |at: usize| at - SCHEME.len() * inserted.partition_point(|end| *end <= at);
+    links(&completed).into_iter().map(|link| original(link.start)..original(link.end)).collect()
+}
+
 fn tokens(line: &str) -> Vec<Token<'_>> {
-    let (mut tokens, mut links) = (Vec::new(), links(line).into_iter().peekable());
+    let (mut tokens, mut links) = (Vec::new(), all_links(line).into_iter().peekable());
     // For one and for two backticks, whether the rest of the line is known to close none.
     let mut is_unclosed = [false; 2];
     let mut at = 0;

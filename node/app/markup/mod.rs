@@ -50,7 +50,7 @@ pub(crate) enum SpanStyle {
     Bold,
     Italic,
     Code,
-    /// The text is also the target.
+    /// The text is also the target, which lacks its scheme if it begins with `www.`.
     Link,
 }
 

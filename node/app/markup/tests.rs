@@ -28,6 +28,11 @@ fn markers_of_slack_whatsapp_and_markdown_style_words() {
         ("这是**重要**的，*중요*합니다 «_да_»", "这是B{重要}的，B{중요}합니다 «I{да}»"),
         ("`*a*` *`b`* ``c ` d``", "C{*a*} BC{b} C{c ` d}"),
         ("*https://x.org/* _see https://x.org/a_b_", "BL{https://x.org/} I{see }IL{https://x.org/a_b}"),
+        ("(www.x.org/a), _WWW.y.org_ http://www.z.org", "(L{www.x.org/a}), IL{WWW.y.org} L{http://www.z.org}"),
+        (
+            "*a* awww.so.cute www.conf me@www.x.org /var/www.x.org",
+            "B{a} awww.so.cute www.conf me@www.x.org /var/www.x.org",
+        ),
         ("https://x.org/_a_ `https://y.org`", "L{https://x.org/_a_} C{https://y.org}"),
     ] {
         assert_eq!(shown(text), expect, "{text}");

@@ -13,12 +13,15 @@ use crate::model::{
         ledger::{Agreed, Follower, Ledger, Values, Wanted},
     },
     error::RoomError,
+    inbox::NotifyLevel,
     post::check_nick,
     state::{ProfileState, StateChange, StoredState},
 };
 
 /// The limit of joined rooms, of rooms with a position or a mute, and of the mutes in a room.
 const MAX_ENTRIES: usize = 65_536;
+/// The values of [`Field::Notify`].
+const LEVELS: [(NotifyLevel, Value); 2] = [(NotifyLevel::None, Value::Number(0)), (NotifyLevel::All, Value::Number(1))];
 
 /// Checks a change and applies it. Returns whether it made a difference.
 pub(crate) fn apply(stored: &mut StoredState, change: &StateChange, now_ms: u64) -> Result<bool, RoomError> {
@@ -66,6 +69,8 @@ pub(crate) fn after_renaming(state: &ProfileState, renamed: &[Renamed]) -> Vec<S
         changes.extend(state.read(from).map(|up_to| StateChange::Read { room: to.name(), up_to }));
     }
     for Renamed { from, to, .. } in renamed {
+        let level = Some(state.notify_level(from)).filter(|level| *level != NotifyLevel::default());
+        changes.extend(level.map(|level| StateChange::Notify { room: to.name(), level }));
         changes.extend(state.muted(from).map(|author| StateChange::Muted { room: to.name(), author, muted: true }));
     }
     changes
@@ -103,6 +108,14 @@ impl Following<'_> {
             (Field::Joined(room), Some(_)) => StateChange::Joined(self.name(room)?),
             (Field::Joined(room), None) => StateChange::Left { room: self.name(room)?, messages: 0 },
             (Field::Read(room), Some(Value::Key(key))) => StateChange::Read { room: self.name(room)?, up_to: *key },
+            (Field::Unread(room), Some(Value::Key(key))) => {
+                StateChange::Unread { room: self.name(room)?, from: Some(*key) }
+            }
+            (Field::Unread(room), None) => StateChange::Unread { room: self.name(room)?, from: None },
+            (Field::Notify(room), value) => {
+                let level = LEVELS.iter().find(|(_, known)| Some(known) == value).map(|(level, _)| *level);
+                StateChange::Notify { room: self.name(room)?, level: level.unwrap_or_default() }
+            }
             (Field::Muted(room, author), muted) => {
                 StateChange::Muted { room: self.name(room)?, author: *author, muted: muted.is_some() }
             }
@@ -132,6 +145,9 @@ impl Follower for Following<'_> {
         for (room, marks) in state.rooms.iter().filter_map(|(room, marks)| Some((key(room)?, marks))) {
             values.extend(marks.muted.iter().map(|author| (Field::Muted(room.clone(), *author), Value::Set)));
             values.extend(marks.read.map(|read| (Field::Read(room.clone()), Value::Key(read))));
+            values.extend(marks.unread_from.map(|from| (Field::Unread(room.clone()), Value::Key(from))));
+            let level = LEVELS.into_iter().find(|(level, _)| *level == marks.notify);
+            values.extend(level.map(|(_, value)| (Field::Notify(room.clone()), value)));
             values.extend((marks.left_at > 0).then_some((Field::LeftAt(room), Value::Number(marks.left_at))));
         }
         values
@@ -144,7 +160,11 @@ impl Follower for Following<'_> {
     fn follow(&mut self, wanted: &Wanted<'_>, _: &Ledger) {
         for (field, value) in wanted {
             if let Some(change) = self.change(field, *value) {
-                (self.apply)(self.stored, change);
+                // A position is posted late, so it must not undo a mark. The device that reads on moves the mark itself.
+                let marked = change.room().filter(|_| field.is_position()).and_then(|room| {
+                    Some(StateChange::Unread { room: room.clone(), from: Some(self.stored.state.unread_from(room)?) })
+                });
+                [change].into_iter().chain(marked).for_each(|change| (self.apply)(self.stored, change));
             }
         }
     }

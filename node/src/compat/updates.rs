@@ -44,7 +44,7 @@ impl Updates {
                     self.file = line.body.file().map(|status| shared(status.file.clone()));
                     return Some(Event::Message { room, message: Arc::new((&*line).into()) }.into());
                 }
-                Update::Line { .. } | Update::Presence { .. } => {}
+                Update::Line { .. } | Update::Presence { .. } | Update::Thread { .. } => {}
                 update => return Some(update),
             }
         }

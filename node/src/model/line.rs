@@ -7,13 +7,17 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     file::{ByteSize, FileState, FileStatus},
+    inbox::{Concern, Mention},
     serial::{is_default, shared},
     text::mention::mentioned,
 };
 
 /// A text, an action or a file, with everything that later messages have added to it. Names and texts are raw: the
 /// program that displays them must escape them.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+///
+/// The fields from `mentions` on depend on the rest of the room, and hold for the moment of reading. No [`Change`] reports them, so
+/// `==` leaves them out.
+#[derive(Clone, Debug, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Line {
     /// Its place in the transcript, which is sorted by key. The key also has its time and its id.
@@ -76,6 +80,45 @@ pub struct Line {
     /// Whether it is not known to be from before they left or were removed, either.
     #[serde(default, skip_serializing_if = "is_default")]
     pub after_removal: bool,
+    /// Whom it calls with an `@`.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub mentions: Vec<Mention>,
+    /// Why it concerns this node's user, if it does.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub concern: Option<Concern>,
+    /// Whether the user wants to be notified of it. [`crate::Update::Notification`] says when.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub notifies: bool,
+    /// If it is a reply, the key of the first line of its [thread](crate::Room::thread).
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub thread: Option<Key>,
+    /// If it is the first line of a thread, how many replies that has, up to 1,000. See [`crate::Update::Thread`].
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub replies: u32,
+}
+
+impl PartialEq for Line {
+    fn eq(&self, other: &Self) -> bool {
+        fn fields(it: &Line) -> impl PartialEq {
+            (
+                (
+                    it.key,
+                    it.author,
+                    &it.nick,
+                    it.seq,
+                    &it.body,
+                    &it.quote,
+                    &it.reactions,
+                    it.delivery,
+                    it.delay,
+                    &it.earlier,
+                ),
+                [it.nick_shared, it.edited, it.pinned, it.own, it.muted, it.late, it.future],
+                [it.retired, it.exposed, it.non_member, it.after_removal],
+            )
+        }
+        fields(self) == fields(other)
+    }
 }
 
 impl Line {
@@ -105,6 +148,11 @@ impl Line {
             exposed: false,
             non_member: false,
             after_removal: false,
+            mentions: Vec::new(),
+            concern: None,
+            notifies: false,
+            thread: None,
+            replies: 0,
         }
     }
 
@@ -114,9 +162,9 @@ impl Line {
         !self.own && !self.non_member && (answers || !mentioned(self.body.text(), nick).is_empty())
     }
 
-    /// Whether it asks for the user's attention: it [concerns](Self::concerns) them, or is a direct message.
+    /// Whether it asks for the user's attention: it has a [concern](Self::concern), or would have one from a current node.
     pub fn is_for(&self, room: &RoomName, nick: &str) -> bool {
-        !self.body.is_deleted() && (room.is_conversation() || self.concerns(nick))
+        !self.body.is_deleted() && (self.concern.is_some() || room.is_conversation() || self.concerns(nick))
     }
 
     /// Whether every further change of the line will be reported. Receipts and the progress of a fetch are not: while such

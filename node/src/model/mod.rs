@@ -6,6 +6,7 @@ pub(crate) mod event;
 pub(crate) mod file;
 pub(crate) mod guest;
 pub(crate) mod home;
+pub(crate) mod inbox;
 pub(crate) mod kinds;
 pub(crate) mod limits;
 pub(crate) mod line;

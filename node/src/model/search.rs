@@ -20,12 +20,20 @@ pub struct Query {
     pub since_ms: Option<u64>,
     /// Only messages written before this time.
     pub until_ms: Option<u64>,
+    /// Only messages before this place, such as the last hit of the previous page.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub before: Option<distchat_crdt::Key>,
 }
 
 impl Query {
     /// A query without filters.
     pub fn new(words: impl Into<String>) -> Self {
         Self { words: words.into(), ..Self::default() }
+    }
+
+    /// Returns where the words begin in a text, in bytes and in order, to mark them in a hit.
+    pub fn matches(&self, text: &str) -> Vec<std::ops::Range<usize>> {
+        super::text::word_starts(text, &self.words)
     }
 
     /// Whether the query has more than words.

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use distchat_crdt::{AuthorId, Key, RoomName, private::Lifetime};
 use serde::{Deserialize, Serialize};
 
-use super::{devices::ledger::Agreed, event::RoomInfo, line::Line};
+use super::{devices::ledger::Agreed, event::RoomInfo, inbox::NotifyLevel, line::Line, serial::is_default};
 
 /// The user's name, joined rooms, reading positions and mutes. Only the name is for others; the user's devices share the rest.
 ///
@@ -38,6 +38,28 @@ pub(crate) struct RoomMarks {
     pub(crate) left_at: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     lifetime: Option<Lifetime>,
+    #[serde(skip_serializing_if = "is_default")]
+    pub(crate) notify: NotifyLevel,
+    /// Overrides `read`, which devices of all releases only move forwards.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) unread_from: Option<Key>,
+}
+
+impl RoomMarks {
+    fn position(&self) -> Option<Key> {
+        self.read.into_iter().chain(self.unread_from.map(preceding)).min()
+    }
+
+    fn read_up_to(&mut self, up_to: Key) {
+        self.unread_from = self.unread_from.filter(|_| Some(up_to) < self.read).map(|from| from.max(up_to.next()));
+        self.read = self.read.max(Some(up_to));
+    }
+}
+
+/// Returns the next smaller key, if there is one.
+pub(crate) fn preceding(key: Key) -> Key {
+    let invert = |key: Key| Key::from_bytes(&key.to_bytes().map(|byte| !byte));
+    invert(invert(key).next())
 }
 
 /// A change of one field of the [`ProfileState`].
@@ -85,6 +107,20 @@ pub enum StateChange {
         /// `None` if it does not forget.
         lifetime: Option<Lifetime>,
     },
+    /// The user has chosen what notifies them in a room.
+    Notify {
+        /// The room.
+        room: RoomName,
+        /// Which lines.
+        level: NotifyLevel,
+    },
+    /// The user has marked a line, and all after it, as unread. [`StateChange::Read`] goes on from there.
+    Unread {
+        /// The room.
+        room: RoomName,
+        /// The first unread line. `None` takes the mark back.
+        from: Option<Key>,
+    },
 }
 
 impl StateChange {
@@ -92,6 +128,7 @@ impl StateChange {
     pub fn room(&self) -> Option<&RoomName> {
         match self {
             Self::Nick(_) | Self::Typing(_) => None,
+            Self::Notify { room, .. } | Self::Unread { room, .. } => Some(room),
             Self::Joined(room) | Self::Forgotten(room) | Self::Lifetime { room, .. } => Some(room),
             Self::Left { room, .. } | Self::Read { room, .. } | Self::Muted { room, .. } => Some(room),
         }
@@ -104,7 +141,7 @@ impl StateChange {
 pub struct Unread {
     /// The number of lines after the reading position, and of those before it that have arrived late since.
     pub lines: u64,
-    /// How many of them mention or answer the user. In a conversation, all do.
+    /// How many of them [concern](crate::Concern) the user. In a conversation, all do.
     pub mentions: u64,
 }
 
@@ -126,7 +163,17 @@ impl ProfileState {
     /// The key up to which the user has read a room. `None` if they have never seen it; in a conversation, everything is
     /// unread then.
     pub fn read(&self, room: &RoomName) -> Option<Key> {
-        self.rooms.get(room).and_then(|marks| marks.read).or(room.is_conversation().then_some(Key::MIN))
+        self.rooms.get(room).and_then(RoomMarks::position).or(room.is_conversation().then_some(Key::MIN))
+    }
+
+    /// The line from which on the user has marked a room as unread, until they have read it again.
+    pub fn unread_from(&self, room: &RoomName) -> Option<Key> {
+        self.rooms.get(room)?.unread_from
+    }
+
+    /// Which lines of a room notify the user.
+    pub fn notify_level(&self, room: &RoomName) -> NotifyLevel {
+        self.rooms.get(room).map(|marks| marks.notify).unwrap_or_default()
     }
 
     /// The authors who are muted in a room.
@@ -175,7 +222,9 @@ impl ProfileState {
                 let left_at = if room.is_conversation() { *messages } else { 0 };
                 self.unjoin(room) | self.mark(room, |marks| marks.left_at = marks.left_at.max(left_at))
             }
-            StateChange::Read { room, up_to } => self.mark(room, |marks| marks.read = marks.read.max(Some(*up_to))),
+            StateChange::Read { room, up_to } => self.mark(room, |marks| marks.read_up_to(*up_to)),
+            StateChange::Unread { room, from } => self.mark(room, |marks| marks.unread_from = *from),
+            StateChange::Notify { room, level } => self.mark(room, |marks| marks.notify = *level),
             StateChange::Muted { room, author, muted: true } => {
                 self.mark(room, |marks| _ = marks.muted.insert(*author))
             }

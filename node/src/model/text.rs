@@ -54,6 +54,35 @@ pub(crate) fn fold(text: &str) -> String {
     folded.nfc().collect()
 }
 
+/// Returns where words of a text begin with one of these words, when both are [folded](fold).
+pub(crate) fn word_starts(text: &str, words: &str) -> Vec<std::ops::Range<usize>> {
+    let letters =
+        |text: &str| Vec::from_iter(text.char_indices().map(|(at, c)| (at, fold(c.encode_utf8(&mut [0; 4])))));
+    let is_gap = |c: char| {
+        c.is_whitespace() || c.general_category_group() == unicode_properties::GeneralCategoryGroup::Punctuation
+    };
+    // For each byte of the folded text, where its character is in the text.
+    let (mut folded, mut origins) = (String::new(), Vec::new());
+    for (at, letter) in letters(text) {
+        folded.push_str(&letter);
+        origins.resize(folded.len(), at);
+    }
+    let words: String = letters(words).into_iter().map(|(_, letter)| letter).collect();
+    let mut found = Vec::new();
+    for (at, word) in words.split(is_gap).filter(|word| !word.is_empty()).flat_map(|word| folded.match_indices(word)) {
+        let continues = |c| !is_gap(c) && mention::continues(c, word.chars().next(), false);
+        if let (Some(before), Some(start)) = (folded.get(..at), origins.get(at))
+            && !before.ends_with(continues)
+        {
+            let end = origins.iter().skip(at + word.len()).find(|end| *end > start);
+            found.push(*start..end.copied().unwrap_or(text.len()));
+        }
+    }
+    found.sort_by_key(|range| (range.start, std::cmp::Reverse(range.end)));
+    found.dedup_by(|next, last| next.start < last.end);
+    found
+}
+
 /// Whether people leave this mark out when they type. The vowels of Indic scripts and the voicing of kana are spelling.
 fn is_accent(c: char) -> bool {
     !c.is_ascii()

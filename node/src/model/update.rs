@@ -16,7 +16,7 @@ use super::{
     event::Event,
     file::{FileStatus, SharedFile},
     home::HeldPeer,
-    line::Change,
+    line::{Change, Line},
     post::{Record, Revision},
     presence::Typist,
     private::{Contact, Invitation, Move, relay::RelayProposal},
@@ -113,6 +113,26 @@ pub enum Update {
         /// What users should be told, if anything.
         event: Option<Box<super::team::TeamEvent>>,
     },
+    /// The user should be notified of an unread line. Of lines that arrive together, this comes for one of each author, and for
+    /// five at most. It needs [`crate::Builder::notifications`].
+    Notification {
+        /// In which room.
+        room: RoomName,
+        /// The line.
+        line: Box<Line>,
+    },
+    /// A thread has new replies. Only [`crate::Node::subscribe`] has this.
+    Thread {
+        /// In which room.
+        room: RoomName,
+        /// Its first line, with the number of [replies](Line::replies).
+        root: Box<Line>,
+    },
+    /// The [inbox](crate::Inbox) has new items, or items were marked.
+    Inbox {
+        /// Of which room.
+        room: RoomName,
+    },
 }
 
 impl From<Event> for Update {
@@ -136,6 +156,7 @@ impl Update {
         !matches!(
             self,
             Self::Line { .. }
+                | Self::Thread { .. }
                 | Self::Record { .. }
                 | Self::Revised { .. }
                 | Self::Shared { .. }

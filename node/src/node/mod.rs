@@ -8,6 +8,7 @@ mod devices;
 mod disk;
 pub(crate) mod error;
 mod homes;
+mod inbox;
 pub mod inspect;
 mod periods;
 mod private;
@@ -64,6 +65,7 @@ use crate::{
 };
 pub use builder::Builder;
 pub use devices::{LinkOffer, Linked};
+pub use inbox::Inbox;
 use registry::{MAX_ROOMS, Registry};
 pub use rooms::{
     LineCount, SeenRoom, StoredRoom,
@@ -89,6 +91,7 @@ struct Inner {
     private: Private,
     devices: Devices,
     teams: teams::Driver,
+    scanner: inbox::Scanner,
     files: Arc<files::Service>,
     /// The open rooms. The monitors of network and disk have them, too.
     rooms: Arc<Mutex<Registry>>,
@@ -286,6 +289,11 @@ impl Node {
     /// Returns the shared files of a room that is open on this node.
     pub fn files(&self, room: &Room) -> Files {
         Files::new(self.0.files.clone(), room.clone())
+    }
+
+    /// Returns what concerns the user in all open rooms.
+    pub fn inbox(&self) -> Inbox {
+        Inbox(self.clone())
     }
 
     /// Returns the user's teams.

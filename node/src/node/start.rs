@@ -42,7 +42,7 @@ use crate::{
 const QUEUE: usize = 256;
 
 pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
-    let Builder { config, conversations, no_envelopes, home_guard, files } = builder;
+    let Builder { config, conversations, no_envelopes, home_guard, files, notifications } = builder;
     if let Some(nick) = &config.nick {
         check_nick(nick)?;
     }
@@ -130,6 +130,7 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
         observed: Notify::new(),
         mail: Notify::new(),
         relay_work: Notify::new(),
+        arrived: ChangedRooms::default(),
         changed_files: ChangedRooms::default(),
         presence: presence::Presence::default(),
         overlay: Default::default(),
@@ -156,6 +157,7 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
         devices: Devices::new(device_request_receiver),
         teams: super::teams::Driver::new(greeting_receiver),
         files: files::Service::start(shared.clone(), files, catalog, file_request_receiver),
+        scanner: super::inbox::Scanner::new(notifications),
         locked: Mutex::new(Some(profile)),
         shared,
         book,
@@ -183,6 +185,9 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
     Box::pin(private::start(&node)).await;
     devices::start(&node).await;
     super::teams::start(&node);
+    if notifications {
+        node.supervise("inbox", super::inbox::run);
+    }
     // This comes last, which gives a caller that subscribes a head start of several round trips on the mail.
     node.supervise("exchange with relays", private::relays::rounds::run);
     Ok(node)

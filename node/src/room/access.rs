@@ -111,6 +111,11 @@ impl Access {
         self.pair.is_some_and(|[own, partner]| own == partner)
     }
 
+    /// Whether the inbox lists lines under this room's name.
+    pub(crate) fn has_inbox(&self) -> bool {
+        self.period.is_none() && !self.is_replaced && !self.is_own_room() && self.standing() != Standing::Blocked
+    }
+
     /// Whether an author may enter, and their messages are shown.
     pub(crate) fn admits(&self, author: &AuthorId) -> bool {
         self.pair.is_none_or(|pair| pair.contains(author))

@@ -134,3 +134,25 @@ impl Lineage {
         Ok(parts)
     }
 }
+
+impl super::Slot {
+    /// Returns the parts of the whole room, of which this may be a period.
+    pub(crate) async fn parts(&self, shared: &Shared) -> Result<Vec<Part>, StoreError> {
+        if !self.access.lineage.is_plain() {
+            return Box::pin(self.access.lineage.parts(shared, crate::util::time::now_ms())).await;
+        }
+        let (store, number, topic) = (self.store.clone(), self.number, self.access.lineage.topic);
+        Ok(vec![Part { store, number, topic, period: None, earlier: None, cut: None }])
+    }
+}
+
+impl super::Room {
+    /// Returns when this device joined the room, an earlier one, or its team. What was written before is history.
+    pub(crate) async fn joined_ms(&self) -> Result<u64, StoreError> {
+        let (lineage, account) = (&self.slot.access.lineage, self.shared.account());
+        let of_team = account.rooms.iter().filter(|room| room.team.is_some() && room.team == lineage.team);
+        let names =
+            lineage.rooms().map(|(name, _)| name).chain(of_team.map(|room| room.name.expose())).cloned().collect();
+        if self.name().is_conversation() { Ok(0) } else { self.shared.store.added_ms(names).await }
+    }
+}

@@ -1,7 +1,7 @@
 //! Rooms: the handle [`Room`] for users, and in the submodules the task behind it.
 
 mod access;
-mod changed_files;
+mod changed;
 mod clock;
 mod devices;
 mod export;
@@ -37,7 +37,7 @@ use crate::{
     store::Store,
 };
 pub(crate) use access::Access;
-pub(crate) use changed_files::{ChangedRooms, FileChange};
+pub(crate) use changed::{ChangedRooms, FileChange};
 pub(crate) use devices::{OwnPeer, OwnPeers, Readiness};
 pub use export::{ExportPage, MAX_CARRY_PAGE};
 pub(crate) use failure::RoomFailure;

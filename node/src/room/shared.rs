@@ -60,7 +60,9 @@ pub(crate) struct Shared {
     pub(crate) mail: Notify,
     /// Wakes the task of relays: a private room was opened or closed, or has a new own message.
     pub(crate) relay_work: Notify,
-    pub(crate) changed_files: ChangedRooms,
+    pub(crate) changed_files: ChangedRooms<super::FileChange>,
+    /// The rooms in which others have written.
+    pub(crate) arrived: ChangedRooms<()>,
     pub(crate) presence: Presence,
     /// Set once the node has started.
     pub(crate) overlay: OnceLock<Weak<dyn Overlay>>,

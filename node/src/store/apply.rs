@@ -9,7 +9,7 @@ use distchat_crdt::{AuthorId, AuthorLog, Claim, Key, Message, kind};
 use rusqlite::{Connection, ErrorCode, Statement, params};
 
 use super::{
-    CommitJob, Frontier, RoomNo, authors,
+    CommitJob, Frontier, RoomNo, arrivals, authors,
     error::StoreError,
     keys, mail,
     repair::checksums::{self, Change, Checksums},
@@ -145,7 +145,9 @@ pub(super) fn apply<'a>(conn: &Connection, jobs: impl Iterator<Item = &'a Commit
 
     let mut grown: BTreeMap<(RoomNo, AuthorId), usize> = BTreeMap::new();
     let (recent, mut has_mailbox) = (mail::relay::recent(), BTreeMap::new());
-    for &Row { room, message, own, is_outgoing, .. } in insert(conn, &merged.rows)? {
+    let inserted = insert(conn, &merged.rows)?;
+    arrivals::append(conn, &inserted)?;
+    for &Row { room, message, own, is_outgoing, .. } in inserted {
         changes.entry(room).or_default().message(&message.key());
         *grown.entry((room, message.author())).or_default() += message.bytes().len();
         if own && let Entry::Vacant(vacant) = has_mailbox.entry(room) {

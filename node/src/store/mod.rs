@@ -5,6 +5,7 @@
 
 mod about;
 mod apply;
+pub(crate) mod arrivals;
 mod authors;
 mod devices;
 mod disk;
@@ -27,6 +28,7 @@ mod size;
 pub(crate) mod teams;
 #[cfg(test)]
 mod tests;
+pub(crate) mod threads;
 mod tokens;
 mod writer;
 

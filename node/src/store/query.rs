@@ -186,6 +186,7 @@ pub(super) fn room(conn: &Connection, name: &RoomName) -> Result<RoomNo, StoreEr
             conn.execute("UPDATE room SET name = ? WHERE no = ?", params![name.as_str(), no]).map(|_| no)?
         }
         (None, None) => {
+            let tx = conn.unchecked_transaction()?;
             conn.execute("INSERT INTO room (name, id) VALUES (?, ?)", params![name.as_str(), id])?;
             let no = conn.last_insert_rowid();
             // There can only be messages under this number if another row with it was lost. Then the room has to be
@@ -195,6 +196,8 @@ pub(super) fn room(conn: &Connection, name: &RoomName) -> Result<RoomNo, StoreEr
                 checksums::write(conn, RoomNo(no), Checksums::default())?;
                 keys::rebuild(conn, RoomNo(no))?;
             }
+            super::arrivals::begin(conn, RoomNo(no))?;
+            tx.commit()?;
             no
         }
     };

@@ -11,7 +11,7 @@ use super::{
 };
 
 /// The tables with rows of a room. `message` is last, so that its triggers find nothing to do.
-const TABLES: [&str; 13] = [
+const TABLES: [&str; 16] = [
     "sums",
     "key_page",
     "author",
@@ -24,6 +24,9 @@ const TABLES: [&str; 13] = [
     "unopened",
     "post_token",
     "mailbox",
+    "arrival",
+    "inbox",
+    "inbox_scan",
     "message",
 ];
 

@@ -12,7 +12,7 @@ const APPLICATION: i64 = 0x4443_6874;
 
 /// One script for each version, in order. A script that was released is never edited; changes go into a new one. Each
 /// version has tables of its own, by which it is known if its number was damaged.
-pub(super) const VERSIONS: [&str; 12] = [V1, V2, V3, V4, V5, V6, V7, V8, V9, V10, V11, V12];
+pub(super) const VERSIONS: [&str; 13] = [V1, V2, V3, V4, V5, V6, V7, V8, V9, V10, V11, V12, V13];
 const NEWEST: i32 = VERSIONS.len() as i32;
 
 /// The first tables.
@@ -258,6 +258,27 @@ CREATE VIEW IF NOT EXISTS account_format AS SELECT 1 AS version;
 /// The [copies of rosters](super::teams).
 const V12: &str = "
 CREATE TABLE IF NOT EXISTS roster (no INTEGER PRIMARY KEY, team BLOB NOT NULL, bytes BLOB NOT NULL);
+";
+
+/// The [arrival log](super::arrivals), and the inbox that is made from it.
+const V13: &str = "
+CREATE TABLE IF NOT EXISTS arrival (
+    room INTEGER NOT NULL,
+    no INTEGER NOT NULL,
+    arrived INTEGER NOT NULL,
+    keys BLOB NOT NULL,
+    PRIMARY KEY (room, no)
+) WITHOUT ROWID;
+INSERT OR IGNORE INTO arrival SELECT no, 0, 0, x'' FROM room;
+CREATE TABLE IF NOT EXISTS inbox (
+    room INTEGER NOT NULL,
+    time INTEGER NOT NULL,
+    id BLOB NOT NULL,
+    at INTEGER NOT NULL,
+    mark INTEGER NOT NULL,
+    PRIMARY KEY (room, time, id)
+) WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS inbox_scan (room INTEGER PRIMARY KEY, no INTEGER NOT NULL, stamp INTEGER NOT NULL);
 ";
 
 /// How long to wait for a lock. Users may open their history with another program, which may lock it for a moment.

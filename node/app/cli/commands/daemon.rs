@@ -4,15 +4,25 @@ use super::Context;
 use crate::client::private::report::Private;
 use crate::client::private::via::{self, report::RelayReport};
 use crate::client::report::Report;
-use crate::client::rpc::Notification;
-use crate::client::session;
+use crate::client::rpc::{Events, Notification};
+use crate::client::{notify, session};
 use crate::process::exit::Failure;
 use distchat_node::{Event, Update};
 
-/// Runs until a signal ends it. Prints only that it runs, and what a person should know.
+/// Runs until a signal ends it, and notifies. Prints only that it runs, and what a person should know.
 pub(super) async fn run(context: &mut Context) -> Result<(), Failure> {
-    let mut events = context.client.notices().await;
-    let outcome = session::open(context.client.clone(), context.args.rooms.clone(), None, false).await;
+    let events = context.client.notices().await;
+    notify::beside(context.client.clone(), context.args.notifications(), Box::pin(serve(context, events))).await
+}
+
+async fn serve(context: &mut Context, mut events: Events) -> Result<(), Failure> {
+    let mut rooms = context.args.rooms.clone();
+    if !context.args.rooms_are_given {
+        // Only open rooms notify. The node opens the private ones by itself.
+        let joined = context.client.profile_state().await?.joined.into_iter();
+        rooms.extend(joined.filter(|room| room.is_public() && !context.args.rooms.contains(room)));
+    }
+    let outcome = session::open(context.client.clone(), rooms, None, false).await;
     context
         .say(&Report::Ready {
             author: context.client.author(),

@@ -205,7 +205,14 @@ impl Verb {
             Self::Peers(peers) => peers.run(context).await,
             Self::Here(here) => here.run(context).await,
             Self::Addresses(addresses) => addresses.run(context).await,
-            Self::Web(web) => Box::pin(web.run(context)).await,
+            Self::Web(web) => {
+                crate::client::notify::beside(
+                    context.client.clone(),
+                    context.args.notifications(),
+                    Box::pin(web.run(context)),
+                )
+                .await
+            }
             Self::Id => id::run(context).await,
             Self::Daemon => daemon::run(context).await,
             Self::Backup(_) | Self::Restore(_) | Self::Relay(_) => Ok(()),

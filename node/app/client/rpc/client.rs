@@ -353,6 +353,15 @@ impl Client {
         if let Some(kept) = lock(&self.0.kept_events).take() {
             return kept;
         }
+        self.new_events(subscribe).await
+    }
+
+    /// Like [`Client::notices`], for a second reader, which leaves the kept events to the first.
+    pub(crate) async fn more_notices(&self) -> Events {
+        self.new_events(Node::subscribe_to_notices).await
+    }
+
+    async fn new_events(&self, subscribe: Subscribe) -> Events {
         let events = Events::of(self.0.behind.subscribe(), subscribe);
         // The result does not matter: a node in this process needs no such request, and a node that comes back gets it
         // again.

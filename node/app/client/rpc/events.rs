@@ -1,6 +1,6 @@
 //! The events of the node, whichever process runs it, and notices that the node has gone or is back.
 
-use distchat_node::{Event, Node, Subscription, Update};
+use distchat_node::{Change, Event, Node, Subscription, Update};
 use tokio::sync::{broadcast, watch};
 
 use super::client::Behind;
@@ -44,6 +44,16 @@ impl Events {
 
     /// Returns the next event, or `None` once there is no node any more. Cancel safe.
     pub(crate) async fn next(&mut self) -> Option<Notification> {
+        Some(match self.receive().await? {
+            // To a front end, the number of replies is one more part of a line.
+            Notification::Update(Update::Thread { room, root }) => {
+                Notification::Update(Update::Line { room, change: Change::Changed(root.into()) })
+            }
+            other => other,
+        })
+    }
+
+    async fn receive(&mut self) -> Option<Notification> {
         loop {
             match &mut self.source {
                 Source::Here(events) => return events.next().await.map(Notification::Update),

@@ -70,6 +70,10 @@ pub(crate) enum Field {
     Read(RoomKey),
     /// How many messages a conversation had when it was left.
     LeftAt(RoomKey),
+    /// 1 if all lines notify, and 0 if none does.
+    Notify(RoomKey),
+    /// The first line that is marked as unread.
+    Unread(RoomKey),
 }
 
 /// The file of the profile that holds a field.
@@ -85,7 +89,7 @@ impl Field {
         match self {
             Self::Home(..) => Part::Homes,
             Self::Nick | Self::TypingOff | Self::Joined(_) | Self::Muted(..) => Part::State,
-            Self::Read(_) | Self::LeftAt(_) => Part::State,
+            Self::Read(_) | Self::LeftAt(_) | Self::Notify(_) | Self::Unread(_) => Part::State,
             _ => Part::Account,
         }
     }

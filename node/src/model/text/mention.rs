@@ -8,7 +8,7 @@ use super::{is_unspaced, links::links};
 
 /// Whether a character continues the name beside it, whose outermost character is `edge`. Scripts without spaces have no
 /// such rule, except that one character alone is too common to be a name there.
-fn continues(c: char, edge: Option<char>, is_single: bool) -> bool {
+pub(crate) fn continues(c: char, edge: Option<char>, is_single: bool) -> bool {
     let is_letter =
         |c: char| c.is_alphanumeric() || c == '_' || c.general_category_group() == GeneralCategoryGroup::Mark;
     edge.is_some_and(|edge| match (is_unspaced(c), is_unspaced(edge)) {
@@ -38,8 +38,8 @@ pub fn mentioned(text: &str, nick: &str) -> Vec<Range<usize>> {
         let mut rest = text.get(start..).unwrap_or_default().chars();
         while !left.is_empty() {
             let Some(c) = rest.next() else { break };
-            let lower: Vec<char> = c.to_lowercase().collect();
-            let Some(remaining) = left.strip_prefix(lower.as_slice()) else { break };
+
+            let Some(remaining) = c.to_lowercase().try_fold(left, |left, c| left.strip_prefix(&[c])) else { break };
             left = remaining;
             end += c.len_utf8();
         }

@@ -106,6 +106,11 @@ impl Inner {
         let delay = if matches!(change, StateChange::Read { .. }) { READ_DELAY } else { Duration::ZERO };
         let mut result = Ok(false);
         self.shared.state.edit_within(delay, |stored| {
+            if let StateChange::Read { room, up_to } = &change
+                && let Some(from) = stored.state.read(room).filter(|from| from < up_to)
+            {
+                self.scanner.note_passed(room, from.next()..=*up_to);
+            }
             result = apply_and_report(stored, change, &self.shared.events);
             result == Ok(true)
         });

@@ -10,7 +10,7 @@ use crate::{
         event::{Event, Reaction, RoomTopic},
         kinds::{self, Role},
         limits::{EMOJI_BYTES, text_start},
-        line::{Body, Change, Page},
+        line::{Body, Change, Line, Page},
         post::Record,
         update::Update,
     },
@@ -94,7 +94,7 @@ impl Feed {
         let has_deletion = revisions.iter().any(|it| it.deleted && (is_new(&it.key) || is_new(&it.to)));
         revisions.retain(|revision| (is_new(&revision.key) || is_new(&revision.to)) && membership.has(revision.author));
 
-        let mut changes = Vec::new();
+        let (mut changes, mut roots) = (Vec::new(), Vec::new());
         if shared.events.has_subscribers() {
             reader.complete(&self.view, &mut lines, &awaited).await?;
             let mut changed = targets(|role| role.has_target() && !role.is_line());
@@ -108,6 +108,9 @@ impl Feed {
             }
             changed.retain(|key| !is_new(key));
             changes = if changes_many { vec![Change::Reload] } else { self.changes(reader, changed).await? };
+            // A long catch-up only says how its newest threads have grown.
+            let grown = BTreeSet::from_iter(lines.iter().filter_map(|line| line.thread).filter(|root| !is_new(root)));
+            roots = Box::pin(self.changes(reader, grown.into_iter().rev().take(MAX_CHANGED).collect())).await?;
         }
 
         // From here on nothing can panic.
@@ -142,6 +145,9 @@ impl Feed {
                 shared.events.emit(Update::Line { room: successor.name.clone(), change: Change::Reload });
             }
         }
+        if messages.iter().any(|message| message.author() != shared.signer.author()) {
+            shared.arrived.mark(id.topic(), ());
+        }
         let posted = messages.iter().filter(|message| Role::of(message.kind()).is_line());
         shared.presence.have_written(&id, posted.map(|message| message.author()));
         let of_line = |change| Update::Line { room: slot.name.clone(), change };
@@ -151,6 +157,12 @@ impl Feed {
             .filter_map(|update| update.or_else(|| added.next()))
             .chain(revisions.into_iter().map(|revision| Update::Revised { room: slot.name.clone(), revision }))
             .chain(changes.into_iter().map(of_line))
+            .chain(roots.into_iter().filter_map(|change| match change {
+                Change::Changed(root) => {
+                    Some(Update::Thread { room: slot.name.clone(), root: Line::clone(&root).into() })
+                }
+                _ => None,
+            }))
             .for_each(|update| shared.events.emit(update));
         Ok(())
     }

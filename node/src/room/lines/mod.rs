@@ -4,11 +4,13 @@
 //! and reports how the lines change. Both take what a kind means from [`crate::model::kinds`]. A [`span`] reads a room that has
 //! several parts.
 
+mod attention;
 pub(super) mod cuts;
 pub(super) mod feed;
 pub(super) mod reader;
 pub(super) mod span;
 pub(super) mod team;
+mod threads;
 pub(super) mod view;
 
 use std::sync::Arc;
@@ -160,6 +162,11 @@ impl Room {
 
     pub(crate) async fn read_lines(&self, page: &Page, detail: Detail) -> Result<Vec<Line>, RoomError> {
         self.read_parts(page, detail, false).await
+    }
+
+    /// Like [`Page::These`], without asking peers for receipts.
+    pub(crate) async fn lines_at(&self, keys: Vec<Key>) -> Result<Vec<Line>, RoomError> {
+        if keys.is_empty() { Ok(Vec::new()) } else { self.read_parts(&Page::These(keys), Detail::Full, true).await }
     }
 
     async fn read_parts(&self, page: &Page, detail: Detail, with_earlier: bool) -> Result<Vec<Line>, RoomError> {

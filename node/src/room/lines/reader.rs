@@ -72,16 +72,16 @@ impl<'a> Reader<'a> {
         Ok(revisions.into_values().collect())
     }
 
-    /// Adds quotes, annotations and what the node knows. Only lines with these keys can have annotations.
+    /// Adds quotes, annotations and what the node knows. Only the `targets` can have annotations or replies.
     pub(super) async fn complete(
         &self,
         view: &View,
         lines: &mut [Line],
-        keys: &BTreeSet<Key>,
+        targets: &BTreeSet<Key>,
     ) -> Result<(), StoreError> {
         for (kind, role) in KINDS {
             if let Role::Annotation(fold) = role {
-                fold_annotations(lines, *fold, &self.about(*kind, keys).await?);
+                fold_annotations(lines, *fold, &self.about(*kind, targets).await?);
             }
         }
         let mut keys = quoted_keys(lines);
@@ -95,7 +95,7 @@ impl<'a> Reader<'a> {
             quoted.sort_by_key(|line| line.key);
         }
         fold_quotes(self.slot, self.shared, lines, quoted);
-        Ok(())
+        Box::pin(super::attention::fold(self, Some(view), lines, targets)).await
     }
 
     /// Returns the messages of a kind whose target is one of these keys, by target.

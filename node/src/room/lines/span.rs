@@ -7,7 +7,7 @@ use distchat_crdt::{AuthorId, Key, Timestamp, kind};
 
 use super::{
     Detail,
-    reader::{fold_annotations, fold_quotes, fold_revisions, quoted_keys},
+    reader::{Reader, fold_annotations, fold_quotes, fold_revisions, quoted_keys},
     view::View,
 };
 use crate::{
@@ -251,7 +251,7 @@ impl<'a> Span<'a> {
         let quoted =
             if quoted.is_empty() { Vec::new() } else { self.bare(&Page::These(quoted), &[], |_| true).await? };
         fold_quotes(self.slot, self.shared, lines, quoted);
-        Ok(())
+        Box::pin(super::attention::fold(&Reader::new(self.slot, self.shared, self.horizon), None, lines, &keys)).await
     }
 
     /// Returns the replies in any part that quote these lines.

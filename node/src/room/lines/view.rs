@@ -174,6 +174,10 @@ impl View {
                 && name.nick != author.short())
     }
 
+    pub(super) fn current_names(&self) -> impl Iterator<Item = (AuthorId, String)> {
+        self.names.iter().filter_map(|(author, names)| Some((*author, names.last_key_value()?.1.nick.clone())))
+    }
+
     /// The last name that this node's author has posted, with its key.
     pub(in crate::room) fn own_nick(&self) -> Option<(Key, &str)> {
         self.names.get(&self.own)?.last_key_value().map(|(key, name)| (*key, name.nick.as_str()))

@@ -43,7 +43,7 @@ pub(super) fn find(
         // Continue below the last entry, if there may be more.
         from = entries.get(round - 1).and_then(|last| last.place.checked_sub(1));
         scanned += round;
-        for entry in entries {
+        for entry in entries.into_iter().filter(|entry| question.before.is_none_or(|before| entry.key < before)) {
             let missed = unread.entry(entry.room).or_default();
             if hits.len() == limit || *missed == MAX_UNREAD || (scans && differs(history, question, entry)?) {
                 continue;

@@ -17,6 +17,7 @@ pub(crate) struct Question {
     pub(super) author: Option<String>,
     /// The first and the last place in the index.
     pub(super) places: (i64, i64),
+    pub(super) before: Option<distchat_crdt::Key>,
 }
 
 /// Tokens that must be adjacent.
@@ -47,9 +48,10 @@ impl Question {
             rest = after;
         }
         let place = |millis| Timestamp::from_millis(millis).min(Timestamp::MAX).0.cast_signed();
-        let places =
-            (query.since_ms.map_or(i64::MIN, place), query.until_ms.map_or(i64::MAX, |until| place(until) - 1));
-        Ok(Self { phrases, rooms: query.rooms.clone(), author: query.author.clone(), places })
+        // A message whose place was taken has a later one.
+        let until_ms = query.before.map(|key| key.time.millis() + 1).into_iter().chain(query.until_ms).min();
+        let places = (query.since_ms.map_or(i64::MIN, place), until_ms.map_or(i64::MAX, |until| place(until) - 1));
+        Ok(Self { phrases, rooms: query.rooms.clone(), author: query.author.clone(), places, before: query.before })
     }
 
     pub(super) fn has_prefix(&self) -> bool {

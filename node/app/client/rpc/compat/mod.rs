@@ -9,7 +9,7 @@ pub(super) mod state;
 pub(super) mod teams;
 mod verbs;
 
-use distchat_node::{Multiaddr, Node, PeerInfo, Query, RoomInfo, RoomName, Update};
+use distchat_node::{Multiaddr, Node, PeerInfo, Query, RoomInfo, RoomName, StateChange, Update};
 use futures::stream::{self, BoxStream, StreamExt};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -80,6 +80,8 @@ pub(super) struct Watcher {
     presence: bool,
     /// With this, it is told of proposed relays.
     relays: bool,
+    /// With this, it is told of the inbox, threads and notifications, and of the changes of state that go with them.
+    inbox: bool,
 }
 
 pub(super) type Watched = BoxStream<'static, Update>;
@@ -104,6 +106,11 @@ impl Watcher {
         if matches!(update, Update::RelayProposed(_)) && !self.relays {
             return None;
         }
+        let is_of_inbox = matches!(update, Update::Notification { .. } | Update::Inbox { .. } | Update::Thread { .. })
+            || matches!(update, Update::State(StateChange::Notify { .. } | StateChange::Unread { .. }));
+        if is_of_inbox && !self.inbox {
+            return None;
+        }
         let is_later = matches!(update, Update::Held(_) | Update::Moved(_) | Update::State(_) | Update::Record { .. });
         (self.alerts || !is_later).then_some(FromNode::Update { update })
     }
@@ -112,7 +119,9 @@ impl Watcher {
 /// Returns a request as it is sent to a node of this [`super::wire::LEVEL`], unless it is sent as it is.
 pub(super) fn request_for(level: u32, request: &Request) -> Option<Value> {
     let changes = match (&*request.verb, level) {
-        ("watch", _) => json!({"updates": true, "alerts": true, "lines": true, "presence": true, "relays": true}),
+        ("watch", _) => {
+            json!({"updates": true, "alerts": true, "lines": true, "presence": true, "relays": true, "inbox": true})
+        }
         ("stored-rooms" | "seen-rooms" | "verify-step", _) => json!({"private": true}),
         ("post", 0) => request.fields().get_mut("post")?.take(),
         ("find", 0) => {
@@ -146,7 +155,7 @@ pub(super) fn or_too_old(problem: Problem) -> Problem {
 
 #[cfg(test)]
 mod tests {
-    use distchat_node::{Key, Post};
+    use distchat_node::{Key, Post, StateChange};
 
     use super::*;
     use crate::client::rpc::requests;

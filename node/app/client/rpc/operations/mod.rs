@@ -5,6 +5,7 @@
 mod devices;
 mod files;
 mod homes;
+mod inbox;
 mod node;
 mod presence;
 mod private;
@@ -38,6 +39,7 @@ pub(crate) const TABLES: &[&[Operation<ClientSession>]] = &[
     presence::OPERATIONS,
     devices::OPERATIONS,
     teams::OPERATIONS,
+    inbox::OPERATIONS,
 ];
 
 /// One client's access to the node, with what it keeps from one request to the next.

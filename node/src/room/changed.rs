@@ -1,4 +1,4 @@
-//! Shared files. A room only holds their manifests, and tells the file service when these change.
+//! How rooms tell the file service and the inbox that they have changed.
 
 use std::{
     collections::BTreeMap,
@@ -16,22 +16,28 @@ pub(crate) enum FileChange {
     Any,
 }
 
-/// The rooms whose files have changed. Bounded by the number of rooms.
-#[derive(Debug, Default)]
-pub(crate) struct ChangedRooms {
-    rooms: Mutex<BTreeMap<Topic, FileChange>>,
+/// The rooms that a service has to look at, each with its greatest change. Bounded by the number of rooms.
+#[derive(Debug)]
+pub(crate) struct ChangedRooms<Change> {
+    rooms: Mutex<BTreeMap<Topic, Change>>,
     changed: Notify,
 }
 
-impl ChangedRooms {
-    pub(crate) fn mark(&self, topic: Topic, change: FileChange) {
+impl<Change> Default for ChangedRooms<Change> {
+    fn default() -> Self {
+        Self { rooms: Mutex::default(), changed: Notify::new() }
+    }
+}
+
+impl<Change: Copy + Ord> ChangedRooms<Change> {
+    pub(crate) fn mark(&self, topic: Topic, change: Change) {
         let mut rooms = self.rooms.lock().unwrap_or_else(PoisonError::into_inner);
         rooms.entry(topic).and_modify(|known| *known = change.max(*known)).or_insert(change);
         self.changed.notify_one();
     }
 
     /// Waits until rooms are marked, and takes their marks.
-    pub(crate) async fn take(&self) -> BTreeMap<Topic, FileChange> {
+    pub(crate) async fn take(&self) -> BTreeMap<Topic, Change> {
         self.changed.notified().await;
         std::mem::take(&mut self.rooms.lock().unwrap_or_else(PoisonError::into_inner))
     }

@@ -12,11 +12,11 @@ const REMEMBERED: usize = 1024;
 
 /// The recent notifications, oldest first.
 #[derive(Debug, Default)]
-pub(super) struct Throttle(VecDeque<(AuthorId, u64)>);
+pub(crate) struct Throttle(VecDeque<(AuthorId, u64)>);
 
 impl Throttle {
     /// Whether an author may notify the user at this time. If so, counts that.
-    pub(super) fn admits(&mut self, author: AuthorId, now: u64) -> bool {
+    pub(crate) fn admits(&mut self, author: AuthorId, now: u64) -> bool {
         // The clock may have been set back.
         self.0.retain(|(_, at)| at.abs_diff(now) < WINDOW_MS);
         let is_admitted = self.0.iter().filter(|(other, _)| *other == author).count() < BURST;
@@ -26,7 +26,7 @@ impl Throttle {
     }
 
     /// The user has come to look, so whatever comes next is news.
-    pub(super) fn reset(&mut self) {
+    pub(crate) fn reset(&mut self) {
         self.0.clear();
     }
 }

@@ -1,0 +1,57 @@
+//! Runs the command of `--notify-command`. What others have written reaches it only on stdin.
+
+use std::io::{self, Write};
+use std::path::Path;
+use std::process::{Command, ExitStatus, Stdio};
+use std::time::{Duration, Instant};
+
+/// After how long a command is ended, and how often it is looked at.
+const TIMEOUT: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// The error continues a sentence about the command.
+pub(super) async fn run(line: String, input: String) -> Result<(), String> {
+    match tokio::task::spawn_blocking(move || wait(&line, &input)).await.unwrap_or_else(|error| Err(error.into())) {
+        Ok(Some(status)) if status.success() => Ok(()),
+        Ok(Some(status)) if status.code() == Some(127) => Err("names a program that was not found".to_owned()),
+        Ok(Some(status)) => Err(format!("failed ({status})")),
+        Ok(None) => Err(format!("was stopped after {} seconds", TIMEOUT.as_secs())),
+        Err(error) => Err(format!("could not be started: {error}")),
+    }
+}
+
+/// Returns `None` if the command has timed out. Blocks.
+fn wait(line: &str, input: &str) -> io::Result<Option<ExitStatus>> {
+    // A program's path may have spaces.
+    let mut command =
+        if Path::new(line).is_absolute() && Path::new(line).is_file() { Command::new(line) } else { shell(line) };
+    // A chat owns the terminal, and a script reads stdout.
+    let mut child = command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn()?;
+    // A command need not read the event.
+    let _ = child.stdin.take().map(|mut stdin| stdin.write_all(input.as_bytes()));
+    let started = Instant::now();
+    while started.elapsed() < TIMEOUT {
+        if let Some(status) = child.try_wait()? {
+            return Ok(Some(status));
+        }
+        std::thread::sleep(POLL_INTERVAL);
+    }
+    #[cfg(unix)]
+    rustix::process::kill_process_group(rustix::process::Pid::from_child(&child), rustix::process::Signal::KILL).ok();
+    child.kill().and_then(|()| child.wait()).map(|_| None)
+}
+
+/// In a group of its own, a whole pipeline can be ended.
+#[cfg(unix)]
+fn shell(line: &str) -> Command {
+    let mut command = Command::new("sh");
+    std::os::unix::process::CommandExt::process_group(&mut command, 0).args(["-c", line]);
+    command
+}
+
+#[cfg(windows)]
+fn shell(line: &str) -> Command {
+    let mut command = Command::new("cmd.exe");
+    std::os::windows::process::CommandExt::raw_arg(&mut command, format!("/S /C \"{line}\""));
+    command
+}

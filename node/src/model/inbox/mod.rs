@@ -1,0 +1,111 @@
+//! What concerns the user, and what notifies them.
+
+pub(crate) mod names;
+
+use distchat_crdt::{AuthorId, Key, RoomName};
+use serde::{Deserialize, Serialize};
+
+use super::{line::Line, text::mention::mentioned};
+
+/// Why a line concerns the user. The first reason that holds counts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Concern {
+    /// It is a direct message.
+    Direct,
+    /// It names the user.
+    Mention,
+    /// It answers a line of the user.
+    Reply,
+    /// The user has written in its thread before it.
+    Thread,
+    /// It says `@all`.
+    All,
+    /// It says `@here`, which notifies only those who are online.
+    Here,
+}
+
+/// Which lines of a room notify the user.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum NotifyLevel {
+    /// All lines of others.
+    All,
+    /// Those that [concern](Concern) the user.
+    #[default]
+    Mentions,
+    /// None. The inbox still lists what concerns the user.
+    None,
+}
+
+/// An `@` in a line that reaches somebody.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Mention {
+    /// As it was typed, with the `@`. [`crate::mentioned`] finds it in the text.
+    pub text: String,
+    /// Who has that name now. Empty for `@here` and `@all`.
+    pub authors: Vec<AuthorId>,
+}
+
+/// A line that concerns the user.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct InboxItem {
+    /// The open room that shows it.
+    pub room: RoomName,
+    /// The line as it is now.
+    pub line: Line,
+    /// Whether the user has yet to see it, or has marked it so.
+    pub unread: bool,
+}
+
+/// A line with the replies that lead to it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Thread {
+    /// The key of the first line. A reply to that continues the thread.
+    pub key: Key,
+    /// The first line, unless it has expired or is not here.
+    pub root: Option<Line>,
+    /// A page of the replies, in the transcript's order.
+    pub replies: Vec<Line>,
+    /// How many replies come before these.
+    pub earlier: usize,
+    /// Whether the thread has more than the 10,000 replies that are followed. The transcript has the rest.
+    pub truncated: bool,
+}
+
+/// The user, as one room knows them.
+pub(crate) struct Recipient<'a> {
+    pub(crate) author: AuthorId,
+    pub(crate) nick: &'a str,
+    pub(crate) in_conversation: bool,
+    pub(crate) level: NotifyLevel,
+}
+
+impl Recipient<'_> {
+    /// Decides whether a finished line concerns the user, and whether it notifies them.
+    pub(crate) fn judge(&self, line: &mut Line, has_written_in_thread: bool) {
+        let counts = !(line.own || line.muted || line.non_member || line.body.is_deleted());
+        let is_named = || {
+            line.mentions.iter().any(|mention| mention.authors.contains(&self.author))
+                || !mentioned(line.body.text(), self.nick).is_empty()
+        };
+        line.concern = match line.quote.as_ref().and_then(|quote| quote.line.as_ref()) {
+            _ if !counts => None,
+            _ if self.in_conversation => Some(Concern::Direct),
+            _ if is_named() => Some(Concern::Mention),
+            Some(quoted) if quoted.own => Some(Concern::Reply),
+            _ if has_written_in_thread => Some(Concern::Thread),
+            _ => line.mentions.iter().filter_map(|mention| names::group(&mention.text)).min(),
+        };
+        line.notifies = match self.level {
+            NotifyLevel::All => counts,
+            NotifyLevel::Mentions => line.concern.is_some(),
+            NotifyLevel::None => false,
+        };
+    }
+}

@@ -1,0 +1,116 @@
+//! Finds whom the `@`s of a text mean.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use distchat_crdt::AuthorId;
+
+use super::{Concern, Mention};
+use crate::model::{
+    limits::MAX_NICK,
+    text::{fold, links::links, mention::continues},
+};
+
+/// How many `@`s of a text are looked up, and how many namesakes one lists.
+const MAX_MENTIONS: usize = 64;
+
+/// Returns the meaning of a mention of the whole room. People also bring the words of other chats.
+pub(super) fn group(typed: &str) -> Option<Concern> {
+    match &*typed.to_ascii_lowercase() {
+        "@all" | "@channel" | "@everyone" => Some(Concern::All),
+        "@here" => Some(Concern::Here),
+        _ => None,
+    }
+}
+
+/// The people of a room, by their folded names and by each word of those.
+#[derive(Debug, Default)]
+pub(crate) struct Names {
+    whole: BTreeMap<String, BTreeSet<AuthorId>>,
+    words: BTreeMap<String, BTreeSet<AuthorId>>,
+}
+
+impl Names {
+    pub(crate) fn of<'a>(people: impl IntoIterator<Item = (AuthorId, &'a str)>) -> Self {
+        let mut names = Self::default();
+        for (author, nick) in people {
+            let nick = fold(nick);
+            for word in nick.split_whitespace() {
+                names.words.entry(word.trim_end_matches([',', '.']).to_owned()).or_default().insert(author);
+            }
+            names.whole.entry(nick).or_default().insert(author);
+        }
+        names
+    }
+
+    /// Returns the different mentions of a text. Links, code and mail addresses have none.
+    pub(crate) fn mentions(&self, text: &str) -> Vec<Mention> {
+        let mut found = Vec::new();
+        if !text.contains('@') {
+            return found;
+        }
+        let links = links(text);
+        let places = text.match_indices('@').filter_map(|(at, _)| text.split_at_checked(at));
+        let free = places.filter(|(before, _)| !before.ends_with(|c| continues(c, Some('a'), false)));
+        for (before, rest) in free.take(MAX_MENTIONS) {
+            let is_code = before.matches('`').count() % 2 == 1 && rest.contains('`');
+            if !is_code && !links.iter().any(|link| link.contains(&before.len())) {
+                found.extend(self.longest(rest).filter(|mention| !found.contains(mention)));
+            }
+        }
+        found
+    }
+
+    /// Returns the longest mention with which a text begins.
+    fn longest(&self, text: &str) -> Option<Mention> {
+        let mut longest = None;
+        for (at, last) in text.char_indices().skip(1).take(MAX_NICK) {
+            let (typed, rest) = text.split_at_checked(at + last.len_utf8())?;
+            // `@all-hands` is one word.
+            let next = rest.strip_prefix('-').filter(|_| group(typed).is_some()).unwrap_or(rest);
+            if next.starts_with(|c| continues(c, Some(last), false)) {
+                continue;
+            }
+            let name = fold(typed.get(1..)?);
+            let authors = match self.whole.get(&name).or(self.words.get(&name).filter(|all| all.len() == 1)) {
+                _ if group(typed).is_some() => Vec::new(),
+                Some(authors) => authors.iter().copied().take(MAX_MENTIONS).collect(),
+                None => continue,
+            };
+            longest = Some(Mention { text: typed.to_owned(), authors });
+        }
+        longest
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_unambiguous_names_count() {
+        let nicks = ["First Last", "Twin One", "Twin Two", "Zoë", "田中 太郎", "Short", "Short Long"];
+        let names = Names::of((0..).map(|number| AuthorId([number; 32])).zip(nicks));
+        let cases: [(&str, &[(&str, &[u8])]); 13] = [
+            ("@first, look", &[("@first", &[0])]),
+            ("(@Last) and @First Last!", &[("@Last", &[0]), ("@First Last", &[0])]),
+            ("@twin", &[]),
+            ("@twin two", &[("@twin two", &[2])]),
+            ("@zoe's and @zoe", &[("@zoe", &[3])]),
+            ("これは@田中さんへ", &[("@田中", &[4])]),
+            ("@short", &[("@short", &[5])]),
+            ("@short long", &[("@short long", &[6])]),
+            ("@firstly @ first first", &[]),
+            ("mail@first https://example.org/@first", &[]),
+            ("@HERE: @all", &[("@HERE", &[]), ("@all", &[])]),
+            ("`@all` and ```\n@here\n```", &[]),
+            ("@all-hands @allow @", &[]),
+        ];
+        for (text, expected) in cases {
+            let mention = |(text, authors): &(&str, &[u8])| Mention {
+                text: (*text).to_owned(),
+                authors: authors.iter().map(|number| AuthorId([*number; 32])).collect(),
+            };
+            assert_eq!(names.mentions(text), Vec::from_iter(expected.iter().map(mention)), "{text}");
+        }
+    }
+}

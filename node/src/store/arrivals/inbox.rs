@@ -1,0 +1,104 @@
+//! The keys of the lines that may concern the user, and how far the log was searched for them.
+
+use std::collections::BTreeSet;
+
+use distchat_crdt::Key;
+use rusqlite::{OptionalExtension, Transaction, TransactionBehavior, params};
+
+use super::Position;
+use crate::store::{
+    RoomNo, Store, StoreError,
+    rows::{at, collect, read_key},
+};
+
+/// How many entries a room keeps: the newest.
+pub(crate) const MAX_ENTRIES: usize = 1000;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Mark {
+    /// The room's reading position decides.
+    None = 0,
+    /// The position had passed its place when it arrived. It is unread until it has been on a screen.
+    Missed = 1,
+    Read = 2,
+    /// The user has marked it.
+    Unread = 3,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Entry {
+    pub(crate) key: Key,
+    /// Its place in the inbox: when it was written, or when it arrived if that was late.
+    pub(crate) at_ms: u64,
+    pub(crate) mark: Mark,
+}
+
+impl Entry {
+    pub(crate) fn is_unread(&self, position: Option<Key>) -> bool {
+        match self.mark {
+            Mark::None => position.is_some_and(|read| self.key > read),
+            mark => mark != Mark::Read,
+        }
+    }
+}
+
+impl Store {
+    pub(crate) async fn inbox(&self, room: RoomNo) -> Result<Vec<Entry>, StoreError> {
+        self.on_reader(move |conn| {
+            let rows: Vec<_> = collect(conn, "SELECT time, id, at, mark FROM inbox WHERE room = ?", [room.0], |row| {
+                let (at_ms, number) = (row.get::<_, i64>(2).unwrap_or(0).cast_unsigned(), row.get(3).unwrap_or(0));
+                let mark = [Mark::Missed, Mark::Read, Mark::Unread].into_iter().find(|mark| *mark as u8 == number);
+                Ok(read_key(row).ok().map(|key| Entry { key, at_ms, mark: mark.unwrap_or(Mark::None) }))
+            })?;
+            Ok(rows.into_iter().flatten().collect())
+        })
+        .await
+    }
+
+    pub(crate) async fn inbox_position(&self, room: RoomNo) -> Result<Option<Position>, StoreError> {
+        self.on_reader(move |conn| {
+            let mut statement = conn.prepare_cached("SELECT no, stamp FROM inbox_scan WHERE room = ?")?;
+            let found = statement.query_row([room.0], |row| Ok(row.try_into().ok())).optional()?;
+            Ok(found.flatten().map(|(number, stamp)| Position { number, stamp }))
+        })
+        .await
+    }
+
+    /// Adds what the log has up to a position. Returns the keys that are new.
+    pub(crate) async fn extend_inbox(
+        &self,
+        room: RoomNo,
+        entries: Vec<Entry>,
+        end: Position,
+    ) -> Result<BTreeSet<Key>, StoreError> {
+        self.on_writer(move |conn| {
+            let (tx, mut new) = (Transaction::new_unchecked(conn, TransactionBehavior::Immediate)?, BTreeSet::new());
+            for Entry { key, at_ms, mark } in &entries {
+                let (room, time, id) = at(room, key);
+                let mut insert = tx.prepare_cached("INSERT OR IGNORE INTO inbox VALUES (?, ?, ?, ?, ?)")?;
+                new.extend(
+                    (insert.execute(params![room, time, id, at_ms.cast_signed(), *mark as u8])? > 0).then_some(*key),
+                );
+            }
+            let prune = "DELETE FROM inbox WHERE room = ?1 AND (time, id) IN
+                (SELECT time, id FROM inbox WHERE room = ?1 ORDER BY at DESC, time DESC LIMIT -1 OFFSET ?2)";
+            tx.execute(prune, [room.0, MAX_ENTRIES as i64])?;
+            tx.execute("INSERT OR REPLACE INTO inbox_scan VALUES (?, ?, ?)", [room.0, end.number, end.stamp])?;
+            tx.commit()?;
+            Ok(new)
+        })
+        .await
+    }
+
+    pub(crate) async fn mark_inbox(&self, room: RoomNo, keys: Vec<Key>, mark: Mark) -> Result<(), StoreError> {
+        self.on_writer(move |conn| {
+            let tx = Transaction::new_unchecked(conn, TransactionBehavior::Immediate)?;
+            for (room, time, id) in keys.iter().map(|key| at(room, key)) {
+                let update = "UPDATE inbox SET mark = ? WHERE room = ? AND time = ? AND id = ?";
+                tx.prepare_cached(update)?.execute(params![mark as u8, room, time, id])?;
+            }
+            Ok(tx.commit()?)
+        })
+        .await
+    }
+}

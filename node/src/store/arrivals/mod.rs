@@ -1,0 +1,205 @@
+//! The arrival log: the order in which each room's messages reached this history.
+//!
+//! A commit appends its new keys in its own transaction. A row packs several entries, and has the number of its last one. The
+//! row with the number 0 has none, and says when the room was added.
+//!
+//! The invariant: a [`Position`] is accepted only by a log that has the same entry, with the same time of arrival, at that number.
+//! So one from before a repair, or from after the backup that was restored, is known to be stale.
+
+pub(crate) mod inbox;
+
+use distchat_crdt::{KEY_LEN, Key, RoomName};
+use rusqlite::{Connection, OptionalExtension, Row, params};
+
+use super::{
+    RoomNo, Store, apply,
+    error::StoreError,
+    rows::{at, read_key},
+};
+use crate::util::time::now_ms;
+
+/// An entry is the start of a key: its time, and 8 bytes of its id.
+type Entry = [u8; 16];
+/// A row with more entries would need an overflow page.
+const PER_ROW: usize = 100;
+/// How many other messages are stepped over before the next entry is looked up.
+const MAX_STEPS: usize = 8;
+/// The columns of a [`Logged`].
+const COLUMNS: &str = "time, id, kind, own, arrived, body_at, bytes";
+
+/// A place between two entries of a room's log. The default is before all.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Position {
+    pub(crate) number: i64,
+    pub(crate) stamp: i64,
+}
+
+impl Position {
+    fn after(number: i64, arrived_ms: i64, entry: &Entry) -> Self {
+        Self { number, stamp: arrived_ms ^ entry.last_chunk().copied().map_or(0, i64::from_be_bytes) }
+    }
+}
+
+/// A message as its row has it. It is unchecked, so it serves only to choose what is read.
+pub(crate) struct Logged<'a> {
+    pub(crate) key: Key,
+    pub(crate) kind: u32,
+    pub(crate) own: bool,
+    pub(crate) arrived_ms: u64,
+    pub(crate) body: &'a [u8],
+}
+
+impl<'a> Logged<'a> {
+    fn of(row: &'a Row<'_>) -> Option<Self> {
+        let bytes = row.get_ref(6).ok()?.as_blob().ok()?;
+        Some(Self {
+            key: read_key(row).ok()?,
+            kind: row.get(2).ok()?,
+            own: row.get(3).ok()?,
+            arrived_ms: row.get::<_, i64>(4).ok()?.cast_unsigned(),
+            body: bytes.get(row.get::<_, u32>(5).ok()? as usize..bytes.len().checked_sub(66)?)?,
+        })
+    }
+}
+
+/// A stretch of the log.
+pub(crate) struct Stretch<T> {
+    /// Each with the position after it.
+    pub(crate) chosen: Vec<(Position, T)>,
+    pub(crate) end: Position,
+    pub(crate) has_more: bool,
+}
+
+pub(super) fn begin(conn: &Connection, room: RoomNo) -> Result<(), StoreError> {
+    conn.execute("INSERT OR IGNORE INTO arrival VALUES (?, 0, ?, x'')", [room.0, now_ms().cast_signed()])?;
+    Ok(())
+}
+
+/// Logs new messages, which are sorted by room and key.
+pub(super) fn append(conn: &Connection, new: &[&apply::Row<'_>]) -> Result<(), StoreError> {
+    // A damaged number must not make all commits fail.
+    let mut last = conn.prepare_cached("SELECT no FROM arrival WHERE room = ? AND no < 1 << 62 ORDER BY no DESC")?;
+    let mut insert = conn.prepare_cached("INSERT OR REPLACE INTO arrival VALUES (?, ?, ?, ?)")?;
+    for rows in new.chunk_by(|a, b| a.room == b.room) {
+        let Some(apply::Row { room, arrived_ms, .. }) = rows.first() else { continue };
+        let mut number: i64 = last.query_row([room.0], |row| Ok(row.get(0).unwrap_or(0))).optional()?.unwrap_or(0);
+        for rows in rows.chunks(PER_ROW) {
+            let entries: Vec<Entry> = rows.iter().map(|row| entry_of(row.message.key())).collect();
+            number += entries.len() as i64;
+            insert.execute(params![room.0, number, arrived_ms.cast_signed(), entries.as_flattened()])?;
+        }
+    }
+    Ok(())
+}
+
+fn entry_of(key: Key) -> Entry {
+    key.to_bytes().first_chunk().copied().unwrap_or_default()
+}
+
+impl Store {
+    /// Returns when the first of these rooms was added, or 0 if that was before there was a log.
+    pub(crate) async fn added_ms(&self, rooms: Vec<RoomName>) -> Result<u64, StoreError> {
+        self.on_reader(move |conn| {
+            let query = "SELECT arrived FROM room JOIN arrival ON room = room.no WHERE name = ? AND arrival.no = 0";
+            let (mut statement, mut times) = (conn.prepare_cached(query)?, Vec::<i64>::new());
+            for room in &rooms {
+                times.extend(statement.query_row([room.as_str()], |row| Ok(row.get(0).unwrap_or(0))).optional()?);
+            }
+            Ok(times.into_iter().min().unwrap_or(0).cast_unsigned())
+        })
+        .await
+    }
+
+    /// Returns what `choose` makes of the next `count` messages that arrived after a position, or `None` if that is stale.
+    pub(crate) async fn arrivals<T: Send + 'static>(
+        &self,
+        room: RoomNo,
+        after: Position,
+        count: usize,
+        choose: impl Fn(&Logged<'_>) -> Option<T> + Send + 'static,
+    ) -> Result<Option<Stretch<T>>, StoreError> {
+        self.on_reader(move |conn| {
+            let tx = conn.unchecked_transaction()?;
+            let Some(mut entries) = entries(&tx, room, after, count)? else { return Ok(None) };
+            let (end, has_more) = (entries.last().map_or(after, |(_, end)| *end), entries.len() == count);
+            entries.sort_unstable_by_key(|(entry, _)| *entry);
+            let mut chosen = look_up(&tx, room, &entries, &choose)?;
+            chosen.sort_unstable_by_key(|(position, _)| position.number);
+            Ok(Some(Stretch { chosen, end, has_more }))
+        })
+        .await
+    }
+
+    /// Returns what `choose` makes of a room's newest messages, logged or not.
+    pub(crate) async fn newest<T: Send + 'static>(
+        &self,
+        room: RoomNo,
+        count: u32,
+        choose: impl Fn(&Logged<'_>) -> Option<T> + Send + 'static,
+    ) -> Result<Vec<T>, StoreError> {
+        self.on_reader(move |conn| {
+            let query = format!("SELECT {COLUMNS} FROM message WHERE room = ? ORDER BY time DESC, id DESC LIMIT ?");
+            let mut statement = conn.prepare_cached(&query)?;
+            let rows =
+                statement.query_map(params![room.0, count], |row| Ok(Logged::of(row).as_ref().and_then(&choose)))?;
+            Ok(rows.filter_map(Result::transpose).collect::<Result<_, _>>()?)
+        })
+        .await
+    }
+}
+
+fn entries(
+    conn: &Connection,
+    room: RoomNo,
+    after: Position,
+    count: usize,
+) -> Result<Option<Vec<(Entry, Position)>>, StoreError> {
+    let mut statement =
+        conn.prepare_cached("SELECT no, arrived, keys FROM arrival WHERE room = ? AND no >= ? ORDER BY no")?;
+    let mut rows = statement.query([room.0, after.number])?;
+    let (mut found, mut is_known) = (Vec::new(), after == Position::default());
+    while found.len() < count
+        && let Some(row) = rows.next()?
+    {
+        let (last, arrived_ms): (i64, i64) = (row.get(0).unwrap_or(0), row.get(1).unwrap_or(0));
+        let (entries, _) = row.get_ref(2)?.as_blob().unwrap_or_default().as_chunks();
+        for (entry, back) in entries.iter().zip((0..entries.len() as i64).rev()) {
+            let position = Position::after(last.saturating_sub(back), arrived_ms, entry);
+            is_known |= position == after;
+            found.extend((position.number > after.number).then_some((*entry, position)));
+        }
+    }
+    found.truncate(count);
+    Ok(is_known.then_some(found))
+}
+
+/// Walks up the table alongside sorted entries. Those of deleted messages are left out.
+fn look_up<T>(
+    conn: &Connection,
+    room: RoomNo,
+    entries: &[(Entry, Position)],
+    choose: impl Fn(&Logged<'_>) -> Option<T>,
+) -> Result<Vec<(Position, T)>, StoreError> {
+    let query = format!("SELECT {COLUMNS} FROM message WHERE room = ? AND (time, id) >= (?, ?) ORDER BY time, id");
+    let (mut statement, mut wanted, mut chosen) = (conn.prepare_cached(&query)?, entries.iter().peekable(), Vec::new());
+    while let Some((start, _)) = wanted.peek().copied() {
+        let from: [u8; KEY_LEN] = std::array::from_fn(|at| start.get(at).copied().unwrap_or(0));
+        let (mut rows, mut steps) = (statement.query(at(room, &Key::from_bytes(&from)))?, 0);
+        while steps < MAX_STEPS
+            && wanted.peek().is_some()
+            && let Some(row) = rows.next()?
+        {
+            steps += 1;
+            let Some(logged) = Logged::of(row) else { continue };
+            let held = entry_of(logged.key);
+            while let Some((entry, position)) = wanted.next_if(|(entry, _)| *entry <= held) {
+                if *entry == held {
+                    chosen.extend(choose(&logged).map(|made| (*position, made)));
+                    steps = 0;
+                }
+            }
+        }
+        wanted.next_if(|(entry, _)| entry == start);
+    }
+    Ok(chosen)
+}

@@ -1,0 +1,129 @@
+//! Walks along replies: up to the first line of a thread, and down to all that lead there.
+//!
+//! A thread may lie in several stores. So a [`Forest`] is given to each of them in turn, until none adds to it.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
+
+use distchat_crdt::{AuthorId, Key, kind};
+use rusqlite::{OptionalExtension, Row, params};
+
+use super::{
+    RoomNo, Store, StoreError, about,
+    query::MAX_KEY,
+    rows::{at, read_key},
+};
+
+const LINE: &str = "SELECT time, id, substr(bytes, 39, 32), seq, iif(kind = 3, substr(bytes, body_at + 1, 40), NULL)
+    FROM message WHERE room = ? AND time = ? AND id = ?";
+const REPLIES: &str = "SELECT time, id, substr(bytes, 39, 32), seq FROM message INDEXED BY message_reply
+    WHERE kind = 3 AND room = ? AND substr(bytes, body_at + 1, 40) = ? ORDER BY time, id LIMIT ?";
+
+/// Whether an author's message with this key and sequence number is shown.
+pub(crate) type Shown = Arc<dyn Fn(AuthorId, Key, u64) -> bool + Send + Sync>;
+
+/// The threads of some lines, as far as they are known.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Forest {
+    /// How many steps a walk up takes, and how many replies of a thread are found.
+    limit: usize,
+    /// For each line that was asked about, the highest line above it so far.
+    roots: BTreeMap<Key, Key>,
+    /// The replies in each thread that has any.
+    replies: BTreeMap<Key, BTreeSet<Key>>,
+    authors: BTreeMap<Key, AuthorId>,
+}
+
+impl Forest {
+    /// Takes lines, each with the line that it answers, or with itself if it is no reply.
+    pub(crate) fn new(lines: impl IntoIterator<Item = (Key, Key)>, limit: usize) -> Self {
+        Self { limit, roots: lines.into_iter().collect(), ..Self::default() }
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.roots.is_empty()
+    }
+
+    pub(crate) fn root(&self, line: Key) -> Key {
+        self.roots.get(&line).copied().unwrap_or(line)
+    }
+
+    pub(crate) fn replies(&self, root: Key) -> impl Iterator<Item = Key> {
+        self.replies.get(&root).into_iter().flatten().copied()
+    }
+
+    /// Returns an author's first line in each thread, by its root.
+    pub(crate) fn first_lines(&self, author: AuthorId) -> BTreeMap<Key, Key> {
+        let first =
+            |root: Key| [root].into_iter().chain(self.replies(root)).find(|key| self.authors.get(key) == Some(&author));
+        self.replies.keys().filter_map(|root| Some((*root, first(*root)?))).collect()
+    }
+}
+
+impl Store {
+    /// Moves each root of a forest up as far as this room leads.
+    pub(crate) async fn find_roots(&self, room: RoomNo, shown: Shown, known: Forest) -> Result<Forest, StoreError> {
+        self.on_reader(move |conn| {
+            let (mut forest, mut passed, tx) = (known.clone(), BTreeMap::new(), conn.unchecked_transaction()?);
+            let mut statement = tx.prepare_cached(LINE)?;
+            let read = |row: &Row<'_>| Ok(line(row, &shown).map(|(_, author)| (author, row.get(4).ok())));
+            for (_, root) in forest.roots.iter_mut().filter(|(line, root)| line != root) {
+                let mut path = Vec::new();
+                while path.len() < known.limit && !passed.contains_key(root) && *root <= MAX_KEY {
+                    path.push(*root);
+                    let Some((author, parent)) = statement.query_row(at(room, root), read).optional()?.flatten() else {
+                        break;
+                    };
+                    forest.authors.insert(*root, author);
+                    let Some(parent) = parent else { break };
+                    *root = Key::from_bytes(&parent);
+                }
+                *root = passed.get(root).copied().unwrap_or(*root);
+                passed.extend(path.into_iter().map(|key| (key, *root)));
+            }
+            Ok(forest)
+        })
+        .await
+    }
+
+    /// Adds this room's replies to the threads of a forest.
+    pub(crate) async fn find_replies(&self, room: RoomNo, shown: Shown, known: Forest) -> Result<Forest, StoreError> {
+        self.on_reader(move |conn| {
+            let (mut forest, tx) = (known.clone(), conn.unchecked_transaction()?);
+            let (mut statement, mut last_target) = (tx.prepare_cached(REPLIES)?, Some(MAX_KEY));
+            for root in BTreeSet::from_iter(known.roots.values().copied()).into_iter().rev() {
+                // Few lines have replies, so this goes from one target to the next.
+                if last_target > Some(root) {
+                    last_target = about::last_target(&tx, room, kind::REPLY, root)?;
+                }
+                let mut replies = forest.replies.remove(&root).unwrap_or_default();
+                let mut open = replies.clone();
+                open.extend(last_target.filter(|target| *target == root));
+                while replies.len() < known.limit
+                    && let Some(parent) = open.pop_first()
+                {
+                    let mut rows = statement.query(params![room.0, parent.to_bytes(), known.limit as i64])?;
+                    while replies.len() < known.limit
+                        && let Some(row) = rows.next()?
+                    {
+                        if let Some((key, author)) = line(row, &shown).filter(|(key, _)| replies.insert(*key)) {
+                            forest.authors.insert(key, author);
+                            open.insert(key);
+                        }
+                    }
+                }
+                forest.replies.extend((!replies.is_empty()).then_some((root, replies)));
+            }
+            Ok(forest)
+        })
+        .await
+    }
+}
+
+/// Reads a row that begins with time, id, author and sequence number, unless it is hidden or damaged.
+fn line(row: &Row<'_>, shown: &Shown) -> Option<(Key, AuthorId)> {
+    let (key, author) = (read_key(row).ok()?, AuthorId(row.get(2).ok()?));
+    shown(author, key, row.get::<_, i64>(3).ok()?.cast_unsigned()).then_some((key, author))
+}

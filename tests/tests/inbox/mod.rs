@@ -1,0 +1,114 @@
+//! Notifications without a window, and the inbox together with other features.
+
+use std::{fs, os::unix::fs::PermissionsExt, path::Path};
+
+use distchat_tests::{Chat, Launch, Machine, PATIENCE};
+use serde_json::{Value, json};
+
+use crate::{
+    cli::daemon::Raw,
+    devices::link,
+    files::eventually,
+    private::{greet, run},
+    team::{GENERAL, found},
+};
+
+fn ask(launch: &Launch, verb: &str, mut request: Value) -> Value {
+    (request["id"], request["do"], request["teams"]) = (1.into(), verb.into(), true.into());
+    let answer = Raw::attach(launch).0.ask(request);
+    assert!(answer["problem"].is_null(), "{answer}");
+    answer["answer"].clone()
+}
+
+fn items(chat: &Chat) -> Vec<Value> {
+    ask(chat.launch(), "inbox", json!({"at_most": 9}))["items"].as_array().unwrap().clone()
+}
+
+fn wait_lines(file: &Path, count: usize) -> Vec<String> {
+    let text = || fs::read_to_string(file).unwrap_or_default();
+    eventually(&format!("{file:?} has {count} lines"), || text().matches('\n').count() >= count);
+    text().lines().map(str::to_owned).collect()
+}
+
+#[test]
+#[ignore = "slow"]
+fn daemon_notifies_the_desktop_and_a_command_once() {
+    let machine = Machine::loopback();
+    let [program, desktop, events] = ["notify-send", "desktop", "events"].map(|name| machine.directory().join(name));
+    fs::write(&program, format!("#!/bin/sh\necho \"$3\" >> {desktop:?}\n")).unwrap();
+    fs::set_permissions(&program, fs::Permissions::from_mode(0o755)).unwrap();
+    let path = format!("{}:{}", machine.directory().display(), std::env::var("PATH").unwrap());
+    let launch = machine.chat("ann").env("PATH", &path).env("DISTCHAT_NOTIFY_COMMAND", &format!("cat >> {events:?}"));
+    let mut daemon = launch.clone().options(["daemon"]).start();
+    let [mut ann, bob] = [launch.clone(), machine.chat("bob").nick("$(bob)")].map(|it| it.room("general").start());
+    greet(&[&ann, &bob]);
+    let event = |nth: usize| serde_json::from_str::<Value>(&wait_lines(&events, nth)[nth - 1]).unwrap();
+
+    bob.say("@ann swordfish");
+    assert_eq!([&event(1)["reason"], &event(1)["room"], &event(1)["nick"]], ["mention", "general", "$(bob)"]);
+    assert!(!event(1).to_string().contains("swordfish"));
+    run(bob.launch(), &["private", "plans"]);
+    run(bob.launch(), &["invite", "p/plans", "ann"]);
+    assert_eq!(event(2)["reason"], "invitation");
+    assert_eq!(wait_lines(&desktop, 2), ["$(bob) in general", "$(bob) invites you to plans"]);
+
+    ask(&launch, "change-state", json!({"change": {"joined": "general"}}));
+    ann.stop();
+    daemon.stop();
+    bob.say_and_wait("@all while you were away");
+    daemon.restart_as(|it| it.options(["--notify-text"]));
+    assert_eq!(event(3)["text"], "@all while you were away");
+
+    daemon.stop();
+    daemon.restart_as(|it| it.options(["--notify-command", "no-such-program"]));
+    bob.say("@ann again");
+    daemon.wait_told("a program that was not found", PATIENCE);
+}
+
+#[test]
+#[ignore = "slow"]
+fn devices_share_the_level_and_what_is_unread() {
+    let machine = Machine::loopback();
+    let [desk, bob] = ["ann", "bob"].map(|name| machine.chat(name).room("general").start());
+    greet(&[&desk, &bob]);
+    let laptop = machine.chat("laptop").room("general");
+    link(desk.launch(), &laptop);
+    let laptop = laptop.start();
+    let change = |chat: &Chat, change: Value| ask(chat.launch(), "change-state", json!({"change": change}));
+    let wait_item = |chat: &Chat, unread: bool, notifies: bool| {
+        eventually(&format!("unread: {unread}, notifies: {notifies}"), || {
+            items(chat).iter().any(|it| it["unread"] == unread && (it["line"]["notifies"] == true) == notifies)
+        });
+    };
+    bob.say("@ann look");
+    [&desk, &laptop].into_iter().for_each(|chat| wait_item(chat, true, true));
+    let key = items(&desk)[0]["line"]["key"].clone();
+
+    let (mut released, _) = Raw::attach(desk.launch());
+    released.ask(json!({"id": 1, "do": "watch", "updates": true, "alerts": true, "lines": true}));
+    change(&desk, json!({"notify": {"room": "general", "level": "none"}}));
+    change(&desk, json!({"read": {"room": "general", "up_to": key}}));
+    let told = released.until(|line| line["update"]["state"].is_object());
+    assert!(told["update"]["state"]["notify"].is_null(), "a released client cannot decode {told}");
+    wait_item(&laptop, false, false);
+    change(&laptop, json!({"unread": {"room": "general", "from": key}}));
+    change(&laptop, json!({"notify": {"room": "general", "level": "mentions"}}));
+    wait_item(&desk, true, true);
+}
+
+#[test]
+#[ignore = "slow"]
+fn inbox_has_disappearing_messages_and_none_of_the_removed() {
+    let machine = Machine::loopback();
+    let [mut ann, eve] = ["ann", "eve"].map(|name| machine.chat(name).start());
+    found(&[&ann, &eve], "");
+    ann.kill9();
+    run(eve.launch(), &["team", "room", "acme/brief", "--keep", "1d"]);
+    for room in [GENERAL, "acme/brief"] {
+        run(eve.launch(), &["send", room, "@ann look"]);
+    }
+    ann.restart();
+    eventually("both are unread", || items(&ann).iter().filter(|item| item["unread"] == true).count() == 2);
+    ann.ask("/team remove acme eve --yes", "team_removed");
+    assert_eq!(items(&ann), [Value::Null; 0]);
+}

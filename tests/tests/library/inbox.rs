@@ -1,0 +1,204 @@
+//! The inbox, notifications and threads. Messages are carried by hand, so that their order of arrival is known.
+
+use distchat_node::{
+    Builder, Concern, Key, Node, NotifyLevel, Page, Post, Query, Room, StateChange, Subscription, Update,
+};
+use distchat_tests::PATIENCE;
+
+struct User {
+    node: Node,
+    room: Room,
+}
+
+impl User {
+    async fn new(nick: &str) -> Self {
+        Self::with(Node::builder().memory(true).nick(nick)).await
+    }
+
+    async fn with(builder: Builder) -> Self {
+        let node = builder.offline(true).notifications(true).start().await.unwrap();
+        Self { room: node.open_room(&"general".parse().unwrap()).await.unwrap(), node }
+    }
+
+    async fn say(&self, text: &str) -> Key {
+        self.room.post(&Post::text(text)).await.unwrap().key
+    }
+
+    async fn reply(&self, to: Key, text: &str) -> Key {
+        self.room.post(&Post::Reply { to, text: text.into() }).await.unwrap().key
+    }
+
+    async fn hear(&self, other: &Self) {
+        self.room.import(other.room.export(None, 1 << 20).await.unwrap().messages).await.unwrap();
+    }
+
+    fn read(&self, up_to: Key) {
+        self.node.change_state(StateChange::Read { room: self.room.name().clone(), up_to }).unwrap();
+    }
+
+    /// The sorted texts, the unread ones with a star.
+    async fn inbox(&self) -> Vec<String> {
+        let items = self.node.inbox().list(50).await.unwrap();
+        let mut texts =
+            Vec::from_iter(items.iter().map(|it| format!("{}{}", if it.unread { "*" } else { "" }, it.line.body)));
+        texts.sort();
+        texts
+    }
+}
+
+async fn notified(updates: &mut Subscription<Update>) -> String {
+    loop {
+        if let Update::Notification { line, .. } =
+            tokio::time::timeout(PATIENCE, updates.next()).await.unwrap().unwrap()
+        {
+            return line.body.to_string();
+        }
+    }
+}
+
+#[tokio::test]
+async fn each_reason_concerns_the_user_and_the_sender_sees_it() {
+    let (user, other) = (User::new("First Last").await, User::new("other").await);
+    let root = other.say("root").await;
+    other.reply(root, "before").await;
+    user.hear(&other).await;
+    let own = user.reply(root, "own").await;
+    other.hear(&user).await;
+    other.reply(own, "answer").await;
+    other.reply(root, "after").await;
+    other.room.post_texts(&["@all", "@here", "first of all", "@first"], None).await.unwrap();
+    assert_eq!(other.room.lines(Page::Newest(1)).await.unwrap()[0].mentions[0].authors, [user.node.author()]);
+    user.hear(&other).await;
+    let lines = user.room.lines(Page::Newest(9)).await.unwrap();
+    let reasons = [Concern::Reply, Concern::Thread, Concern::All, Concern::Here, Concern::Mention];
+    assert!(lines.iter().filter_map(|line| line.concern).eq(reasons), "{lines:?}");
+    assert_eq!(user.inbox().await, ["*@all", "*@first", "*@here", "*after", "*answer"]);
+    assert_eq!(user.node.unread(user.room.name()).await.unwrap().mentions, 5);
+
+    other.room.post(&Post::Retraction { to: lines[8].key }).await.unwrap();
+    other.room.post(&Post::Edit { to: root, text: "root @last".into() }).await.unwrap();
+    user.read(lines[8].key);
+    user.hear(&other).await;
+    assert_eq!(user.inbox().await, ["*root @last", "@all", "@here", "after", "answer"]);
+    let (room, author) = (user.room.name().clone(), other.node.author());
+    user.node.change_state(StateChange::Muted { room, author, muted: true }).unwrap();
+    assert_eq!(user.inbox().await, [""; 0]);
+}
+
+#[tokio::test]
+async fn late_mention_stays_unread_until_it_is_seen() {
+    let disk = tempfile::tempdir().unwrap();
+    let builder = Node::builder().data_dir(disk.path()).nick("user");
+    let (user, other) = (User::with(builder.clone()).await, User::new("other").await);
+    let late = other.say("@user").await;
+    while user.say("newer").await <= late {}
+    user.read(user.say("read").await);
+    user.hear(&other).await;
+    user.read(user.say("read on").await);
+    assert_eq!(user.inbox().await, ["*@user"]);
+    user.node.shutdown().await;
+
+    let user = User::with(builder).await;
+    let (inbox, name) = (user.node.inbox(), user.room.name());
+    assert_eq!(user.inbox().await, ["*@user"]);
+    inbox.mark_seen(name, &[late]).await.unwrap();
+    assert_eq!(user.inbox().await, ["@user"]);
+    inbox.set_unread(name, late, true).await.unwrap();
+    inbox.mark_seen(name, &[late]).await.unwrap();
+    assert_eq!(user.inbox().await, ["*@user"]);
+    inbox.mark_all_read().await.unwrap();
+    assert_eq!(user.inbox().await, ["@user"]);
+
+    // The log begins again, and the scan must notice that.
+    user.node.forget_room(name).await.unwrap();
+    let user = User { room: user.node.open_room(name).await.unwrap(), node: user.node };
+    other.room.post_texts(&["filler"; 99], None).await.unwrap();
+    user.hear(&other).await;
+    assert_eq!(user.inbox().await, ["*@user"]);
+    user.node.shutdown().await;
+}
+
+#[tokio::test]
+async fn marked_room_is_unread_from_that_line_on() {
+    let (user, other) = (User::new("user").await, User::new("other").await);
+    let keys = [other.say("one").await, other.say("two").await, other.say("three").await];
+    user.hear(&other).await;
+    user.read(keys[2]);
+    user.node.change_state(StateChange::Unread { room: user.room.name().clone(), from: Some(keys[1]) }).unwrap();
+    for (key, left) in keys.into_iter().zip([2, 1, 0]) {
+        user.read(key);
+        assert_eq!(user.node.unread(user.room.name()).await.unwrap().lines, left);
+    }
+    assert_eq!(user.node.state().unread_from(user.room.name()), None);
+}
+
+#[tokio::test]
+async fn burst_notifies_once_at_each_level() {
+    let (user, other) = (User::new("user").await, User::new("other").await);
+    let mut updates = user.node.subscribe_to_notices();
+    for (level, text) in
+        [(NotifyLevel::Mentions, "@user 1"), (NotifyLevel::None, "@user 2"), (NotifyLevel::All, "line")]
+    {
+        user.node.change_state(StateChange::Notify { room: user.room.name().clone(), level }).unwrap();
+        other.room.post_texts(&[&["line"; 200][..], &[text], &["line"; 199]].concat(), None).await.unwrap();
+        user.hear(&other).await;
+        match level {
+            NotifyLevel::None => assert_eq!(user.inbox().await, ["*@user 1", "*@user 2"]),
+            _ => assert_eq!(notified(&mut updates).await, text),
+        }
+    }
+    other.say("last").await;
+    user.hear(&other).await;
+    assert_eq!(notified(&mut updates).await, "last");
+}
+
+#[tokio::test]
+async fn here_does_not_notify_who_was_away() {
+    let other = User::new("other").await;
+    other.say("@here then").await;
+    let user = User::new("user").await;
+    let mut updates = user.node.subscribe_to_notices();
+    user.hear(&other).await;
+    assert_eq!(user.inbox().await, ["*@here then"]);
+    other.say("@here now").await;
+    user.hear(&other).await;
+    assert_eq!(notified(&mut updates).await, "@here now");
+}
+
+#[tokio::test]
+async fn thread_is_paged_and_goes_on_in_a_successor() {
+    let node = User::new("user").await.node;
+    let user = User { room: node.create_private(&"old".parse().unwrap()).await.unwrap(), node };
+    let root = user.say("root").await;
+    let first = user.reply(root, "1").await;
+    let user = User { room: user.node.replace_private(user.room.name(), &[]).await.unwrap(), node: user.node };
+    let mut updates = user.node.subscribe();
+    let keys = [first, user.reply(first, "2").await, user.reply(root, "3").await];
+    while !matches!(tokio::time::timeout(PATIENCE, updates.next()).await.unwrap(), Some(Update::Thread { root, .. }) if root.replies == 3)
+    {
+    }
+    for (before, earlier, shown) in [(None, 1, &keys[1..]), (Some(keys[1]), 0, &keys[..1])] {
+        let thread = user.room.thread(keys[1], before, 2).await.unwrap();
+        assert_eq!((thread.key, thread.root.unwrap().replies, thread.earlier), (root, 3, earlier));
+        assert!(thread.replies.iter().map(|it| (it.key, it.thread)).eq(shown.iter().map(|key| (*key, Some(root)))));
+    }
+    let orphan = user.reply(root.next(), "orphan").await;
+    let thread = user.room.thread(orphan, None, 9).await.unwrap();
+    assert_eq!((thread.key, thread.root, thread.replies.len()), (root.next(), None, 1));
+}
+
+#[tokio::test]
+async fn search_goes_on_behind_a_hit_and_marks_words() {
+    let user = User::new("user").await;
+    let posted = user.room.post_texts(&["tea"; 50], None).await.unwrap();
+    let (mut query, mut found) = (Query::new("tea"), Vec::new());
+    while user.node.find(&query, 0).await.unwrap().indexing.is_some() {}
+    for _ in 0..8 {
+        found.extend(user.node.find(&query, 7).await.unwrap().hits.iter().map(|hit| hit.message.key));
+        query.before = found.last().copied();
+    }
+    assert!(posted.iter().rev().map(|it| it.key).eq(found));
+    let text = "CAFÉ, decaf, Straße 在北京";
+    let marked = Query::new("\"cafe\" caf strass 北京").matches(text).into_iter().map(|range| &text[range]);
+    assert_eq!(Vec::from_iter(marked), ["CAFÉ", "Straß", "北京"]);
+}
