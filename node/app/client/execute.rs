@@ -1,5 +1,7 @@
 //! Carrying out commands.
 
+pub(crate) mod inbox;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -112,6 +114,16 @@ async fn try_to(context: &Context, command: Command, outcome: &mut Outcome) -> R
             }));
         }
         Command::Search(words) => reports.push(Report::Found(search::run(&context.node, &words).await?)),
+        Command::Inbox => reports.push(inbox::report(&context.node, context.is_person()).await?),
+        Command::ReadInbox => {
+            context.node.mark_inbox_read().await?;
+            reports.push(Report::InboxRead);
+        }
+        Command::Thread(id) => {
+            reports.push(inbox::thread(&context.room(None)?, id.as_deref(), context.is_person()).await?)
+        }
+        Command::Unread(id) => reports.push(inbox::mark_unread(&context.room(None)?, id.as_deref()).await?),
+        Command::Notify(level) => reports.push(inbox::notify(&context.room(None)?, level).await?),
         Command::Who => {
             let room = context.room(None)?;
             reports.push(Report::Members { room: room.name().clone(), members: room.members(MEMBERS).await? });

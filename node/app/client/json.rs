@@ -1,8 +1,9 @@
 //! Formats reports as JSON for programs, one object a line.
 
 use distchat_node::{
-    AuthorId, Counters, Event, Fingerprint, FingerprintInfo, Form, Imported, Key, Line, Member, Message, MessageId,
-    Multiaddr, Page, PeerInfo, Reaction, Remembered, Revision, RoomInfo, RoomName, RoomState, RoomTopic,
+    AuthorId, Concern, Counters, Event, Fingerprint, FingerprintInfo, Form, Imported, Key, Line, Member, Message,
+    MessageId, Multiaddr, NotifyLevel, Page, PeerInfo, Reaction, Remembered, Revision, RoomInfo, RoomName, RoomState,
+    RoomTopic,
 };
 use serde::Serialize;
 
@@ -129,6 +130,26 @@ enum Object<'a> {
         room: &'a RoomName,
         messages: Vec<MessageObject<'a>>,
     },
+    Inbox {
+        messages: Vec<InboxObject<'a>>,
+        invitations: usize,
+        requests: usize,
+    },
+    InboxRead,
+    Thread {
+        room: &'a RoomName,
+        id: MessageId,
+        messages: Vec<MessageObject<'a>>,
+        truncated: bool,
+    },
+    Unread {
+        room: &'a RoomName,
+        id: MessageId,
+    },
+    Notify {
+        room: &'a RoomName,
+        level: NotifyLevel,
+    },
     Pins {
         room: &'a RoomName,
         messages: Vec<MessageObject<'a>>,
@@ -204,6 +225,14 @@ struct MessageObject<'a> {
     after_removal: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     earlier: Option<RoomName>,
+}
+
+#[derive(Serialize)]
+struct InboxObject<'a> {
+    #[serde(flatten)]
+    message: MessageObject<'a>,
+    concern: Option<Concern>,
+    unread: bool,
 }
 
 #[derive(Serialize)]
@@ -360,6 +389,21 @@ pub(crate) fn render(report: &Report) -> Vec<OutputLine> {
         }
         Report::Addresses(addresses) => Object::Addresses { addresses },
         Report::Counters(counters) => Object::Counters(counters),
+        Report::Inbox(report::Inbox { items, invitations, requests }) => {
+            let messages = items.iter().map(|it| InboxObject {
+                message: message(&it.room, &it.line),
+                concern: it.line.concern,
+                unread: it.unread,
+            });
+            Object::Inbox { messages: messages.collect(), invitations: invitations.len(), requests: requests.len() }
+        }
+        Report::InboxRead => Object::InboxRead,
+        Report::Thread { room, thread } => {
+            let messages = thread.root.iter().chain(&thread.replies).map(|line| message(room, line)).collect();
+            Object::Thread { room, id: thread.key.id, messages, truncated: thread.truncated }
+        }
+        Report::Unread { room, from } => Object::Unread { room, id: from.id },
+        Report::Notify { room, level } => Object::Notify { room, level: *level },
         Report::Found(found) => Object::Found {
             messages: found.hits.iter().map(|hit| message(&hit.room, &hit.message.clone().into())).collect(),
             indexed: found.indexing.map(|indexing| [indexing.done, indexing.of]),

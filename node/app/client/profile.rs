@@ -92,6 +92,8 @@ pub(crate) async fn mute(room: &Room, who: Option<&str>, muted: bool) -> Result<
         [author] if state.is_muted(room.name(), author) == muted => "that changes nothing".to_owned(),
         [author] => {
             node.change_state(StateChange::Muted { room: room.name().clone(), author, muted }).await?;
+            let by_key = members.iter().find(|member| member.author.to_string() == who);
+            let who = by_key.map_or(who, |member| &member.nick);
             format!("{who}'s messages are {}", if muted { "hidden now" } else { "shown again" })
         }
         ref several => {

@@ -7,8 +7,9 @@ use std::sync::Arc;
 
 use distchat_node::bundle::Tally;
 use distchat_node::{
-    AuthorId, Change, Counters, Event, FarPeer, FingerprintInfo, Found, Imported, Line, Member, MessageId, Multiaddr,
-    Page, PeerInfo, Receipt, Remembered, Revision, RoomInfo, RoomName, RoomState, RoomTopic, RoomUsage, Update,
+    AuthorId, Change, Contact, Counters, Event, FarPeer, FingerprintInfo, Found, Imported, InboxItem, Invitation, Key,
+    Line, Member, MessageId, Multiaddr, NotifyLevel, Page, PeerInfo, Receipt, Remembered, Revision, RoomInfo, RoomName,
+    RoomState, RoomTopic, RoomUsage, Thread, Update,
 };
 use serde::Serialize;
 
@@ -84,6 +85,16 @@ pub(crate) enum Report {
     Members { room: RoomName, members: Vec<Member> },
     /// The results of a search.
     Found(Found),
+    /// What concerns the user.
+    Inbox(Inbox),
+    /// All messages of the inbox were marked as read.
+    InboxRead,
+    /// A line with its replies.
+    Thread { room: RoomName, thread: Box<Thread> },
+    /// A room was marked as unread.
+    Unread { room: RoomName, from: Key },
+    /// What notifies the user in a room.
+    Notify { room: RoomName, level: NotifyLevel },
     /// The open rooms.
     Rooms { rooms: Vec<RoomInfo>, current: Option<RoomName> },
     /// The current room is now this one, which was open before.
@@ -102,6 +113,16 @@ pub(crate) enum Report {
     Back,
     /// Something went wrong.
     Error { code: Cow<'static, str>, message: String },
+}
+
+/// What concerns the user, in all rooms.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Inbox {
+    /// The unread ones first.
+    pub(crate) items: Vec<InboxItem>,
+    pub(crate) invitations: Vec<Invitation>,
+    /// Strangers who have written, other than to invite.
+    pub(crate) requests: Vec<Contact>,
 }
 
 /// A backup that was written or restored.

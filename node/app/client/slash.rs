@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use distchat_node::{Key, Lifetime, Line, LinkCode, Multiaddr, Page, Post, RelayAddress, RoomName, Trust};
+use distchat_node::{Key, Lifetime, Line, LinkCode, Multiaddr, NotifyLevel, Page, Post, RelayAddress, RoomName, Trust};
 
 use super::{
     address, devices, emoji, files, homes,
@@ -13,6 +13,7 @@ use super::{
         secret,
         via::{self, Via},
     },
+    question::room_name,
     rpc::Problem,
 };
 
@@ -80,6 +81,24 @@ pub(crate) const COMMANDS: &[Slash] = &[
         arg.none(Command::Post(Post::Pin { to: TARGET, pinned: false }))
     }),
     slash("/pins", "list the pinned messages of the room", |arg| arg.none(Command::Lines(Page::Pinned))),
+    slash("/thread [ID]", "show the thread of the selected message, or the latest", |arg| {
+        arg.id().map(Command::Thread)
+    }),
+    slash("/inbox [read]", "list what concerns you in all rooms; or mark it read", |arg| match arg.text {
+        "" => Ok(Command::Inbox),
+        "read" => Ok(Command::ReadInbox),
+        other => Err(format!("`{other}` is not `read`")),
+    }),
+    slash("/unread [ID]", "mark as unread from the selected or latest message", |arg| arg.id().map(Command::Unread)),
+    slash("/notify [LEVEL]", "what notifies you in this room: all, mentions or none", |arg| {
+        Ok(Command::Notify(match &*arg.text.to_ascii_lowercase() {
+            "" => None,
+            "all" => Some(NotifyLevel::All),
+            "mentions" => Some(NotifyLevel::Mentions),
+            "none" => Some(NotifyLevel::None),
+            _ => return Err(format!("`{}` is not all, mentions or none", arg.text)),
+        }))
+    }),
     slash("/msg WHO [TEXT]", "write to one person, by name or key; or to `me`", |arg| {
         let (who, text) = arg.given("a name or a key")?.split_once(char::is_whitespace).unwrap_or((arg.text, ""));
         let to = RoomName::direct(who).map_err(|error| error.to_string())?;
@@ -273,6 +292,15 @@ impl<'a> Argument<'a> {
         self.optional().ok_or_else(|| format!("{} needs {what}", self.name))
     }
 
+    fn id(&self) -> Result<Option<String>, String> {
+        match self.optional() {
+            Some(id) if id.len() < 4 || !id.bytes().all(|digit| digit.is_ascii_hexdigit()) => {
+                Err(format!("`{id}` is not 4 or more digits of a message's id"))
+            }
+            id => Ok(id.map(str::to_ascii_lowercase)),
+        }
+    }
+
     fn none(&self, command: Command) -> Result<Command, String> {
         if self.text.is_empty() { Ok(command) } else { Err(format!("{} takes no arguments", self.name)) }
     }
@@ -350,6 +378,14 @@ pub(crate) enum Command {
     /// Show the topic.
     Topic,
     Search(String),
+    Inbox,
+    ReadInbox,
+    /// Show the thread of the line whose id begins so, or else the latest thread.
+    Thread(Option<String>),
+    /// Mark the room as unread from the line whose id begins so, or else from the latest by others.
+    Unread(Option<String>),
+    /// Set what notifies the user in the room, or say how it is.
+    Notify(Option<NotifyLevel>),
     Who,
     Mute(Option<String>),
     Unmute(String),
@@ -437,7 +473,10 @@ fn parse(text: &str) -> Result<Command, Problem> {
         return Err(Problem::new("unknown-command", message));
     };
     let parsed = (slash.parse)(Argument { name: &name, text: rest.trim() });
-    parsed.map_err(|why| Problem::new("usage", format!("{why}; usage: {}", slash.usage)))
+    parsed.map_err(|why| {
+        let offer = room_name::corrected(&format!("/{text}")).map(|(name, _)| format!("; try {name}"));
+        Problem::new("usage", format!("{why}{}; usage: {}", offer.unwrap_or_default(), slash.usage))
+    })
 }
 
 /// Whether a line has an invitation, a relay's address or a link code in it, perhaps with a typo. Such a line is not remembered.

@@ -1,6 +1,7 @@
 //! Formats reports as plain lines for people: for a program behind a pipe, and for commands in the chat.
 
 pub(super) mod fold;
+pub(crate) mod inbox;
 pub(crate) mod plural;
 pub(crate) mod route;
 mod usage;
@@ -202,6 +203,11 @@ impl TextView {
                     lines.push(notice("all counters are zero"));
                 }
             }
+            Report::Inbox(listed) => lines.extend(inbox::rows(self, listed)),
+            Report::InboxRead => lines.push(notice("all messages in your inbox are marked as read")),
+            Report::Thread { thread, .. } => lines.extend(inbox::thread(self, thread)),
+            Report::Unread { room, .. } => lines.push(notice(&format!("{room} is marked as unread"))),
+            Report::Notify { room, level } => lines.push(notice(&inbox::level(room, *level))),
             Report::Found(found) => {
                 // As in the transcript, the newest last.
                 for hit in found.hits.iter().rev() {

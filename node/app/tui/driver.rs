@@ -15,9 +15,9 @@ use super::app::{App, Effect, Request, draw};
 use super::effects;
 use super::log::LogFile;
 use super::terminal::keyboard::Keyboard;
-use super::terminal::notify::{Desktop, Notify};
 use super::terminal::screen::Screen;
 use crate::client::memory::{Kept, Memory};
+use crate::client::notify::desktop::{Desktop, Notify};
 use crate::client::outbox::{Finished, Outbox};
 use crate::client::private::via::mailbox;
 use crate::client::rpc::{Client, Events, Notification};
@@ -310,10 +310,17 @@ impl Chat {
                 }
                 Effect::Post { room, post } => self.outbox.post(0, room, post),
                 Effect::Command(command) => self.outbox.command(self.app.current.clone(), command),
-                Effect::Notify { title, text } => match self.options.notify {
+                Effect::WillNotify(key) => {
+                    if matches!(self.options.notify, Notify::Desktop) {
+                        self.doing.push(self.answer(Request::Notified(key)));
+                    }
+                }
+                Effect::Notify { key, title, text } => match self.options.notify {
                     Notify::Off => {}
                     Notify::Bell => self.screen.ring()?,
                     Notify::Desktop => {
+                        // At once, since the desktop may take longer than a daemon waits.
+                        self.doing.push(self.answer(Request::Notified(key)));
                         let shown = self.desktop.clone().show(title, text);
                         self.doing.push(shown.map(|shown| shown.err().map(Done::Failed)).boxed());
                     }

@@ -2,14 +2,15 @@
 
 use std::time::{Duration, Instant};
 
-use distchat_node::{Key, Page, RoomError, RoomName, StateChange};
+use distchat_node::{Key, Page, RoomError, RoomName, StateChange, Thread};
 use futures::future::OptionFuture;
 
 use super::app::Request;
 use super::app::done::Done;
+use super::lists;
 use super::room::Fetched;
 use super::transcript::{Load, Loaded};
-use crate::client::execute::Outcome;
+use crate::client::execute::{Outcome, inbox};
 use crate::client::files::paths;
 use crate::client::question::alert;
 use crate::client::rpc::{Client, Problem};
@@ -71,8 +72,24 @@ pub(super) async fn answer(node: Client, current: Option<RoomName>, request: Req
         Request::Contacts => Done::Contacts(node.contacts().await.ok()?),
         Request::Alerts => Done::Alerts(alert::all(&node, current.as_ref()).await),
         Request::Search(words) => {
-            let found = search::from_room(&node, current.as_ref(), &words).await;
-            found.map_or_else(failed, |found| Done::Found { words, found })
+            let results = search::page(&node, current.as_ref(), &words, None).await;
+            results.map_or_else(failed, |results| Done::Found { words, results })
+        }
+        Request::List(source) => Done::Listed { result: lists::fetch(&node, current.as_ref(), &source).await, source },
+        Request::Thread { room, key, number, load } => {
+            Done::Thread { result: thread(&node, &room, key, load).await.into(), room, key, number, load }
+        }
+        Request::Inbox(at_most) => Done::Inbox(inbox::list(&node, at_most).await),
+        Request::MarkInInbox { room, key, unread } => node.mark_in_inbox(room, key, unread).await.err().map(failed)?,
+        Request::Seen { room, keys } => {
+            let problem = node.mark_seen(room, keys).await.err()?;
+            tracing::debug!(%problem, "messages stay unread in the inbox");
+            return None;
+        }
+        Request::Notified(key) => {
+            let problem = node.notified(key).await.err()?;
+            tracing::debug!(%problem, "the user may be notified twice");
+            return None;
         }
     })
 }
@@ -98,6 +115,16 @@ async fn lines(node: &Client, name: &RoomName, load: Load, horizon: Key) -> Resu
             above.lines.extend(below.lines);
             Ok(Loaded { to_end: below.to_end, ..above })
         }
+    }
+}
+
+/// A thread can only be read backwards, so a load from its middle gets all up to the end.
+async fn thread(node: &Client, name: &RoomName, key: Key, load: Load) -> Result<Thread, Problem> {
+    let room = node.room(name).ok_or_else(|| RoomError::Left(name.clone()))?;
+    match load {
+        Load::Newest(count) => room.thread(key, None, count).await,
+        Load::Before(edge, count) => room.thread(key, Some(edge), count).await,
+        Load::After(place, _) | Load::Around(place, _) => inbox::thread_back_to(&room, key, place).await,
     }
 }
 

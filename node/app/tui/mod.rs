@@ -8,6 +8,7 @@ mod app;
 mod driver;
 mod effects;
 mod input;
+mod lists;
 mod log;
 mod notices;
 mod room;
@@ -15,7 +16,6 @@ pub(crate) mod terminal;
 #[cfg(test)]
 mod tests;
 pub(crate) mod theme;
-mod throttle;
 mod transcript;
 mod wrap;
 
@@ -25,11 +25,11 @@ use self::app::App;
 use self::driver::Chat;
 use self::log::LogFile;
 use self::terminal::keyboard::Keyboard;
-use self::terminal::notify::Notify;
 use self::terminal::screen::Screen;
 use self::theme::{Ground, Theme};
 use crate::client::clock::{self, Clock};
 use crate::client::memory::Memory;
+use crate::client::notify::desktop::Notify;
 use crate::client::rpc::Client;
 use crate::client::session;
 use crate::process::exit::Failure;

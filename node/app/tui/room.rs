@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use distchat_node::{
-    Key, Line, Member, MessageId, ProfileState, RoomInfo, RoomName, RoomRelay, RoomTopic, StateChange, Timestamp,
-    Unread,
+    Change, Key, Line, Member, MessageId, NotifyLevel, ProfileState, RoomInfo, RoomName, RoomRelay, RoomTopic,
+    StateChange, Timestamp, Unread,
 };
 
 use super::app::Request;
@@ -27,6 +27,32 @@ pub(super) enum Fetched {
     /// Lines that were read again, since they change without a report.
     Unsettled(Vec<Line>),
     TopicAndFuture(Option<RoomTopic>, Vec<Line>),
+}
+
+/// A thread that is shown in place of its room.
+#[derive(Debug)]
+pub(super) struct ThreadView {
+    /// Of its first line.
+    pub(super) key: Key,
+    pub(super) transcript: Transcript,
+    pub(super) lacks_root: bool,
+}
+
+impl ThreadView {
+    pub(super) fn follow(&mut self, change: &Change) {
+        let is_in = |line: &Line| line.key == self.key || line.thread == Some(self.key);
+        if !matches!(change, Change::Added(line) | Change::Changed(line) if !is_in(line)) {
+            self.transcript.refresh();
+        }
+    }
+}
+
+/// Why the reading position stays, although later lines are on the screen. It moves again when the user writes or returns.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Pause {
+    /// The user has jumped to a line. This also ends when they see the first unread one.
+    Jumped,
+    MarkedUnread,
 }
 
 /// The chat's state of a room.
@@ -68,6 +94,11 @@ pub(super) struct RoomView {
     pub(super) selected: Option<Key>,
     /// Whether the user has asked to leave the room.
     pub(super) is_leaving: bool,
+    pub(super) is_silenced: bool,
+    pub(super) thread: Option<ThreadView>,
+    pub(super) pause: Option<Pause>,
+    /// The state's mark of the first unread line, as far as it has been followed.
+    unread_from: Option<Key>,
 }
 
 impl RoomView {
@@ -95,7 +126,57 @@ impl RoomView {
             more_future: 0,
             selected: None,
             is_leaving: false,
+            is_silenced: false,
+            thread: None,
+            pause: None,
+            unread_from: None,
         }
+    }
+
+    /// Returns what is on the screen: the open thread, or else the room's transcript.
+    pub(super) fn shown(&self) -> &Transcript {
+        self.thread.as_ref().map_or(&self.transcript, |thread| &thread.transcript)
+    }
+
+    pub(super) fn shown_mut(&mut self) -> &mut Transcript {
+        self.thread.as_mut().map_or(&mut self.transcript, |thread| &mut thread.transcript)
+    }
+
+    pub(super) fn selected_line(&self) -> Option<&Line> {
+        self.shown().entries().get(&self.selected?).map(|line| &**line)
+    }
+
+    pub(super) fn close_thread(&mut self) {
+        if self.thread.take().is_some() {
+            self.selected = None;
+            self.mark_unread();
+        }
+    }
+
+    /// Has all lines loaded again.
+    pub(super) fn refresh(&mut self) {
+        self.transcript.refresh();
+        self.shown_mut().refresh();
+    }
+
+    /// Goes to the newest lines, as the user has asked. After a jump, that reads them.
+    pub(super) fn go_to_newest(&mut self) {
+        self.pause.take_if(|pause| *pause == Pause::Jumped);
+        self.shown_mut().follow();
+    }
+
+    /// Whether looking at the room moves its reading position.
+    pub(super) fn is_reading(&self) -> bool {
+        self.pause.is_none() && self.thread.is_none()
+    }
+
+    pub(super) fn is_marked_unread(&self) -> bool {
+        self.pause == Some(Pause::MarkedUnread)
+    }
+
+    /// Whether it has unread lines that the user wants to be led to.
+    pub(super) fn has_news(&self) -> bool {
+        self.mentions > 0 || self.unread > 0 && !self.is_silenced
     }
 
     /// Whether the room has been opened. Before that, it cannot be asked for anything.
@@ -136,7 +217,7 @@ impl RoomView {
             }
             Fetched::Nearby(rooms) => self.nearby = rooms,
             Fetched::Relays(relays) => self.relays = Some(relays),
-            Fetched::Unsettled(lines) => lines.into_iter().for_each(|line| self.transcript.settle(line)),
+            Fetched::Unsettled(lines) => lines.into_iter().for_each(|line| self.shown_mut().settle(line)),
             Fetched::TopicAndFuture(topic, future) => {
                 self.topic = [self.topic.take(), topic].into_iter().flatten().max_by_key(|topic| topic.key);
                 future.into_iter().for_each(|message| self.hold(Arc::new(message)));
@@ -160,8 +241,11 @@ impl RoomView {
         due
     }
 
-    /// Marks everything that has arrived as read.
+    /// Marks everything that has arrived as read, unless the position is to stay.
     pub(super) fn read_all(&mut self) {
+        if !self.is_reading() {
+            return;
+        }
         self.read = self.read.max(self.transcript.newest());
         self.has_seen_late |= self.unread > 0;
         (self.unread, self.mentions) = (0, 0);
@@ -177,6 +261,12 @@ impl RoomView {
 
     /// Notes whether the line above new messages is on the screen.
     pub(super) fn see_line(&mut self) {
+        if self.thread.is_some() || !self.transcript.is_in_place() {
+            return;
+        }
+        if self.read.is_none_or(|read| self.transcript.shows_after(read) || self.transcript.is_last(read)) {
+            self.pause.take_if(|pause| *pause == Pause::Jumped);
+        }
         let seen = self.read_line.filter(|line| self.transcript.shows_after(*line));
         self.seen_line = seen.or(self.seen_line);
     }
@@ -193,7 +283,16 @@ impl RoomView {
 
     /// Takes the reading position from the profile's state.
     pub(super) fn follow(&mut self, state: &ProfileState) {
-        self.read = self.read.max(state.read(&self.name));
+        self.is_silenced = state.notify_level(&self.name) == NotifyLevel::None;
+        let (read, mark) = (state.read(&self.name), state.unread_from(&self.name));
+        // A mark that moves forwards is being read.
+        let is_new_mark = mark.is_some_and(|mark| self.unread_from.is_none_or(|known| mark < known));
+        self.unread_from = mark;
+        if is_new_mark && read <= self.read {
+            (self.read, self.read_line, self.pause, self.has_seen_late) =
+                (read, read, Some(Pause::MarkedUnread), false);
+        }
+        self.read = self.read.max(read);
     }
 
     pub(super) fn unsaved_position(&self, state: &ProfileState) -> Option<StateChange> {

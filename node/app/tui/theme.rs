@@ -24,6 +24,8 @@ pub(super) struct Theme {
     pub(super) unread: Style,
     pub(super) mention: Style,
     pub(super) link: Style,
+    /// For the number of replies, which a click finds by this style.
+    pub(super) thread: Style,
     /// Its colour is no name's, because a click finds a name by its colour.
     pub(super) code: Style,
     /// For something that is not as it seems, or not as it should be.
@@ -52,6 +54,7 @@ impl Theme {
             unread: plain.add_modifier(Modifier::BOLD),
             mention: plain.add_modifier(Modifier::BOLD | Modifier::REVERSED),
             link: plain.add_modifier(Modifier::UNDERLINED),
+            thread: plain.add_modifier(Modifier::UNDERLINED | Modifier::DIM),
             code: plain,
             warning: plain.add_modifier(Modifier::BOLD),
             error: plain.add_modifier(Modifier::BOLD),

@@ -3,7 +3,7 @@
 use distchat_tests::{Key, Machine};
 
 use super::{room_of, run, secret, wait_event};
-use crate::tui::{SIZE, bar, enter, sit, stop, wait_gone, wait_room, wait_typed};
+use crate::tui::{SIZE, bar, click, enter, sit, stop, wait_gone, wait_room, wait_typed};
 
 #[test]
 fn screen_says_who_can_read_and_never_shows_the_secret() {
@@ -27,6 +27,7 @@ fn screen_says_who_can_read_and_never_shows_the_secret() {
     // A resize that the chat sees late would hide the invitation.
     ann.wait_text("1 general");
     enter(&ann, "/invite");
+    click(&ann, "show an invitation to copy");
     ann.wait_text(&invitation);
     ann.type_text(" ");
     wait_gone(&ann, &invitation);
@@ -51,9 +52,10 @@ fn direct_message_rings_and_a_click_on_a_name_answers() {
     ann.wait_text("hello all");
     bob.send("/msg ann just for you");
     let screen = ann.wait_text("dm/bob 1@1");
-    assert!(ann.raw().contains(&7), "the bell");
+    ann.wait_bell();
     let (column, row) = screen.find("bob·").unwrap();
     ann.click(column, row);
+    click(&ann, "send a direct message");
     ann.wait_text("just for you");
     ann.wait_text("request: /accept or /block");
     enter(&ann, "thanks");

@@ -23,6 +23,10 @@ mod typing;
 
 mod late;
 
+mod inbox;
+
+mod lists;
+
 mod sizes;
 
 mod names;
@@ -92,6 +96,21 @@ pub(crate) fn wait_gone(terminal: &Terminal, text: &str) -> Screen {
 /// Waits until a peer is connected and both hold the same messages.
 pub(crate) fn wait_company(terminal: &Terminal) -> Screen {
     terminal.wait("somebody else", |screen| bar(screen).contains("1 peer · in sync"))
+}
+
+/// Waits for a text, and clicks it.
+pub(crate) fn click(terminal: &Terminal, text: &str) {
+    let (column, row) = terminal.wait_text(text).find(text).expect("it is on the screen");
+    terminal.click(column, row);
+}
+
+/// Waits until the bell has rung so often, and checks that it has not rung more.
+pub(crate) fn wait_rings(terminal: &Terminal, count: usize) {
+    let (rings, begun) = (|| terminal.raw().iter().filter(|byte| **byte == 0x07).count(), std::time::Instant::now());
+    while rings() < count && begun.elapsed() < distchat_tests::PATIENCE {
+        std::thread::sleep(std::time::Duration::from_millis(5));
+    }
+    assert_eq!(rings(), count, "{}", terminal.screen());
 }
 
 /// Ends the chat with SIGTERM, whatever is in its input.

@@ -14,7 +14,7 @@ use distchat_tests::{
     tame::{Allowed, assert_tame},
 };
 
-use super::{SIZE, enter, sit, stop, wait_company, wait_typed};
+use super::{SIZE, enter, sit, stop, wait_company, wait_rings, wait_typed};
 
 /// Returns the lightness of the bar's background: its number among the 256 colours, the last of which are greys.
 fn ground(screen: &Screen) -> u8 {
@@ -64,17 +64,16 @@ fn bell_rings_for_a_mention_while_unfocused() {
     let machine = Machine::loopback();
     let launch = machine.chat("ann").options(["--memory", "--notify", "bell"]);
     let (mut ann, bob) = greeted(&machine, launch);
-    let rings = |ann: &Terminal| ann.raw().iter().filter(|byte| **byte == 0x07).count();
+
     bob.say("ann: while you look");
     ann.wait_text("while you look");
     look_away(&ann);
     bob.say("nobody in particular");
     ann.wait_text("nobody in particular");
-    assert_eq!(rings(&ann), 0);
+    wait_rings(&ann, 0);
     bob.say("ann: are you there?");
-    // The bell comes with the frame that shows the message.
     let screen = ann.wait_text("are you there?");
-    assert_eq!(rings(&ann), 1);
+    wait_rings(&ann, 1);
     assert!(screen.contains("─ new ─"), "what came while she was away is below a line: {screen}");
     stop(&mut ann);
     assert_tame(&ann.raw(), &Allowed { bell: true, ..Allowed::default() });
@@ -86,19 +85,19 @@ fn bot_rings_a_few_times_and_hides_nobody() {
     let (ann, bot) = greeted(&machine, machine.chat("ann").options(["--memory", "--notify", "bell"]));
     let cem = machine.chat("cem").options(["--memory"]).start();
     cem.wait_text("hello");
-    let rings_after = |chat: &Chat, text: &str| {
-        chat.say(&format!("ann: {text}"));
-        ann.wait_text(text);
-        ann.raw().iter().filter(|byte| **byte == 0x07).count()
-    };
     look_away(&ann);
-    (0..39).for_each(|number| bot.say(&format!("ann: build {number} has failed")));
-    let rings = rings_after(&bot, "the last one");
-    assert!((1..=3).contains(&rings), "{rings}");
-    assert_eq!(rings_after(&cem, "lunch?"), rings + 1);
+    for number in 1..=40 {
+        bot.say(&format!("ann: build {number} has failed"));
+        wait_rings(&ann, number.min(3));
+    }
+    ann.wait_text("inbox 40");
+    wait_rings(&ann, 3);
+    cem.say("ann: lunch?");
+    wait_rings(&ann, 4);
     ann.focus(true);
     look_away(&ann);
-    assert_eq!(rings_after(&bot, "after you have looked"), rings + 2);
+    bot.say("ann: after you have looked");
+    wait_rings(&ann, 5);
 }
 
 #[test]

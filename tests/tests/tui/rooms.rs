@@ -86,6 +86,7 @@ fn click_on_a_member_opens_a_conversation() {
     ann.wait_text("│ hello");
     let (column, row) = ann.wait_text("● bob").find("● bob").expect("it was there");
     ann.click(column + 2, row);
+    super::click(&ann, "send a direct message");
     enter(&ann, "are you there?");
     wait_room(&ann, "dm/bob");
     bob.wait_for("the direct message", distchat_tests::PATIENCE, |event| {

@@ -21,7 +21,7 @@ use crate::client::rpc::{Client, Problem, Room};
 /// How many transfers may run.
 const MOST: usize = 64;
 /// How many files are listed, and looked at for fetches to cancel.
-const LISTED: usize = 1_000;
+pub(crate) const LISTED: usize = 1_000;
 /// From which size on the user is told that a file is being read.
 const LARGE: u64 = 50_000_000;
 

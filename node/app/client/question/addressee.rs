@@ -61,7 +61,7 @@ pub(crate) async fn check_invitees(node: &Client, room: &RoomName, text: &str) -
 }
 
 /// Returns the others by their names as `/msg` takes them. What cannot be read now is left out: sending has its own errors.
-async fn people(node: &Client, current: Option<&RoomName>) -> BTreeMap<String, BTreeMap<AuthorId, String>> {
+pub(crate) async fn people(node: &Client, current: Option<&RoomName>) -> BTreeMap<String, BTreeMap<AuthorId, String>> {
     let mut rooms = node.rooms();
     rooms.retain(|info| !info.name.is_conversation());
     rooms.sort_by_key(|info| Reverse((Some(&info.name) == current, info.peers)));

@@ -3,6 +3,7 @@
 pub(crate) mod addressee;
 pub(crate) mod alert;
 pub(crate) mod moving;
+pub(crate) mod room_name;
 pub(crate) mod switch;
 pub(crate) mod typed;
 
@@ -66,12 +67,13 @@ pub(crate) async fn about_line(
     command: Option<&Command>,
     room: Option<&RoomName>,
 ) -> Option<Question> {
-    if let Some(question) = typed::check(line, command, room) {
+    let open = || Vec::from_iter(node.rooms().into_iter().map(|info| info.name));
+    if let Some(question) = typed::check(line, command, room).or_else(|| room_name::check(line, command, open)) {
         return Some(question);
     }
     let command = command?;
     if matches!(command, Command::Join(_)) {
-        return switch::check_join(line, command, &Vec::from_iter(node.rooms().into_iter().map(|info| info.name)));
+        return switch::check_join(line, command, &open());
     }
     let room = room.filter(|room| room.is_private())?;
     alert::of_moves(node).await.iter().find_map(|alert| alert.check(line, command, room))

@@ -3,14 +3,14 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use distchat_node::{AuthorId, Line, RoomName};
+use distchat_node::{AuthorId, Key, Line, RoomName};
 
 use super::{App, Effect, Request};
+use crate::client::notify::throttle::Throttle;
 use crate::client::question::Question;
 use crate::client::question::alert::{self, Alert};
 use crate::client::slash::Command;
 use crate::process::escape::{visible, visible_start};
-use crate::tui::throttle::Throttle;
 
 /// A line that arrives so late may have been read on another device. It waits for that one's reading position.
 const OLD_MS: u64 = 5_000;
@@ -46,9 +46,9 @@ impl Alerts {
 
 impl App {
     /// Notifies the user, unless this author has just done so several times.
-    pub(super) fn notify(&mut self, author: AuthorId, title: String, text: String) {
+    pub(super) fn notify(&mut self, author: AuthorId, key: Key, title: String, text: String) {
         if self.alerts.throttle.admits(author, self.now) {
-            self.effects.push(Effect::Notify { title, text });
+            self.effects.push(Effect::Notify { key, title, text });
         }
     }
 
@@ -57,6 +57,7 @@ impl App {
         if !self.alerts.has_own_room || line.key.time.millis() + OLD_MS > self.now {
             return self.notify_of_now(room, &line);
         }
+        self.effects.push(Effect::WillNotify(line.key));
         let waiting = &mut self.alerts.waiting;
         waiting.drain(..(waiting.len() + 1).saturating_sub(WAITING));
         waiting.push_back((self.now + POSITION_MS, room.clone(), line));
@@ -77,7 +78,7 @@ impl App {
     fn notify_of_now(&mut self, name: &RoomName, line: &Line) {
         let Some(room) = self.room_named(name) else { return };
         let title = format!("{} in {}", room.names.called(line), visible(name.as_str()));
-        self.notify(line.author, title, visible_start(&line.body.to_string(), 200));
+        self.notify(line.author, line.key, title, visible_start(&line.body.to_string(), 200));
     }
 
     pub(super) fn load_alerts(&mut self) {

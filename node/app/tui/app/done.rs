@@ -1,21 +1,23 @@
 //! Handles the results of the chat's effects.
 
-use distchat_node::{Contact, Found, Indexing, Line, Page, Post, ProfileState, RoomName, Unread};
+use distchat_node::{Contact, Key, Post, ProfileState, RoomName, Thread, Unread};
 
+use super::items::indexing;
 use super::popup::Popup;
-use super::status::thousands;
 use super::{App, Effect, Request};
 use crate::client::devices::report::{DeviceReport, how_to_link};
 use crate::client::execute::Outcome;
 use crate::client::files::report::FileReport;
 use crate::client::private::report::Private;
 use crate::client::question::alert::Alert;
-use crate::client::report::{OutputLine, Report};
+use crate::client::report::{Inbox, OutputLine, Report};
 use crate::client::rpc::Problem;
+use crate::client::search::Results;
 use crate::client::slash;
 use crate::process::escape::visible;
+use crate::tui::lists::{Content, Source};
 use crate::tui::room::Fetched;
-use crate::tui::transcript::Loaded;
+use crate::tui::transcript::{Load, Loaded};
 
 /// The result of an effect.
 #[derive(Debug)]
@@ -49,12 +51,13 @@ pub(crate) enum Done {
     /// Something went wrong that the user should know about.
     Failed(String),
     /// The results of a search.
-    Found { words: String, found: Found },
-}
-
-/// Returns a note that there may be more to find, since messages are still being indexed.
-fn indexing(indexing: Indexing) -> String {
-    format!(" (still being indexed: {} of {})", thousands(indexing.done), thousands(indexing.of))
+    Found { words: String, results: Results },
+    /// The result of [`Request::List`].
+    Listed { source: Source, result: Result<Content, Problem> },
+    /// The result of [`Request::Thread`].
+    Thread { room: RoomName, key: Key, number: u64, load: Load, result: Box<Result<Thread, Problem>> },
+    /// The result of [`Request::Inbox`].
+    Inbox(Result<Inbox, Problem>),
 }
 
 impl App {
@@ -85,6 +88,7 @@ impl App {
                 self.rooms.iter_mut().for_each(|room| room.follow(&state));
                 self.note_lifetimes();
                 self.state = state;
+                self.inbox.reload.is_stale = true;
             }
             Done::Fetched(room, fetched) => {
                 let now = self.now;
@@ -113,14 +117,15 @@ impl App {
                 problems.iter().for_each(|problem| self.notice(problem, true));
             }
             Done::Failed(problem) => self.notice(&problem, true),
-            Done::Found { words, found } => {
-                let so_far = found.indexing.map(indexing).unwrap_or_default();
-                if found.hits.is_empty() {
-                    return self.notice(&format!("nothing was found for {words}{so_far}"), false);
-                }
-                let hits = found.hits.into_iter().map(|hit| (hit.room, hit.message.into())).collect();
-                self.popup = Some(Popup::Found { title: format!("found: {}{so_far}", visible(&words)), hits, at: 0 });
+            Done::Found { words, results } if results.found.hits.is_empty() => {
+                self.notice(&format!("nothing was found for {words}{}", indexing(results.found.indexing)), false);
             }
+            Done::Found { words, results } => {
+                self.open_list(Source::Search { words, pages: 1 }, Content::Hits(results))
+            }
+            Done::Listed { source, result } => self.listed(&source, result),
+            Done::Thread { room, key, number, load, result } => self.thread_loaded(&room, key, (number, load), *result),
+            Done::Inbox(result) => self.inbox.loaded(result),
         }
     }
 
@@ -147,20 +152,6 @@ impl App {
         self.notice(&format!("that was not sent: {why}"), true);
     }
 
-    /// Shows lines that the user has asked for in a popup: the newest to read, and others to go to.
-    fn show_lines(&mut self, room: &RoomName, page: &Page, lines: &[Line]) {
-        let (shown, name) =
-            (lines.iter().filter(|line| !line.muted && (line.own || !line.future)), visible(room.as_str()));
-        let popup = if let Page::Newest(_) = page {
-            let rows: Vec<String> = shown.map(|line| self.text.dated(line)).collect();
-            Popup::text(&format!("{name}: the newest {}", rows.len()), rows)
-        } else {
-            let hits = shown.map(|line| (room.clone(), line.clone())).collect();
-            Popup::Found { title: format!("{name}: Enter goes to the message"), hits, at: 0 }
-        };
-        self.popup = Some(popup.at_end());
-    }
-
     /// Shows a result that needs a form of its own. Returns false for others.
     fn show_private(&mut self, private: &Private) -> bool {
         self.rooms.iter_mut().for_each(|room| room.names_stale = true);
@@ -175,10 +166,13 @@ impl App {
             }
             Private::Joined(_) => self.notice(&note, false),
             Private::Code { .. } => self.popup = Some(Popup::text("verify", lines)),
-            Private::Remaining { .. } => {
-                lines.push("To go ahead, repeat the command with `yes` behind it.".to_owned());
-                self.popup = Some(Popup::text("remove", lines));
-            }
+            Private::Remaining { room, .. } => match self.removing.take() {
+                Some(author) => self.confirm_removal(room, author, lines.join("\n")),
+                None => {
+                    lines.push("To go ahead, repeat the command with `yes` behind it.".to_owned());
+                    self.popup = Some(Popup::text("remove", lines));
+                }
+            },
             _ => return false,
         }
         true
@@ -196,7 +190,10 @@ impl App {
             Report::Switched(_) => {}
             _ if self.is_marked(report) => {}
             Report::Question(question) => self.ask(question.room.as_ref().or(from).cloned(), (**question).clone()),
-            Report::Lines { room, page, lines } if !lines.is_empty() => self.show_lines(room, page, lines),
+            Report::Lines { room, page, lines } if !lines.is_empty() => {
+                self.open_list(Source::Lines(room.clone(), page.clone()), Content::Lines(lines.clone()));
+            }
+            Report::Thread { room, thread } if self.current.as_ref() == Some(room) => self.open_thread(thread.key),
             Report::Private(private) => return self.show_private(private),
             // It can be copied there, and does not stay among the notices.
             Report::Device(DeviceReport::Code(code)) => {
@@ -210,12 +207,12 @@ impl App {
                     [text.expose(), "", &notice, "Any key returns to the chat."].map(str::to_owned).into(),
                 ));
             }
-            Report::File(file) => {
-                let (FileReport::List { room, .. }, (rows, None)) = (&**file, file.text(&self.clock)) else {
-                    return false;
-                };
-                self.popup = Some(Popup::text(&format!("files of {}", visible(room.as_str())), rows).at_end());
-            }
+            Report::File(file) => match &**file {
+                FileReport::List { room, files, .. } if !files.is_empty() => {
+                    self.open_list(Source::Files(room.clone()), Content::Files(file.clone()));
+                }
+                _ => return false,
+            },
             _ => return false,
         }
         true

@@ -10,7 +10,9 @@ use ratatui::text::{Line, Span};
 use super::App;
 use super::popup::Popup;
 use super::status;
+use crate::client::text::inbox::NO_ROOT;
 use crate::process::escape::visible;
+use crate::tui::transcript::notes::Notes;
 use crate::tui::transcript::rows::Look;
 use crate::tui::transcript::{Transcript, page};
 use crate::tui::wrap::{cells, columns, fit, wrap};
@@ -41,7 +43,11 @@ pub(super) enum Target {
     /// The notice that messages arrived late.
     Earlier,
     Newest,
-    /// A search result, by its index.
+    Inbox,
+    /// The number of replies below that message.
+    Thread(Key),
+    CloseThread,
+    /// An item of a list, by its index.
     Hit(usize),
     /// A choice of the open question, by its row.
     Answer(usize),
@@ -68,22 +74,25 @@ pub(super) fn with_look<T>(app: &mut App, width: usize, f: impl FnOnce(&mut Tran
     let App { rooms, current, clock, theme, own, .. } = app;
     let room = rooms.iter_mut().find(|room| Some(&room.name) == current.as_ref())?;
     let own_nick = room.own_nick().to_owned();
+    let (thread, no_notes) = (room.thread.as_ref().map(|thread| thread.key), Notes::default());
     let look = Look {
+        thread,
         width,
         clock,
         theme,
         names: &room.names,
-        notes: &room.notes,
+        notes: if thread.is_some() { &no_notes } else { &room.notes },
         own: *own,
         own_nick: &own_nick,
         read: room.read_line,
         selected: room.selected,
     };
-    Some(f(&mut room.transcript, &look))
+    Some(f(room.thread.as_mut().map_or(&mut room.transcript, |thread| &mut thread.transcript), &look))
 }
 
 /// Draws everything.
 pub(crate) fn draw(frame: &mut Frame<'_>, app: &mut App) {
+    app.refresh_list();
     let area = frame.area();
     let shown = app.editor.shown(usize::from(area.width).saturating_sub(columns(PROMPT)));
     let input_rows = shown.rows.len().clamp(1, INPUT);
@@ -99,7 +108,10 @@ pub(crate) fn draw(frame: &mut Frame<'_>, app: &mut App) {
     let mut side = Rect::ZERO;
     if area.width >= WITH_ROOMS {
         let shown = app.rooms.iter().skip(first_room(app, left.height.into())).take(left.height.into());
-        let widest = shown.map(|room| columns(&visible(room.name.as_str()))).max().unwrap_or(0);
+        let widest = shown
+            .map(|room| columns(&visible(room.name.as_str())) + 2 * usize::from(room.is_silenced))
+            .max()
+            .unwrap_or(0);
         let width = (widest + 6).clamp(ROOMS.0, ROOMS.1) as u16;
         side = Rect { width, ..left };
         left = Rect { x: left.x + width + 1, width: left.width - width - 1, ..left };
@@ -126,7 +138,9 @@ pub(crate) fn draw(frame: &mut Frame<'_>, app: &mut App) {
         let row = cut_bottom(&mut left, 1);
         buffer.set_string(row.x, row.y, fit(&text, row.width.into()), app.theme.warning);
     }
+    draw_thread_head(buffer, &mut left, app, &mut targets);
     draw_transcript(buffer, left, app, &mut targets);
+    app.report_seen();
     if app.focused
         && let Some(room) = app.room_mut()
     {
@@ -187,6 +201,18 @@ fn draw_notices(buffer: &mut Buffer, left: &mut Rect, app: &App, notices: &[(Str
     }
 }
 
+fn draw_thread_head(buffer: &mut Buffer, left: &mut Rect, app: &App, targets: &mut Vec<(Rect, Target)>) {
+    let Some(thread) = app.room().and_then(|room| room.thread.as_ref()) else { return };
+    let head = ("← thread: type to reply, Esc returns", app.theme.strong);
+    for (text, style) in [head].into_iter().chain(thread.lacks_root.then_some((NO_ROOT, app.theme.dim))) {
+        let row = cut_top(left, 1);
+        if row.height > 0 {
+            buffer.set_string(row.x, row.y, fit(text, row.width.into()), style);
+            targets.push((row, Target::CloseThread));
+        }
+    }
+}
+
 fn draw_transcript(buffer: &mut Buffer, area: Rect, app: &mut App, targets: &mut Vec<(Rect, Target)>) {
     let (width, height) = (usize::from(area.width), usize::from(area.height));
     if width == 0 || height == 0 {
@@ -205,20 +231,21 @@ fn draw_transcript(buffer: &mut Buffer, area: Rect, app: &mut App, targets: &mut
             buffer.set_style(area, Style { fg: None, ..row.line.style });
         }
         targets.push((area, Target::Message(row.key)));
-        let entry = app.room().and_then(|room| room.transcript.entries().get(&row.key));
+        let entry = app.room().and_then(|room| room.shown().entries().get(&row.key));
         let author = entry.filter(|entry| !entry.own).map(|entry| entry.author);
         let mut x = area.x;
         for span in &row.line.spans {
             let width = u16::try_from(cells(&span.content)).unwrap_or(0);
             let place = Rect { x, width, ..area };
             targets.extend((span.style == app.theme.link).then_some((place, Target::Link(row.key))));
+            targets.extend((span.style == app.theme.thread).then_some((place, Target::Thread(row.key))));
             let named = author.filter(|author| span.style == app.theme.nick(*author) && span.style != Style::new());
             targets.extend(named.map(|author| (place, Target::Member(author))));
             x = x.saturating_add(width);
         }
     }
     if page.is_empty() {
-        let loaded = app.room().is_some_and(|room| room.transcript.is_loaded());
+        let loaded = app.room().is_some_and(|room| room.shown().is_loaded());
         let text = if loaded { "nobody has said anything here yet" } else { "…" };
         let mut rows = vec![Line::styled(fit(text, width), app.theme.dim)];
         rows.extend(with_look(app, width, |_, look| look.notes(..)).unwrap_or_default());
@@ -272,20 +299,30 @@ fn draw_rooms(buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(Rec
     let first = first_room(app, area.height.into());
     for ((number, room), y) in app.rooms.iter().enumerate().skip(first).zip(area.top()..area.bottom()) {
         let current = Some(&room.name) == app.current.as_ref();
-        let count = if room.unread > 0 { format!(" {}", status::news(room)) } else { String::new() };
+        let count = status::marks(room);
         let number = if number < 9 { format!("{} ", number + 1) } else { "  ".to_owned() };
         let name =
-            fit(&visible(room.name.as_str()), usize::from(area.width).saturating_sub(number.len() + count.len()));
+            fit(&visible(room.name.as_str()), usize::from(area.width).saturating_sub(number.len() + columns(&count)));
         let style = match (current, room.mentions, room.unread) {
             (true, ..) => app.theme.strong,
             (_, 1.., _) => app.theme.mention,
+            _ if room.is_silenced => app.theme.dim,
             (_, _, 1..) => app.theme.strong,
             _ => Style::new(),
         };
         let line = Line::from(vec![
             Span::styled(number, app.theme.dim),
             Span::styled(name, style),
-            Span::styled(count, if room.mentions > 0 { app.theme.mention } else { app.theme.unread }),
+            Span::styled(
+                count,
+                if room.mentions > 0 {
+                    app.theme.mention
+                } else if room.is_silenced {
+                    app.theme.dim
+                } else {
+                    app.theme.unread
+                },
+            ),
         ]);
         buffer.set_line(area.x, y, &line, area.width);
         let row = Rect { y, height: 1, ..area };
@@ -326,16 +363,17 @@ fn draw_bar(buffer: &mut Buffer, area: Rect, has_topic: bool, app: &App, targets
     }
     buffer.set_style(area, app.theme.bar);
     let narrow = area.width < WITH_ROOMS;
-    let chip = app.room().filter(|room| !room.transcript.is_following()).map(|room| match room.transcript.unseen {
+    let chip = app.room().filter(|room| !room.shown().is_following()).map(|room| match room.shown().unseen {
         0 => " ▼ newest ".to_owned(),
         unseen => format!(" ▼ {} new ", status::brief(unseen)),
     });
     let mut right = area.right();
-    if let Some(chip) = chip {
-        let width = u16::try_from(columns(&chip)).unwrap_or(0).min(area.width);
+    for (chip, target) in [(chip, Target::Newest), (app.inbox.count(), Target::Inbox)] {
+        let Some(chip) = chip else { continue };
+        let width = u16::try_from(columns(&chip)).unwrap_or(0).min(right - area.x);
         right -= width;
-        buffer.set_string(right, area.y, &chip, app.theme.mention);
-        targets.push((Rect { x: right, width, ..area }, Target::Newest));
+        buffer.set_stringn(right, area.y, &chip, width.into(), app.theme.mention);
+        targets.push((Rect { x: right, width, ..area }, target));
     }
     let line = status::line(app, narrow, narrow || !has_topic);
     buffer.set_line(area.x, area.y, &line, right - area.x);

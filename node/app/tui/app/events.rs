@@ -13,7 +13,10 @@ use crate::tui::transcript::notes::Note;
 
 impl App {
     pub(crate) fn update(&mut self, update: Update) {
+        self.inbox.follow(&update);
         let report = match update {
+            Update::Notification { room, line } => return self.notification(&room, line),
+            Update::Transfer { room, .. } => return self.files_changed(&room),
             Update::State(change) => return self.state_changed(&change),
             Update::Line { room, change } => return self.change(&room, change),
             Update::Presence { room, typing } => return self.presence_changed(room, &typing),
@@ -32,6 +35,10 @@ impl App {
     }
 
     fn change(&mut self, name: &RoomName, change: Change) {
+        self.list_follows(name, &change);
+        if let Some(thread) = self.room_named(name).and_then(|room| room.thread.as_mut()) {
+            thread.follow(&change);
+        }
         let (user, forgets) = (self.own, self.state.lifetime(name).is_some());
         match (change, self.room_named(name)) {
             (Change::Added(line), _) => self.added(name, line),
@@ -65,7 +72,7 @@ impl App {
             // It becomes a question.
             Private::Relay(_) => return self.load_alerts(),
             Private::Invited(invitation) => {
-                self.notify(invitation.from.author, "invitation".to_owned(), visible_start(&text, 200));
+                self.notify(invitation.from.author, invitation.key, "invitation".to_owned(), visible_start(&text, 200));
             }
             Private::Replaced { room, .. } => {
                 // Enter must not send what was typed for the old key.
@@ -76,7 +83,7 @@ impl App {
                 }
                 if let Some(room) = self.room_named(room) {
                     (room.topic, room.selected, room.names_stale) = (None, None, true);
-                    (room.names, room.notes) = Default::default();
+                    (room.names, room.notes, room.thread) = Default::default();
                 }
             }
             _ => {}
@@ -124,8 +131,9 @@ impl App {
     }
 
     pub(super) fn refresh_rooms(&mut self) {
+        self.list_reload.is_stale = true;
         for room in &mut self.rooms {
-            room.transcript.refresh();
+            room.refresh();
             room.names_stale = true;
             room.count_again();
         }
@@ -176,6 +184,7 @@ impl App {
             self.written.add(message.key, message.body.text());
         }
         let looking = self.focused && self.current.as_ref() == Some(name);
+        let notifies = self.inbox.is_node_too_old() && !looking;
         if name.is_conversation() && self.room_named(name).is_none() {
             self.open(name.clone());
         }
@@ -183,6 +192,7 @@ impl App {
         if message.future && !message.own {
             return room.hold(message);
         }
+        let looking = looking && room.is_reading();
         room.names_stale |= room.names.get(&message.author).is_none();
         let has_read_all = room.unread == 0 && room.transcript.is_up_to_date() && room.read >= room.transcript.newest();
         room.transcript.arrived(&message);
@@ -208,7 +218,7 @@ impl App {
         } else {
             room.count_new(mentioned);
         }
-        if mentioned && !looking {
+        if mentioned && notifies && !room.is_silenced {
             self.notify_of(name, message);
         }
     }

@@ -18,13 +18,15 @@ impl App {
             && which.as_deref().is_none_or(names_no_file)
             && let Some(selected) = room.selected.take()
         {
-            if room.transcript.entries().get(&selected).and_then(|line| line.body.file()).is_none() {
+            if room.shown().entries().get(&selected).and_then(|line| line.body.file()).is_none() {
                 return self.notice("the selected message is not a file", true);
             }
             let options = which.iter().flat_map(|options| [" ", options.as_str()]);
             *which = Some(selected.id.to_string() + &options.collect::<String>());
         }
         if let (Action::Share(_) | Action::Send(_), Some(room)) = (&action, self.room_mut()) {
+            room.close_thread();
+            room.pause = None;
             room.transcript.follow();
             room.selected = None;
             self.sharing = true;
@@ -53,7 +55,7 @@ impl App {
             Some("/share") => self.request(Request::CompletePath { before, from }),
             Some("/get" | "/cancel") => {
                 let start = fold(typed.trim_start());
-                let lines = self.room().into_iter().flat_map(|room| room.transcript.entries().values().rev());
+                let lines = self.room().into_iter().flat_map(|room| room.shown().entries().values().rev());
                 let names = lines.filter_map(|line| Some(line.body.file()?.file.name.clone()));
                 let names = names.filter(|name| fold(name).starts_with(&start) && visible(name) == *name).collect();
                 self.completed(&before, from, names);

@@ -9,6 +9,7 @@ use super::{App, Effect};
 use crate::client::slash::{COMMANDS, Command};
 use crate::process::escape::{visible, visible_start};
 use crate::tui::input::completion::{Completion, Known};
+use crate::tui::lists::{Content, Source};
 use crate::tui::room::RoomView;
 use crate::tui::transcript::page;
 
@@ -28,6 +29,8 @@ const KEYS: &[(&str, &str)] = &[
     ("Alt-E", "go to messages further up that arrived late"),
     ("Alt-Up, Alt-Down", "previous or next room; Alt-1 to Alt-9 by number"),
     ("Alt-A", "go to new messages, in other rooms first"),
+    ("Ctrl-K, Alt-I", "go to a room by its name; open the inbox"),
+    ("Alt-T, Alt-U, Alt-P", "selected message: its thread, mark unread, its author"),
     ("Alt-L", "show plain lines to copy; any key returns"),
     ("Alt-O", "show the links whole, to open or copy; or click one"),
     ("F2", "show or hide the members"),
@@ -60,6 +63,19 @@ impl App {
             }
             (KeyCode::Char('d'), true, false) if self.editor.is_empty() => self.effects.push(Effect::Leave),
             (KeyCode::Char('l'), true, false) => self.effects.push(Effect::Redraw),
+            (KeyCode::Char('k'), true, false) if self.editor.is_at_end() => {
+                self.open_list(Source::Rooms, Content::Known)
+            }
+            (KeyCode::Char('i'), false, true) => self.open_inbox(),
+            (KeyCode::Char('t'), false, true) => self.open_selected_thread(),
+            (KeyCode::Char('u'), false, true) => self.command(Command::Unread(None)),
+            (KeyCode::Char('p'), false, true) => {
+                self.open_person(self.room().and_then(RoomView::selected_line).map(|line| line.author))
+            }
+            (KeyCode::Enter, false, false) if self.editor.has_open_fence() => {
+                self.editor.insert("\n");
+                self.notice("in a block of code, Enter starts a new line; three backticks end the block", false);
+            }
             (KeyCode::Enter, false, false) if !shift => self.enter(),
             (KeyCode::Enter, ..) | (KeyCode::Char('j'), true, false) => self.editor.insert("\n"),
             (KeyCode::Tab, ..) => self.complete(completing, false),
@@ -74,8 +90,8 @@ impl App {
             (KeyCode::F(4), ..) => self.join_nearby(),
             (KeyCode::PageUp, ..) => self.scroll(-self.screenful()),
             (KeyCode::PageDown, ..) => self.scroll(self.screenful()),
-            (KeyCode::Home, true, _) => self.go(|room| room.transcript.jump(Key::MIN)),
-            (KeyCode::End, true, _) => self.go(|room| room.transcript.follow()),
+            (KeyCode::Home, true, _) => self.go(|room| room.shown_mut().jump(Key::MIN)),
+            (KeyCode::End, true, _) => self.go(RoomView::go_to_newest),
             (KeyCode::Up, true, _) => self.select(false),
             (KeyCode::Down, true, _) => self.select(true),
             (KeyCode::Up, _, true) | (KeyCode::Char('p'), true, _) => self.switch_by(-1),
@@ -111,13 +127,13 @@ impl App {
         self.read_shown();
     }
 
-    /// Dismisses the notices and the selection. Without a selection, goes to the newest messages.
+    /// Dismisses the notices and the selection. Without a selection, closes the thread, or else goes to the newest messages.
     fn escape(&mut self) {
         self.dismiss_notices();
         if let Some(room) = self.room_mut()
             && room.selected.take().is_none()
         {
-            self.go(|room| room.transcript.follow());
+            self.go(|room| if room.thread.is_some() { room.close_thread() } else { room.go_to_newest() });
         }
     }
 
@@ -150,6 +166,7 @@ impl App {
 
     fn go_to_earlier(&mut self) {
         let Some(room) = self.room_mut() else { return };
+        room.close_thread();
         match room.transcript.jump_to_earlier() {
             Some(key) => room.selected = Some(key),
             None => self.notice("there are no late messages that you have not seen", false),
@@ -159,8 +176,8 @@ impl App {
     /// Shows the messages on the screen without the layout, so that they can be copied.
     fn bare(&mut self) {
         let Some(room) = self.room() else { return };
-        let Some(seen) = room.transcript.seen() else { return };
-        let entries = room.transcript.entries().range(seen.first..=seen.last);
+        let Some(seen) = room.shown().seen() else { return };
+        let entries = room.shown().entries().range(seen.first..=seen.last);
         let lines = entries.flat_map(|(_, shown)| {
             let head = format!("{} {}: ", self.clock.time(shown.key.time.millis()), visible_start(&shown.nick, 32));
             let mut rows: Vec<String> = shown.body.to_string().lines().map(|line| visible(line).into_owned()).collect();
@@ -175,7 +192,7 @@ impl App {
     /// Shows the links of a message, or of all on the screen, without the layout. The terminal then wraps them itself, and
     /// knows each as one link.
     fn show_links(&mut self, of: Option<Key>) {
-        let Some(transcript) = self.room().map(|room| &room.transcript) else { return };
+        let Some(transcript) = self.room().map(RoomView::shown) else { return };
         let range = of.map(|key| key..=key).or_else(|| transcript.seen().map(|seen| seen.first..=seen.last));
         let mut lines = Vec::new();
         for (_, entry) in range.into_iter().flat_map(|range| transcript.entries().range(range)) {
@@ -215,7 +232,7 @@ impl App {
         let room = self.room();
         // People who wrote last are the most likely to be addressed.
         let mut nicks: Vec<&str> = Vec::new();
-        let speakers = room.iter().flat_map(|room| room.transcript.entries().values().rev().take(200));
+        let speakers = room.iter().flat_map(|room| room.shown().entries().values().rev().take(200));
         let members = room.iter().flat_map(|room| room.names.members());
         let speakers = speakers.filter(|entry| !entry.own).map(|entry| &*entry.nick);
         for nick in speakers.chain(members.filter(|member| !member.own).map(|member| &*member.nick)) {
@@ -229,6 +246,9 @@ impl App {
 
     /// Handles a key while a popup is open. Returns whether the popup took it.
     fn popup_key(&mut self, key: KeyEvent) -> bool {
+        if self.list_key(key) {
+            return true;
+        }
         let page = self.screenful();
         let Some(popup) = &mut self.popup else { return false };
         match (popup, key.code) {
@@ -238,7 +258,10 @@ impl App {
                 self.editor.insert(text);
                 self.popup = None;
             }
-            (&mut Popup::Found { at, .. }, KeyCode::Enter) => self.jump_to_hit(at),
+            (Popup::List(list), KeyCode::Enter) => {
+                let at = list.at;
+                self.choose(at);
+            }
             (Popup::Paste { .. }, KeyCode::Char('n')) => self.popup = None,
             (Popup::Paste { .. }, _) => {}
             (popup, KeyCode::Up) => popup.scroll(-1),
@@ -257,20 +280,6 @@ impl App {
         true
     }
 
-    /// Closes the popup, and goes to the search result with this index.
-    fn jump_to_hit(&mut self, at: usize) {
-        let Some(Popup::Found { hits, .. }) = self.popup.take() else { return };
-        let Some((name, line)) = hits.get(at) else { return };
-        if self.room_named(name).is_none() {
-            self.effects.push(Effect::Command(Command::Join(name.clone())));
-        }
-        self.switch(name);
-        if let Some(room) = self.room_mut() {
-            room.selected = Some(line.key);
-            room.transcript.jump(line.key);
-        }
-    }
-
     /// Handles a pasted text.
     pub(crate) fn paste(&mut self, text: &str) {
         let text = text.replace("\r\n", "\n").replace('\r', "\n");
@@ -279,7 +288,7 @@ impl App {
         self.questions.iter_mut().for_each(|asked| asked.at = 0);
         if text.lines().count() > PASTE {
             self.popup = Some(Popup::Paste { text: text.to_owned() });
-        } else {
+        } else if !self.edit_filter(|filter| filter.push_str(text)) {
             self.editor.insert(text);
             self.offer_to_share();
         }
@@ -306,15 +315,18 @@ impl App {
                 self.answer(at);
             }
             _ if is_asking => {}
-            Some(Target::Hit(at)) => self.jump_to_hit(at),
+            Some(Target::Hit(at)) => self.choose(at),
             _ if self.popup.is_some() => self.popup = None,
             Some(Target::Room(name)) => self.switch(&name),
             Some(Target::Earlier) => self.go_to_earlier(),
-            Some(Target::Newest) => self.go(|room| room.transcript.follow()),
+            Some(Target::Newest) => self.go(RoomView::go_to_newest),
             Some(Target::Message(key)) if selected == Some(key) => self.toggle_selected(),
             Some(Target::Message(key)) => self.room_mut().into_iter().for_each(|room| room.selected = Some(key)),
             Some(Target::Link(key)) => self.show_links(Some(key)),
-            Some(Target::Member(author)) => self.talk_to(author),
+            Some(Target::Member(author)) => self.open_person(Some(author)),
+            Some(Target::Inbox) => self.open_inbox(),
+            Some(Target::Thread(key)) => self.open_thread(key),
+            Some(Target::CloseThread) => self.go(RoomView::close_thread),
             Some(Target::Answer(_)) | None => {}
         }
     }

@@ -7,11 +7,16 @@ pub(super) mod draw;
 mod erase;
 mod events;
 mod files;
+mod inbox;
+mod items;
 mod keys;
+mod list;
+mod people;
 mod popup;
 mod question;
 mod rooms;
 mod status;
+mod thread;
 mod typed;
 mod typing;
 
@@ -22,12 +27,14 @@ use distchat_node::{AuthorId, Contact, Key, Post, ProfileState, RoomInfo, RoomNa
 use self::alerts::Alerts;
 use self::draw::MouseMap;
 use self::erase::Written;
+use self::inbox::InboxView;
 use self::popup::Popup;
 use self::question::Asked;
 use self::typing::Typing;
 use super::input::completion::Completion;
 use super::input::editor::Editor;
 use super::input::history::History;
+use super::lists::{Reload, Source};
 use super::notices::Notices;
 use super::room::RoomView;
 use super::theme::Theme;
@@ -79,6 +86,18 @@ pub(super) enum Request {
     KeepHeld(RoomName),
     /// Search all rooms.
     Search(String),
+    /// Fetch the content of the open list again.
+    List(Source),
+    /// Load a part of a thread.
+    Thread { room: RoomName, key: Key, number: u64, load: Load },
+    /// Fetch so many items of the inbox.
+    Inbox(usize),
+    /// Mark an item of the inbox.
+    MarkInInbox { room: RoomName, key: Key, unread: bool },
+    /// Say that these lines have been on the screen.
+    Seen { room: RoomName, keys: Vec<Key> },
+    /// Say that no other program needs to notify of a line.
+    Notified(Key),
     /// Say that the user is typing in a room, or has stopped.
     Typing { room: RoomName, typing: bool },
 }
@@ -93,7 +112,9 @@ pub(super) enum Effect {
     /// Carry out a command.
     Command(Command),
     /// Notify a user who is not looking.
-    Notify { title: String, text: String },
+    Notify { key: Key, title: String, text: String },
+    /// The user will be notified of this line, unless another device has read it.
+    WillNotify(Key),
     /// Find out which typed lines another program has erased, and write down what is left.
     Erased,
     /// Redraw the whole screen.
@@ -156,6 +177,10 @@ pub(super) struct App {
     written: Written,
     pub(super) contacts: Vec<Contact>,
     alerts: Alerts,
+    inbox: InboxView,
+    list_reload: Reload,
+    /// Whom the last command was about, if it came from the menu on a person.
+    removing: Option<AuthorId>,
     typing: Typing,
     /// Whether the user was told what an edit leaves behind.
     pub(super) knows_of_copies: bool,
@@ -200,6 +225,9 @@ impl App {
             written: Written::default(),
             contacts: Vec::new(),
             alerts: Alerts::default(),
+            inbox: InboxView::default(),
+            list_reload: Reload::default(),
+            removing: None,
             typing: Typing::default(),
             knows_of_copies: false,
             now,
@@ -277,6 +305,9 @@ impl App {
     /// is still to be counted.
     pub(super) fn want(&mut self) {
         self.end_typing();
+        self.want_list();
+        self.want_thread();
+        self.effects.extend(self.inbox.wanted().map(Effect::Request));
         let looking = |room: &&RoomView| !room.transcript.is_loaded() && room.transcript.is_loading();
         let mut looks = LOOKS.saturating_sub(self.rooms.iter().filter(looking).count());
         // Counts come in rounds, so that a busy room does not keep the others waiting.
@@ -310,9 +341,11 @@ impl App {
         self.poll_alerts();
         self.notify_of_waiting();
         self.drop_expired();
+        self.inbox.tick();
+        self.list_reload.tick();
         let Some(room) = self.room_mut().filter(|room| room.is_open()) else { return };
         let (name, names_stale) = (room.name.clone(), std::mem::take(&mut room.names_stale));
-        let keys = room.transcript.unsettled();
+        let keys = room.shown().unsettled();
         let has_peers = room.info.as_ref().is_some_and(|info| info.peers > 0);
         // No event tells of a member behind a peer, or of the nick of one who has not written.
         if names_stale || has_peers {

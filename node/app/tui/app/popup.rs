@@ -1,6 +1,5 @@
 //! Popups over the chat: help, lists, search results, and questions.
 
-use distchat_node::RoomName;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
@@ -9,10 +8,10 @@ use ratatui::widgets::{Clear, Widget};
 
 use super::App;
 use super::draw::Target;
+use super::list::{Item, List};
 use super::question::Asked;
 use crate::process::escape::{visible, visible_start};
-use crate::tui::transcript::names::named;
-use crate::tui::wrap::{columns, fit, span_columns, wrap};
+use crate::tui::wrap::{Piece, columns, fit, span_columns, wrap};
 
 /// How many rows a line can take.
 const ROWS: usize = 1_000;
@@ -26,8 +25,8 @@ pub(crate) enum Popup {
     Text { title: String, lines: Vec<String>, top: usize },
     /// The question whether to paste a long text.
     Paste { text: String },
-    /// Lines that the user can go to, such as search results, and the index of the selected one.
-    Found { title: String, hits: Vec<(RoomName, distchat_node::Line)>, at: usize },
+    /// Something to choose from.
+    List(Box<List>),
     /// A question that waits for its answer.
     Question(Asked),
 }
@@ -45,7 +44,7 @@ impl Popup {
         match self {
             // The next frame finds out where the last row is.
             Self::Text { top, .. } => *top = top.saturating_add_signed(step),
-            Self::Found { hits, at, .. } => *at = at.saturating_add_signed(step).min(hits.len().saturating_sub(1)),
+            Self::List(list) => list.at = list.at.saturating_add_signed(step).min(list.items.len().saturating_sub(1)),
             Self::Paste { .. } | Self::Question(_) => {}
         }
     }
@@ -79,11 +78,14 @@ impl Popup {
                 rows.extend(wrapped("\nEnter pastes them, Esc cancels."));
                 ("paste".to_owned(), rows)
             }
-            Self::Found { title, hits, .. } => {
-                let hits = hits.iter().enumerate();
+            Self::List(list) if list.items.is_empty() => {
+                (list.title.clone(), wrapped("there is nothing here").collect())
+            }
+            Self::List(list) => {
+                let items = list.items.iter().enumerate();
                 let rows =
-                    hits.flat_map(|(at, hit)| result(hit, app, width).into_iter().map(move |row| (row, Some(at))));
-                (title.clone(), rows.collect())
+                    items.flat_map(|(at, item)| item_rows(item, width).into_iter().map(move |row| (row, Some(at))));
+                (list.title.clone(), rows.collect())
             }
             Self::Question(Asked { question, at, .. }) => {
                 let text = question.text.lines().chain([""]);
@@ -101,16 +103,17 @@ impl Popup {
 
     /// Returns the number of the first row to show, if `most` rows fit on the screen.
     fn first(&mut self, rows: &[Row], most: usize) -> usize {
+        let showing = |at| {
+            let last = rows.iter().rposition(|(_, hit)| *hit == Some(at));
+            last.map_or(0, |last| (last + 1).saturating_sub(most))
+        };
         match self {
             Self::Text { top, .. } => {
                 *top = (*top).min(rows.len().saturating_sub(most));
                 *top
             }
-            // Keep the selected result visible.
-            Self::Found { at, .. } | Self::Question(Asked { at, .. }) => {
-                let last = rows.iter().rposition(|(_, hit)| *hit == Some(*at));
-                last.map_or(0, |last| (last + 1).saturating_sub(most))
-            }
+            Self::List(list) => showing(list.at),
+            Self::Question(asked) => showing(asked.at),
             Self::Paste { .. } => 0,
         }
     }
@@ -128,7 +131,7 @@ impl Popup {
         let first = self.first(&rows, most);
         let more = first + most < rows.len() && !matches!(self, Self::Question(_));
         let (selected, target): (_, fn(usize) -> Target) = match self {
-            Self::Found { at, .. } => (Some(*at), Target::Hit),
+            Self::List(list) => (Some(list.at), Target::Hit),
             Self::Question(asked) => (Some(asked.at), Target::Answer),
             _ => (None, Target::Hit),
         };
@@ -163,17 +166,13 @@ fn squeezed(line: &str) -> String {
     parts.collect::<Vec<_>>().join("  ")
 }
 
-/// Returns the rows of a search result.
-fn result((room, message): &(RoomName, distchat_node::Line), app: &App, width: usize) -> Vec<Line<'static>> {
-    let millis = message.key.time.millis();
-    let (day, time) = (app.clock.date(millis), app.clock.time(millis));
-    let place = Span::styled(format!("{day} {time} {} ", visible(room.as_str())), app.theme.dim);
-    let who = fit(&named(message.author, &message.nick), width.saturating_sub(place.width()));
-    let mut head = Line::from(vec![place, Span::styled(who, app.theme.nick(message.author))]);
-    let text = visible_start(message.body.to_string().lines().next().unwrap_or_default(), 300);
-    if head.width() + BESIDE > width {
-        return vec![head, Line::raw(format!("  {text}"))];
+fn item_rows(Item { head, text, .. }: &Item, width: usize) -> Vec<Line<'static>> {
+    let spans =
+        |pieces: &[Piece]| Vec::from_iter(pieces.iter().map(|(text, style)| Span::styled(text.clone(), *style)));
+    let head = spans(head);
+    match span_columns(&head) {
+        0 => wrap(head, vec![Span::raw("  ")], text, width, ROWS).0,
+        taken if taken + BESIDE > width => vec![head.into(), [vec![Span::raw("  ")], spans(text)].concat().into()],
+        _ => vec![[head, vec![Span::raw(" ")], spans(text)].concat().into()],
     }
-    head.push_span(format!(" {text}"));
-    vec![head]
 }

@@ -1,19 +1,20 @@
 //! The list of rooms, the current one, and what is remembered of each.
 
-use distchat_node::{Key, Line, RoomName, StateChange};
+use distchat_node::{Key, RoomName, StateChange};
 
 use super::{App, Effect, Request, popup::Popup};
 use crate::client::memory::Memory;
 use crate::client::session::Options;
-use crate::client::slash::has_secret;
+use crate::client::slash::{Command, has_secret};
 use crate::tui::input::history::History;
-use crate::tui::room::RoomView;
+use crate::tui::lists::Source;
+use crate::tui::room::{Pause, RoomView};
 
 impl App {
     pub(super) fn open(&mut self, name: RoomName) {
         match self.room_named(&name) {
             // What was requested while the room was down may have failed.
-            Some(room) => room.transcript.refresh(),
+            Some(room) => room.refresh(),
             None => {
                 let memory = self.memory.rooms.get(name.as_str()).cloned().unwrap_or_default();
                 let mut room = RoomView::new(name);
@@ -31,7 +32,8 @@ impl App {
         if let Some(room) = self.rooms.iter_mut().find(|room| Some(&room.name) == change.room()) {
             room.follow(&self.state);
             if matches!(change, StateChange::Muted { .. }) {
-                room.transcript.refresh();
+                room.refresh();
+                self.list_reload.is_stale = true;
                 room.count_again();
             } else if room.unread > 0 {
                 room.count_again();
@@ -48,8 +50,6 @@ impl App {
                 room.topic.take_if(|topic| is_over(topic.key));
                 room.notes.drop_topics(is_over);
             }
-            let shows_it = |(room, line): &(RoomName, Line)| room == name && is_over(line.key);
-            self.popup.take_if(|popup| matches!(popup, Popup::Found { hits, .. } if hits.iter().any(shows_it)));
         }
     }
 
@@ -128,19 +128,25 @@ impl App {
         if self.current.is_some() {
             let draft = self.editor.take();
             if let Some(room) = self.room_mut() {
+                // A draft was meant for the thread.
+                if draft.is_empty() {
+                    room.close_thread();
+                }
                 room.draft = draft;
                 if room.is_done_with_line() {
                     room.read_line = None;
                 }
             }
         }
+        // These would act in another room than they name.
+        self.popup.take_if(|popup| matches!(popup, Popup::List(list) if matches!(list.source, Source::Invitees(_) | Source::Person(_))));
         (self.completion, self.astray) = (None, false);
         if self.room_named(name).is_none() {
             self.open(name.clone());
         }
         self.current = Some(name.clone());
         if let Some(room) = self.room_mut() {
-            room.names_stale = true;
+            (room.names_stale, room.pause) = (true, None);
             room.mark_unread();
             let draft = std::mem::take(&mut room.draft);
             if self.editor.is_empty() {
@@ -149,6 +155,34 @@ impl App {
                 self.history.add(&draft, Some(name));
             }
         }
+    }
+
+    /// Goes to a line and selects it. What is unread before it stays so.
+    pub(super) fn jump(&mut self, name: &RoomName, key: Key) {
+        if self.room_named(name).is_none() {
+            self.effects.push(Effect::Command(Command::Join(name.clone())));
+        }
+        self.switch(name);
+        if let Some(room) = self.room_mut() {
+            (room.selected, room.thread) = (Some(key), None);
+            room.pause.get_or_insert(Pause::Jumped);
+            room.mark_unread();
+            room.transcript.jump(key);
+        }
+    }
+
+    /// Marks the room as unread from the selected line, or else from the last one by others.
+    pub(super) fn mark_as_unread(&mut self) {
+        let Some(room) = self.room_mut() else { return };
+        let from = room.selected.take().or_else(|| Some(room.shown().entries().values().rfind(|line| !line.own)?.key));
+        if from.is_none() {
+            return self.notice("no message is selected: select one with Ctrl-Up", true);
+        }
+        // No reading position may follow the mark to the node.
+        room.pause = Some(Pause::MarkedUnread);
+        let room = room.name.clone();
+        self.notice(&format!("{room} is marked as unread"), false);
+        self.request(Request::ChangeState(StateChange::Unread { room, from }));
     }
 
     /// Switches to the room `step` places further down the list.
@@ -171,11 +205,12 @@ impl App {
     /// goes to the line above the new messages of this room.
     pub(super) fn go_to_news(&mut self) {
         let others = self.rooms.iter().filter(|room| Some(&room.name) != self.current.as_ref());
-        let news = others.filter(|room| room.unread > 0).max_by_key(|room| room.mentions > 0);
+        let news = others.filter(|room| room.has_news()).max_by_key(|room| room.mentions > 0);
         if let Some(name) = news.map(|room| room.name.clone()) {
             return self.switch(&name);
         }
         let Some(room) = self.room_mut() else { return };
+        room.close_thread();
         room.mark_unread();
         match room.read_line.filter(|line| !room.transcript.is_last(*line)) {
             Some(line) => room.transcript.jump(line),

@@ -33,10 +33,13 @@ pub(super) fn line(app: &App, narrow: bool, with_audience: bool) -> Line<'static
     }
     if let Some(room) = app.room() {
         if narrow {
-            for other in app.rooms.iter().filter(|other| other.name != room.name && other.unread > 0) {
+            for other in app.rooms.iter().filter(|other| other.name != room.name && other.has_news()) {
                 let style = if other.mentions > 0 { theme.mention } else { theme.unread };
                 say(format!("{} {}", visible(other.name.as_str()), news(other)), style);
             }
+        }
+        if room.is_silenced {
+            say("silenced".to_owned(), plain);
         }
         room_state(room, app.typists(), theme, &mut say);
     } else {
@@ -156,6 +159,12 @@ pub(super) fn news(room: &RoomView) -> String {
         0 => brief(room.unread),
         mentions => format!("{}@{}", brief(room.unread), brief(mentions)),
     }
+}
+
+/// Returns what stands behind a room's name in a list.
+pub(super) fn marks(room: &RoomView) -> String {
+    let silenced = if room.is_silenced { " ⊘" } else { "" };
+    if room.unread > 0 { format!("{silenced} {}", news(room)) } else { silenced.to_owned() }
 }
 
 /// Formats a number in few characters.

@@ -1,13 +1,15 @@
 //! Handles the lines that are typed.
 
-use distchat_node::{AuthorId, Key, Page, Post, RoomName};
+use distchat_node::{Key, Page, Post, RoomName};
 
-use super::{App, Effect, Request, status};
+use super::{App, Effect, Request, people, status};
 use crate::client::emoji;
 use crate::client::private::{Action, moving::Moving, secret};
-use crate::client::question::{switch, typed};
+use crate::client::question::{room_name, switch, typed};
 use crate::client::report::COPIES_STAY;
 use crate::client::slash::{self, Command, DefaultTarget};
+use crate::tui::lists::{Content, Source};
+use crate::tui::room::RoomView;
 
 const NO_ROOM: &str = "no room is open; /join ROOM opens one";
 /// How many messages `/history` shows at most. The transcript has all.
@@ -39,12 +41,24 @@ impl App {
         let is_attempt = namesake.is_some() || switch::is_attempt(&text, room.as_ref(), switch::Input::Screen);
         let question = typed::check(&text, command, room.as_ref())
             .or(namesake)
+            .or_else(|| room_name::check(&text, command, || open))
+            .or_else(|| match command? {
+                Command::Private(Action::Block(who)) => Some(people::before_blocking(who, who.clone()).holding(&*text)),
+                _ => None,
+            })
             .or_else(|| switch::check(&text, command.filter(|_| self.astray)?, room.as_ref()?))
             .or_else(|| self.alerts.check(&text, command?, room.as_ref()?));
         // Until it has succeeded.
         self.astray |= is_attempt;
+        self.removing = None;
         match (question, read) {
             (Some(question), _) => self.ask(room, question),
+            (None, Ok(Some(command @ Command::Private(Action::Invite(None))))) => {
+                match room.filter(RoomName::is_private) {
+                    Some(room) => self.open_list(Source::Invitees(room), Content::Known),
+                    None => self.command(command),
+                }
+            }
             (None, Ok(command)) => command.into_iter().for_each(|command| self.command(command)),
             (None, Err(complaint)) => self.notice(&secret::hide(&complaint.message), true),
         }
@@ -53,9 +67,9 @@ impl App {
     pub(super) fn toggle_selected(&mut self) {
         if let Some(room) = self.room_mut()
             && let Some(selected) = room.selected
-            && !room.transcript.expanded.remove(&selected)
+            && !room.shown_mut().expanded.remove(&selected)
         {
-            room.transcript.expanded.insert(selected);
+            room.shown_mut().expanded.insert(selected);
         }
     }
 
@@ -84,9 +98,14 @@ impl App {
         };
         let name = room.name.clone();
         room.selected = None;
-        if post.is_line() {
-            room.read_line = None;
-            self.go(|room| room.transcript.follow());
+        if let (Some(thread), Post::Text { text }) = (&room.thread, &mut post) {
+            post = Post::Reply { to: thread.key, text: std::mem::take(text) };
+        }
+        if room.thread.is_some() && matches!(post, Post::Reply { .. }) {
+            room.shown_mut().follow();
+        } else if post.is_line() {
+            (room.read_line, room.pause, room.thread) = (None, None, None);
+            self.go(RoomView::go_to_newest);
         }
         self.join(&name);
         self.effects.push(Effect::Post { room: name, post });
@@ -96,17 +115,8 @@ impl App {
     fn begin_edit(&mut self, to: Key) {
         let Some(room) = self.room_mut() else { return };
         room.selected = Some(to);
-        let text = room.transcript.entries().get(&to).map(|entry| entry.body.text().to_owned()).unwrap_or_default();
+        let text = room.shown().entries().get(&to).map(|entry| entry.body.text().to_owned()).unwrap_or_default();
         self.editor.insert(&slash::line(&Post::Edit { to, text }));
-    }
-
-    /// Goes to the conversation with an author.
-    pub(super) fn talk_to(&mut self, author: AuthorId) {
-        if let Ok(name) = RoomName::direct(&author.to_string())
-            && author != self.own
-        {
-            self.command(Command::Join(name));
-        }
     }
 
     /// Joins the first of the rooms that are suggested to a user who is alone.
@@ -122,7 +132,7 @@ impl App {
         self.astray &= !command.acts_here();
         let unselected = self.room().filter(|room| room.selected.is_none());
         let may_cancel_share = self.sharing && unselected.is_some();
-        let is_at_newest = unselected.is_some_and(|room| room.transcript.is_up_to_date());
+        let is_at_newest = unselected.is_some_and(|room| room.thread.is_none() && room.transcript.is_up_to_date());
         match command {
             // The outbox knows whether a share is still to be cancelled.
             Command::Post(Post::Retraction { .. }) if may_cancel_share => {}
@@ -131,6 +141,9 @@ impl App {
                 if is_at_newest && !post.is_revision() && DefaultTarget::of(post).done.is_some() => {}
             Command::Post(post) => return self.post(post),
             Command::File(action) => return self.file_command(action),
+            Command::Inbox => return self.open_inbox(),
+            Command::Thread(None) => return self.open_selected_thread(),
+            Command::Unread(None) => return self.mark_as_unread(),
             Command::Help => return self.help(),
             Command::Search(words) => return self.request(Request::Search(words)),
             // Only the node knows whether there is such a room.
@@ -169,18 +182,18 @@ impl App {
     fn target(&mut self, post: &Post) -> Result<Key, String> {
         let room = self.room_mut().ok_or(NO_ROOM)?;
         let (DefaultTarget { fits, missing: (what, _), .. }, entries) =
-            (DefaultTarget::of(post), room.transcript.entries());
+            (DefaultTarget::of(post), room.shown().entries());
         match room.selected {
             Some(selected) if post.is_revision() => {
                 let line = entries.get(&selected).filter(|line| fits(line));
                 Ok(line.ok_or("you can change only your own messages, unless they are deleted")?.key)
             }
-            Some(selected) if room.transcript.shows(selected) => Ok(selected),
+            Some(selected) if room.shown().shows(selected) => Ok(selected),
             Some(selected) => {
-                room.transcript.jump(selected);
+                room.shown_mut().jump(selected);
                 Err("this is the selected message: Enter goes ahead, Esc deselects it".into())
             }
-            None if room.transcript.is_up_to_date() => {
+            None if room.shown().is_up_to_date() => {
                 let newest = entries.values().rfind(|line| fits(line));
                 newest.map(|line| line.key).ok_or_else(|| format!("the newest lines have no {what}"))
             }

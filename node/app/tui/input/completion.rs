@@ -37,7 +37,9 @@ impl Completion {
                 fitting(known.rooms.iter().map(|room| format!("{room} ")).collect())
             }
             _ if word.is_empty() => Vec::new(),
-            _ if word.starts_with('@') => fitting(known.nicks.iter().map(|nick| format!("@{nick} ")).collect()),
+            _ if word.starts_with('@') => {
+                fitting(known.nicks.iter().chain(&["here", "all"]).map(|nick| format!("@{nick} ")).collect())
+            }
             _ if word.starts_with(':') && word.len() > 1 => {
                 emoji::starting_with(word.trim_matches(':')).into_iter().map(str::to_owned).collect()
             }
@@ -91,6 +93,8 @@ mod tests {
         check("yes :+1", &["yes 👍"]);
         check("/j r", &["/j rust "]);
         check("zo", &["zoë: "]);
+        check("@a", &["@Ana ", "@andrea ", "@all "]);
+        check("@h", &["@here "]);
         check("x", &[]);
         check("", &[]);
         check("hello ", &[]);

@@ -72,6 +72,16 @@ impl Editor {
         (row == 0, row + 1 == self.area.lines().len())
     }
 
+    /// Whether no text is behind the cursor.
+    pub(crate) fn is_at_end(&self) -> bool {
+        self.at_ends().1 && self.around_cursor().1.is_empty()
+    }
+
+    /// Whether a block of code has begun and not ended.
+    pub(crate) fn has_open_fence(&self) -> bool {
+        self.text().matches("```").count() % 2 == 1
+    }
+
     /// Returns the part of the current line before the cursor.
     pub(crate) fn before_cursor(&self) -> &str {
         self.around_cursor().0

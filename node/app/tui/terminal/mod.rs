@@ -3,6 +3,5 @@
 mod backend;
 pub(super) mod gate;
 pub(super) mod keyboard;
-pub(crate) mod notify;
 mod paste;
 pub(crate) mod screen;

@@ -1,7 +1,7 @@
 //! Scenes with what people know from other chats.
 
 use crossterm::event::{KeyCode, KeyModifiers};
-use distchat_node::{Event, Form, Line, Message, Page, RoomState, RoomTopic};
+use distchat_node::{Event, Form, Line, Message, Page, RoomState, RoomTopic, StateChange};
 
 use super::scene::{OWN, Scene, member, message, who};
 use crate::client::execute::Outcome;
@@ -115,4 +115,33 @@ fn first_position_does_not_wait_for_a_slow_count() {
     scene.open("rust");
     scene.settle();
     assert_eq!(scene.state.read(&room_name("rust")), Some(distchat_node::Key::MIN));
+}
+
+#[test]
+fn expired_pin_leaves_the_open_list() {
+    let (mut scene, room) = (Scene::new(80, 24).with_history([]), room_name("general"));
+    scene.change_state(StateChange::Lifetime {
+        room: room.clone(),
+        lifetime: crate::client::units::lifetime("1d").ok(),
+    });
+    let lines = vec![message(0, 2, "older").into(), message(3_000, 2, "newer").into()];
+    let reports = vec![Report::Lines { room, page: Page::Pinned, lines }];
+    scene.app.done(Done::Ran { from: None, outcome: Outcome { reports, ..Outcome::default() } });
+    scene.settle();
+    scene.shows("older");
+    scene.now += 23 * 3_600_000;
+    scene.settle();
+    scene.shows("newer");
+    scene.shows_not("older");
+}
+
+#[test]
+fn unread_mark_of_another_window_stays_until_the_user_writes() {
+    let (first, room) = (message(0, 2, "one"), room_name("general"));
+    let mut scene = Scene::new(80, 24).with_history([first.clone(), message(1, 2, "two")]);
+    scene.change_state(StateChange::Unread { room: room.clone(), from: Some(first.key) });
+    scene.arrives(message(2, 2, "three"));
+    scene.shows("general 3");
+    enter(&mut scene, "back");
+    assert_eq!(scene.state.unread_from(&room), None);
 }

@@ -120,6 +120,7 @@ impl Scene {
             late_and_read: BTreeMap::new(),
             now: NOON + 3_600_000,
         };
+        scene.perform(Effect::Request(Request::Inbox(0)));
         scene.open("general");
         scene.app.switch(&room_name("general"));
         scene
@@ -328,6 +329,10 @@ impl Scene {
                 let unread = unread.map(|lines| Vec::from_iter(lines.into_iter().filter(is_new)));
                 let unread = unread.map(|lines| Unread::among(&lines, read.and(Some(Key::MIN)), &info));
                 self.app.done(Done::Counted { room, unread });
+            }
+            // The scene judges no lines, like a released node.
+            Effect::Request(Request::Inbox(_)) => {
+                self.app.done(Done::Inbox(Err(Problem::new("node-too-old", "no inbox"))))
             }
             Effect::Request(Request::LoadState) => self.app.done(Done::State(self.state.clone())),
             Effect::Request(Request::ChangeState(change)) => self.change_state(change),

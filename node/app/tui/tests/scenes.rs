@@ -8,6 +8,7 @@ use distchat_node::{Delivery, Event, Form, Found, Hit, Line, Message, Post, Room
 use super::scene::{OWN, Scene, member, message, nick, who};
 use crate::client::execute::Outcome;
 use crate::client::report::Report;
+use crate::client::search::Results;
 use crate::client::slash::Command;
 use crate::client::testing::{NOON, room_name};
 use crate::tui::app::done::Done;
@@ -195,7 +196,7 @@ fn other_rooms_show_unread_counts_and_keep_drafts() {
     }
     scene.shows("2 rust 3@1");
     assert!(
-        matches!(&scene.effects[..], [Effect::Notify { title, text }] if title == "ana in rust" && text == "ME: two")
+        matches!(&scene.effects[..], [Effect::Notify { title, text, .. }] if title == "ana in rust" && text == "ME: two")
     );
     scene.key(KeyCode::Char('a'), KeyModifiers::ALT);
     scene.shows("── new ──");
@@ -581,7 +582,7 @@ fn search_hits_can_be_read_and_clicked() {
             message: message(second, 2, &format!("a needle, number {second}.")),
         });
         let found = Found { hits: hits.collect(), indexing: None };
-        scene.app.done(Done::Found { words: "needle".to_owned(), found });
+        scene.app.done(Done::Found { words: "needle".to_owned(), results: Results { found, more: false } });
         scene.settle();
         scene.press(KeyCode::End);
         let row = scene.rows().iter().position(|row| row.contains("a needle, number 37.")).unwrap();

@@ -8,6 +8,7 @@ use distchat_node::{Found, Hit, Message, Post};
 use proptest::prelude::*;
 
 use super::scene::{OWN, Scene, message};
+use crate::client::search::Results;
 use crate::client::testing::{NOON, room_name};
 use crate::tui::app::done::Done;
 use crate::tui::transcript::Position;
@@ -145,7 +146,7 @@ fn a_room_that_is_first_seen_at_an_old_message_has_nothing_unread() {
     let mut scene = scene(1);
     let hit = Hit { room: room_name("rust"), message: message(1_000, 2, "") };
     let found = Found { hits: vec![hit], indexing: None };
-    scene.app.done(Done::Found { words: "message".to_owned(), found });
+    scene.app.done(Done::Found { words: "message".to_owned(), results: Results { found, more: false } });
     scene.press(KeyCode::Enter);
     scene.history.insert(room_name("rust"), numbered(1_000).map(|message| (message.key, message.into())).collect());
     scene.settle();

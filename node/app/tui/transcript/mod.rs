@@ -12,7 +12,7 @@ pub(super) mod names;
 pub(super) mod notes;
 pub(super) mod page;
 pub(super) mod rows;
-mod styled;
+pub(super) mod styled;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -180,6 +180,20 @@ impl Transcript {
     /// Whether the message was on the screen in the last frame.
     pub(super) fn shows(&self, key: Key) -> bool {
         self.seen.is_some_and(|seen| seen.first <= key && key <= seen.last)
+    }
+
+    /// Whether the reader's position is loaded. Until then, other lines stand in on the screen.
+    pub(super) fn is_in_place(&self) -> bool {
+        match self.position {
+            Position::Following => self.is_to_end(),
+            Position::At { top, .. } => self.covers(top),
+        }
+    }
+
+    /// Returns the lines that the reader had on the screen in the last frame.
+    pub(super) fn on_screen(&self) -> impl Iterator<Item = &Line> {
+        let seen = self.seen.filter(|_| self.is_in_place()).into_iter();
+        seen.flat_map(|seen| self.entries.range(seen.first..=seen.last)).map(|(_, line)| &**line)
     }
 
     /// Whether the first message after that place was on the screen in the last frame, with the line above it.

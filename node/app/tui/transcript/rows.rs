@@ -2,7 +2,7 @@
 
 use std::ops::RangeBounds;
 
-use distchat_node::{AuthorId, Body, Delivery, Key, Line, Quote, Reactions};
+use distchat_node::{AuthorId, Body, Concern, Delivery, Key, Line, Quote, Reactions};
 use ratatui::style::{Modifier, Style};
 use ratatui::text::Span;
 
@@ -42,6 +42,8 @@ pub(crate) struct Look<'a> {
     /// The last message that was read. The line above new messages follows it.
     pub(crate) read: Option<Key>,
     pub(crate) selected: Option<Key>,
+    /// The first line of the thread that is shown, which its replies need not quote.
+    pub(crate) thread: Option<Key>,
 }
 
 impl Look<'_> {
@@ -49,8 +51,11 @@ impl Look<'_> {
     pub(super) fn block(&self, transcript: &Transcript, before: Option<&Line>, line: &Line) -> Block {
         let mut rows = self.lead(transcript, before, line);
         let lead = rows.len();
-        let (head, indent) = self.head(line, line.concerns(self.own_nick));
-        rows.extend(line.quote.as_ref().map(|quote| self.quote(&head, quote)));
+        let (head, indent) =
+            self.head(line, line.concern.is_some_and(|it| it != Concern::Direct) || line.concerns(self.own_nick));
+        rows.extend(
+            line.quote.as_ref().filter(|quote| Some(quote.key) != self.thread).map(|quote| self.quote(&head, quote)),
+        );
         let most = if transcript.expanded.contains(&line.key) { WHOLE } else { FOLDED };
         let first = if rows.len() > lead { indent.clone() } else { head };
         let marked = line.own && self.width >= ALIGNED;
@@ -66,6 +71,11 @@ impl Look<'_> {
         rows.append(&mut text);
         rows.extend(files::row(line).map(|state| self.aside(&indent, &state)));
         rows.extend(self.reactions(&indent, line));
+        if line.replies > 0 && self.thread.is_none() {
+            let word = if line.replies == 1 { "reply" } else { "replies" };
+            let replies = Span::styled(format!("↳ {} {word}", line.replies), self.theme.thread);
+            rows.push(Row::from([indent, vec![replies]].concat()));
+        }
         if self.selected == Some(line.key) {
             for row in rows.iter_mut().skip(lead) {
                 let missing = self.width.saturating_sub(row.width());
@@ -195,7 +205,10 @@ impl Look<'_> {
         let described = whole.strip_suffix(typed).filter(|described| !described.is_empty());
         let style = if matches!(line.body, Body::Deleted { .. }) { self.theme.dim } else { Style::new() };
         lead.extend(described.map(|described| (shown(described), style)));
-        let mut paragraphs = paragraphs(lead, &shown(typed), if line.own { "" } else { self.own_nick }, self.theme);
+        let called =
+            line.mentions.iter().filter(|it| line.own || it.authors.is_empty() || it.authors.contains(&self.own));
+        let names = Vec::from_iter(called.map(|it| &*it.text).chain((!line.own).then_some(self.own_nick)));
+        let mut paragraphs = paragraphs(lead, &shown(typed), &names, self.theme);
         if let Some(Paragraph { pieces, .. }) = paragraphs.last_mut() {
             pieces.push((marks(line), self.theme.dim));
             if let Some(delay) = lateness(line) {

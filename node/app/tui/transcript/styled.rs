@@ -1,5 +1,7 @@
 //! Turns the markup of a text into styled paragraphs.
 
+use std::ops::Range;
+
 use distchat_node::mentioned;
 use ratatui::style::{Modifier, Style};
 use ratatui::text::Span;
@@ -17,10 +19,10 @@ pub(super) struct Paragraph {
     pub(super) pieces: Vec<Piece>,
 }
 
-/// Returns the paragraphs of a text that follows `lead`: at least one. Mentions of `nick` are highlighted.
-pub(super) fn paragraphs(lead: Vec<Piece>, text: &str, nick: &str, theme: &Theme) -> Vec<Paragraph> {
+/// Returns the paragraphs of a text that follows `lead`: at least one. Mentions of `names` are highlighted.
+pub(super) fn paragraphs(lead: Vec<Piece>, text: &str, names: &[&str], theme: &Theme) -> Vec<Paragraph> {
     let blocks = markup::parse(text).unwrap_or_else(|| vec![Block::plain(text)]);
-    let mut paragraphs: Vec<_> = blocks.iter().map(|block| paragraph(block, nick, theme)).collect();
+    let mut paragraphs: Vec<_> = blocks.iter().map(|block| paragraph(block, names, theme)).collect();
     match paragraphs.first_mut() {
         Some(first) if first.head.is_empty() || lead.is_empty() => _ = first.pieces.splice(..0, lead),
         _ => paragraphs.insert(0, Paragraph { pieces: lead, ..Paragraph::default() }),
@@ -28,7 +30,20 @@ pub(super) fn paragraphs(lead: Vec<Piece>, text: &str, nick: &str, theme: &Theme
     paragraphs
 }
 
-fn paragraph(block: &Block, nick: &str, theme: &Theme) -> Paragraph {
+/// Returns a text in which these ranges stand out. They may overlap.
+pub(crate) fn highlighted(text: &str, mut ranges: Vec<Range<usize>>, style: Style, theme: &Theme) -> Vec<Piece> {
+    ranges.sort_by_key(|range| range.start);
+    let (mut pieces, mut at) = (Vec::new(), 0);
+    let part = |start: usize, end: usize| text.get(start..end).unwrap_or_default().to_owned();
+    for Range { start, end } in ranges {
+        pieces.extend([(part(at, start), style), (part(start.max(at), end), style.patch(theme.mention))]);
+        at = at.max(end);
+    }
+    pieces.push((part(at, text.len()), style));
+    pieces
+}
+
+fn paragraph(block: &Block, names: &[&str], theme: &Theme) -> Paragraph {
     let mut paragraph = Paragraph::default();
     let Paragraph { head, indent, pieces } = &mut paragraph;
     head.extend(block.quoted.then(|| Span::styled("▎ ", theme.dim)));
@@ -63,13 +78,7 @@ fn paragraph(block: &Block, nick: &str, theme: &Theme) -> Paragraph {
         let tick =
             (styles.contains(&SpanStyle::Code) && theme.code == Style::new()).then(|| ("`".to_owned(), theme.dim));
         pieces.extend(tick.clone());
-        let mut at = 0;
-        let part = |start: usize, end: usize| text.get(start..end).unwrap_or_default().to_owned();
-        for name in mentioned(text, nick) {
-            pieces.extend([(part(at, name.start), style), (part(name.start, name.end), style.patch(theme.mention))]);
-            at = name.end;
-        }
-        pieces.push((part(at, text.len()), style));
+        pieces.extend(highlighted(text, names.iter().flat_map(|name| mentioned(text, name)).collect(), style, theme));
         pieces.extend(tick);
     }
     pieces.extend(is_struck.then(tilde));
@@ -82,7 +91,7 @@ mod tests {
     use crate::tui::theme::Ground;
 
     fn pieces(text: &str, ground: Ground) -> Vec<Piece> {
-        paragraphs(Vec::new(), text, "", &Theme::new(ground)).remove(0).pieces
+        paragraphs(Vec::new(), text, &[], &Theme::new(ground)).remove(0).pieces
     }
 
     #[test]

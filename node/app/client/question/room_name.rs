@@ -1,0 +1,88 @@
+//! Offers a room's name for what people type in other chats: `design-team` for `Design Team`, and `general` for `#general`.
+
+use distchat_node::RoomName;
+
+use super::{Question, audience};
+use crate::client::private::secret;
+use crate::client::slash::{self, Command, Slash};
+
+/// Returns the name that is probably meant, unless the text is that name already. It keeps `p/` or `TEAM/`.
+pub(crate) fn suggest(text: &str) -> Option<String> {
+    let text = text.trim().to_lowercase();
+    // Neither a secret nor a private room that lacks its slash may become the name of a public one.
+    let lacks_slash = !text.contains('/') && matches!(text.split_whitespace().next(), Some("p" | "dm"));
+    if lacks_slash || text.contains('~') || secret::is_meant(&text) || slash::has_secret(&text) {
+        return None;
+    }
+    let hyphenated = |part: &str| {
+        let words = part.trim().trim_matches(['"', '“', '”']).trim_start_matches('#').split_whitespace();
+        Vec::from_iter(words.filter(|word| *word != "-")).join("-")
+    };
+    let name = RoomName::parse_local(&Vec::from_iter(text.split('/').map(hyphenated)).join("/")).ok()?;
+    (RoomName::parse_local(&text).ok().as_ref() != Some(&name)).then(|| name.as_str().to_owned())
+}
+
+/// Returns the suggestion for a command that names a room or a new team, and the line with that name.
+pub(crate) fn corrected(line: &str) -> Option<(String, String)> {
+    let words = Vec::from_iter(line.split_whitespace());
+    let slash = Slash::named(words.first().filter(|_| line.starts_with('/'))?)?;
+    let (start, keywords): (usize, &[&str]) = match (slash.name(), *words.get(1)?) {
+        ("/team", "create" | "room" | "archive") => (2, &[]),
+        ("/private", _) => (1, &["keep", "via"]),
+        ("/move", _) => (1, &["with", "without", "yes"]),
+        _ if slash.takes_room() => (1, &[]),
+        _ => return None,
+    };
+    let (command, rest) = words.split_at(start);
+    let is_option = |word: &&str| *word != "-" && word.starts_with(['-', '–', '—']) || keywords.contains(word);
+    let (typed, options) = rest.split_at(rest.iter().position(is_option).unwrap_or(rest.len()));
+    let name = suggest(&typed.join(" "))?;
+    let line = [command, &[&*name], options].concat().join(" ");
+    Some((name, line))
+}
+
+/// Returns the question that offers a name. `command` is what the line would do, unless it is invalid.
+pub(crate) fn check(line: &str, command: Option<&Command>, open: impl FnOnce() -> Vec<RoomName>) -> Option<Question> {
+    // A valid line may have options that pass for a part of the name.
+    let (name, corrected) = corrected(line).filter(|_| command.is_none() || line.contains('#'))?;
+    let meant = slash::read(corrected).command().ok()??;
+    // `#general` is a valid name, which may be in use.
+    if let Some(Command::Join(room) | Command::Leave(Some(room))) = command
+        && open().contains(room)
+    {
+        return None;
+    }
+    let label = match &meant {
+        Command::Join(room) => format!("use {}", audience(room)),
+        _ => format!("use {name}"),
+    };
+    let text = format!("Names have no spaces, and need no #. Do you mean {name}?");
+    let question = Question::new("name", text).answer(label, meant).holding(line);
+    Some(command.into_iter().fold(question, |question, typed| question.answer("keep it as typed", typed.clone())))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_are_corrected_and_options_stay() {
+        for (typed, expect) in [
+            ("/join Design Team", Some("/join design-team")),
+            ("/j #general", Some("/j general")),
+            ("/join #p/Design - Team", Some("/join p/design-team")),
+            ("/private \"Our Plans\" --keep 7 days", Some("/private our-plans --keep 7 days")),
+            ("/team create Acme Inc -y", Some("/team create acme-inc -y")),
+            ("/team room acme/#Design Team", Some("/team room acme/design-team")),
+            ("/move New Room without bob", Some("/move new-room without bob")),
+            ("/private --keep 7d plans", None),
+            ("/join General", None),
+            ("/join p team", None),
+            ("/join team~abc def", None),
+            ("/join #", None),
+            ("/me Design Team", None),
+        ] {
+            assert_eq!(corrected(typed).map(|(_, line)| line).as_deref(), expect, "{typed}");
+        }
+    }
+}

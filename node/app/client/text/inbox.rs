@@ -1,0 +1,60 @@
+//! The inbox, threads and notification levels in words.
+
+use distchat_node::{Concern, Contact, InboxItem, Invitation, Line, NotifyLevel, RoomName, Thread};
+
+use super::{TextView, data, notice};
+use crate::client::private::report::person;
+use crate::client::report::{Inbox, OutputLine};
+use crate::process::escape::visible;
+
+pub(crate) const EMPTY: &str = "your inbox is empty";
+pub(crate) const NO_ROOT: &str = "the first message is not available";
+pub(crate) const TRUNCATED: &str = "this thread is too long to show in full; the room has the other replies";
+
+pub(super) fn rows(view: &TextView, inbox: &Inbox) -> Vec<OutputLine> {
+    let waiting = inbox.invitations.iter().map(invitation).chain(inbox.requests.iter().map(request));
+    let mut rows = Vec::from_iter(waiting.map(|text| data(&format!("● {text}: /accept"))));
+    for item @ InboxItem { room, line, .. } in &inbox.items {
+        rows.push(OutputLine::Data(format!("{} {} {}", mark(item), visible(room.as_str()), with_id(view, line))));
+    }
+    if rows.is_empty() { vec![notice(EMPTY)] } else { rows }
+}
+
+pub(super) fn thread(view: &TextView, thread: &Thread) -> Vec<OutputLine> {
+    let row = |line| OutputLine::Data(with_id(view, line));
+    let mut rows = vec![thread.root.as_ref().map_or_else(|| notice(NO_ROOT), row)];
+    rows.extend(thread.replies.iter().map(row).chain(thread.truncated.then(|| notice(TRUNCATED))));
+    rows
+}
+
+fn with_id(view: &TextView, line: &Line) -> String {
+    format!("{} {}", line.key.id.short(), view.dated(line))
+}
+
+/// Says whether an item is unread, and why it is listed.
+pub(crate) fn mark(item: &InboxItem) -> String {
+    let why = match item.line.concern {
+        Some(Concern::Direct) => "direct",
+        Some(Concern::Reply) => "reply",
+        Some(Concern::Thread) => "thread",
+        _ => "mention",
+    };
+    format!("{} {why:7}", if item.unread { '●' } else { '○' })
+}
+
+pub(crate) fn invitation(invitation: &Invitation) -> String {
+    let what = if invitation.is_team { "team" } else { "private room" };
+    format!("{} invites you to the {what} {}", person(&invitation.from), invitation.label)
+}
+
+pub(crate) fn request(contact: &Contact) -> String {
+    format!("{} ({}) wants to send you direct messages", contact.room.label(), contact.author.short())
+}
+
+pub(super) fn level(room: &RoomName, level: NotifyLevel) -> String {
+    match level {
+        NotifyLevel::None => format!("{room} is silenced; mentions still go to your inbox"),
+        NotifyLevel::Mentions if !room.is_conversation() => format!("{room} notifies you of mentions and replies"),
+        _ => format!("{room} notifies you of all messages"),
+    }
+}

@@ -1,0 +1,112 @@
+//! What concerns the user: the inbox, unread marks, notification levels and threads.
+
+use distchat_tests::{Chat, Key, Machine, PATIENCE, Terminal, is_message};
+
+use super::{SIZE, bar, click, enter, sit, wait_company, wait_gone, wait_rings, wait_room, wait_typed};
+
+/// Ann looks at `general`, and Bob is in her other room, `rust`, where she has read his greeting.
+fn pair(machine: &Machine) -> (Terminal, Chat) {
+    let ann = sit(machine.chat("ann").room("rust").room("general").options(["--memory", "--notify", "bell"]), SIZE);
+    let bob = machine.chat("bob").room("rust").options(["--memory"]).start();
+    wait_company(&ann);
+    bob.say("hello");
+    ann.wait_text("hello");
+    go_to(&ann, "general");
+    (ann, bob)
+}
+
+fn go_to(ann: &Terminal, room: &str) {
+    ann.key(Key::Ctrl('k'));
+    enter(ann, &room[1..]);
+    wait_room(ann, room);
+}
+
+#[test]
+#[ignore = "slow"]
+fn inbox_leads_to_a_mention_and_keeps_the_unread_position() {
+    let machine = Machine::loopback();
+    let (ann, bob) = pair(&machine);
+    (1..90).for_each(|number| bob.say(&format!("line {number}.")));
+    bob.say("@ann look");
+    wait_rings(&ann, 1);
+    click(&ann, "inbox 1");
+    click(&ann, "● mention");
+    ann.wait("the mention, read", |screen| screen.contains("┃ @ann look") && !bar(screen).contains("inbox"));
+    bob.say("one more");
+    ann.wait_text("rust 91@1");
+
+    ann.key(Key::Alt('i'));
+    ann.wait_text("○ mention");
+    ann.key(Key::Tab);
+    ann.wait_text("inbox 1");
+    click(&ann, "mark all as read");
+    wait_gone(&ann, "inbox 1");
+    ann.key(Key::Alt('a'));
+    ann.wait_text("line 1.");
+    enter(&ann, "read it");
+    wait_gone(&ann, "rust 9");
+
+    ann.key(Key::Alt('u'));
+    ann.wait_text("1 rust 1");
+    bob.say("and another");
+    ann.wait_text("1 rust 2");
+    go_to(&ann, "general");
+    ann.key(Key::Alt('a'));
+    ann.wait("all read", |screen| screen.contains("─ new ─") && !screen.contains("1 rust 2"));
+
+    enter(&ann, "/notify none");
+    ann.wait_text("rust ⊘");
+    go_to(&ann, "general");
+    bob.say("@all quietly");
+    click(&ann, "inbox 1");
+    ann.wait_text("quietly");
+    bob.send("/delete");
+    wait_gone(&ann, "quietly");
+    wait_rings(&ann, 1);
+    go_to(&ann, "rust");
+    enter(&ann, "/notify all");
+    ann.wait_text("of all messages");
+    go_to(&ann, "general");
+    bob.say("anything");
+    wait_rings(&ann, 2);
+}
+
+#[test]
+fn thread_is_answered_on_screen_and_read_by_a_script() {
+    let machine = Machine::loopback();
+    let (ann, bob) = pair(&machine);
+    go_to(&ann, "rust");
+    enter(&ann, "lunch?");
+    let root = bob.wait_for("the question", PATIENCE, |event| is_message(event, "lunch?"));
+    bob.send("/reply pizza");
+    click(&ann, "↳ 1 reply");
+    ann.wait("the thread alone", |screen| screen.contains("pizza") && !screen.contains("hello"));
+    enter(&ann, "at noon");
+    assert_eq!(bob.wait_for("the reply", PATIENCE, |event| is_message(event, "at noon"))["reply_to"], root["id"]);
+    bob.say("unrelated");
+    bob.send("/reply agreed");
+    assert!(!ann.wait_text("agreed").contains("unrelated"));
+    ann.key(Key::Escape);
+    ann.wait_text("↳ 3 replies");
+    ann.key(Key::Alt('t'));
+    click(&ann, "← thread");
+
+    let thread = bob.ask("/thread", "thread");
+    assert_eq!((&thread["id"], thread["messages"][3]["text"].as_str()), (&root["id"], Some("agreed")));
+    let item = &bob.ask("/inbox", "inbox")["messages"][0];
+    assert_eq!([&item["text"], &item["concern"]], ["at noon", "thread"]);
+    assert_eq!(bob.ask("/unread", "unread")["id"], item["id"]);
+    bob.ask("/inbox read", "inbox_read");
+    assert_eq!(bob.ask("/inbox", "inbox")["messages"][0]["unread"], false);
+    assert_eq!(bob.ask("/notify none", "notify")["level"], "none");
+
+    ["```", "ls", "```"].into_iter().for_each(|line| enter(&ann, line));
+    bob.wait_text("```\nls\n```");
+    ann.type_text("@b");
+    ann.key(Key::Tab);
+    wait_typed(&ann, "@bob");
+    enter(&ann, "and @nobody");
+    let screen = ann.wait_text("│ @bob and @nobody");
+    let is_bold = |text| screen.find(text).is_some_and(|(column, row)| screen.cell(column, row).bold());
+    assert!(is_bold("@bob") && !is_bold("@nobody"), "{screen}");
+}
