@@ -44,6 +44,12 @@ fn invariants_of_teams_hold() {
     run_seeds(teams::run);
 }
 
+/// In these, an admin who is out meets others who are out.
+#[test]
+fn removed_admin_takes_back_no_notice_of_removal() {
+    assert_eq!([1282, 1413].map(|seed| teams::run(seed).0), [Ok(()), Ok(())]);
+}
+
 fn run_seeds(run: Run) {
     if let Some(seed) = variable("DISTCHAT_SEED") {
         let (result, trace) = run(seed);

@@ -28,7 +28,9 @@ pub(crate) fn opening(record: &Record) -> Greeting {
 pub(crate) fn compose(record: &Record, me: AuthorId, to: AuthorId, theirs: Option<&Greeting>, now_ms: u64) -> Greeting {
     let (roster, is_member) = (&record.roster, to == me || record.team().members.contains_key(&to));
     let mut greeting = Greeting {
-        unaware: is_member.then(|| (record.team().removals, record.unaware.clone())),
+        // From an admin, this tells the peer that it is a member. One who is out no longer knows that.
+        unaware: (is_member && (to == me || record.notice.is_none()))
+            .then(|| (record.team().removals, record.unaware.clone())),
         removal: record.removal_of(to, me).cloned(),
         ..opening(record)
     };
