@@ -158,11 +158,13 @@ impl Node {
 
     /// Opens the conversation with an author who has something to say. If there is none yet, it begins as a request.
     pub(super) async fn admit(&self, author: AuthorId) -> Result<Room, PrivateError> {
+        let turn = self.0.private.admitting.lock().await;
         let is_new = self.0.account.read().rooms.with(author).is_none();
         let contact = self.change_author(author, ContactInput::Request).await?;
         if is_new && contact.standing == Standing::Request {
             self.hub().emit(Update::Request(contact));
         }
+        drop(turn);
         self.open_conversation(author).await
     }
 

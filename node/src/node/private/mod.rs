@@ -29,6 +29,8 @@ pub(super) struct Private {
     envelopes: bool,
     /// Held while the outbox is worked on, so that no message is sealed twice.
     outbox: tokio::sync::Mutex<()>,
+    /// Held while a stranger is let in, so that their request is reported once.
+    admitting: tokio::sync::Mutex<()>,
     relays: relays::Relays,
 }
 
