@@ -264,11 +264,7 @@ fn builder(args: &Args) -> Builder {
         false => HomeGuard::Undecided,
     };
     let builder = Builder::from(config(args)).conversations(true).envelopes(!args.no_envelopes).home_guard(guard);
-    builder.notifications(true).file_quota(args.file_quota).fetch_files_up_to(if args.keep_files {
-        u64::MAX
-    } else {
-        AUTO_FETCH
-    })
+    builder.file_quota(args.file_quota).fetch_files_up_to(if args.keep_files { u64::MAX } else { AUTO_FETCH })
 }
 
 /// Returns the library's configuration.

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use distchat_node::{AuthorId, Found, GUEST_MARK, Hit, Key, Member, Page, Query, RoomName, SearchError};
+use distchat_node::{AuthorId, Found, GUEST_MARK, Key, Member, Page, Query, RoomName, SearchError};
 
 use super::rpc::{Client, Problem, Room};
 use super::units::Moment;
@@ -50,14 +50,6 @@ pub(crate) async fn page(
         }
     }
     Ok(results)
-}
-
-pub(crate) async fn from_room(node: &Client, current: Option<&RoomName>, text: &str) -> Result<Found, Problem> {
-    Ok(page(node, current, text, None).await?.found)
-}
-
-pub(crate) async fn within(room: &Room, text: &str) -> Result<Vec<Hit>, Problem> {
-    Ok(page_within(room, room.own_author(), text, None).await?.found.hits)
 }
 
 /// Searches for somebody who may know of this room only. Neither hits nor errors depend on any other.
@@ -110,7 +102,15 @@ async fn everywhere(node: &Client, text: &str, before: Option<Key>) -> Result<(R
         Some(who) => {
             let authors = authors(node, who).await?;
             unknown = unknown.or(authors.is_empty().then(|| format!("from:{who}: nobody has this name")));
-            authors
+            // A guest counts only if their namesake has written nothing of the kind.
+            if authors.len() > 1
+                && authors.contains(&query.author)
+                && !node.find(query.clone(), 1).await?.hits.is_empty()
+            {
+                vec![query.author.clone()]
+            } else {
+                authors
+            }
         }
     };
     Ok((by_authors(node, &query, authors).await?, unknown))
@@ -196,10 +196,7 @@ fn query(text: &str) -> Result<Query, String> {
             }
             Ok::<_, String>(value.trim_matches(QUOTES).trim().to_owned())
         };
-        // Phones begin with a capital.
-        let filter =
-            word.split_once(':').filter(|(_, value)| !value.is_empty()).map(|(name, it)| (name.to_lowercase(), it));
-        match filter.as_ref().map(|(name, value)| (&**name, *value)) {
+        match word.split_once(':').filter(|(_, value)| !value.is_empty()) {
             Some(("in", room)) => {
                 let room = room.strip_prefix('#').filter(|name| name.contains('/')).unwrap_or(room);
                 query.rooms.push(RoomName::parse_local(room).map_err(|why| format!("{word}: {why}"))?)

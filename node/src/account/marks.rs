@@ -84,6 +84,13 @@ pub(crate) fn inherited(mut state: ProfileState, nick: Option<String>) -> Profil
     state
 }
 
+/// Whether the user has read a line that was written after they marked its room as unread. A device of 0.5 leaves the mark there.
+fn is_read_on(field: &Field, ledger: &Ledger) -> bool {
+    let (Field::Read(room) | Field::Unread(room)) = field else { return false };
+    let (mark, read) = (Field::Unread(room.clone()), ledger.get(&Field::Read(room.clone())));
+    ledger.get(&mark).is_some() && matches!(read, Some(Value::Key(read)) if Some(*read) > ledger.place(&mark))
+}
+
 /// The state, while it follows the ledger.
 pub(crate) struct Following<'a> {
     pub(crate) stored: &'a mut StoredState,
@@ -157,13 +164,19 @@ impl Follower for Following<'_> {
         &mut self.stored.agreed
     }
 
-    fn follow(&mut self, wanted: &Wanted<'_>, _: &Ledger) {
+    fn follow(&mut self, wanted: &Wanted<'_>, ledger: &Ledger) {
         for (field, value) in wanted {
-            if let Some(change) = self.change(field, *value) {
+            if let Some(change) =
+                self.change(field, value.filter(|_| field.is_position() || !is_read_on(field, ledger)))
+            {
                 // A position is posted late, so it must not undo a mark. The device that reads on moves the mark itself.
-                let marked = change.room().filter(|_| field.is_position()).and_then(|room| {
-                    Some(StateChange::Unread { room: room.clone(), from: Some(self.stored.state.unread_from(room)?) })
-                });
+                let marked =
+                    change.room().filter(|_| field.is_position() && !is_read_on(field, ledger)).and_then(|room| {
+                        Some(StateChange::Unread {
+                            room: room.clone(),
+                            from: Some(self.stored.state.unread_from(room)?),
+                        })
+                    });
                 [change].into_iter().chain(marked).for_each(|change| (self.apply)(self.stored, change));
             }
         }

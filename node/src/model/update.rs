@@ -114,7 +114,7 @@ pub enum Update {
         event: Option<Box<super::team::TeamEvent>>,
     },
     /// The user should be notified of an unread line. Of lines that arrive together, this comes for one of each author, and for
-    /// five at most. It needs [`crate::Builder::notifications`].
+    /// five at most. It needs [`crate::Inbox::start_notifications`].
     Notification {
         /// In which room.
         room: RoomName,

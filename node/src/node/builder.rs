@@ -14,7 +14,6 @@ pub struct Builder {
     pub(super) config: Config,
     pub(super) conversations: bool,
     pub(super) no_envelopes: bool,
-    pub(super) notifications: bool,
     pub(super) home_guard: HomeGuard,
     pub(super) files: crate::files::Settings,
 }
@@ -54,13 +53,6 @@ impl Builder {
     /// Off by default.
     pub fn conversations(mut self, conversations: bool) -> Self {
         self.conversations = conversations;
-        self
-    }
-
-    /// Whether the node fills the [inbox](Node::inbox) as lines arrive, and reports [`crate::Update::Notification`]. Off by default:
-    /// the inbox then catches up when it is read.
-    pub fn notifications(mut self, notifications: bool) -> Self {
-        self.notifications = notifications;
         self
     }
 

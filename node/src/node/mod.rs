@@ -269,6 +269,8 @@ impl Node {
             // call that opens or leaves a room.
             room.fingerprint().await?;
         }
+        // The last run may have ended before it scanned the room.
+        inner.shared.arrived.mark(room.slot().id.topic(), ());
         Ok(room)
     }
 

@@ -42,7 +42,7 @@ use crate::{
 const QUEUE: usize = 256;
 
 pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
-    let Builder { config, conversations, no_envelopes, home_guard, files, notifications } = builder;
+    let Builder { config, conversations, no_envelopes, home_guard, files } = builder;
     if let Some(nick) = &config.nick {
         check_nick(nick)?;
     }
@@ -157,7 +157,7 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
         devices: Devices::new(device_request_receiver),
         teams: super::teams::Driver::new(greeting_receiver),
         files: files::Service::start(shared.clone(), files, catalog, file_request_receiver),
-        scanner: super::inbox::Scanner::new(notifications),
+        scanner: super::inbox::Scanner::new(),
         locked: Mutex::new(Some(profile)),
         shared,
         book,
@@ -185,9 +185,6 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
     Box::pin(private::start(&node)).await;
     devices::start(&node).await;
     super::teams::start(&node);
-    if notifications {
-        node.supervise("inbox", super::inbox::run);
-    }
     // This comes last, which gives a caller that subscribes a head start of several round trips on the mail.
     node.supervise("exchange with relays", private::relays::rounds::run);
     Ok(node)

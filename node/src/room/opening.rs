@@ -60,6 +60,8 @@ pub(super) async fn open(
         view.bind(partner, slot.name.label());
     }
     view.vouched = Box::pin(Vouched::load(&slot, &shared)).await?;
+    let own_nick = shared.own_nick(&slot, &view);
+    slot.status.send_modify(|status| status.own_nick = own_nick);
     let mut aside = VecDeque::new();
     let load = slot.store.load(slot.number, own);
     tokio::pin!(load);

@@ -16,7 +16,8 @@ impl User {
     }
 
     async fn with(builder: Builder) -> Self {
-        let node = builder.offline(true).notifications(true).start().await.unwrap();
+        let node = builder.offline(true).start().await.unwrap();
+        node.inbox().start_notifications();
         Self { room: node.open_room(&"general".parse().unwrap()).await.unwrap(), node }
     }
 
@@ -201,4 +202,41 @@ async fn search_goes_on_behind_a_hit_and_marks_words() {
     let text = "CAFÉ, decaf, Straße 在北京";
     let marked = Query::new("\"cafe\" caf strass 北京").matches(text).into_iter().map(|range| &text[range]);
     assert_eq!(Vec::from_iter(marked), ["CAFÉ", "Straß", "北京"]);
+}
+
+#[tokio::test]
+async fn replies_concern_the_user_once_the_start_of_their_thread_has_come() {
+    let (user, other) = (User::new("user").await, User::new("other").await);
+    let mut last = user.say("root").await;
+    other.hear(&user).await;
+    for text in ["1", "2", "3"] {
+        last = other.reply(last, text).await;
+    }
+    user.room.import(other.room.export(None, 1 << 20).await.unwrap().messages[..2].to_vec()).await.unwrap();
+    assert_eq!(user.inbox().await, [""; 0]);
+    user.hear(&other).await;
+    assert_eq!(user.inbox().await, ["*1", "*2", "*3"]);
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn mention_that_a_script_has_fetched_into_a_long_room_notifies_in_the_next_run() {
+    let (disk, other) = (tempfile::tempdir().unwrap(), User::new("other").await);
+    let builder = Node::builder().data_dir(disk.path()).nick("user").offline(true);
+    let node = builder.clone().start().await.unwrap();
+    let script = User { room: node.open_room(other.room.name()).await.unwrap(), node };
+    other.say("@user").await;
+    script.hear(&other).await;
+    for _ in 0..21 {
+        script.room.post_texts(&vec!["line"; 1000], None).await.unwrap();
+    }
+    script.node.shutdown().await;
+
+    let node = builder.start().await.unwrap();
+    let mut updates = node.subscribe_to_notices();
+    node.inbox().start_notifications();
+    node.open_room(other.room.name()).await.unwrap();
+    assert_eq!(node.inbox().list(9).await.unwrap().len(), 1);
+    assert_eq!(notified(&mut updates).await, "@user");
+    node.shutdown().await;
 }

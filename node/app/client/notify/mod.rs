@@ -25,8 +25,6 @@ const OLD_MS: u64 = 30_000;
 /// How many notifications may wait, and how many commands run at once.
 const MAX_WAITING: usize = 256;
 const MAX_RUNNING: usize = 4;
-/// Among how many items of the inbox a message is looked for.
-const RECENT: usize = 50;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Options {
@@ -61,18 +59,31 @@ pub(crate) async fn beside<T>(node: Client, options: Options, mut front_end: imp
 
 impl Notifier {
     async fn run(&self, mut events: Events) {
+        self.start().await;
         let mut waiting = FuturesUnordered::new();
         loop {
             let notification = tokio::select! {
                 Some(()) = waiting.next() => continue,
                 notification = events.next() => notification,
             };
-            match notification.map(|it| if let Notification::Update(update) = it { Event::of(update) } else { None }) {
-                Some(Some(event)) if waiting.len() < MAX_WAITING => waiting.push(self.notify(event)),
-                Some(Some(_)) => tracing::warn!("too many notifications wait, so one is left out: see the inbox"),
-                Some(None) => {}
+            match notification {
+                Some(Notification::Update(update)) => match Event::of(update) {
+                    Some(event) if waiting.len() < MAX_WAITING => waiting.push(self.notify(event)),
+                    Some(_) => tracing::warn!("too many notifications wait, so one is left out: see the inbox"),
+                    None => {}
+                },
+                Some(Notification::Back) => self.start().await,
+                Some(Notification::Gone) => {}
                 None => return,
             }
+        }
+    }
+
+    async fn start(&self) {
+        if let Err(problem) = self.node.start_notifications().await
+            && self.options.command.is_some()
+        {
+            tracing::warn!("--notify-command gets no messages: {problem}");
         }
     }
 
@@ -87,13 +98,7 @@ impl Notifier {
     async fn is_settled(&self, Event { room, key, is_line, .. }: &Event) -> bool {
         let Some(open) = self.node.room(room).filter(|_| *is_line) else { return false };
         let lines = open.lines(distchat_node::Page::These(vec![*key])).await;
-        if lines.is_ok_and(|lines| !lines.iter().any(|line| line.notifies)) {
-            return true;
-        }
-        match self.node.inbox(RECENT, 0).await.unwrap_or_default().iter().find(|item| item.line.key == *key) {
-            Some(item) => !item.unread,
-            None => self.node.profile_state().await.is_ok_and(|state| state.read(room) >= Some(*key)),
-        }
+        lines.is_ok_and(|lines| !lines.iter().any(|line| line.notifies)) || open.is_unread(*key).await == Ok(false)
     }
 
     async fn on_desktop(&self, event: &Event) {

@@ -44,6 +44,11 @@ impl Ledger {
         self.winner(field)?.1.as_ref()
     }
 
+    /// Returns the place of the decision that holds.
+    pub(crate) fn place(&self, field: &Field) -> Option<Key> {
+        self.winner(field).map(|(key, _)| *key)
+    }
+
     /// Whether anything was decided about a field, if only that it has no value.
     pub(crate) fn has(&self, field: &Field) -> bool {
         self.winner(field).is_some()

@@ -8,6 +8,7 @@ mod scan;
 use std::{
     cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
+    sync::atomic::Ordering,
     time::Duration,
 };
 
@@ -27,7 +28,7 @@ const QUIET: Duration = Duration::from_millis(100);
 /// How long a room waits for that at most, and how long while it catches up.
 const BUSY: Duration = Duration::from_secs(2);
 const CATCHING_UP: Duration = Duration::from_secs(30);
-/// How often a room is looked at while it has lines that are dated ahead, or cannot be read.
+/// How often a room is looked at while it awaits pending lines, or cannot be read.
 const RETRY: Duration = Duration::from_secs(20);
 
 /// The mentions, replies and direct messages of all open rooms: see [`Node::inbox`]. Each room keeps its newest 1,000.
@@ -73,6 +74,24 @@ impl Inbox {
         Ok(items)
     }
 
+    /// From now on, the node fills the inbox as lines arrive, and reports [`Update::Notification`]. Subscribe first: it begins with what
+    /// has arrived since the inbox was last read, also in earlier runs. Without this, the inbox catches up when it is read.
+    pub fn start_notifications(&self) {
+        if !self.0.0.scanner.notifies.swap(true, Ordering::Relaxed) {
+            self.0.supervise("inbox", run);
+        }
+    }
+
+    /// Whether a line is unread: as an item, or else by its room's position.
+    ///
+    /// # Errors
+    /// If the room is not open, or the history cannot be read.
+    pub async fn is_unread(&self, room: &RoomName, key: Key) -> Result<bool, RoomError> {
+        let room = self.room(room)?;
+        let entry = self.entries(&room).await?.into_iter().flat_map(|(_, all)| all).find(|entry| entry.key == key);
+        Ok(entry.map_or(Some(key) > self.position(&room), |entry| entry.is_unread(self.position(&room))))
+    }
+
     /// Marks an item as unread, or as read. The room's position stays.
     ///
     /// # Errors
@@ -98,8 +117,7 @@ impl Inbox {
     /// If the history cannot be written.
     pub async fn mark_all_read(&self) -> Result<(), RoomError> {
         for room in self.rooms() {
-            let horizon = room.info().horizon;
-            unless_gone(self.mark(&room, Mark::Read, |entry, unread| unread && entry.key.time <= horizon).await)?;
+            unless_gone(self.mark(&room, Mark::Read, |_, unread| unread).await)?;
         }
         Ok(())
     }
@@ -125,7 +143,8 @@ impl Inbox {
         }
         let mut entries = Vec::new();
         for part in room.slot().parts(&self.0.0.shared).await? {
-            let of_part = part.store.inbox(part.number).await?;
+            let mut of_part = part.store.inbox(part.number).await?;
+            of_part.retain(|entry| entry.mark != Mark::Pending);
             entries.push((part, of_part));
         }
         Ok(entries)
@@ -151,7 +170,7 @@ fn unless_gone<T: Default>(result: Result<T, RoomError>) -> Result<T, RoomError>
 }
 
 /// Scans rooms as lines arrive, which notifies.
-pub(super) async fn run(node: Node) {
+async fn run(node: Node) {
     // The rooms to scan, each with its first arrival since the last scan, and the time at which it is quiet.
     let mut waiting = BTreeMap::<RoomName, (Instant, Instant)>::new();
     loop {

@@ -6,7 +6,10 @@ use std::{
     cmp::Reverse,
     collections::{BTreeMap, BTreeSet, VecDeque},
     ops::RangeInclusive,
-    sync::{Mutex, PoisonError},
+    sync::{
+        Mutex, PoisonError,
+        atomic::{AtomicBool, Ordering},
+    },
 };
 
 use distchat_crdt::{AuthorId, KEY_LEN, Key, RoomName, Topic, clock::FUTURE_LIMIT_MS, kind};
@@ -25,7 +28,7 @@ use crate::{
     room::{Part, Room},
     store::arrivals::{
         Logged, Position,
-        inbox::{Entry, Mark},
+        inbox::{Entry, MAX_PENDING, Mark},
     },
     util::time::now_ms,
 };
@@ -39,12 +42,15 @@ const BACKFILL: u32 = 2_000;
 /// How many notifications one scan causes, and how many lines of a batch are read only because all lines notify.
 const MAX_NOTIFICATIONS: usize = 5;
 const MAX_ORDINARY: usize = 32;
-/// How many lines that are dated ahead wait for their notification, and how many moves of a position are remembered.
+/// For how long a pending line is judged again by itself, and for how long whenever something arrives.
+const AWAITED_MS: u64 = 10 * 60 * 1000;
+const PENDING_MS: u64 = 7 * 24 * 60 * 60 * 1000;
+/// How many moves of a reading position are remembered.
 const REMEMBERED: usize = 256;
 
 /// What the scans since the node's start know.
 pub(in crate::node) struct Scanner {
-    notifies: bool,
+    pub(super) notifies: AtomicBool,
     started_ms: u64,
     /// By room and part. The lock is held during a scan, so that nothing notifies twice.
     progress: tokio::sync::Mutex<BTreeMap<Topic, BTreeMap<Topic, Progress>>>,
@@ -56,12 +62,12 @@ pub(in crate::node) struct Scanner {
 struct Progress {
     position: Option<Position>,
     saved: i64,
-    ahead: BTreeSet<Key>,
+    pending: BTreeMap<Key, Entry>,
 }
 
 impl Scanner {
-    pub(in crate::node) fn new(notifies: bool) -> Self {
-        Self { notifies, started_ms: now_ms(), progress: Default::default(), passed: Mutex::default() }
+    pub(in crate::node) fn new() -> Self {
+        Self { notifies: false.into(), started_ms: now_ms(), progress: Default::default(), passed: Mutex::default() }
     }
 
     /// A catch-up brings the newest lines first, so a user who watches it passes the others before they are there.
@@ -107,11 +113,12 @@ fn sieve(room: &Room, user: AuthorId) -> impl Fn(&Logged<'_>) -> Option<Candidat
     }
 }
 
-/// Brings a room's inbox up to date. Returns false while a line waits for its time.
+/// Brings a room's inbox up to date. Returns false while a line is awaited.
 pub(super) async fn run(node: &Node, room: &Room) -> Result<bool, RoomError> {
     let mut parts = room.slot().parts(&node.0.shared).await?;
     // A public room goes on after a move, so it is scanned as itself.
     parts.retain(|part| part.earlier.as_ref().is_none_or(|earlier| earlier.name.is_private()));
+    room.await_names().await?;
     let mut all = node.0.scanner.progress.lock().await;
     let known = all.entry(room.slot().access.lineage.topic).or_default();
     known.retain(|topic, _| parts.iter().any(|part| part.topic == *topic));
@@ -119,7 +126,11 @@ pub(super) async fn run(node: &Node, room: &Room) -> Result<bool, RoomError> {
     for part in &parts {
         scan.part(part, known.entry(part.topic).or_default()).await?;
     }
-    Ok(known.values().all(|progress| progress.ahead.is_empty()))
+    Ok(known.values().flat_map(|it| it.pending.values()).all(|entry| age_ms(entry) > AWAITED_MS))
+}
+
+fn age_ms(entry: &Entry) -> u64 {
+    now_ms().saturating_sub(entry.at_ms.max(entry.key.time.millis()))
 }
 
 struct Scan<'a> {
@@ -137,7 +148,7 @@ impl Drop for Scan<'_> {
         if self.has_news {
             hub.emit(Update::Inbox { room: room.clone() });
         }
-        for line in self.due.drain(..).filter(|_| self.node.0.scanner.notifies) {
+        for line in self.due.drain(..).filter(|_| self.node.0.scanner.notifies.load(Ordering::Relaxed)) {
             hub.emit(Update::Notification { room: room.clone(), line: line.into() });
         }
     }
@@ -152,13 +163,10 @@ impl Scan<'_> {
         if progress.position.is_none() {
             progress.position = store.inbox_position(*number).await?;
             progress.saved = progress.position.map_or(0, |position| position.number);
+            let pending = store.inbox(*number).await?.into_iter().filter(|entry| entry.mark == Mark::Pending);
+            progress.pending = pending.map(|entry| (entry.key, entry)).collect();
         }
         let (room, user) = (self.room, self.node.author());
-        let ripe = progress.ahead.extract_if(..=Key::last_of(room.info().horizon), |_| true).collect();
-        for line in room.lines_at(ripe).await? {
-            self.has_news = true;
-            self.notify(line);
-        }
         loop {
             let after = progress.position.unwrap_or_default();
             let Some(stretch) = store.arrivals(*number, after, BATCH, sieve(room, user)).await? else {
@@ -190,33 +198,69 @@ impl Scan<'_> {
         // An edit comes first, so that its line replaces it if both are new.
         let mut chosen = Vec::from_iter(candidates.iter().filter(|it| it.may_concern).chain(ordinary));
         chosen.sort_by_key(|it| !it.is_edited);
-        let chosen = BTreeMap::from_iter(chosen.into_iter().map(|it| (it.key, *it)));
+        let mut chosen = BTreeMap::from_iter(chosen.into_iter().map(|it| (it.key, *it)));
+        for &Entry { key, at_ms, .. } in progress.pending.values() {
+            chosen.entry(key).or_insert(Candidate { key, arrived_ms: at_ms, is_edited: false, may_concern: true });
+        }
         let lines = self.room.lines_at(chosen.keys().copied().collect()).await?;
-        let joined_ms = if lines.is_empty() { 0 } else { self.room.joined_ms().await? };
+        let (open, joined_ms) = match chosen.is_empty() {
+            true => Default::default(),
+            false => (self.undecided(part, &chosen, &lines).await?, self.room.joined_ms().await?),
+        };
+        let is_history = |key: Key| key.time.millis().saturating_add(FUTURE_LIMIT_MS) < joined_ms;
+        let pending =
+            open.into_iter().filter(|it| !is_history(it.key) && age_ms(it) < PENDING_MS).rev().take(MAX_PENDING);
+        let pending = BTreeMap::from_iter(pending.map(|entry| (entry.key, entry)));
         let (mut entries, mut unread) = (Vec::new(), Vec::new());
-        for (candidate, line) in lines.into_iter().filter_map(|line| Some((chosen.get(&line.key)?, line))) {
-            let is_history = line.key.time.millis().saturating_add(FUTURE_LIMIT_MS) < joined_ms;
-            let (entry, is_unread) = self.entry(&line, candidate, is_history)?;
-            // A reply may concern the user once the line that it answers is here.
-            let is_open = line.quote.as_ref().is_some_and(|quote| quote.line.is_none());
-            entries.extend((line.concern.is_some() || is_open).then_some(entry));
-            unread.extend((is_unread && (line.concern.is_some() || is_fresh(candidate))).then_some(line));
+        for (candidate, line) in
+            lines.into_iter().filter(|it| !it.future).filter_map(|it| Some((chosen.get(&it.key)?, it)))
+        {
+            let (entry, is_unread) = self.entry(&line, candidate, is_history(line.key))?;
+            let is_new = is_fresh(candidate) && !progress.pending.contains_key(&line.key);
+            entries.extend(line.concern.and(Some(entry)));
+            unread.extend((is_unread && (line.concern.is_some() || is_new)).then_some(line));
         }
         let mut new = BTreeSet::new();
-        if !entries.is_empty() || (end.number - progress.saved).max(candidates.len() as i64) >= UNSAVED {
+        let is_far = (end.number - progress.saved).max(candidates.len() as i64) >= UNSAVED;
+        if is_far || !entries.is_empty() || !pending.keys().eq(progress.pending.keys()) {
+            entries.extend(pending.values());
             new = part.store.extend_inbox(part.number, entries, end).await?;
             progress.saved = end.number;
         }
-        progress.position = Some(end);
+        (progress.position, progress.pending) = (Some(end), pending);
         self.has_news |= !new.is_empty();
-        for line in unread.into_iter().filter(|line| line.concern.is_none() || new.contains(&line.key)) {
-            if !line.future {
-                self.notify(line);
-            } else if line.concern.is_some() && progress.ahead.len() < REMEMBERED {
-                progress.ahead.insert(line.key);
-            }
-        }
+        unread
+            .into_iter()
+            .filter(|it| it.concern.is_none() || new.contains(&it.key))
+            .for_each(|line| self.notify(line));
         Ok(())
+    }
+
+    /// Returns the candidates that may concern the user later: once their time, their author's join, the start of their thread or the
+    /// cut of their room has come.
+    async fn undecided(
+        &self,
+        part: &Part,
+        chosen: &BTreeMap<Key, Candidate>,
+        lines: &[Line],
+    ) -> Result<Vec<Entry>, RoomError> {
+        let roots = lines.iter().filter(|line| line.concern.is_none()).filter_map(|line| line.thread);
+        let mut missing = BTreeSet::from_iter(roots.filter(|root| *root > part.expired_through(now_ms())));
+        self.room
+            .lines_at(missing.iter().copied().collect())
+            .await?
+            .iter()
+            .for_each(|root| _ = missing.remove(&root.key));
+        let is_open =
+            |key: Key| match lines.binary_search_by_key(&key, |line| line.key).ok().and_then(|at| lines.get(at)) {
+                Some(line) if line.concern.is_some() => line.future,
+                Some(line) => {
+                    (line.non_member && line.after_removal) || line.thread.is_some_and(|root| missing.contains(&root))
+                }
+                None => part.earlier.is_some(),
+            };
+        let open = chosen.values().filter(|it| it.may_concern && is_open(it.key));
+        Ok(open.map(|it| Entry { key: it.key, at_ms: it.arrived_ms, mark: Mark::Pending }).collect())
     }
 
     /// Returns the entry for a line, and whether it is news to the user.
@@ -226,7 +270,7 @@ impl Scan<'_> {
             let stored = inner.shared.state.read();
             (stored.state.read(room), stored.read_ms.get(room).copied())
         };
-        if read.is_none() && !is_history && !line.future && line.concern.is_some() {
+        if read.is_none() && !is_history && line.concern.is_some() {
             // Otherwise the first window would begin behind it.
             inner.change_state(StateChange::Read { room: room.clone(), up_to: preceding(key) })?;
         }

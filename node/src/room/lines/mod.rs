@@ -164,6 +164,14 @@ impl Room {
         self.read_parts(page, detail, false).await
     }
 
+    /// Waits until [`Room::info`] has the user's name, which a room that is being opened lacks for a moment.
+    pub(crate) async fn await_names(&self) -> Result<(), RoomError> {
+        if self.slot.is_awake() && self.info().nick.is_none() {
+            self.call(|reply| Command::Lines { page: Page::Newest(0), detail: Detail::Bare, reply }).await?;
+        }
+        Ok(())
+    }
+
     /// Like [`Page::These`], without asking peers for receipts.
     pub(crate) async fn lines_at(&self, keys: Vec<Key>) -> Result<Vec<Line>, RoomError> {
         if keys.is_empty() { Ok(Vec::new()) } else { self.read_parts(&Page::These(keys), Detail::Full, true).await }

@@ -13,6 +13,8 @@ use crate::store::{
 
 /// How many entries a room keeps: the newest.
 pub(crate) const MAX_ENTRIES: usize = 1000;
+/// How many it keeps beside those while they are pending.
+pub(crate) const MAX_PENDING: usize = 128;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Mark {
@@ -23,6 +25,8 @@ pub(crate) enum Mark {
     Read = 2,
     /// The user has marked it.
     Unread = 3,
+    /// It cannot be judged yet, and is not listed.
+    Pending = 4,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -47,7 +51,9 @@ impl Store {
         self.on_reader(move |conn| {
             let rows: Vec<_> = collect(conn, "SELECT time, id, at, mark FROM inbox WHERE room = ?", [room.0], |row| {
                 let (at_ms, number) = (row.get::<_, i64>(2).unwrap_or(0).cast_unsigned(), row.get(3).unwrap_or(0));
-                let mark = [Mark::Missed, Mark::Read, Mark::Unread].into_iter().find(|mark| *mark as u8 == number);
+                let mark = [Mark::Missed, Mark::Read, Mark::Unread, Mark::Pending]
+                    .into_iter()
+                    .find(|mark| *mark as u8 == number);
                 Ok(read_key(row).ok().map(|key| Entry { key, at_ms, mark: mark.unwrap_or(Mark::None) }))
             })?;
             Ok(rows.into_iter().flatten().collect())
@@ -64,7 +70,7 @@ impl Store {
         .await
     }
 
-    /// Adds what the log has up to a position. Returns the keys that are new.
+    /// Adds what the log has up to a position, and replaces the pending entries. Of the others, returns the keys that are new.
     pub(crate) async fn extend_inbox(
         &self,
         room: RoomNo,
@@ -73,15 +79,16 @@ impl Store {
     ) -> Result<BTreeSet<Key>, StoreError> {
         self.on_writer(move |conn| {
             let (tx, mut new) = (Transaction::new_unchecked(conn, TransactionBehavior::Immediate)?, BTreeSet::new());
+            tx.execute("DELETE FROM inbox WHERE room = ? AND mark = 4", [room.0])?;
             for Entry { key, at_ms, mark } in &entries {
                 let (room, time, id) = at(room, key);
                 let mut insert = tx.prepare_cached("INSERT OR IGNORE INTO inbox VALUES (?, ?, ?, ?, ?)")?;
                 new.extend(
-                    (insert.execute(params![room, time, id, at_ms.cast_signed(), *mark as u8])? > 0).then_some(*key),
+                    (insert.execute(params![room, time, id, at_ms.cast_signed(), *mark as u8])? > 0 && *mark != Mark::Pending).then_some(*key),
                 );
             }
             let prune = "DELETE FROM inbox WHERE room = ?1 AND (time, id) IN
-                (SELECT time, id FROM inbox WHERE room = ?1 ORDER BY at DESC, time DESC LIMIT -1 OFFSET ?2)";
+                (SELECT time, id FROM inbox WHERE room = ?1 AND mark <> 4 ORDER BY at DESC, time DESC LIMIT -1 OFFSET ?2)";
             tx.execute(prune, [room.0, MAX_ENTRIES as i64])?;
             tx.execute("INSERT OR REPLACE INTO inbox_scan VALUES (?, ?, ?)", [room.0, end.number, end.stamp])?;
             tx.commit()?;

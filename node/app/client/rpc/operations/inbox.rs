@@ -17,9 +17,11 @@ static CLAIMS: Mutex<VecDeque<(Key, Option<String>)>> = Mutex::new(VecDeque::new
 operations! {
     impl ClientSession, with stubs;
 
-    /// Returns at most [`PAGE`] items, after leaving out the first `skip`.
+    /// Returns at most [`PAGE`] items, after leaving out the first `skip`. Whoever reads the inbox wants notifications, so this
+    /// starts them. A node that only a script uses leaves them for later.
     #[operation("inbox", Idempotent, answer = "items")]
     fn inbox(&self, at_most: usize, #[serde(default)] skip: usize) -> Vec<InboxItem> {
+        self.node.inbox().start_notifications();
         let items = self.node.inbox().list(skip.saturating_add(at_most.min(PAGE))).await?;
         Ok(items.into_iter().skip(skip).collect())
     }
@@ -27,6 +29,17 @@ operations! {
     #[operation("inbox-mark", Idempotent, page = Owner)]
     fn mark_in_inbox(&self, room: RoomName, key: Key, unread: bool) {
         Ok(self.node.inbox().set_unread(&room, key, unread).await?)
+    }
+
+    #[operation("start-notifications", Idempotent)]
+    fn start_notifications(&self) {
+        self.node.inbox().start_notifications();
+        Ok(())
+    }
+
+    #[operation("is-unread", Idempotent, answer = "unread")]
+    fn is_unread(&self, room: RoomName, key: Key) -> bool {
+        Ok(self.node.inbox().is_unread(&room, key).await?)
     }
 
     #[operation("inbox-seen", Idempotent)]

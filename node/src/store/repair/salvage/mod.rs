@@ -214,6 +214,8 @@ fn recover(sources: &[&Path], new: &Path, own: AuthorId) -> Result<Recovered, St
         })?;
     }
     importer.flush()?;
+    // The user has not joined these rooms just now.
+    conn.execute("UPDATE arrival SET arrived = 0", [])?;
 
     for (room, has_name) in rooms(&conn)? {
         if !has_name {
