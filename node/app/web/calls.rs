@@ -27,6 +27,7 @@ pub(super) const TABLES: &[&[Operation<Caller>]] = &[
     presence::OPERATIONS,
     completion::OPERATIONS,
     super::teams::OPERATIONS,
+    super::lists::OPERATIONS,
     compat::OPERATIONS,
 ];
 

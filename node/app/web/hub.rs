@@ -2,11 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use axum::extract::ws::Utf8Bytes;
-use distchat_node::{AuthorId, Change, Event, Fingerprint, Lifetime, PeerId, RoomName, RoomState, StateChange, Update};
+use distchat_node::{
+    AuthorId, Change, Event, Fingerprint, Key, PeerId, ProfileState, RoomName, RoomState, StateChange, Update,
+};
 use futures::FutureExt;
 use serde::Serialize;
 use serde_json::json;
@@ -16,6 +18,7 @@ use super::access::Audience;
 use super::lines::{HexKey, Line, escaped};
 use super::socket::{RoomKind, State};
 use super::{Web, lock, presence};
+use crate::client::private::report::person;
 use crate::client::report::{self, Report};
 use crate::client::rpc::{Events, Notification};
 
@@ -55,7 +58,19 @@ pub(super) enum Push {
     Notice {
         text: String,
     },
+    /// The invitations or requests have changed.
     Inbox,
+    /// The lines in the inbox have changed.
+    InboxItems,
+    Notification {
+        room: RoomName,
+        line: Box<Line>,
+    },
+    Invited {
+        key: HexKey,
+        author: AuthorId,
+        text: String,
+    },
     /// A team has changed. `news` says what somebody else has done.
     Teams {
         news: Option<String>,
@@ -83,16 +98,16 @@ pub(super) struct Hub {
     pushes: broadcast::Sender<(Audience, Utf8Bytes)>,
     /// The fingerprint at which each peer was last found equal, in each room.
     synced: Mutex<BTreeMap<(PeerId, RoomName), Fingerprint>>,
-    /// A copy of the profile's setting.
-    typing_off: AtomicBool,
-    /// A copy of the lifetimes of the rooms that forget.
-    lifetimes: Mutex<BTreeMap<RoomName, Lifetime>>,
+    /// Follows the profile's state.
+    settings: Mutex<ProfileState>,
+    /// Whether the node is of a release without an inbox.
+    is_node_old: AtomicBool,
 }
 
 impl Default for Hub {
     fn default() -> Self {
-        let (synced, typing_off, lifetimes) = Default::default();
-        Self { pushes: broadcast::Sender::new(QUEUE), synced, typing_off, lifetimes }
+        let (synced, settings, is_node_old) = Default::default();
+        Self { pushes: broadcast::Sender::new(QUEUE), synced, settings, is_node_old }
     }
 }
 
@@ -105,12 +120,12 @@ impl Hub {
         lock(&self.synced).get(&(peer, room.clone())).copied()
     }
 
-    pub(super) fn lifetime(&self, room: &RoomName) -> Option<Lifetime> {
-        lock(&self.lifetimes).get(room).copied()
+    pub(super) fn settings(&self) -> MutexGuard<'_, ProfileState> {
+        lock(&self.settings)
     }
 
-    pub(super) fn is_typing_off(&self) -> bool {
-        self.typing_off.load(Ordering::Relaxed)
+    pub(super) fn is_node_old(&self) -> bool {
+        self.is_node_old.load(Ordering::Relaxed)
     }
 
     fn push(&self, audience: Audience, push: &Push) {
@@ -133,13 +148,13 @@ pub(super) async fn run(web: &Web, mut events: Events) {
         let mut has_missed = false;
         let mut rooms = BTreeMap::<RoomName, Vec<Change>>::new();
         for notification in std::iter::once(first).chain(waiting.take(UPDATES)) {
+            if let Notification::Update(Update::State(change)) = &notification {
+                web.hub.settings().apply(change);
+            }
             match notification {
                 Notification::Update(Update::State(StateChange::Muted { room, .. })) => {
                     web.hub.push(Audience::Owner, &Push::Reload { room: Some(room.clone()) });
                     muting.extend(web.node.knows_tokens().then_some(room));
-                }
-                Notification::Update(Update::State(StateChange::Typing(on))) => {
-                    web.hub.typing_off.store(!on, Ordering::Relaxed);
                 }
                 Notification::Update(Update::State(StateChange::Lifetime { .. } | StateChange::Forgotten(_))) => {
                     load_settings(web).await;
@@ -189,11 +204,11 @@ pub(super) async fn run(web: &Web, mut events: Events) {
 }
 
 async fn load_settings(web: &Web) {
+    // No line has this key, so the call only shows whether the node knows it.
+    let is_old = web.node.notified(Key::MIN).await.is_err_and(|problem| problem.code == "node-too-old");
+    web.hub.is_node_old.store(is_old, Ordering::Relaxed);
     match web.node.profile_state().await {
-        Ok(state) => {
-            web.hub.typing_off.store(state.typing_off, Ordering::Relaxed);
-            *lock(&web.hub.lifetimes) = state.lifetimes().map(|(room, lifetime)| (room.clone(), lifetime)).collect();
-        }
+        Ok(state) => *web.hub.settings() = state,
         Err(problem) => web.hub.notice(&problem.message),
     }
 }
@@ -216,11 +231,28 @@ fn changed_lines(room: &RoomName, changes: &[Change], audience: Audience) -> Pus
     Push::Lines { room: room.clone(), kind: RoomKind::of(room), added, changed }
 }
 
+fn attention(update: &Update) -> Option<Push> {
+    Some(match update {
+        Update::Inbox { .. } => Push::InboxItems,
+        Update::Notification { room, line } => {
+            Push::Notification { room: room.clone(), line: Line::new(line, Audience::Owner).into() }
+        }
+        Update::Invited(invitation) => {
+            let text = escaped(&format!("{} invites you to {}", person(&invitation.from), invitation.label));
+            Push::Invited { key: HexKey(invitation.key), author: invitation.from.author, text }
+        }
+        _ => return None,
+    })
+}
+
 fn forward(hub: &Hub, update: Update) {
     if let Update::State(change) = &update
         && let Some(room) = change.room().cloned()
     {
         return hub.push(Audience::Owner, &Push::Position { room });
+    }
+    if let Some(push) = attention(&update) {
+        hub.push(Audience::Owner, &push);
     }
     match Report::of(update) {
         Some(Report::Private(_) | Report::Home(_)) => hub.push(Audience::Owner, &Push::Inbox),

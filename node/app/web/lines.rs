@@ -1,18 +1,23 @@
 //! The lines of a transcript as the page shows them. Raw messages never reach a browser: they contain the room's id.
 
 use data_encoding::HEXLOWER;
-use distchat_node::{AuthorId, Delivery, FileError, FileState, FileStatus, Key, Page, Reactions, RoomName};
+use distchat_node::{
+    AuthorId, Concern, Delivery, FileError, FileState, FileStatus, Key, Mention, Page, Reactions, RoomName,
+};
 use serde::{Deserialize, Serialize};
 
 use super::access::Audience;
 use super::calls::Caller;
 use super::guests::MAX_UPLOAD;
 use crate::client::rpc::{Problem, operations};
+use crate::client::search::{Results, matches, page as search_page};
 use crate::markup::{self, Block};
 use crate::process::escape::{visible, visible_start};
 
 /// How many lines are loaded at once.
 pub(super) const PAGE: usize = 100;
+/// How many matches are marked in a hit, of which the page shows only a part.
+const MARKS: usize = 32;
 
 /// A key in hex, which sorts like the key. JavaScript's numbers cannot hold its time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -76,6 +81,14 @@ pub(super) struct Line {
     muted: bool,
     /// How many seconds late it has arrived.
     delay: Option<u64>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    mentions: Vec<Mention>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    concern: Option<Concern>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    thread: Option<HexKey>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    replies: Option<u32>,
     reply: Option<Quote>,
     file: Option<File>,
     reactions: Vec<Reactions>,
@@ -111,11 +124,13 @@ impl Excerpt {
 }
 
 impl Line {
-    /// A guest is not told whom the host has muted, nor who has the host's lines.
+    /// A guest is not told whom the host has muted, what concerns the host, nor who has the host's lines.
     pub(super) fn new(line: &distchat_node::Line, audience: Audience) -> Self {
         let is_muted = |line: &distchat_node::Line| line.muted && audience == Audience::Owner;
         let mut reactions = line.reactions.clone();
         reactions.iter_mut().for_each(|group| group.emoji = visible_start(&group.emoji, 12));
+        let mut mentions = line.mentions.clone();
+        mentions.iter_mut().for_each(|mention| mention.text = escaped(&mention.text));
         let quote = |distchat_node::Quote { key, line, .. }: &distchat_node::Quote| {
             let start = |text: String| visible_start(text.lines().next().unwrap_or_default(), 200);
             let (nick, text) = line
@@ -143,6 +158,10 @@ impl Line {
             earlier: line.earlier.clone(),
             muted: is_muted(line),
             delay: line.delay.map(|delay| delay.as_secs()),
+            mentions,
+            concern: line.concern.filter(|_| audience == Audience::Owner),
+            thread: line.thread.map(HexKey),
+            replies: Some(line.replies).filter(|count| *count > 0),
             reply: line.quote.as_ref().map(quote),
             file: line.body.file().map(file),
             reactions,
@@ -154,32 +173,52 @@ impl Line {
 
 #[derive(Serialize)]
 pub(super) struct Lines {
-    lines: Vec<Line>,
-    more: bool,
+    pub(super) lines: Vec<Line>,
+    pub(super) more: bool,
 }
 
 #[derive(Serialize)]
 pub(super) struct Found {
-    hits: Vec<Hit>,
-    indexing: bool,
+    pub(super) hits: Vec<Hit>,
+    pub(super) indexing: bool,
+    more: bool,
+}
+
+impl Found {
+    pub(super) fn new(words: &str, Results { found, more }: Results) -> Self {
+        let hits = found.hits.into_iter().map(|hit| Hit::new(&hit.room, &hit.message.into()).marking(words));
+        Self { hits: hits.collect(), indexing: found.indexing.is_some(), more }
+    }
 }
 
 #[derive(Serialize)]
 pub(super) struct Hit {
     room: RoomName,
     line: Excerpt,
+    /// Where the words of a search begin and end in the text, as JavaScript counts.
+    matches: Vec<(usize, usize)>,
 }
 
 impl Hit {
     pub(super) fn new(room: &RoomName, line: &distchat_node::Line) -> Self {
-        Self { room: room.clone(), line: Excerpt::new(line) }
+        Self { room: room.clone(), line: Excerpt::new(line), matches: Vec::new() }
+    }
+
+    fn marking(self, words: &str) -> Self {
+        let text = &self.line.text;
+        let place = |bytes| text.get(..bytes).unwrap_or_default().encode_utf16().count();
+        let matches = matches(words, text).into_iter().take(MARKS).map(|it| (place(it.start), place(it.end)));
+        Self { matches: matches.collect(), ..self }
     }
 }
 
 impl Caller {
-    async fn read(&self, room: &RoomName, page: Page) -> Result<Vec<Line>, Problem> {
-        let lines = self.web.room(room).lines(page).await?;
-        Ok(lines.iter().filter(|line| !line.future).map(|line| Line::new(line, self.user.audience())).collect())
+    pub(super) async fn read(&self, room: &RoomName, page: Page) -> Result<Vec<Line>, Problem> {
+        Ok(self.shown(&self.web.room(room).lines(page).await?))
+    }
+
+    pub(super) fn shown(&self, lines: &[distchat_node::Line]) -> Vec<Line> {
+        lines.iter().filter(|line| !line.future).map(|line| Line::new(line, self.user.audience())).collect()
     }
 }
 
@@ -217,9 +256,7 @@ operations! {
     }
 
     #[operation("search", Read, page = Owner)]
-    fn search(&self, words: String, #[serde(default)] current: Option<RoomName>) -> Found {
-        let found = crate::client::search::from_room(&self.web.node, current.as_ref(), &words).await?;
-        let hits = found.hits.into_iter().map(|hit| Hit::new(&hit.room, &hit.message.into()));
-        Ok(Found { hits: hits.collect(), indexing: found.indexing.is_some() })
+    fn search(&self, words: String, #[serde(default)] current: Option<RoomName>, before: Option<Key>) -> Found {
+        Ok(Found::new(&words, search_page(&self.web.node, current.as_ref(), &words, before).await?))
     }
 }

@@ -15,6 +15,7 @@ mod guests;
 mod hub;
 mod lines;
 mod listener;
+mod lists;
 pub(crate) mod metrics;
 mod network;
 mod presence;

@@ -1,6 +1,6 @@
 //! What the page shows around the transcript: the topic, the members, and how much is unread.
 
-use distchat_node::{AuthorId, Key, RoomName, StateChange};
+use distchat_node::{AuthorId, Key, NotifyLevel, RoomName, Standing, StateChange, Trust};
 use serde::Serialize;
 
 use super::calls::Caller;
@@ -25,6 +25,7 @@ struct Member {
     ambiguous: bool,
     online: bool,
     guest: bool,
+    muted: bool,
 }
 
 #[derive(Serialize)]
@@ -32,6 +33,9 @@ pub(super) struct Position {
     read: Option<HexKey>,
     unread: u64,
     mentions: u64,
+    /// The line from which on the user has marked the room as unread.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    marked: Option<HexKey>,
 }
 
 /// The other author of a conversation.
@@ -39,6 +43,8 @@ pub(super) struct Position {
 pub(super) struct Partner {
     room: RoomName,
     author: AuthorId,
+    blocked: bool,
+    verified: bool,
 }
 
 operations! {
@@ -53,7 +59,9 @@ operations! {
         let (room, present) = (self.web.room(&room), guests::present(&self.web));
         let shown = |member: distchat_node::Member| {
             let (author, online) = (member.author, member.online || present.contains(&member.author));
-            Member { author, nick: escaped(&member.nick), ambiguous: member.nick_shared, online, guest: member.is_guest() }
+            let muted = self.user.guest().is_none() && self.web.hub.settings().is_muted(room.name(), author);
+            let (nick, guest) = (escaped(&member.nick), member.is_guest());
+            Member { author, nick, ambiguous: member.nick_shared, online, guest, muted }
         };
         let members = room.members(MEMBERS).await?.into_iter().map(shown).collect();
         Ok(About { topic: room.topic().await?.map(|topic| escaped(&topic.text)), members, hint })
@@ -62,7 +70,10 @@ operations! {
     #[operation("partners", Read, page = Owner)]
     fn partners(&self) -> Vec<Partner> {
         let contacts = self.web.node.contacts().await?;
-        Ok(contacts.into_iter().map(|contact| Partner { room: contact.room, author: contact.author }).collect())
+        let partner = |distchat_node::Contact { room, author, standing, trust, .. }| {
+            Partner { room, author, blocked: standing == Standing::Blocked, verified: trust == Trust::Verified }
+        };
+        Ok(contacts.into_iter().map(partner).collect())
     }
 
     /// Moves the reading position forwards to `up_to`, and counts the lines behind it.
@@ -73,7 +84,18 @@ operations! {
             node.change_state(StateChange::Read { room: room.clone(), up_to }).await?;
         }
         let unread = node.unread(room.clone()).await?;
-        let read = node.profile_state().await?.read(&room).map(HexKey);
-        Ok(Position { read, unread: unread.lines, mentions: unread.mentions })
+        let state = node.profile_state().await?;
+        let (read, marked) = (state.read(&room).map(HexKey), state.unread_from(&room).map(HexKey));
+        Ok(Position { read, unread: unread.lines, mentions: unread.mentions, marked })
+    }
+
+    #[operation("mark-unread", Idempotent, page = Owner)]
+    fn mark_unread(&self, room: RoomName, key: Key) {
+        self.web.node.change_state(StateChange::Unread { room, from: Some(key) }).await.map(drop)
+    }
+
+    #[operation("set-notify", Idempotent, page = Owner)]
+    fn set_notify(&self, room: RoomName, level: NotifyLevel) {
+        self.web.node.change_state(StateChange::Notify { room, level }).await.map(drop)
     }
 }

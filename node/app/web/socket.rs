@@ -6,7 +6,7 @@ use std::time::Duration;
 use axum::body::Bytes;
 use axum::extract::ws::{Message, Utf8Bytes, WebSocket, WebSocketUpgrade};
 use axum::response::Response;
-use distchat_node::{AuthorId, RoomInfo, RoomName, RoomRef, RoomState, SyncState};
+use distchat_node::{AuthorId, NotifyLevel, RoomInfo, RoomName, RoomRef, RoomState, SyncState};
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use serde::Serialize;
@@ -43,6 +43,8 @@ pub(super) struct State {
     hosts: bool,
     /// Whether the owner has turned typing indicators off. A guest's browser has its own switch.
     typing_off: bool,
+    /// Whether the node has no inbox and no threads. The page then finds mentions itself.
+    old_node: bool,
     rooms: Vec<Room>,
 }
 
@@ -56,6 +58,7 @@ struct Room {
     nick: Option<String>,
     /// For how long it keeps a line, if it forgets.
     lifetime: Option<String>,
+    notify: NotifyLevel,
 }
 
 #[derive(Serialize)]
@@ -158,14 +161,17 @@ fn state(web: &Web, user: &User) -> State {
         Some(guest) => web.node.room_info(&guest.saved.room).into_iter().collect(),
         None => web.node.rooms(),
     };
+    let (hosts, me) = (web.guests().is_some(), user.author(web));
     let room = |RoomInfo { name, peers, sync, state, nick, .. }| {
+        let notify =
+            if user.guest().is_none() { web.hub.settings().notify_level(&name) } else { NotifyLevel::default() };
         let nick = user.guest().map(|guest| guest.name()).or(nick).as_deref().map(escaped);
-        let lifetime = web.hub.lifetime(&name).map(|lifetime| lifetime.to_string());
-        Room { kind: RoomKind::of(&name), lifetime, name, peers, sync, state, nick }
+        let lifetime = web.hub.settings().lifetime(&name).map(|lifetime| lifetime.to_string());
+        Room { kind: RoomKind::of(&name), lifetime, name, peers, sync, state, nick, notify }
     };
     let rooms = rooms.into_iter().map(room).collect();
-    let typing_off = user.guest().is_none() && web.hub.is_typing_off();
-    State { me: user.author(web), guest: user.guest().is_some(), hosts: web.guests().is_some(), typing_off, rooms }
+    let typing_off = user.guest().is_none() && web.hub.settings().typing_off;
+    State { me, guest: user.guest().is_some(), hosts, typing_off, old_node: web.hub.is_node_old(), rooms }
 }
 
 async fn answer(caller: Caller, text: Utf8Bytes) -> String {

@@ -96,7 +96,7 @@ fn page_links_a_device_and_lists_it() {
     let (desk, laptop) = (machine.chat("ann").room("general"), machine.chat("laptop"));
     let (_server, mut page) = page(&machine, desk.clone());
     let code = page.run(
-        "await page.getByRole('button', {name: 'Devices'}).click();
+        "await click('Settings'); await click('Devices');
         await page.getByRole('button', {name: 'Link another device'}).click();
         return await page.locator('dialog pre').textContent()",
     );

@@ -76,7 +76,7 @@ fn page_makes_a_room_with_a_relay_and_answers_a_proposal() {
     let bob = remote("bob").start();
     bob.ask(&format!("/accept {}", invitation(&home.chat("ann"))), "via");
     ann.run(
-        "await click('Network'); await page.locator('dialog p', {hasText: 'uses the relay'}).first().waitFor();
+        "await click('Settings'); await click('Network'); await page.locator('dialog p', {hasText: 'uses the relay'}).first().waitFor();
         await page.locator('.graph text', {hasText: /direct|relayed/}).waitFor(); await click('Close')",
     );
     bob.ask("/via off", "via");

@@ -73,7 +73,7 @@ fn replies_reactions_edits_rooms_and_the_network_view_work() {
     );
     assert_accessible(&mut ann);
     ann.run("await page.click('.hit'); await page.locator('.line:focus', {hasText: 'lunch'}).waitFor()");
-    ann.run("await click('Network'); await page.locator('.graph :is(.equal, .current)').waitFor({state: 'attached'}); await click('Crash the room')");
+    ann.run("await click('Settings'); await click('Network'); await page.locator('.graph :is(.equal, .current)').waitFor({state: 'attached'}); await click('Crash the room')");
     let figures =
         ann.run("await page.getByText('1restarts').waitFor(); return page.locator('.figures b').allTextContents()");
     let number = |at: usize| figures[at].as_str().unwrap().parse::<u64>().unwrap();

@@ -77,7 +77,7 @@ fn host_removes_a_guest_and_renews_the_code() {
     let to_guest = bob.ask(&format!("/msg {} psst", bob.wait_text("hello").author), "error");
     assert!(to_guest["message"].as_str().unwrap().contains("guest"), "{to_guest}");
 
-    ann.run("await click('Guests'); await page.getByText(/online$/).waitFor()");
+    ann.run("await click('Settings'); await click('Guests'); await page.getByText(/online$/).waitFor()");
     assert_accessible(&mut ann);
     ann.run("const old = await page.innerText('dialog pre'); await click('Renew the code'); await page.getByText(old).waitFor({state: 'detached'})");
     cem.run("await say('still in'); await line('still in').waitFor()");
@@ -158,7 +158,7 @@ fn guest_renames_themselves_and_signs_out() {
     cem.run(&format!(
         "await page.goto({}); await page.fill('#text', 'a draft'); await (await context.newPage()).goto(page.url());
         await context.pages()[1].waitForSelector('#text'); await page.bringToFront();
-        await click('Rooms'); await page.getByText('You are <i>C</i>').waitFor(); await click('Sign out');
+        await click('Rooms'); await page.getByText('You are <i>C</i>').waitFor(); await click('Settings'); await click('Sign out');
         await page.getByText('cannot come back as the same person').waitFor()",
         js(&server.guest_url)
     ));
@@ -226,6 +226,6 @@ fn guest_search_tells_nothing_of_other_rooms_or_mutes() {
     assert_eq!(cem.run(&format!("await page.fill('#words', 'lunch'); await page.press('#words', 'Enter'); {hits}")), 2);
     assert_accessible(&mut cem);
     cem.run("await page.locator('.hit').getByText('<b>here</b>').click(); await say('/search from:Cem')");
-    cem.run("await page.getByRole('heading', {name: '/search'}).waitFor()");
+    cem.run("await page.getByRole('heading', {name: 'Search: from:Cem'}).waitFor()");
     cem.expect(hits, 1);
 }

@@ -1,6 +1,7 @@
 //! The web page, with the real program and a real browser.
 
 mod access;
+mod attention;
 #[cfg(feature = "full")]
 mod browsers;
 mod calls;

@@ -37,7 +37,7 @@ fn host_deletes_one_line_and_then_all_of_a_guest_who_has_gone() {
     assert_accessible(&mut ann);
     ann.run("await click('Delete')");
     bob.wait("one deletion", |screen| !screen.contains("spam one") && screen.contains("spam two"));
-    cem.run("await page.getByText('spam one').waitFor({state: 'detached'}); await click('Sign out')");
+    cem.run("await page.getByText('spam one').waitFor({state: 'detached'}); await click('Settings'); await click('Sign out')");
     cem.run("await page.locator('dialog').getByRole('button', {name: 'Sign out'}).click(); await page.getByText('You have signed out').waitFor()");
 
     // Neither a new token nor a line that a crash has cut short loses the guest.

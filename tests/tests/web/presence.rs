@@ -55,7 +55,7 @@ fn page_guest_and_terminal_see_each_other_type() {
     wait_sign(&mut cem, "");
 
     // The host's switch is not the guests'.
-    ann.run("await click('Turn off typing indicators'); await page.getByText('Turn on typing indicators').waitFor()");
+    ann.run("await click('Settings'); await click('Turn off typing indicators'); await page.getByText('Turn on typing indicators').waitFor()");
     wait_sign(&mut ann, "");
     bob.wait_text("(guest) is typing");
     cem.run(STOP_TYPING);
@@ -67,8 +67,8 @@ fn page_guest_and_terminal_see_each_other_type() {
     assert_eq!(machine.chat("ann").room("general").run(b"/typing on\n").code, Some(0));
     ann.run("await page.getByText('Turn off typing indicators').waitFor()");
 
-    cem.run("await page.tap('#show-sidebar'); await click('Turn off typing indicators'); await page.reload()");
-    cem.run("await page.getByText('Turn on typing indicators').waitFor({state: 'attached'})");
+    cem.run("await page.tap('#show-sidebar'); await click('Settings'); await click('Turn off typing indicators'); await page.reload()");
+    cem.run("await page.tap('#show-sidebar'); await click('Settings'); await page.getByText('Turn on typing indicators').waitFor()");
     drop(cem);
     bob.wait_text("○ <i>Cem");
 }

@@ -102,7 +102,7 @@ fn nginx_of_the_guide_serves_the_owners_phone_and_guests() {
 
     // A page on the home screen of iOS begins without cookies.
     phone.run(
-        "await click('Rooms'); await click('Phone'); await click('Show a code'); await page.waitForSelector('.qr')",
+        "await click('Rooms'); await click('Settings'); await click('Phone'); await click('Show a code'); await page.waitForSelector('.qr')",
     );
     assert_accessible(&mut phone);
     let code =
@@ -119,7 +119,7 @@ fn nginx_of_the_guide_serves_the_owners_phone_and_guests() {
     phone.run("await line('while down').waitFor()");
 
     let joined = phone.run(
-        "await click('Rooms'); await click('Guests'); await click('Let guests in');
+        "await click('Rooms'); await click('Settings'); await click('Guests'); await click('Let guests in');
         const [url, guest] = [await page.innerText('dialog pre'), await context.newPage()];
         await guest.goto(url);
         await guest.fill('#name', 'Cem');
@@ -133,7 +133,7 @@ fn nginx_of_the_guide_serves_the_owners_phone_and_guests() {
     assert!(lan.on(1, || TcpStream::connect((lan.address(0), 7661)).is_err()), "guests bypass the proxy");
 
     phone
-        .run("await click('Rooms'); await click('Phone'); await click('Sign out all phones'); await click('Sign out')");
+        .run("await click('Rooms'); await click('Settings'); await click('Phone'); await click('Sign out all phones'); await click('Sign out')");
     phone.run("await page.getByText('no longer logged in').waitFor(); await page.getByLabel('Code or link').fill('a new code')");
 }
 
@@ -202,7 +202,7 @@ fn letting_guests_in_voids_the_code_in_the_terminal() {
     let server =
         Server::start(machine.chat("ann"), &[["--port", "0"], ["--guest-listen", "127.0.0.1:0"], OWN].concat());
     let mut ann = Browser::open(&machine, &server.url, DESKTOP);
-    ann.run("await click('Guests'); await click('Let guests in'); await page.locator('dialog .qr').waitFor()");
+    ann.run("await click('Settings'); await click('Guests'); await click('Let guests in'); await page.locator('dialog .qr').waitFor()");
     let login = format!("POST /login?token={}", parts(phone_url(&server).as_str().unwrap()).1);
     assert_eq!(request(parts(&server.url).0, &login, &["Host: chat.example.org"]).0, 401);
 }

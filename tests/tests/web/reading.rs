@@ -125,7 +125,7 @@ fn guest_in_the_background_gets_a_count_a_sound_and_a_highlight() {
     );
     bob.say("about something else");
     wait_title(&mut cem, "(2) general");
-    cem.run("await click('Turn the sound off')");
+    cem.run("await click('Settings'); await click('Turn the sound off'); await click('Close')");
     bob.say("Cem, are you there?");
     wait_title(&mut cem, "(3) general");
     cem.expect("return [await page.evaluate('sounds'), await page.locator('.mentions').count()]", json!([1, 2]));
@@ -136,7 +136,7 @@ fn guest_in_the_background_gets_a_count_a_sound_and_a_highlight() {
     (1..=61).for_each(|number| bob.say(&format!("new {number}")));
     wait_stored(&machine, "new 61");
     cem.run(&format!(
-        "await page.goto({}); await page.getByText('Turn the sound on').waitFor()",
+        "await page.goto({}); await click('Settings'); await page.getByText('Turn the sound on').waitFor(); await click('Close')",
         js(&server.guest_url)
     ));
     wait_first_unread(&mut cem, "new 1");

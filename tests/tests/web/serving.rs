@@ -148,7 +148,7 @@ fn host_lets_guests_in_from_the_page_until_it_ends_that_or_restarts() {
         "await say('/join general'); await page.locator('#room-name').getByText('general').waitFor();
         await say('said before'); await line('said before').waitFor();
         await say('/private team'); await page.locator('#room-name').getByText('p/team').waitFor();
-        await click('Guests'); await page.getByLabel('Public room').selectOption('<b>hall');
+        await click('Settings'); await click('Guests'); await page.getByLabel('Public room').selectOption('<b>hall');
         await page.getByText('Guests can read all of <b>hall: every earlier message').waitFor();
         await page.getByText('A restart lets nobody in').waitFor();
         return page.locator('dialog option').allTextContents()",
@@ -202,7 +202,7 @@ fn host_deletes_all_messages_of_a_guest_after_a_question() {
     let server = Server::start(machine.chat("ann"), &["--port", "0", "--guest-listen", "127.0.0.1:0"]);
     let mut ann = Browser::open(&machine, &server.url, DESKTOP);
     ann.run(
-        "await click('Guests'); await click('Let guests in');
+        "await click('Settings'); await click('Guests'); await click('Let guests in');
         const guest = await context.newPage();
         await guest.goto(await page.innerText('dialog pre'));
         for (const [field, text] of [['#name', '<i>Cem'], ['#text', 'buy this']]) {

@@ -123,3 +123,33 @@ fn page_moves_a_room_and_makes_one_that_forgets() {
     );
     assert!(!stored.to_string().contains("zqdraft"), "{stored}");
 }
+
+#[test]
+#[ignore = "slow"]
+fn expired_line_leaves_every_list_of_the_page() {
+    if !skip::browser_or_skip() || !skip::clocks_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let time = Minutes::new(&machine, "time");
+    let [ann, bob] = ["ann", "bob"].map(|name| time.chat(&machine, name).start());
+    forgetting_team(&[&ann, &bob]);
+    let (_server, mut browser) = page(&machine, ann.launch().clone());
+    bob.say("zqfleeting, @ann");
+    bob.send("/pin");
+    browser.run(
+        "await page.locator('#rooms').getByText('p/team').click(); await line('zqfleeting').getByText('Pinned').hover();
+        await click('Reply');
+        for (const command of ['/pins', '/inbox', '/thread', '/search zqfleet']) {
+            const tab = await context.newPage();
+            await tab.goto(page.url()); await tab.locator('#log').getByText('zqfleeting').waitFor();
+            await tab.fill('#text', command); await tab.press('#text', 'Enter');
+            await tab.locator('#panel').getByText('zqfleeting').waitFor();
+        }",
+    );
+    time.set(76);
+    browser.run(
+        "for (const tab of context.pages()) await tab.waitForFunction(() => !document.body.textContent.includes('zqfleeting'));
+        await context.pages()[3].getByText('The first message has disappeared').waitFor()",
+    );
+}

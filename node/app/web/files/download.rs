@@ -57,7 +57,8 @@ pub(in crate::web) async fn download(
         part.as_ref().map(|part| [(header::CONTENT_RANGE, format!("bytes {}-{}/{size}", part.start, part.end - 1))]);
     let range = part.unwrap_or(0..size);
     let name: String = status.file.name.bytes().map(|byte| format!("%{byte:02X}")).collect();
-    let caching = if site.web.hub.lifetime(room.name()).is_some() { "no-store" } else { "private, max-age=600" };
+    let caching =
+        if site.web.hub.settings().lifetime(room.name()).is_some() { "no-store" } else { "private, max-age=600" };
     let headers = [
         (header::CONTENT_TYPE, media_type.to_owned()),
         (header::CONTENT_LENGTH, (range.end - range.start).to_string()),

@@ -18,7 +18,8 @@ export function catchBack() {
 }
 
 window.addEventListener("popstate", ({ state }) => {
-  if (state === "overlay") return;
+  // A link to a message is a step forwards.
+  if (state === "overlay" || location.hash) return;
   const closed = [...closers].filter((close) => close());
   // The entry was left over, so the user wants to leave.
   if (closed.length === 0) history.back();

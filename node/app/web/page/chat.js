@@ -1,66 +1,63 @@
 // The chat: connects the program's pushes, the current room, and the parts of the page.
 
+import { Inbox } from "./attention/inbox.js";
+import { notifyOfLines, notifyOfPush } from "./attention/notifier.js";
+import { GuestPositions, Positions, shownCount } from "./attention/positions.js";
 import { Composer } from "./composer/composer.js";
 import { Outbox, Partners, submit } from "./composer/outbox.js";
 import { call, isConnected, tryLater } from "./connection.js";
+import { viewFor } from "./controls.js";
 import { confirm, openDialog } from "./dialogs.js";
-import { Remembered, attempt, byId, h, isAttended, sleep, toast, update } from "./dom.js";
-import { notify } from "./notify.js";
+import { Remembered, attempt, byId, focusInput, h, isAttended, sleep, toast, update } from "./dom.js";
+import { coversChat, linesInPanel, makeWayFor, updatePanel } from "./lists/panel.js";
 import { showAlerts } from "./panels/alerts.js";
 import { showHint } from "./panels/hint.js";
-import { showMembers } from "./panels/members.js";
-import { showInbox, showRooms } from "./panels/sidebar.js";
-import { GuestPositions, Positions } from "./positions.js";
+import { showHeader } from "./panels/header.js";
+import { showRooms } from "./panels/sidebar.js";
+import { showMembers } from "./people/members.js";
+import { renderWaiting } from "./people/waiting.js";
 import { keepResult, showTeamBanners } from "./teams/banners.js";
-import { followTeams, loadTeams, teamNameOf, teams } from "./teams/list.js";
+import { followTeams, isTeamHistory, loadTeams, teamNameOf, teams } from "./teams/list.js";
 import { isFor } from "./transcript/line.js";
 import { toggleReaction } from "./transcript/reactions.js";
 import { Transcript } from "./transcript/transcript.js";
 import { Typing } from "./typing.js";
 
-/** @import { Input, Line, Output, Push, Room, State } from "./types.js" */
+/** @import { Input, Line, Output, Push, State } from "./types.js" */
 /** @import { Reader } from "./transcript/line.js" */
 
-const AUDIENCE = { public: "Open to the LAN", private: "Private", direct: "Only the two of you" };
 const TICK_MS = 400;
-/** A line of this age waits so long for its notification. The terminal has the same times. */
-const [OLD_MS, POSITION_MS] = [5000, 5000];
 
-/** @type {(room: Room) => string} */
-function describe({ name, kind, peers, sync, state, lifetime }) {
-  const catchingUp = typeof sync === "object" && `catching up: ${sync.catching_up.held} of ${sync.catching_up.of}`;
-  const link = peers === 0 ? "no other node" : `${peers} ${peers === 1 ? "peer" : "peers"}`;
-  const trouble = ["paused", "failed"].includes(state) && state;
-  const readers = teamNameOf(name) ? "The whole team" : AUDIENCE[kind];
-  const audience = lifetime ? `${readers}, keeps ${lifetime}` : readers;
-  return [audience, link, trouble || catchingUp || (sync === "in_sync" && "in sync")].filter(Boolean).join(" · ");
-}
+const isWatched = () => isAttended() && !coversChat();
 
 export class Chat {
   room = "";
-  #state;
+  inbox = new Inbox(this);
+  state;
   #remembered;
   /** What only this tab remembers. */
   #tab;
-  #positions;
+  positions;
   #partners;
   #outbox;
   #composer;
-  #typing;
+  typing;
   /** @type {Transcript | null} */
   #transcript = null;
 
   /** @param {State} state */
   constructor(state) {
-    this.#state = state;
+    this.state = state;
     this.#remembered = new Remembered(state.me);
     this.#tab = new Remembered(state.me, "sessionStorage");
-    this.#positions = state.guest ? new GuestPositions(this.#remembered, state.me) : new Positions(this.#remembered);
+    this.positions = state.guest ? new GuestPositions(this.#remembered, state.me) : new Positions(this.#remembered);
     this.#composer = new Composer(this.#remembered, {
       send: (input) => {
+        const view = "line" in input && viewFor(this, input.line);
+        if (view) return void attempt(view);
         // Not when it is confirmed: that may follow a reconnection, and would skip what was missed.
         const isNewLine = "line" in input ? !/^\/(?!\/|me |reply )/.test(input.line) : input.post.do === "reply";
-        if (isNewLine && isConnected()) this.#transcript?.jump(null);
+        if (isNewLine && isConnected()) this.#readToEnd();
         this.#outbox.add(this.room, input);
       },
       lastOwn: () =>
@@ -68,7 +65,7 @@ export class Chat {
       // A room that was just entered is not listed yet.
       forgets: (room) => (room.startsWith("p/") || !!teamNameOf(room)) && this.#info(room)?.lifetime !== null,
     });
-    this.#typing = new Typing(state, this.#remembered, this.command);
+    this.typing = new Typing(state, this.#remembered, this.command);
     this.#partners = new Partners(this.#remembered, (from, to) => {
       this.#composer.carryOver(from, to);
       if (this.room === from) this.open(to);
@@ -80,9 +77,16 @@ export class Chat {
         this.#show(room ?? "", input, output);
       },
     });
-    byId("to-newest").addEventListener("click", () => this.#transcript?.jump(null));
+    for (const id of ["to-newest", "mark-read"])
+      byId(id).addEventListener("click", () => (this.#readToEnd(), focusInput()));
+    byId("to-unread").addEventListener("click", () => {
+      this.positions.marked.delete(this.room);
+      this.#transcript?.jumpToUnread();
+      byId("log").focus();
+    });
     const wanted = this.#tab.get("room") || this.#remembered.get("room");
-    const last = state.rooms.find(({ name }) => name === wanted) ?? state.rooms[0];
+    const last =
+      state.rooms.find(({ name }) => name === wanted) ?? state.rooms.find(({ name }) => !isTeamHistory(name));
     this.open(last?.name ?? "");
     followTeams(() => this.#showState());
     this.#loadTeams();
@@ -90,37 +94,68 @@ export class Chat {
   }
 
   get me() {
-    return this.#state.me;
+    return this.state.me;
   }
 
   get rooms() {
-    return this.#state.rooms;
+    return this.state.rooms;
   }
 
+  /** Whether the node says what concerns the user. */
+  get hasInbox() {
+    return !this.state.guest && !this.state.old_node;
+  }
+
+  /** The transcript's lines on the screen. */
+  get visible() {
+    return this.#transcript?.visible ?? [];
+  }
+
+  /** The lines that the user is looking at, also in a thread. */
+  get seen() {
+    return [...(isWatched() ? this.visible : []), ...(isAttended() ? linesInPanel() : [])];
+  }
+
+  #readToEnd() {
+    this.positions.marked.delete(this.room);
+    this.#transcript?.jump(null);
+  }
+
+  /** @type {(who: {author: string, nick: string}, anchor: Element) => Promise<void>} */
+  showPerson = (who, anchor) => attempt(async () => (await import("./people/person.js")).showPerson(this, who, anchor));
+
   /** @type {import("./teams/dialog.js").OpenTeam} */
-  #openTeam = async (name, tab) => (await import("./teams/dialog.js")).showTeam(this, name, tab);
+  openTeam = async (name, tab) => (await import("./teams/dialog.js")).showTeam(this, name, tab);
 
   /** @type {(invitation: string) => Promise<void>} */
   joinTeam = async (invitation) => (await import("./teams/start.js")).joinTeam(this, invitation);
 
   #loadTeams() {
-    if (!this.#state.guest) void loadTeams().catch(tryLater);
+    if (!this.state.guest) void loadTeams().catch(tryLater);
   }
 
   /** @type {(room: string, key?: string) => void} */
   open(room, key) {
-    void this.#noteSeen();
+    if (!key || room !== this.room) void this.#noteSeen();
+    makeWayFor(room);
+    const position = room ? this.positions.update(room) : null;
+    if (room !== this.room) void position?.then(() => this.positions.marked.delete(room));
     this.room = room;
     for (const memory of [this.#tab, this.#remembered]) memory.set("room", room);
     this.#transcript?.close();
-    this.#transcript = room ? new Transcript(this.reader(), this.#positions.update(room)) : null;
+    this.#transcript = position && new Transcript(this.reader(), position, isWatched);
     if (key) this.#transcript?.jump(key);
     if (!room) byId("log").replaceChildren();
     byId("topic").textContent = "";
     this.#composer.open(room);
-    this.#typing.open(room);
+    this.typing.open(room);
     this.#showState();
     void this.#showAbout().catch(tryLater);
+    void this.#composer.refreshQuote().catch(tryLater);
+    if (key) return;
+    focusInput();
+    // A dialog that has led here gives the focus back to its opener.
+    document.querySelector("dialog[open]")?.addEventListener("close", () => focusInput(), { once: true });
   }
 
   /** @type {(room: string, key: string) => Promise<void>} */
@@ -143,27 +178,36 @@ export class Chat {
     if (entered || (left && room === this.room)) this.open(entered ?? "");
     const [title = ""] = "line" in input ? input.line.split(" ") : [];
     if (hits.length)
-      void attempt(async () =>
-        (await import("./panels/search.js")).showHits(title, hits, (room, key) => this.open(room, key)),
-      );
+      void attempt(async () => (await import("./lists/room.js")).showLines(this, title, hits[0]?.room ?? room, hits));
+    else if (title === "/verify") data.forEach((text) => toast(text));
     else if (data.length) openDialog(title, h("pre", {}, data.join("\n")), ...notices.map((text) => h("p", {}, text)));
     else if ("line" in input && /^\/team\s+remove\s/i.test(input.line)) notices.forEach(keepResult);
     else notices.forEach((text) => toast(text));
-    if (!posted && !this.#state.guest) void this.#showWaiting().catch(tryLater);
+    if (!posted && !this.state.guest) void this.#showAbout().catch(tryLater);
   }
 
   async #showWaiting() {
     await this.#partners.refresh();
-    await showInbox(this.command, (room) => (this.open(room), this.command("/accept", room)), this.joinTeam);
+    await this.inbox.loadWaiting();
+    update(byId("inbox"), this.inbox.waiting, () => this.inbox.waiting.map((each) => renderWaiting(this, each)));
     // In a room that others hold this node back from, the answer takes seconds.
     void showAlerts(() => this.room, this.command).catch(tryLater);
   }
 
   /** @param {Push} push */
   receive(push) {
-    this.#typing.receive(push);
+    this.typing.receive(push);
+    this.inbox.receive(push);
+    updatePanel(push);
+    void notifyOfPush(this, push);
     if (push.push === "state") {
-      this.#state = push;
+      const [before, { old_node, rooms }] = [this.#info(this.room), this.state];
+      this.state = push;
+      const [info, isOtherNode] = [this.#info(this.room), old_node !== push.old_node];
+      if (info && !before) void this.#showAbout().catch(tryLater);
+      // What is highlighted depends on the user's name.
+      if (isOtherNode || (info && info.nick !== before?.nick)) this.#transcript?.reload();
+      if (isOtherNode || rooms.length !== push.rooms.length) void this.inbox.reload();
       this.#showState();
     } else if (push.push === "teams") {
       if (push.news) toast(push.news);
@@ -171,17 +215,24 @@ export class Chat {
     } else if (push.push === "lines") this.#receiveLines(push);
     else if (push.push === "notice") toast(push.text, true);
     else if (push.push === "inbox") void this.#showWaiting().catch(tryLater);
-    else if (push.push === "position") this.#positions.stale.add(push.room);
+    else if (push.push === "position") this.positions.stale.add(push.room);
     else if (push.push === "left" && push.room === this.room) void this.#leave(push.room);
     else if (push.push === "reload") {
-      for (const { name } of push.room ? [{ name: push.room }] : this.#state.rooms) this.#positions.stale.add(name);
+      for (const { name } of push.room ? [{ name: push.room }] : this.state.rooms) this.positions.stale.add(name);
       if (!push.room) this.#transcript?.resume();
       else if (push.room === this.room) this.#transcript?.reload();
       if (!push.room) this.#loadTeams();
-      if (!push.room && !this.#state.guest) this.receive({ push: "inbox" });
+      if ((push.room ?? this.room) === this.room) this.#dropCopies();
+      if (!push.room && !this.state.guest) this.receive({ push: "inbox" });
     }
     // The timers of a tab in the background may wait for a minute.
     if (document.hidden) void this.#recount();
+  }
+
+  /** What has been deleted, or has expired, must not stay outside the transcript. */
+  #dropCopies() {
+    byId("spoken").replaceChildren();
+    void this.#composer.refreshQuote().catch(tryLater);
   }
 
   /** @param {string} room */
@@ -193,28 +244,43 @@ export class Chat {
 
   /** @param {string} name */
   #info(name) {
-    return this.#state.rooms.find((room) => room.name === name);
+    return this.state.rooms.find((room) => room.name === name);
   }
 
   /** @returns {Reader} */
-  reader() {
-    const { room } = this;
+  reader(room = this.room) {
+    const chat = this;
     const copiesStay = "Its signed bytes stay on the members' disks, and release 0.4 still shows it.";
     /** @type {Reader} */
     const reader = {
       room,
-      kind: this.#info(room)?.kind,
-      partner: this.#partners.authorOf(room),
-      me: this.#state.me,
-      nick: this.#info(room)?.nick ?? null,
-      isGuest: this.#state.guest,
+      me: this.state.me,
+      get kind() {
+        return chat.#info(room)?.kind;
+      },
+      get partner() {
+        return chat.#partners.authorOf(room);
+      },
+      get nick() {
+        return chat.#info(room)?.nick ?? null;
+      },
+      get hasInbox() {
+        return chat.hasInbox;
+      },
+      get hasThreads() {
+        return !chat.state.old_node;
+      },
+      openThread: async (line) => (await import("./lists/thread.js")).showThread(this, room, line.key),
+      markUnread: (line) => this.positions.markUnread(room, line.key),
+      showAuthor: this.showPerson,
+      isGuest: this.state.guest,
       post: (post) => this.#outbox.add(room, { post }),
-      compose: (kind, line) => this.#composer.begin(kind, line),
+      compose: (kind, line) => (makeWayFor(room), this.#composer.begin(kind, line)),
       pickEmoji: async (line) =>
         (await import("./composer/picker.js")).pickEmoji(room, "React", (emoji) => toggleReaction(line, emoji, reader)),
       askToDelete: (line) =>
         confirm("Delete this message?", copiesStay, "Delete", () => reader.post({ do: "delete", to: line.key })),
-      jump: (key) => this.#transcript?.jump(key),
+      jump: (key) => (makeWayFor(room), this.#transcript?.jump(key)),
     };
     return reader;
   }
@@ -223,44 +289,30 @@ export class Chat {
   #receiveLines(push) {
     const { room, kind, added } = push;
     if (room === this.room) this.#transcript?.receive(push);
-    const [info, read] = [this.#info(room), this.#positions.known.get(room)?.read ?? ""];
+    const [reader, read] = [this.reader(room), this.positions.known.get(room)?.read ?? ""];
     const news = added.filter(
-      (line) => line.author !== this.#state.me && !line.muted && (line.key > read || line.delay !== null),
+      (line) => line.author !== this.state.me && !line.muted && (line.key > read || line.delay !== null),
     );
-    if (push.changed.some((line) => line.deleted)) (this.#positions.stale.add(room), byId("spoken").replaceChildren());
+    if (push.changed.some((line) => line.deleted)) this.positions.stale.add(room);
+    if (room === this.room && push.changed.some((line) => line.deleted || line.edited)) this.#dropCopies();
     const last = news.at(-1);
     if (last && room === this.room && news.length < 4) byId("spoken").textContent = `${last.nick}: ${last.text}`;
-    const isForMe = (/** @type {Line} */ line) =>
-      kind === "direct" || isFor(line, { me: this.#state.me, nick: info?.nick });
-    if (news.length) this.#positions.arrived(room, news, isForMe);
-    if (room !== this.room || !isAttended()) void this.#notify(room, news.filter(isForMe));
-  }
-
-  /**
-   * Lines that arrive late may have been read on another device, whose position comes a moment later.
-   * @type {(room: string, lines: Line[]) => Promise<void>}
-   */
-  async #notify(room, lines) {
-    if (!this.#state.guest && lines.some((line) => Date.now() - line.time > OLD_MS)) {
-      await sleep(POSITION_MS);
-      const { read, unread } = (await this.#positions.update(room)) ?? {};
-      lines = lines.filter((line) => line.key > (read ?? "") || (line.delay !== null && unread));
-    }
-    notify(room, lines, (key) => this.open(room, key));
+    const isForMe = (/** @type {Line} */ line) => kind === "direct" || isFor(line, reader);
+    if (news.length) this.positions.arrived(room, news, isForMe);
+    if (!this.hasInbox) notifyOfLines(this, room, news.filter(isForMe));
   }
 
   #showState() {
     const info = this.#info(this.room);
-    const team = teamNameOf(this.room);
-    update(byId("room-name"), this.room, () =>
-      team
-        ? [h("span", { class: "team-prefix" }, `${team}/`), new Text(this.room.slice(team.length + 1))]
-        : [new Text(this.room || "No room")],
-    );
-    byId("room-state").textContent = info ? describe(info) : "";
-    byId("own-nick").textContent = info?.nick ?? this.#state.me.slice(0, 8);
-    showRooms(this.#state.rooms, this.room, this.#positions, (room) => this.open(room), this.#openTeam);
-    showTeamBanners(this.room, this.#openTeam);
+    showHeader(this.room, info);
+    byId("own-nick").textContent = info?.nick ?? this.state.me.slice(0, 8);
+    showRooms(this);
+    const unread = this.positions.known.get(this.room)?.unread ?? 0;
+    byId("kept-unread").hidden = !unread || !(this.positions.marked.has(this.room) || this.#transcript?.hasSkipped);
+    byId("kept-count").textContent = byId("kept-unread").hidden
+      ? ""
+      : `${shownCount(unread)} new ${unread === 1 ? "message" : "messages"}`;
+    showTeamBanners(this.room, this.openTeam);
   }
 
   async #showAbout() {
@@ -271,28 +323,35 @@ export class Chat {
     if (reader.room !== this.room) return;
     byId("topic").textContent = byId("topic").title = topic ?? "";
     showHint(reader.room, hint, this.command);
-    this.#typing.name(members);
-    showMembers(reader, members, (line) => attempt(() => this.command(line, reader.room)), this.#openTeam);
+    this.typing.name(members);
+    showMembers(this, members);
     if (!reader.isGuest) await this.#showWaiting();
   }
 
   /** No push reports the progress of a fetch, or a receipt. */
   async #refreshVisible() {
     const [{ room }, transcript] = [this, this.#transcript];
-    const keys = (transcript?.visible ?? []).filter((line) => !line.settled).map((line) => line.key);
-    if (keys.length) transcript?.receive({ added: [], changed: await call("refresh", { room, keys }) });
+    const keys = [...this.visible, ...linesInPanel()].filter((line) => !line.settled).map((line) => line.key);
+    if (!keys.length) return;
+    const lines = { added: [], changed: await call("refresh", { room, keys }) };
+    transcript?.receive(lines);
+    const shown = linesInPanel().map((line) => JSON.stringify(line));
+    const changed = lines.changed.filter((line) => !shown.includes(JSON.stringify(line)));
+    updatePanel({ push: "lines", room, kind: this.#info(room)?.kind ?? "public", added: [], changed });
   }
 
   async #noteSeen() {
-    const { read, unread } = this.#positions.known.get(this.room) ?? {};
+    const { read, unread } = this.positions.known.get(this.room) ?? {};
+    if (this.positions.marked.has(this.room)) return this.#transcript?.rewind(read ?? "");
+    void this.inbox.noteSeen(this.room, this.seen).catch(tryLater);
     const seen = this.#transcript?.look(read ?? "");
     // Lines that have arrived late are unread, though they stand before the position.
     const clearsLate = seen === read && unread && this.#transcript?.isAtEnd;
-    if (seen && (seen > (read ?? "") || clearsLate)) await this.#positions.update(this.room, seen);
+    if (seen && (seen > (read ?? "") || clearsLate)) await this.positions.update(this.room, seen);
   }
 
   async #recount() {
-    await this.#positions.recount(this.#state.rooms);
+    await this.positions.recount(this.state.rooms);
     this.#showState();
   }
 

@@ -87,7 +87,11 @@ export function confirm(title, explanation, label, action) {
  */
 export function choose({ title, text, answers }) {
   return new Promise((resolve) => {
-    const explanation = h("div", { tabindex: "-1", autofocus: true }, ...text.map((line) => h("p", {}, line)));
+    const explanation = h(
+      "div",
+      { tabindex: "-1", autofocus: true },
+      ...text.map((line) => h("p", { class: "paragraph" }, line)),
+    );
     const { close, closed } = openDialog(
       title.replace(/^./, (first) => first.toUpperCase()),
       explanation,

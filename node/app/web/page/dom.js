@@ -56,13 +56,19 @@ export function update(element, data, build) {
   if (shown.get(element) === json) return;
   shown.set(element, json);
   const focused = [...element.querySelectorAll("button")].findIndex((each) => each === document.activeElement);
+  const id = document.activeElement?.getAttribute("data-id");
   element.replaceChildren(...build());
-  element.querySelectorAll("button")[focused]?.focus();
+  const buttons = [...element.querySelectorAll("button")];
+  // In a list whose order changes, the same place may be another person's button.
+  (buttons.find((each) => focused >= 0 && id && each.dataset.id === id) ?? buttons[focused])?.focus();
 }
 
 /** @type {(text: string, isError?: boolean) => void} */
 export function toast(text, isError = false) {
-  const toasts = document.querySelector("dialog[open] .messages") ?? byId("toasts");
+  const toasts =
+    document.querySelector("dialog[open] .messages") ??
+    document.querySelector("#panel:not([hidden]) .messages") ??
+    byId("toasts");
   const element = h("p", { class: isError ? "card error" : "card", click: () => element.remove() }, text);
   toasts.replaceChildren(...[...toasts.children].filter((each) => each.textContent !== text).slice(-2), element);
   setTimeout(() => element.remove(), 8000);
@@ -144,3 +150,35 @@ export function timeFormat(options) {
     return formatter.format(time);
   };
 }
+
+/** Lets the user type at once. On a phone, that would bring up the keyboard. */
+export function focusInput(input = byId("text")) {
+  if (matchMedia("(pointer: fine)").matches) input.focus();
+}
+
+/**
+ * Returns a function that has `work` done soon: one run at a time, and once for all calls during a run and its pause.
+ * @type {(pause: number, work: () => Promise<unknown>) => () => Promise<void>}
+ */
+export function throttled(pause, work) {
+  let [isDue, isRunning] = [false, false];
+  return async () => {
+    isDue = true;
+    if (isRunning) return;
+    for (isRunning = true; isDue; await sleep(pause)) {
+      isDue = false;
+      await attempt(work);
+    }
+    isRunning = false;
+  };
+}
+
+/**
+ * Returns a name without case and accents.
+ * @type {(text: string) => string}
+ */
+export const folded = (text) =>
+  text
+    .normalize("NFKD")
+    .replace(/[\u0300-\u036f]/g, "")
+    .toLowerCase();

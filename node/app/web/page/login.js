@@ -91,7 +91,7 @@ export async function logIn() {
     return false;
   }
   // The secret must not end up in a bookmark or a screenshot.
-  history.replaceState(null, "", "/");
+  history.replaceState(null, "", `/${location.hash}`);
   byId("login").hidden = true;
   return true;
 }

@@ -5,15 +5,14 @@ import { stayConnected } from "./connection.js";
 import { Remembered, attempt, byId, messageOf } from "./dom.js";
 import { acceptFiles } from "./files/uploads.js";
 import { logIn, showRefusal } from "./login.js";
-import { offerNotifications } from "./notify.js";
+import { prepareNotifications } from "./attention/notify.js";
+import { wireControls } from "./controls.js";
+import { followLinks } from "./links.js";
 import { makeDrawer } from "./panels/drawers.js";
-import { applyTheme, switchTheme } from "./theme.js";
+import { applyTheme } from "./theme.js";
 import { cacheLazyModules } from "./update.js";
 
 /** @import { State } from "./types.js" */
-
-/** @type {(id: string, action: () => unknown) => void} */
-const onClick = (id, action) => byId(id).addEventListener("click", () => void attempt(action));
 
 /** @type {(state: State) => Chat} */
 function begin(state) {
@@ -21,35 +20,16 @@ function begin(state) {
   [byId("app").hidden, byId("guest-note").hidden] = [false, !state.guest];
   byId("unencrypted").hidden = location.protocol === "https:";
   const chat = new Chat(state);
-  const account = () => import("./panels/account.js");
-  onClick("add-room", async () => (await import("./panels/join.js")).showJoin(chat.room, chat.command, chat.joinTeam));
-  onClick("add-team", async () => (await import("./teams/start.js")).showStart(chat));
-  onClick("rename", async () => (await account()).rename(chat.reader(), chat.command));
-  onClick("sign-out", async () => (await account()).signOut(state.me));
-  byId("sign-out").hidden = !state.guest;
+
   if (state.guest) byId("words").setAttribute("aria-label", "Search this room");
   if (chat.room && chat.reader().nick === null && !new Remembered(state.me).get("greeted"))
-    void attempt(async () => (await account()).greet(state.me, chat.command));
-  onClick("show-network", async () => (await import("./panels/network.js")).showNetwork(chat.room));
-  onClick("show-guests", async () => (await import("./panels/guests.js")).showGuests(chat.room));
-  onClick("show-phone", async () => (await import("./panels/phone.js")).showPhone());
-  onClick("show-devices", async () => (await import("./panels/devices.js")).showDevices(chat.command));
-  onClick("theme", switchTheme);
-  offerNotifications();
-  byId("search").addEventListener("submit", (event) => {
-    event.preventDefault();
-    void attempt(async () =>
-      (await import("./panels/search.js")).search(
-        /** @type {HTMLInputElement} */ (byId("words")).value,
-        (room, key) => chat.jump(room, key),
-        chat.room,
-        Boolean(state.guest),
-      ),
-    );
-  });
+    void attempt(async () => (await import("./panels/account.js")).greet(state.me, chat.command));
+  wireControls(chat);
+  followLinks(chat);
+  prepareNotifications();
   ["sidebar", "members"].forEach(makeDrawer);
   acceptFiles(() => chat.reader());
-  if (matchMedia("(pointer: fine)").matches) byId("text").focus();
+
   return chat;
 }
 

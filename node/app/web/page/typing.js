@@ -1,7 +1,7 @@
 // Tells others that the user is typing, and shows who else is.
 
 import { call, tryLater } from "./connection.js";
-import { attempt, byId, h, toast, update } from "./dom.js";
+import { byId, h, toast, update } from "./dom.js";
 
 /** @import { Remembered } from "./dom.js" */
 /** @import { Member, Push, State } from "./types.js" */
@@ -21,6 +21,7 @@ export class Typing {
   #input = /** @type {HTMLTextAreaElement} */ (byId("text"));
   #state;
   #remembered;
+  #command;
   #room = "";
   /** @type {Member[]} */
   #members = [];
@@ -37,6 +38,7 @@ export class Typing {
   constructor(state, remembered, command) {
     this.#state = state;
     this.#remembered = remembered;
+    this.#command = command;
     this.#input.addEventListener("input", (event) => {
       // A draft that the page or the browser puts back is not typing.
       if (event.isTrusted && event instanceof InputEvent) this.#typed();
@@ -44,10 +46,6 @@ export class Typing {
     // Sending empties the input without an `input` event. These arrive here after the composer has handled them.
     for (const type of ["input", "keydown", "click", "submit"])
       document.addEventListener(type, () => isMessage(this.#input.value) || this.#stop());
-    byId("switch-typing").addEventListener("click", () => {
-      if (state.guest) this.#switchForGuest();
-      else void attempt(() => command(this.#isOff ? "/typing on" : "/typing off"));
-    });
   }
 
   /** @param {string} room */
@@ -72,16 +70,17 @@ export class Typing {
     this.#show();
   }
 
-  get #isOff() {
+  get isOff() {
     return this.#state.guest ? this.#remembered.get("typing") === "off" : this.#state.typing_off;
   }
 
-  #switchForGuest() {
-    this.#remembered.set("typing", this.#isOff ? "" : "off");
+  async toggle() {
+    if (!this.#state.guest) return this.#command(this.isOff ? "/typing on" : "/typing off");
+    this.#remembered.set("typing", this.isOff ? "" : "off");
     this.#stop();
     this.#show();
     toast(
-      this.#isOff
+      this.isOff
         ? "Nobody sees when you type, and you do not see when others do."
         : "Others see when you type, and you see when they do.",
     );
@@ -89,7 +88,7 @@ export class Typing {
 
   #typed() {
     const isDue = this.#toldAt === null || performance.now() - this.#toldAt >= RENEWAL_MS;
-    if (!isDue || !this.#room || this.#isOff || !isMessage(this.#input.value)) return;
+    if (!isDue || !this.#room || this.isOff || !isMessage(this.#input.value)) return;
     this.#toldAt = performance.now();
     call("typing", { room: this.#room, typing: true }).catch(tryLater);
   }
@@ -110,9 +109,7 @@ export class Typing {
 
   /** The sign is no live region: a screen reader finds it before the input, and does not announce it. */
   #show() {
-    const label = `Turn ${this.#isOff ? "on" : "off"} typing indicators`;
-    update(byId("switch-typing"), label, () => [new Text(label)]);
-    const authors = this.#isOff ? [] : (this.#others.get(this.#room)?.authors ?? []);
+    const authors = this.isOff ? [] : (this.#others.get(this.#room)?.authors ?? []);
     const names = authors.filter((author) => author !== this.#state.me).map((author) => this.#nameOf(author));
     update(byId("typing"), names, () => {
       const [one, other] = names.map((name) => h("bdi", {}, name));

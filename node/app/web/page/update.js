@@ -16,7 +16,9 @@ function isStored(text) {
 
 /** Drafts outlive a reload. An edit, a reply's target, an invitation and whatever is in a dialog do not. */
 function wouldLoseInput() {
-  const fields = /** @type {NodeListOf<HTMLInputElement>} */ (document.querySelectorAll("#text, input:focus"));
+  const fields = /** @type {NodeListOf<HTMLInputElement>} */ (
+    document.querySelectorAll("#text, #thread-text, input:focus")
+  );
   const isBusy =
     document.querySelector("dialog[open], #recorder, [data-unsaved]") ||
     !byId("context").hidden ||

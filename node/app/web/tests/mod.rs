@@ -45,7 +45,22 @@ fn guests_have_only_these_operations_and_each_names_a_room() {
     let verbs: Vec<_> = for_guests.iter().map(|(verb, ..)| *verb).collect();
     assert_eq!(
         verbs,
-        ["lines", "refresh", "fetch", "submit", "about", "search-room", "typing", "commands", "emoji", "post"]
+        [
+            "lines",
+            "refresh",
+            "fetch",
+            "submit",
+            "about",
+            "search-room",
+            "search-room-page",
+            "typing",
+            "commands",
+            "emoji",
+            "thread",
+            "pins",
+            "shared-files",
+            "post"
+        ]
     );
     for (verb, _, signature) in for_guests {
         assert!(signature.replace([' ', '\n'], "").contains("(room:"), "{verb} must act in the room that is checked");

@@ -7,12 +7,15 @@ use std::path::Path;
 use syn::{Attribute, Fields, FnArg, GenericArgument, Item, LitStr, Pat, PathArguments, ReturnType, Signature, Type};
 
 /// Where types are looked up, in this order.
-const FOLDERS: [&str; 7] = [
+const FOLDERS: [&str; 10] = [
     "app/web",
     "app/web/guests",
     "app/web/remote",
     "app/web/teams",
+    "app/web/lists",
+    "app/web/submit",
     "src/model",
+    "src/model/inbox",
     "../crdt/src/sync/replica",
     "app/markup",
 ];
@@ -116,6 +119,7 @@ impl Generator {
             "Option" => format!("{inner} | null"),
             "Vec" if inner.contains('|') => format!("({inner})[]"),
             "Vec" => format!("{inner}[]"),
+            "Box" => inner,
             "bool" => "boolean".to_owned(),
             name if STRINGS.contains(&name) => "string".to_owned(),
             name if NUMBERS.contains(&name) => "number".to_owned(),

@@ -3,7 +3,7 @@
 // Enter takes only an option that is highlighted. None is, at first, if what was typed is complete or a mere sign.
 
 import { tryLater } from "../connection.js";
-import { byId, h } from "../dom.js";
+import { folded, h } from "../dom.js";
 import { calledName } from "../transcript/markup.js";
 import { commandsIn, emojiIn, findEmoji, membersOf } from "./vocabulary.js";
 
@@ -31,12 +31,7 @@ async function offerEmoji(typed, room) {
   return { typed, options, isComplete: false };
 }
 
-/** @type {(text: string) => string} */
-const folded = (text) =>
-  text
-    .normalize("NFKD")
-    .replace(/[\u0300-\u036f]/g, "")
-    .toLowerCase();
+const GROUPS = { "@here": "notifies everybody who is online", "@all": "notifies everybody in the room" };
 
 /** @type {(typed: string, room: string) => Promise<Offer>} */
 async function offerNames(typed, room) {
@@ -51,7 +46,9 @@ async function offerNames(typed, room) {
     label: nick,
     detail: [ambiguous && author.slice(0, 8), !online && "away"].filter(Boolean).join(" · "),
   }));
-  return { typed, options, isComplete };
+  for (const [label, detail] of room.startsWith("dm/") ? [] : Object.entries(GROUPS))
+    if (label.startsWith(`@${folded(start)}`)) options.push({ text: `${label} `, label, detail });
+  return { typed, options, isComplete: isComplete || typed.toLowerCase() in GROUPS };
 }
 
 /** @type {(before: string, room: string, takesCommands: boolean) => Promise<Offer> | null} */
@@ -69,17 +66,21 @@ function offer(before, room, takesCommands) {
 
 export class Completion {
   #input;
-  #list = h("ul", { id: "completions", role: "listbox", "aria-label": "Completions", hidden: true });
+  #list = h("ul", { class: "completions", role: "listbox", "aria-label": "Completions", hidden: true });
   /** @type {Offer | null} */
   #offer = null;
   /** The text before the caret for which the list is shown or asked for. @type {string | null} */
   #before = null;
   #active = -1;
 
-  /** @param {HTMLTextAreaElement} input */
-  constructor(input) {
+  /**
+   * @param {HTMLTextAreaElement} input
+   * @param {string} id That of the list.
+   */
+  constructor(input, id) {
+    this.#list.id = id;
     this.#input = input;
-    byId("composer").prepend(this.#list);
+    input.form?.prepend(this.#list);
     // The input keeps the focus, and a phone its keyboard.
     this.#list.addEventListener("mousedown", (event) => event.preventDefault());
     input.addEventListener("blur", () => this.close());
@@ -144,7 +145,7 @@ export class Completion {
     for (const [name, value] of Object.entries({
       role: "combobox",
       "aria-expanded": "true",
-      "aria-controls": "completions",
+      "aria-controls": this.#list.id,
     })) {
       if (offered) this.#input.setAttribute(name, value);
       else this.#input.removeAttribute(name);

@@ -1,6 +1,6 @@
 // The input: a text, a reply or an edit. Each room has its own draft.
 
-import { isConnected } from "../connection.js";
+import { call, isConnected } from "../connection.js";
 import { attempt, byId, h } from "../dom.js";
 
 /** @import { Remembered } from "../dom.js" */
@@ -21,6 +21,18 @@ export function hasSecret(text) {
 
 /** The keyboard is probably on the screen. Its Enter is the only way to a new line, and is easily hit by mistake. */
 const touchScreen = matchMedia("(pointer: coarse)");
+
+/**
+ * Safari ends the composition before its Enter arrives, and marks that key only by this code.
+ * @type {(event: KeyboardEvent) => boolean}
+ */
+export const isComposing = (event) => event.isComposing || event.keyCode === 229;
+
+/** @type {(event: KeyboardEvent, input: HTMLTextAreaElement) => boolean} */
+export function isSendKey({ key, ctrlKey, metaKey, shiftKey }, { value, selectionStart }) {
+  const isInFence = value.slice(0, selectionStart).split("```").length % 2 === 0;
+  return key === "Enter" && (ctrlKey || metaKey || !(shiftKey || touchScreen.matches || isInFence));
+}
 
 export class Composer {
   #input = /** @type {HTMLTextAreaElement} */ (byId("text"));
@@ -47,12 +59,11 @@ export class Composer {
     this.#forgets = actions.forgets;
     this.#input.addEventListener("input", () => (this.#changed(), void attempt(() => this.#complete())));
     this.#input.addEventListener("keydown", (event) => {
-      // Safari ends the composition before its Enter arrives, and marks that key only by this code.
-      if (event.isComposing || event.keyCode === 229) return;
-      const last = event.key === "ArrowUp" && !this.#input.value && actions.lastOwn();
-      const sends = event.ctrlKey || event.metaKey || !(event.shiftKey || touchScreen.matches);
+      if (isComposing(event)) return;
+      const last = event.key === "ArrowUp" && !event.altKey && !this.#input.value && actions.lastOwn();
+
       if (this.#completion?.press(event)) event.stopPropagation();
-      else if (event.key === "Enter" && sends) this.#submit(actions.send);
+      else if (isSendKey(event, this.#input)) this.#submit(actions.send);
       else if (event.key === "Escape") this.#endContext();
       else if (last) this.begin("edit", last);
       else return;
@@ -81,6 +92,17 @@ export class Composer {
     this.#setContext(parked?.context ?? null);
     this.#input.placeholder = room ? `Message ${room}` : "/join ROOM opens a room";
     this.#set(parked?.context.kind === "edit" ? parked.text : this.#draft(room));
+  }
+
+  /** Reads the line that is being answered again: it may have been edited or deleted, or have expired. */
+  async refreshQuote() {
+    const context = this.#context;
+    if (context?.kind !== "reply") return;
+    const [line = { ...context.line, text: "" }] = await call("refresh", {
+      room: this.#room,
+      keys: [context.line.key],
+    });
+    if (context === this.#context) this.#setContext({ ...context, line });
   }
 
   /** @param {Context | null} context */
@@ -142,7 +164,7 @@ export class Composer {
     // A browser may not try a module again that it has failed to load.
     if (!this.#completion && !(/[@＠:/]/.test(this.#input.value) && isConnected())) return;
     const { Completion } = await import("./completion.js");
-    this.#completion ??= new Completion(this.#input);
+    this.#completion ??= new Completion(this.#input, "completions");
     await this.#completion.update(this.#room, !this.#context);
   }
 

@@ -26,7 +26,9 @@ function onSwipe(element, turn) {
 
 /** @param {HTMLImageElement} first */
 export function view(first) {
-  const pictures = /** @type {HTMLImageElement[]} */ ([...byId("log").querySelectorAll(".picture img")]);
+  const pictures = /** @type {HTMLImageElement[]} */ ([
+    ...(first.closest("#panel") ?? byId("log")).querySelectorAll(".picture img"),
+  ]);
   let at = pictures.indexOf(first);
   if (at < 0) return;
   const stage = h("div", { class: "stage", tabindex: -1, autofocus: true });

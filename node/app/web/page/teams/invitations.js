@@ -1,27 +1,14 @@
 // Inviting people to a team, and the invitations that are still open.
 
-import { call, tryLater } from "../connection.js";
 import { button, h, update } from "../dom.js";
+import { knownPeople } from "../people/known.js";
 import { form, options, row, textInput } from "./fields.js";
-import { isAdmin, teams } from "./list.js";
+import { isAdmin } from "./list.js";
 
 /** @import { Tab } from "./dialog.js" */
-/** @import { Room, Team, TeamInvitation } from "../types.js" */
+/** @import { Team, TeamInvitation } from "../types.js" */
 
 const DAY_MS = 86_400_000;
-
-/**
- * Returns the names of the people in the user's teams and open rooms, by their keys.
- * @type {(rooms: Room[]) => Promise<Map<string, string>>}
- */
-async function knownPeople(rooms) {
-  const people = new Map(teams.flatMap((team) => team.members).map(({ author, nick }) => [author, nick]));
-  for (const { name } of rooms.filter(({ name }) => !teams.some((team) => team.rooms.includes(name)))) {
-    const about = await call("about", { room: name }).catch(tryLater);
-    for (const { author, nick, guest } of about?.members ?? []) if (!guest) people.set(author, nick);
-  }
-  return people;
-}
 
 /** @type {(invitation: string) => HTMLElement} */
 function copyable(invitation) {

@@ -34,14 +34,21 @@ export const findTeam = (name) => teams.find((team) => team.name === name);
 export const isAdmin = ({ role }) => role === "admin" || role === "owner";
 
 /**
+ * Whether a room is an earlier one, whose messages a room of its team shows.
+ * @param {string} room
+ */
+export function isTeamHistory(room) {
+  // A room that was just created is not listed either, hence the suffix.
+  return !!teamNameOf(room) && /-old(-?\d+)?$/.test(room) && !findTeam(teamNameOf(room))?.rooms.includes(room);
+}
+
+/**
  * Says why the user cannot write in a room, or nothing if they can.
  * @type {(room: string) => string}
  */
 export function whyReadOnly(room) {
   const team = findTeam(teamNameOf(room));
   if (team && !team.role) return `${team.name}: ${team.standing}.`;
-  // A room that was just created is not listed either, hence the suffix.
-  if (team && !team.rooms.includes(room) && /-old(-?\d+)?$/.test(room))
-    return "This is history that was brought into the team. You can read it, but not write.";
+  if (isTeamHistory(room)) return "This is history that was brought into the team. You can read it, but not write.";
   return team?.archived.includes(room) ? "This room is archived. You can read it, but not write." : "";
 }

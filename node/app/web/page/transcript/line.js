@@ -1,6 +1,6 @@
 // One line of the transcript.
 
-import { h, timeFormat } from "../dom.js";
+import { button, h, timeFormat } from "../dom.js";
 import { renderFile } from "../files/file.js";
 import { mayBeLong } from "./folding.js";
 import { markup, mentions } from "./markup.js";
@@ -17,6 +17,12 @@ import { renderReactions } from "./reactions.js";
  * @property {string} me
  * @property {string | null} nick
  * @property {boolean} isGuest
+ * @property {boolean} hasInbox Whether the node says what concerns the reader.
+ * @property {boolean} hasThreads
+ * @property {string} [thread] The thread in whose panel the lines are.
+ * @property {(line: Line) => unknown} openThread
+ * @property {(line: Line) => unknown} markUnread
+ * @property {(line: Line, anchor: Element) => unknown} showAuthor
  * @property {(post: Post) => void} post
  * @property {(kind: "reply" | "edit", line: Line) => void} compose
  * @property {(line: Line) => void} pickEmoji
@@ -42,11 +48,17 @@ export function coloured(element, author) {
 }
 
 /**
- * Whether somebody else's line mentions or answers the reader.
- * @type {(line: Line, reader: {me: string, nick?: string | null}) => boolean}
+ * Whether a line concerns the reader.
+ * @type {(line: Line, reader: Reader) => boolean}
  */
-export const isFor = ({ author, file, text, reply }, { me, nick }) =>
-  author !== me && (reply?.author === me || mentions(file ? file.caption : text, nick));
+export function isFor({ author, file, text, reply, concern, mentions: called = [] }, { me, nick, hasInbox }) {
+  if (hasInbox) return !!concern;
+  const isCalled = called.some(({ authors }) => authors.length === 0 || authors.includes(me));
+  return author !== me && (isCalled || reply?.author === me || mentions(file ? file.caption : text, nick));
+}
+
+/** @type {(count: number) => string} */
+export const replyCount = (count) => (count === 1 ? "1 reply" : `${count || "No"} replies`);
 
 /** @type {(line: Line, reader: Reader) => HTMLElement} */
 export function renderLine(line, reader) {
@@ -61,27 +73,37 @@ export function renderLine(line, reader) {
     line.after_removal &&
       h("div", {}, h("small", {}, "⚠ Its author may have written this after they left the team or were removed")),
     line.retired && h("div", {}, h("small", {}, "⚠ By a retired key: somebody else may have written this")),
-    reply && h("button", { class: "quote", click: () => reader.jump(reply.key) }, ...quoted),
+    reply &&
+      reply.key !== reader.thread &&
+      h("button", { class: "quote", click: () => reader.jump(reply.key) }, ...quoted),
     line.deleted && h("div", { class: "text deleted dim" }, "This message was deleted."),
     !!text &&
       h(
         "div",
         { class: line.action ? "text action" : "text", dir: "auto" },
-        ...markup(text, line.markup),
+        ...markup(text, line.markup, line.mentions),
         line.edited && h("small", {}, " (edited)"),
       ),
     file && renderFile(file, key, reader),
     reactions.length > 0 && renderReactions(line, reader),
+    !!line.replies &&
+      !reader.thread &&
+      button(replyCount(line.replies), () => reader.openThread(line), { class: "link replies" }),
     line.delivery && renderDelivery(line.delivery),
   ];
   const content = line.muted ? [renderMuted(line)] : parts;
   const attributes = {
-    class: isFor(line, reader) && !line.muted ? "line mentions" : "line",
+    class: isFor(line, reader) && line.concern !== "direct" && !line.muted ? "line mentions" : "line",
     tabindex: -1,
     "data-key": key,
   };
   const element = coloured(h("article", attributes, ...content), author);
-  if (mayBeLong(text)) element.querySelector(".text")?.classList.add("long");
+  // The keyboard reaches this through the toolbar.
+  for (const part of reader.isGuest || author === reader.me ? [] : element.querySelectorAll(".avatar, .head .nick")) {
+    part.classList.add("person");
+    part.addEventListener("click", () => reader.showAuthor(line, part));
+  }
+  if (mayBeLong(text) && !reader.thread) element.querySelector(".text")?.classList.add("long");
   element.classList.toggle("has-receipt", !!line.delivery);
   return element;
 }

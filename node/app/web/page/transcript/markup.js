@@ -1,19 +1,29 @@
 // Draws the markup that the program has found in a text, and finds mentions.
 
 import { h } from "../dom.js";
+import { linkedKey } from "../links.js";
 
-/** @import { Block, Span, SpanStyle } from "../types.js" */
+/** @import { Block, Mention, Span, SpanStyle } from "../types.js" */
 
 /** @type {Record<Exclude<SpanStyle, "link">, keyof HTMLElementTagNameMap>} */
 const TAGS = { strike: "del", bold: "strong", italic: "em", code: "code" };
+
+/** @type {(text: string) => string} */
+const literal = (text) => text.replace(/[\\^$.*+?()[\]{}|/]/g, "\\$&");
+
+/** @type {(text: string, inner: Node | string) => HTMLElement} */
+function renderLink(text, inner) {
+  const key = linkedKey(text);
+  if (key) return h("a", { href: `/#message=${key}` }, "Link to a message");
+  const href = /^www\./i.test(text) ? `https://${text}` : text;
+  return h("a", { href, target: "_blank", rel: "noopener noreferrer", dir: "ltr" }, inner);
+}
 
 /** @type {(span: Span) => Node | string} */
 const renderSpan = ({ text, styles }) =>
   styles.reduceRight(
     (/** @type {Node | string} */ inner, style) =>
-      style === "link"
-        ? h("a", { href: text, target: "_blank", rel: "noopener noreferrer", dir: "ltr" }, inner)
-        : h(TAGS[style], { dir: style === "code" && "ltr" }, inner),
+      style === "link" ? renderLink(text, inner) : h(TAGS[style], { dir: style === "code" && "ltr" }, inner),
     text,
   );
 
@@ -56,9 +66,34 @@ const renderBlocks = (blocks, last) =>
     return [h(kind === "number" ? "ol" : "ul", { role: "list" }, ...run.map(renderItem))];
   });
 
-/** @type {(text: string, blocks: Block[] | null | undefined) => (Node | string)[]} */
-export function markup(text, blocks) {
-  if (!blocks) return [text];
+/**
+ * Isolates each `@name`, so that the words around it give the text its direction. One that reaches somebody is marked.
+ * @type {(parent: Element, names: string[], pattern: RegExp) => void}
+ */
+function markMentions(parent, names, pattern) {
+  for (const node of [...parent.childNodes]) {
+    if (node instanceof Element && !node.matches("a, code, pre")) markMentions(node, names, pattern);
+    if (!(node instanceof Text)) continue;
+    const parts = node.data.split(pattern);
+    node.replaceWith(
+      ...parts.map((part, at) => (at % 3 === 2 ? h("bdi", { class: names.includes(part) && "at" }, part) : part)),
+    );
+  }
+}
+
+/** @type {(text: string, blocks: Block[] | null | undefined, mentioned?: Mention[]) => (Node | string)[]} */
+export function markup(text, blocks, mentioned = []) {
+  const nodes = blocks ? renderQuotes(blocks) : [text];
+  if (!text.includes("@")) return nodes;
+  const names = mentioned.map((each) => each.text).sort((a, b) => b.length - a.length);
+  const choices = [...names.map(literal), `@(?:${LETTER})+`].join("|");
+  const parent = h("div", {}, ...nodes);
+  markMentions(parent, names, new RegExp(`(^|(?!${LETTER})[^])(${choices})(?!${LETTER})`, "u"));
+  return [...parent.childNodes];
+}
+
+/** @type {(blocks: Block[]) => (Node | string)[]} */
+function renderQuotes(blocks) {
   return runs(blocks, "quoted").flatMap((run) => {
     const nodes = renderBlocks(run, blocks.at(-1));
     return run[0].quoted ? [h("blockquote", {}, ...nodes)] : nodes;
@@ -80,6 +115,6 @@ export const calledName = (nick) => nick.replace(/(.) \(guest\)$/u, "$1");
 export function mentions(text, nick) {
   const name = calledName(nick ?? "");
   if (!name || !text.toLowerCase().includes(name.toLowerCase())) return false;
-  const escaped = name.replace(/[\\^$.*+?()[\]{}|/]/g, "\\$&");
-  return new RegExp(`(?:^|(?!${LETTER})[^])${escaped}(?!${LETTER})`, "iu").test(text.replace(LINK, ""));
+
+  return new RegExp(`(?:^|(?!${LETTER})[^])${literal(name)}(?!${LETTER})`, "iu").test(text.replace(LINK, ""));
 }

@@ -76,7 +76,7 @@ export class Selection {
 
   /** @param {MouseEvent} event */
   #tapped({ target, clientY }) {
-    const isControl = /** @type {Element} */ (target).closest("a, button, summary, audio, video");
+    const isControl = /** @type {Element} */ (target).closest("a, button, summary, audio, video, .person");
     const row = this.#rowOf(target);
     if (!row || isControl || row === this.#current?.row) this.#select(undefined);
     else this.#select(row, clientY - row.element.getBoundingClientRect().top);
@@ -85,7 +85,7 @@ export class Selection {
   /** @type {(event: KeyboardEvent, lastVisible: Row | undefined) => void} */
   #move(event, lastVisible) {
     const step = { ArrowUp: -1, ArrowDown: 1 }[event.key];
-    if (!step || event.target instanceof HTMLMediaElement) return;
+    if (!step || event.altKey || event.target instanceof HTMLMediaElement) return;
     event.preventDefault();
     const rows = this.#rows();
     const at = rows.findIndex((row) => row.element.contains(document.activeElement));

@@ -2,6 +2,8 @@
 
 import { call, tryLater } from "../connection.js";
 import { button, h } from "../dom.js";
+import { copyLink } from "../links.js";
+import { openMenu } from "../menu.js";
 import { toggleReaction } from "./reactions.js";
 
 /** @import { Line } from "../types.js" */
@@ -18,21 +20,34 @@ async function offerDeletion(toolbar, line, room) {
   const { author } = line;
   ownGuests.set(author, ownGuests.get(author) ?? (await call("is-own-guest", { author })));
   const ask = async () => (await import("../panels/moderation.js")).askToDeleteOne(room, line);
-  if (ownGuests.get(author)) toolbar.append(button("Delete", ask));
+  if (ownGuests.get(author)) toolbar.lastChild?.before(button("Delete", ask));
 }
 
 /** @type {(line: Line, reader: Reader) => HTMLElement} */
 export function renderToolbar(line, reader) {
   const isOwn = line.author === reader.me;
+  const showMore = () => {
+    const row = /** @type {HTMLElement} */ (more.closest(".line"));
+    // The toolbar goes while the menu is open, so the focus returns to the line.
+    row.focus({ preventScroll: true });
+    openMenu("Message", more, [
+      ["Copy link", () => copyLink(line.key)],
+      reader.hasInbox && ["Mark as unread", () => reader.markUnread(line)],
+      !isOwn && !reader.isGuest && ["About the author", () => reader.showAuthor(line, row)],
+    ]);
+  };
+  const more = button("⋯", showMore, { "aria-label": "More actions", "aria-haspopup": "dialog" });
   const toolbar = h(
     "div",
     { class: "toolbar" },
     button("👍", () => toggleReaction(line, "👍", reader), { "aria-label": "Thumbs up" }),
     button("React", () => reader.pickEmoji(line)),
     button("Reply", () => reader.compose("reply", line)),
+    reader.hasThreads && !reader.thread && button("Thread", () => reader.openThread(line)),
     button(line.pinned ? "Unpin" : "Pin", () => reader.post({ do: "pin", to: line.key, pinned: !line.pinned })),
     isOwn && !line.earlier && button("Edit", () => reader.compose("edit", line)),
     isOwn && button("Delete", () => reader.askToDelete(line)),
+    more,
   );
   if (!isOwn && !reader.isGuest && reader.kind !== "private" && reader.kind !== "direct")
     void offerDeletion(toolbar, line, reader.room).catch(tryLater);

@@ -3,10 +3,10 @@
 // The invariants: the window has no gaps, and no line leaves the screen unseen while the reader is away.
 
 import { call, tryLater } from "../connection.js";
-import { byId, isAttended, timeFormat } from "../dom.js";
+import { byId, timeFormat } from "../dom.js";
 import { redrawAroundMedia } from "../files/media.js";
 import { Folding, mayBeLong } from "./folding.js";
-import { renderLine } from "./line.js";
+import { isFor, renderLine } from "./line.js";
 import { Selection } from "./selection.js";
 import { Viewport } from "./viewport.js";
 
@@ -31,6 +31,7 @@ export class Transcript {
   #log = byId("log");
   #reader;
   #position;
+  #isWatched;
   /** @type {Row[]} */
   #rows = [];
   #viewport = new Viewport(this.#log, () => this.#rows);
@@ -43,6 +44,8 @@ export class Transcript {
   #hasEnd = true;
   #isStale = true;
   #isBusy = false;
+  /** Whether a jump may have passed over unread lines. Nothing becomes read until the reader is back at those. */
+  #hasJumped = false;
   #timer = 0;
   #zone = 0;
   /** The key up to which the room is read, here or elsewhere. */
@@ -56,8 +59,10 @@ export class Transcript {
   /**
    * @param {Reader} reader
    * @param {Promise<Position | undefined>} position
+   * @param {() => boolean} isWatched Whether the user can be taken to see it.
    */
-  constructor(reader, position) {
+  constructor(reader, position, isWatched) {
+    this.#isWatched = isWatched;
     this.#reader = reader;
     this.#position = position.then((known) => {
       this.#read = known?.read ?? "";
@@ -93,9 +98,37 @@ export class Transcript {
    * @param {string} read How far the room is read, as far as the program knows.
    */
   look(read) {
-    const seen = isAttended() ? (this.isAtEnd ? this.#rows.at(-1) : this.#viewport.lastWhole)?.line.key : undefined;
-    for (const key of [read, seen ?? ""]) if (key > this.#read) this.#read = key;
+    if (read > this.#read) this.#read = read;
+    if (this.#hasJumped && (this.#target || this.hasSkipped)) return undefined;
+    this.#hasJumped = false;
+    const seen = this.#isWatched()
+      ? (this.isAtEnd ? this.#rows.at(-1) : this.#viewport.lastWhole)?.line.key
+      : undefined;
+    if (seen && seen > this.#read) this.#read = seen;
     return seen;
+  }
+
+  /** Whether a jump has left unread lines above the screen. */
+  get hasSkipped() {
+    const [first, top] = [this.#rows[0]?.line.key, this.visible[0]?.key];
+    if (!this.#hasJumped || !this.#read || !first || !top) return false;
+    return (!this.#hasStart && first > this.#read) || (this.#firstUnread(this.#lines()) ?? top) < top;
+  }
+
+  /**
+   * Moves the rule "New" to where the user has marked the room as unread.
+   * @param {string} read
+   */
+  rewind(read) {
+    this.#read = read;
+    const first = this.#firstUnread(this.#lines()) ?? "";
+    if (first !== this.#firstNew) this.#viewport.keepPlace(() => this.#replace(this.#rows, first));
+  }
+
+  jumpToUnread() {
+    this.#hasJumped = true;
+    this.#target = "unread";
+    this.reload();
   }
 
   /** @param {NewLines} push */
@@ -121,6 +154,7 @@ export class Transcript {
 
   /** @param {string | null} key Without one, goes to the newest line. */
   jump(key) {
+    this.#hasJumped = key !== null;
     this.#viewport.isFollowing = key === null;
     if (key === null && this.#hasEnd && !this.#isStale) {
       this.#viewport.resized();
@@ -182,7 +216,7 @@ export class Transcript {
 
   async #loadAnew() {
     const { isFollowing } = this.#viewport;
-    const isAway = !isAttended() && this.#read > FIRST_KEY;
+    const isAway = !this.#isWatched() && this.#read > FIRST_KEY;
     const target = this.#target ?? (isFollowing ? (isAway ? "unread" : "newest") : null);
     const wanted = typeof target === "object" ? target?.line : undefined;
     const around = target === "unread" ? this.#read : target === "newest" ? "" : (wanted ?? this.visible[0]?.key);
@@ -195,7 +229,7 @@ export class Transcript {
     [this.#hasStart, this.#hasEnd] = [!older.more, !newer?.more];
     if (target) this.#viewport.isFollowing = !wanted;
     const lines = [...older.lines, ...(newer?.lines ?? [])];
-    if (target && !around && !isAttended()) this.#read = lines.at(-1)?.key ?? this.#read;
+    if (target && !around && !this.#isWatched()) this.#read = lines.at(-1)?.key ?? this.#read;
     this.#show(lines, target === "unread" && !!around);
     const row = this.#rows.find((each) => each.line.key === wanted);
     if (row) this.#showFound(row);
@@ -223,7 +257,7 @@ export class Transcript {
       for (const line of changed) if (lines.has(line.key)) lines.set(line.key, line);
     }
     const sorted = [...lines.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
-    this.#show(sorted, !isAttended());
+    this.#show(sorted, !this.#isWatched());
   }
 
   /**
@@ -254,7 +288,7 @@ export class Transcript {
 
   /** @type {(line: Line, known: Row | undefined) => Row} */
   #draw(line, known) {
-    const json = known?.line === line ? known.json : JSON.stringify(line);
+    const json = known?.line === line ? known.json : JSON.stringify([line, isFor(line, this.#reader)]);
     if (known?.json === json) return known;
     const element = renderLine(line, this.#reader);
     if (!known || !redrawAroundMedia(known.element, element)) return { line, json, element };

@@ -1,48 +1,41 @@
 // The people of the current room.
 
 import { ask, confirm } from "../dialogs.js";
-import { button, byId, h, update } from "../dom.js";
+import { attempt, button, byId, h, update } from "../dom.js";
 import { findTeam, teamNameOf, whyReadOnly } from "../teams/list.js";
 
-/** @import { Command } from "./sidebar.js" */
+/** @import { Chat } from "../chat.js" */
 /** @import { Member } from "../types.js" */
 
-/**
- * @param {import("../transcript/line.js").Reader} reader
- * @param {Member[]} members
- * @param {Command} command
- * @param {import("../teams/dialog.js").OpenTeam} openTeam
- */
-export function showMembers({ room, kind, me, isGuest }, members, command, openTeam) {
+/** @type {(chat: Chat, members: Member[]) => void} */
+export function showMembers(chat, members) {
+  const [{ room, kind, me, isGuest }, { openTeam }] = [chat.reader(), chat];
+  const command = (/** @type {string} */ line) => attempt(() => chat.command(line, room));
   const team = teamNameOf(room);
   const [isInTeam, canWrite] = [!!findTeam(team)?.role, !whyReadOnly(room)];
-  const entry = (/** @type {Member} */ { author, nick, ambiguous, online, guest }) => {
+  const entry = (/** @type {Member} */ { author, nick, ambiguous, online, muted }) => {
     const parts = [
       h("span", { class: online ? "dot online" : "dot" }),
       h("bdi", {}, nick),
       ambiguous && h("small", {}, author.slice(0, 8)),
+      muted && h("small", {}, "muted"),
     ];
-    const talk = { class: "entry", title: "Write a direct message", click: () => void command(`/msg ${author}`) };
-    const canTalk = !isGuest && author !== me && !guest;
-    return h("li", {}, canTalk ? h("button", talk, ...parts) : h("div", { class: "entry" }, ...parts));
+    if (isGuest || author === me) return h("li", {}, h("div", { class: "entry" }, ...parts));
+    const attributes = { class: "entry", "aria-haspopup": "dialog", "data-id": author };
+    const person = h("button", attributes, ...parts);
+    person.addEventListener("click", () => void chat.showPerson({ author, nick }, person));
+    return h("li", {}, person);
   };
   const section = (/** @type {string} */ title, /** @type {boolean} */ online) => {
     const items = members.filter((member) => member.online === online).map(entry);
     return items.length ? [h("h2", {}, `${title} · ${items.length}`), h("ul", {}, ...items)] : [];
   };
-  const showInvitation = h(
-    "div",
-    {},
-    button("Show the invitation instead", () => command("/invite")),
-  );
   const tools = [
     team && isInTeam && button("Invite somebody", () => openTeam(team, "Invite")),
     team && button("Members and rooms", () => openTeam(team)),
     kind === "private" &&
       !team &&
-      button("Invite somebody", () =>
-        ask("Invite", "Names or keys", { Invite: (who) => command(`/invite ${who}`) }, showInvitation),
-      ),
+      button("Invite somebody", async () => (await import("./invite.js")).showInvite(chat)),
     canWrite &&
       button("Set the topic", () =>
         ask("Topic", "The new topic, or - for none", { Set: (text) => command(`/topic ${text}`) }),
@@ -64,6 +57,6 @@ export function showMembers({ room, kind, me, isGuest }, members, command, openT
   ];
   update(byId("members"), [room, kind, members, isInTeam, canWrite], () => [
     h("div", { id: "people" }, ...section("Online", true), ...section("Away", false)),
-    h("div", { class: "tools owner" }, ...tools),
+    h("div", { class: "tools owner", hidden: !room }, ...tools),
   ]);
 }

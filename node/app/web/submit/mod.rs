@@ -1,5 +1,7 @@
 //! What the user enters on the page. It is parsed, checked and carried out as in the other front ends.
 
+mod confirm;
+
 use distchat_node::{AuthorId, Page, Post, PostToken, RoomName};
 use serde::{Deserialize, Serialize};
 
@@ -125,7 +127,12 @@ impl Caller {
         }
         // The page's lists show what these have changed.
         let is_silent = matches!(command, Command::Private(Action::Accept(_) | Action::Block(_) | Action::Unblock(_)));
-        let outcome = Box::pin(execute::execute(context.clone(), command)).await;
+        let mut outcome = Box::pin(execute::execute(context.clone(), command.clone())).await;
+        if context.asks
+            && let Some(asked) = Box::pin(confirm::question(&context, &command, &outcome.reports)).await
+        {
+            outcome.reports = vec![Report::Question(asked.into())];
+        }
         let left = outcome.closed.is_some() && outcome.closed == context.current;
         let mut output =
             Output { posted: outcome.posted.map(HexKey), entered: outcome.entered, left, ..Output::default() };

@@ -1,9 +1,9 @@
 // How far each room is read, and how much is unread.
 
-import { call, tryLater } from "./connection.js";
+import { call, tryLater } from "../connection.js";
 
-/** @import { Remembered } from "./dom.js" */
-/** @import { Line, Position, Room } from "./types.js" */
+/** @import { Remembered } from "../dom.js" */
+/** @import { Line, Position, Room } from "../types.js" */
 /** @typedef {(line: Line) => boolean} IsForMe */
 
 /** Greater counts are not shown in full. */
@@ -18,6 +18,8 @@ export class Positions {
   known = new Map();
   /** @type {Set<string>} The rooms in which the counts may have changed. */
   stale = new Set();
+  /** @type {Set<string>} The rooms that were marked as unread, here or elsewhere, since the user has entered them. */
+  marked = new Set();
   #isCounting = false;
 
   /** @param {Remembered} remembered */
@@ -34,8 +36,18 @@ export class Positions {
     const stored = this.remembered.get(`read ${room}`);
     this.stale.delete(room);
     const position = await call("position", { room, up_to: (seen > stored ? seen : stored) || null }).catch(tryLater);
+    const before = this.known.get(room);
+    if (before && position?.marked && (!before.marked || position.marked < before.marked)) this.marked.add(room);
+    else if (before?.marked && position && !position.marked) this.marked.delete(room);
     if (position) (this.known.set(room, position), this.remembered.set(`read ${room}`, ""));
     return this.known.get(room);
+  }
+
+  /** @type {(room: string, key: string) => Promise<void>} */
+  async markUnread(room, key) {
+    await call("mark-unread", { room, key });
+    this.marked.add(room);
+    await this.update(room);
   }
 
   /**

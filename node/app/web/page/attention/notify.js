@@ -1,8 +1,8 @@
 // Notifications and the sound. Each author causes only a few, so that a bot does not flood the user, and hides nobody else.
 
-import { byId, settings } from "./dom.js";
+import { settings } from "../dom.js";
 
-/** @import { Line } from "./types.js" */
+/** @typedef {{author: string, tag: string, title: string, body: string, open: () => unknown}} Notice */
 
 /** How many notifications an author causes within how many milliseconds. The terminal has the same limit. */
 const BURST = 3;
@@ -13,19 +13,25 @@ let recent = [];
 /** @type {AudioContext | undefined} */
 let audio;
 
-const hasSound = () => settings.get("sound") !== "off";
+export const hasSound = () => settings.get("sound") !== "off";
 
-/** Wires up the two controls. */
-export function offerNotifications() {
+export function switchSound() {
+  settings.set("sound", hasSound() ? "off" : "");
+  chime();
+}
+
+/** Phones take notifications only from a service worker, which shows at the first attempt. */
+let isRefused = false;
+
+/** Browsers withhold notifications on plain HTTP, except on loopback. */
+export const canNotify = () => window.Notification?.permission === "granted" && !isRefused;
+
+export const canAskToNotify = () => isSecureContext && window.Notification?.permission === "default";
+
+export function prepareNotifications() {
   // The user has come to look, so whatever comes next is news.
   window.addEventListener("focus", () => (recent = []));
-  const [ask, sound] = [byId("notify"), byId("sound")];
-  ask.hidden = !isSecureContext || window.Notification?.permission !== "default";
-  ask.addEventListener("click", async () => (ask.hidden = (await Notification.requestPermission()) !== "default"));
-  const label = () => (sound.textContent = hasSound() ? "Turn the sound off" : "Turn the sound on");
-  sound.addEventListener("click", () => (settings.set("sound", hasSound() ? "off" : ""), label(), chime()));
-  window.addEventListener("storage", label);
-  label();
+
   // Safari plays only through a context that has begun at a click or a key.
   let isUnlocked = false;
   const unlock = () => {
@@ -59,30 +65,25 @@ function chime() {
 
 /**
  * Returns whether the system has taken it. That has its own sound, and knows when the user must not be disturbed.
- * @type {(room: string, line: Line, open: (key: string) => void) => boolean}
+ * @type {(notice: Notice) => boolean}
  */
-function showNotification(room, { author, nick, text, key }, open) {
-  // Browsers withhold notifications on plain HTTP, except on loopback.
-  if (window.Notification?.permission !== "granted") return false;
+function showNotification({ title, body, tag, open }) {
+  if (!canNotify()) return false;
   try {
-    const options = { body: text.slice(0, 200), tag: `${room} ${author}`, silent: !hasSound() || null };
-    new Notification(`${nick} in ${room}`, options).onclick = () => (window.focus(), open(key));
-    return true;
+    const options = { body: body.slice(0, 200), tag, silent: !hasSound() || null };
+    new Notification(title, options).onclick = () => (window.focus(), open());
   } catch {
-    // Phones take them only from a service worker.
-    return false;
+    isRefused = true;
   }
+  return !isRefused;
 }
 
-/**
- * Tells of the newest of each author's lines.
- * @type {(room: string, lines: Line[], open: (key: string) => void) => void}
- */
-export function notify(room, lines, open) {
+/** @param {Notice} notice */
+export function notify(notice) {
   const now = performance.now();
   recent = recent.filter(({ at }) => now - at < WINDOW_MS);
-  const newest = [...new Map(lines.map((line) => [line.author, line])).values()];
-  const due = newest.filter(({ author }) => recent.filter((each) => each.author === author).length < BURST);
-  recent.push(...due.map(({ author }) => ({ author, at: now })));
-  if (due.map((line) => showNotification(room, line, open)).includes(false)) chime();
+  if (recent.filter(({ author }) => author === notice.author).length >= BURST) return;
+  const hasJustSounded = recent.some(({ at }) => now - at < 50);
+  recent.push({ author: notice.author, at: now });
+  if (!showNotification(notice) && !hasJustSounded) chime();
 }

@@ -1,0 +1,89 @@
+// What is in the owner's inbox, and its badge.
+
+import { call, tryLater } from "../connection.js";
+import { byId, h, throttled, update } from "../dom.js";
+import { shownCount } from "./positions.js";
+
+/** @import { Chat } from "../chat.js" */
+/** @import { InboxItem, Line, Push, Waiting } from "../types.js" */
+
+const PAUSE_MS = 300;
+
+/** Fires `change`. */
+export class Inbox extends EventTarget {
+  /** @type {InboxItem[]} */
+  items = [];
+  /** @type {Waiting[]} Invitations and requests. */
+  waiting = [];
+  hasMore = false;
+  /** How many pages of items the user has asked for. */
+  pages = 1;
+  #chat;
+  /** @type {string[]} The lines on the screen that the node knows to be seen. */
+  #reported = [];
+
+  /** @param {Chat} chat */
+  constructor(chat) {
+    super();
+    this.#chat = chat;
+  }
+
+  get unread() {
+    const items = this.items.filter((item) => item.unread);
+    const invitations = this.waiting.filter(({ id }) => id);
+    // A request comes with a message or an invitation, and the two count once.
+    const rooms = [...items, ...invitations].map(({ room }) => room);
+    return rooms.length + this.waiting.filter(({ room }) => !rooms.includes(room)).length;
+  }
+
+  reload = throttled(PAUSE_MS, () => this.#load().catch(tryLater));
+
+  async loadWaiting() {
+    this.waiting = await call("inbox");
+    this.#changed();
+  }
+
+  /** @param {Push} push */
+  receive(push) {
+    const isAffected = (/** @type {InboxItem} */ { room, line }) =>
+      push.push === "lines"
+        ? push.changed.some(({ key }) => key === line.key)
+        : push.push === "position" && push.room === room;
+    // A reply begins to concern the user when the line that it answers arrives.
+    const hasNew = push.push === "lines" && push.changed.some((line) => line.concern);
+    if (hasNew || ["inbox", "inbox_items", "reload", "left"].includes(push.push) || this.items.some(isAffected))
+      void this.reload();
+  }
+
+  /**
+   * The reading position does not clear what has arrived late, or was reached by a jump.
+   * @type {(room: string, lines: Line[]) => Promise<void>}
+   */
+  async noteSeen(room, lines) {
+    const shown = lines.filter((line) => line.concern).map((line) => line.key);
+    const keys = shown.filter((key) => !this.#reported.includes(key));
+    if (keys.length) await call("inbox-seen", { room, keys });
+    this.#reported = shown;
+  }
+
+  async #load() {
+    /** @type {InboxItem[]} */
+    const items = [];
+    let hasMore = this.#chat.hasInbox;
+    for (let count = 0; count < this.pages && hasMore; count++) {
+      const page = await call("inbox-items", { skip: items.length });
+      items.push(...page.items);
+      hasMore = page.more;
+    }
+    [this.items, this.hasMore] = [items, hasMore];
+    this.#changed();
+  }
+
+  #changed() {
+    const { unread } = this;
+    update(byId("inbox-count"), unread, () =>
+      unread ? [new Text(shownCount(unread)), h("span", { class: "unseen" }, " new")] : [],
+    );
+    this.dispatchEvent(new Event("change"));
+  }
+}

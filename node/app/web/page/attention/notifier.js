@@ -1,0 +1,73 @@
+// Decides what the user is notified of. The node says so for the owner; for guests and with an old node, the page does.
+
+import { call, tryLater } from "../connection.js";
+import { byId, isAttended, sleep } from "../dom.js";
+import { canNotify, notify } from "./notify.js";
+
+/** @import { Chat } from "../chat.js" */
+/** @import { Line, Push } from "../types.js" */
+
+/** A line of this age waits so long for its notification. The terminal has the same times. */
+const [OLD_MS, POSITION_MS] = [5000, 5000];
+/** How long a line may take to reach the screen. */
+const DRAWING_MS = 400;
+
+/**
+ * Keeps a daemon from showing a second notification.
+ * @type {(key: string) => void}
+ */
+const claim = (key) => void call("notified", { key }).catch(tryLater);
+
+/**
+ * A line that arrives late may have been read on another device, whose position comes a moment later.
+ * @type {(chat: Chat, room: string, line: Line) => Promise<boolean>}
+ */
+async function staysUnread(chat, room, line) {
+  await sleep(POSITION_MS);
+  const item = chat.inbox.items.find((each) => each.line.key === line.key);
+  if (item) return item.unread;
+  const { read, unread } = (await chat.positions.update(room)) ?? {};
+  return line.key > (read ?? "") || (line.delay !== null && !!unread);
+}
+
+/** @type {(chat: Chat, room: string, line: Line) => Promise<void>} */
+async function tell(chat, room, line) {
+  const { author, nick, text, key, time } = line;
+  if (!chat.state.guest && Date.now() - time > OLD_MS && !(await staysUnread(chat, room, line))) return;
+  notify({
+    author,
+    tag: `${room} ${author}`,
+    title: `${nick} in ${room}`,
+    body: text,
+    open: () => chat.open(room, key),
+  });
+}
+
+/**
+ * Tells of the newest of each author's lines.
+ * @type {(chat: Chat, room: string, lines: Line[]) => void}
+ */
+export function notifyOfLines(chat, room, lines) {
+  if (room === chat.room && isAttended()) return;
+  for (const line of new Map(lines.map((line) => [line.author, line])).values()) void tell(chat, room, line);
+}
+
+/** @type {(chat: Chat, push: Push) => Promise<void>} */
+export async function notifyOfPush(chat, push) {
+  if (push.push === "invited") {
+    notify({
+      author: push.author,
+      tag: push.key,
+      title: "Invitation",
+      body: push.text,
+      open: () => byId("show-inbox").click(),
+    });
+    if (canNotify()) claim(push.key);
+  } else if (push.push === "notification") {
+    const { room, line } = push;
+    const isSeen = () => chat.seen.some(({ key }) => key === line.key);
+    if (room === chat.room && isAttended() && !isSeen()) await sleep(DRAWING_MS);
+    if (!isSeen()) void tell(chat, room, line);
+    if (isSeen() || canNotify()) claim(line.key);
+  }
+}

@@ -1,0 +1,78 @@
+// The buttons and keys around the chat, and the commands that open a part of the page.
+
+import { attempt, byId, toast } from "./dom.js";
+import { listedRooms } from "./panels/sidebar.js";
+
+/** @import { Chat } from "./chat.js" */
+
+/** @type {(chat: Chat) => Promise<void>} */
+const showInbox = async (chat) => (await import("./lists/inbox.js")).showInbox(chat);
+/** @type {(chat: Chat, words: string) => Promise<void>} */
+const search = async (chat, words) => (await import("./lists/search.js")).search(chat, words);
+const roomLists = () => import("./lists/room.js");
+const roomMenu = () => import("./panels/room-menu.js");
+
+/** @type {(chat: Chat, step: number) => void} */
+function openNextUnread(chat, step) {
+  const rooms = listedRooms(chat);
+  if (step < 0) rooms.reverse();
+  const at = rooms.findIndex(({ name }) => name === chat.room);
+  const next = [...rooms.slice(at + 1), ...rooms].find(({ name, count }) => count > 0 && name !== chat.room);
+  if (next) chat.open(next.name);
+  else toast("No other room has unread messages.");
+}
+
+/**
+ * Returns what a typed line opens, if the page has a view for it.
+ * @type {(chat: Chat, line: string) => (() => unknown) | undefined}
+ */
+export function viewFor(chat, line) {
+  const [command, words] = [line.toLowerCase(), /^\/search\s+(.+)$/is.exec(line)?.[1]];
+  const { visible, me, state } = chat;
+  const answered = visible.findLast((each) => each.thread || each.replies) ?? visible.at(-1);
+  const received = visible.findLast((each) => each.author !== me);
+  if (words) return () => search(chat, words);
+  if (command === "/inbox" && !state.guest) return () => showInbox(chat);
+  if (command === "/pins" && chat.room) return async () => (await roomLists()).showPins(chat);
+  if (command === "/files" && chat.room) return async () => (await roomLists()).showFiles(chat);
+  if (command === "/thread" && answered) return () => chat.reader().openThread(answered);
+  if (command === "/unread" && received && !state.guest) return () => chat.reader().markUnread(received);
+  return undefined;
+}
+
+/** @param {Chat} chat */
+export function wireControls(chat) {
+  const showSwitcher = async () => (await import("./panels/switcher.js")).showSwitcher(chat);
+  /** @type {Record<string, (control: HTMLElement) => unknown>} */
+  const actions = {
+    "add-room": async () => (await import("./panels/join.js")).showJoin(chat.room, chat.command, chat.joinTeam),
+    "add-team": async () => (await import("./teams/start.js")).showStart(chat),
+    rename: async () => (await import("./panels/account.js")).rename(chat.reader(), chat.command),
+    "show-settings": async () => (await import("./panels/settings.js")).showSettings(chat),
+    "show-inbox": () => showInbox(chat),
+    "show-switcher": showSwitcher,
+    "next-unread": () => openNextUnread(chat, 1),
+    "show-pins": async () => (await roomLists()).showPins(chat),
+    "show-files": async () => (await roomLists()).showFiles(chat),
+    "show-levels": async (control) => (await roomMenu()).showLevels(chat, control),
+    "show-room-menu": async (control) => (await roomMenu()).showRoomMenu(chat, control),
+  };
+  for (const [id, action] of Object.entries(actions))
+    byId(id).addEventListener("click", () => void attempt(() => action(byId(id))));
+
+  byId("search").addEventListener("submit", (event) => {
+    event.preventDefault();
+    void attempt(() => search(chat, /** @type {HTMLInputElement} */ (byId("words")).value));
+  });
+  document.addEventListener("keydown", (event) => {
+    const { key, code, ctrlKey, metaKey, altKey, shiftKey } = event;
+    if (chat.state.guest || document.querySelector("dialog[open]")) return;
+    const step = altKey && shiftKey && { ArrowUp: -1, ArrowDown: 1 }[key];
+    // Not every keyboard has Latin letters.
+    const isK = /^[a-z]$/i.test(key) ? key.toLowerCase() === "k" : code === "KeyK";
+    if (step) openNextUnread(chat, step);
+    else if (isK && (ctrlKey || metaKey) && !altKey && !shiftKey) void attempt(showSwitcher);
+    else return;
+    event.preventDefault();
+  });
+}

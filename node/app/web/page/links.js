@@ -1,0 +1,48 @@
+// Links to messages. A link has only the key: members have different names for a room, and each has their own page.
+
+import { call } from "./connection.js";
+import { openDialog } from "./dialogs.js";
+import { attempt, h, toast } from "./dom.js";
+
+/** @import { Chat } from "./chat.js" */
+
+/** @type {(url: string) => string | undefined} */
+export const linkedKey = (url) => /^https?:\/\/[^/]+\/#message=([0-9a-f]{80})$/.exec(url)?.[1];
+
+/** @param {string} key */
+export async function copyLink(key) {
+  const url = `${location.origin}/#message=${key}`;
+  try {
+    await navigator.clipboard.writeText(url);
+    toast("The link is copied.");
+  } catch {
+    // Browsers withhold the clipboard on plain HTTP.
+    const field = h("input", { readonly: true, autofocus: true, value: url });
+    openDialog("Link to this message", h("label", {}, "Copy it from here", field));
+    field.select();
+  }
+}
+
+/** @type {(chat: Chat, key: string) => Promise<void>} */
+async function goTo(chat, key) {
+  for (const room of new Set([chat.room, ...chat.rooms.map(({ name }) => name)])) {
+    const isReadable = chat.rooms.some(({ name, state }) => name === room && state !== "failed");
+    if (isReadable && (await call("refresh", { room, keys: [key] })).length) return chat.open(room, key);
+  }
+  throw new Error("This message is in none of your rooms, or has disappeared.");
+}
+
+/** @param {Chat} chat */
+export function followLinks(chat) {
+  const follow = () => {
+    const key = linkedKey(location.href);
+    if (location.hash) history.replaceState(history.state, "", "/");
+    if (key) void attempt(() => goTo(chat, key));
+  };
+  window.addEventListener("hashchange", follow);
+  document.addEventListener("click", (event) => {
+    const key = event.target instanceof Element && linkedKey(event.target.closest("a")?.href ?? "");
+    if (key) (event.preventDefault(), void attempt(() => goTo(chat, key)));
+  });
+  follow();
+}

@@ -1,0 +1,74 @@
+// Lists of lines that the user can go to. They are read again when a line changes, so none outlives its deletion.
+
+import { button, h, timeFormat, update } from "../dom.js";
+import { coloured, nameOf } from "../transcript/line.js";
+import { markup } from "../transcript/markup.js";
+import { openPanel } from "./panel.js";
+
+/** @import { Chat } from "../chat.js" */
+/** @import { Excerpt, Line } from "../types.js" */
+/** @typedef {{room: string, line: Excerpt & Partial<Line>, matches?: [number, number][]}} Entry */
+/** @typedef {{hits: Entry[], more?: boolean, indexing?: boolean}} Page */
+
+const when = timeFormat({ month: "short", day: "numeric", hour: "numeric", minute: "2-digit" });
+const date = timeFormat({ dateStyle: "medium" });
+/** How much of a text is shown, and how much of that before the first match. */
+const [LENGTH, LEAD] = [300, 80];
+
+/** @type {(entry: Entry) => (Node | string)[]} */
+function excerpt({ line: { text, mentions }, matches = [] }) {
+  const boundary = (/** @type {number} */ at) => (/[\udc00-\udfff]/.test(text[at] ?? "") ? at - 1 : at);
+  let at = text.length > LENGTH ? boundary(Math.max(0, (matches[0]?.[0] ?? 0) - LEAD)) : 0;
+  const limit = boundary(at + LENGTH);
+  /** @type {(Node | string)[]} */
+  const parts = at ? ["…"] : [];
+  for (const [start, end] of matches.filter(([, end]) => end <= limit)) {
+    parts.push(...markup(text.slice(at, start), null), h("mark", {}, text.slice(start, end)));
+    at = end;
+  }
+  return [...parts, ...markup(text.slice(at, limit), null, mentions), text.length > limit ? "…" : ""];
+}
+
+/** @type {(entry: Entry, go: () => unknown, place: string | false) => HTMLElement} */
+export function renderHit(entry, go, place) {
+  const { line } = entry;
+  const format = new Date(line.time).getFullYear() === new Date().getFullYear() ? when : date;
+  const head = h("span", { class: "head" }, ...nameOf(line), h("small", {}, format(line.time)));
+  const hit = h("span", {}, place && h("small", { class: "place" }, place), head, h("bdi", {}, ...excerpt(entry)));
+  return coloured(button(hit, go, { class: "hit", "data-id": line.key }), line.author);
+}
+
+/** @type {(title: string, advice: string) => HTMLElement} */
+export const emptyList = (title, advice) =>
+  h("div", { class: "empty" }, h("strong", {}, title), h("p", { class: "dim" }, advice));
+
+/**
+ * @param {Chat} chat
+ * @param {{title: string, room?: string, empty: HTMLElement, takes?: (line: Line) => boolean}} list
+ * @param {(before?: string) => Promise<Page>} load
+ */
+export async function showHits(chat, { title, room, empty, takes }, load) {
+  const list = h("div", { class: "list" });
+  let [pages, turn] = [[await load()], 0];
+  const hits = () => pages.flatMap((page) => page.hits);
+
+  /** @type {(kept: Page[], count: number) => Promise<void>} */
+  const extend = async ([...kept], count) => {
+    const own = ++turn;
+    while (kept.length < count && (!kept.length || kept.at(-1)?.more))
+      kept.push(await load(kept.at(-1)?.hits.at(-1)?.line.key));
+    if (own === turn) ((pages = kept), draw());
+  };
+  const draw = () =>
+    update(list, pages, () => {
+      const shown = hits().filter(({ line }) => !line.muted && !line.deleted);
+      const rows = shown.map((hit) => renderHit(hit, () => chat.jump(hit.room, hit.line.key), !room && hit.room));
+      if (pages[0]?.indexing) rows.unshift(h("p", { class: "banner" }, "Older messages are still being indexed."));
+      if (pages.at(-1)?.more)
+        rows.push(button("Show older ones", () => extend(pages, pages.length + 1), { class: "older" }));
+      return rows.length ? rows : [empty];
+    });
+  draw();
+  const shows = (/** @type {Line} */ line) => takes?.(line) || hits().some((hit) => hit.line.key === line.key);
+  openPanel({ title, room, shows, reload: () => extend([], pages.length) }, list);
+}

@@ -1,0 +1,74 @@
+// The inbox in the panel: invitations, requests, and the messages of all rooms that concern the user.
+
+import { canAskToNotify } from "../attention/notify.js";
+import { call } from "../connection.js";
+import { button, h, update } from "../dom.js";
+import { renderWaiting } from "../people/waiting.js";
+import { emptyList, renderHit } from "./hits.js";
+import { openPanel } from "./panel.js";
+
+/** @import { Chat } from "../chat.js" */
+/** @import { InboxItem } from "../types.js" */
+
+const REASONS = {
+  direct: "Direct message",
+  mention: "Mention",
+  reply: "Reply",
+  thread: "Thread",
+  all: "To everybody",
+  here: "To everybody online",
+};
+
+/** @type {(chat: Chat, item: InboxItem) => HTMLElement} */
+function renderItem(chat, item) {
+  const { room, line, unread } = item;
+  const toggle = () => call("inbox-mark", { room, key: line.key, unread: !unread });
+  const go = () => (chat.open(room, line.key), unread && toggle());
+  const label = unread ? "Mark as read" : "Mark as unread";
+  return h(
+    "li",
+    { class: unread ? "item unread" : "item" },
+    renderHit(item, go, `${REASONS[line.concern ?? "mention"]} · ${room}`),
+    button(h("span", { class: "dot" }), toggle, { class: "icon", title: label, "aria-label": label }),
+  );
+}
+
+/** @param {Chat} chat */
+export function showInbox(chat) {
+  const [{ inbox }, list] = [chat, h("div", { class: "list" })];
+  /** @type {(title: string, unread: boolean, ...tools: Node[]) => Node[]} */
+  const section = (title, unread, ...tools) => {
+    const rows = inbox.items.filter((item) => item.unread === unread).map((item) => renderItem(chat, item));
+    return rows.length ? [h("div", { class: "between" }, h("h3", {}, title), ...tools), h("ul", {}, ...rows)] : [];
+  };
+  const draw = () =>
+    update(list, [inbox.items, inbox.waiting, inbox.hasMore, chat.hasInbox, canAskToNotify()], () => {
+      const rows = [
+        ...inbox.waiting.map((each) => renderWaiting(chat, each)),
+        ...section(
+          "Unread",
+          true,
+          button("Mark all as read", () => call("inbox-read"), { class: "link" }),
+        ),
+        ...section("Read", false),
+      ];
+      if (inbox.hasMore)
+        rows.push(button("Show older ones", () => (inbox.pages++, inbox.reload()), { class: "older" }));
+      if (!chat.hasInbox)
+        rows.push(emptyList("An older distchat runs this profile.", "Restart it to see your mentions here."));
+      if (!rows.length)
+        rows.push(
+          emptyList("You are all caught up.", "Mentions, replies, direct messages and invitations appear here."),
+        );
+      if (canAskToNotify())
+        rows.push(
+          button("Turn on notifications", () => Notification.requestPermission().then(draw), { class: "older" }),
+        );
+      return rows;
+    });
+  draw();
+  const signal = openPanel({ title: "Inbox" }, list);
+  inbox.addEventListener("change", draw, { signal });
+  signal.addEventListener("abort", () => (inbox.pages = 1));
+  void inbox.reload();
+}

@@ -1,0 +1,85 @@
+// The panel beside the chat, which shows one list or thread. On a narrow screen it covers the chat.
+
+import { catchBack, closeOnBack } from "../back.js";
+import { tryLater } from "../connection.js";
+import { button, byId, focusInput, h, throttled } from "../dom.js";
+
+/** @import { Child } from "../dom.js" */
+/** @import { Line, Push } from "../types.js" */
+
+/**
+ * @typedef {object} View
+ * @property {string} title
+ * @property {string} [room] With this, it closes when the user goes to another room.
+ * @property {() => Promise<unknown>} [reload] Runs when lines may have changed or expired.
+ * @property {(line: Line) => boolean} [shows] Whether a new or changed line calls for that.
+ * @property {() => Line[]} [visible] The lines that the user can read in full.
+ */
+
+const PAUSE_MS = 250;
+const panel = byId("panel");
+const narrow = matchMedia("(max-width: 950px)");
+/** @type {{view: View, reload: () => unknown, closing: AbortController} | undefined} */
+let current;
+
+export const coversChat = () => !!current && narrow.matches;
+
+export const linesInPanel = () => current?.view.visible?.() ?? [];
+
+/** Returns whether it was open. */
+export function closePanel() {
+  if (!current) return false;
+  const hadFocus = panel.contains(document.activeElement);
+  current.closing.abort();
+  [current, panel.hidden] = [undefined, true];
+  panel.replaceChildren();
+  byId("app").classList.remove("has-panel");
+  if (hadFocus) focusInput();
+  return true;
+}
+
+/** @type {(view: View, ...content: Child[]) => AbortSignal} */
+export function openPanel(view, ...content) {
+  current?.closing.abort();
+  current = {
+    view,
+    reload: throttled(PAUSE_MS, async () => view.reload?.().catch(tryLater)),
+    closing: new AbortController(),
+  };
+  const close = button("×", closePanel, { class: "icon", "aria-label": "Close the panel" });
+  const title = h(
+    "div",
+    { class: "title" },
+    h("h2", { id: "panel-title" }, view.title),
+    view.room && h("p", {}, h("bdi", {}, view.room)),
+  );
+  panel.replaceChildren(
+    h("header", { class: "between" }, title, close),
+    h("div", { class: "content" }, ...content),
+    h("div", { class: "messages", role: "status" }),
+  );
+  panel.hidden = false;
+  byId("app").classList.add("has-panel");
+  panel.focus();
+  catchBack();
+  return current.closing.signal;
+}
+
+/**
+ * Closes the panel if it would hide this room, or belongs to another.
+ * @param {string} room
+ */
+export function makeWayFor(room) {
+  if (coversChat() || (current?.view.room ?? room) !== room) closePanel();
+}
+
+/** @param {Push} push */
+export function updatePanel(push) {
+  if (!current || (push.push !== "lines" && push.push !== "reload")) return;
+  const { view, reload } = current;
+  if (view.room && push.room && view.room !== push.room) return;
+  if (push.push === "reload" || [...push.added, ...push.changed].some((line) => view.shows?.(line))) reload();
+}
+
+closeOnBack(closePanel);
+panel.addEventListener("keydown", ({ key, isComposing }) => key === "Escape" && !isComposing && closePanel());

@@ -1,0 +1,18 @@
+// Searches all rooms, or for a guest only theirs.
+
+import { call } from "../connection.js";
+import { emptyList, showHits } from "./hits.js";
+
+/** @type {(chat: import("../chat.js").Chat, words: string) => Promise<void>} */
+export function search(chat, words) {
+  const { room, state } = chat;
+  const empty = emptyList(
+    "Nothing was found.",
+    "A search takes words, and filters such as in:general, from:me, since:7d and until:today.",
+  );
+  return showHits(chat, { title: `Search: ${words}`, empty }, (before) =>
+    state.guest
+      ? call("search-room-page", { room, words, before })
+      : call("search", { words, current: room || null, before }),
+  );
+}

@@ -1,0 +1,49 @@
+// The menus in a room's header.
+
+import { canAskToNotify } from "../attention/notify.js";
+import { call } from "../connection.js";
+import { byId, h } from "../dom.js";
+import { showFiles, showPins } from "../lists/room.js";
+import { openMenu } from "../menu.js";
+
+/** @import { Chat } from "../chat.js" */
+/** @import { NotifyLevel } from "../types.js" */
+
+/** @type {[NotifyLevel, string][]} */
+const LEVELS = [
+  ["all", "All messages"],
+  ["mentions", "Mentions and replies"],
+  ["none", "Nothing"],
+];
+
+/** @type {(chat: Chat, anchor: Element) => void} */
+export function showLevels({ room, rooms }, anchor) {
+  const { notify, kind } = rooms.find(({ name }) => name === room) ?? {};
+  const set = (/** @type {NotifyLevel} */ level) => {
+    if (level !== "none" && canAskToNotify()) void Notification.requestPermission();
+    return call("set-notify", { room, level });
+  };
+  // Every direct message concerns the user.
+  const levels = LEVELS.filter(([level]) => kind !== "direct" || level !== "mentions");
+  const chosen = levels.some(([level]) => level === notify) ? notify : "all";
+  openMenu(
+    "Notify me of",
+    anchor,
+    levels.map(([level, label]) => [label, () => set(level), level === chosen]),
+    h("small", {}, "In this room, on all your devices."),
+  );
+}
+
+/** @type {(chat: Chat, anchor: Element) => void} */
+export function showRoomMenu(chat, anchor) {
+  openMenu(
+    chat.room,
+    anchor,
+    [
+      ["Pinned messages", () => showPins(chat)],
+      ["Files", () => showFiles(chat)],
+      chat.hasInbox && ["Notifications", () => showLevels(chat, anchor)],
+    ],
+    h("small", { dir: "auto" }, byId("topic").textContent),
+  );
+}

@@ -1,0 +1,109 @@
+// The settings, and the way to what is seldom needed.
+
+import { canAskToNotify, canNotify, hasSound, switchSound } from "../attention/notify.js";
+import { call } from "../connection.js";
+import { openDialog, whileOpen } from "../dialogs.js";
+import { button, h, update } from "../dom.js";
+import { switchTheme } from "../theme.js";
+import { rename, signOut } from "./account.js";
+
+/** @import { Chat } from "../chat.js" */
+/** @import { Child } from "../dom.js" */
+/** @import { Partner } from "../types.js" */
+
+const KEYS = {
+  "Ctrl K": "Go to a room, a person or the inbox",
+  "Alt Shift ↓": "Next unread room",
+  "↑": "Edit your last message",
+  Esc: "Close a panel or a dialog",
+};
+
+/** @type {(title: string, ...rows: Child[]) => HTMLElement} */
+const section = (title, ...rows) => h("section", {}, h("h3", {}, title), ...rows);
+/** @type {(text: string, control?: Child) => HTMLElement} */
+const row = (text, control) => h("p", { class: "between" }, h("bdi", {}, text), control);
+
+/** @type {(chat: Chat, blocked: Partner[]) => HTMLElement[]} */
+const ownerSections = ({ room, command }, blocked) => [
+  section(
+    "Other devices and guests",
+    row(
+      "Your other computers",
+      button("Devices", async () => (await import("./devices.js")).showDevices(command)),
+    ),
+    row(
+      "This page on your phone",
+      button("Phone", async () => (await import("./phone.js")).showPhone()),
+    ),
+    row(
+      "People with only a browser",
+      button("Guests", async () => (await import("./guests.js")).showGuests(room)),
+    ),
+  ),
+  section(
+    "Blocked people",
+    blocked.length === 0 && row("You have blocked nobody."),
+    ...blocked.map(({ room, author }) => {
+      const name = room.replace(/^dm\//, "");
+      const unblock = async () => {
+        await command(`/unblock ${author}`);
+        // This lists the conversation again, without going there.
+        await call("submit", { input: { line: `/join ${room}` } });
+      };
+      return row(`${name} (${author.slice(0, 8)})`, button("Unblock", unblock, { "aria-label": `Unblock ${name}` }));
+    }),
+  ),
+  section("Keyboard", ...Object.entries(KEYS).map(([keys, text]) => row(text, h("kbd", {}, keys)))),
+  section(
+    "Diagnostics",
+    row(
+      "How this room syncs, and recovers from a crash",
+      button("Network", async () => (await import("./network.js")).showNetwork(room), { disabled: !room }),
+    ),
+  ),
+];
+
+/** @param {Chat} chat */
+export async function showSettings(chat) {
+  const [content, { typing }, reader] = [h("div", { class: "stack settings" }), chat, chat.reader()];
+  /** @type {Partner[]} */
+  let blocked = [];
+  /** @type {(label: string, change: () => unknown) => HTMLElement} */
+  const switcher = (label, change) => button(label, async () => (await change(), draw()));
+  const draw = () =>
+    update(content, [reader.nick, blocked, hasSound(), canNotify(), canAskToNotify(), typing.isOff], () => [
+      section(
+        "You",
+        row(
+          reader.nick ?? "No name yet",
+          button("Change your name", () => rename(reader, chat.command)),
+        ),
+        row("Appearance", button("Light or dark", switchTheme)),
+        row(
+          "Who is typing",
+          switcher(`Turn ${typing.isOff ? "on" : "off"} typing indicators`, () => typing.toggle()),
+        ),
+        reader.isGuest &&
+          row(
+            "Leave this chat",
+            button("Sign out", () => signOut(chat.me)),
+          ),
+      ),
+      section(
+        "Notifications",
+        row(
+          "In this browser",
+          canAskToNotify()
+            ? switcher("Turn on notifications", () => Notification.requestPermission())
+            : h("span", { class: "dim" }, canNotify() ? "On" : "Not allowed by the browser"),
+        ),
+        row("Sound", switcher(`Turn the sound ${hasSound() ? "off" : "on"}`, switchSound)),
+      ),
+      ...(reader.isGuest ? [] : ownerSections(chat, blocked)),
+    ]);
+  draw();
+  await whileOpen(openDialog("Settings", content).closed, async () => {
+    if (!reader.isGuest) blocked = (await call("partners")).filter((partner) => partner.blocked);
+    draw();
+  });
+}

@@ -1,0 +1,82 @@
+// Goes to a room or a person by a part of the name. Unread rooms come first.
+
+import { isComposing } from "../composer/composer.js";
+import { openDialog } from "../dialogs.js";
+import { attempt, byId, folded, h } from "../dom.js";
+import { knownPeople } from "../people/known.js";
+import { badge, listedRooms } from "./sidebar.js";
+
+/** @typedef {{name: string, detail?: import("../dom.js").Child, go: () => unknown}} Place */
+
+/** So many fit without scrolling. */
+const SHOWN = 10;
+
+/** @type {(name: string, wanted: string) => number} */
+function rank(name, wanted) {
+  const parts = [name, name.slice(name.indexOf("/") + 1)].map(folded);
+  return parts.includes(wanted) ? 0 : parts.some((part) => part.startsWith(wanted)) ? 1 : 2;
+}
+
+/** @param {import("../chat.js").Chat} chat */
+export async function showSwitcher(chat) {
+  const urgency = (/** @type {{name: string, count: number, mentions: number}} */ { name, count, mentions }) =>
+    name === chat.room ? -1 : Math.sign(count) + Math.sign(mentions);
+  /** @type {Place[]} */
+  const places = listedRooms(chat)
+    .sort((a, b) => urgency(b) - urgency(a))
+    .map((room) => ({ name: room.name, detail: badge(room), go: () => chat.open(room.name) }));
+  for (const name of ["Inbox", "Settings"]) places.push({ name, go: () => byId(`show-${name.toLowerCase()}`).click() });
+
+  const input = h("input", {
+    role: "combobox",
+    dir: "auto",
+    autofocus: true,
+    autocomplete: "off",
+    placeholder: "A room or a person",
+    "aria-label": "A room or a person",
+    "aria-controls": "places",
+  });
+  const list = h("ul", { id: "places", role: "listbox", "aria-label": "Matches" });
+  const none = h("p", { class: "dim", role: "status" });
+  let [found, active] = [places, 0];
+  const go = (/** @type {Place | undefined} */ place) => place && (close(), void attempt(place.go));
+  const draw = () => {
+    const wanted = folded(input.value.trim().replace(/^[#@]/, ""));
+    found = places
+      .filter(({ name }) => wanted.split(" ").every((word) => folded(name).includes(word)))
+      .sort((a, b) => rank(a.name, wanted) - rank(b.name, wanted))
+      .slice(0, SHOWN);
+    list.replaceChildren(
+      ...found.map((place, at) => {
+        const attributes = {
+          id: `place-${at}`,
+          class: "entry",
+          role: "option",
+          "aria-selected": String(at === active),
+        };
+        return h("li", { ...attributes, click: () => go(place) }, h("bdi", {}, place.name), place.detail);
+      }),
+    );
+    list.hidden = found.length === 0;
+    none.textContent = list.hidden ? "None of your rooms, and nobody in them, has this name." : "";
+    input.setAttribute("aria-expanded", String(!list.hidden));
+    input.setAttribute("aria-activedescendant", list.children[active]?.id ?? "");
+  };
+  input.addEventListener("input", () => ((active = 0), draw()));
+  input.addEventListener("keydown", (event) => {
+    const step = { ArrowUp: -1, ArrowDown: 1 }[event.key];
+    if (isComposing(event) || !found.length) return;
+    if (step) ((active = (active + step + found.length) % found.length), draw());
+    else if (event.key === "Enter") go(found[active]);
+    else return;
+    event.preventDefault();
+  });
+  draw();
+  const { close } = openDialog("Go to", input, h("div", { class: "places" }, list, none));
+
+  for (const [author, name] of await knownPeople(chat.rooms)) {
+    const detail = h("small", {}, `direct message · ${author.slice(0, 8)}`);
+    if (author !== chat.me) places.push({ name, detail, go: () => chat.command(`/msg ${author}`) });
+  }
+  draw();
+}

@@ -1,0 +1,19 @@
+// The people whom the user can choose from.
+
+import { call, tryLater } from "../connection.js";
+import { teams } from "../teams/list.js";
+
+/** @import { Room } from "../types.js" */
+
+/**
+ * Returns the names of the people in the user's teams and open rooms, by their keys.
+ * @type {(rooms: Room[]) => Promise<Map<string, string>>}
+ */
+export async function knownPeople(rooms) {
+  const people = new Map(teams.flatMap((team) => team.members).map(({ author, nick }) => [author, nick]));
+  for (const { name } of rooms.filter(({ name }) => !teams.some((team) => team.rooms.includes(name)))) {
+    const about = await call("about", { room: name }).catch(tryLater);
+    for (const { author, nick, guest } of about?.members ?? []) if (!guest) people.set(author, nick);
+  }
+  return people;
+}

@@ -1,0 +1,33 @@
+// The menu on a person.
+
+import { call } from "../connection.js";
+import { h } from "../dom.js";
+import { openMenu } from "../menu.js";
+import { findTeam, isAdmin, teamNameOf } from "../teams/list.js";
+import { askToBlock } from "./waiting.js";
+
+/** @type {(chat: import("../chat.js").Chat, who: {author: string, nick: string}, anchor: Element) => Promise<void>} */
+export async function showPerson(chat, { author, nick }, anchor) {
+  const { room, kind } = chat.reader();
+  const [{ members }, partners] = await Promise.all([call("about", { room }), call("partners")]);
+  const isThem = (/** @type {{author: string}} */ each) => each.author === author;
+  const [member, contact, team] = [members.find(isThem), partners.find(isThem), findTeam(teamNameOf(room))];
+  const role = team?.members.find(isThem)?.role;
+  const outranks = !!team && !!role && (team.role === "owner" || (isAdmin(team) && role === "member"));
+  const hasKey = !member?.guest;
+  const run = (/** @type {string} */ command) => () => chat.command(`${command} ${author}`, room);
+  const facts = [author.slice(0, 8), role, contact?.verified && "verified", contact?.blocked && "blocked"];
+  openMenu(
+    nick,
+    anchor,
+    [
+      hasKey && !contact?.blocked && ["Send a message", run("/msg")],
+      hasKey && ["Verify…", run("/verify")],
+      member?.muted ? ["Unmute", run("/unmute")] : ["Mute in this room", run("/mute")],
+      hasKey && (contact?.blocked ? ["Unblock", run("/unblock")] : ["Block…", () => askToBlock(chat, nick, author)]),
+      kind === "private" && !team && !!member && ["Remove from the room…", run("/remove")],
+      outranks && ["Remove from the team…", run(`/team remove ${team.name}`)],
+    ],
+    h("small", {}, facts.filter(Boolean).join(" · ")),
+  );
+}
