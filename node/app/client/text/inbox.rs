@@ -2,8 +2,7 @@
 
 use distchat_node::{Concern, Contact, InboxItem, Invitation, Line, NotifyLevel, RoomName, Thread};
 
-use super::{TextView, data, notice};
-use crate::client::private::report::person;
+use super::{TextView, data, name, notice};
 use crate::client::report::{Inbox, OutputLine};
 use crate::process::escape::visible;
 
@@ -44,7 +43,9 @@ pub(crate) fn mark(item: &InboxItem) -> String {
 
 pub(crate) fn invitation(invitation: &Invitation) -> String {
     let what = if invitation.is_team { "team" } else { "private room" };
-    format!("{} invites you to the {what} {}", person(&invitation.from), invitation.label)
+    let key = invitation.from.author.short();
+    let who = invitation.from.nick.as_ref().map(|nick| format!("{} ({key})", name(nick))).unwrap_or(key);
+    format!("{who} invites you to the {what} {}", invitation.label)
 }
 
 pub(crate) fn request(contact: &Contact) -> String {
