@@ -66,10 +66,10 @@ impl App {
     pub(super) fn notify_of_waiting(&mut self) {
         let now = self.now;
         while let Some((_, name, line)) = self.alerts.waiting.pop_front_if(|(due, ..)| *due <= now) {
-            if self
+            let by_position = self
                 .room_named(&name)
-                .is_some_and(|room| room.read < Some(line.key) || line.delay.is_some() && room.unread > 0)
-            {
+                .is_some_and(|room| room.read < Some(line.key) || line.delay.is_some() && room.unread > 0);
+            if self.inbox.is_unread(line.key).unwrap_or(by_position) {
                 self.notify_of_now(&name, &line);
             }
         }

@@ -18,6 +18,8 @@ use crate::tui::lists::{Content, Reload, Source};
 
 /// How many lines are remembered as seen. One that is forgotten is only reported again.
 const SEEN: usize = 4_096;
+/// After how many seconds unanswered invitations and requests are looked at again.
+const POLL_TICKS: u64 = 5;
 
 #[derive(Debug, Default)]
 pub(super) struct InboxView {
@@ -28,12 +30,18 @@ pub(super) struct InboxView {
     /// Why the last load has failed.
     problem: Option<Problem>,
     seen: BTreeSet<Key>,
+    ticks: u64,
 }
 
 impl InboxView {
     /// Whether the node has no inbox, and leaves it to the chat what notifies.
     pub(super) fn is_node_too_old(&self) -> bool {
         self.problem.as_ref().is_some_and(|problem| problem.code == "node-too-old")
+    }
+
+    /// `None` if the line is not listed.
+    pub(super) fn is_unread(&self, key: Key) -> Option<bool> {
+        self.listed.items.iter().find(|item| item.line.key == key).map(|item| item.unread)
     }
 
     pub(super) fn extend(&mut self) {
@@ -53,7 +61,9 @@ impl InboxView {
     pub(super) fn tick(&mut self) {
         self.reload.tick();
         // No update says that another window has answered an invitation or a request.
-        self.reload.is_stale |= !(self.listed.invitations.is_empty() && self.listed.requests.is_empty());
+        self.ticks += 1;
+        self.reload.is_stale |= self.ticks.is_multiple_of(POLL_TICKS)
+            && !(self.listed.invitations.is_empty() && self.listed.requests.is_empty());
     }
 
     pub(super) fn follow(&mut self, update: &Update) {

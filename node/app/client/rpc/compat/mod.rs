@@ -155,7 +155,7 @@ pub(super) fn or_too_old(problem: Problem) -> Problem {
 
 #[cfg(test)]
 mod tests {
-    use distchat_node::{Key, Post, StateChange};
+    use distchat_node::{Key, Post};
 
     use super::*;
     use crate::client::rpc::requests;
@@ -166,7 +166,8 @@ mod tests {
         let proposal =
             json!({"room": "p/team", "key": Key::MIN, "by": by, "is_new_token": false, "is_declined": false});
         let update = Update::deserialize(json!({"relay_proposed": proposal})).unwrap();
-        let released = Watcher { updates: true, alerts: true, lines: true, presence: true, relays: false };
+        let released =
+            Watcher { updates: true, alerts: true, lines: true, presence: true, relays: false, inbox: false };
         assert!(released.frame(update.clone()).is_none() && Watcher::default().frame(update.clone()).is_none());
         assert!(Watcher { relays: true, ..released }.frame(update).is_some());
     }
