@@ -1,6 +1,11 @@
 //! The listeners: their ports and connections, letting guests in, and the opener.
 
-use std::{net::TcpListener, process::Command, thread};
+use std::{
+    net::TcpListener,
+    process::Command,
+    sync::atomic::{AtomicUsize, Ordering},
+    thread,
+};
 
 use distchat_tests::{Key, Machine, Terminal, binary, skip};
 use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, kill_process, setrlimit};
@@ -8,6 +13,9 @@ use serde_json::json;
 
 use super::*;
 use crate::files::eventually;
+
+/// An empty, masked frame.
+const PONG: [u8; 6] = [0x8a, 0x80, 0, 0, 0, 0];
 
 /// Returns the path of a shell script, alone in its folder.
 fn script(launch: &Launch, name: &str, body: &str) -> PathBuf {
@@ -52,8 +60,20 @@ fn all_guests_get_in_together_with_few_file_descriptors() {
     let limited = format!("ulimit -Sn 256; ulimit -Hn 1024; exec '{}' \"$@\"", binary::distchat().display());
     let server = Server::on_loopback(launch.clone().program(script(&launch, "limited", &limited)));
     let url = &server.guest_url;
+    let waiting = &AtomicUsize::new(200);
+    let attend = move |number| {
+        let streams = std::panic::catch_unwind(|| arrive(url, number));
+        waiting.fetch_sub(1, Ordering::Relaxed);
+        let streams = streams.unwrap();
+        // A browser answers pings, so it stays however long the others take.
+        while waiting.load(Ordering::Relaxed) > 0 {
+            streams.last().unwrap().write_all(&PONG).unwrap();
+            thread::sleep(std::time::Duration::from_secs(1));
+        }
+        streams
+    };
     let mut guests: Vec<_> = thread::scope(|scope| {
-        let arriving: Vec<_> = (0..200).map(|number| scope.spawn(move || arrive(url, number))).collect();
+        let arriving: Vec<_> = (0..200).map(|number| scope.spawn(move || attend(number))).collect();
         arriving.into_iter().map(|guest| guest.join().unwrap()).collect()
     });
     crate::private::run(&launch, &["send", "general", "welcome, all"]);

@@ -90,7 +90,8 @@ mod tests {
     fn only_unambiguous_names_count() {
         let nicks = ["First Last", "Twin One", "Twin Two", "Zoë", "田中 太郎", "Short", "Short Long"];
         let names = Names::of((0..).map(|number| AuthorId([number; 32])).zip(nicks));
-        let cases: [(&str, &[(&str, &[u8])]); 13] = [
+        type Expected = (&'static str, &'static [u8]);
+        let cases: [(&str, &[Expected]); 13] = [
             ("@first, look", &[("@first", &[0])]),
             ("(@Last) and @First Last!", &[("@Last", &[0]), ("@First Last", &[0])]),
             ("@twin", &[]),
@@ -106,7 +107,7 @@ mod tests {
             ("@all-hands @allow @", &[]),
         ];
         for (text, expected) in cases {
-            let mention = |(text, authors): &(&str, &[u8])| Mention {
+            let mention = |(text, authors): &Expected| Mention {
                 text: (*text).to_owned(),
                 authors: authors.iter().map(|number| AuthorId([*number; 32])).collect(),
             };
