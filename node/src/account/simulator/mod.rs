@@ -44,9 +44,9 @@ fn invariants_of_teams_hold() {
     run_seeds(teams::run);
 }
 
-/// In these, an admin who is out meets others who are out.
+/// An admin who is out meets others who are out, and somebody whose join is void has a second device.
 #[test]
-fn removed_admin_takes_back_no_notice_of_removal() {
+fn all_devices_of_the_removed_know_it() {
     assert_eq!([1282, 1413].map(|seed| teams::run(seed).0), [Ok(()), Ok(())]);
 }
 

@@ -53,7 +53,15 @@ pub(crate) fn compose(record: &Record, me: AuthorId, to: AuthorId, theirs: Optio
     greeting.claim = record.claim.clone().filter(|_| is_outside && !theirs.heads.is_empty());
     greeting.entries = pages(missing.unwrap_or_default()).next().unwrap_or_default();
     if !is_member && record.standing(me) == TeamStanding::Member {
-        greeting.refusal = theirs.claim.as_ref().and_then(|claim| invitations::judge(record, claim, now_ms)?.err());
+        // A second device has no claim, and would never learn that its user's join is void.
+        let takes_part =
+            theirs.unaware.is_some() && greeting.removal.is_none() && roster.since(&theirs.heads).is_some();
+        let void = record.team().void.iter().rev().find_map(|entry| match entry.action() {
+            Action::Join(claim) if takes_part && claim.member == to => Some(claim),
+            _ => None,
+        });
+        greeting.refusal =
+            theirs.claim.as_ref().or(void).and_then(|claim| invitations::judge(record, claim, now_ms)?.err());
     }
     greeting
 }
