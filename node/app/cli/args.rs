@@ -19,6 +19,7 @@ use super::help;
 use crate::client::address;
 use crate::client::notify::{self, desktop::Notify};
 use crate::client::private::{secret, via::mailbox};
+use crate::client::question::room_name;
 use crate::client::rpc::{Client, Problem};
 use crate::client::session;
 use crate::client::units::{seconds, size};
@@ -251,7 +252,12 @@ pub(crate) fn in_one_line(error: &clap::Error) -> String {
         }
         _ => "",
     };
-    format!("{text}{room} (see distchat --help)")
+    let typed = error.get(clap::error::ContextKind::InvalidValue).filter(|_| text.contains("U+0020"));
+    let offer = typed
+        .and_then(|it| room_name::suggest(&it.to_string()))
+        .map(|name| format!("; try {name}"))
+        .unwrap_or_default();
+    format!("{text}{room}{offer} (see distchat --help)")
 }
 
 /// Checks a profile's name, which becomes the name of a directory.

@@ -118,6 +118,9 @@ impl Following<'_> {
             (Field::Unread(room), Some(Value::Key(key))) => {
                 StateChange::Unread { room: self.name(room)?, from: Some(*key) }
             }
+            (Field::InboxRead(room), Some(Value::Key(key))) => {
+                StateChange::InboxRead { room: self.name(room)?, up_to: *key }
+            }
             (Field::Unread(room), None) => StateChange::Unread { room: self.name(room)?, from: None },
             (Field::Notify(room), value) => {
                 let level = LEVELS.iter().find(|(_, known)| Some(known) == value).map(|(level, _)| *level);
@@ -152,6 +155,7 @@ impl Follower for Following<'_> {
         for (room, marks) in state.rooms.iter().filter_map(|(room, marks)| Some((key(room)?, marks))) {
             values.extend(marks.muted.iter().map(|author| (Field::Muted(room.clone(), *author), Value::Set)));
             values.extend(marks.read.map(|read| (Field::Read(room.clone()), Value::Key(read))));
+            values.extend(marks.inbox_read.map(|read| (Field::InboxRead(room.clone()), Value::Key(read))));
             values.extend(marks.unread_from.map(|from| (Field::Unread(room.clone()), Value::Key(from))));
             let level = LEVELS.into_iter().find(|(level, _)| *level == marks.notify);
             values.extend(level.map(|(_, value)| (Field::Notify(room.clone()), value)));

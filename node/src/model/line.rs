@@ -74,7 +74,7 @@ pub struct Line {
     /// Whether it was written there after the move, so that those who were removed may read it.
     #[serde(default, skip_serializing_if = "is_default")]
     pub exposed: bool,
-    /// Whether its author is no member of the room's team now. Such a line concerns nobody, and is never [`Change::Added`].
+    /// Whether its author is no member of the room's team now. Such a line notifies nobody, and is never [`Change::Added`].
     #[serde(default, skip_serializing_if = "is_default")]
     pub non_member: bool,
     /// Whether it is not known to be from before they left or were removed, either.

@@ -43,6 +43,8 @@ pub(crate) struct RoomMarks {
     /// Overrides `read`, which devices of all releases only move forwards.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) unread_from: Option<Key>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) inbox_read: Option<Key>,
 }
 
 impl RoomMarks {
@@ -114,6 +116,13 @@ pub enum StateChange {
         /// Which lines.
         level: NotifyLevel,
     },
+    /// The user has [marked the inbox as read](crate::Inbox::mark_all_read). This only moves forwards.
+    InboxRead {
+        /// The room.
+        room: RoomName,
+        /// Its last item.
+        up_to: Key,
+    },
     /// The user has marked a line, and all after it, as unread. [`StateChange::Read`] goes on from there.
     Unread {
         /// The room.
@@ -128,7 +137,7 @@ impl StateChange {
     pub fn room(&self) -> Option<&RoomName> {
         match self {
             Self::Nick(_) | Self::Typing(_) => None,
-            Self::Notify { room, .. } | Self::Unread { room, .. } => Some(room),
+            Self::Notify { room, .. } | Self::Unread { room, .. } | Self::InboxRead { room, .. } => Some(room),
             Self::Joined(room) | Self::Forgotten(room) | Self::Lifetime { room, .. } => Some(room),
             Self::Left { room, .. } | Self::Read { room, .. } | Self::Muted { room, .. } => Some(room),
         }
@@ -164,6 +173,11 @@ impl ProfileState {
     /// unread then.
     pub fn read(&self, room: &RoomName) -> Option<Key> {
         self.rooms.get(room).and_then(RoomMarks::position).or(room.is_conversation().then_some(Key::MIN))
+    }
+
+    /// The key up to which a room's items in the inbox are read.
+    pub(crate) fn inbox_position(&self, room: &RoomName) -> Option<Key> {
+        self.read(room).max(self.rooms.get(room).and_then(|marks| marks.inbox_read))
     }
 
     /// The line from which on the user has marked a room as unread, until they have read it again.
@@ -223,6 +237,9 @@ impl ProfileState {
                 self.unjoin(room) | self.mark(room, |marks| marks.left_at = marks.left_at.max(left_at))
             }
             StateChange::Read { room, up_to } => self.mark(room, |marks| marks.read_up_to(*up_to)),
+            StateChange::InboxRead { room, up_to } => {
+                self.mark(room, |marks| marks.inbox_read = marks.inbox_read.max(Some(*up_to)))
+            }
             StateChange::Unread { room, from } => self.mark(room, |marks| marks.unread_from = *from),
             StateChange::Notify { room, level } => self.mark(room, |marks| marks.notify = *level),
             StateChange::Muted { room, author, muted: true } => {

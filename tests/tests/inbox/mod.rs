@@ -94,11 +94,13 @@ fn devices_share_the_level_and_what_is_unread() {
     change(&laptop, json!({"unread": {"room": "general", "from": key}}));
     change(&laptop, json!({"notify": {"room": "general", "level": "mentions"}}));
     wait_item(&desk, true, true);
+    ask(desk.launch(), "inbox-read", json!({}));
+    wait_item(&laptop, false, true);
 }
 
 #[test]
 #[ignore = "slow"]
-fn inbox_has_disappearing_messages_and_none_of_the_removed() {
+fn inbox_has_disappearing_messages_and_those_from_before_a_removal() {
     let machine = Machine::loopback();
     let [mut ann, eve] = ["ann", "eve"].map(|name| machine.chat(name).start());
     found(&[&ann, &eve], "");
@@ -110,5 +112,7 @@ fn inbox_has_disappearing_messages_and_none_of_the_removed() {
     ann.restart();
     eventually("both are unread", || items(&ann).iter().filter(|item| item["unread"] == true).count() == 2);
     ann.ask("/team remove acme eve --yes", "team_removed");
-    assert_eq!(items(&ann), [Value::Null; 0]);
+    assert_eq!(items(&ann).iter().filter(|it| it["unread"] == true && it["line"]["notifies"].is_null()).count(), 2);
+    let refused = ann.launch().clone().options(["team", "room", "acme/Big Launch"]).run(b"");
+    assert!(refused.stderr.concat().contains("acme/big-launch"), "{refused:?}");
 }

@@ -74,6 +74,7 @@ pub(crate) enum Field {
     Notify(RoomKey),
     /// The first line that is marked as unread.
     Unread(RoomKey),
+    InboxRead(RoomKey),
 }
 
 /// The file of the profile that holds a field.
@@ -89,7 +90,7 @@ impl Field {
         match self {
             Self::Home(..) => Part::Homes,
             Self::Nick | Self::TypingOff | Self::Joined(_) | Self::Muted(..) => Part::State,
-            Self::Read(_) | Self::LeftAt(_) | Self::Notify(_) | Self::Unread(_) => Part::State,
+            Self::Read(_) | Self::InboxRead(_) | Self::LeftAt(_) | Self::Notify(_) | Self::Unread(_) => Part::State,
             _ => Part::Account,
         }
     }
@@ -104,7 +105,12 @@ impl Field {
         matches!(self, Self::Device(_) | Self::Room(_) | Self::Contact(_) | Self::Declined(..) | Self::Dismissed(..))
             || matches!(
                 self,
-                Self::Read(_) | Self::LeftAt(_) | Self::MovedAt(_) | Self::Continues(..) | Self::Unlisted(_)
+                Self::Read(_)
+                    | Self::InboxRead(_)
+                    | Self::LeftAt(_)
+                    | Self::MovedAt(_)
+                    | Self::Continues(..)
+                    | Self::Unlisted(_)
             )
     }
 

@@ -86,10 +86,21 @@ pub(crate) struct Recipient<'a> {
     pub(crate) level: NotifyLevel,
 }
 
+fn counts(line: &Line) -> bool {
+    !(line.own || line.muted || line.after_removal || line.body.is_deleted())
+}
+
+/// A line that has once concerned the user still does after a namesake has come, a name has changed, or its thread has expired.
+pub(crate) fn uphold(line: &mut Line) {
+    if counts(line) && !line.edited {
+        line.concern.get_or_insert(if line.quote.is_some() { Concern::Thread } else { Concern::Mention });
+    }
+}
+
 impl Recipient<'_> {
     /// Decides whether a finished line concerns the user, and whether it notifies them.
     pub(crate) fn judge(&self, line: &mut Line, has_written_in_thread: bool) {
-        let counts = !(line.own || line.muted || line.non_member || line.body.is_deleted());
+        let counts = counts(line);
         let is_named = || {
             line.mentions.iter().any(|mention| mention.authors.contains(&self.author))
                 || !mentioned(line.body.text(), self.nick).is_empty()
@@ -103,6 +114,7 @@ impl Recipient<'_> {
             _ => line.mentions.iter().filter_map(|mention| names::group(&mention.text)).min(),
         };
         line.notifies = match self.level {
+            _ if line.non_member => false,
             NotifyLevel::All => counts,
             NotifyLevel::Mentions => line.concern.is_some(),
             NotifyLevel::None => false,

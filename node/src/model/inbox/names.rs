@@ -6,6 +6,7 @@ use distchat_crdt::AuthorId;
 
 use super::{Concern, Mention};
 use crate::model::{
+    guest::GuestId,
     limits::MAX_NICK,
     text::{fold, links::links, mention::continues},
 };
@@ -32,14 +33,18 @@ pub(crate) struct Names {
 impl Names {
     pub(crate) fn of<'a>(people: impl IntoIterator<Item = (AuthorId, &'a str)>) -> Self {
         let mut names = Self::default();
+        let mut of_guests = BTreeMap::new();
         for (author, nick) in people {
+            let words = if GuestId::is_nick(nick.as_bytes()) { &mut of_guests } else { &mut names.words };
             let nick = fold(nick);
             for word in nick.split_whitespace() {
-                names.words.entry(word.trim_end_matches([',', '.']).to_owned()).or_default().insert(author);
+                words.entry(word.trim_end_matches([',', '.']).to_owned()).or_default().insert(author);
             }
             names.whole.entry(nick).or_default().insert(author);
         }
-        names
+        // A guest's name stays in the room for good, so it must not cost a member theirs.
+        of_guests.append(&mut names.words);
+        Self { words: of_guests, ..names }
     }
 
     /// Returns the different mentions of a text. Links, code and mail addresses have none.
@@ -88,7 +93,7 @@ mod tests {
 
     #[test]
     fn only_unambiguous_names_count() {
-        let nicks = ["First Last", "Twin One", "Twin Two", "Zoë", "田中 太郎", "Short", "Short Long"];
+        let nicks = ["First Last", "Twin One", "Twin Two", "Zoë", "田中 太郎", "Short", "Short Long", "First (guest)"];
         let names = Names::of((0..).map(|number| AuthorId([number; 32])).zip(nicks));
         type Expected = (&'static str, &'static [u8]);
         let cases: [(&str, &[Expected]); 13] = [

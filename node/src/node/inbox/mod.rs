@@ -1,7 +1,7 @@
 //! The inbox: the lines of all open rooms that concern the user.
 //!
 //! A [`scan`] follows each room's arrival log, and stores the keys of such lines. They are judged again whenever they are read, so
-//! a line that was deleted, or whose author was muted or removed, is gone from the inbox.
+//! a line that was deleted, or whose author was muted, is gone from the inbox.
 
 mod scan;
 
@@ -18,7 +18,12 @@ use tokio::time::{Instant, timeout};
 pub(super) use self::scan::Scanner;
 use super::{Node, open_slots};
 use crate::{
-    model::{error::RoomError, inbox::InboxItem, update::Update},
+    model::{
+        error::RoomError,
+        inbox::{InboxItem, uphold},
+        state::StateChange,
+        update::Update,
+    },
     room::{Part, Room},
     store::arrivals::inbox::{Entry, MAX_ENTRIES, Mark},
 };
@@ -34,7 +39,7 @@ const RETRY: Duration = Duration::from_secs(20);
 /// The mentions, replies and direct messages of all open rooms: see [`Node::inbox`]. Each room keeps its newest 1,000.
 ///
 /// An item is read once the room's [position](crate::StateChange::Read) passes it, on any device. One that arrives behind the
-/// position stays unread until it is marked. Marks hold on this device only.
+/// position stays unread until it is marked. The mark of a single item holds on this device only.
 #[derive(Clone, Debug)]
 pub struct Inbox(pub(super) Node);
 
@@ -56,7 +61,8 @@ impl Inbox {
             let mut lines = BTreeMap::new();
             for (nth, room) in rooms.iter().enumerate() {
                 let keys = ranks.iter().filter(|(.., of)| *of == nth).map(|(_, _, key, ..)| *key).collect();
-                let found = unless_gone(room.lines_at(keys).await)?;
+                let mut found = unless_gone(room.lines_at(keys).await)?;
+                found.iter_mut().for_each(uphold);
                 lines.extend(found.into_iter().map(|line| ((nth, line.key), (room.name().clone(), line))));
             }
             for &(unread, _, key, _, nth) in ranks {
@@ -98,8 +104,8 @@ impl Inbox {
     /// If the room is not open, the line is not in the inbox, or the history cannot be written.
     pub async fn set_unread(&self, room: &RoomName, key: Key, unread: bool) -> Result<(), RoomError> {
         let mark = if unread { Mark::Unread } else { Mark::Read };
-        let is_found = self.mark(&self.room(room)?, mark, |entry, _| entry.key == key).await?;
-        is_found.then_some(()).ok_or_else(|| RoomError::Store("this message is not in the inbox".to_owned()))
+        let found = self.mark(&self.room(room)?, mark, |entry, _| entry.key == key).await?;
+        found.map(drop).ok_or_else(|| RoomError::Store("this message is not in the inbox".to_owned()))
     }
 
     /// Notes that lines have been on the user's screen. They are read, unless the user has marked them as unread.
@@ -111,29 +117,36 @@ impl Inbox {
         self.mark(&self.room(room)?, Mark::Read, is_seen).await.map(drop)
     }
 
-    /// Marks all items as read. The rooms' positions stay.
+    /// Marks all items as read, on all devices. The rooms' positions stay.
     ///
     /// # Errors
     /// If the history cannot be written.
     pub async fn mark_all_read(&self) -> Result<(), RoomError> {
         for room in self.rooms() {
-            unless_gone(self.mark(&room, Mark::Read, |_, unread| unread).await)?;
+            if let Some(up_to) = unless_gone(self.mark(&room, Mark::Read, |_, unread| unread).await)? {
+                self.0.change_state(StateChange::InboxRead { room: room.name().clone(), up_to })?;
+            }
         }
         Ok(())
     }
 
-    /// Returns whether any entry was chosen.
-    async fn mark(&self, room: &Room, mark: Mark, is_chosen: impl Fn(&Entry, bool) -> bool) -> Result<bool, RoomError> {
-        let (parts, read, mut is_found) = (self.entries(room).await?, self.position(room), false);
+    /// Returns the greatest key that was chosen.
+    async fn mark(
+        &self,
+        room: &Room,
+        mark: Mark,
+        is_chosen: impl Fn(&Entry, bool) -> bool,
+    ) -> Result<Option<Key>, RoomError> {
+        let (parts, read, mut last) = (self.entries(room).await?, self.position(room), None);
         for (part, entries) in parts {
             let keys = Vec::from_iter(entries.iter().filter(|it| is_chosen(it, it.is_unread(read))).map(|it| it.key));
+            last = last.max(keys.iter().max().copied());
             if !keys.is_empty() {
                 part.store.mark_inbox(part.number, keys, mark).await?;
                 self.0.hub().emit(Update::Inbox { room: room.name().clone() });
-                is_found = true;
             }
         }
-        Ok(is_found)
+        Ok(last)
     }
 
     async fn entries(&self, room: &Room) -> Result<Vec<(Part, Vec<Entry>)>, RoomError> {
@@ -151,7 +164,7 @@ impl Inbox {
     }
 
     fn position(&self, room: &Room) -> Option<Key> {
-        self.0.0.shared.state.read().state.read(room.name())
+        self.0.0.shared.state.read().state.inbox_position(room.name())
     }
 
     fn room(&self, name: &RoomName) -> Result<Room, RoomError> {

@@ -254,9 +254,7 @@ impl Scan<'_> {
         let is_open =
             |key: Key| match lines.binary_search_by_key(&key, |line| line.key).ok().and_then(|at| lines.get(at)) {
                 Some(line) if line.concern.is_some() => line.future,
-                Some(line) => {
-                    (line.non_member && line.after_removal) || line.thread.is_some_and(|root| missing.contains(&root))
-                }
+                Some(line) => line.after_removal || line.thread.is_some_and(|root| missing.contains(&root)),
                 None => part.earlier.is_some(),
             };
         let open = chosen.values().filter(|it| it.may_concern && is_open(it.key));
@@ -268,7 +266,7 @@ impl Scan<'_> {
         let (inner, room, Candidate { key, arrived_ms, is_edited, .. }) = (&self.node.0, self.room.name(), *candidate);
         let (read, read_ms) = {
             let stored = inner.shared.state.read();
-            (stored.state.read(room), stored.read_ms.get(room).copied())
+            (stored.state.inbox_position(room), stored.read_ms.get(room).copied())
         };
         if read.is_none() && !is_history && line.concern.is_some() {
             // Otherwise the first window would begin behind it.

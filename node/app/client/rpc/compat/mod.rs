@@ -107,7 +107,10 @@ impl Watcher {
             return None;
         }
         let is_of_inbox = matches!(update, Update::Notification { .. } | Update::Inbox { .. } | Update::Thread { .. })
-            || matches!(update, Update::State(StateChange::Notify { .. } | StateChange::Unread { .. }));
+            || matches!(
+                update,
+                Update::State(StateChange::Notify { .. } | StateChange::Unread { .. } | StateChange::InboxRead { .. })
+            );
         if is_of_inbox && !self.inbox {
             return None;
         }
