@@ -4,6 +4,7 @@ import { Inbox } from "./attention/inbox.js";
 import { notifyOfLines, notifyOfPush } from "./attention/notifier.js";
 import { GuestPositions, Positions, shownCount } from "./attention/positions.js";
 import { Composer } from "./composer/composer.js";
+import { Drafts } from "./composer/drafts.js";
 import { Outbox, Partners, submit } from "./composer/outbox.js";
 import { call, isConnected, tryLater } from "./connection.js";
 import { viewFor } from "./controls.js";
@@ -40,6 +41,7 @@ export class Chat {
   positions;
   #partners;
   #outbox;
+  drafts;
   #composer;
   typing;
   /** @type {Transcript | null} */
@@ -51,19 +53,15 @@ export class Chat {
     this.#remembered = new Remembered(state.me);
     this.#tab = new Remembered(state.me, "sessionStorage");
     this.positions = state.guest ? new GuestPositions(this.#remembered, state.me) : new Positions(this.#remembered);
-    this.#composer = new Composer(this.#remembered, {
-      send: (input) => {
-        const view = "line" in input && viewFor(this, input.line);
-        if (view) return void attempt(view);
-        // Not when it is confirmed: that may follow a reconnection, and would skip what was missed.
-        const isNewLine = "line" in input ? !/^\/(?!\/|me |reply )/.test(input.line) : input.post.do === "reply";
-        if (isNewLine && isConnected()) this.#readToEnd();
-        this.#outbox.add(this.room, input);
-      },
+    // A room that was just entered is not listed yet.
+    this.drafts = new Drafts(
+      this.#remembered,
+      (room) => (room.startsWith("p/") || !!teamNameOf(room)) && this.#info(room)?.lifetime !== null,
+    );
+    this.#composer = new Composer(this.drafts, {
+      send: (input) => this.send(input),
       lastOwn: () =>
         this.#transcript?.visible.findLast((line) => line.author === state.me && !line.deleted && !line.earlier),
-      // A room that was just entered is not listed yet.
-      forgets: (room) => (room.startsWith("p/") || !!teamNameOf(room)) && this.#info(room)?.lifetime !== null,
     });
     this.typing = new Typing(state, this.#remembered, this.command);
     this.#partners = new Partners(this.#remembered, (from, to) => {
@@ -71,9 +69,10 @@ export class Chat {
       if (this.room === from) this.open(to);
     });
     this.#outbox = new Outbox(state.me, this.#partners, {
-      giveBack: (room, text) => this.#composer.giveBack(room, text),
-      done: ({ room, input }, output) => {
-        if (output.entered) this.#composer.carryOver(room ?? "", output.entered);
+      giveBack: (room, text, thread) =>
+        thread ? this.drafts.giveBack(room, text, thread) : this.#composer.giveBack(room, text),
+      done: ({ room, input, thread }, output) => {
+        if (output.entered && !thread) this.#composer.carryOver(room ?? "", output.entered);
         this.#show(room ?? "", input, output);
       },
     });
@@ -87,7 +86,9 @@ export class Chat {
     const wanted = this.#tab.get("room") || this.#remembered.get("room");
     const last =
       state.rooms.find(({ name }) => name === wanted) ?? state.rooms.find(({ name }) => !isTeamHistory(name));
-    this.open(last?.name ?? "");
+    // Loading the page is no return to the room, so its unread mark holds.
+    this.room = last?.name ?? "";
+    this.open(this.room);
     followTeams(() => this.#showState());
     this.#loadTeams();
     void this.#keepUpToDate();
@@ -114,6 +115,19 @@ export class Chat {
   /** The lines that the user is looking at, also in a thread. */
   get seen() {
     return [...(isWatched() ? this.visible : []), ...(isAttended() ? linesInPanel() : [])];
+  }
+
+  /**
+   * Takes what was typed in the room's input, or in a thread's.
+   * @type {(input: Input, thread?: string) => void}
+   */
+  send(input, thread) {
+    const view = "line" in input && viewFor(this, input.line);
+    if (view) return void attempt(view);
+    // Not when it is confirmed: that may follow a reconnection, and would skip what was missed.
+    const isNewLine = "line" in input ? !/^\/(?!\/|me |reply )/.test(input.line) : input.post.do === "reply";
+    if (isNewLine && !thread && isConnected()) this.#readToEnd();
+    this.#outbox.add(this.room, input, thread);
   }
 
   #readToEnd() {

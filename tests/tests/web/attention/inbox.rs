@@ -35,7 +35,8 @@ fn jumps_and_marks_keep_messages_unread() {
         &mut ann,
         "const tab = await context.newPage(); await tab.goto(page.url()); await tab.getByText('needle').waitFor();
         await line('news 88').hover(); await click('More actions'); await check(); await click('Mark as unread');
-        await tab.getByText('3 new messages').waitFor(); await see('[data-rule^=New]', 'news 88')",
+        await tab.getByText('3 new messages').waitFor(); await see('[data-rule^=New]', 'news 88');
+        await page.reload(); await see('#kept-unread', '3 new')",
     );
     bob.say("one more");
     act(
@@ -78,7 +79,7 @@ fn burst_and_invitation_notify_once_and_levels_are_obeyed() {
     act(&mut ann, "await told(2); await page.evaluate(() => told[1].onclick()); await see('#panel .card', 'invites you to plans');
         await see('#panel .unread', 'look'); await check();
         await say('/search from:me'); await see('.hit', 'later'); await say('/search in:nowhere x'); await see('.error', 'nowhere');
-        await say('/search filler');
+        await say('/search from:Ann Lee'); await see('#panel .empty', /in quotes: from:.Ann Lee/); await say('/search filler');
         await click('Show older ones'); await see('.hit', /filler 0$/); await click('Close the panel')");
 
     let bob = machine.chat("bob").room("general").start();

@@ -54,4 +54,39 @@ fn owner_and_guest_on_a_phone_share_threads_links_and_lists() {
         heard.contains("me too") && !["concern", "notification", "inbox"].iter().any(|it| heard.contains(it)),
         "{heard}"
     );
+    act(&mut ann, REPLY_BOX);
+    drop(server);
+    act(&mut ann, "await see('#panel #offline'); await page.fill('#thread-text', 'waits'); await click('Send');
+        await see('#panel #pending', 'waits'); await click('Close the panel'); await see('#chat #pending', 'waits'); await see('#chat #offline')");
 }
+
+/// Commands, drafts and files in replies. It ends in a thread on a narrow screen.
+const REPLY_BOX: &str = "
+    const send = async (box, text) => (await page.fill(box, text), page.press(box, 'Enter'));
+    const holds = (box, text) => page.waitForFunction(([box, text]) => document.querySelector(box)?.value === text, [box, text]);
+    const refuses = async (box, text, why) => (await send(box, text), await at('.error', why).click(), holds(box, text));
+    const open = async (name) => (await at('#log .text', /^agenda$/).hover(), click(name));
+    await say('agenda'); await open('Reply'); await refuses('#text', '/delete', 'in a reply');
+    await send('#text', '//pin it'); await see('#log .text', /^.pin it$/);
+    await press('ArrowUp'); await holds('#text', '//pin it'); await refuses('#text', '/delete', 'while you edit'); await click('Cancel');
+    await open('Thread'); await refuses('#thread-text', '/delete', 'in a reply');
+    await refuses('#thread-text', '/nonsense', 'no command'); await holds('#text', '');
+    await send('#thread-text', '/topic from a thread'); await see('#topic', 'from a thread');
+    await send('#thread-text', '//delete'); await see('#thread .text', /^.delete$/);
+    await send('#thread-text', '/etc/hosts'); await see('#thread', '/etc/hosts'); await see('#thread', '3 replies');
+    await page.fill('#thread-text', 'kept'); await page.reload(); await open('Thread'); await holds('#thread-text', 'kept');
+    await at('#thread-text').evaluate((box) => {
+        const dataTransfer = new DataTransfer();
+        dataTransfer.items.add(new File(['x'], 'x.txt'));
+        box.dispatchEvent(new DragEvent('drop', {dataTransfer, bubbles: true}));
+    });
+    await see('dialog', 'not to the thread'); await press('Escape');
+    await say('/private brief --keep 7d'); await see('#room-state', 'keeps'); await say('agenda'); await open('Thread');
+    await page.fill('#thread-text', 'fleeting'); await click('Close the panel'); await open('Thread'); await holds('#thread-text', 'fleeting');
+    if (await page.evaluate(() => JSON.stringify([localStorage, sessionStorage]).includes('fleeting'))) throw new Error('stored');
+    await say('/team create crew'); await see('#room-name', 'crew'); await say('/team room crew/old'); await see('#room-name', 'old');
+    await say('agenda'); await open('Thread'); await send('#thread-text', '/team archive crew/old');
+    await see('#panel .banner', 'archived'); await gone('#thread-text');
+    await enter('brief'); await open('Thread'); await page.setViewportSize({width: 390, height: 700});
+    await refuses('#thread-text', '/nothing', 'no command');
+";

@@ -18,7 +18,7 @@ export class Positions {
   known = new Map();
   /** @type {Set<string>} The rooms in which the counts may have changed. */
   stale = new Set();
-  /** @type {Set<string>} The rooms that were marked as unread, here or elsewhere, since the user has entered them. */
+  /** @type {Set<string>} The rooms that were marked as unread, here or elsewhere, and not entered since. */
   marked = new Set();
   #isCounting = false;
 
@@ -37,7 +37,7 @@ export class Positions {
     this.stale.delete(room);
     const position = await call("position", { room, up_to: (seen > stored ? seen : stored) || null }).catch(tryLater);
     const before = this.known.get(room);
-    if (before && position?.marked && (!before.marked || position.marked < before.marked)) this.marked.add(room);
+    if (position?.marked && (!before?.marked || position.marked < before.marked)) this.marked.add(room);
     else if (before?.marked && position && !position.marked) this.marked.delete(room);
     if (position) (this.known.set(room, position), this.remembered.set(`read ${room}`, ""));
     return this.known.get(room);

@@ -2,22 +2,11 @@
 
 import { call, isConnected } from "../connection.js";
 import { attempt, byId, h } from "../dom.js";
+import { asTyped, readTyped } from "./commands.js";
 
-/** @import { Remembered } from "../dom.js" */
+/** @import { Drafts } from "./drafts.js" */
 /** @import { Input, Line } from "../types.js" */
 /** @typedef {{kind: "reply" | "edit", line: Line}} Context */
-
-/**
- * Whether a text may have an invitation in it. That is a secret, and is not stored.
- * @type {(text: string) => boolean}
- */
-export function hasSecret(text) {
-  const decoded = text
-    .replace(/(%(25)?|=)7e|&(#126|#x7e|tilde);|[˜⁓∼〜～]/gi, "~")
-    .replace(/%(25)?[0-9a-f]{2}|<wbr\/?>|\p{Cf}/giu, "");
-  const unwrapped = decoded.replace(/[=\p{Pd}]?\s*[\n>][>|\s]*/gu, "");
-  return /~[a-z0-9]{16}|([_`^\p{Pd}]|(?=[a-z]{0,31}[2-7]))[a-z2-7]{32}/iu.test(unwrapped);
-}
 
 /** The keyboard is probably on the screen. Its Enter is the only way to a new line, and is easily hit by mistake. */
 const touchScreen = matchMedia("(pointer: coarse)");
@@ -36,13 +25,10 @@ export function isSendKey({ key, ctrlKey, metaKey, shiftKey }, { value, selectio
 
 export class Composer {
   #input = /** @type {HTMLTextAreaElement} */ (byId("text"));
-  #remembered;
-  #forgets;
+  #drafts;
   #room = "";
   /** Whether the input holds a draft that has returned, and was not touched since. */
   #isRestored = false;
-  /** @type {Map<string, string>} The drafts that are not stored. */
-  #secrets = new Map();
   /** @type {Context | null} */
   #context = null;
   /** @type {Map<string, {context: Context, text: string}>} The replies and edits that were begun in other rooms. */
@@ -51,12 +37,11 @@ export class Composer {
   #completion;
 
   /**
-   * @param {Remembered} remembered
-   * @param {{send: (input: Input) => void, lastOwn: () => Line | undefined, forgets: (room: string) => boolean}} actions
+   * @param {Drafts} drafts
+   * @param {{send: (input: Input) => void, lastOwn: () => Line | undefined}} actions
    */
-  constructor(remembered, actions) {
-    this.#remembered = remembered;
-    this.#forgets = actions.forgets;
+  constructor(drafts, actions) {
+    this.#drafts = drafts;
     this.#input.addEventListener("input", () => (this.#changed(), void attempt(() => this.#complete())));
     this.#input.addEventListener("keydown", (event) => {
       if (isComposing(event)) return;
@@ -77,8 +62,8 @@ export class Composer {
     byId("insert-emoji").addEventListener("click", () => void attempt(() => this.#insertEmoji()));
     // Another tab has changed or sent this room's draft.
     window.addEventListener("storage", ({ key, oldValue, newValue }) => {
-      const isShown = key?.endsWith(` draft ${this.#room}`) && !this.#context && this.#input.value === oldValue;
-      if (isShown && newValue === this.#draft(this.#room)) this.#set(newValue);
+      const isShown = key?.endsWith(` draft ${this.#room}`) && !this.#context && this.#input.value === (oldValue ?? "");
+      if (isShown && newValue === this.#drafts.get(this.#room)) this.#set(newValue);
     });
     byId("end-context").addEventListener("click", () => this.#endContext());
   }
@@ -91,7 +76,7 @@ export class Composer {
     this.#room = room;
     this.#setContext(parked?.context ?? null);
     this.#input.placeholder = room ? `Message ${room}` : "/join ROOM opens a room";
-    this.#set(parked?.context.kind === "edit" ? parked.text : this.#draft(room));
+    this.#set(parked?.context.kind === "edit" ? parked.text : this.#drafts.get(room));
   }
 
   /** Reads the line that is being answered again: it may have been edited or deleted, or have expired. */
@@ -110,6 +95,7 @@ export class Composer {
     this.#context = context;
     if (!context) return;
     const { kind, line } = context;
+    byId("context").dataset.kind = kind;
     byId("context-text").replaceChildren(
       ...(kind === "edit" ? ["Editing"] : ["Replying to ", h("bdi", {}, line.nick), ": ", h("bdi", {}, line.text)]),
     );
@@ -119,7 +105,7 @@ export class Composer {
   begin(kind, line) {
     this.#endContext();
     this.#setContext({ kind, line });
-    this.#set(kind === "edit" ? (line.file?.caption ?? line.text) : this.#input.value);
+    this.#set(kind === "edit" ? asTyped(line.file?.caption ?? line.text) : this.#input.value);
     this.#input.focus();
   }
 
@@ -129,7 +115,7 @@ export class Composer {
    * @type {(room: string, text: string) => void}
    */
   giveBack(room, text) {
-    this.#keep(room, [text, this.#draft(room)].filter(Boolean).join("\n"));
+    this.#drafts.giveBack(room, text);
     // What returns is no part of a reply that was begun since.
     if (this.#parked.get(room)?.context.kind === "reply" && text) this.#parked.delete(room);
     if (room !== this.#room || this.#context?.kind === "edit" || !text) return;
@@ -142,22 +128,9 @@ export class Composer {
    * @type {(from: string, to: string) => void}
    */
   carryOver(from, to) {
-    const text = this.#draft(from);
-    this.#keep(from, "");
+    const text = this.#drafts.get(from);
+    this.#drafts.keep(from, "");
     this.giveBack(to, text);
-  }
-
-  /** @type {(room: string) => string} */
-  #draft(room) {
-    return this.#secrets.get(room) ?? this.#remembered.get(`draft ${room}`);
-  }
-
-  /** @type {(room: string, text: string) => void} */
-  #keep(room, text) {
-    if (hasSecret(text) || (text && this.#forgets(room))) this.#secrets.set(room, text);
-    else this.#secrets.delete(room);
-    this.#input.toggleAttribute("data-unsaved", this.#secrets.size + this.#parked.size > 0);
-    this.#remembered.set(`draft ${room}`, this.#secrets.has(room) ? "" : text);
   }
 
   async #complete() {
@@ -165,7 +138,7 @@ export class Composer {
     if (!this.#completion && !(/[@＠:/]/.test(this.#input.value) && isConnected())) return;
     const { Completion } = await import("./completion.js");
     this.#completion ??= new Completion(this.#input, "completions");
-    await this.#completion.update(this.#room, !this.#context);
+    await this.#completion.update(this.#room, this.#context?.kind !== "edit");
   }
 
   async #insertEmoji() {
@@ -180,7 +153,7 @@ export class Composer {
   #endContext() {
     const wasEdit = this.#context?.kind === "edit";
     this.#context = null;
-    this.#set(wasEdit ? this.#draft(this.#room) : this.#input.value);
+    this.#set(wasEdit ? this.#drafts.get(this.#room) : this.#input.value);
     this.#isRestored = wasEdit;
   }
 
@@ -195,7 +168,8 @@ export class Composer {
   #changed() {
     const text = this.#input.value;
     this.#isRestored = false;
-    if (this.#context?.kind !== "edit") this.#keep(this.#room, text);
+    this.#input.toggleAttribute("data-unsaved", this.#parked.size > 0);
+    if (this.#context?.kind !== "edit") this.#drafts.keep(this.#room, text);
     // If the row shrank while the text is measured, the transcript would scroll.
     const row = /** @type {HTMLElement} */ (this.#input.parentElement);
     row.style.minHeight = `${row.offsetHeight}px`;
@@ -207,10 +181,11 @@ export class Composer {
   /** @param {(input: Input) => void} send */
   #submit(send) {
     const [text, context] = [this.#input.value.trimEnd(), this.#context];
-    if (!text) return;
+    const input = context ? readTyped(context.kind, context.line.key, text) : { line: text };
+    if (!text || !input) return;
     this.#set("");
     this.#endContext();
-    send(context ? { post: { do: context.kind, text, to: context.line.key } } : { line: text });
+    send(input);
     this.#input.focus();
   }
 }

@@ -6,17 +6,18 @@
 import { Problem, call, isConnected, tryLater } from "../connection.js";
 import { choose } from "../dialogs.js";
 import { Remembered, byId, h, messageOf, sleep, toast } from "../dom.js";
-import { hasSecret } from "./composer.js";
+import { asTyped } from "./commands.js";
+import { hasSecret } from "./drafts.js";
 
 /** @import { Input, Operations, Output, Partner, Post } from "../types.js" */
-/** @typedef {Operations["submit"]["takes"]} Item */
+/** @typedef {Operations["submit"]["takes"] & {thread?: string | undefined}} Item `thread` is the one in whose input it was typed. */
 
 const MAX_ITEMS = 100;
 /** After these, it is not known whether the input has arrived. */
 const UNCERTAIN = ["disconnected", "closed", "attach", "node-gone"];
 
 /** @type {(item: Item) => string} */
-const textOf = ({ input }) => ("line" in input ? input.line : "text" in input.post ? input.post.text : "");
+const textOf = ({ input }) => ("line" in input ? input.line : "text" in input.post ? asTyped(input.post.text) : "");
 
 /**
  * Converts an item that a page of the 0.5 preview has stored.
@@ -34,7 +35,9 @@ function upgrade({ draft, ...item }) {
  * @type {(item: Item, again?: boolean) => Promise<Output | null>}
  */
 export async function submit(item, again = false) {
-  const output = await call("submit", { ...item, again });
+  const request = { ...item };
+  delete request.thread;
+  const output = await call("submit", { ...request, again });
   if (!output.question) return output;
   item.answer = await choose(output.question);
   return item.answer === null ? null : submit(item, again);
@@ -100,7 +103,7 @@ export class Outbox {
   /**
    * @param {string} me
    * @param {Partners} partners
-   * @param {{giveBack: (room: string, text: string) => void, done: (item: Item, output: Output) => void}} chat
+   * @param {{giveBack: (room: string, text: string, thread?: string) => void, done: (item: Item, output: Output) => void}} chat
    */
   constructor(me, partners, chat) {
     this.#remembered = new Remembered(me, "sessionStorage");
@@ -110,12 +113,18 @@ export class Outbox {
     void this.#send();
   }
 
-  /** @type {(room: string, input: Input) => void} */
-  add(room, input) {
+  /** @type {(room: string, input: Input, thread?: string) => void} */
+  add(room, input, thread) {
     const token = [...crypto.getRandomValues(new Uint8Array(16))].map((byte) => byte.toString(16).padStart(2, "0"));
-    const item = { room: room || null, input, token: token.join(""), partner: this.#partners.authorOf(room) ?? null };
+    const item = {
+      room: room || null,
+      input,
+      thread,
+      token: token.join(""),
+      partner: this.#partners.authorOf(room) ?? null,
+    };
     if (this.#items.length >= MAX_ITEMS) {
-      this.#chat.giveBack(room, textOf(item));
+      this.#chat.giveBack(room, textOf(item), thread);
       return toast(`${MAX_ITEMS} messages wait to be sent, which is the limit.`, true);
     }
     this.#items.push(item);
@@ -170,7 +179,7 @@ export class Outbox {
     this.#items = this.#items.filter((each) => each !== item && !held.includes(each));
     this.#changed();
     const room = this.#partners.listed(item.room ?? "", item.partner);
-    if (held.length) this.#chat.giveBack(room, held.map(textOf).filter(Boolean).join("\n"));
+    for (const each of held.reverse()) this.#chat.giveBack(room, textOf(each), each.thread);
     if (output) this.#chat.done(item, output);
   }
 }

@@ -69,6 +69,8 @@ class Preview {
       "form",
       { class: "stack", submit: (event) => (event.preventDefault(), void attempt(() => this.#share())) },
       this.#list,
+      document.querySelector("#thread, #context[data-kind=reply]:not([hidden])") &&
+        h("p", { class: "banner" }, "Files go to the room, not to the thread: a file cannot be a reply."),
       this.#warning.banner,
       h("label", {}, "Caption", this.#caption),
       this.#position,

@@ -66,6 +66,23 @@ export function openPanel(view, ...content) {
 }
 
 /**
+ * Returns a place in the panel to which these parts of the chat move while it is covered.
+ * @type {(ids: string[], signal: AbortSignal) => HTMLElement}
+ */
+export function borrow(ids, signal) {
+  const place = h("div", { class: "borrowed" });
+  for (const part of ids.map(byId)) {
+    const home = new Comment();
+    const move = () => (narrow.matches ? place.append(part) : home.after(part));
+    part.before(home);
+    narrow.addEventListener("change", move, { signal });
+    signal.addEventListener("abort", () => home.replaceWith(part));
+    move();
+  }
+  return place;
+}
+
+/**
  * Closes the panel if it would hide this room, or belongs to another.
  * @param {string} room
  */

@@ -6,9 +6,12 @@ import { emptyList, showHits } from "./hits.js";
 /** @type {(chat: import("../chat.js").Chat, words: string) => Promise<void>} */
 export function search(chat, words) {
   const { room, state } = chat;
+  const name = /(?:^|\s)from:@?([^\s"'\p{Pi}„]\S*\s+[^\s:]+)(?:\s|$)/u.exec(words)?.[1];
   const empty = emptyList(
     "Nothing was found.",
-    "A search takes words, and filters such as in:general, from:me, since:7d and until:today.",
+    name
+      ? `Put a name with spaces in quotes: from:"${name}".`
+      : "A search takes words, and filters such as in:general, from:me, since:7d and until:today.",
   );
   return showHits(chat, { title: `Search: ${words}`, empty }, (before) =>
     state.guest

@@ -8,7 +8,7 @@ import { followTeams, whyReadOnly } from "../teams/list.js";
 import { renderLine, replyCount } from "../transcript/line.js";
 import { Selection } from "../transcript/selection.js";
 import { Viewport } from "../transcript/viewport.js";
-import { openPanel } from "./panel.js";
+import { borrow, openPanel } from "./panel.js";
 
 /** @import { Chat } from "../chat.js" */
 /** @import { Line, Thread } from "../types.js" */
@@ -38,10 +38,6 @@ class ThreadView {
     const reader = Object.assign(chat.reader(), { thread: key });
     this.#reader = reader;
     this.#thread = thread;
-    const { form, input } = replyForm(room, key, (text) => {
-      viewport.isFollowing = true;
-      reader.post({ do: "reply", to: key, text });
-    });
     const signal = openPanel(
       {
         title: "Thread",
@@ -51,12 +47,19 @@ class ThreadView {
         visible: () => viewport.visible.map((row) => row.line),
       },
       this.#log,
-      form,
     );
+    const { form, input, restore } = replyForm(chat, key, () => (viewport.isFollowing = true), signal);
+    const readOnly = h("p", { class: "banner", role: "status" });
+    this.#log.before(borrow(["offline", "alerts", "team-banners", "hint"], signal));
+    this.#log.after(borrow(["pending"], signal), readOnly, form);
+    restore();
     this.#selection = new Selection(this.#log, { rows: () => this.#rows, viewport, reader, signal });
     this.#log.addEventListener("scroll", () => viewport.scrolled(true));
     this.#log.addEventListener("load", () => viewport.resized(), { capture: true });
-    const followAccess = () => (form.hidden = !!whyReadOnly(room));
+    const followAccess = () => {
+      const why = whyReadOnly(room);
+      [readOnly.textContent, readOnly.hidden, form.hidden] = [why, !why, !!why];
+    };
     followTeams(followAccess, signal);
     followAccess();
     this.#draw();

@@ -1,6 +1,6 @@
 // Joining or creating a room.
 
-import { hasSecret } from "../composer/composer.js";
+import { hasSecret } from "../composer/drafts.js";
 import { call, tryLater } from "../connection.js";
 import { ask } from "../dialogs.js";
 import { button, h, sleep, update } from "../dom.js";

@@ -1,6 +1,6 @@
 // The forms and rows of the teams' dialogs. What a user types becomes one word of a command, and never an option.
 
-import { hasSecret } from "../composer/composer.js";
+import { hasSecret } from "../composer/drafts.js";
 import { attempt, h } from "../dom.js";
 import { teamNameOf } from "./list.js";
 

@@ -1,6 +1,6 @@
 // Creating a team, and joining one.
 
-import { hasSecret } from "../composer/composer.js";
+import { hasSecret } from "../composer/drafts.js";
 import { h } from "../dom.js";
 import { CommandDialog } from "./command-dialog.js";
 import { form, historyField, nameField, relayField, textInput } from "./fields.js";

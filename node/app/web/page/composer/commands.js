@@ -1,0 +1,35 @@
+// Slashes in a reply or an edit. The program takes such a text as it is, so the page applies the rules of `slash::read_typed`.
+
+import { toast } from "../dom.js";
+
+/** @import { Input } from "../types.js" */
+
+const COMMAND = /^\/([a-z?]+(\s|$)|\s*$|join(p|dm)\/)/i;
+/** These would choose the room's latest message, not the one that the user has in view. */
+const CHOOSES_TARGET = /^\/((reply|react|edit|delete|pin|unpin)(\s|$)|(thread|unread)$)/i;
+/** Two slashes stand for one, except in `// comment`. */
+const DOUBLED = /^\/\/(?!\/*[ \t!])/;
+
+/**
+ * Returns what must be typed to post this text.
+ * @type {(text: string) => string}
+ */
+export const asTyped = (text) => (COMMAND.test(text) || DOUBLED.test(text) ? `/${text}` : text);
+
+/** @type {(kind: "reply" | "edit", line: string) => string} */
+function whyRefused(kind, line) {
+  if (kind === "edit") return "does not work while you edit a message";
+  if (CHOOSES_TARGET.test(line)) return "does not work in a reply: use the buttons of the message that you mean";
+  return /^\/me(\s|$)/i.test(line) ? "does not work in a reply" : "";
+}
+
+/**
+ * Returns the post or the command that was typed. Returns null if it is refused, and tells the user why.
+ * @type {(kind: "reply" | "edit", to: string, line: string) => Input | null}
+ */
+export function readTyped(kind, to, line) {
+  if (!COMMAND.test(line)) return { post: { do: kind, to, text: line.replace(DOUBLED, "/") } };
+  const why = whyRefused(kind, line);
+  if (why) toast(`${line.split(/\s/)[0]} ${why}. To send it as text, start with //.`, true);
+  return why ? null : { line };
+}

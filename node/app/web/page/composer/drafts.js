@@ -1,0 +1,61 @@
+// The drafts of rooms and threads. The browser stores them, except secrets and those of rooms whose messages disappear.
+
+import { byId } from "../dom.js";
+
+/** @import { Remembered } from "../dom.js" */
+
+/**
+ * Whether a text may have an invitation in it. That is a secret, and is not stored.
+ * @type {(text: string) => boolean}
+ */
+export function hasSecret(text) {
+  const decoded = text
+    .replace(/(%(25)?|=)7e|&(#126|#x7e|tilde);|[˜⁓∼〜～]/gi, "~")
+    .replace(/%(25)?[0-9a-f]{2}|<wbr\/?>|\p{Cf}/giu, "");
+  const unwrapped = decoded.replace(/[=\p{Pd}]?\s*[\n>][>|\s]*/gu, "");
+  return /~[a-z0-9]{16}|([_`^\p{Pd}]|(?=[a-z]{0,31}[2-7]))[a-z2-7]{32}/iu.test(unwrapped);
+}
+
+/** @type {(room: string, thread?: string) => string} */
+const nameOf = (room, thread) => (thread ? `reply ${thread}` : `draft ${room}`);
+
+export class Drafts extends EventTarget {
+  #remembered;
+  #forgets;
+  /** @type {Map<string, string>} */
+  #unstored = new Map();
+
+  /**
+   * @param {Remembered} remembered
+   * @param {(room: string) => boolean} forgets
+   */
+  constructor(remembered, forgets) {
+    super();
+    this.#remembered = remembered;
+    this.#forgets = forgets;
+  }
+
+  /** @type {(room: string, thread?: string) => string} */
+  get(room, thread) {
+    return this.#unstored.get(nameOf(room, thread)) ?? this.#remembered.get(nameOf(room, thread));
+  }
+
+  /** @type {(room: string, text: string, thread?: string) => void} */
+  keep(room, text, thread) {
+    const name = nameOf(room, thread);
+    if (hasSecret(text) || (text && this.#forgets(room))) this.#unstored.set(name, text);
+    else this.#unstored.delete(name);
+    byId("app").toggleAttribute("data-unsaved", this.#unstored.size > 0);
+    const stored = this.#unstored.has(name) ? "" : text;
+    if (stored !== this.#remembered.get(name)) this.#remembered.set(name, stored);
+  }
+
+  /**
+   * Puts a text that was not sent before the draft.
+   * @type {(room: string, text: string, thread?: string) => void}
+   */
+  giveBack(room, text, thread) {
+    this.keep(room, [text, this.get(room, thread)].filter(Boolean).join("\n"), thread);
+    this.dispatchEvent(new Event("returned"));
+  }
+}
