@@ -4,11 +4,11 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use distchat_crdt::{AuthorLog, Claim, Fingerprint, Key, Message, Room, Signer};
 
-use crate::{
+use crate::world::{
+    World,
     cheap::Cheap,
     faults::Fault,
     host::{Host, room_id},
-    world::World,
 };
 
 /// Returns whether all correct replicas hold the same, and have it on disk.

@@ -14,30 +14,22 @@
 //! * no author is made to have said anything that it did not say;
 //! * no correct replica took another for a liar, and each liar cost each correct replica a limited number of bytes.
 //!
-//! [`run`] runs one seed, [`Batch`] many. [`scenario`] measures slow links and crowds.
+//! [`run()`] runs one seed, [`Batch`] many. [`scenario`] measures slow links and crowds.
 
-mod act;
 pub mod batch;
-mod cheap;
 mod check;
-mod disk;
-mod drive;
-mod faults;
-mod forge;
-mod host;
-mod liar;
-mod link;
-mod network;
-mod plan;
-mod random;
-mod receipts;
+mod draw;
+mod run;
 pub mod scenario;
-mod trace;
+#[allow(dead_code, reason = "only the lab observes single steps")]
+#[path = "../../../node/app/lab/world/mod.rs"]
 mod world;
 
 pub use batch::Batch;
-pub use faults::{Fault, Hits};
-pub use link::Link;
-pub use plan::{Action, HostPlan, Plan, Weather};
-pub use trace::Trace;
-pub use world::{Failure, Report, run};
+pub use run::{Failure, Report, run};
+pub use world::{
+    faults::{Fault, Hits},
+    link::Link,
+    plan::{Action, HostPlan, Plan, Weather},
+    trace::Trace,
+};

@@ -9,9 +9,7 @@ use distchat_crdt::Key;
 
 use crate::{
     Action, HostPlan, Link, Plan, Trace, Weather, check,
-    host::Host,
-    random::Random,
-    world::{World, hellos},
+    world::{World, hellos, host::Host, random::Random},
 };
 
 const SECOND: Duration = Duration::from_secs(1);

@@ -20,7 +20,7 @@ pub(crate) struct Durable {
 
 impl Durable {
     /// Writes a commit completely.
-    fn write(&mut self, own: AuthorId, commit: &Commit) {
+    pub(crate) fn write(&mut self, own: AuthorId, commit: &Commit) {
         for message in &commit.messages {
             self.bodies.insert(message.key(), message.bytes().to_vec());
             if message.author() == own {

@@ -12,7 +12,7 @@ use distchat_crdt::{
     },
 };
 
-use crate::{
+use super::{
     cheap::Author,
     faults::{Fault, Hits},
     forge::Forge,

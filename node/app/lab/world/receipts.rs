@@ -2,7 +2,7 @@
 
 use distchat_crdt::{AuthorId, Key, Signer, sync::Input};
 
-use crate::{faults::Fault, world::World};
+use super::{World, faults::Fault};
 
 impl World {
     /// Lets a host's user ask where the messages are that were said there, and sometimes also about earlier ones.

@@ -2,7 +2,7 @@
 
 use distchat_crdt::{AuthorId, Draft, Key, MessageId, RoomId, Signature, Signer, Timestamp, kind};
 
-use crate::{cheap::Author, random::Random};
+use super::{cheap::Author, random::Random};
 
 /// How many messages with similar ids are made at once, and how many bits their ids have in common.
 const GROUND: usize = 24;
@@ -18,7 +18,7 @@ pub(crate) struct Forge {
 }
 
 /// Signs in any name, with an invalid signature.
-struct Unsigned(AuthorId);
+pub(crate) struct Unsigned(pub(crate) AuthorId);
 
 impl Signer for Unsigned {
     fn author(&self) -> AuthorId {

@@ -13,7 +13,7 @@ use distchat_crdt::{
 };
 use distchat_node::restart::Intensity;
 
-use crate::{
+use super::{
     cheap::{Author, Cheap},
     disk::{Disk, Durable},
     liar::Liar,

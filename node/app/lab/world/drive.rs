@@ -9,15 +9,16 @@ use distchat_crdt::{
     sync::{Greeting, Input, List, Output, Peer, Refusal, Request, Response, RoomGreeting, Verdict},
 };
 
-use crate::{
+use super::{
+    Call, Event, Frame, Packet, World,
     disk::Writing,
     faults::Fault,
     host::{peer_of, process_of},
-    world::{Call, Event, Frame, Packet, World},
+    observe::Note,
 };
 
 /// How long until the transport gives up on a request.
-const REQUEST_TIME: Duration = Duration::from_secs(10);
+pub(super) const REQUEST_TIME: Duration = Duration::from_secs(10);
 /// How many offences are too many, so that the peer is dropped.
 const MAX_OFFENCES: u32 = 8;
 /// How many times a liar may send a host everything that exists (the network duplicates some packets), and how many
@@ -114,6 +115,7 @@ impl World {
                 let takes = if slow { self.random.time_up_to(Duration::from_secs(8)) } else { usual };
                 let task = self.hosts[host].tasks;
                 if is_say {
+                    self.note(|| Note::Signed(commit.messages.clone()));
                     self.ledger.bytes += commit.messages.iter().map(|message| message.bytes().len()).sum::<usize>();
                 }
                 if is_say && self.hosts[host].liar.is_none() {
@@ -136,6 +138,7 @@ impl World {
                 self.spread(me, None, Arc::new(Frame::new(frame)));
             }
             Output::Said { messages, error, .. } => {
+                self.note(|| Note::Acknowledged(messages.clone()));
                 let durable = &self.hosts[host].disk.durable;
                 let safe = messages.iter().all(|message| durable.bodies.contains_key(&message.key()));
                 self.demand(safe, || format!("h{host} acknowledged what is not on its disk"));
@@ -151,6 +154,9 @@ impl World {
             Output::Receipt { author, through } => self.check_receipt(host, author, through),
             Output::Holds { author, keys } => self.check_holds(host, author, &keys),
             Output::Synced { peer, received, sent, .. } => {
+                if let Some((peer, _)) = process_of(&peer) {
+                    self.note(|| Note::Synced { host, peer, received, sent });
+                }
                 let name = self.name_of(&peer);
                 self.trace.tell(self.now, || format!("h{host} and {name} are in sync: {received} came, {sent} went"));
             }
@@ -206,7 +212,7 @@ impl World {
         }
         self.trace.tell(self.now, || format!("{} asks {}: {}", me.0, there.0, brief_request(&request)));
         let connected = self.hosts[me.0].process.as_ref().and_then(|process| process.connected.get(&there.0).copied());
-        if connected != Some(there.1) {
+        if connected != Some(there.1) || !self.switches.anti_entropy {
             return self.after(Duration::from_millis(1), Event::Unanswered { at: me, peer: there, id });
         }
         let arrivals = self.network.send(self.now, (me.0, there.0), FRAMING + request_weight(&request), &mut self.hits);
@@ -342,6 +348,9 @@ impl World {
         let input = Input::Frame { peer: peer.clone(), ticket: 0, bytes: frame.bytes.clone() };
         let outputs = replica.handle(clock, input);
         for output in outputs {
+            if let Output::Verdict { verdict, .. } = output {
+                self.note(|| Note::Judged { host: me.0, frame: frame.hash, verdict });
+            }
             if matches!(output, Output::Verdict { verdict: Verdict::Accept, .. }) {
                 self.spread(me, process_of(&peer), frame.clone());
             }
@@ -356,7 +365,7 @@ impl World {
         process.heard.insert(frame.hash);
         let mut neighbours: Vec<(usize, u32)> =
             process.connected.iter().map(|(host, incarnation)| (*host, *incarnation)).collect();
-        neighbours.retain(|other| Some(*other) != except);
+        neighbours.retain(|other| self.switches.gossip && Some(*other) != except);
         if neighbours.len() > MESH {
             self.random.shuffle(&mut neighbours);
             neighbours.truncate(MESH);
@@ -375,7 +384,7 @@ impl World {
     }
 
     /// The process is not there to answer, which the asker learns later.
-    fn refuse(&mut self, ticket: u64) {
+    pub(super) fn refuse(&mut self, ticket: u64) {
         if let Some(call) = self.calls.remove(&ticket) {
             let (at, peer, id) = (call.asker, call.answerer, call.id);
             self.after(REQUEST_TIME, Event::Unanswered { at, peer, id });

@@ -5,12 +5,13 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use distchat_crdt::{Key, Timestamp, kind, sync::Input};
 use distchat_node::restart::{Decision, Intensity};
 
-use crate::{
+use super::{
+    Event, Frame, World,
     faults::Fault,
     host::{Host, peer_of, room_id},
     liar::Mischief,
+    observe::Note,
     plan::Action,
-    world::{Event, Frame, World},
 };
 
 /// How long a process takes at most to notice that a connection is lost.
@@ -106,7 +107,7 @@ impl World {
     }
 
     /// Cuts a host's power. It comes back after `downtime`, if that is given.
-    fn crash(&mut self, host: usize, downtime: Option<Duration>) {
+    pub(crate) fn crash(&mut self, host: usize, downtime: Option<Duration>) {
         if self.hosts[host].process.take().is_none() {
             return;
         }
@@ -195,6 +196,7 @@ impl World {
         let waiting = std::mem::take(&mut process.mailbox);
         let peers: Vec<_> = process.connected.iter().map(|(host, there)| peer_of(*host, *there)).collect();
         self.trace.tell(self.now, || format!("h{}'s task runs again", at.0));
+        self.note(|| Note::Restarted { host: at.0, by_hand });
         for peer in peers {
             self.input(at.0, Input::PeerUp(peer));
         }

@@ -5,7 +5,7 @@ use std::{
     time::Duration,
 };
 
-use crate::{
+use super::{
     faults::{Fault, Hits},
     link::{Link, Queue},
     plan::Weather,
