@@ -1,11 +1,12 @@
 //! `distchat`: the chat on the command line, a client of the library like any other.
 //!
 //! Imports point down this list: [`cli`]; the front ends [`tui`], [`lines`] and [`web`]; [`doctor`]; [`client`];
-//! [`markup`], [`photo`] and [`process`].
+//! [`lab`], [`markup`], [`photo`] and [`process`].
 
 mod cli;
 mod client;
 mod doctor;
+mod lab;
 mod lines;
 mod markup;
 mod photo;

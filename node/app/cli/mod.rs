@@ -128,6 +128,12 @@ async fn start(
             () = signals.recv() => Verb::Doctor(doctor.clone()).interrupted(),
         };
     }
+    if let Some(verb @ Verb::Lab(lab)) = &args.verb {
+        return tokio::select! {
+            result = Box::pin(lab.run(args.json, &diagnostics)) => result,
+            () = signals.recv() => verb.interrupted(),
+        };
+    }
     let view = || if args.json { View::Json { all_events: args.all_events } } else { View::text(args.verb.is_none()) };
     let printer = || Output::start().map(|stdout| Printer::to(stdout, view(), diagnostics.clone())).map_err(no_threads);
     match args.verb.clone() {

@@ -74,7 +74,7 @@ impl Site {
             None if is_own_host(host, self.audience, local) => (Route::Direct, format!("http://{host}")),
             None => return None,
         };
-        headers.get(header::ORIGIN).is_none_or(|origin| origin.as_bytes() == own.as_bytes()).then_some(route)
+        is_from(headers, &own).then_some(route)
     }
 
     /// Browsers send a cookie to all ports of a host, so each profile has names of its own.
@@ -179,6 +179,29 @@ pub(super) async fn guard(
         *cookie = secure;
     }
     response.headers_mut().extend(HeaderValue::from_str(&ASSETS.version).map(|version| (ASSETS_VERSION, version)));
+    with_headers(response)
+}
+
+/// The same as [`guard`], for a page on loopback that has no users and no proxy.
+pub(super) async fn guard_loopback(
+    ConnectInfo(Local(local)): ConnectInfo<Local>,
+    request: Request,
+    next: Next,
+) -> Response {
+    let host = text(request.headers(), header::HOST).filter(|host| is_own_host(host, Audience::Owner, local));
+    let is_own = host.is_some_and(|host| is_from(request.headers(), &format!("http://{host}")));
+    with_headers(if is_own {
+        next.run(request).await
+    } else {
+        Problem::new("forbidden", "this page answers only under the address that the program prints").into_response()
+    })
+}
+
+fn is_from(headers: &HeaderMap, own: &str) -> bool {
+    headers.get(header::ORIGIN).is_none_or(|origin| origin.as_bytes() == own.as_bytes())
+}
+
+fn with_headers(mut response: Response) -> Response {
     for (name, value) in HEADERS {
         response.headers_mut().entry(HeaderName::from_static(name)).or_insert(HeaderValue::from_static(value));
     }

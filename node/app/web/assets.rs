@@ -16,8 +16,10 @@ macro_rules! sources {
     ($($name:literal,)+) => { &[$(($name, include_bytes!(concat!("page/", $name)))),+] };
 }
 
+type Sources = &'static [(&'static str, &'static [u8])];
+
 /// The style sheets are served as one, `style.css`, in this order.
-pub(super) const SOURCES: &[(&str, &[u8])] = sources![
+pub(super) const SOURCES: Sources = sources![
     "base.css",
     "dialogs.css",
     "frame.css",
@@ -119,6 +121,20 @@ pub(super) const SOURCES: &[(&str, &[u8])] = sources![
     "update.js",
 ];
 
+pub(super) const LAB_SOURCES: Sources = sources![
+    "base.css",
+    "dom.js",
+    "icon.svg",
+    "theme.js",
+    "lab/index.html",
+    "lab/inspector.js",
+    "lab/lab.css",
+    "lab/main.js",
+    "lab/panels.js",
+    "lab/player.js",
+    "lab/stage.js",
+];
+
 struct Asset {
     plain: Bytes,
     gzip: Option<Bytes>,
@@ -131,39 +147,46 @@ pub(super) struct Assets {
 }
 
 /// The first use compresses them, and so blocks.
-pub(super) static ASSETS: LazyLock<Assets> = LazyLock::new(|| {
+pub(super) static ASSETS: LazyLock<Assets> = LazyLock::new(|| bundle(SOURCES, ""));
+pub(super) static LAB_ASSETS: LazyLock<Assets> = LazyLock::new(|| bundle(LAB_SOURCES, "lab/"));
+
+/// `folder` has the page's `index.html` and `main.js`.
+fn bundle(sources: Sources, folder: &str) -> Assets {
     let mut hasher = DefaultHasher::new();
-    SOURCES.hash(&mut hasher);
+    sources.hash(&mut hasher);
     let version = format!("{:016x}", hasher.finish());
     let mut contents = BTreeMap::<_, Vec<u8>>::new();
-    for (name, bytes) in SOURCES {
+    for (name, bytes) in sources {
         contents.entry(if name.ends_with(".css") { "style.css" } else { name }).or_default().extend(*bytes);
     }
     // Without preloads, each level of imports waits for the one before.
     let preload = |name: &String| format!(r#"<link rel="modulepreload" href="{{assets}}/{name}">"#);
-    let first = imported_by("main.js");
+    let main = format!("{folder}main.js");
+    let first = imported_by(sources, &main);
     let preloads: String = first.iter().map(preload).collect();
-    let is_lazy = |name: &&str| name.ends_with(".js") && *name != "main.js" && !first.iter().any(|each| each == name);
+    let is_lazy = |name: &&str| name.ends_with(".js") && *name != main && !first.iter().any(|each| each == name);
     let lazy: Vec<&str> = contents.keys().copied().filter(is_lazy).collect();
-    let index = text_of("index.html")
+    let index = text_of(sources, &format!("{folder}index.html"))
         .replace("{preloads}", &preloads)
         .replace("{lazy}", &lazy.join(" "))
         .replace("{assets}", &format!("assets/{version}"));
     contents.insert("index.html", index.into());
     let asset = |plain: Vec<u8>| Asset { gzip: compress(&plain).map(Bytes::from), plain: plain.into() };
     Assets { version, by_name: contents.into_iter().map(|(name, plain)| (name, asset(plain))).collect() }
-});
+}
 
-fn text_of(name: &str) -> &'static str {
-    SOURCES.iter().find(|(each, _)| *each == name).and_then(|(_, bytes)| str::from_utf8(bytes).ok()).unwrap_or_default()
+fn text_of(sources: Sources, name: &str) -> &'static str {
+    sources.iter().find(|(each, _)| *each == name).and_then(|(_, bytes)| str::from_utf8(bytes).ok()).unwrap_or_default()
 }
 
 /// Returns the modules that one needs before it runs. What it loads with `import()` is not among them.
-fn imported_by(entry: &str) -> Vec<String> {
+fn imported_by(sources: Sources, entry: &str) -> Vec<String> {
     let mut modules = vec![entry.to_owned()];
     let mut done = 0;
     while let Some(module) = modules.get(done).cloned() {
-        for path in text_of(&module).lines().filter_map(|line| line.strip_suffix("\";")?.split_once(" from \"")) {
+        for path in
+            text_of(sources, &module).lines().filter_map(|line| line.strip_suffix("\";")?.split_once(" from \""))
+        {
             let mut parts: Vec<&str> = module.split('/').collect();
             parts.pop();
             for part in path.1.split('/').filter(|part| *part != ".") {
@@ -185,25 +208,32 @@ fn compress(plain: &[u8]) -> Option<Vec<u8>> {
 }
 
 pub(super) async fn serve(uri: Uri, request: HeaderMap) -> Response {
-    let path = uri.path().trim_start_matches('/');
-    let versioned = path.strip_prefix("assets/").and_then(|rest| rest.strip_prefix(&ASSETS.version)?.strip_prefix('/'));
-    let name = versioned.unwrap_or(if path.is_empty() { "index.html" } else { path });
-    let Some(asset) = ASSETS.by_name.get(name) else { return StatusCode::NOT_FOUND.into_response() };
-    let media_type = match name.rsplit('.').next() {
-        Some("html") => "text/html; charset=utf-8",
-        Some("css") => "text/css; charset=utf-8",
-        Some("png") => "image/png",
-        Some("webmanifest") => "application/manifest+json",
-        Some("svg") => "image/svg+xml",
-        _ => "text/javascript; charset=utf-8",
-    };
-    // The URL of the page itself may have a token in it.
-    let lifetime = if versioned.is_some() { "max-age=31536000, immutable" } else { "no-store" };
-    let headers =
-        [(header::CONTENT_TYPE, media_type), (header::CACHE_CONTROL, lifetime), (header::VARY, "accept-encoding")];
-    match asset.gzip.clone().filter(|_| accepts_gzip(&request)) {
-        Some(gzip) => (headers, [(header::CONTENT_ENCODING, "gzip")], gzip).into_response(),
-        None => (headers, asset.plain.clone()).into_response(),
+    ASSETS.serve(&uri, &request)
+}
+
+impl Assets {
+    pub(super) fn serve(&self, uri: &Uri, request: &HeaderMap) -> Response {
+        let path = uri.path().trim_start_matches('/');
+        let versioned =
+            path.strip_prefix("assets/").and_then(|rest| rest.strip_prefix(&self.version)?.strip_prefix('/'));
+        let name = versioned.unwrap_or(if path.is_empty() { "index.html" } else { path });
+        let Some(asset) = self.by_name.get(name) else { return StatusCode::NOT_FOUND.into_response() };
+        let media_type = match name.rsplit('.').next() {
+            Some("html") => "text/html; charset=utf-8",
+            Some("css") => "text/css; charset=utf-8",
+            Some("png") => "image/png",
+            Some("webmanifest") => "application/manifest+json",
+            Some("svg") => "image/svg+xml",
+            _ => "text/javascript; charset=utf-8",
+        };
+        // The URL of the page itself may have a token in it.
+        let lifetime = if versioned.is_some() { "max-age=31536000, immutable" } else { "no-store" };
+        let headers =
+            [(header::CONTENT_TYPE, media_type), (header::CACHE_CONTROL, lifetime), (header::VARY, "accept-encoding")];
+        match asset.gzip.clone().filter(|_| accepts_gzip(request)) {
+            Some(gzip) => (headers, [(header::CONTENT_ENCODING, "gzip")], gzip).into_response(),
+            None => (headers, asset.plain.clone()).into_response(),
+        }
     }
 }
 

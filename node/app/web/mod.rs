@@ -13,6 +13,7 @@ mod completion;
 mod files;
 mod guests;
 mod hub;
+pub(crate) mod lab;
 mod lines;
 mod listener;
 mod lists;

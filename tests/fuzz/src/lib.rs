@@ -20,6 +20,8 @@ mod client;
 mod codec;
 #[path = "../../../node/app/doctor/mod.rs"]
 mod doctor;
+#[path = "../../../node/app/lab/mod.rs"]
+mod lab;
 #[path = "../../../node/app/lines/mod.rs"]
 mod lines;
 #[path = "../../../node/src/net/sync/long_reads.rs"]

@@ -10,7 +10,10 @@ use distchat_tests::binary::workspace;
 
 /// The folders of each tree, from the top. A folder imports only from those in later groups.
 const LAYERS: [(&str, &[&[&str]]); 2] = [
-    ("node/app", &[&["cli"], &["tui", "lines", "web"], &["doctor"], &["client"], &["markup", "photo", "process"]]),
+    (
+        "node/app",
+        &[&["cli"], &["tui", "lines", "web"], &["doctor"], &["client"], &["lab", "markup", "photo", "process"]],
+    ),
     (
         "node/src",
         &[&["compat"], &["node", "relay"], &["files"], &["room"], &["account", "net", "store"], &["model"], &["util"]],

@@ -8,6 +8,7 @@ mod calls;
 mod chat;
 mod drafts;
 mod guests;
+mod lab;
 mod media;
 mod moderation;
 mod photos;

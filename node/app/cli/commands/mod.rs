@@ -75,6 +75,7 @@ pub(crate) enum Verb {
     Daemon,
     Relay(relay::Relay),
     Web(web::Web),
+    Lab(web::lab::Lab),
     Doctor(doctor::Doctor),
     /// Print the options in force, and where they come from, as a configuration file
     Config,
@@ -144,6 +145,7 @@ impl Verb {
         match self {
             // These run until a signal ends them.
             Self::Daemon | Self::Tail(_) | Self::Web(_) => Ok(()),
+            Self::Lab(lab) if !lab.check => Ok(()),
             _ => Err(Failure::unexpected("the command was interrupted before it was done".to_owned())),
         }
     }
@@ -215,7 +217,7 @@ impl Verb {
             }
             Self::Id => id::run(context).await,
             Self::Daemon => daemon::run(context).await,
-            Self::Backup(_) | Self::Restore(_) | Self::Relay(_) => Ok(()),
+            Self::Backup(_) | Self::Restore(_) | Self::Relay(_) | Self::Lab(_) => Ok(()),
             Self::Config | Self::Completions(_) | Self::Doctor(_) | Self::Man(_) => Ok(()),
         }
     }

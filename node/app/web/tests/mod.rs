@@ -33,7 +33,7 @@ fn every_file_of_the_page_is_served() {
     let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("app/web/page");
     for path in glob::glob(&format!("{}/**/*.*", glob::Pattern::escape(page.to_str().unwrap()))).unwrap() {
         let path = path.unwrap();
-        let is_listed = assets::SOURCES.iter().any(|(name, _)| page.join(name) == path);
+        let is_listed = assets::SOURCES.iter().chain(assets::LAB_SOURCES).any(|(name, _)| page.join(name) == path);
         assert!(is_listed || path.ends_with("types.d.ts"), "assets.rs lacks {}", path.display());
     }
 }

@@ -1,5 +1,6 @@
 //! `distchat web`: serves the chat as a web page.
 
+pub(super) mod lab;
 mod opener;
 
 use std::io::IsTerminal;

@@ -1,0 +1,140 @@
+// What stands around the stage: the checker, the transcripts, the switches, the bytes and the events.
+
+import { button, byId, h, update } from "../dom.js";
+import { seconds } from "./player.js";
+import { hueOf } from "./stage.js";
+
+/** @import { Player } from "./player.js" */
+/** @import { Host, Post, Scene } from "./types.js" */
+/** @typedef {(player: Player, scene: Scene) => void} Panel */
+
+const AGREEMENTS = {
+  agreed: ["good", "The replicas agree"],
+  "in-flight": ["open", "Not equal yet: still in flight"],
+  partitioned: ["open", "They differ across cut links"],
+  diverged: ["bad", "Diverged: waiting will not help"],
+  "nobody-runs": ["open", "No node has power"],
+};
+
+/** @type {Panel} */
+function checker(_, { verdict }) {
+  const { agreement, lost, forged, misordered, violations } = verdict;
+  const findings = [
+    AGREEMENTS[agreement],
+    lost ? ["bad", `Acknowledged messages lost: ${lost}`] : ["good", "Nothing acknowledged is lost"],
+    forged && ["bad", `Forgeries accepted: ${forged}`],
+    misordered && ["bad", `Messages before their cause: ${misordered}`],
+    violations && ["bad", `Invariants broken: ${violations}`],
+  ];
+  update(byId("checker"), verdict, () => findings.flatMap((it) => (it ? h("b", { class: it[0] }, it[1]) : [])));
+}
+
+/** @type {Panel} */
+function transcripts(player, { nodes }) {
+  /** @param {string} name */
+  const nick = (name) => {
+    const element = h("b", { class: "nick" }, name);
+    element.style.setProperty("--hue", hueOf(nodes.findIndex((node) => node.name === name)));
+    return element;
+  };
+  /** @param {Post} post */
+  const line = (post) => {
+    const author = nick(post.author);
+    const label = h(
+      "span",
+      {},
+      author,
+      " ",
+      h("bdi", {}, post.text),
+      post.forged && h("i", { class: "error" }, " forged"),
+    );
+    return h(
+      "li",
+      {},
+      button(label, () => player.select({ post })),
+    );
+  };
+  /** @type {(host: Host) => Node} */
+  const card = ({ name, state, fingerprint, earlier, posts }) => {
+    const print = h(
+      "code",
+      { title: "Fingerprint: a hash of the transcript" },
+      state === "running" ? fingerprint : state,
+    );
+    const firstAlike = nodes.findIndex((other) => other.fingerprint === fingerprint);
+    if (state === "running") print.style.background = `oklch(70% 0.15 ${hueOf(firstAlike)} / 30%)`;
+    const older = earlier > 0 && h("li", { class: "dim" }, `${earlier.toLocaleString("en")} old messages`);
+    const lines = posts.flatMap((post) => player.film.posts[post] ?? []).map(line);
+    const head = h("div", { class: "row" }, h("h2", {}, nick(name)), print);
+    return h("article", { class: state }, head, h("div", { class: "lines" }, h("ul", {}, older, ...lines)));
+  };
+  update(byId("transcripts"), [nodes, player.run], () => nodes.map(card));
+}
+
+/** @type {Panel} */
+function switches(player, { conditions }) {
+  const hidden = player.run.design !== "crdt";
+  /** @type {(label: string, way: "gossip" | "anti-entropy") => Node} */
+  const toggle = (label, way) => {
+    const attributes = { class: "toggle", "aria-pressed": String(conditions[way]), hidden };
+    return button(label, () => player.act(`${way} ${conditions[way] ? "off" : "on"}`), attributes);
+  };
+  update(byId("switches"), [conditions, hidden], () => [
+    button("Add a node", () => player.act("add")),
+    toggle("Gossip", "gossip"),
+    toggle("Anti-entropy", "anti-entropy"),
+  ]);
+}
+
+/** @type {Panel} */
+function cost({ film: { packets, full_copy: full }, time, run }) {
+  const sent = packets.reduce((sum, packet) => sum + (packet.sent <= time ? packet.bytes : 0), 0);
+  /** @type {(label: string, value: number) => Node} */
+  const bar = (label, value) =>
+    h(
+      "label",
+      {},
+      `${label}: `,
+      h("b", {}, `${value.toLocaleString("en")} bytes`),
+      h("meter", { value, max: Math.max(sent, full ?? 0) }),
+    );
+  const copy = run.design === "crdt" ? "A full copy" : "A full copy, texts only";
+  const descent = [...new Map(packets.flatMap(({ branch, sent }) => (branch?.[1] && sent <= time ? [branch] : [])))];
+  /** @param {[string, number]} branch */
+  const level = ([digits, count]) =>
+    h("li", {}, "↳ ", h("code", {}, digits), ` holds ${count.toLocaleString("en")} messages`);
+  update(byId("cost"), full && [full, sent], () =>
+    full
+      ? [
+          bar("All packets so far", sent),
+          bar(copy, full),
+          h("ul", { "aria-label": "The descent" }, ...descent.map(level)),
+        ]
+      : [],
+  );
+}
+
+/** Lists all actions, and what has come of them so far. @type {Panel} */
+function events(player) {
+  const { film, run, time } = player;
+  const results = film.log.map(([at, text]) => ({ at, text, action: "" })).filter(({ at }) => at <= time);
+  const actions = film.actions.map(([at, text], n) => ({ at, text, action: run.actions[n] ?? "" }));
+  const rows = [...actions, ...results].sort((a, b) => a.at - b.at);
+  const [list, current] = [byId("events"), rows.findLastIndex(({ at }) => at <= time)];
+  update(list, [rows, current], () => {
+    const items = rows.map(({ at, text, action }) => {
+      const remove = () => player.edit((all) => all.filter((_, n) => n !== all.lastIndexOf(action)));
+      return h(
+        "li",
+        { class: at > time ? "dim" : action && "done" },
+        button(seconds(at), () => player.pause(at), { class: "link" }),
+        h("span", {}, text),
+        action && button("×", remove, { class: "link", "aria-label": `Remove: ${text}` }),
+      );
+    });
+    queueMicrotask(() => (list.scrollTop = (items[current]?.offsetTop ?? 0) - list.clientHeight * 0.7));
+    return items;
+  });
+}
+
+export const PANELS = [checker, transcripts, switches, cost, events];

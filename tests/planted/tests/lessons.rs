@@ -1,0 +1,32 @@
+//! The lab's outcomes come from the CRDT, so a bug in it changes them.
+#![allow(clippy::unwrap_used, reason = "a test reports by panicking")]
+
+#[allow(dead_code, unreachable_pub, reason = "the page and the simulator use more of it")]
+#[path = "../../../node/app/lab"]
+mod lab {
+    pub(crate) mod lessons;
+    pub(crate) mod play;
+    pub(crate) mod script;
+    mod world;
+}
+
+use distchat_crdt::plant::Bug;
+use lab::{
+    lessons::LESSONS,
+    play::{checker::Agreement, play},
+    script::Design,
+};
+
+#[test]
+fn planted_bugs_change_the_results_of_lessons() {
+    let with = |bug, id| {
+        let lesson = LESSONS.iter().find(|lesson| lesson.id == id).unwrap();
+        let verdict = || play(&lesson.script(Design::Crdt).unwrap()).unwrap().verdict();
+        Bug::plant(None);
+        assert_eq!(verdict(), lesson.expected(Design::Crdt));
+        Bug::plant(Some(bug));
+        verdict()
+    };
+    assert_eq!(with(Bug::OrderIgnoresId, "concurrent-posts").agreement, Agreement::Diverged);
+    assert!(with(Bug::AcknowledgesUnsynced, "power-cut").violations > 0);
+}
