@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use distchat_crdt::{
     AuthorId,
     sync::Blob,
-    team::{Action, Entry, MAX_ENTRY, Role, TeamId},
+    team::{Action, Claim, Entry, MAX_ENTRY, Role, TeamId},
 };
 
 use super::{Notice, Record, commands, invitations};
@@ -53,17 +53,21 @@ pub(crate) fn compose(record: &Record, me: AuthorId, to: AuthorId, theirs: Optio
     greeting.claim = record.claim.clone().filter(|_| is_outside && !theirs.heads.is_empty());
     greeting.entries = pages(missing.unwrap_or_default()).next().unwrap_or_default();
     if !is_member && record.standing(me) == TeamStanding::Member {
-        // A second device has no claim, and would never learn that its user's join is void.
-        let takes_part =
-            theirs.unaware.is_some() && greeting.removal.is_none() && roster.since(&theirs.heads).is_some();
-        let void = record.team().void.iter().rev().find_map(|entry| match entry.action() {
-            Action::Join(claim) if takes_part && claim.member == to => Some(claim),
-            _ => None,
-        });
-        greeting.refusal =
-            theirs.claim.as_ref().or(void).and_then(|claim| invitations::judge(record, claim, now_ms)?.err());
+        let claim = theirs.claim.clone().or_else(|| void_claim(record, to, theirs));
+        greeting.refusal = claim.and_then(|claim| invitations::judge(record, &claim, now_ms)?.err());
     }
     greeting
+}
+
+/// Returns the claim of a peer that takes itself for a member by a void join. A second device has none to send.
+fn void_claim(record: &Record, peer: AuthorId, theirs: &Greeting) -> Option<Claim> {
+    record.team().former.get(&peer).filter(|former| former.revocations.is_empty() && theirs.unaware.is_some())?;
+    // Entries that are not here yet may have a later join.
+    record.roster.since(&theirs.heads)?;
+    record.team().void.iter().rev().find_map(|entry| match entry.action() {
+        Action::Join(claim) if claim.member == peer => Some(claim.clone()),
+        _ => None,
+    })
 }
 
 /// Splits entries into as many as fit into a parcel.
@@ -91,6 +95,7 @@ pub(crate) fn is_over(sent: &Greeting, answer: &Greeting, next: &Greeting) -> bo
 pub(super) fn take(step: &mut Step<'_>, id: TeamId, from: AuthorId, mut greeting: Greeting) {
     let (me, now_ms, claim) = (step.account.me, step.context.now_ms, greeting.claim.take());
     let record = commands::record(step, id);
+    let claim = claim.or_else(|| void_claim(record, from, &greeting));
     take_news(record, me, from, greeting);
     let claim = claim.filter(|it| it.member == from && record.team().role(from).is_none());
     if let Some(claim) = claim.filter(|it| invitations::judge(record, it, now_ms) == Some(Ok(()))) {
