@@ -264,6 +264,8 @@ pub(crate) enum TeamInput {
     Command(Command),
     /// A peer with this author has sent a greeting.
     Greeted(AuthorId, Box<Greeting>),
+    /// The same, in answer to a greeting with this claim. The user may have accepted another invitation since.
+    Answered(AuthorId, Box<Greeting>, Option<Box<Claim>>),
     /// What these members have said in their greetings. It is collected, because each change is a write.
     Heard(Vec<(AuthorId, Unaware)>),
     Mail(mail::MailInput),
@@ -275,6 +277,16 @@ pub(crate) enum TeamInput {
     Retired(Message, Vec<team::Tip>),
     /// The user gives up an invitation.
     Abandon,
+}
+
+impl TeamInput {
+    /// A peer's greeting, which may answer one that was `sent`.
+    pub(crate) fn of(from: AuthorId, greeting: &Greeting, sent: Option<&Greeting>) -> Self {
+        match sent {
+            Some(sent) => Self::Answered(from, greeting.clone().into(), sent.claim.clone().map(Box::new)),
+            None => Self::Greeted(from, greeting.clone().into()),
+        }
+    }
 }
 
 /// A new team.
@@ -295,7 +307,11 @@ pub(super) fn handle(step: &mut Step<'_>, id: TeamId, input: TeamInput) -> Resul
     let record = step.account.teams.0.get_mut(&id).ok_or_else(|| TeamError::Unknown(id.short()))?;
     match input {
         TeamInput::Command(command) => commands::run(step, id, command)?,
-        TeamInput::Greeted(from, greeting) => greetings::take(step, id, from, *greeting),
+        TeamInput::Greeted(from, greeting) => greetings::take(step, id, from, Greeting { refusal: None, ..*greeting }),
+        TeamInput::Answered(from, greeting, claim) => {
+            let refusal = greeting.refusal.filter(|_| claim.as_deref() == record.claim.as_ref());
+            greetings::take(step, id, from, Greeting { refusal, ..*greeting });
+        }
         TeamInput::Heard(all) => all.iter().for_each(|(from, unaware)| greetings::note_heard(record, *from, unaware)),
         TeamInput::Mail(input) => mail::handle(step, id, input)?,
         TeamInput::Importing(room, revocations) => {

@@ -101,7 +101,8 @@ impl AccountFile {
     /// Takes an input, all or nothing. Once the file is being written, this completes even if the caller is gone.
     pub(super) async fn apply(&self, input: Input) -> Result<(Option<Entry>, Vec<Effect>), PrivateError> {
         let place = self.place.clone().lock_owned().await;
-        let is_heard = matches!(input, Input::Team(_, TeamInput::Greeted(..) | TeamInput::Mail(_)));
+        let is_heard =
+            matches!(input, Input::Team(_, TeamInput::Greeted(..) | TeamInput::Answered(..) | TeamInput::Mail(_)));
         let Change { account, room, effects } = handle(&self.read(), input, self.keys(), Some(&*self.key))?;
         let result = (room.and_then(|room| account.rooms.get(room).cloned()), effects);
         if account == *self.read() {

@@ -115,9 +115,13 @@ impl Exchange {
     }
 
     /// Returns the team once the greeting is on disk, and the next greeting.
-    async fn take(&self, (team, peer): LinkId, Frame { author, greeting, .. }: &Frame) -> Option<(Record, Greeting)> {
-        let noted =
-            self.node.0.account.note(Input::Team(team, TeamInput::Greeted(*author, greeting.clone().into()))).await;
+    async fn take(
+        &self,
+        (team, peer): LinkId,
+        Frame { author, greeting, .. }: &Frame,
+        sent: Option<&Greeting>,
+    ) -> Option<(Record, Greeting)> {
+        let noted = self.node.0.account.note(Input::Team(team, TeamInput::of(*author, greeting, sent))).await;
         let record = self.record(team)?;
         noted.inspect_err(|error| tracing::warn!(%error, "a change of a team is taken later")).ok()?;
         self.node.0.teams.links.note(&record, peer, *author, greeting);
@@ -139,7 +143,7 @@ impl Exchange {
         let team =
             self.node.0.account.read().teams.iter().map(Record::id).find(|team| self.is_about((*team, peer), &frame));
         let Some(team) = team else { return reply.send(None).ok().and(None) };
-        let (record, mut next) = self.take((team, peer), &frame).await?;
+        let (record, mut next) = self.take((team, peer), &frame, None).await?;
         self.node.0.teams.links.note_asked((team, peer), &frame.greeting, next.claim.take().is_some());
         reply.send(Some(self.frame((team, peer), next))).ok()?;
         self.confirmed(&record, peer, &frame)
@@ -166,7 +170,7 @@ impl Exchange {
             let Some(answer) = answer.filter(|answer| self.is_about(id, answer)) else {
                 return Some((Progress::Foreign, None));
             };
-            let (mut after, mut next) = self.take(id, &answer).await?;
+            let (mut after, mut next) = self.take(id, &answer, Some(&sent)).await?;
             if next.claim.is_some() && turn.is_none() {
                 turn = Some(timeout(CLAIMING, self.claiming.lock()).await);
                 after = self.record(team)?;

@@ -95,3 +95,21 @@ fn copied_retirement_counts_as_a_leave_except_for_the_owner() {
     copier.greet(&mut owner, None).and_then(|()| retired.greet(&mut owner, None)).unwrap();
     assert_eq!([&owner, &retired].map(standing), [TeamStanding::Member, TeamStanding::Left]);
 }
+
+#[test]
+fn refusal_of_an_old_invitation_does_not_hit_a_new_one() {
+    use crate::model::team::{JoinRefusal, greeting::Greeting};
+
+    let owner = founder(0);
+    let mut newcomer = Device::new(1, owner.team);
+    let sent = [1, 2].map(|seed| {
+        let invitation = invitations::new(owner.record().unwrap(), std::array::from_fn(|_| seed));
+        newcomer.commit(Input::JoinTeam(invitation, String::new())).unwrap();
+        Greeting { claim: newcomer.record().unwrap().claim.clone(), ..Greeting::default() }
+    });
+    let answer = Greeting { refusal: Some(JoinRefusal::Used), ..Greeting::default() };
+    for (sent, refusal) in sent.iter().zip([None, answer.refusal]) {
+        newcomer.take(TeamInput::of(owner.me(), &answer, Some(sent))).unwrap();
+        assert_eq!(newcomer.record().unwrap().refusal, refusal);
+    }
+}

@@ -85,8 +85,8 @@ impl Device {
         (self.account, self.fuse) = (ciborium::from_reader(&bytes[..]).unwrap(), None);
     }
 
-    fn answer(&mut self, from: AuthorId, greeting: &Greeting) -> Result<Greeting, Stop> {
-        self.take(TeamInput::Greeted(from, greeting.clone().into()))?;
+    fn answer(&mut self, from: AuthorId, greeting: &Greeting, sent: Option<&Greeting>) -> Result<Greeting, Stop> {
+        self.take(TeamInput::of(from, greeting, sent))?;
         Ok(greetings::compose(self.record().unwrap(), self.me(), from, Some(greeting), self.now_ms))
     }
 
@@ -96,11 +96,11 @@ impl Device {
             return Ok(());
         };
         for turn in 1.. {
-            let answer = Greeting { claim: None, ..peer.answer(self.me(), &sent)? };
+            let answer = Greeting { claim: None, ..peer.answer(self.me(), &sent, None)? };
             if turns == Some(0) {
                 break;
             }
-            let next = self.answer(peer.me(), &answer)?;
+            let next = self.answer(peer.me(), &answer, Some(&sent))?;
             self.take(TeamInput::Heard(Vec::from_iter(answer.unaware.clone().map(|it| (peer.me(), it)))))?;
             self.send_lines(peer, &answer);
             peer.send_lines(self, &sent);
