@@ -145,7 +145,8 @@ pub(super) fn post(post: &Post) -> Vec<String> {
         let stamp = seconds(millis.cast_signed() - ORIGIN_MS.cast_signed());
         facts.push(format!("Its stamp is {stamp}, counter {counter}. Its hash is {}.", message.id().short()));
         facts.push(
-            "A stamp is the time estimated from all known clocks, or just after the last message seen.".to_owned(),
+            "A stamp is the time estimated from all known clocks, or just after the last message seen, unless that is over two \
+             minutes ahead.".to_owned(),
         );
         facts.extend(
             message.prev().map(|prev| format!("It names {} as its author's previous message.", prev.id.short())),

@@ -39,6 +39,7 @@ pub(crate) fn of(script: &Script) -> Result<Value, String> {
     Ok(Value::from_iter([
         ("end", json!(recording.now)),
         ("actions", changes(&script.actions, |action| action.describe().into())),
+        ("logged_before", json!(recording.logged_before)),
         ("log", json!(recording.log)),
         ("posts", recording.posts.iter().map(post).collect()),
         ("packets", recording.flights.iter().map(packet).collect()),

@@ -92,9 +92,10 @@ pub(crate) static LESSONS: [Lesson; 7] = [
         original: claim(
             DIVERGED,
             "A cast goes to the nodes that are connected at that moment. Nobody sends it again when a link \
-             comes back.",
+             comes back. A cut ends the connections here, as a change of networks does. Erlang would ride out a link \
+             that is only silent for less than a minute or so.",
         ),
-        exercise: "Rewind, switch anti-entropy off, and play. Then try anti-entropy without gossip.",
+        exercise: "With “This design” chosen, rewind, switch anti-entropy off, and play. Then try anti-entropy without gossip.",
         code: &["crdt/src/sync/replica/schedule.rs"],
         has_history: false,
         actions: &["100 cut Eve", "500 post Ana Lunch at noon", "1000 post Eve Anybody there?", "15100 heal Eve"],
@@ -102,7 +103,7 @@ pub(crate) static LESSONS: [Lesson; 7] = [
     Lesson {
         id: "stale-primary",
         title: "A stale primary",
-        story: "Ana, the first node, is cut off and misses a message. When she is back, the others restart one by one.",
+        story: "Ana, the first node, loses her connections and misses a message. When she is back, the others restart one by one.",
         crdt: claim(
             FINE,
             "Two nodes merge by taking the union of their sets. A union only adds, so it is safe to ask a stale \
@@ -141,7 +142,7 @@ pub(crate) static LESSONS: [Lesson; 7] = [
             "The crash does no harm: Ben copies Ana's list. But lists are only in memory, so the power cut takes \
              messages that their authors saw as sent.",
         ),
-        exercise: "Pause, and crash one task until its supervisor gives up. Step on whenever the task is down.",
+        exercise: "With “This design” chosen, play on, and crash one task again and again until its supervisor gives up.",
         code: &["node/src/util/restart.rs", "crdt/src/sync/replica/commits.rs"],
         has_history: false,
         actions: &[
@@ -168,14 +169,15 @@ pub(crate) static LESSONS: [Lesson; 7] = [
         crdt: claim(
             FINE,
             "A hybrid logical clock stamps a message later than those that its author has seen, with a counter if \
-             need be. So a cause stays before its effect.",
+             need be. So a cause stays before its effect. Only a message dated over two minutes ahead is ignored, so that \
+             nobody can drag the clock along.",
         ),
         original: claim(
             FINE,
-            "This design reads no clock, so it does fine here. An answer comes first only where it overtakes the \
+            "It reads no clock, so it does fine here. An answer comes first only where it overtakes the \
              question on the network.",
         ),
-        exercise: "Choose both messages, and compare their stamps. Then leave only Dev's clock wrong: the others outvote it.",
+        exercise: "With “This design” chosen, choose both messages, and compare their stamps. Then leave only Dev's clock wrong: the others outvote it.",
         code: &["crdt/src/clock.rs", "crdt/src/room/mod.rs"],
         has_history: false,
         actions: &[
@@ -197,7 +199,7 @@ pub(crate) static LESSONS: [Lesson; 7] = [
              only where they differ.",
         ),
         original: claim(FINE, "Nobody notices the gap. The restart does repair it, by copying the whole list."),
-        exercise: "Drop a packet of the descent. Or add a node, which does need everything.",
+        exercise: "With “This design” chosen, drop a packet of the descent. Or add a node, which does need everything.",
         code: &["crdt/src/sync/session.rs", "crdt/src/index/mod.rs"],
         has_history: true,
         actions: &["100 heal Eve Ana", "3000 crash Eve"],
@@ -213,10 +215,10 @@ pub(crate) static LESSONS: [Lesson; 7] = [
         ),
         original: claim(
             Verdict { forged: 1, ..FINE },
-            "This design trusts every node of the cluster, and a name is only text. All agree on something that \
+            "It trusts every node of the cluster, and a name is only text. All agree on something that \
              Ana never said.",
         ),
-        exercise: "Compare the hash in Eve's packet with the one that Ana's second message names.",
+        exercise: "With “This design” chosen, compare the hash in Eve's packet with the one that Ana's second message names.",
         code: &["crdt/src/room/authenticity.rs"],
         has_history: false,
         actions: &["100 post Ana I owe Eve 5", "600 post Ana See you", "1200 forge Eve Ana I owe Eve 500"],

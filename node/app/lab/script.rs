@@ -106,8 +106,9 @@ fn node(word: &str) -> Result<usize, &'static str> {
 }
 
 fn text(words: &[&str]) -> Result<String, String> {
-    let text = words.join(" ");
-    let fits = !text.trim().is_empty() && text.chars().count() <= MAX_TEXT && !text.contains(char::is_control);
+    // A link loses the blanks at its end, and must give the same message.
+    let text = words.join(" ").trim().to_owned();
+    let fits = !text.is_empty() && text.chars().count() <= MAX_TEXT && !text.contains(char::is_control);
     fits.then_some(text).ok_or(format!("a message has 1 to {MAX_TEXT} printable characters"))
 }
 

@@ -114,3 +114,13 @@ fn malformed_scripts_are_refused() {
         check(&format!("sandbox crdt 1\n{actions}"), why);
     }
 }
+
+#[test]
+fn checker_counts_a_lost_history_and_no_list_that_is_under_way() {
+    let blackout: String = NAMES[..5].iter().map(|name| format!("\n0 power {name} off")).collect();
+    let lost =
+        |design| play(&Script::parse(&format!("one-missing {design} 1{blackout}")).unwrap()).unwrap().verdict().lost;
+    assert_eq!(["original", "crdt"].map(lost), [10_000, 0]);
+    let answered = run("original", "100 cut Ana; 200 post Ana x; 1000 heal Ana; 1100 crash Ben; 1201 crash Ana");
+    assert!(answered.verdicts.iter().all(|(_, verdict)| verdict.lost == 0));
+}

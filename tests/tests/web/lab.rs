@@ -90,6 +90,17 @@ fn lesson_is_played_by_mouse_and_shared_with_another_lab() {
         browser.expect("return page.innerText('#problem')", format!("This link cannot be opened: {why}."));
     }
     browser.run(&format!("await click('Next lesson'); await click('Share or open'); await page.fill('#link', {link}); await click('Open')"));
+    browser.expect(screen, shown.clone());
+
+    let (actions, own) =
+        ("return page.locator('#events [aria-label^=Remove]').count()", "page.locator('#events').getByText('100%')");
+    browser.run("await page.locator('#events [aria-label^=Remove]').first().dblclick({ delay: 150 })");
+    browser.expect(actions, 3);
+    browser.run("await page.goBack()");
+    browser.expect(screen, shown.clone());
+    browser.run(&format!("await click('Next lesson'); await {own}.waitFor({{ state: 'detached' }})"));
+    browser.run(&format!("await page.selectOption('#lessons', 'concurrent-posts'); await {own}.waitFor()"));
+    browser.run(&format!("await click('Share or open'); await page.fill('#link', '(' + {link}.replace('&', ' &amp;') + ').'); await click('Open')"));
     browser.expect(screen, shown);
 }
 

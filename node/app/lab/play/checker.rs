@@ -45,9 +45,11 @@ pub(super) fn judge(model: &dyn Model, nodes: &[Node], recording: &Recording, is
     }
     let is_lost =
         |post: &usize| posts[*post].acknowledged.is_some() && !shown.contains(post) && !model.carries(*post, recording);
+    let history = recording.nodes.iter().filter_map(|changes| Some(changes.first()?.1.transcript.earlier)).max();
+    let kept = nodes.iter().map(|node| node.transcript.earlier).fold(model.carried_history(recording), usize::max);
     Verdict {
         agreement: agreement(model, nodes, recording, is_overdue),
-        lost: (0..posts.len()).filter(is_lost).count(),
+        lost: (0..posts.len()).filter(is_lost).count() + history.unwrap_or(0).saturating_sub(kept),
         forged: shown.iter().filter(|post| posts[**post].forger.is_some()).count(),
         misordered: misordered.len(),
         violations: recording.violations,

@@ -32,6 +32,10 @@ trait Model {
     fn crash(&mut self, node: usize, recording: &mut Recording);
     fn power(&mut self, node: usize, on: bool, recording: &mut Recording);
 
+    /// How many messages of a lesson's history the fullest packet has, if they may be nowhere else.
+    fn carried_history(&self, _: &Recording) -> usize {
+        0
+    }
     /// Whether a post is still on its way somewhere. Only a design that sends what it has not stored needs this.
     fn carries(&self, _post: usize, _: &Recording) -> bool {
         false
@@ -60,6 +64,7 @@ pub(crate) fn play(script: &Script) -> Result<Recording, String> {
     for (at, action) in &script.actions {
         player.run_until(*at)?;
         player.deadline = at + HEALING_MS;
+        player.recording.logged_before.push(player.recording.log.len());
         if let Err(why) = player.act(action) {
             player.recording.tell(format!("Nothing happens: {why}"));
         }

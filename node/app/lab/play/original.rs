@@ -1,8 +1,8 @@
 //! A model of the original design, a GenServer on each node. It casts a post to each connected node, appends in the order of
 //! arrival, and starts by copying the first node's list.
 //!
-//! Links are TCP connections: reliable and ordered while they are up. In doubt the model favours the design: it reconnects at
-//! once, its supervisor never gives up, and two starting nodes never wait for each other.
+//! Links are TCP connections: reliable and ordered while they are up, and ended by a cut. Otherwise the model favours the design:
+//! it reconnects at once, its supervisor never gives up, and two starting nodes never wait for each other.
 
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
@@ -61,6 +61,12 @@ impl Original {
         self.queue.iter().map(|(_, flight)| &recording.flights[*flight])
     }
 
+    /// Returns the lists under way, each with its receiver. One that was sent arrives even if its sender crashes.
+    fn lists<'a>(&'a self, recording: &'a Recording) -> impl Iterator<Item = (usize, &'a Transcript)> {
+        self.flights(recording)
+            .filter_map(|it| if let Cargo::List(list) = &it.cargo { Some((it.to, list)) } else { None })
+    }
+
     /// Takes packets off the network, and returns what they held.
     fn lose(&mut self, recording: &mut Recording, is_lost: impl Fn(usize, &Flight) -> bool) -> Vec<Cargo> {
         let lost: Vec<_> = self.queue.extract_if(.., |(_, n)| is_lost(*n, &recording.flights[*n])).collect();
@@ -98,6 +104,7 @@ impl Original {
         for node in 0..NAMES.len() {
             if let Server::Copying { from, .. } = self.servers[node]
                 && !(recording.joins(node, from) && self.is_running(from))
+                && self.lists(recording).all(|(to, _)| to != node)
             {
                 self.stop(node, recording);
                 self.start(node, recording);
@@ -193,6 +200,11 @@ impl Model for Original {
     fn carries(&self, post: usize, recording: &Recording) -> bool {
         self.servers.iter().any(|it| matches!(it, Server::Copying { mailbox, .. } if mailbox.contains(&post)))
             || self.flights(recording).any(|it| matches!(it.cargo, Cargo::Cast(cast) if cast == post))
+            || self.lists(recording).any(|(_, list)| list.posts.contains(&post))
+    }
+
+    fn carried_history(&self, recording: &Recording) -> usize {
+        self.lists(recording).map(|(_, list)| list.earlier).max().unwrap_or(0)
     }
 
     /// Lists only grow, so two that differ with all casts appended will always differ.

@@ -13,6 +13,8 @@ pub(crate) struct Recording {
     pub(crate) posts: Vec<Post>,
     pub(crate) flights: Vec<Flight>,
     pub(crate) log: Vec<(u64, String)>,
+    /// For each action, how many lines of the log came before it.
+    pub(crate) logged_before: Vec<usize>,
     /// How many of the simulator's demands were broken. The log names them.
     pub(crate) violations: usize,
     /// As they are now.

@@ -192,8 +192,11 @@ impl Model for Replicas {
         }
     }
 
-    fn crash(&mut self, node: usize, _: &mut Recording) {
+    fn crash(&mut self, node: usize, recording: &mut Recording) {
         self.world.act(Action::CrashTask(node));
+        if state(&self.world.hosts[node]) == State::Failed {
+            recording.tell(format!("{}'s supervisor gives up: the task has crashed too often", NAMES[node]));
+        }
     }
 
     fn power(&mut self, node: usize, on: bool, recording: &mut Recording) {

@@ -4,7 +4,7 @@ import { attempt, button, byId, h, toast, update } from "../dom.js";
 import { applyTheme, switchTheme } from "../theme.js";
 import { drawInspector } from "./inspector.js";
 import { PANELS } from "./panels.js";
-import { Player, reducedMotion, replay, scriptOf, seconds } from "./player.js";
+import { Player, isWide, reducedMotion, replay, scriptOf, seconds } from "./player.js";
 import { drawStage } from "./stage.js";
 
 /** @import { Design, Lesson } from "./types.js" */
@@ -24,9 +24,19 @@ const field = (id) => /** @type {HTMLInputElement} */ (byId(id));
 /** @type {(lesson: Lesson) => string} */
 const opening = ({ id, seed, actions }) => scriptOf({ lesson: id, design: "crdt", seed, actions });
 
+/** On a phone, the network is below the lesson's text. */
+const startsPaused = () => reducedMotion.matches || !isWide.matches;
+
+/** @type {(player: Player, lesson: Lesson) => Promise<void>} */
+async function goTo(player, lesson) {
+  const kept = player.latest.get(lesson.id);
+  await begin(player, () => (kept ? scriptOf(kept) : opening(lesson)));
+  if (byId("problem").textContent) field("lessons").value = player.run.lesson;
+}
+
 /** @type {(player: Player, script: () => string) => unknown} */
 function begin(player, script) {
-  player.isPaused = reducedMotion.matches;
+  player.isPaused = startsPaused();
   return player.load(script, 0);
 }
 
@@ -47,7 +57,7 @@ function drawLesson(player, lessons) {
         "p",
         { class: "row" },
         button("Start over", () => begin(player, () => opening(lesson))),
-        next && button("Next lesson", () => begin(player, () => opening(next))),
+        next && button("Next lesson", () => goTo(player, next)),
       ),
       h("small", {}, MODELS[design]),
     ];
@@ -74,7 +84,12 @@ function drawTime({ time, film, isPaused, moments, moment }) {
 
 /** Only the part after `#` counts, so the link may come from any lab. @type {(player: Player, link: string) => unknown} */
 function open(player, link) {
-  const parts = new URLSearchParams(link.trim().split("#")[1]);
+  // Mail wraps a link, and a sentence may go on behind it.
+  const whole = link
+    .replace(/\s/g, "")
+    .replace("&amp;", "&")
+    .replace(/(&at=\d+)\W+$/, "$1");
+  const parts = new URLSearchParams(whole.split("#")[1]);
   const script = () => {
     if (link.length > MAX_LINK) throw new Error("it is too long");
     if (!/^\d+$/.test(parts.get("at") ?? "")) throw new Error("it is damaged or cut short");
@@ -122,10 +137,10 @@ attempt(async () => {
   byId("lessons").append(...lessons.map(({ id, title }, n) => h("option", { value: id }, `${n + 1}. ${title}`)));
   byId("lessons").addEventListener("change", () => {
     const lesson = lessons.find(({ id }) => id === field("lessons").value);
-    if (lesson) begin(player, () => opening(lesson));
+    if (lesson) void goTo(player, lesson);
   });
   listen(player);
   if (location.hash) open(player, location.href);
-  else if (reducedMotion.matches) player.pause();
+  else if (startsPaused()) player.pause();
   else player.toggle();
 });

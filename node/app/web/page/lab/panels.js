@@ -58,7 +58,7 @@ function transcripts(player, { nodes }) {
   const card = ({ name, state, fingerprint, earlier, posts }) => {
     const print = h(
       "code",
-      { title: "Fingerprint: a hash of the transcript" },
+      { title: "Fingerprint: equal where the transcripts are equal" },
       state === "running" ? fingerprint : state,
     );
     const firstAlike = nodes.findIndex((other) => other.fingerprint === fingerprint);
@@ -117,19 +117,28 @@ function cost({ film: { packets, full_copy: full }, time, run }) {
 /** Lists all actions, and what has come of them so far. @type {Panel} */
 function events(player) {
   const { film, run, time } = player;
-  const results = film.log.map(([at, text]) => ({ at, text, action: "" })).filter(({ at }) => at <= time);
-  const actions = film.actions.map(([at, text], n) => ({ at, text, action: run.actions[n] ?? "" }));
-  const rows = [...actions, ...results].sort((a, b) => a.at - b.at);
+  const results = film.log.map(([at, text], place) => ({ at, place, text, action: "" })).filter(({ at }) => at <= time);
+  const actions = film.actions.map(([at, text], n) => ({
+    at,
+    place: film.logged_before[n] ?? 0,
+    text,
+    action: run.actions[n] ?? "",
+  }));
+  const rows = [...actions, ...results].sort((a, b) => a.place - b.place);
   const [list, current] = [byId("events"), rows.findLastIndex(({ at }) => at <= time)];
   update(list, [rows, current], () => {
     const items = rows.map(({ at, text, action }) => {
-      const remove = () => player.edit((all) => all.filter((_, n) => n !== all.lastIndexOf(action)));
+      // The second half of a double click would hit the row that has moved up.
+      const remove = (/** @type {Event} */ event) =>
+        event instanceof MouseEvent &&
+        event.detail < 2 &&
+        player.edit((all) => all.filter((_, n) => n !== all.lastIndexOf(action)));
       return h(
         "li",
         { class: at > time ? "dim" : action && "done" },
         button(seconds(at), () => player.pause(at), { class: "link" }),
         h("span", {}, text),
-        action && button("×", remove, { class: "link", "aria-label": `Remove: ${text}` }),
+        action && h("button", { type: "button", class: "link", "aria-label": `Remove: ${text}`, click: remove }, "×"),
       );
     });
     queueMicrotask(() => (list.scrollTop = (items[current]?.offsetTop ?? 0) - list.clientHeight * 0.7));

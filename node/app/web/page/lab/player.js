@@ -8,6 +8,7 @@ import { byId, messageOf } from "../dom.js";
 const SLOW_MOTION = 14;
 /** The longest wait, in real milliseconds, while nothing moves. */
 const LULL = 500;
+export const isWide = matchMedia("(min-width: 1000px)");
 export const reducedMotion = matchMedia("(prefers-reduced-motion: reduce)");
 
 /** @type {<T>(changes: Changes<T>, time: number) => T | undefined} */
@@ -45,6 +46,8 @@ export class Player {
   isPaused = true;
   /** @type {Selection} */
   selection = {};
+  /** @type {Map<string, Run>} What the learner has last made of each lesson. */
+  latest = new Map();
   #frame = 0;
   #loading = Promise.resolve(true);
 
@@ -83,11 +86,19 @@ export class Player {
     return (this.#loading = this.#loading.then(async () => {
       cancelAnimationFrame(this.#frame);
       try {
+        const { link } = this;
+        const before = scriptOf(this.run);
         Object.assign(this, await replay(script()));
         this.moments = momentsOf(this.film);
         this.time = Math.min(time, this.film.end);
         this.selection = { node: this.selection.node };
-        history.replaceState(null, "", this.link);
+        // The browser's Back button undoes a change. A run that came by the address bar has its entry already.
+        const shown = new URLSearchParams(location.hash.slice(1)).get("run") ?? before;
+        if (shown === before && scriptOf(this.run) !== before) {
+          history.replaceState(null, "", link);
+          history.pushState(null, "", this.link);
+        } else history.replaceState(null, "", this.link);
+        this.latest.set(this.run.lesson, this.run);
         byId("problem").textContent = "";
         return true;
       } catch (error) {
@@ -113,6 +124,8 @@ export class Player {
   /** @param {Selection} selection */
   select(selection) {
     this.selection = selection;
+    // On a phone, the inspector scrolls the network out of sight.
+    if (!isWide.matches) this.pause();
     this.draw();
     byId("inspector").focus();
   }

@@ -20,6 +20,7 @@ export type Verdict = { agreement: Agreement } & Record<"lost" | "forged" | "mis
 export type Film = {
   end: number;
   actions: Changes<string>;
+  logged_before: number[];
   log: Changes<string>;
   posts: Post[];
   packets: Packet[];
