@@ -64,6 +64,7 @@ pub use distchat_crdt::{
 };
 pub use files::{AUTO_FETCH, CopyOnDisk, CopyReader, Files, MAX_READ, Upload};
 pub use libp2p::{Multiaddr, PeerId};
+pub use model::cursor::{Arrival, ArrivalPage, Cursor, CursorError};
 pub use model::devices::{Device, DeviceError, DeviceKind, LinkState, Retirement};
 pub use model::error::{NickError, RoomError, SearchError};
 pub use model::event::{
@@ -86,6 +87,7 @@ pub use model::state::{ProfileState, StateChange, Unread};
 pub use model::team::{
     JoinRefusal, OpenInvitation, Team, TeamChange, TeamError, TeamEvent, TeamEventKind, TeamMember, TeamStanding,
 };
+pub use model::text::bot::{BotName, BotNameError};
 pub use model::text::is_unspaced;
 pub use model::text::links::links;
 pub use model::text::mention::mentioned;
@@ -96,7 +98,7 @@ pub use node::config::Config;
 pub use node::error::StartError;
 pub use node::verification::Verification;
 pub use node::{
-    AuthorUsage, Builder, Inbox, LineCount, LinkOffer, Linked, Node, RoomUsage, SeenRoom, StoredRoom, Teams, inspect,
+    Arrivals, AuthorUsage, Builder, Inbox, LineCount, LinkOffer, Linked, Node, RoomUsage, SeenRoom, StoredRoom, Teams, inspect,
 };
 pub use room::{ExportPage, MAX_BATCH, MAX_CARRY_PAGE, Room};
 pub use util::restart;

@@ -4,10 +4,12 @@
 //! | folder | what it tests |
 //! | --- | --- |
 //! | `account` | removals, devices, relays and backups in combination |
+//! | `bots` | cursors, ids, the daemon's restart, the guide's bots, and how a bot's message is shown |
 //! | `cli` | the program without a terminal: commands, options, lines and JSON |
 //! | `devices` | one person with several devices: linking, clones, retiring a key |
 //! | `disk` | profiles and histories: permissions, kills, power cuts, damage |
 //! | `files` | sharing and fetching files |
+//! | `hooks` | webhooks, also with the programs that post to them |
 //! | `hostile` | peers that break the rules |
 //! | `inbox` | notifications without a window, and the inbox with devices, removals and disappearing messages |
 //! | `lan` | nodes on a virtual LAN: how they meet, and what they do when the network fails |
@@ -49,6 +51,8 @@ macro_rules! skipped {
 
 #[cfg(target_os = "linux")]
 mod account;
+#[cfg(target_os = "linux")]
+mod bots;
 mod budget;
 mod cli;
 mod common;
@@ -57,6 +61,8 @@ mod devices;
 mod disk;
 #[cfg(target_os = "linux")]
 mod files;
+#[cfg(target_os = "linux")]
+mod hooks;
 #[cfg(target_os = "linux")]
 mod hostile;
 #[cfg(target_os = "linux")]
@@ -90,4 +96,4 @@ mod years;
 #[cfg(not(unix))]
 skipped!("skipped: needs the signals, terminals or sockets of Unix": tui);
 #[cfg(not(target_os = "linux"))]
-skipped!("skipped: needs /proc or LD_PRELOAD of Linux": account, devices, files, hostile, inbox, pins, private, relay, slips, state, team, via, web, years);
+skipped!("skipped: needs /proc or LD_PRELOAD of Linux": account, bots, devices, files, hooks, hostile, inbox, pins, private, relay, slips, state, team, via, web, years);

@@ -303,6 +303,12 @@ impl Chat {
     fn perform(&mut self) -> std::io::Result<bool> {
         for effect in std::mem::take(&mut self.app.effects) {
             match effect {
+                Effect::Request(request @ Request::MarkInInbox { .. }) => {
+                    // The first poll takes its place at the node, before a later "mark all as read".
+                    let mut marking = self.answer(request);
+                    let done = tokio::task::unconstrained(&mut marking).now_or_never();
+                    self.doing.push(done.map_or(marking, |done| std::future::ready(done).boxed()));
+                }
                 Effect::Request(request) => self.doing.push(self.answer(request)),
                 Effect::Post { room, post } if self.outbox.is_full() => {
                     let why = "earlier messages are still being written to disk; try again soon".to_owned();

@@ -76,7 +76,13 @@ pub enum RoomError {
     Store(String),
 }
 
+const TOKEN_REUSED: &str = "this token was used for another message, so nothing was posted: take a new one";
+
 impl RoomError {
+    pub(crate) fn token_reused() -> Self {
+        Self::Store(TOKEN_REUSED.to_owned())
+    }
+
     /// A short name for programs.
     pub fn code(&self) -> &'static str {
         match self {
@@ -92,6 +98,7 @@ impl RoomError {
             Self::NoReceipt => "no-receipt",
             Self::Closed => "closed",
             Self::Clock => "clock",
+            Self::Store(why) if why == TOKEN_REUSED => "token-reused",
             Self::Store(_) => "store",
         }
     }

@@ -1,5 +1,6 @@
 //! Plain data: messages, events, errors, reports and limits.
 
+pub(crate) mod cursor;
 pub(crate) mod devices;
 pub(crate) mod error;
 pub(crate) mod event;

@@ -1,6 +1,7 @@
 //! A node: the registry of its rooms, and everything they share.
 
 mod account;
+mod arrivals;
 mod author_key;
 mod builder;
 pub(crate) mod config;
@@ -63,6 +64,7 @@ use crate::{
     store::{RoomNo, Store},
     util::{restart, time::now_ms},
 };
+pub use arrivals::Arrivals;
 pub use builder::Builder;
 pub use devices::{LinkOffer, Linked};
 pub use inbox::Inbox;
@@ -296,6 +298,11 @@ impl Node {
     /// Returns what concerns the user in all open rooms.
     pub fn inbox(&self) -> Inbox {
         Inbox(self.clone())
+    }
+
+    /// Returns the lines of an open room in the order of their arrival. An alias is followed to its successors.
+    pub fn arrivals(&self, room: &RoomName) -> Arrivals {
+        Arrivals::new(self.clone(), room.clone())
     }
 
     /// Returns the user's teams.

@@ -91,6 +91,6 @@ impl Room {
         let message = self.only(self.call(post).await?)?;
         // A repeated token returns an earlier message.
         *known = Some(prev.max(Some((message.key(), message.seq()))));
-        Ok(message)
+        super::posting::same_post(message, kind, &body)
     }
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use distchat_crdt::{
-    AuthorId, Key, RoomId, RoomName, Timestamp, Topic,
+    AuthorId, Key, MessageId, RoomId, RoomName, Timestamp, Topic,
     clock::FUTURE_LIMIT_MS,
     private::{self, Lifetime, Period},
 };
@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{
     account::{cut::Cut, rooms::Earlier},
-    model::secret::Secret,
+    model::{error::RoomError, secret::Secret},
     store::{PeriodId, RoomNo, Store, StoreError},
 };
 
@@ -61,6 +61,14 @@ impl Part {
             (None, Some(earlier)) => Timestamp::end_of_millis(earlier.moved_ms.saturating_add(ahead_ms)),
             (None, None) => Timestamp::MAX,
         }
+    }
+
+    /// Whether a line that is not shown now may be once the cut has come, or its author has followed.
+    pub(crate) fn may_show_later(&self, author: AuthorId, key: Key) -> bool {
+        self.earlier.as_ref().is_some_and(|earlier| match &self.cut {
+            Some(cut) => earlier.name.is_private() && !cut.followed.contains_key(&author),
+            None => earlier.name.is_private() || key <= self.last_place(),
+        })
     }
 
     /// Whether a message is within the cut, if there is one.
@@ -147,6 +155,24 @@ impl super::Slot {
 }
 
 impl super::Room {
+    /// Returns the key of the message with this id, if it is here. With `near`, only those within a second of that time are looked
+    /// at. Without, the search goes back from the newest message, so an unknown id reads all keys.
+    ///
+    /// # Errors
+    /// As for [`Self::lines`].
+    pub async fn key_of(&self, id: MessageId, near: Option<Timestamp>) -> Result<Option<Key>, RoomError> {
+        self.usable()?;
+        let times = near.map(|time| time.millis()).map_or((Timestamp(0), Timestamp::MAX), |ms| {
+            (Timestamp::from_millis(ms.saturating_sub(1000)), Timestamp::end_of_millis(ms.saturating_add(1000)))
+        });
+        for part in self.slot.parts(&self.shared).await? {
+            if let Some(key) = part.store.key_of(part.number, id, times).await? {
+                return Ok(Some(key));
+            }
+        }
+        Ok(None)
+    }
+
     /// Returns when this device joined the room, an earlier one, or its team. What was written before is history.
     pub(crate) async fn joined_ms(&self) -> Result<u64, StoreError> {
         let (lineage, account) = (&self.slot.access.lineage, self.shared.account());

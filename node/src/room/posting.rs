@@ -49,11 +49,11 @@ impl Room {
     }
 
     /// Like [`Room::post`], for a caller that may not learn the result, and then tries again with the same token. If a post
-    /// with this token is in the room, returns that, also after a restart. The tokens of a profile's latest 16,384 such posts
+    /// with this token is in the room, returns that, also after a restart or a move. The tokens of a profile's latest 16,384 such posts
     /// are known.
     ///
     /// # Errors
-    /// As for [`Room::post`].
+    /// As for [`Room::post`], and with the [code](RoomError::code) `token-reused` if the token was used for another post.
     pub async fn post_once(&self, post: &Post, token: PostToken) -> Result<Posted, RoomError> {
         Ok(self.posted(&self.post_message(post, Some(token)).await?))
     }
@@ -115,7 +115,8 @@ impl Room {
         if kind != kind::NICK && (kind != kind::RETRACTION || self.slot.access.team().is_some_and(is_out)) {
             self.check_writable()?;
         }
-        self.only(self.post_for_user(kind, vec![body], token).await?)
+        let message = self.only(self.post_for_user(kind, vec![body.clone()], token).await?)?;
+        same_post(message, kind, &body)
     }
 
     /// Posts in the part of the room where it belongs. This does not wait for other devices: that wait needs the intents to end.
@@ -242,4 +243,9 @@ impl Room {
     pub(crate) fn only(&self, mut messages: Vec<Message>) -> Result<Message, RoomError> {
         messages.pop().ok_or_else(|| RoomError::Crashed(self.slot.name.clone()))
     }
+}
+
+/// Fails if a repeated token has returned another message than the one that was to be posted.
+pub(super) fn same_post(message: Message, kind: u32, body: &[u8]) -> Result<Message, RoomError> {
+    if (message.kind(), message.body()) == (kind, body) { Ok(message) } else { Err(RoomError::token_reused()) }
 }

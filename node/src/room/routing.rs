@@ -11,7 +11,7 @@ use std::{
 };
 
 use distchat_crdt::{
-    Key, Message, kind,
+    Key, Message, Topic, kind,
     private::{Lifetime, Period},
 };
 use futures::FutureExt;
@@ -33,8 +33,8 @@ const CLOCK_SET_MS: u64 = 1000;
 pub(super) struct Routing {
     /// Whether the anchor is known to have the user's name.
     is_named: bool,
-    /// The tokens of the periods before this one, so that a repeated post goes where the first one went.
-    tokens: Option<(Period, HashMap<PostToken, Period>)>,
+    /// The tokens of all parts, as of the first post in this period. Each part's task knows its newer ones.
+    tokens: Option<(Option<Period>, HashMap<PostToken, Topic>)>,
 }
 
 impl Room {
@@ -50,11 +50,16 @@ impl Room {
             // It may have no present period.
             return self.post_bodies(kind, bodies, token).await;
         }
+        if let Some(token) = token
+            && let Some(posted) = self.posted_elsewhere(token, bodies.len(), &mut routing).await?
+        {
+            return Ok(posted);
+        }
         let role = Role::of(kind);
         let target = bodies.first().and_then(|body| body.first_chunk()).map(Key::from_bytes);
         let part = match target.filter(|_| role.has_target() && !role.is_line()) {
             Some(target) => self.part_for(target, role).await?,
-            None => self.part_with(token, &mut routing).await?,
+            None => self.current_part().await?,
         };
         if self.slot.access.is_anchor() {
             self.name_in_anchor(kind, &bodies, &mut routing).await?;
@@ -128,21 +133,30 @@ impl Room {
         }
     }
 
-    async fn part_with(&self, token: Option<PostToken>, routing: &mut Routing) -> Result<Self, RoomError> {
-        let current = self.current_part().await?;
-        let Some((token, period)) = token.zip(current.slot.access.period) else { return Ok(current) };
-        if routing.tokens.as_ref().is_none_or(|(read_in, _)| *read_in != period) {
+    /// Returns what was posted with a token in an earlier room, or in another period.
+    async fn posted_elsewhere(
+        &self,
+        token: PostToken,
+        count: usize,
+        routing: &mut Routing,
+    ) -> Result<Option<Vec<Message>>, RoomError> {
+        let current = self.lifetime().map(|lifetime| lifetime.period_at(now_ms()));
+        if routing.tokens.as_ref().is_none_or(|(read_in, _)| *read_in != current) {
             let mut tokens = HashMap::new();
-            for slot in self.slot.periods() {
-                let Some(other) = slot.access.period.filter(|other| *other != period) else { continue };
-                // A period that cannot be read any more has expired.
-                tokens
-                    .extend(slot.store.tokens(slot.number).await.unwrap_or_default().into_iter().map(|it| (it, other)));
+            for part in self.slot.parts(&self.shared).await? {
+                let found = match part.store.tokens(part.number).await {
+                    // It has just expired.
+                    Err(_) if part.period.is_some() => continue,
+                    found => found?,
+                };
+                tokens.extend(found.into_iter().map(|token| (token, part.topic)));
             }
-            routing.tokens = Some((period, tokens));
+            routing.tokens = Some((current, tokens));
         }
-        let used = routing.tokens.as_ref().and_then(|(_, tokens)| self.open_period(*tokens.get(&token)?));
-        Ok(used.unwrap_or(current))
+        let Some(topic) = routing.tokens.as_ref().and_then(|(_, tokens)| tokens.get(&token)) else { return Ok(None) };
+        let parts = self.slot.parts(&self.shared).await?;
+        let Some(part) = parts.iter().find(|part| part.topic == *topic) else { return Ok(None) };
+        Ok(Some(part.store.posted_with(part.number, token, count).await?).filter(|posted| !posted.is_empty()))
     }
 
     fn open_period(&self, period: Period) -> Option<Self> {

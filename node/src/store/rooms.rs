@@ -1,13 +1,13 @@
 //! Whole rooms: their lines and authors, and deleting them.
 
-use distchat_crdt::{AuthorId, KEY_LEN, Key, RoomName, kind};
+use distchat_crdt::{AuthorId, KEY_LEN, Key, MessageId, RoomName, Timestamp, kind};
 use rusqlite::{Connection, OptionalExtension, Row, Transaction, TransactionBehavior, params};
 
 use super::{
     RoomNo, Store,
     error::StoreError,
     query::IS_LINE,
-    rows::{collect, read_tip},
+    rows::{collect, read_key, read_tip},
 };
 
 /// The tables with rows of a room. `message` is last, so that its triggers find nothing to do.
@@ -142,6 +142,22 @@ impl Store {
             }
             let last = "SELECT time, id, seq FROM message WHERE room = ? AND substr(bytes, 39, 32) = ? ORDER BY time DESC LIMIT 1";
             Ok(conn.query_row(last, params![room.0, author.0], read_tip).optional()?)
+        })
+        .await
+    }
+
+    /// Searches for a message by its id between two times, the newest first.
+    pub(crate) async fn key_of(
+        &self,
+        room: RoomNo,
+        id: MessageId,
+        (from, to): (Timestamp, Timestamp),
+    ) -> Result<Option<Key>, StoreError> {
+        let query =
+            "SELECT time, id FROM message WHERE room = ? AND time BETWEEN ? AND ? AND id = ? ORDER BY time DESC";
+        let [from, to] = [from, to].map(|time| i64::try_from(time.0).unwrap_or(i64::MAX));
+        self.on_reader(move |conn| {
+            Ok(conn.prepare_cached(query)?.query_row(params![room.0, from, to, id.0], read_key).optional()?)
         })
         .await
     }

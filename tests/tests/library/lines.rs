@@ -164,6 +164,9 @@ async fn repeated_token_posts_once_also_at_once_and_after_a_restart() {
         let (first, second) = tokio::join!(room.post_once(&hello, own), room.post_once(&hello, own));
         let guest = room.post_as(GuestId(1), &hello, Some(of_guest)).await.unwrap();
         keys.push([first.unwrap().key, second.unwrap().key, guest]);
+        let other = Post::text("bye");
+        assert_eq!(room.post_once(&other, own).await.unwrap_err().code(), "token-reused");
+        assert_eq!(room.post_as(GuestId(1), &other, Some(of_guest)).await.unwrap_err().code(), "token-reused");
         // The same text with another token is another post, and continues the guest's chain.
         room.post_as(GuestId(1), &hello, Some(PostToken::random())).await.unwrap();
         assert_eq!(room.lines(Page::Newest(9)).await.unwrap().len(), 2 + run);

@@ -8,7 +8,9 @@
 
 pub(crate) mod inbox;
 
-use distchat_crdt::{KEY_LEN, Key, RoomName};
+use std::collections::BTreeSet;
+
+use distchat_crdt::{AuthorId, KEY_LEN, Key, RoomName};
 use rusqlite::{Connection, OptionalExtension, Row, params};
 
 use super::{
@@ -16,6 +18,7 @@ use super::{
     error::StoreError,
     rows::{at, read_key},
 };
+pub(crate) use crate::model::cursor::Position;
 use crate::util::time::now_ms;
 
 /// An entry is the start of a key: its time, and 8 bytes of its id.
@@ -27,13 +30,6 @@ const MAX_STEPS: usize = 8;
 /// The columns of a [`Logged`].
 const COLUMNS: &str = "time, id, kind, own, arrived, body_at, bytes";
 
-/// A place between two entries of a room's log. The default is before all.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Position {
-    pub(crate) number: i64,
-    pub(crate) stamp: i64,
-}
-
 impl Position {
     fn after(number: i64, arrived_ms: i64, entry: &Entry) -> Self {
         Self { number, stamp: arrived_ms ^ entry.last_chunk().copied().map_or(0, i64::from_be_bytes) }
@@ -43,6 +39,7 @@ impl Position {
 /// A message as its row has it. It is unchecked, so it serves only to choose what is read.
 pub(crate) struct Logged<'a> {
     pub(crate) key: Key,
+    pub(crate) author: AuthorId,
     pub(crate) kind: u32,
     pub(crate) own: bool,
     pub(crate) arrived_ms: u64,
@@ -54,6 +51,7 @@ impl<'a> Logged<'a> {
         let bytes = row.get_ref(6).ok()?.as_blob().ok()?;
         Some(Self {
             key: read_key(row).ok()?,
+            author: AuthorId(*bytes.get(38..)?.first_chunk()?),
             kind: row.get(2).ok()?,
             own: row.get(3).ok()?,
             arrived_ms: row.get::<_, i64>(4).ok()?.cast_unsigned(),
@@ -77,12 +75,10 @@ pub(super) fn begin(conn: &Connection, room: RoomNo) -> Result<(), StoreError> {
 
 /// Logs new messages, which are sorted by room and key.
 pub(super) fn append(conn: &Connection, new: &[&apply::Row<'_>]) -> Result<(), StoreError> {
-    // A damaged number must not make all commits fail.
-    let mut last = conn.prepare_cached("SELECT no FROM arrival WHERE room = ? AND no < 1 << 62 ORDER BY no DESC")?;
     let mut insert = conn.prepare_cached("INSERT OR REPLACE INTO arrival VALUES (?, ?, ?, ?)")?;
     for rows in new.chunk_by(|a, b| a.room == b.room) {
         let Some(apply::Row { room, arrived_ms, .. }) = rows.first() else { continue };
-        let mut number: i64 = last.query_row([room.0], |row| Ok(row.get(0).unwrap_or(0))).optional()?.unwrap_or(0);
+        let mut number = last_number(conn, *room)?;
         for rows in rows.chunks(PER_ROW) {
             let entries: Vec<Entry> = rows.iter().map(|row| entry_of(row.message.key())).collect();
             number += entries.len() as i64;
@@ -120,12 +116,35 @@ impl Store {
     ) -> Result<Option<Stretch<T>>, StoreError> {
         self.on_reader(move |conn| {
             let tx = conn.unchecked_transaction()?;
-            let Some(mut entries) = entries(&tx, room, after, count)? else { return Ok(None) };
+            let (entries, true) = entries(&tx, room, after, count)? else { return Ok(None) };
             let (end, has_more) = (entries.last().map_or(after, |(_, end)| *end), entries.len() == count);
-            entries.sort_unstable_by_key(|(entry, _)| *entry);
-            let mut chosen = look_up(&tx, room, &entries, &choose)?;
-            chosen.sort_unstable_by_key(|(position, _)| position.number);
+            let chosen = look_up(&tx, room, entries, &choose)?;
             Ok(Some(Stretch { chosen, end, has_more }))
+        })
+        .await
+    }
+
+    /// Like [`Self::arrivals`], for the entries with these numbers.
+    pub(crate) async fn arrivals_at<T: Send + 'static>(
+        &self,
+        room: RoomNo,
+        numbers: BTreeSet<i64>,
+        choose: impl Fn(&Logged<'_>) -> Option<T> + Send + 'static,
+    ) -> Result<Vec<(Position, T)>, StoreError> {
+        if numbers.is_empty() {
+            return Ok(Vec::new());
+        }
+        self.on_reader(move |conn| {
+            let found = numbers.iter().filter_map(|number| entry_at(conn, room, *number).transpose());
+            look_up(conn, room, found.collect::<Result<_, _>>()?, &choose)
+        })
+        .await
+    }
+
+    /// Returns the position after all entries.
+    pub(crate) async fn last_arrival(&self, room: RoomNo) -> Result<Position, StoreError> {
+        self.on_reader(move |conn| {
+            Ok(entry_at(conn, room, last_number(conn, room)?)?.map(|(_, end)| end).unwrap_or_default())
         })
         .await
     }
@@ -148,12 +167,24 @@ impl Store {
     }
 }
 
+fn last_number(conn: &Connection, room: RoomNo) -> Result<i64, StoreError> {
+    // A damaged number must not make all commits fail.
+    let mut last = conn.prepare_cached("SELECT no FROM arrival WHERE room = ? AND no < 1 << 62 ORDER BY no DESC")?;
+    Ok(last.query_row([room.0], |row| Ok(row.get(0).unwrap_or(0))).optional()?.unwrap_or(0))
+}
+
+fn entry_at(conn: &Connection, room: RoomNo, number: i64) -> Result<Option<(Entry, Position)>, StoreError> {
+    let (mut next, _) = entries(conn, room, Position { number: number.saturating_sub(1), stamp: 0 }, 1)?;
+    Ok(next.pop().filter(|(_, position)| position.number == number))
+}
+
+/// Returns the entries after a position's number, and whether its stamp matches.
 fn entries(
     conn: &Connection,
     room: RoomNo,
     after: Position,
     count: usize,
-) -> Result<Option<Vec<(Entry, Position)>>, StoreError> {
+) -> Result<(Vec<(Entry, Position)>, bool), StoreError> {
     let mut statement =
         conn.prepare_cached("SELECT no, arrived, keys FROM arrival WHERE room = ? AND no >= ? ORDER BY no")?;
     let mut rows = statement.query([room.0, after.number])?;
@@ -170,16 +201,17 @@ fn entries(
         }
     }
     found.truncate(count);
-    Ok(is_known.then_some(found))
+    Ok((found, is_known))
 }
 
-/// Walks up the table alongside sorted entries. Those of deleted messages are left out.
+/// Walks up the table alongside the entries. Those of deleted messages are left out.
 fn look_up<T>(
     conn: &Connection,
     room: RoomNo,
-    entries: &[(Entry, Position)],
+    mut entries: Vec<(Entry, Position)>,
     choose: impl Fn(&Logged<'_>) -> Option<T>,
 ) -> Result<Vec<(Position, T)>, StoreError> {
+    entries.sort_unstable_by_key(|(entry, _)| *entry);
     let query = format!("SELECT {COLUMNS} FROM message WHERE room = ? AND (time, id) >= (?, ?) ORDER BY time, id");
     let (mut statement, mut wanted, mut chosen) = (conn.prepare_cached(&query)?, entries.iter().peekable(), Vec::new());
     while let Some((start, _)) = wanted.peek().copied() {
@@ -201,5 +233,6 @@ fn look_up<T>(
         }
         wanted.next_if(|(entry, _)| entry == start);
     }
+    chosen.sort_unstable_by_key(|(position, _)| position.number);
     Ok(chosen)
 }

@@ -1,0 +1,172 @@
+//! Where a reader is among the lines that have arrived in a room.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+    str::FromStr,
+};
+
+use distchat_crdt::{RoomName, Topic};
+use serde::{Deserialize, Serialize};
+use thiserror::Error;
+
+use super::{error::RoomError, line::Line};
+
+/// The first number of a cursor's text, which is hex numbers with hyphens between them. The last one is a checksum.
+const FORMAT: u64 = 0xc1;
+/// How many pending lines a cursor remembers of each part.
+pub(crate) const MAX_PENDING: usize = 256;
+
+/// A place between two entries of an arrival log. The default is before all.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Position {
+    pub(crate) number: i64,
+    pub(crate) stamp: i64,
+}
+
+/// How far one period or earlier room has been read.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Progress {
+    pub(crate) position: Position,
+    /// The numbers of passed lines that may be shown later, once their author has joined or followed.
+    pub(crate) pending: BTreeSet<i64>,
+}
+
+/// A place among the [arrivals](crate::Arrivals) of one room on one device. Store it as text, which has no secret.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub struct Cursor {
+    /// This and the keys of `parts` are [`short`] topics.
+    pub(crate) room: u64,
+    /// All that had arrived before this time is read.
+    pub(crate) read_ms: u64,
+    /// `read_ms` when a log was last found stale. Lines dated up to then count as history.
+    pub(crate) stale_ms: u64,
+    pub(crate) parts: BTreeMap<u64, Progress>,
+}
+
+pub(crate) fn short(topic: Topic) -> u64 {
+    topic.0.first_chunk().copied().map_or(0, u64::from_be_bytes)
+}
+
+fn checksum(numbers: &[u64]) -> u64 {
+    numbers.iter().fold(0_u64, |sum, number| (sum.rotate_left(5) ^ number).wrapping_mul(0x9e37_79b9_7f4a_7c15)) >> 32
+}
+
+impl Cursor {
+    fn parse(text: &str) -> Option<Self> {
+        let mut numbers: Vec<u64> =
+            text.split('-').map(|it| u64::from_str_radix(it, 16).ok()).collect::<Option<_>>()?;
+        numbers.pop().filter(|sum| *sum == checksum(&numbers))?;
+        let (&[FORMAT, room, read_ms, stale_ms], mut rest) = numbers.split_first_chunk()? else { return None };
+        let mut parts = BTreeMap::new();
+        while let Some((&[part, number, stamp, count], after)) = rest.split_first_chunk() {
+            let pending;
+            (pending, rest) = after.split_at_checked(count.try_into().ok().filter(|count| *count <= MAX_PENDING)?)?;
+            let position = Position { number: number.cast_signed(), stamp: stamp.cast_signed() };
+            parts.insert(part, Progress { position, pending: pending.iter().map(|it| it.cast_signed()).collect() });
+        }
+        rest.is_empty().then_some(Self { room, read_ms, stale_ms, parts })
+    }
+}
+
+impl fmt::Display for Cursor {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut numbers = vec![FORMAT, self.room, self.read_ms, self.stale_ms];
+        for (part, Progress { position: Position { number, stamp }, pending }) in &self.parts {
+            numbers.extend([*part, number.cast_unsigned(), stamp.cast_unsigned(), pending.len() as u64]);
+            numbers.extend(pending.iter().map(|it| it.cast_unsigned()));
+        }
+        numbers.iter().try_for_each(|number| write!(f, "{number:x}-"))?;
+        write!(f, "{:x}", checksum(&numbers))
+    }
+}
+
+impl FromStr for Cursor {
+    type Err = CursorError;
+
+    fn from_str(text: &str) -> Result<Self, CursorError> {
+        Self::parse(text.trim()).ok_or(CursorError::Malformed)
+    }
+}
+
+impl TryFrom<String> for Cursor {
+    type Error = CursorError;
+
+    fn try_from(text: String) -> Result<Self, CursorError> {
+        text.parse()
+    }
+}
+
+impl From<Cursor> for String {
+    fn from(cursor: Cursor) -> Self {
+        cursor.to_string()
+    }
+}
+
+/// A line that has arrived.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Arrival {
+    /// The line as it is now.
+    pub line: Line,
+    /// Resumes after this line.
+    pub cursor: Cursor,
+    /// Whether it is from before this device joined the room, or from before a [gap](ArrivalPage::gap).
+    pub history: bool,
+}
+
+/// The next lines after a cursor.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ArrivalPage {
+    /// In the order of arrival.
+    pub lines: Vec<Arrival>,
+    /// Resumes after this page. It may have moved even if there are no lines.
+    pub cursor: Cursor,
+    /// Whether more may be read at once.
+    pub has_more: bool,
+    /// Whether lines may be missing or repeated: the history was repaired or restored, the cursor is another device's, or it is
+    /// older than the room's lifetime.
+    pub gap: bool,
+}
+
+/// Why arrivals cannot be read.
+#[derive(Clone, Debug, PartialEq, Eq, Error)]
+#[non_exhaustive]
+pub enum CursorError {
+    /// The text is no cursor.
+    #[error("this is not a cursor, or only a part of one")]
+    Malformed,
+    /// The cursor is not of this room, nor of one that it continues.
+    #[error("this cursor belongs to another room than {0}: keep one cursor for each room")]
+    OtherRoom(RoomName),
+    /// The room cannot be read.
+    #[error(transparent)]
+    Room(#[from] RoomError),
+}
+
+impl CursorError {
+    /// A short name for programs.
+    pub fn code(&self) -> &'static str {
+        match self {
+            Self::Malformed | Self::OtherRoom(_) => "bad-cursor",
+            Self::Room(error) => error.code(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn text_round_trips_and_no_part_of_it_parses() {
+        let progress = Progress { position: Position { number: 70, stamp: -2 }, pending: [3, 69].into() };
+        let cursor = Cursor { room: 9, read_ms: 16, stale_ms: 0, parts: [(8, progress)].into() };
+        let text = cursor.to_string();
+        assert!(text.starts_with("c1-9-10-0-8-46-fffffffffffffffe-2-3-45-"), "{text}");
+        assert_eq!(format!("{text}\r\n").parse(), Ok(cursor));
+        assert!((0..text.len()).all(|end| text[..end].parse::<Cursor>().is_err()));
+    }
+}

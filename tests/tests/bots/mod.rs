@@ -1,0 +1,8 @@
+//! Programs that follow a room and answer in it.
+
+mod cursor;
+mod guide;
+mod handover;
+mod ids;
+mod shown;
+mod start;
