@@ -388,6 +388,7 @@ pub(crate) async fn find_target(
 ) -> Result<Line, Problem> {
     let DefaultTarget { among, looks_further, fits, missing: (what, code), .. } = DefaultTarget::of(post);
     let is_it = |line: &&Line| {
+        let fits = if id.is_some() && post.is_revision() { slash::is_revisable } else { fits };
         fits(line) && !(skips_muted && line.muted) && id.is_none_or(|id| line.key.id.to_string().starts_with(id))
     };
     let mut page = room.lines(among).await?;
@@ -421,13 +422,14 @@ pub(crate) fn confirmation(post: &Post, target: &Line) -> Option<String> {
     Some(if post.is_revision() {
         format!("message {id} is {done}; it was \"{}\"; {COPIES_STAY}", excerpt(target, 200))
     } else {
-        format!("message {id} is {done}: <{}> {}", target.nick, excerpt(target, 40))
+        let who = super::text::with_bot(target, format!("<{}>", target.nick));
+        format!("message {id} is {done}: {who} {}", excerpt(target, 40))
     })
 }
 
 /// Returns the start of a line's text, in one row and without an invitation's secret.
 fn excerpt(line: &Line, most: usize) -> String {
-    let text = secret::hide(&line.body.to_string()).replace('\n', " ");
+    let text = secret::hide(&line.display_text()).replace('\n', " ");
     text.chars().take(most).chain(text.chars().nth(most).map(|_| '…')).collect()
 }
 

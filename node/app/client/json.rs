@@ -1,9 +1,9 @@
 //! Formats reports as JSON for programs, one object a line.
 
 use distchat_node::{
-    AuthorId, Concern, Counters, Event, Fingerprint, FingerprintInfo, Form, Imported, Key, Line, Member, Message,
-    MessageId, Multiaddr, NotifyLevel, Page, PeerInfo, Reaction, Remembered, Revision, RoomInfo, RoomName, RoomState,
-    RoomTopic,
+    AuthorId, BotName, Concern, Counters, Event, Fingerprint, FingerprintInfo, Form, Imported, Key, Line, Member,
+    Message, MessageId, Multiaddr, NotifyLevel, Page, PeerInfo, Reaction, Remembered, Revision, RoomInfo, RoomName,
+    RoomState, RoomTopic,
 };
 use serde::Serialize;
 
@@ -201,6 +201,8 @@ struct MessageObject<'a> {
     own: bool,
     late: bool,
     future: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    bot: Option<BotName>,
     /// Absent for plain text.
     #[serde(skip_serializing_if = "Option::is_none")]
     form: Option<&'static str>,
@@ -277,6 +279,7 @@ fn message<'a>(room: &'a RoomName, line: &Line) -> MessageObject<'a> {
         own: message.own,
         late: message.late,
         future: message.future,
+        bot: line.bot.clone(),
         form: match message.form {
             Form::Text => None,
             Form::Action => Some("action"),
@@ -342,6 +345,7 @@ pub(crate) fn render(report: &Report) -> Vec<OutputLine> {
             }
         }
         Report::Home(home) => return vec![encode(&home.json())],
+        Report::Hook(hook) => return vec![encode(&hook.json())],
         Report::Usage(rooms) => return vec![encode(&serde_json::json!({"event": "usage", "rooms": rooms}))],
         Report::Device(device) => return vec![encode(&device.json())],
         Report::Private(private) => return vec![encode(&private.json())],

@@ -494,6 +494,11 @@ pub(crate) fn open_target(post: &mut Post) -> Option<&mut Key> {
     post.target_mut().filter(|target| **target == TARGET)
 }
 
+/// Whether the user can edit or delete a line that they have chosen. It may be their bot's, unlike a [`DefaultTarget`].
+pub(crate) fn is_revisable(line: &Line) -> bool {
+    line.own && !line.body.is_deleted()
+}
+
 /// Which line a post is about, if the user has selected none: the newest that fits.
 pub(crate) struct DefaultTarget {
     pub(crate) among: Page,
@@ -511,14 +516,14 @@ impl DefaultTarget {
         let answer = Self {
             among: Page::Newest(LOOK_BACK),
             looks_further: false,
-            fits: |line| !line.own && !line.future,
+            fits: |line| !line.is_by_user() && !line.future,
             missing: ("recent message by others", "nothing-to-answer"),
             done: None,
         };
         match post {
             Post::Edit { .. } | Post::Retraction { .. } => Self {
                 looks_further: true,
-                fits: |line| line.own && !line.body.is_deleted(),
+                fits: |line| line.is_by_user() && !line.body.is_deleted(),
                 missing: ("message of yours that is not deleted", "nothing-to-change"),
                 done: Some(if matches!(post, Post::Edit { .. }) { "changed" } else { "deleted" }),
                 ..answer

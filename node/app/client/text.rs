@@ -8,11 +8,10 @@ mod usage;
 
 pub(crate) use self::plural::{count, entries};
 
-use std::borrow::Cow;
 use std::collections::{BTreeSet, HashMap};
 
 use distchat_node::{
-    AuthorId, Body, ByteSize, Event, FarPeer, Imported, Key, Line, Member, Page, PeerId, PeerInfo, RoomName, RoomState,
+    AuthorId, ByteSize, Event, FarPeer, Imported, Key, Line, Member, Page, PeerId, PeerInfo, RoomName, RoomState,
 };
 
 use self::fold::{Future, Shown, name};
@@ -106,6 +105,7 @@ impl TextView {
             Report::Revised { .. } => {}
             Report::Private(private) => lines.extend(with_notice(private.text(self.run))),
             Report::Home(home) => lines.extend(with_notice(home.text(self.run))),
+            Report::Hook(hook) => lines.extend(with_notice(hook.text())),
             Report::Usage(rooms) => lines.extend(usage::rows(rooms).into_iter().map(OutputLine::Data)),
             Report::Device(device) => lines.extend(with_notice(device.text(self.run, &self.clock))),
             Report::Team(team) => lines.extend(with_notice(team.text(self.run, &self.clock))),
@@ -214,7 +214,9 @@ impl TextView {
                     let (room, when) = (visible(hit.room.as_str()), self.clock.date_time(hit.message.time.millis()));
                     let (nick, key) = (name(&hit.message.nick), hit.message.author.short());
                     let who = if nick == key { format!("<{key}>") } else { format!("<{nick} {key}>") };
-                    lines.push(OutputLine::Data(format!("{room} [{when}] {who} {}", visible(&hit.message.text))));
+                    let line = Line::from(hit.message.clone());
+                    let (who, text) = (with_bot(&line, who), visible(line.text()));
+                    lines.push(OutputLine::Data(format!("{room} [{when}] {who} {text}")));
                 }
                 if let Some(indexing) = found.indexing {
                     let (done, of) = (indexing.done, indexing.of);
@@ -421,20 +423,26 @@ fn is_recent(key: Key) -> bool {
 }
 
 fn who_what(line: &Line) -> String {
-    // Escape the characters that end a name. Otherwise a name could forge a text, or another author's line.
-    let mut nick = name(&line.nick);
-    if nick.contains(['<', '>']) {
-        nick = nick.replace('<', "\\u{3c}").replace('>', "\\u{3e}");
-    }
+    let mut nick = without_brackets(&line.nick);
     if line.nick_shared {
         nick = format!("{nick} {}", line.author.short());
     }
-    let (before, after) = if line.body.is_action() { ("* ", " ") } else { ("<", "> ") };
-    let body = match &line.body {
-        Body::Text(text) => Cow::Borrowed(text.as_str()),
-        body => Cow::Owned(body.to_string()),
-    };
-    [before, &nick, after, &visible(&body), &marks(line)].concat()
+    let who = if line.body.is_action() { ["* ", &nick].concat() } else { ["<", &nick, ">"].concat() };
+    [&*with_bot(line, who), " ", &visible(&line.display_text()), &marks(line)].concat()
+}
+
+/// Also escapes the characters that end a name. Otherwise a name could forge a text, or another author's line.
+fn without_brackets(nick: &str) -> String {
+    let nick = name(nick);
+    if nick.contains(['<', '>']) { nick.replace('<', "\\u{3c}").replace('>', "\\u{3e}") } else { nick }
+}
+
+/// Puts a line's bot, if any, before the name of its author. The mark comes first, so that a name that is cut keeps it.
+pub(crate) fn with_bot(line: &Line, author: String) -> String {
+    match &line.bot {
+        Some(bot) => format!("[bot] {} via {author}", without_brackets(bot.as_str())),
+        None => author,
+    }
 }
 
 /// Returns what stands between two lines that were written in different rooms of one lineage.

@@ -58,6 +58,21 @@ pub(super) struct Excerpt {
     ambiguous: bool,
     time: u64,
     text: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    bot: Option<Bot>,
+}
+
+#[derive(Serialize)]
+struct Bot {
+    name: String,
+    /// The text without the bot's prefix.
+    text: String,
+}
+
+impl Bot {
+    fn of(line: &distchat_node::Line, text: impl FnOnce() -> String) -> Option<Self> {
+        line.bot.as_ref().map(|name| Self { name: escaped(name.as_str()), text: text() })
+    }
 }
 
 /// A [`distchat_node::Line`], escaped.
@@ -104,6 +119,8 @@ struct Quote {
     author: Option<AuthorId>,
     nick: Option<String>,
     text: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    bot: Option<Bot>,
 }
 
 #[derive(Serialize)]
@@ -119,7 +136,8 @@ impl Excerpt {
     fn new(line: &distchat_node::Line) -> Self {
         let distchat_node::Line { key, author, nick_shared: ambiguous, .. } = *line;
         let text = if line.body.is_deleted() { String::new() } else { escaped(&line.body.to_string()) };
-        Self { key: HexKey(key), author, nick: escaped(&line.nick), ambiguous, time: key.time.millis(), text }
+        let bot = Bot::of(line, || escaped(line.text()));
+        Self { key: HexKey(key), author, nick: escaped(&line.nick), ambiguous, time: key.time.millis(), text, bot }
     }
 }
 
@@ -132,13 +150,11 @@ impl Line {
         let mut mentions = line.mentions.clone();
         mentions.iter_mut().for_each(|mention| mention.text = escaped(&mention.text));
         let quote = |distchat_node::Quote { key, line, .. }: &distchat_node::Quote| {
-            let start = |text: String| visible_start(text.lines().next().unwrap_or_default(), 200);
-            let (nick, text) = line
-                .as_ref()
-                .filter(|line| !is_muted(line))
-                .map(|line| (escaped(&line.nick), start(line.body.to_string())))
-                .unzip();
-            Quote { key: HexKey(*key), author: line.as_ref().map(|line| line.author), nick, text }
+            let start = |text: &str| visible_start(text.lines().next().unwrap_or_default(), 200);
+            let shown = line.as_ref().filter(|line| !is_muted(line));
+            let (nick, text) = shown.map(|line| (escaped(&line.nick), start(&line.body.to_string()))).unzip();
+            let bot = shown.and_then(|line| Bot::of(line, || start(&line.display_text())));
+            Quote { key: HexKey(*key), author: line.as_ref().map(|line| line.author), nick, text, bot }
         };
         let file = |FileStatus { file, state, .. }: &FileStatus| {
             let (name, caption) = (escaped(&file.name), escaped(&file.caption));
@@ -147,7 +163,7 @@ impl Line {
         let has_content = line.body.file().is_none_or(|status| status.state == FileState::Held);
         Self {
             excerpt: Excerpt::new(line),
-            markup: markup::parse(&escaped(line.body.text())),
+            markup: markup::parse(&escaped(line.text())),
             action: line.body.is_action(),
             deleted: line.body.is_deleted(),
             edited: line.edited,
@@ -195,7 +211,7 @@ impl Found {
 pub(super) struct Hit {
     room: RoomName,
     line: Excerpt,
-    /// Where the words of a search begin and end in the text, as JavaScript counts.
+    /// Where the words of a search begin and end in the text, or in the bot's, as JavaScript counts.
     matches: Vec<(usize, usize)>,
 }
 
@@ -205,7 +221,7 @@ impl Hit {
     }
 
     fn marking(self, words: &str) -> Self {
-        let text = &self.line.text;
+        let text = self.line.bot.as_ref().map_or(&self.line.text, |bot| &bot.text);
         let place = |bytes| text.get(..bytes).unwrap_or_default().encode_utf16().count();
         let matches = matches(words, text).into_iter().take(MARKS).map(|it| (place(it.start), place(it.end)));
         Self { matches: matches.collect(), ..self }

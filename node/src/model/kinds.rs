@@ -171,6 +171,9 @@ pub(crate) fn fold_revision(line: &mut Line, Revision { text, deleted, .. }: &Re
         Body::File(status) => status.file.caption.clone_from(text),
         body => *body = Body::Text(text.clone()),
     }
+    if !deleted {
+        line.bot = line.body.bot();
+    }
 }
 
 /// Returns each author's last reaction, unless it is one without an emoji, which withdraws those before.

@@ -1,6 +1,6 @@
 //! Lines: what front ends show of a room.
 
-use std::{fmt, sync::Arc, time::Duration};
+use std::{borrow::Cow, fmt, sync::Arc, time::Duration};
 
 use distchat_crdt::{AuthorId, Key, RoomName};
 use serde::{Deserialize, Serialize};
@@ -9,7 +9,7 @@ use super::{
     file::{ByteSize, FileState, FileStatus},
     inbox::{Concern, Mention},
     serial::{is_default, shared},
-    text::mention::mentioned,
+    text::{bot::BotName, mention::mentioned},
 };
 
 /// A text, an action or a file, with everything that later messages have added to it. Names and texts are raw: the
@@ -33,6 +33,9 @@ pub struct Line {
     pub seq: u64,
     /// What it says now.
     pub body: Body,
+    /// The bot that has posted it with the author's key. The body keeps its [prefix](BotName::prefix), which [`Line::text`] leaves out.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub bot: Option<BotName>,
     /// Whether its author has changed its text.
     #[serde(default, skip_serializing_if = "is_default")]
     pub edited: bool,
@@ -48,7 +51,7 @@ pub struct Line {
     /// How far an own line has come. Only [`Page::These`] asks the peers, and sets this.
     #[serde(default, skip_serializing_if = "is_default")]
     pub delivery: Option<Delivery>,
-    /// Whether this node's author posted it.
+    /// Whether this node's author posted it, or a bot with their key. See [`Line::is_by_user`].
     #[serde(default, skip_serializing_if = "is_default")]
     pub own: bool,
     /// Whether this node's user has muted its author in this room.
@@ -132,6 +135,7 @@ impl Line {
             nick,
             nick_shared,
             seq,
+            bot: body.bot(),
             body,
             edited,
             pinned,
@@ -156,10 +160,26 @@ impl Line {
         }
     }
 
-    /// Whether another author mentions the user, who has this nick, or answers one of their lines.
+    /// Whether this node's user has written it in person. What their bots post is news to them, like the lines of others.
+    pub fn is_by_user(&self) -> bool {
+        self.own && self.bot.is_none()
+    }
+
+    /// [`Body::text`] without a bot's prefix.
+    pub fn text(&self) -> &str {
+        let text = self.body.text();
+        self.bot.as_ref().and_then(|_| BotName::split(text)).map_or(text, |(_, said)| said)
+    }
+
+    /// The body as its `Display` gives it, without a bot's prefix.
+    pub fn display_text(&self) -> Cow<'_, str> {
+        if let Body::Text(_) = self.body { self.text().into() } else { self.body.to_string().into() }
+    }
+
+    /// Whether another author or a bot mentions the user, who has this nick, or answers one of their lines.
     pub fn concerns(&self, nick: &str) -> bool {
-        let answers = self.quote.as_ref().and_then(|quote| quote.line.as_ref()).is_some_and(|quoted| quoted.own);
-        !self.own && !self.non_member && (answers || !mentioned(self.body.text(), nick).is_empty())
+        let answers = self.quote.as_ref().and_then(|quote| quote.line.as_deref()).is_some_and(Self::is_by_user);
+        !self.is_by_user() && !self.non_member && (answers || !mentioned(self.text(), nick).is_empty())
     }
 
     /// Whether it asks for the user's attention: it has a [concern](Self::concern), or would have one from a current node.
@@ -206,6 +226,10 @@ impl Body {
             Self::File(status) => &status.file.caption,
             Self::Deleted { .. } | Self::Unknown { .. } => "",
         }
+    }
+
+    pub(super) fn bot(&self) -> Option<BotName> {
+        if let Self::Text(text) = self { Some(BotName::split(text)?.0) } else { None }
     }
 
     /// The file, if this is one.

@@ -144,7 +144,7 @@ impl StateChange {
     }
 }
 
-/// How much of a room is unread. Own, muted and deleted lines, and those dated in the future, do not count.
+/// How much of a room is unread. Lines that are [by the user](Line::is_by_user), muted, deleted or dated in the future do not count.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Unread {
@@ -159,7 +159,7 @@ impl Unread {
     pub fn among(lines: &[Line], read: Option<Key>, room: &RoomInfo) -> Self {
         let mut unread = Self::default();
         for line in lines.iter().filter(|line| read.is_some_and(|read| line.key > read)) {
-            if !line.own && !line.after_removal && !line.future && !line.muted && !line.body.is_deleted() {
+            if !line.is_by_user() && !line.after_removal && !line.future && !line.muted && !line.body.is_deleted() {
                 unread.lines += 1;
                 unread.mentions += u64::from(line.is_for(&room.name, room.nick.as_deref().unwrap_or_default()));
             }

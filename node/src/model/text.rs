@@ -1,5 +1,6 @@
 //! Comparing text as people do, in every script.
 
+pub(crate) mod bot;
 pub(crate) mod links;
 pub(crate) mod mention;
 

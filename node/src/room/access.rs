@@ -113,7 +113,7 @@ impl Access {
 
     /// Whether the inbox lists lines under this room's name.
     pub(crate) fn has_inbox(&self) -> bool {
-        self.period.is_none() && !self.is_replaced && !self.is_own_room() && self.standing() != Standing::Blocked
+        self.period.is_none() && !self.is_replaced && self.standing() != Standing::Blocked
     }
 
     /// Whether an author may enter, and their messages are shown.

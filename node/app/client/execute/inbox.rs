@@ -54,7 +54,7 @@ pub(crate) async fn thread_back_to(room: &Room, key: Key, place: Key) -> Result<
 }
 
 pub(super) async fn mark_unread(room: &Room, id: Option<&str>) -> Result<Report, Problem> {
-    let from = find(room, id, "message by others", |line| !line.own).await?;
+    let from = find(room, id, "message by others", |line| !line.is_by_user()).await?;
     room.client().change_state(StateChange::Unread { room: room.name().clone(), from: Some(from) }).await?;
     Ok(Report::Unread { room: room.name().clone(), from })
 }

@@ -1,9 +1,10 @@
 //! What a notification says.
 
-use distchat_node::{AuthorId, Key, RoomName, Update};
+use distchat_node::{AuthorId, BotName, Key, RoomName, Update};
 use serde_json::{Value, json};
 
 use crate::client::private::secret;
+use crate::client::text::with_bot;
 use crate::process::escape::{visible, visible_start};
 
 /// How many characters of a text a command gets. So the event fits into a pipe that nobody reads.
@@ -15,6 +16,7 @@ pub(super) struct Event {
     pub(super) key: Key,
     pub(super) time: u64,
     pub(super) author: AuthorId,
+    pub(super) bot: Option<BotName>,
     /// Otherwise it is an invitation.
     pub(super) is_line: bool,
     /// Who and where, in one escaped line.
@@ -31,13 +33,15 @@ impl Event {
                 let (key, author) = (line.key, line.author);
                 let digits = if line.nick_shared { format!(" ({})", author.short()) } else { String::new() };
                 let place = if room.is_conversation() { "to you".to_owned() } else { format!("in {room}") };
-                let title = visible(&format!("{}{digits} {place}", line.nick)).into_owned();
-                let (reason, text) = (line.concern.map_or(json!("message"), |it| json!(it)), line.body.to_string());
+                let title = with_bot(&line, visible(&format!("{}{digits} {place}", line.nick)).into_owned());
+                let (reason, text) =
+                    (line.concern.map_or(json!("message"), |it| json!(it)), line.display_text().into_owned());
                 Some(Self {
                     room,
                     key,
                     time: key.time.millis(),
                     author,
+                    bot: line.bot,
                     is_line: true,
                     title,
                     nick: line.nick,
@@ -50,7 +54,18 @@ impl Event {
                 let nick = invitation.from.nick.unwrap_or_else(|| author.short());
                 let title = visible(&format!("{nick} invites you to {}", invitation.label)).into_owned();
                 let (room, reason, text) = (invitation.via, json!("invitation"), title.clone());
-                Some(Self { room, key, time: key.time.millis(), author, is_line: false, title, nick, reason, text })
+                Some(Self {
+                    room,
+                    key,
+                    time: key.time.millis(),
+                    author,
+                    bot: None,
+                    is_line: false,
+                    title,
+                    nick,
+                    reason,
+                    text,
+                })
             }
             _ => None,
         }
@@ -67,6 +82,9 @@ impl Event {
             "event": "notification", "reason": reason, "room": room, "id": key.id, "time_ms": time, "author": author, "nick": nick,
             "title": title,
         });
+        if let Some(bot) = &self.bot {
+            event["bot"] = bot.as_str().into();
+        }
         if with_text {
             event["text"] = secret::hide(text).chars().take(MAX_TEXT).collect::<String>().into();
         }

@@ -104,7 +104,7 @@ impl Notifier {
     async fn on_desktop(&self, event: &Event) {
         if self.options.desktop
             && self.node.claim_notification(event.key, None).await.unwrap_or(true)
-            && self.throttle.lock().await.admits(event.author, now_millis())
+            && self.throttle.lock().await.admits(event.author, event.bot.is_some(), now_millis())
             && let Err(why) = self.desktop.clone().show(event.title.clone(), event.excerpt()).await
             && self.options.expects_desktop
         {

@@ -12,15 +12,16 @@ const REMEMBERED: usize = 1024;
 
 /// The recent notifications, oldest first.
 #[derive(Debug, Default)]
-pub(crate) struct Throttle(VecDeque<(AuthorId, u64)>);
+pub(crate) struct Throttle(VecDeque<((AuthorId, bool), u64)>);
 
 impl Throttle {
-    /// Whether an author may notify the user at this time. If so, counts that.
-    pub(crate) fn admits(&mut self, author: AuthorId, now: u64) -> bool {
+    /// Whether an author may notify the user at this time. If so, counts that. Their bots share a limit of their own.
+    pub(crate) fn admits(&mut self, author: AuthorId, is_bot: bool, now: u64) -> bool {
+        let sender = (author, is_bot);
         // The clock may have been set back.
         self.0.retain(|(_, at)| at.abs_diff(now) < WINDOW_MS);
-        let is_admitted = self.0.iter().filter(|(other, _)| *other == author).count() < BURST;
-        self.0.extend(is_admitted.then_some((author, now)));
+        let is_admitted = self.0.iter().filter(|(other, _)| *other == sender).count() < BURST;
+        self.0.extend(is_admitted.then_some((sender, now)));
         self.0.drain(..self.0.len().saturating_sub(REMEMBERED));
         is_admitted
     }
@@ -38,7 +39,8 @@ mod tests {
     #[test]
     fn author_notifies_again_after_a_minute() {
         let (mut throttle, bot) = (Throttle::default(), AuthorId([1; 32]));
-        let admitted: Vec<u64> = (0..100).filter(|second| throttle.admits(bot, second * 1000)).collect();
+        let admitted: Vec<u64> = (0..100).filter(|second| throttle.admits(bot, true, second * 1000)).collect();
         assert_eq!(admitted, [0, 1, 2, 60, 61, 62]);
+        assert!(throttle.admits(bot, false, 99_000), "a bot does not silence its owner");
     }
 }

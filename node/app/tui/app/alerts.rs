@@ -47,7 +47,7 @@ impl Alerts {
 impl App {
     /// Notifies the user, unless this author has just done so several times.
     pub(super) fn notify(&mut self, author: AuthorId, key: Key, title: String, text: String) {
-        if self.alerts.throttle.admits(author, self.now) {
+        if self.alerts.throttle.admits(author, false, self.now) {
             self.effects.push(Effect::Notify { key, title, text });
         }
     }
@@ -78,7 +78,9 @@ impl App {
     fn notify_of_now(&mut self, name: &RoomName, line: &Line) {
         let Some(room) = self.room_named(name) else { return };
         let title = format!("{} in {}", room.names.called(line), visible(name.as_str()));
-        self.notify(line.author, line.key, title, visible_start(&line.body.to_string(), 200));
+        if self.alerts.throttle.admits(line.author, line.bot.is_some(), self.now) {
+            self.effects.push(Effect::Notify { key: line.key, title, text: visible_start(&line.display_text(), 200) });
+        }
     }
 
     pub(super) fn load_alerts(&mut self) {

@@ -180,7 +180,7 @@ impl App {
 
     /// Takes a line that has arrived, or whose time has come.
     pub(super) fn added(&mut self, name: &RoomName, message: Arc<Line>) {
-        if message.own {
+        if message.is_by_user() {
             self.written.add(message.key, message.body.text());
         }
         let looking = self.focused && self.current.as_ref() == Some(name);
@@ -196,9 +196,9 @@ impl App {
         room.names_stale |= room.names.get(&message.author).is_none();
         let has_read_all = room.unread == 0 && room.transcript.is_up_to_date() && room.read >= room.transcript.newest();
         room.transcript.arrived(&message);
-        if message.own || message.muted {
+        if message.is_by_user() || message.muted {
             // A user who posts here has read what is there. A script of the same profile has not.
-            if (looking || has_read_all) && message.own && message.delay.is_none() {
+            if (looking || has_read_all) && message.is_by_user() && message.delay.is_none() {
                 room.read = room.read.max(Some(message.key));
                 room.read_line.take_if(|line| *line < message.key);
             }

@@ -11,6 +11,7 @@ use super::status::{self, thousands};
 use crate::client::files::{pattern::fold, report::FileReport};
 use crate::client::search;
 use crate::client::slash::Command;
+use crate::client::text::with_bot;
 use crate::process::escape::{visible, visible_start};
 use crate::tui::lists::{Content, Source};
 use crate::tui::transcript::names::named;
@@ -71,8 +72,11 @@ impl App {
     pub(super) fn line_item(&self, room: &RoomName, line: &Line, words: &str) -> Item {
         let millis = line.key.time.millis();
         let place = format!("{} {} {} ", self.clock.date(millis), self.clock.time(millis), visible(room.as_str()));
-        let head = vec![(place, self.theme.dim), (named(line.author, &line.nick), self.theme.nick(line.author))];
-        let whole = line.body.to_string().replace(['\n', '\t'], " ");
+        let head = vec![
+            (place, self.theme.dim),
+            (with_bot(line, named(line.author, &line.nick)), self.theme.nick(line.author)),
+        ];
+        let whole = line.display_text().replace(['\n', '\t'], " ");
         let before = search::matches(words, &whole).first().and_then(|first| whole.get(..first.start));
         let text = match before.and_then(|before| whole.get(before.char_indices().nth_back(BEFORE_MATCH)?.0..)) {
             Some(rest) if rest.len() < whole.len() => format!("…{}", visible_start(rest, EXCERPT)),

@@ -7,6 +7,7 @@ use super::draw::{self, Target};
 use super::popup::Popup;
 use super::{App, Effect};
 use crate::client::slash::{COMMANDS, Command};
+use crate::client::text::with_bot;
 use crate::process::escape::{visible, visible_start};
 use crate::tui::input::completion::{Completion, Known};
 use crate::tui::lists::{Content, Source};
@@ -179,8 +180,12 @@ impl App {
         let Some(seen) = room.shown().seen() else { return };
         let entries = room.shown().entries().range(seen.first..=seen.last);
         let lines = entries.flat_map(|(_, shown)| {
-            let head = format!("{} {}: ", self.clock.time(shown.key.time.millis()), visible_start(&shown.nick, 32));
-            let mut rows: Vec<String> = shown.body.to_string().lines().map(|line| visible(line).into_owned()).collect();
+            let head = format!(
+                "{} {}: ",
+                self.clock.time(shown.key.time.millis()),
+                with_bot(shown, visible_start(&shown.nick, 32))
+            );
+            let mut rows: Vec<String> = shown.display_text().lines().map(|line| visible(line).into_owned()).collect();
             if let Some(first) = rows.first_mut() {
                 first.insert_str(0, &head);
             }
@@ -234,7 +239,7 @@ impl App {
         let mut nicks: Vec<&str> = Vec::new();
         let speakers = room.iter().flat_map(|room| room.shown().entries().values().rev().take(200));
         let members = room.iter().flat_map(|room| room.names.members());
-        let speakers = speakers.filter(|entry| !entry.own).map(|entry| &*entry.nick);
+        let speakers = speakers.filter(|entry| !entry.own && entry.bot.is_none()).map(|entry| &*entry.nick);
         for nick in speakers.chain(members.filter(|member| !member.own).map(|member| &*member.nick)) {
             // Names that would have to be escaped are not put into a message.
             if !nicks.contains(&nick) && visible(nick) == nick {

@@ -174,7 +174,10 @@ impl App {
     /// Marks the room as unread from the selected line, or else from the last one by others.
     pub(super) fn mark_as_unread(&mut self) {
         let Some(room) = self.room_mut() else { return };
-        let from = room.selected.take().or_else(|| Some(room.shown().entries().values().rfind(|line| !line.own)?.key));
+        let from = room
+            .selected
+            .take()
+            .or_else(|| Some(room.shown().entries().values().rfind(|line| !line.is_by_user())?.key));
         if from.is_none() {
             return self.notice("no message is selected: select one with Ctrl-Up", true);
         }

@@ -185,7 +185,7 @@ impl App {
             (DefaultTarget::of(post), room.shown().entries());
         match room.selected {
             Some(selected) if post.is_revision() => {
-                let line = entries.get(&selected).filter(|line| fits(line));
+                let line = entries.get(&selected).filter(|line| slash::is_revisable(line));
                 Ok(line.ok_or("you can change only your own messages, unless they are deleted")?.key)
             }
             Some(selected) if room.shown().shows(selected) => Ok(selected),

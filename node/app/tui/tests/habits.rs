@@ -145,3 +145,21 @@ fn unread_mark_of_another_window_stays_until_the_user_writes() {
     enter(&mut scene, "back");
     assert_eq!(scene.state.unread_from(&room), None);
 }
+
+#[test]
+fn own_bot_is_news_and_is_deleted_only_on_purpose() {
+    let (typed, alert) = (message(0, OWN, "typo"), message(1, OWN, "[bot] alertmanager: \ndisk full"));
+    let mut scene = Scene::new(80, 24).with_history([typed.clone()]);
+    scene.app.focus(false);
+    scene.arrives(alert.clone());
+    for text in ["general 1", "alertmanager bot │ via ", ": disk full"] {
+        scene.shows(text);
+    }
+    scene.app.focus(true);
+    enter(&mut scene, "/react x");
+    enter(&mut scene, "/delete");
+    scene.key(KeyCode::Up, KeyModifiers::CONTROL);
+    enter(&mut scene, "/delete");
+    let targets = Vec::from_iter(scene.posted().iter_mut().filter_map(|post| post.target_mut().copied()));
+    assert_eq!(targets, [alert.key, typed.key, alert.key]);
+}

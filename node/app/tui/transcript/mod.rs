@@ -308,7 +308,7 @@ impl Transcript {
     pub(super) fn arrived(&mut self, line: &Arc<Line>) {
         self.keep_meanwhile(line);
         let key = line.key;
-        if lateness(line).is_some() && !line.own && !line.muted {
+        if lateness(line).is_some() && !line.is_by_user() && !line.muted {
             // If the next frame shows it, it is not pointed out.
             let below = self.seen.is_some_and(|seen| key > seen.last);
             if !below && self.earlier.len() < EARLIER {

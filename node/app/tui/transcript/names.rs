@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use distchat_node::{AuthorId, Line, Member, look};
 
+use crate::client::text::with_bot;
 use crate::process::escape::visible_start;
 
 /// The names of a room's members.
@@ -60,7 +61,8 @@ impl Names {
     /// Returns a short name for a line's author, with digits only if they are needed to tell authors apart.
     pub(crate) fn called(&self, line: &Line) -> String {
         let Line { author, nick, nick_shared, .. } = line;
-        if *nick_shared || self.is_doubtful(*author, nick) { named(*author, nick) } else { visible_start(nick, 32) }
+        let is_unclear = *nick_shared || self.is_doubtful(*author, nick);
+        with_bot(line, if is_unclear { named(*author, nick) } else { visible_start(nick, 32) })
     }
 }
 

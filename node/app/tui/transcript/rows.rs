@@ -27,6 +27,8 @@ const WIDE: usize = 96;
 
 /// The width of the mark of an own line's delivery. It is reserved from the start, so that a mark that comes later moves no row.
 const MARK: usize = 7;
+/// What follows a bot's name, where a person's has the digits of their key.
+const BOT: &str = " bot";
 
 type Row = ratatui::text::Line<'static>;
 
@@ -137,9 +139,13 @@ impl Look<'_> {
     fn head(&self, line: &Line, concerns_reader: bool) -> (Vec<Span<'static>>, Vec<Span<'static>>) {
         let theme = self.theme;
         let time = Span::styled(self.clock.time(line.key.time.millis()), theme.dim);
-        let name = |width| match line.body.is_action() {
-            true => vec![Span::styled("*", theme.nick(line.author))],
-            false => self.name(line, width),
+        let name = |width: usize| match &line.bot {
+            Some(bot) => {
+                let name = fit(&visible(bot.as_str()), width.saturating_sub(BOT.len()));
+                vec![Span::styled(name, theme.nick(line.author)), Span::styled(BOT, theme.dim)]
+            }
+            None if line.body.is_action() => vec![Span::styled("*", theme.nick(line.author))],
+            None => self.name(line, width),
         };
         let column = match self.width {
             WIDE.. => 18,
@@ -196,18 +202,22 @@ impl Look<'_> {
             text.trim_end_matches('\n').split('\n').map(visible).collect::<Vec<_>>().join("\n")
         };
         let mut lead = Vec::new();
-        if line.body.is_action() {
+        if line.body.is_action() || line.bot.is_some() {
+            lead.extend(line.bot.is_some().then(|| ("via ".to_owned(), self.theme.dim)));
             lead.extend(self.name(line, 32).into_iter().map(|span| (span.content.into_owned(), span.style)));
+            lead.extend(line.bot.is_some().then(|| (":".to_owned(), self.theme.dim)));
             lead.push((" ".to_owned(), Style::new()));
         }
         // Only what the author has typed has markup, and not a file's name.
-        let (whole, typed) = (line.body.to_string(), line.body.text());
+        let (whole, typed) = (line.display_text(), line.text());
         let described = whole.strip_suffix(typed).filter(|described| !described.is_empty());
         let style = if matches!(line.body, Body::Deleted { .. }) { self.theme.dim } else { Style::new() };
         lead.extend(described.map(|described| (shown(described), style)));
-        let called =
-            line.mentions.iter().filter(|it| line.own || it.authors.is_empty() || it.authors.contains(&self.own));
-        let names = Vec::from_iter(called.map(|it| &*it.text).chain((!line.own).then_some(self.own_nick)));
+        let called = line
+            .mentions
+            .iter()
+            .filter(|it| line.is_by_user() || it.authors.is_empty() || it.authors.contains(&self.own));
+        let names = Vec::from_iter(called.map(|it| &*it.text).chain((!line.is_by_user()).then_some(self.own_nick)));
         let mut paragraphs = paragraphs(lead, &shown(typed), &names, self.theme);
         if let Some(Paragraph { pieces, .. }) = paragraphs.last_mut() {
             pieces.push((marks(line), self.theme.dim));
@@ -224,7 +234,7 @@ impl Look<'_> {
         let Some(quoted) = quote.line.as_ref().filter(|quoted| !quoted.muted) else {
             return self.aside(head, "↪ an earlier message");
         };
-        let start = visible_start(quoted.body.to_string().lines().next().unwrap_or_default(), 200);
+        let start = visible_start(quoted.display_text().lines().next().unwrap_or_default(), 200);
         self.aside(head, &format!("↪ {}: {start}", self.names.called(quoted)))
     }
 

@@ -17,6 +17,7 @@ import { showHeader } from "./panels/header.js";
 import { showRooms } from "./panels/sidebar.js";
 import { showMembers } from "./people/members.js";
 import { renderWaiting } from "./people/waiting.js";
+import { isBy, senderOf, textOf } from "./sender.js";
 import { keepResult, showTeamBanners } from "./teams/banners.js";
 import { followTeams, isTeamHistory, loadTeams, teamNameOf, teams } from "./teams/list.js";
 import { isFor } from "./transcript/line.js";
@@ -61,7 +62,7 @@ export class Chat {
     this.#composer = new Composer(this.drafts, {
       send: (input) => this.send(input),
       lastOwn: () =>
-        this.#transcript?.visible.findLast((line) => line.author === state.me && !line.deleted && !line.earlier),
+        this.#transcript?.visible.findLast((line) => isBy(line, state.me) && !line.deleted && !line.earlier),
     });
     this.typing = new Typing(state, this.#remembered, this.command);
     this.#partners = new Partners(this.#remembered, (from, to) => {
@@ -305,12 +306,13 @@ export class Chat {
     if (room === this.room) this.#transcript?.receive(push);
     const [reader, read] = [this.reader(room), this.positions.known.get(room)?.read ?? ""];
     const news = added.filter(
-      (line) => line.author !== this.state.me && !line.muted && (line.key > read || line.delay !== null),
+      (line) => !isBy(line, this.state.me) && !line.muted && (line.key > read || line.delay !== null),
     );
     if (push.changed.some((line) => line.deleted)) this.positions.stale.add(room);
     if (room === this.room && push.changed.some((line) => line.deleted || line.edited)) this.#dropCopies();
     const last = news.at(-1);
-    if (last && room === this.room && news.length < 4) byId("spoken").textContent = `${last.nick}: ${last.text}`;
+    if (last && room === this.room && news.length < 4)
+      byId("spoken").textContent = `${senderOf(last)}: ${textOf(last)}`;
     const isForMe = (/** @type {Line} */ line) => kind === "direct" || isFor(line, reader);
     if (news.length) this.positions.arrived(room, news, isForMe);
     if (!this.hasInbox) notifyOfLines(this, room, news.filter(isForMe));

@@ -2,6 +2,7 @@
 
 import { attempt, byId, toast } from "./dom.js";
 import { listedRooms } from "./panels/sidebar.js";
+import { isBy } from "./sender.js";
 
 /** @import { Chat } from "./chat.js" */
 
@@ -30,7 +31,7 @@ export function viewFor(chat, line) {
   const [command, words] = [line.toLowerCase(), /^\/search\s+(.+)$/is.exec(line)?.[1]];
   const { visible, me, state } = chat;
   const answered = visible.findLast((each) => each.thread || each.replies) ?? visible.at(-1);
-  const received = visible.findLast((each) => each.author !== me);
+  const received = visible.findLast((each) => !isBy(each, me));
   if (words) return () => search(chat, words);
   if (command === "/inbox" && !state.guest) return () => showInbox(chat);
   if (command === "/pins" && chat.room) return async () => (await roomLists()).showPins(chat);

@@ -31,7 +31,7 @@ pub enum Concern {
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum NotifyLevel {
-    /// All lines of others.
+    /// All lines of others, and of bots.
     All,
     /// Those that [concern](Concern) the user.
     #[default]
@@ -87,7 +87,7 @@ pub(crate) struct Recipient<'a> {
 }
 
 fn counts(line: &Line) -> bool {
-    !(line.own || line.muted || line.after_removal || line.body.is_deleted())
+    !(line.is_by_user() || line.muted || line.after_removal || line.body.is_deleted())
 }
 
 /// A line that has once concerned the user still does after a namesake has come, a name has changed, or its thread has expired.
@@ -103,13 +103,13 @@ impl Recipient<'_> {
         let counts = counts(line);
         let is_named = || {
             line.mentions.iter().any(|mention| mention.authors.contains(&self.author))
-                || !mentioned(line.body.text(), self.nick).is_empty()
+                || !mentioned(line.text(), self.nick).is_empty()
         };
         line.concern = match line.quote.as_ref().and_then(|quote| quote.line.as_ref()) {
             _ if !counts => None,
             _ if self.in_conversation => Some(Concern::Direct),
             _ if is_named() => Some(Concern::Mention),
-            Some(quoted) if quoted.own => Some(Concern::Reply),
+            Some(quoted) if quoted.is_by_user() => Some(Concern::Reply),
             _ if has_written_in_thread => Some(Concern::Thread),
             _ => line.mentions.iter().filter_map(|mention| names::group(&mention.text)).min(),
         };

@@ -137,6 +137,7 @@ impl Inbox {
         mark: Mark,
         is_chosen: impl Fn(&Entry, bool) -> bool,
     ) -> Result<Option<Key>, RoomError> {
+        let _turn = self.0.0.scanner.marking.lock().await;
         let (parts, read, mut last) = (self.entries(room).await?, self.position(room), None);
         for (part, entries) in parts {
             let keys = Vec::from_iter(entries.iter().filter(|it| is_chosen(it, it.is_unread(read))).map(|it| it.key));

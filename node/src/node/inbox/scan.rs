@@ -21,7 +21,7 @@ use crate::{
         kinds::Role,
         line::Line,
         state::{StateChange, preceding},
-        text::mention::mentioned,
+        text::{bot::BotName, mention::mentioned},
         update::Update,
     },
     node::Node,
@@ -51,6 +51,8 @@ const REMEMBERED: usize = 256;
 /// What the scans since the node's start know.
 pub(in crate::node) struct Scanner {
     pub(super) notifies: AtomicBool,
+    /// Held while items are chosen and marked, so that each such call sees those before it.
+    pub(super) marking: tokio::sync::Mutex<()>,
     started_ms: u64,
     /// By room and part. The lock is held during a scan, so that nothing notifies twice.
     progress: tokio::sync::Mutex<BTreeMap<Topic, BTreeMap<Topic, Progress>>>,
@@ -67,7 +69,8 @@ struct Progress {
 
 impl Scanner {
     pub(in crate::node) fn new() -> Self {
-        Self { notifies: false.into(), started_ms: now_ms(), progress: Default::default(), passed: Mutex::default() }
+        let (notifies, marking, progress, passed) = Default::default();
+        Self { notifies, marking, started_ms: now_ms(), progress, passed }
     }
 
     /// A catch-up brings the newest lines first, so a user who watches it passes the others before they are there.
@@ -95,14 +98,15 @@ struct Candidate {
 fn sieve(room: &Room, user: AuthorId) -> impl Fn(&Logged<'_>) -> Option<Candidate> + use<> {
     let (nick, in_conversation) = (room.info().nick.unwrap_or_default(), room.name().is_conversation());
     let (names, lower) = (Names::of([(user, &*nick)]), nick.to_lowercase());
-    move |&Logged { key, kind, own, arrived_ms, body }| {
+    move |&Logged { key, kind, own, arrived_ms, body, .. }| {
         let names_user = |text: &[u8]| {
             let text = str::from_utf8(text).unwrap_or_default();
+            let text = BotName::split(text).filter(|_| kind != kind::ACTION).map_or(text, |(_, said)| said);
             let may_have_nick = !text.is_ascii() || text.to_ascii_lowercase().contains(&lower);
             !names.mentions(text).is_empty() || (may_have_nick && !mentioned(text, &nick).is_empty())
         };
         let (key, may_concern) = match kind {
-            _ if own => return None,
+            _ if own && !BotName::is_in(kind, body) => return None,
             kind::TEXT | kind::ACTION => (key, in_conversation || names_user(body)),
             kind::EDIT => {
                 (Key::from_bytes(body.split_first_chunk::<KEY_LEN>().filter(|(_, text)| names_user(text))?.0), true)
@@ -282,7 +286,7 @@ impl Scan<'_> {
         Ok((entry, !is_history && (is_missed || Some(key) > read)))
     }
 
-    /// Keeps the most pressing line of each author.
+    /// Keeps the most pressing line of each author, and of their bots.
     fn notify(&mut self, line: Line) {
         let inner = &self.node.0;
         let was_away = line.key.time.millis() < inner.scanner.started_ms.max(now_ms().saturating_sub(FUTURE_LIMIT_MS));
@@ -291,7 +295,8 @@ impl Scan<'_> {
             self.due.push(line);
             self.due.sort_by_key(|line| (line.concern.is_none(), line.concern, Reverse(line.key)));
             let mut authors = BTreeSet::new();
-            self.due.retain(|line| authors.len() < MAX_NOTIFICATIONS && authors.insert(line.author));
+            self.due
+                .retain(|line| authors.len() < MAX_NOTIFICATIONS && authors.insert((line.author, line.bot.is_some())));
         }
     }
 }

@@ -30,7 +30,7 @@ pub(super) async fn fold(
     let forest = Forest::new(linked, threads::COUNTED);
     let forest = threads::walk(slot, shared, horizon, forest).await?;
     let nick = view.map_or_else(|| slot.info().nick, |view| shared.own_nick(slot, view)).unwrap_or_default();
-    let names = match lines.iter().any(|line| line.body.text().contains('@')) {
+    let names = match lines.iter().any(|line| line.text().contains('@')) {
         true => names(reader, view, &nick).await?,
         false => Names::default(),
     };
@@ -38,7 +38,7 @@ pub(super) async fn fold(
     let user = Recipient { author, nick: &nick, in_conversation: slot.name.is_conversation(), level };
     let written = forest.first_lines(author);
     for line in lines {
-        line.mentions = names.mentions(line.body.text());
+        line.mentions = names.mentions(line.text());
         match line.quote {
             Some(_) => line.thread = Some(forest.root(line.key)),
             None => line.replies = forest.replies(line.key).count() as u32,

@@ -12,6 +12,7 @@ use crate::{
         limits::{EMOJI_BYTES, text_start},
         line::{Body, Change, Line, Page},
         post::Record,
+        text::bot::BotName,
         update::Update,
     },
     room::{FileChange, slot::Unannounced},
@@ -145,10 +146,11 @@ impl Feed {
                 shared.events.emit(Update::Line { room: successor.name.clone(), change: Change::Reload });
             }
         }
-        if messages.iter().any(|message| message.author() != shared.signer.author()) {
+        let is_by_bot = |message: &Message| BotName::is_in(message.kind(), message.body());
+        if messages.iter().any(|message| message.author() != shared.signer.author() || is_by_bot(message)) {
             shared.arrived.mark(id.topic(), ());
         }
-        let posted = messages.iter().filter(|message| Role::of(message.kind()).is_line());
+        let posted = messages.iter().filter(|message| Role::of(message.kind()).is_line() && !is_by_bot(message));
         shared.presence.have_written(&id, posted.map(|message| message.author()));
         let of_line = |change| Update::Line { room: slot.name.clone(), change };
         let mut added = lines.into_iter().map(|line| of_line(Change::Added(line.into())));

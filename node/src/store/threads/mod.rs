@@ -15,10 +15,12 @@ use super::{
     query::MAX_KEY,
     rows::{at, read_key},
 };
+use crate::model::text::bot::BotName;
 
-const LINE: &str = "SELECT time, id, substr(bytes, 39, 32), seq, iif(kind = 3, substr(bytes, body_at + 1, 40), NULL)
-    FROM message WHERE room = ? AND time = ? AND id = ?";
-const REPLIES: &str = "SELECT time, id, substr(bytes, 39, 32), seq FROM message INDEXED BY message_reply
+const LINE: &str = "SELECT time, id, substr(bytes, 39, 32), seq, kind, substr(bytes, body_at + 1, 256),
+    iif(kind = 3, substr(bytes, body_at + 1, 40), NULL) FROM message WHERE room = ? AND time = ? AND id = ?";
+const REPLIES: &str = "SELECT time, id, substr(bytes, 39, 32), seq, kind, substr(bytes, body_at + 1, 256)
+    FROM message INDEXED BY message_reply
     WHERE kind = 3 AND room = ? AND substr(bytes, body_at + 1, 40) = ? ORDER BY time, id LIMIT ?";
 
 /// Whether an author's message with this key and sequence number is shown.
@@ -33,6 +35,7 @@ pub(crate) struct Forest {
     roots: BTreeMap<Key, Key>,
     /// The replies in each thread that has any.
     replies: BTreeMap<Key, BTreeSet<Key>>,
+    /// Of the lines that were written in person.
     authors: BTreeMap<Key, AuthorId>,
 }
 
@@ -68,7 +71,7 @@ impl Store {
         self.on_reader(move |conn| {
             let (mut forest, mut passed, tx) = (known.clone(), BTreeMap::new(), conn.unchecked_transaction()?);
             let mut statement = tx.prepare_cached(LINE)?;
-            let read = |row: &Row<'_>| Ok(line(row, &shown).map(|(_, author)| (author, row.get(4).ok())));
+            let read = |row: &Row<'_>| Ok(line(row, &shown).map(|(_, author)| (author, row.get(6).ok())));
             for (_, root) in forest.roots.iter_mut().filter(|(line, root)| line != root) {
                 let mut path = Vec::new();
                 while path.len() < known.limit && !passed.contains_key(root) && *root <= MAX_KEY {
@@ -76,7 +79,7 @@ impl Store {
                     let Some((author, parent)) = statement.query_row(at(room, root), read).optional()?.flatten() else {
                         break;
                     };
-                    forest.authors.insert(*root, author);
+                    forest.authors.extend(author.map(|author| (*root, author)));
                     let Some(parent) = parent else { break };
                     *root = Key::from_bytes(&parent);
                 }
@@ -109,7 +112,7 @@ impl Store {
                         && let Some(row) = rows.next()?
                     {
                         if let Some((key, author)) = line(row, &shown).filter(|(key, _)| replies.insert(*key)) {
-                            forest.authors.insert(key, author);
+                            forest.authors.extend(author.map(|author| (key, author)));
                             open.insert(key);
                         }
                     }
@@ -122,8 +125,10 @@ impl Store {
     }
 }
 
-/// Reads a row that begins with time, id, author and sequence number, unless it is hidden or damaged.
-fn line(row: &Row<'_>, shown: &Shown) -> Option<(Key, AuthorId)> {
+/// Reads a row that begins with time, id, author, sequence number, kind and the body's start, unless it is hidden or damaged.
+/// A bot's line has no author here: its owner takes no part in the thread by it.
+fn line(row: &Row<'_>, shown: &Shown) -> Option<(Key, Option<AuthorId>)> {
     let (key, author) = (read_key(row).ok()?, AuthorId(row.get(2).ok()?));
-    shown(author, key, row.get::<_, i64>(3).ok()?.cast_unsigned()).then_some((key, author))
+    let is_by_bot = BotName::is_in(row.get(4).ok()?, row.get_ref(5).ok()?.as_blob().unwrap_or_default());
+    shown(author, key, row.get::<_, i64>(3).ok()?.cast_unsigned()).then_some((key, (!is_by_bot).then_some(author)))
 }

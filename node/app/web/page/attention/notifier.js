@@ -2,6 +2,7 @@
 
 import { call, tryLater } from "../connection.js";
 import { byId, isAttended, sleep } from "../dom.js";
+import { senderOf, textOf } from "../sender.js";
 import { canNotify, notify } from "./notify.js";
 
 /** @import { Chat } from "../chat.js" */
@@ -11,6 +12,12 @@ import { canNotify, notify } from "./notify.js";
 const [OLD_MS, POSITION_MS] = [5000, 5000];
 /** How long a line may take to reach the screen. */
 const DRAWING_MS = 400;
+
+/**
+ * A busy bot must neither replace its owner's notifications, nor use up their limit.
+ * @type {(line: Line) => string}
+ */
+const sourceOf = ({ author, bot }) => (bot ? `${author} bot` : author);
 
 /**
  * Keeps a daemon from showing a second notification.
@@ -32,13 +39,13 @@ async function staysUnread(chat, room, line) {
 
 /** @type {(chat: Chat, room: string, line: Line) => Promise<void>} */
 async function tell(chat, room, line) {
-  const { author, nick, text, key, time } = line;
+  const [{ key, time }, author] = [line, sourceOf(line)];
   if (!chat.state.guest && Date.now() - time > OLD_MS && !(await staysUnread(chat, room, line))) return;
   notify({
     author,
     tag: `${room} ${author}`,
-    title: `${nick} in ${room}`,
-    body: text,
+    title: `${senderOf(line)} in ${room}`,
+    body: textOf(line),
     open: () => chat.open(room, key),
   });
 }
@@ -49,7 +56,7 @@ async function tell(chat, room, line) {
  */
 export function notifyOfLines(chat, room, lines) {
   if (room === chat.room && isAttended()) return;
-  for (const line of new Map(lines.map((line) => [line.author, line])).values()) void tell(chat, room, line);
+  for (const line of new Map(lines.map((line) => [sourceOf(line), line])).values()) void tell(chat, room, line);
 }
 
 /** @type {(chat: Chat, push: Push) => Promise<void>} */

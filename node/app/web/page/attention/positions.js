@@ -1,6 +1,7 @@
 // How far each room is read, and how much is unread.
 
 import { call, tryLater } from "../connection.js";
+import { isBy } from "../sender.js";
 
 /** @import { Remembered } from "../dom.js" */
 /** @import { Line, Position, Room } from "../types.js" */
@@ -94,7 +95,7 @@ export class GuestPositions extends Positions {
     if ((this.stale.delete(room) || !this.known.has(room)) && after) {
       this.#unread.clear();
       const { lines = [] } = (await call("lines", { room, after }).catch(tryLater)) ?? {};
-      for (const line of lines) if (line.author !== this.#me && !line.deleted) this.#unread.add(line.key);
+      for (const line of lines) if (!isBy(line, this.#me) && !line.deleted) this.#unread.add(line.key);
     }
     return this.#count(room);
   }

@@ -2,6 +2,7 @@
 
 import { call, isConnected } from "../connection.js";
 import { attempt, byId, h } from "../dom.js";
+import { senderOf, textOf } from "../sender.js";
 import { asTyped, readTyped } from "./commands.js";
 
 /** @import { Drafts } from "./drafts.js" */
@@ -97,7 +98,9 @@ export class Composer {
     const { kind, line } = context;
     byId("context").dataset.kind = kind;
     byId("context-text").replaceChildren(
-      ...(kind === "edit" ? ["Editing"] : ["Replying to ", h("bdi", {}, line.nick), ": ", h("bdi", {}, line.text)]),
+      ...(kind === "edit"
+        ? ["Editing"]
+        : ["Replying to ", h("bdi", {}, senderOf(line)), ": ", h("bdi", {}, textOf(line))]),
     );
   }
 

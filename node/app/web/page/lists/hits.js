@@ -1,6 +1,7 @@
 // Lists of lines that the user can go to. They are read again when a line changes, so none outlives its deletion.
 
 import { button, h, timeFormat, update } from "../dom.js";
+import { textOf } from "../sender.js";
 import { coloured, nameOf } from "../transcript/line.js";
 import { markup } from "../transcript/markup.js";
 import { openPanel } from "./panel.js";
@@ -16,7 +17,8 @@ const date = timeFormat({ dateStyle: "medium" });
 const [LENGTH, LEAD] = [300, 80];
 
 /** @type {(entry: Entry) => (Node | string)[]} */
-function excerpt({ line: { text, mentions }, matches = [] }) {
+function excerpt({ line, matches = [] }) {
+  const text = textOf(line);
   const boundary = (/** @type {number} */ at) => (/[\udc00-\udfff]/.test(text[at] ?? "") ? at - 1 : at);
   let at = text.length > LENGTH ? boundary(Math.max(0, (matches[0]?.[0] ?? 0) - LEAD)) : 0;
   const limit = boundary(at + LENGTH);
@@ -26,7 +28,7 @@ function excerpt({ line: { text, mentions }, matches = [] }) {
     parts.push(...markup(text.slice(at, start), null), h("mark", {}, text.slice(start, end)));
     at = end;
   }
-  return [...parts, ...markup(text.slice(at, limit), null, mentions), text.length > limit ? "…" : ""];
+  return [...parts, ...markup(text.slice(at, limit), null, line.mentions), text.length > limit ? "…" : ""];
 }
 
 /** @type {(entry: Entry, go: () => unknown, place: string | false) => HTMLElement} */

@@ -2,6 +2,7 @@
 
 import { button, h, timeFormat } from "../dom.js";
 import { renderFile } from "../files/file.js";
+import { isBy, senderOf, textOf } from "../sender.js";
 import { mayBeLong } from "./folding.js";
 import { markup, mentions } from "./markup.js";
 import { renderReactions } from "./reactions.js";
@@ -34,10 +35,12 @@ const clock = timeFormat({ timeStyle: "short" });
 
 /**
  * Anybody can choose any name, so the digits of the key stand beside one that is not unique.
- * @type {(who: {author: string, nick: string, ambiguous: boolean}) => Node[]}
+ * A bot's name is always followed by that of the person whose key has signed.
+ * @type {(who: Pick<Line, "author" | "nick" | "ambiguous" | "bot">) => Node[]}
  */
-export const nameOf = ({ author, nick, ambiguous }) => [
-  h("bdi", { class: "nick", title: author.slice(0, 16) }, nick),
+export const nameOf = ({ author, nick, ambiguous, bot }) => [
+  h("bdi", { class: "nick", title: author.slice(0, 16) }, bot?.name ?? nick),
+  ...(bot ? [h("small", {}, " ", h("span", { class: "bot" }, "bot"), " via ", h("bdi", {}, nick))] : []),
   ...(ambiguous ? [h("small", {}, author.slice(0, 8))] : []),
 ];
 
@@ -51,10 +54,13 @@ export function coloured(element, author) {
  * Whether a line concerns the reader.
  * @type {(line: Line, reader: Reader) => boolean}
  */
-export function isFor({ author, file, text, reply, concern, mentions: called = [] }, { me, nick, hasInbox }) {
+export function isFor(line, { me, nick, hasInbox }) {
+  const { file, reply, concern, mentions: called = [] } = line;
   if (hasInbox) return !!concern;
   const isCalled = called.some(({ authors }) => authors.length === 0 || authors.includes(me));
-  return author !== me && (isCalled || reply?.author === me || mentions(file ? file.caption : text, nick));
+  return (
+    !isBy(line, me) && (isCalled || (!!reply && isBy(reply, me)) || mentions(file ? file.caption : textOf(line), nick))
+  );
 }
 
 /** @type {(count: number) => string} */
@@ -63,10 +69,12 @@ export const replyCount = (count) => (count === 1 ? "1 reply" : `${count || "No"
 /** @type {(line: Line, reader: Reader) => HTMLElement} */
 export function renderLine(line, reader) {
   const { key, author, reply, file, reactions } = line;
-  const text = file ? file.caption : line.text;
-  const quoted = reply?.nick ? [h("bdi", {}, reply.nick), ": ", h("bdi", {}, reply.text)] : ["an earlier message"];
+  const text = file ? file.caption : textOf(line);
+  const quoted = reply?.nick
+    ? [h("bdi", {}, senderOf(reply)), ": ", h("bdi", {}, textOf(reply))]
+    : ["an earlier message"];
   const parts = [
-    h("span", { class: "avatar", "aria-hidden": "true" }, [...line.nick][0]?.toUpperCase()),
+    h("span", { class: "avatar", "aria-hidden": "true" }, line.bot ? "⚙\ufe0e" : [...line.nick][0]?.toUpperCase()),
     h("div", { class: "head" }, ...nameOf(line), h("small", {}, clock(line.time), lateness(line))),
     line.pinned && h("div", {}, h("small", {}, "📌 Pinned")),
     line.exposed && h("div", {}, h("small", {}, "⚠ Written in the old room: whoever was removed can read this")),
@@ -110,7 +118,7 @@ export function renderLine(line, reader) {
 
 /** @type {(line: Line) => HTMLElement} */
 const renderMuted = (line) =>
-  h("details", { class: "muted dim" }, h("summary", {}, ...nameOf(line), " is muted"), h("bdi", {}, line.text));
+  h("details", { class: "muted dim" }, h("summary", {}, ...nameOf(line), " is muted"), h("bdi", {}, textOf(line)));
 
 /** @type {(delivery: Delivery) => HTMLElement | null} */
 function renderDelivery(delivery) {

@@ -5,6 +5,7 @@
 import { call, tryLater } from "../connection.js";
 import { byId, timeFormat } from "../dom.js";
 import { redrawAroundMedia } from "../files/media.js";
+import { isBy, senderOf } from "../sender.js";
 import { Folding, mayBeLong } from "./folding.js";
 import { isFor, renderLine } from "./line.js";
 import { Selection } from "./selection.js";
@@ -299,7 +300,7 @@ export class Transcript {
 
   /** @param {Line[]} lines */
   #firstUnread(lines) {
-    const counts = (/** @type {Line} */ line) => line.author !== this.#reader.me && !line.muted && !line.deleted;
+    const counts = (/** @type {Line} */ line) => !isBy(line, this.#reader.me) && !line.muted && !line.deleted;
     const first = lines.find((line) => line.key > this.#read && counts(line));
     return (first ?? (this.#hasEnd ? undefined : lines.at(-1)))?.key;
   }
@@ -343,7 +344,7 @@ export class Transcript {
     if (rule) element.dataset.rule = rule;
     else delete element.dataset.rule;
     const isSameTalk =
-      before?.author === line.author && before.nick === line.nick && line.time - before.time < GROUP_MS;
+      before?.author === line.author && senderOf(before) === senderOf(line) && line.time - before.time < GROUP_MS;
     element.classList.toggle("continues", isSameTalk && !rule && !line.action && (line.delay ?? 0) < 60);
   }
 
