@@ -187,6 +187,7 @@ async fn open(mut args: Args, front_end: FrontEnd) -> Result<(Client, Args), Fai
     let config = builder(&args).offline(matches!(args.verb, Some(Verb::Retire(_))));
     let client = match front_end {
         FrontEnd::Daemon => Client::start(config, front_end).await?,
+        _ if matches!(&args.verb, Some(Verb::Tail(tail)) if tail.follow) => Client::follow(config).await?,
         FrontEnd::Chat | FrontEnd::Command => Client::open(config, front_end).await?,
     };
     let connect = if client.attached_to().is_some() { args.connect.clone() } else { Vec::new() };

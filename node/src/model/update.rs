@@ -1,9 +1,11 @@
 //! How a node tells its users what happens.
 
+mod backlog;
+
 use std::{
     collections::VecDeque,
     pin::Pin,
-    sync::{Arc, Mutex, OnceLock, PoisonError, RwLock, RwLockReadGuard},
+    sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, RwLock, RwLockReadGuard},
     task::{Context, Poll},
 };
 
@@ -12,6 +14,7 @@ use futures::{Stream, StreamExt, stream};
 use serde::{Deserialize, Serialize};
 use tokio::sync::broadcast;
 
+use self::backlog::Backlog;
 use super::{
     event::Event,
     file::{FileStatus, SharedFile},
@@ -205,6 +208,8 @@ pub(crate) struct EventHub {
     channels: RwLock<Option<Channels>>,
     /// The warnings so far, until the first reader takes them. It can subscribe only once the node has started.
     early: Mutex<Option<VecDeque<Update>>>,
+    /// Locked while an update is sent or a reader is made, so that a reader gets each update in exactly one way.
+    backlog: Mutex<Backlog>,
     /// Each subscriber holds a clone.
     subscribers: Arc<()>,
 }
@@ -221,6 +226,7 @@ impl EventHub {
         Self {
             channels: RwLock::new(Some(Channels::default())),
             early: Mutex::new(Some(VecDeque::new())),
+            backlog: Mutex::default(),
             subscribers: Arc::default(),
         }
     }
@@ -230,19 +236,42 @@ impl EventHub {
         self.channels.read().unwrap_or_else(PoisonError::into_inner)
     }
 
+    fn backlog(&self) -> MutexGuard<'_, Backlog> {
+        self.backlog.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Begins a backlog, or drops it.
+    pub(crate) fn keep_backlog(&self, is_kept: bool) {
+        let mut backlog = self.backlog();
+        *backlog = Backlog::default();
+        backlog.is_complete = is_kept;
+    }
+
     /// Whether anybody wants complete lines and their changes. They cost queries.
     pub(crate) fn has_subscribers(&self) -> bool {
-        Arc::strong_count(&self.subscribers) > 1
+        Arc::strong_count(&self.subscribers) > 1 || self.backlog().is_complete
     }
 
     /// Whether anybody would get a line.
     pub(crate) fn has_readers(&self) -> bool {
-        self.channels().as_ref().and_then(|channels| channels.all.get()).is_some_and(|all| all.receiver_count() > 0)
+        let is_kept = self.backlog().is_complete;
+        is_kept
+            || self
+                .channels()
+                .as_ref()
+                .and_then(|channels| channels.all.get())
+                .is_some_and(|all| all.receiver_count() > 0)
     }
 
     /// Returns a reader of all updates. The first one also gets the warnings so far.
     pub(crate) fn subscribe(&self) -> Subscription<Update> {
         self.reader(|channels| &channels.all, Some(self.subscribers.clone()), true)
+    }
+
+    /// Like [`Self::subscribe`], beginning with the backlog.
+    pub(crate) fn subscribe_from_start(&self) -> Subscription<Update> {
+        let backlog = self.backlog();
+        Subscription::new(stream::iter(Vec::from_iter(backlog.all())).chain(self.subscribe()))
     }
 
     /// Like [`Self::subscribe`], but leaves the warnings to another reader.
@@ -255,9 +284,11 @@ impl EventHub {
         self.reader(|channels| &channels.all, None, true)
     }
 
-    /// Like [`Self::subscribe`], for a reader that needs only notices.
+    /// Like [`Self::subscribe`], for a reader that needs only notices. It begins with those of the backlog.
     pub(crate) fn subscribe_to_notices(&self) -> Subscription<Update> {
-        self.reader(|channels| &channels.notices, None, true)
+        let backlog = self.backlog();
+        let later = self.reader(|channels| &channels.notices, None, true);
+        Subscription::new(stream::iter(Vec::from_iter(backlog.notices())).chain(later))
     }
 
     fn reader(
@@ -284,7 +315,7 @@ impl EventHub {
     }
 
     pub(crate) fn emit(&self, update: impl Into<Update>) {
-        let update = update.into();
+        let (update, mut backlog) = (update.into(), self.backlog());
         if let Update::Event(Event::Warning { code, message }) = &update
             && let Some(early) = &mut *self.early.lock().unwrap_or_else(PoisonError::into_inner)
         {
@@ -294,6 +325,7 @@ impl EventHub {
                 tracing::warn!(%code, "{message}");
             }
         } else if let Some(Channels { all, notices }) = &*self.channels() {
+            backlog.record(&update, all.get().or(notices.get()).is_some());
             // It is no error if there are no readers.
             notices.get().filter(|_| update.is_notice()).and_then(|notices| notices.send(update.clone()).ok());
             all.get().and_then(|all| all.send(update).ok());

@@ -13,6 +13,7 @@ use crate::model::home::HomeGuard;
 pub struct Builder {
     pub(super) config: Config,
     pub(super) conversations: bool,
+    pub(super) backlog: bool,
     pub(super) no_envelopes: bool,
     pub(super) home_guard: HomeGuard,
     pub(super) files: crate::files::Settings,
@@ -82,6 +83,13 @@ impl Builder {
     /// [`crate::AUTO_FETCH`]. `u64::MAX` fetches all files, however old. By default none is.
     pub fn fetch_files_up_to(mut self, bytes: u64) -> Self {
         self.files.fetch_up_to = bytes;
+        self
+    }
+
+    /// Whether the node keeps its first updates for [`Node::subscribe_from_start`] and [`Node::subscribe_to_notices`], until 10 s
+    /// after its start. Private rooms take in messages before [`Builder::start`] returns. Off by default.
+    pub fn backlog(mut self, backlog: bool) -> Self {
+        self.backlog = backlog;
         self
     }
 

@@ -4,6 +4,7 @@ use std::{
     collections::BTreeMap,
     path::{Path, PathBuf},
     sync::{Arc, Mutex, PoisonError},
+    time::Duration,
 };
 
 use distchat_crdt::{Signer, Zip215};
@@ -31,7 +32,13 @@ use super::{
 use crate::{
     account::{homes::PublicRooms, plan},
     files::{self, Catalog},
-    model::{event::Event, home::HomeGuard, post::check_nick, state::StoredState, update::EventHub},
+    model::{
+        event::Event,
+        home::HomeGuard,
+        post::check_nick,
+        state::StoredState,
+        update::{EventHub, Subscription, Update},
+    },
     net::{self, AddressBook, DEFAULT_PORT, Gate, NetConfig, NetEvent, presence::Heard},
     room::{ChangedRooms, OwnPeers, Retirements, Shared, Wakes, presence},
     store::{self, PeriodStores, Store},
@@ -41,8 +48,19 @@ use crate::{
 /// How many network events, requests for files, frames of presence, and orders to the supervisor may wait.
 const QUEUE: usize = 256;
 
+/// For how long after its start a node keeps its backlog.
+const BACKLOG: Duration = Duration::from_secs(10);
+
+impl Node {
+    /// Like [`Node::subscribe`], but begins with what people have done since the node began to start. This needs
+    /// [`Builder::backlog`]. If any of that is no longer kept, an [`Event::Warning`] with the code `lagged` says so.
+    pub fn subscribe_from_start(&self) -> Subscription<Update> {
+        self.0.shared.events.subscribe_from_start()
+    }
+}
+
 pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
-    let Builder { config, conversations, no_envelopes, home_guard, files } = builder;
+    let Builder { config, conversations, backlog, no_envelopes, home_guard, files } = builder;
     if let Some(nick) = &config.nick {
         check_nick(nick)?;
     }
@@ -65,6 +83,7 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
     let (device_requests, device_request_receiver) = mpsc::channel(QUEUE);
     let (greetings, greeting_receiver) = mpsc::channel(QUEUE);
     let events = EventHub::new();
+    events.keep_backlog(backlog);
     let verifier = Arc::new(Zip215::new(rand::random()));
     // A history that cannot be read is reported when a room is opened, which also reads its retirements.
     let retirements = Retirements::of(&store.retirements(None).await.unwrap_or_default(), &*verifier);
@@ -187,6 +206,12 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
     super::teams::start(&node);
     // This comes last, which gives a caller that subscribes a head start of several round trips on the mail.
     node.supervise("exchange with relays", private::relays::rounds::run);
+    if backlog {
+        node.supervise("timer of the backlog", |node| async move {
+            tokio::time::sleep(BACKLOG).await;
+            node.0.shared.events.keep_backlog(false);
+        });
+    }
     Ok(node)
 }
 

@@ -517,7 +517,7 @@ impl Raw {
         (!line.is_empty()).then(|| serde_json::from_str(&line).unwrap())
     }
 
-    fn say(&mut self, line: &str) {
+    pub(crate) fn say(&mut self, line: &str) {
         self.0.get_mut().write_all(format!("{line}\n").as_bytes()).unwrap();
     }
 

@@ -1,8 +1,7 @@
 //! `distchat daemon`: runs a node for other programs.
 
 use super::Context;
-use crate::client::private::report::Private;
-use crate::client::private::via::{self, report::RelayReport};
+use crate::client::private::{self, report::Private};
 use crate::client::report::Report;
 use crate::client::rpc::{Events, Notification};
 use crate::client::{notify, session};
@@ -37,8 +36,11 @@ async fn serve(context: &mut Context, mut events: Events) -> Result<(), Failure>
     if let Some(failure) = outcome.failure {
         return Err(Failure::unexpected(failure));
     }
-    for proposal in via::open_proposals(&context.client).await {
-        context.say(&Report::Private(Private::Relay(RelayReport::Proposed(proposal.into())))).await?;
+    // No update reports those that came before the start, or during it.
+    for waiting in private::waiting(&context.client).await {
+        if matches!(waiting, Private::Invited(_) | Private::MovedOn(_) | Private::Relay(_)) {
+            context.say(&Report::Private(waiting)).await?;
+        }
     }
     while let Some(notification) = events.next().await {
         let Notification::Update(update) = notification else { continue };

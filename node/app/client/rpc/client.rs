@@ -5,33 +5,25 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use distchat_node::{AuthorId, Builder, Config, HeldPeer, Multiaddr, Node, PeerInfo, RoomInfo, RoomName, StartError};
-use futures::StreamExt;
-use futures::stream::FuturesUnordered;
+use distchat_node::{AuthorId, Builder, Multiaddr, Node, PeerInfo, RoomInfo, RoomName};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use serde_json::{Value, json};
+use serde_json::Value;
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
-use tokio::time::Instant;
 
 use super::events::{Events, Subscribe};
+use super::holder::{self, Got, OpenError};
 use super::operation::{Effect, Operation};
 use super::operations::{ClientSession, TABLES};
 use super::problem::Problem;
-use super::remote::{self, Attached, Left, Order, Remote};
+use super::remote::{Greeted, Order, Remote};
 use super::room::Room;
 use super::server::Server;
 use super::wire::{FrontEnd, Request, State};
 
-/// How long to wait for a node that holds the profile but has no socket, because it is starting or stopping.
-const BETWEEN: Duration = Duration::from_secs(10);
-/// The pause between two attempts to reach such a node.
-const PAUSE: Duration = Duration::from_millis(25);
 /// How long another process's node may take, at shutdown, to take up the last requests.
 const PARTING: Duration = Duration::from_secs(2);
-/// The library's exit code for a profile that is in use.
-const IN_USE: u8 = 3;
 
 /// The node of a profile, in this process or another. Cloning is cheap.
 #[derive(Clone, Debug)]
@@ -52,92 +44,56 @@ struct Inner {
     keeper: Mutex<Option<JoinHandle<()>>>,
     /// See [`Client::keep_events`].
     kept_events: Mutex<Option<Events>>,
+    /// See [`Client::events_from_start`]. The socket brings these only once, whichever reader asks first.
+    first_events: Mutex<Option<Events>>,
 }
 
 /// Where the node is.
 #[derive(Clone, Debug)]
 pub(super) enum Behind {
     Here(Arc<ClientSession>),
+    /// Behind the socket, also if this process is a stand-in.
     There(Remote),
-    /// This process's node, while it opens the rooms that the previous node had open, and the previous node's last
-    /// state.
-    Coming(Arc<ClientSession>, State),
     /// There is no node any more, and this is why.
     Nowhere(Cow<'static, str>),
-}
-
-/// Why no node can be used.
-#[derive(Debug, thiserror::Error)]
-#[error(transparent)]
-pub(crate) enum OpenError {
-    /// The node could not be started.
-    Start(#[from] StartError),
-    /// A node is running but cannot be used.
-    Attach(#[from] Problem),
-}
-
-/// The node that was found or started.
-enum Got {
-    Here(Node),
-    There(Remote, Box<Attached>),
-}
-
-/// Attaches to the profile's node if it is running, otherwise starts it.
-async fn attach_or_start(config: &Builder) -> Result<Got, OpenError> {
-    let until = Instant::now() + BETWEEN;
-    loop {
-        // A socket that another user has prepared could lead to another node of this user, who would then speak there
-        // under the wrong name. So a directory that is not safe is left to the start, which corrects or refuses it.
-        if let Some(directory) = config.config().private_directory().await?
-            && let Some((remote, attached)) = remote::attach(directory).await?
-        {
-            return Ok(Got::There(remote, Box::new(attached)));
-        }
-        match config.clone().start().await {
-            Ok(node) => return Ok(Got::Here(node)),
-            // Another process has just begun to start the node, or has not quite stopped it.
-            Err(error) if error.exit_code() == IN_USE && Instant::now() < until => tokio::time::sleep(PAUSE).await,
-            Err(error) => return Err(error.into()),
-        }
-    }
-}
-
-/// Returns the peers of the profile's node, and those that it holds back, if it is running and answers.
-pub(crate) async fn running_node(config: &Config) -> Option<(Vec<PeerInfo>, Vec<HeldPeer>)> {
-    let directory = config.private_directory().await.ok()??;
-    let (remote, attached) = remote::attach(directory).await.ok()??;
-    let (reply, answer) = oneshot::channel();
-    let asking = async {
-        let request = Request::new(Effect::Read, &json!({"do": "held-peers"}));
-        remote.order(Order { request, reply }).await;
-        tokio::time::timeout(PARTING, answer).await
-    };
-    // A node of an older release holds nobody back.
-    let held = tokio::select! {
-        Ok(Ok(Ok(held))) = asking => decoded(&held).unwrap_or_default(),
-        _ = tokio::time::timeout(PARTING, Box::new(attached).run()) => Vec::new(),
-    };
-    Some((remote.hello.state.peers.clone(), held))
 }
 
 impl Client {
     /// Uses the profile's node if it is running, otherwise starts it and lets other programs use it.
     pub(crate) async fn open(config: impl Into<Builder>, front_end: FrontEnd) -> Result<Self, OpenError> {
         let config = config.into();
-        Ok(match attach_or_start(&config).await? {
-            Got::Here(node) => Self::host(node, front_end),
-            Got::There(remote, attached) => Self::attached(remote, attached, config, front_end),
+        Ok(match holder::attach_or_start(&config).await? {
+            Got::Here(node) => Self::host(node, front_end, false),
+            Got::There(greeted) => Self::attached(*greeted, None, config, front_end),
         })
+    }
+
+    /// Like [`Client::open`], for a command that follows a room. A node that it starts goes to a daemon that asks for it.
+    pub(crate) async fn follow(config: Builder) -> Result<Self, OpenError> {
+        let mut server = None;
+        let greeted = loop {
+            let host = match holder::attach_or_start(&config).await? {
+                Got::Here(node) => Self::host(node, FrontEnd::Command, true),
+                Got::There(greeted) => break greeted,
+            };
+            server = lock(&host.0.server).take();
+            if server.is_none() {
+                return Ok(host);
+            }
+        };
+        let client = Self::attached(*greeted, server, config, FrontEnd::Command);
+        *lock(&client.0.first_events) = Some(Events::of(&client.0.behind.borrow(), Node::subscribe));
+        Ok(client)
     }
 
     /// Starts the node in this process and lets other programs use it. Never uses another process's node.
     pub(crate) async fn start(config: impl Into<Builder>, front_end: FrontEnd) -> Result<Self, OpenError> {
-        Ok(Self::host(config.into().start().await?, front_end))
+        Ok(Self::host(holder::start(config.into()).await?, front_end, false))
     }
 
-    fn host(node: Node, front_end: FrontEnd) -> Self {
-        let (mut warnings, visits) = (Vec::new(), Arc::default());
-        let server = Server::start(&node, &visits, front_end).unwrap_or_else(|error| {
+    fn host(node: Node, front_end: FrontEnd, is_stand_in: bool) -> Self {
+        let (mut warnings, shared) = (Vec::new(), Arc::default());
+        let server = Server::start(&node, &shared, front_end, is_stand_in).unwrap_or_else(|error| {
             warnings.push(format!("other programs cannot connect to this node: {error}"));
             None
         });
@@ -147,32 +103,43 @@ impl Client {
             directory: node.directory().map(Path::to_owned),
             warnings,
             host: None,
-            behind: watch::Sender::new(Behind::Here(Arc::new(ClientSession::new(node, visits)))),
+            behind: watch::Sender::new(Behind::Here(Arc::new(ClientSession::new(node, shared)))),
             server: Mutex::new(server),
             keeper: Mutex::new(None),
             kept_events: Mutex::new(None),
+            first_events: Mutex::new(None),
         }))
     }
 
-    fn attached(remote: Remote, attached: Box<Attached>, config: Builder, front_end: FrontEnd) -> Self {
+    /// `server` is that of a stand-in.
+    fn attached(greeted: Greeted, server: Option<Server>, config: Builder, front_end: FrontEnd) -> Self {
+        let (remote, mut attached) = greeted.attach(server.is_some());
+        attached.addresses.clone_from(&config.config().connect);
         let hello = Arc::clone(&remote.hello);
         let client = Self(Arc::new(Inner {
             author: hello.author,
             profile: hello.profile.clone(),
             directory: Some(attached.directory.clone()),
             warnings: hello.warnings.clone(),
-            host: Some(hello.pid),
+            host: server.is_none().then_some(hello.pid),
             behind: watch::Sender::new(Behind::There(remote)),
-            server: Mutex::new(None),
+            server: Mutex::new(server),
             keeper: Mutex::new(None),
             kept_events: Mutex::new(None),
+            first_events: Mutex::new(None),
         }));
-        let keeper = tokio::spawn(keep(Arc::clone(&client.0), attached, config, front_end));
+        let inner = Arc::clone(&client.0);
+        let keeper = tokio::spawn(async move {
+            let serve = |server| *lock(&inner.server) = Some(server);
+            if let Err(problem) = holder::keep(attached, config, front_end, serve).await {
+                inner.behind.send_replace(Behind::Nowhere(problem.message.into()));
+            }
+        });
         *lock(&client.0.keeper) = Some(keeper);
         client
     }
 
-    /// Returns the process that runs the node, if it is another one.
+    /// Returns the process that ran the node when this client began, if it is another one.
     pub(crate) fn attached_to(&self) -> Option<u32> {
         self.0.host
     }
@@ -202,7 +169,6 @@ impl Client {
         match &*self.0.behind.borrow() {
             Behind::Here(session) => here(&session.node),
             Behind::There(remote) => there(&remote.state.borrow()),
-            Behind::Coming(_, state) => there(state),
             Behind::Nowhere(_) => T::default(),
         }
     }
@@ -291,7 +257,7 @@ impl Client {
 
     /// Whether a post with a token can be repeated.
     pub(crate) fn knows_tokens(&self) -> bool {
-        !matches!(&*self.0.behind.borrow(), Behind::There(remote) if !super::compat::knows_tokens(remote.hello.level))
+        !matches!(&*self.0.behind.borrow(), Behind::There(remote) if !super::compat::knows_tokens(remote.level()))
     }
 
     /// Returns the connection to the node, if another process runs it.
@@ -301,47 +267,40 @@ impl Client {
 
     /// Sends a request to the node. Requests take effect in the order in which these futures are first polled.
     async fn ask(&self, request: Request) -> Result<String, Problem> {
-        loop {
-            let behind = self.0.behind.borrow().clone();
-            match behind {
-                Behind::Here(session) => return perform(&session, &request).await,
-                Behind::Coming(..) => self.moved().await,
-                Behind::There(remote) => {
-                    let (reply, answer) = oneshot::channel();
-                    if remote.order(Order { request: request.clone(), reply }).await {
-                        let answer = answer.await.unwrap_or_else(|_| Err(closed("disconnected from the node".into())));
-                        if remote.hello.level > 0 {
-                            return answer;
-                        }
-                        return super::compat::state::complete(self, &request.fields(), answer).await;
-                    }
-                    self.moved().await;
+        let behind = self.0.behind.borrow().clone();
+        match behind {
+            Behind::Here(session) => perform(&session, &request).await,
+            Behind::There(remote) => {
+                let (reply, answer) = oneshot::channel();
+                remote.order(Order { request: request.clone(), reply }).await;
+                let answer = answer.await.unwrap_or_else(|_| Err(closed("disconnected from the node".into())));
+                if remote.level() > 0 {
+                    return answer;
                 }
-                Behind::Nowhere(why) => return Err(closed(why)),
+                super::compat::state::complete(self, &request.fields(), answer).await
             }
+            Behind::Nowhere(why) => Err(closed(why)),
         }
     }
 
-    /// Waits until a node takes requests again, or until it is certain that none will.
-    async fn moved(&self) {
-        let taken = |behind: &Behind| match behind {
-            Behind::Here(_) | Behind::Nowhere(_) => true,
-            Behind::Coming(..) => false,
-            Behind::There(remote) => !remote.orders.is_closed(),
-        };
-        // This cannot fail: the client itself holds the sender.
-        let _ = self.0.behind.subscribe().wait_for(taken).await;
-    }
-
-    /// Keeps the events from now on for the next call of [`Client::events`].
+    /// Keeps the [events from the start](Client::events_from_start) for the next call of [`Client::events`].
     pub(crate) async fn keep_events(&self) {
-        let events = self.events().await;
+        let events = self.new_events(Node::subscribe_from_start).await;
         *lock(&self.0.kept_events) = Some(events);
     }
 
     /// Returns the events from now on.
     pub(crate) async fn events(&self) -> Events {
+        *lock(&self.0.first_events) = None;
         self.events_by(Node::subscribe).await
+    }
+
+    /// Like [`Client::events`], with the messages that arrived while this program waited for the node to start.
+    pub(crate) async fn events_from_start(&self) -> Events {
+        let first = lock(&self.0.first_events).take();
+        // This also has the node send its events.
+        let later = self.events_by(Node::subscribe_from_start).await;
+        first.unwrap_or(later)
     }
 
     /// Like [`Client::events`], for a reader that needs only [notices](Node::subscribe_to_notices).
@@ -362,7 +321,7 @@ impl Client {
     }
 
     async fn new_events(&self, subscribe: Subscribe) -> Events {
-        let events = Events::of(self.0.behind.subscribe(), subscribe);
+        let events = Events::of(&self.0.behind.borrow(), subscribe);
         // The result does not matter: a node in this process needs no such request, and a node that comes back gets it
         // again.
         let _ = self.watch().await;
@@ -389,7 +348,7 @@ impl Client {
         }
         let behind = self.0.behind.borrow().clone();
         match behind {
-            Behind::Here(session) | Behind::Coming(session, _) => session.node.shutdown().await,
+            Behind::Here(session) => session.node.shutdown().await,
             Behind::There(_) | Behind::Nowhere(_) => {
                 self.0.behind.send_replace(Behind::Nowhere("disconnected from the node".into()));
             }
@@ -397,7 +356,7 @@ impl Client {
     }
 }
 
-/// Carries out a request that was made before the node was in this process.
+/// Carries out a request that is JSON already.
 async fn perform(session: &ClientSession, request: &Request) -> Result<String, Problem> {
     let fields = request.fields();
     let operation = Operation::find(TABLES, &request.verb).or_else(|| super::compat::released_operation(&fields));
@@ -416,76 +375,4 @@ fn closed(why: Cow<'static, str>) -> Problem {
 /// Locks a mutex. A poisoned one can be used: nothing that may panic runs while it is locked.
 fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-/// Maintains the node behind the client. When another process's node ends, the next one takes its place, perhaps in
-/// this process.
-async fn keep(inner: Arc<Inner>, attached: Box<Attached>, config: Builder, front_end: FrontEnd) {
-    let client = Client(inner);
-    let mut attached = Some(attached);
-    let mut passing_on = FuturesUnordered::new();
-    while let Some(connection) = attached.take() {
-        let next = async {
-            let left = connection.run().await?;
-            Some((left, attach_or_start(&config).await))
-        };
-        // Requests that were passed on to a node that ends too wait for the one after it, so they must keep running
-        // here.
-        let Some((left, got)) = beside(next, &mut passing_on).await else { return };
-        let behind = match got {
-            Ok(Got::Here(node)) => {
-                let visits = Arc::default();
-                match Server::start(&node, &visits, front_end) {
-                    Ok(server) => *lock(&client.0.server) = server,
-                    Err(error) => tracing::warn!(%error, "other programs cannot connect to this node"),
-                }
-                let session = Arc::new(ClientSession::new(node, visits));
-                // From here on, clients get this node's events, and `Client::shutdown` stops it.
-                client.0.behind.send_replace(Behind::Coming(Arc::clone(&session), left.state.clone()));
-                for open in &left.opened {
-                    if let Err(problem) = perform(&session, open).await {
-                        tracing::warn!(%problem, "the new node could not open a room of the previous one");
-                    }
-                }
-                Behind::Here(session)
-            }
-            Ok(Got::There(remote, mut next)) => {
-                next.succeed(&left);
-                attached = Some(next);
-                Behind::There(remote)
-            }
-            Err(error) => Behind::Nowhere(format!("the node has stopped: {error}").into()),
-        };
-        client.0.behind.send_replace(behind);
-        passing_on.push(pass_on(client.clone(), left));
-    }
-    while passing_on.next().await.is_some() {}
-}
-
-/// Completes a future while the others make progress.
-async fn beside<T>(doing: impl Future<Output = T>, others: &mut FuturesUnordered<impl Future<Output = ()>>) -> T {
-    tokio::pin!(doing);
-    loop {
-        tokio::select! {
-            done = &mut doing => return done,
-            Some(()) = others.next() => {}
-        }
-    }
-}
-
-/// Sends the next node the requests that the previous one did not answer.
-async fn pass_on(client: Client, left: Left) {
-    let Left { mut orders, open, .. } = left;
-    // New requests find the next node by themselves.
-    orders.close();
-    let mut asking: FuturesUnordered<_> = open.into_iter().map(|order| pass(&client, order)).collect();
-    while let Some(order) = orders.recv().await {
-        asking.push(pass(&client, order));
-    }
-    while asking.next().await.is_some() {}
-}
-
-async fn pass(client: &Client, Order { request, reply }: Order) {
-    // The caller may have given up.
-    let _ = reply.send(client.ask(request).await);
 }

@@ -1,7 +1,10 @@
 //! The node's end of the connection to one attached program.
 
+mod ids;
+
 use std::collections::VecDeque;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use distchat_node::{Event, Node, Update};
@@ -11,15 +14,17 @@ use serde_json::Value;
 use tokio::time::{Instant, MissedTickBehavior};
 use tokio_util::codec::{Framed, LinesCodec, LinesCodecError};
 use tokio_util::sync::CancellationToken;
+use tokio_util::task::{TaskTracker, task_tracker::TaskTrackerToken};
 
 use super::compat::{Watched, Watcher, teams};
 use super::operation::{encode, verb_of};
 use super::operations::ClientSession;
+use super::operations::Shared;
 use super::problem::Problem;
 use super::requests::{self, Answered, Requests};
 use super::socket::Stream;
-use super::visits::Visits;
-use super::wire::{FromNode, FrontEnd, Hello, LEVEL, MAX_ANSWER, MAX_QUESTION, State, VERSION};
+use super::unaccepted;
+use super::wire::{FromNode, FrontEnd, GIVE_WAY, Hello, LEVEL, MAX_ANSWER, MAX_QUESTION, State, VERSION};
 
 /// How many unanswered requests a program may have.
 const IN_FLIGHT: usize = 256;
@@ -42,12 +47,32 @@ const WRITE_BUFFER: usize = 64 * 1024;
 #[derive(Debug)]
 pub(super) struct Host {
     pub(super) node: Node,
-    pub(super) visits: Arc<Visits>,
+    pub(super) shared: Arc<Shared>,
     pub(super) front_end: FrontEnd,
     pub(super) stop: CancellationToken,
+    /// The connections and webhooks that still need the node for their requests.
+    pub(super) asking: TaskTracker,
+    /// See [`super::holder`].
+    is_stand_in: bool,
+    gives_way: AtomicBool,
 }
 
 impl Host {
+    pub(super) fn new(node: Node, shared: Arc<Shared>, front_end: FrontEnd, is_stand_in: bool) -> Self {
+        let (stop, asking, gives_way) = Default::default();
+        Self { node, shared, front_end, stop, asking, is_stand_in, gives_way }
+    }
+
+    /// Stops the node for a daemon.
+    fn give_way(&self) -> Result<(), Problem> {
+        if !self.is_stand_in {
+            return Err(Problem::new("in-use", "the program that has started this node keeps it until it ends"));
+        }
+        self.gives_way.store(true, Ordering::Relaxed);
+        self.stop.cancel();
+        Ok(())
+    }
+
     fn hello(&self) -> Hello {
         Hello {
             distchat: VERSION,
@@ -73,6 +98,8 @@ struct Connection<'a> {
     host: &'a Host,
     lines: Framed<Stream, LinesCodec>,
     open: Requests,
+    /// See [`Host::asking`].
+    asking: Option<TaskTrackerToken>,
     /// Lines to write, in order: one batch at most.
     out: VecDeque<String>,
     events: Option<Watched>,
@@ -93,7 +120,8 @@ pub(super) async fn attend(stream: Stream, host: Arc<Host>) {
     let mut connection = Connection {
         host: &host,
         lines,
-        open: Requests::new(ClientSession::new(host.node.clone(), Arc::clone(&host.visits))),
+        open: Requests::new(ClientSession::new(host.node.clone(), Arc::clone(&host.shared))),
+        asking: Some(host.asking.token()),
         out: VecDeque::new(),
         events: None,
         watcher: Watcher::default(),
@@ -107,7 +135,7 @@ pub(super) async fn attend(stream: Stream, host: Arc<Host>) {
     if let Err(error) = connection.run().await {
         tracing::debug!(%error, "somebody who was attached is gone");
     }
-    let Connection { open, lines, .. } = connection;
+    let Connection { open, lines, asking: _asking, .. } = connection;
     // The remaining requests need no socket, but this program keeps its place until they are complete.
     drop(lines);
     open.finish().await;
@@ -128,7 +156,7 @@ impl Connection<'_> {
                 () = self.host.stop.cancelled() => return self.part().await,
                 answered = self.open.next() => self.answer_all(answered),
                 line = self.lines.next(), if self.open.len() < IN_FLIGHT => match line {
-                    Some(line) => self.take_up_all(&line?)?,
+                    Some(line) => self.take_up_all(&line?).await?,
                     None => return Ok(()),
                 },
                 _ = state_checks.tick(), if self.events.is_some() => self.send_state(),
@@ -153,7 +181,11 @@ impl Connection<'_> {
     }
 
     fn send(&mut self, frame: &FromNode) {
-        match encode(frame).and_then(|line| limited(line, MAX_ANSWER)) {
+        let mark = |line| match frame {
+            FromNode::Update { .. } | FromNode::Event { .. } => unaccepted::mark_update(&self.host.node, line),
+            _ => line,
+        };
+        match encode(frame).map(mark).and_then(|line| limited(line, MAX_ANSWER)) {
             Ok(line) if self.hides_teams(&line) => self.out.extend(teams::hidden(&line)),
             Ok(line) => self.out.push_back(line),
             Err(problem) => tracing::error!(%problem, "a line for a client is left out"),
@@ -225,28 +257,35 @@ impl Connection<'_> {
     }
 
     /// Takes up this request and the others that have arrived, so that their messages share a commit.
-    fn take_up_all(&mut self, first: &str) -> Result<(), LinesCodecError> {
-        self.take_up(first);
+    async fn take_up_all(&mut self, first: &str) -> Result<(), LinesCodecError> {
+        self.take_up(first).await;
         while self.out.is_empty()
+            && !self.host.stop.is_cancelled()
             && self.open.len() < IN_FLIGHT
             && let Some(Some(line)) = self.lines.next().now_or_never()
         {
-            self.take_up(&line?);
+            self.take_up(&line?).await;
         }
         Ok(())
     }
 
-    fn take_up(&mut self, line: &str) {
+    async fn take_up(&mut self, line: &str) {
         #[derive(Deserialize)]
         struct Numbered {
             id: u64,
         }
         let numbered = |request: Value| Ok((Numbered::deserialize(&request)?.id, request));
-        let (id, request) = match serde_json::from_str(line).and_then(numbered) {
+        let (id, mut request) = match serde_json::from_str(line).and_then(numbered) {
             Ok(numbered) => numbered,
             Err(error) => return self.send(&FromNode::Problem { id: 0, problem: Problem::invalid_request(error) }),
         };
-        let parsed = match requests::parse(&request) {
+        if verb_of(&request) == GIVE_WAY {
+            return self.answer((id, self.host.give_way().and_then(|()| encode(&"done"))));
+        }
+        // Later requests wait for this lookup, so that posts keep their order.
+        let resolving = ids::resolve(&self.host.node, &mut request);
+        let Some(resolved) = self.host.stop.run_until_cancelled(resolving).await else { return };
+        let parsed = match resolved.and_then(|()| requests::parse(&request)) {
             Ok(parsed) => parsed,
             Err(problem) => return self.send(&FromNode::Problem { id, problem }),
         };
@@ -264,13 +303,23 @@ impl Connection<'_> {
     /// Answers the requests in progress, except those that take long, and says good-bye.
     async fn part(&mut self) -> Result<(), LinesCodecError> {
         let until = Instant::now() + ANSWERING;
-        while !self.open.is_empty()
+        while self.open.are_due()
             && let Ok(answered) = tokio::time::timeout_at(until, self.open.next()).await
         {
             self.answer(answered);
             self.write().await?;
         }
-        self.send(&FromNode::Bye { bye: self.last });
+        if let Some(mut events) = self.events.take_if(|_| self.watcher.to_end) {
+            self.asking = None;
+            while let Some(update) = events.next().await {
+                // The rooms close with the node, but nobody has left them.
+                if !matches!(update, Update::Event(Event::Room { .. } | Event::Peer { .. })) {
+                    self.take_events(Some(update));
+                    self.write().await?;
+                }
+            }
+        }
+        self.send(&FromNode::Bye { bye: self.last, daemon: self.host.gives_way.load(Ordering::Relaxed) });
         self.write().await
     }
 }

@@ -1,7 +1,7 @@
 //! The events of the node, whichever process runs it, and notices that the node has gone or is back.
 
 use distchat_node::{Change, Event, Node, Subscription, Update};
-use tokio::sync::{broadcast, watch};
+use tokio::sync::broadcast;
 
 use super::client::Behind;
 
@@ -9,9 +9,9 @@ use super::client::Behind;
 #[derive(Clone, Debug)]
 pub(crate) enum Notification {
     Update(Update),
-    /// The node of another process has ended.
+    /// The node behind the socket has ended.
     Gone,
-    /// There is a node again. What happened in between can be read from the rooms.
+    /// There is a node again. It repeats what was written since its start, unless it is of a released version.
     Back,
 }
 
@@ -20,26 +20,23 @@ pub(super) type Subscribe = fn(&Node) -> Subscription<Update>;
 
 /// The node's events from the moment at which this was created.
 #[derive(Debug)]
-pub(crate) struct Events {
-    behind: watch::Receiver<Behind>,
-    subscribe: Subscribe,
-    source: Source,
-}
+pub(crate) struct Events(Source);
 
 #[derive(Debug)]
 enum Source {
     Here(Subscription<Update>),
     There(broadcast::Receiver<Notification>),
-    /// The last source has ended. The next one comes with the next node.
-    Ended,
     /// There is no node, and there will be none.
     Nowhere,
 }
 
 impl Events {
-    pub(super) fn of(mut behind: watch::Receiver<Behind>, subscribe: Subscribe) -> Self {
-        let source = Source::of(&mut behind, subscribe);
-        Self { behind, subscribe, source }
+    pub(super) fn of(behind: &Behind, subscribe: Subscribe) -> Self {
+        Self(match behind {
+            Behind::Here(session) => Source::Here(subscribe(&session.node)),
+            Behind::There(remote) => Source::There(remote.happens.subscribe()),
+            Behind::Nowhere(_) => Source::Nowhere,
+        })
     }
 
     /// Returns the next event, or `None` once there is no node any more. Cancel safe.
@@ -54,38 +51,16 @@ impl Events {
     }
 
     async fn receive(&mut self) -> Option<Notification> {
-        loop {
-            match &mut self.source {
-                Source::Here(events) => return events.next().await.map(Notification::Update),
-                Source::There(happens) => match happens.recv().await {
-                    Ok(notification) => return Some(notification),
-                    Err(broadcast::error::RecvError::Lagged(missed)) => {
-                        return Some(Notification::Update(Event::Lagged { missed }.into()));
-                    }
-                    Err(broadcast::error::RecvError::Closed) => self.source = Source::Ended,
-                },
-                Source::Ended => {
-                    if self.behind.changed().await.is_err() {
-                        self.source = Source::Nowhere;
-                        continue;
-                    }
-                    self.source = Source::of(&mut self.behind, self.subscribe);
-                    if !matches!(self.source, Source::Nowhere) {
-                        return Some(Notification::Back);
-                    }
+        match &mut self.0 {
+            Source::Here(events) => events.next().await.map(Notification::Update),
+            Source::There(happens) => match happens.recv().await {
+                Ok(notification) => Some(notification),
+                Err(broadcast::error::RecvError::Lagged(missed)) => {
+                    Some(Notification::Update(Event::Lagged { missed }.into()))
                 }
-                Source::Nowhere => return None,
-            }
-        }
-    }
-}
-
-impl Source {
-    fn of(behind: &mut watch::Receiver<Behind>, subscribe: Subscribe) -> Self {
-        match &*behind.borrow_and_update() {
-            Behind::Here(session) | Behind::Coming(session, _) => Self::Here(subscribe(&session.node)),
-            Behind::There(remote) => Self::There(remote.happens.subscribe()),
-            Behind::Nowhere(_) => Self::Nowhere,
+                Err(broadcast::error::RecvError::Closed) => None,
+            },
+            Source::Nowhere => None,
         }
     }
 }

@@ -3,7 +3,8 @@
 //! All user interfaces (chat, commands, service) talk to a [`Client`]. Behind it is the profile's node: in this
 //! process, or in another process that started first and is reached through a [`socket`] in the profile's directory.
 //! The same [`operations`](mod@operations) are carried out in both cases, so callers need not know which it is. When the other process ends,
-//! the client waits for its node to come back if it was a service, and otherwise starts the node in this process.
+//! the client waits for its node to come back if it was a service, and otherwise starts the node in this process: see
+//! [`holder`].
 //!
 //! [`wire`] defines what goes over the socket. [`server`], [`connection`] and [`requests`] are the node's end of it,
 //! [`remote`] is the client's end. [`compat`] adapts both to released versions.
@@ -13,6 +14,7 @@ mod client;
 mod compat;
 mod connection;
 mod events;
+mod holder;
 mod operation;
 mod operations;
 mod problem;
@@ -25,13 +27,15 @@ mod socket;
 #[cfg(windows)]
 #[path = "pipe.rs"]
 mod socket;
+mod unaccepted;
 mod verified;
 mod visits;
 pub(crate) mod wire;
 
 pub(crate) use base64::{Bytes, listed_len};
-pub(crate) use client::{Client, OpenError, running_node};
+pub(crate) use client::Client;
 pub(crate) use events::{Events, Notification};
+pub(crate) use holder::{OpenError, running_node};
 pub(crate) use operation::{Call, Effect, Operation, PageAccess, encode, operations, verb_of};
 pub(crate) use operations::{TABLES, UPLOAD_PART};
 pub(crate) use problem::Problem;

@@ -5,7 +5,7 @@ use std::future::poll_fn;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use distchat_node::{Event, ProfileState, RoomName, RoomState, Update};
+use distchat_node::{Event, Multiaddr, ProfileState, RoomName, RoomState, Update};
 use futures::{SinkExt, StreamExt};
 use serde_json::json;
 use tokio::sync::{broadcast, mpsc, oneshot, watch};
@@ -23,6 +23,8 @@ use super::wire::{AnyHello, FromNode, FrontEnd, Hello, MAX_ANSWER, MAX_QUESTION,
 const QUEUE: usize = 256;
 /// How many events a reader may be behind before it misses some and is told so.
 const EVENT_BUFFER: usize = 4096;
+/// The same for a program that starts the node, and so sees all of its catching up.
+const OWN_EVENT_BUFFER: usize = 32 * 1024;
 /// How long the node may take to send its first line.
 const HELLO: Duration = Duration::from_secs(10);
 /// How long to wait for a service to come back: it is restarted within seconds. Other programs are not restarted.
@@ -40,8 +42,10 @@ pub(super) struct Order {
 /// A handle to a connection that is restored when it is lost.
 #[derive(Clone, Debug)]
 pub(super) struct Remote {
+    /// That of the first node.
     pub(super) hello: std::sync::Arc<Hello>,
-    pub(super) orders: mpsc::Sender<Order>,
+    level: watch::Receiver<u32>,
+    orders: mpsc::Sender<Order>,
     turn: std::sync::Arc<tokio::sync::Mutex<()>>,
     pub(super) state: watch::Receiver<State>,
     pub(super) happens: broadcast::Sender<Notification>,
@@ -50,11 +54,16 @@ pub(super) struct Remote {
 }
 
 impl Remote {
-    /// Queues a request, in the order in which callers are first polled. Returns false if the connection has ended.
-    pub(super) async fn order(&self, order: Order) -> bool {
+    /// Returns the [level](super::wire::LEVEL) of the latest node.
+    pub(super) fn level(&self) -> u32 {
+        *self.level.borrow()
+    }
+
+    /// Queues a request, in the order in which callers are first polled. If the connection has ended, its reply is dropped.
+    pub(super) async fn order(&self, order: Order) {
         // The channel alone would let a new caller overtake one that has waited and is about to be woken.
         let _turn = self.turn.lock().await;
-        self.orders.send(order).await.is_ok()
+        let _ = self.orders.send(order).await;
     }
 }
 
@@ -62,40 +71,60 @@ type Lines = Framed<Stream, LinesCodec>;
 
 /// Connects to the node that uses `directory`. Returns `None` if there is none.
 pub(super) async fn attach(directory: PathBuf) -> Result<Option<(Remote, Attached)>, Problem> {
-    let Some((lines, hello)) = greet(&directory).await? else { return Ok(None) };
-    let (orders, order_receiver) = mpsc::channel(QUEUE);
-    let (state, state_receiver) = watch::channel(hello.state.clone());
-    let happens = broadcast::Sender::new(EVENT_BUFFER);
-    let remote = Remote {
-        hello: std::sync::Arc::new(hello),
-        orders,
-        turn: Default::default(),
-        state: state_receiver,
-        happens: happens.clone(),
-        profile: watch::Sender::default(),
-    };
-    let attached = Attached {
-        directory,
-        front_end: remote.hello.front_end,
-        level: remote.hello.level,
-        profile: remote.profile.subscribe(),
-        orders: order_receiver,
-        state,
-        happens,
-        open: BTreeMap::new(),
-        opened: Vec::new(),
-        watching: false,
-        next: 0,
-        unwritten: VecDeque::new(),
-        lines: Some(lines),
-        gone: false,
-        returning: None,
-    };
-    Ok(Some((remote, attached)))
+    Ok(greet(&directory).await?.map(|greeted| greeted.attach(false)))
+}
+
+/// A connection on which the node has sent its first line.
+pub(super) struct Greeted {
+    directory: PathBuf,
+    lines: Lines,
+    hello: Hello,
+    /// Whether this program was there before the node, and so wants its events from the start.
+    pub(super) from_start: bool,
+}
+
+impl Greeted {
+    /// `is_own` says whether this program has started the node.
+    pub(super) fn attach(self, is_own: bool) -> (Remote, Attached) {
+        let Self { directory, lines, hello, from_start } = self;
+        let level = watch::Sender::new(hello.level);
+        let (orders, order_receiver) = mpsc::channel(QUEUE);
+        let (state, state_receiver) = watch::channel(hello.state.clone());
+        let happens = broadcast::Sender::new(if is_own { OWN_EVENT_BUFFER } else { EVENT_BUFFER });
+        let remote = Remote {
+            hello: std::sync::Arc::new(hello),
+            orders,
+            level: level.subscribe(),
+            turn: Default::default(),
+            state: state_receiver,
+            happens: happens.clone(),
+            profile: watch::Sender::default(),
+        };
+        let attached = Attached {
+            directory,
+            front_end: remote.hello.front_end,
+            level,
+            from_start: from_start || is_own,
+            addresses: Vec::new(),
+            profile: remote.profile.subscribe(),
+            orders: order_receiver,
+            state,
+            happens,
+            open: BTreeMap::new(),
+            opened: Vec::new(),
+            watching: false,
+            next: 0,
+            unwritten: VecDeque::new(),
+            lines: Some(lines),
+            gone: false,
+            returning: None,
+        };
+        (remote, attached)
+    }
 }
 
 /// Connects and reads the node's first line. Returns `None` if there is no node.
-async fn greet(directory: &std::path::Path) -> Result<Option<(Lines, Hello)>, Problem> {
+pub(super) async fn greet(directory: &std::path::Path) -> Result<Option<Greeted>, Problem> {
     let failed = |why: String| {
         let message = format!("cannot connect to the node that uses {}: {why}", directory.display());
         Problem::new("attach", message)
@@ -129,7 +158,7 @@ async fn greet(directory: &std::path::Path) -> Result<Option<(Lines, Hello)>, Pr
         return Err(failed(why));
     }
     let hello: Hello = serde_json::from_str(&line).map_err(|error| failed(error.to_string()))?;
-    Ok(Some((lines, hello)))
+    Ok(Some(Greeted { directory: directory.to_owned(), lines, hello, from_start: false }))
 }
 
 /// The connection as its task sees it.
@@ -137,7 +166,11 @@ async fn greet(directory: &std::path::Path) -> Result<Option<(Lines, Hello)>, Pr
 pub(super) struct Attached {
     pub(super) directory: PathBuf,
     front_end: FrontEnd,
-    level: u32,
+    level: watch::Sender<u32>,
+    /// See [`Greeted::from_start`].
+    from_start: bool,
+    /// What this program was told to connect to. Each later node does so, too.
+    pub(super) addresses: Vec<Multiaddr>,
     profile: watch::Receiver<ProfileState>,
     orders: mpsc::Receiver<Order>,
     state: watch::Sender<State>,
@@ -168,36 +201,31 @@ struct Returning {
     state: State,
 }
 
-/// What remains when there is no node to be attached to any more.
-#[derive(Debug)]
-pub(super) struct Left {
-    pub(super) orders: mpsc::Receiver<Order>,
-    /// The unanswered requests, in order.
-    pub(super) open: Vec<Order>,
-    /// The requests that have opened this program's rooms.
-    pub(super) opened: Vec<Request>,
-    /// The node's last state.
-    pub(super) state: State,
-}
-
 impl Attached {
-    /// Makes this newly attached node take over from a previous one, of which `left` remains.
-    pub(super) fn succeed(&mut self, left: &Left) {
-        (self.opened, self.watching) = (left.opened.clone(), true);
-        let state = self.state.send_replace(left.state.clone());
-        self.bring_back(state);
+    /// Goes on with another node, and begins to restore the previous node's rooms on it.
+    pub(super) fn resume(&mut self, Greeted { lines, hello, .. }: Greeted) {
+        // If only the connection was lost, the node's first events have come already.
+        self.from_start = self.watching && hello.state.peer_id != self.state.borrow().peer_id;
+        (self.front_end, self.lines) = (hello.front_end, Some(lines));
+        self.level.send_replace(hello.level);
+        self.bring_back(hello.state);
     }
 
-    /// Sends requests and receives answers. Returns `None` once nobody can send requests any more, and what remains if
-    /// the node has gone and none has come back in its place.
-    pub(super) async fn run(mut self) -> Option<Left> {
+    /// Answers all requests, because there will be no other node.
+    pub(super) fn fail(mut self, problem: &Problem) {
+        let waiting = std::iter::from_fn(|| self.orders.try_recv().ok());
+        // A caller may have given up.
+        self.open.into_values().chain(waiting).for_each(|order| _ = order.reply.send(Err(problem.clone())));
+    }
+
+    /// Sends requests and receives answers. Returns `None` once nobody can send requests any more, and itself if the node has
+    /// gone and none has come back in its place.
+    pub(super) async fn run(mut self) -> Option<Self> {
         loop {
-            let lines = match self.lines.take() {
-                Some(lines) => lines,
-                None => match self.again().await {
-                    Some(lines) => lines,
-                    None => return Some(self.left()),
-                },
+            let Some(lines) = self.lines.take() else {
+                let Some(greeted) = self.again().await else { return Some(self) };
+                self.resume(greeted);
+                continue;
             };
             let bye = match self.attend(lines).await {
                 Ended::Unwanted => return None,
@@ -216,21 +244,16 @@ impl Attached {
         }
     }
 
-    /// Waits for the node to come back, and begins to restore the previous node's rooms on it.
-    async fn again(&mut self) -> Option<Lines> {
+    /// Waits for the node to come back.
+    async fn again(&self) -> Option<Greeted> {
         let grace = if self.front_end == FrontEnd::Daemon { GRACE } else { Duration::ZERO };
         let until = Instant::now() + grace;
         loop {
             tokio::time::sleep(PAUSE).await;
-            let Ok(Some((lines, hello))) = greet(&self.directory).await else {
-                if Instant::now() >= until {
-                    return None;
-                }
-                continue;
-            };
-            (self.front_end, self.level) = (hello.front_end, hello.level);
-            self.bring_back(hello.state);
-            return Some(lines);
+            let greeted = greet(&self.directory).await.ok().flatten();
+            if greeted.is_some() || Instant::now() >= until {
+                return greeted;
+            }
         }
     }
 
@@ -241,7 +264,9 @@ impl Attached {
         let held = std::mem::take(&mut self.open).into_values().collect();
         // `Watch` comes first. Then the state that lists a room arrives before the answer that the room is open.
         let watch = self.watching.then(|| Request::new(Effect::Idempotent, &json!({"do": "watch"})));
-        let asking = watch.into_iter().chain(self.opened.clone()).collect::<Vec<_>>();
+        let connect = |address| Request::new(Effect::Idempotent, &json!({"do": "connect", "address": address}));
+        let asking =
+            watch.into_iter().chain(self.opened.clone()).chain(self.addresses.iter().map(connect)).collect::<Vec<_>>();
         let asked = asking.iter().filter_map(|request| match self.number(request) {
             Ok(id) => Some(id),
             Err(problem) => {
@@ -278,17 +303,15 @@ impl Attached {
     /// Gives a request its number and queues it to be written. Refuses one that is too long: the node would disconnect
     /// because of it, and it would be sent again, for ever.
     fn number(&mut self, request: &Request) -> Result<u64, Problem> {
-        if request.may_be_done && !compat::knows_tokens(self.level) {
+        if request.may_be_done && !compat::knows_tokens(*self.level.borrow()) {
             return Err(node_gone());
         }
         let id = self.next;
-        let adapted = compat::request_for(self.level, request).map(|fields| fields.to_string());
+        let adapted = compat::request_for(*self.level.borrow(), request).map(|fields| fields.to_string());
         let json = adapted.as_deref().unwrap_or(&request.json);
-        let line = format!(
-            r#"{}{},"id":{id}}}"#,
-            json.strip_suffix('}').unwrap_or(json),
-            compat::asking_for_teams(self.level)
-        );
+        let (fields, flags) = (json.strip_suffix('}').unwrap_or(json), compat::flags_for(*self.level.borrow()));
+        let from_start = if self.from_start && request.verb == "watch" { r#","from_start":true"# } else { "" };
+        let line = format!(r#"{fields}{flags}{from_start},"id":{id}}}"#);
         if line.len() > MAX_QUESTION {
             let length = line.len();
             let message = format!("the request has {length} bytes, and the limit is {MAX_QUESTION}: do it in parts");
@@ -319,7 +342,12 @@ impl Attached {
                         continue;
                     }
                     match serde_json::from_str(&line) {
-                        Ok(FromNode::Bye { bye: last }) => bye = Some(last),
+                        Ok(FromNode::Bye { bye: last, daemon }) => {
+                            bye = Some(last);
+                            if daemon {
+                                self.front_end = FrontEnd::Daemon;
+                            }
+                        }
                         Ok(frame) => self.receive(frame),
                         Err(error) => tracing::warn!(%error, "a line from the node cannot be decoded"),
                     }
@@ -372,7 +400,9 @@ impl Attached {
                 {
                     self.left_room(room);
                 }
-                for update in compat::updates_of(self.level, &self.profile.borrow(), update).into_iter().flatten() {
+                for update in
+                    compat::updates_of(*self.level.borrow(), &self.profile.borrow(), update).into_iter().flatten()
+                {
                     let _ = self.happens.send(Notification::Update(update));
                 }
             }
@@ -415,18 +445,14 @@ impl Attached {
         let unwritten = self.unwritten.front().map(|(id, _)| *id);
         let written = |id: u64| unwritten.is_none_or(|unwritten| id < unwritten);
         let taken_up = |id: u64| written(id) && bye.is_none_or(|last| last.is_some_and(|last| id <= last));
-        let is_exact = |request: &Request| compat::knows_tokens(self.level) && request.fields()["token"].is_string();
+        let is_exact =
+            |request: &Request| compat::knows_tokens(*self.level.borrow()) && request.fields()["token"].is_string();
         let uncertain = self.open.extract_if(.., |id, Order { request, .. }| {
             request.may_be_done |= taken_up(*id) && request.effect == Effect::Once;
             request.may_be_done && !is_exact(request)
         });
         // A caller may have given up.
         uncertain.for_each(|(_, order)| _ = order.reply.send(Err(node_gone())));
-    }
-
-    fn left(self) -> Left {
-        let open = self.open.into_values().collect();
-        Left { orders: self.orders, open, opened: self.opened, state: self.state.borrow().clone() }
     }
 }
 

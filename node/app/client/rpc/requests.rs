@@ -9,13 +9,15 @@ use std::collections::HashMap;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 
+use distchat_node::RoomName;
 use futures::FutureExt;
+use serde::Deserialize;
 use serde_json::Value;
 use tokio::task::{Id, JoinSet};
 
 use super::operation::{Call, Effect, Operation, verb_of};
 use super::operations::{ClientSession, TABLES};
-use super::{Problem, compat};
+use super::{Problem, compat, unaccepted};
 
 /// A request's number and its answer as JSON.
 pub(super) type Answered = (u64, Result<String, Problem>);
@@ -30,12 +32,13 @@ type Doing = JoinSet<Result<String, Problem>>;
 pub(crate) struct Parsed {
     operation: &'static Operation<ClientSession>,
     call: Box<dyn Call<ClientSession>>,
+    room: Option<RoomName>,
 }
 
 pub(crate) fn parse(request: &Value) -> Result<Parsed, Problem> {
     let operation = compat::released_operation(request).or_else(|| Operation::find(TABLES, verb_of(request)));
     let operation = operation.ok_or_else(|| Problem::unknown_verb(verb_of(request)))?;
-    Ok(Parsed { operation, call: operation.call(request)? })
+    Ok(Parsed { operation, call: operation.call(request)?, room: RoomName::deserialize(&request["room"]).ok() })
 }
 
 /// The requests in progress. The caller limits their number.
@@ -46,8 +49,8 @@ pub(super) struct Requests {
     changing: Doing,
     /// Requests that only read.
     looking: Doing,
-    /// The request number of each task.
-    numbers: HashMap<Id, u64>,
+    /// The request number of each task, and its verb.
+    numbers: HashMap<Id, (u64, &'static str)>,
 }
 
 impl Requests {
@@ -59,16 +62,17 @@ impl Requests {
         self.numbers.len()
     }
 
-    pub(super) fn is_empty(&self) -> bool {
-        self.numbers.is_empty()
+    /// Whether any is worth waiting for at the end. A bot always has `arrivals` open, and repeats that on the next node.
+    pub(super) fn are_due(&self) -> bool {
+        self.numbers.values().any(|(_, verb)| *verb != "arrivals")
     }
 
     /// Starts a request, after those taken up before it. Returns the answer if it is available immediately.
-    pub(super) fn take_up(&mut self, id: u64, Parsed { operation, call }: Parsed) -> Option<Answered> {
+    pub(super) fn take_up(&mut self, id: u64, Parsed { operation, call, room }: Parsed) -> Option<Answered> {
         let doing = if operation.effect == Effect::Read { &mut self.looking } else { &mut self.changing };
         let session = Arc::clone(&self.session);
         let performing = async move {
-            let result = call.perform(&session).await?;
+            let result = unaccepted::mark_answer(&session.node, room.as_ref(), call.perform(&session).await?);
             Ok(operation.answer.map_or_else(|| r#""done""#.to_owned(), |name| format!(r#"{{"{name}":{result}}}"#)))
         };
         // What the requests share stays usable when any task panics.
@@ -80,7 +84,7 @@ impl Requests {
         if let Some(result) = tokio::task::unconstrained(&mut performing).now_or_never() {
             return Some((id, result));
         }
-        self.numbers.insert(doing.spawn(performing).id(), id);
+        self.numbers.insert(doing.spawn(performing).id(), (id, operation.verb));
         None
     }
 
@@ -96,7 +100,7 @@ impl Requests {
                 Ok((task, result)) => (task, result),
                 Err(error) => (error.id(), Err(crashed(&error.to_string()))),
             };
-            if let Some(id) = self.numbers.remove(&task) {
+            if let Some((id, _)) = self.numbers.remove(&task) {
                 return (id, result);
             }
         }

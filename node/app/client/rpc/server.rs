@@ -10,8 +10,8 @@ use tokio::task::{JoinHandle, JoinSet};
 use tokio_util::sync::CancellationToken;
 
 use super::connection::{self, Host};
+use super::operations::Shared;
 use super::socket::{Socket, Stream};
-use super::visits::Visits;
 use super::wire::{FrontEnd, Full, VERSION};
 
 /// How many programs may be attached at once.
@@ -36,21 +36,31 @@ pub(super) struct Server {
 
 impl Server {
     /// Listens in the directory of the node's profile. Returns `None` for a profile in memory, which has no directory.
-    pub(super) fn start(node: &Node, visits: &Arc<Visits>, front_end: FrontEnd) -> std::io::Result<Option<Self>> {
+    pub(super) fn start(
+        node: &Node,
+        shared: &Arc<Shared>,
+        front_end: FrontEnd,
+        is_stand_in: bool,
+    ) -> std::io::Result<Option<Self>> {
         let Some(directory) = node.directory() else { return Ok(None) };
         let socket = Socket::listen(directory)?;
-        let stop = CancellationToken::new();
-        let host = Host { node: node.clone(), visits: Arc::clone(visits), front_end, stop: stop.clone() };
-        Ok(Some(Self { task: tokio::spawn(accept(socket, host, WAIT)), stop }))
+        let host = Host::new(node.clone(), Arc::clone(shared), front_end, is_stand_in);
+        Ok(Some(Self { stop: host.stop.clone(), task: tokio::spawn(serve(socket, host)) }))
     }
 
-    /// Accepts nothing more, and answers the requests already taken up. The node must still be running.
+    /// Accepts nothing more, answers the requests already taken up, and shuts the node down.
     pub(super) async fn stop(self) {
         self.stop.cancel();
         if self.task.await.is_err() {
             tracing::error!("the socket's task crashed");
         }
     }
+}
+
+/// The webhooks go with the socket, so that they pass to whichever process runs the node.
+async fn serve(socket: Socket, host: Host) {
+    let (node, shared, stop) = (host.node.clone(), Arc::clone(&host.shared), host.stop.clone());
+    tokio::join!(host.asking.track_future(shared.hooks.serve(&node, &stop)), accept(socket, host, WAIT));
 }
 
 async fn accept(socket: Socket, host: Host, wait: Duration) {
@@ -73,12 +83,16 @@ async fn accept(socket: Socket, host: Host, wait: Duration) {
     }
     // First close the socket: no program may connect while the attached ones finish.
     drop(socket);
+    host.asking.close();
+    let is_answered = tokio::time::timeout(PARTING, host.asking.wait()).await.is_ok();
+    // Those that watch stay connected, since messages arrive until the node has stopped.
+    host.node.shutdown().await;
     let parting = async {
         while let Some(ended) = attached.join_next().await {
             log(ended);
         }
     };
-    if tokio::time::timeout(PARTING, parting).await.is_err() {
+    if tokio::time::timeout(PARTING, parting).await.is_err() || !is_answered {
         tracing::warn!("a client does not read its answers, or its request takes too long: not waiting for it");
     }
 }
@@ -125,8 +139,8 @@ mod tests {
     async fn excess_client_is_refused_until_a_place_is_free() {
         let directory = tempfile::tempdir().unwrap();
         let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await.unwrap();
-        let stop = CancellationToken::new();
-        let host = Host { node: node.clone(), visits: Arc::default(), front_end: FrontEnd::Daemon, stop: stop.clone() };
+        let host = Host::new(node.clone(), Arc::default(), FrontEnd::Daemon, false);
+        let stop = host.stop.clone();
         let socket = Socket::listen(directory.path()).unwrap();
         let serving = tokio::spawn(accept(socket, host, Duration::from_millis(50)));
 

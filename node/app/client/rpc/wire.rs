@@ -45,6 +45,9 @@ pub(super) const PAGE: usize = 256;
 /// [`MAX_ANSWER`].
 pub(crate) const MAX_FOUND: usize = 1_000;
 
+/// The verb by which a daemon asks for the node.
+pub(super) const GIVE_WAY: &str = "give-way";
+
 /// The kind of program that runs the node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -186,5 +189,8 @@ pub(crate) enum FromNode {
         // Without this, serde would take a missing field for `None`, and so any other object for a good-bye.
         #[serde(deserialize_with = "Option::deserialize")]
         bye: Option<u64>,
+        /// Whether it gives way to a daemon, for which clients should wait.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        daemon: bool,
     },
 }

@@ -82,6 +82,10 @@ pub(super) struct Watcher {
     relays: bool,
     /// With this, it is told of the inbox, threads and notifications, and of the changes of state that go with them.
     inbox: bool,
+    /// With this and `lines`, it first gets what was written since the node's start.
+    from_start: bool,
+    /// With this, it gets what is written while the node stops.
+    pub(super) to_end: bool,
 }
 
 pub(super) type Watched = BoxStream<'static, Update>;
@@ -89,7 +93,7 @@ pub(super) type Watched = BoxStream<'static, Update>;
 impl Watcher {
     pub(super) fn watch(self, node: &Node) -> Watched {
         if self.lines {
-            return node.subscribe().boxed();
+            return if self.from_start { node.subscribe_from_start() } else { node.subscribe() }.boxed();
         }
         stream::unfold(node.updates(), async |mut updates| Some((updates.next().await?, updates))).fuse().boxed()
     }
@@ -123,7 +127,10 @@ impl Watcher {
 pub(super) fn request_for(level: u32, request: &Request) -> Option<Value> {
     let changes = match (&*request.verb, level) {
         ("watch", _) => {
-            json!({"updates": true, "alerts": true, "lines": true, "presence": true, "relays": true, "inbox": true})
+            json!({
+                "updates": true, "alerts": true, "lines": true, "presence": true, "relays": true, "inbox": true,
+                "to_end": true,
+            })
         }
         ("stored-rooms" | "seen-rooms" | "verify-step", _) => json!({"private": true}),
         ("post", 0) => request.fields().get_mut("post")?.take(),
@@ -138,9 +145,9 @@ pub(super) fn request_for(level: u32, request: &Request) -> Option<Value> {
     Some(fields)
 }
 
-/// Returns the field by which each request asks a node of this level for teams.
-pub(super) fn asking_for_teams(level: u32) -> &'static str {
-    if level > 1 { r#","teams":true"# } else { "" }
+/// Returns the fields by which each request asks a node of this level for teams, and says that its keys need no check.
+pub(super) fn flags_for(level: u32) -> &'static str {
+    if level > 1 { r#","teams":true,"exact":true"# } else { "" }
 }
 
 /// A released node ignores a post's token.
@@ -169,8 +176,7 @@ mod tests {
         let proposal =
             json!({"room": "p/team", "key": Key::MIN, "by": by, "is_new_token": false, "is_declined": false});
         let update = Update::deserialize(json!({"relay_proposed": proposal})).unwrap();
-        let released =
-            Watcher { updates: true, alerts: true, lines: true, presence: true, relays: false, inbox: false };
+        let released = Watcher { updates: true, alerts: true, lines: true, presence: true, ..Watcher::default() };
         assert!(released.frame(update.clone()).is_none() && Watcher::default().frame(update.clone()).is_none());
         assert!(Watcher { relays: true, ..released }.frame(update).is_some());
     }

@@ -22,8 +22,7 @@ fn name(name: &str) -> RoomName {
 }
 
 fn host(node: &Node) -> Arc<Host> {
-    let (node, visits) = (node.clone(), Arc::default());
-    Arc::new(Host { node, visits, front_end: FrontEnd::Daemon, stop: CancellationToken::new() })
+    Arc::new(Host::new(node.clone(), Arc::default(), FrontEnd::Daemon, false))
 }
 
 /// Returns the attached program's end of the socket, and the task that serves it.

@@ -37,6 +37,7 @@ operations! {
 
     #[operation("forget-room", Once)]
     fn forget_room(&self, room: RoomName) {
+        self.follow_hooks().await;
         self.visits.forget(&room);
         let unknown = Problem::new("no-such-room", format!("this profile has no room {room}"));
         self.node.forget_room(&room).await?.then_some(()).ok_or(unknown)

@@ -58,7 +58,7 @@ async fn last_answers_arrive_after_the_node_stops_reading() {
         stream.read_line(&mut String::new()).await.unwrap();
         last_words += &(serde_json::to_string(&FromNode::Answer { id, answer: "done".into() }).unwrap() + "\n");
     }
-    last_words += &(serde_json::to_string(&FromNode::Bye { bye: Some(TAKEN_UP - 1) }).unwrap() + "\n");
+    last_words += &(serde_json::to_string(&FromNode::Bye { bye: Some(TAKEN_UP - 1), daemon: false }).unwrap() + "\n");
 
     // These are too long to be written at once. So the client finds the connection closed before it has read all.
     let later: Vec<_> = (0..9).map(|n| post(n.to_string().repeat(10_000))).collect();
@@ -70,7 +70,7 @@ async fn last_answers_arrive_after_the_node_stops_reading() {
     for answer in answers {
         assert_eq!(answer.await.unwrap(), Ok(NO_RESULT.to_owned()));
     }
-    assert!(left.open.iter().map(|order| &order.request).eq(&later), "what was not taken up can be repeated");
+    assert!(left.open.values().map(|order| &order.request).eq(&later), "what was not taken up can be repeated");
     drop(unanswered);
 }
 
@@ -89,8 +89,8 @@ async fn only_a_valid_bye_ends_the_connection_cleanly() {
     assert!(running.await.unwrap().expect("there is no other node").open.is_empty());
 
     let parse = |line| serde_json::from_str::<FromNode>(line);
-    assert!(matches!(parse(r#"{"bye":null}"#), Ok(FromNode::Bye { bye: None })), "it took up nothing");
-    assert!(matches!(parse(r#"{"bye":4}"#), Ok(FromNode::Bye { bye: Some(4) })));
+    assert!(matches!(parse(r#"{"bye":null}"#), Ok(FromNode::Bye { bye: None, .. })), "it took up nothing");
+    assert!(matches!(parse(r#"{"bye":4}"#), Ok(FromNode::Bye { bye: Some(4), .. })));
 }
 
 #[tokio::test]
@@ -106,7 +106,7 @@ async fn unconfirmed_post_is_repeated_only_between_nodes_that_know_tokens() {
 
         let (remote, attached, mut stream) = attach_to_test(next).await;
         let left = running.await.unwrap().unwrap();
-        left.open.into_iter().for_each(|order| remote.orders.try_send(order).unwrap());
+        left.open.into_values().for_each(|order| remote.orders.try_send(order).unwrap());
         let (running, mut line) = (tokio::spawn(attached.run()), String::new());
         if is_repeated {
             stream.read_line(&mut line).await.unwrap();

@@ -1,0 +1,49 @@
+//! What has happened since a node began to start, for readers that could not subscribe yet.
+
+use super::{EVENT_BUFFER, Event, Update};
+
+/// How many updates are kept once the node has a reader. Further readers are rare, and must not cost each start much memory.
+const FOR_LATER_READERS: usize = 4096;
+
+/// The first updates of a node, without a gap.
+#[derive(Debug, Default)]
+pub(super) struct Backlog {
+    updates: Vec<Update>,
+    /// Whether it has all updates so far, and takes more.
+    pub(super) is_complete: bool,
+}
+
+impl Backlog {
+    pub(super) fn record(&mut self, update: &Update, has_reader: bool) {
+        if self.is_complete && is_news(update) {
+            self.updates.push(update.clone());
+            self.is_complete = self.updates.len() < if has_reader { FOR_LATER_READERS } else { EVENT_BUFFER };
+        }
+    }
+
+    /// Returns the updates, and a warning if later ones are missing.
+    pub(super) fn all(&self) -> impl Iterator<Item = Update> {
+        let message = "some messages may have arrived before this program could show them; the history has them";
+        let gap = (!self.is_complete).then(|| Event::Warning { code: "lagged".into(), message: message.into() }.into());
+        self.updates.iter().cloned().chain(gap)
+    }
+
+    pub(super) fn notices(&self) -> impl Iterator<Item = Update> {
+        self.updates.iter().filter(|update| update.is_notice()).cloned()
+    }
+}
+
+/// Whether it tells what somebody has done. Rooms, peers and typists are states, which a reader looks up.
+fn is_news(update: &Update) -> bool {
+    match update {
+        Update::Presence { .. } => false,
+        Update::Request(_)
+        | Update::Invited(_)
+        | Update::Moved(_)
+        | Update::Replaced { .. }
+        | Update::Held(_)
+        | Update::Team { event: Some(_), .. }
+        | Update::Event(Event::Forked { .. }) => true,
+        _ => !update.is_notice(),
+    }
+}

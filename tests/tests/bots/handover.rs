@@ -1,0 +1,66 @@
+//! A daemon gets the node from the program that runs it meanwhile.
+
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::{thread, time::Duration};
+
+use distchat_tests::{Chat, Machine, PATIENCE, is};
+
+use crate::cli::daemon::Raw;
+use crate::private::{team, texts};
+
+#[test]
+#[ignore = "slow"]
+fn daemon_gets_the_node_back_and_no_line_is_lost_or_doubled() {
+    let machine = Machine::loopback();
+    let (mut first, bob) = crate::common::pair(&machine, &["general"]);
+    team(&[&bob, &first]);
+    first.stop();
+    let ann = machine.chat("ann");
+    let tail = Chat::start(ann.clone().options(["tail", "p/team", "-f"]));
+    bob.say("before");
+    tail.wait_text("before");
+    let script = ann.clone().room("p/team").start();
+    script.history();
+    let is_back = |mark| drop(script.wait_from(mark, "a node", PATIENCE, |event| event["state"] == "back"));
+
+    let (_daemon, mut said) = thread::scope(|scope| {
+        let ((talking, quiet), chats) = (mpsc::sync_channel::<()>(0), [&bob, &script]);
+        let talk = scope.spawn(move || {
+            let turns =
+                (0..).take_while(|_| quiet.recv_timeout(Duration::from_millis(10)) == Err(RecvTimeoutError::Timeout));
+            Vec::from_iter(turns.inspect(|n: &usize| chats[n % 2].say(&n.to_string())).map(|n| n.to_string()))
+        });
+        let mut daemon = ann.clone().options(["daemon"]).start();
+        script.history();
+        let mark = script.mark();
+        daemon.stop();
+        is_back(mark);
+        let mark = script.mark();
+        daemon.restart();
+        is_back(mark);
+        assert_eq!(ann.clone().options(["daemon"]).refused().code, Some(3));
+        assert_eq!(Raw::attach(&ann).1["pid"], daemon.pid());
+        drop(talking);
+        (daemon, talk.join().unwrap())
+    });
+    said.sort();
+    for chat in [&tail, &script] {
+        said.iter().for_each(|text| drop(chat.wait_text(text)));
+        let events = chat.events();
+        let messages = events.iter().filter(|event| is(event, "message") && event["text"] != "before");
+        let mut printed = Vec::from_iter(messages.map(|event| event["text"].as_str().unwrap()));
+        printed.sort_unstable();
+        assert_eq!(printed, said);
+    }
+}
+
+#[test]
+fn daemon_waits_for_a_command_that_holds_the_profile() {
+    let machine = Machine::loopback();
+    let ann = machine.chat("ann");
+    let mut send = Chat::start(ann.clone().options(["send", "general", "--wait", "1", "--timeout", "1", "hello"]));
+    send.wait_for("its message", PATIENCE, |_| true);
+    let _daemon = ann.clone().options(["daemon"]).start();
+    send.wait_exit(PATIENCE);
+    assert_eq!(texts(&ann, "general"), ["hello"]);
+}
