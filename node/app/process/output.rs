@@ -118,19 +118,38 @@ fn write_all(mut stream: impl Write, mut queue: mpsc::Receiver<Item>) -> std::io
 
 /// Returns once stdout is a pipe without a reader. A program that has nothing to write would not notice that otherwise.
 pub(crate) async fn reader_gone() {
-    #[cfg(unix)]
     loop {
-        use rustix::event::{PollFd, PollFlags, Timespec, poll};
         tokio::time::sleep(std::time::Duration::from_millis(250)).await;
-        let stdout = std::io::stdout();
-        let mut watched = [PollFd::new(&stdout, PollFlags::OUT)];
-        let polled = poll(&mut watched, Some(&Timespec::default()));
-        if polled.is_ok() && watched.iter().any(|fd| fd.revents().intersects(PollFlags::ERR | PollFlags::HUP)) {
+        if is_reader_gone() {
             return;
         }
     }
+}
+
+pub(crate) fn is_reader_gone() -> bool {
+    #[cfg(unix)]
+    {
+        use rustix::event::{PollFd, PollFlags, Timespec, poll};
+        let stdout = std::io::stdout();
+        let mut watched = [PollFd::new(&stdout, PollFlags::OUT)];
+        let polled = poll(&mut watched, Some(&Timespec::default()));
+        polled.is_ok() && watched.iter().any(|fd| fd.revents().intersects(PollFlags::ERR | PollFlags::HUP))
+    }
     #[cfg(not(unix))]
-    std::future::pending().await
+    false
+}
+
+/// Whether stdout is a pipe with bytes that its reader has not taken. Only Linux is known to tell the writer.
+pub(crate) fn is_unread() -> bool {
+    #[cfg(target_os = "linux")]
+    {
+        use rustix::fs::{FileType, fstat};
+        let stdout = std::io::stdout();
+        fstat(&stdout).is_ok_and(|stat| FileType::from_raw_mode(stat.st_mode) == FileType::Fifo)
+            && rustix::io::ioctl_fionread(&stdout).is_ok_and(|bytes| bytes > 0)
+    }
+    #[cfg(not(target_os = "linux"))]
+    false
 }
 
 /// The session's stdout.

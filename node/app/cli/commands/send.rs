@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::Args;
-use distchat_node::{Key, MAX_BODY, Message, Page, Post, RoomName};
+use distchat_node::{Key, MAX_BODY, Message, Page, Post, PostToken, RoomName};
 
 use super::context::{Context, stdin};
 use super::private::{destination, via, warnings};
@@ -41,6 +41,10 @@ pub(crate) struct Send {
     #[arg(long, conflicts_with = "text")]
     pub(super) lines: bool,
 
+    /// Send only once, however often this is repeated: 32 hex digits, or the id of the message that you answer
+    #[arg(long, value_name = "HEX", value_parser = token, conflicts_with = "lines")]
+    token: Option<PostToken>,
+
     /// Wait until N other members of the room have the message on disk
     #[arg(long, value_name = "N", default_value_t = 0)]
     wait: usize,
@@ -57,6 +61,10 @@ impl Send {
     }
 
     async fn send(&self, context: &mut Context) -> Result<(), Failure> {
+        if self.token.is_some() && !context.client.knows_tokens() {
+            let why = "the running node is of an older release, which ignores --token: restart it";
+            return Err(Failure::unexpected(why.to_owned()));
+        }
         let nick = context.args.session(&context.client).nick;
         let is_new = !context.is_stored(&self.target).await?;
         let room = profile::open_as(&context.client, &self.target, nick.as_deref()).await?;
@@ -72,7 +80,7 @@ impl Send {
         } else {
             let text = if self.text.is_empty() { read_all(context).await? } else { self.text.join(" ") };
             warnings::of_text(context, &self.target, &text).await?;
-            let said = room.post(Post::text(text)).await?;
+            let said = room.post_once(Post::text(text), self.token).await?;
             self.report(context, said).await?
         };
         if self.wait > 0 {
@@ -222,6 +230,11 @@ impl Send {
             }
         }
     }
+}
+
+fn token(text: &str) -> Result<PostToken, &'static str> {
+    let is_valid = matches!(text.len(), 32 | 64) && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+    text.get(..32).filter(|_| is_valid).ok_or("a token has 32 hex digits, or is a message's id")?.to_owned().try_into()
 }
 
 /// Stdin lets lines pass that are a little longer than a message.

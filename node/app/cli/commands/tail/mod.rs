@@ -1,6 +1,11 @@
 //! `distchat tail`: prints the newest messages of a room, and those that follow.
 
+mod cursor_file;
+mod delivery;
+mod resume;
+
 use std::collections::{BTreeSet, HashSet};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use clap::Args;
@@ -22,6 +27,11 @@ const BETWEEN: usize = 4096;
 const AHEAD: usize = 4096;
 /// How many messages are read at once in search of one that is not dated in the future.
 const PAGE: usize = 256;
+/// How many messages that were read are remembered beyond a gap, since a new node may still report them.
+const READ: usize = 65_536;
+
+const MISSED: &str =
+    "tail fell behind, so messages that arrived late may be left out: with --cursor FILE it misses none";
 
 /// Print the newest messages of a room, and with -f also new ones as they arrive.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
@@ -40,7 +50,15 @@ pub(crate) struct Tail {
 
     /// Keep printing new messages, in the order in which they arrive
     #[arg(short, long)]
-    follow: bool,
+    pub(crate) follow: bool,
+
+    /// Resume where the last run with this file ended, and miss no late message; -n and --since apply only to the first run
+    #[arg(long, value_name = "FILE")]
+    cursor: Option<PathBuf>,
+
+    /// With --cursor, also print old messages that arrive because you have joined, or after a gap
+    #[arg(long, requires = "cursor")]
+    history: bool,
 
     #[command(flatten)]
     catch_up: CatchUp,
@@ -48,15 +66,13 @@ pub(crate) struct Tail {
 
 impl Tail {
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+        if let Some(path) = &self.cursor {
+            return Box::pin(resume::run(self, context, path)).await;
+        }
         // Subscribe before reading anything, so that no message is missed in between. But what --sync fetches is history.
-        let early = if self.catch_up.sync { None } else { Some(context.client.events().await) };
-        let (room, caught_up) = if self.follow && !self.catch_up.sync {
-            // It need not be stored here yet: somebody may begin to write in it.
-            (context.client.visit_room(&self.target).await?, Ok(()))
-        } else {
-            self.catch_up.open(context, &self.target).await?
-        };
-        let room = room.with_earlier(false);
+        let is_early = self.follow && !self.catch_up.sync;
+        let early = if is_early { Some(context.client.events_from_start().await) } else { None };
+        let (room, caught_up) = self.open(context).await?;
         let events = match early {
             Some(events) => events,
             None => context.client.events().await,
@@ -77,7 +93,11 @@ impl Tail {
                     printed.last = newest_before_now(&room, &lines).await?;
                 }
                 lines.retain(|line| printed.read(line));
-                let lines = if self.newest == 0 { Vec::new() } else { lines };
+                if self.newest == 0 {
+                    lines.clear();
+                    // If the message has only just arrived, its event prints it.
+                    printed.read.clear();
+                }
                 show(context, &room, lines).await?;
             }
         }
@@ -88,6 +108,17 @@ impl Tail {
             followed = follow(context, &room, events, printed) => followed,
             () = output::reader_gone() => Err(Failure::unread()),
         }
+    }
+
+    /// See [`CatchUp::open`].
+    async fn open(&self, context: &mut Context) -> Result<(Room, Result<(), Failure>), Failure> {
+        let (room, caught_up) = if self.follow && !self.catch_up.sync {
+            // It need not be stored here yet: somebody may begin to write in it.
+            (context.client.visit_room(&self.target).await?, Ok(()))
+        } else {
+            self.catch_up.open(context, &self.target).await?
+        };
+        Ok((room.with_earlier(false), caught_up))
     }
 }
 
@@ -180,7 +211,12 @@ async fn follow(
             // Read what was missed after the last printed message. Missed messages that were written before it are only
             // in the history.
             Notification::Back | Notification::Update(Update::Event(Event::Lagged { .. })) => {
-                printed.read.clear();
+                if !matches!(notification, Notification::Back) {
+                    context.notice(MISSED.to_owned()).await?;
+                }
+                if printed.read.len() > READ {
+                    printed.read.clear();
+                }
                 show_between(context, room, printed.last, None, |line| printed.read(line)).await?;
                 for line in between.take().into_iter().flatten() {
                     if printed.is_unprinted(&line) {
@@ -188,27 +224,35 @@ async fn follow(
                     }
                 }
             }
-            Notification::Update(Update::Event(event))
-                if context.args.all_events && is_change_in(&event, room.name()) =>
-            {
-                context.say(&Report::Event(event)).await?;
-            }
-            Notification::Update(Update::Revised { room: name, revision })
-                if name == *room.name() && (context.args.all_events || context.printer.is_text()) =>
-            {
-                context.say(&Report::Revised { room: name, revision }).await?;
-            }
-            // A command that runs the node shows all warnings anyway.
-            Notification::Update(Update::Event(Event::Warning { code, message }))
-                if code == "team-removed" && context.client.attached_to().is_some() =>
-            {
-                context.notice(message).await?;
+            Notification::Update(Update::Event(Event::Warning { code, .. })) if code == "lagged" => {
+                context.notice(MISSED.to_owned()).await?;
             }
             Notification::Gone => between = Some(Vec::new()),
-            Notification::Update(_) => {}
+            Notification::Update(update) => show_change(context, room, update).await?,
         }
     }
     Ok(())
+}
+
+/// Prints an update that is no new message, if the user wants it.
+async fn show_change(context: &mut Context, room: &Room, update: Update) -> Result<(), Failure> {
+    match update {
+        Update::Event(event) if context.args.all_events && is_change_in(&event, room.name()) => {
+            context.say(&Report::Event(event)).await
+        }
+        Update::Revised { room: name, revision }
+            if name == *room.name() && (context.args.all_events || context.printer.is_text()) =>
+        {
+            context.say(&Report::Revised { room: name, revision }).await
+        }
+        // A command that runs the node shows all warnings anyway.
+        Update::Event(Event::Warning { code, message })
+            if code == "team-removed" && context.client.attached_to().is_some() =>
+        {
+            context.notice(message).await
+        }
+        _ => Ok(()),
+    }
 }
 
 #[cfg(test)]

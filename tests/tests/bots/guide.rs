@@ -1,0 +1,118 @@
+//! The bots of `docs/guide/bots.md`, as they stand there.
+
+use std::{
+    fs,
+    process::{Child, Command},
+};
+
+use distchat_tests::{Chat, Machine, binary::workspace, is, skip};
+
+use crate::{
+    files::eventually,
+    private::{greet, removal::offline, run, team, wait_event},
+    team::{GENERAL, found},
+    years::whole,
+};
+
+/// Dropping it kills the bot.
+struct Bot(Child);
+
+impl Drop for Bot {
+    fn drop(&mut self) {
+        self.0.kill().unwrap();
+        self.0.wait().unwrap();
+    }
+}
+
+fn answers_each_command_once(language: &str, interpreter: &str, file: &str, room: &str) {
+    let machine = Machine::loopback();
+    let [script, cursor] = [file, "cursor"].map(|name| machine.directory().join(name));
+    let guide = fs::read_to_string(workspace().join("docs/guide/bots.md")).unwrap();
+    fs::write(&script, guide.split("```").find_map(|block| block.strip_prefix(&format!("{language}\n"))).unwrap())
+        .unwrap();
+
+    let chats = ["ann", "bob", "eve", "bot"].map(|name| machine.chat(name).room(name).start());
+    if room == GENERAL {
+        found(&chats.each_ref(), "");
+    } else {
+        team(&chats.each_ref());
+        greet(&chats.each_ref());
+    }
+    let [ann, mut bob, mut eve, mut daemon] = chats;
+    daemon.restart_as(|launch| launch.options(["daemon"]));
+    let profile = machine.chat("bot");
+    let start = || {
+        Bot(Command::new(interpreter).arg(&script).arg(profile.profile_dir()).arg(room).arg(&cursor).spawn().unwrap())
+    };
+    let roll = || ann.say_and_wait("!roll").id;
+    let roll_offline = |chat: &mut Chat| {
+        chat.stop();
+        let said = run(&offline(chat), &["send", room, "!roll"]).into_iter().find(|it| is(it, "said"));
+        said.unwrap()["id"].as_str().unwrap().to_owned()
+    };
+    let answered =
+        || Vec::from_iter(whole(ann.launch(), room).iter().filter_map(|it| it["reply_to"].as_str().map(str::to_owned)));
+    let wait_answer = |what: &str, id: String| {
+        eventually(&format!("{room}: an answer {what}"), || answered().contains(&id));
+        id
+    };
+
+    let mut bot = start();
+    eventually("the bot has a cursor", || cursor.exists());
+    let first_cursor = fs::read(&cursor).unwrap();
+    let late = roll_offline(&mut bob);
+    roll_offline(&mut eve);
+    let mut commands = vec![wait_answer("at once", roll())];
+
+    commands.extend([roll(), roll(), roll()]);
+    drop(bot);
+    commands.push(roll());
+    bob.restart();
+    bot = start();
+    commands.extend([wait_answer("to a late line", late), roll(), roll()]);
+    daemon.kill9();
+    commands.push(roll());
+    daemon.restart();
+    commands.push(wait_answer("after the daemon's kill", roll()));
+
+    let late = roll_offline(&mut bob);
+    match room {
+        GENERAL => ann.ask("/team remove acme eve --yes", "team_removed"),
+        _ => ann.ask("/remove eve yes", "moved"),
+    };
+    commands.push(wait_answer("after the removal", roll()));
+    // Eve brings her command, which counts no more.
+    [&mut eve, &mut bob].into_iter().for_each(Chat::restart);
+    if room != GENERAL {
+        wait_event(&bob, "invited");
+        bob.ask("/accept p/team", "joined");
+    }
+    commands.push(wait_answer("to one who missed the removal", late));
+
+    // The worst kill: everything is answered, and nothing saved.
+    drop(bot);
+    fs::write(&cursor, first_cursor).unwrap();
+    let _bot = start();
+    commands.push(wait_answer("after all were repeated", roll()));
+    commands.iter().for_each(|id| drop(wait_answer("to each", id.clone())));
+    let mut answered = answered();
+    answered.sort();
+    commands.sort();
+    assert_eq!(answered, commands, "{room}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn python_bot_answers_each_command_once() {
+    if skip::program_or_skip("python3", "python3") {
+        ["p/team", GENERAL].iter().for_each(|room| answers_each_command_once("python", "python3", "bot.py", room));
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn javascript_bot_answers_each_command_once() {
+    if skip::program_or_skip("node", "nodejs") {
+        [GENERAL, "p/team"].iter().for_each(|room| answers_each_command_once("js", "node", "bot.mjs", room));
+    }
+}
