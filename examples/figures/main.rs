@@ -19,6 +19,8 @@
 //! | `opening` | a node starts on a room of `--messages`: first screen, fingerprint, memory |
 //! | `search` | queries of every kind over `--messages` lines, and the size of the index |
 //! | `inbox` | a daemon with `--messages` answers for the inbox and for a thread |
+//! | `resume` | reading from a cursor after `--messages` lines, and after ten times as many |
+//! | `hooks` | a post through a webhook, against one through the socket |
 //! | `private` | a private room and a conversation against a public room; trying `--messages` envelopes for others |
 //! | `forgetting` | a room that forgets: latency, two years on a fast clock, and erasing beside another room; needs libfaketime |
 //! | `echo` | the program on a terminal, from a key to its echo: joining `--messages`, idle, and at 5,000 a second |
@@ -55,6 +57,8 @@ mod fetch;
 mod files;
 mod history;
 #[cfg(unix)]
+mod hooks;
+#[cfg(unix)]
 mod idle;
 #[cfg(unix)]
 mod inbox;
@@ -65,6 +69,7 @@ mod machine;
 mod opening;
 mod private;
 mod relay;
+mod resume;
 mod search;
 mod slow_link;
 mod talk;
@@ -78,7 +83,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail};
 use tokio::task::block_in_place;
 
-const ROWS: [&str; 24] = [
+const ROWS: [&str; 26] = [
     "latency",
     "broadcasts",
     "joiner",
@@ -89,6 +94,8 @@ const ROWS: [&str; 24] = [
     "opening",
     "search",
     "inbox",
+    "resume",
+    "hooks",
     "private",
     "forgetting",
     "echo",
@@ -196,6 +203,7 @@ async fn main() -> Result<()> {
                 #[cfg(unix)]
                 "echo" => echo::run(&history::of(kept, options.messages).await?, &empty).await?,
                 "search" => search::run(&empty, options.messages).await?,
+                "resume" => resume::run(&empty, options.messages).await?,
                 "private" => private::run(&empty, options.messages).await?,
                 #[cfg(not(target_os = "linux"))]
                 "forgetting" => println!("  skipped: needs libfaketime and /proc of Linux"),
@@ -216,9 +224,11 @@ async fn main() -> Result<()> {
                 "file-class" => block_in_place(|| files::class(&empty, options.megabytes * 1_000_000, options.link))?,
                 "get" => block_in_place(|| files::get(&empty, options.megabytes * 1_000_000))?,
                 #[cfg(not(unix))]
-                "idle" | "inbox" => println!("  skipped: needs the pseudo-terminals or sockets of Unix"),
+                "idle" | "inbox" | "hooks" => println!("  skipped: needs the pseudo-terminals or sockets of Unix"),
                 #[cfg(unix)]
                 "inbox" => block_in_place(|| inbox::run(options.messages))?,
+                #[cfg(unix)]
+                "hooks" => block_in_place(hooks::run)?,
                 #[cfg(unix)]
                 "idle" => block_in_place(idle::run)?,
                 #[cfg(not(target_os = "linux"))]

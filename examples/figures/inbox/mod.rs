@@ -13,14 +13,14 @@ use serde_json::{Value, json};
 /// After so many lines comes a mention, and a reply in the one thread.
 const STRETCH: usize = 500;
 
-struct Socket(BufReader<UnixStream>);
+pub(crate) struct Socket(BufReader<UnixStream>);
 
 impl Socket {
-    fn of(daemon: &Chat) -> Result<Self> {
+    pub(crate) fn of(daemon: &Chat) -> Result<Self> {
         Ok(Self(BufReader::new(UnixStream::connect(daemon.launch().profile_dir().join("socket"))?)))
     }
 
-    fn ask(&mut self, verb: &str, mut request: Value) -> Result<Value> {
+    pub(crate) fn ask(&mut self, verb: &str, mut request: Value) -> Result<Value> {
         (request["id"], request["do"], request["room"]) = (1.into(), verb.into(), "general".into());
         self.0.get_mut().write_all(format!("{request}\n").as_bytes())?;
         loop {

@@ -20,6 +20,7 @@ Examples:
   distchat config                          print the options in force, as a file to start from
   uptime | distchat send general --wait 2  send it, and wait until two others have it on disk
   distchat tail general -f --json          print new messages, for a program to read
+  distchat hook add general ci             print a URL for tools that post to Slack
   distchat send dm/ana hello               write to one person
   distchat share general photo.jpg         share a file; `get general photo.jpg` saves it
   distchat team create acme                make a team; `team invite acme` lets a colleague in
@@ -61,7 +62,8 @@ Exit codes:
   1  unexpected error, or a command was interrupted, or others could have tampered with
      the profile's directory
   2  invalid option or argument, also in the environment or in the configuration file
-  3  the profile is in use by another process, whose node cannot be used
+  3  the profile is in use by another process, whose node cannot be used;
+     `tail --cursor`: another process uses that file
   4  the profile's key cannot be read or written
   5  the history is from a newer version or cannot be opened (a damaged one is replaced)
   6  cannot listen on an address, or connect to it

@@ -7,6 +7,7 @@ pub(crate) mod emoji;
 pub(crate) mod execute;
 mod exit;
 pub(crate) mod homes;
+pub(crate) mod hooks;
 mod json;
 pub(crate) mod memory;
 pub(crate) mod nearby;

@@ -41,6 +41,8 @@ pub(crate) enum Report {
     Private(Private),
     /// Something about home networks.
     Home(HomeReport),
+    /// Something about a webhook.
+    Hook(super::hooks::HookReport),
     /// Something about the user's devices.
     Device(DeviceReport),
     /// Something about a team.

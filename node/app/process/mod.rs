@@ -1,10 +1,12 @@
-//! The process itself: standard streams, the log, signals and exit codes.
+//! The process itself: standard streams, the log, signals, exit codes and HTTP listeners.
 
+pub(crate) mod credential;
 pub(crate) mod diagnostics;
 mod encoding;
 pub(crate) mod escape;
 pub(crate) mod exit;
 pub(crate) mod input;
+pub(crate) mod listener;
 pub(crate) mod open_files;
 pub(crate) mod output;
 pub(crate) mod paste;

@@ -15,10 +15,10 @@ use tokio_util::sync::CancellationToken;
 use super::Web;
 use super::assets::ASSETS;
 use super::guests::Guest;
-use super::listener::Local;
 use super::public_url::{PublicUrl, split_port};
 use super::saved::Credential;
 use crate::client::rpc::{Problem, Room};
+use crate::process::{listener::Local, open_files};
 
 /// Set on every response that has none of its own.
 const HEADERS: [(&str, &str); 5] = [
@@ -41,6 +41,14 @@ const ASSETS_VERSION: HeaderName = HeaderName::from_static("distchat-assets");
 pub(super) enum Audience {
     Owner,
     Guests,
+}
+
+impl Audience {
+    /// Returns how many connections a listener has at most. Further ones wait. The node keeps half of the files that may be open.
+    pub(super) fn places(self) -> usize {
+        let eighths = if self == Self::Guests { 3 } else { 1 };
+        usize::try_from(open_files::raise_limit() * eighths / 8).unwrap_or(usize::MAX)
+    }
 }
 
 /// How a request has come, as its `Host` says.

@@ -8,8 +8,8 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::access::Audience;
-use super::listener::Listener;
 use crate::client::rpc::Problem;
+use crate::process::listener::Listener;
 
 #[derive(Default)]
 pub(crate) struct Families {
@@ -49,6 +49,6 @@ impl Exporter {
     /// Serves for ever.
     pub(crate) async fn serve(self, measure: impl Fn() -> Families + Clone + Send + Sync + 'static) {
         let router = Router::new().route("/metrics", get(move || std::future::ready(measure().text)));
-        self.0.serve(router, Audience::Owner).await;
+        self.0.serve(router, Audience::Owner.places()).await;
     }
 }

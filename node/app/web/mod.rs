@@ -15,7 +15,6 @@ mod guests;
 mod hub;
 pub(crate) mod lab;
 mod lines;
-mod listener;
 mod lists;
 pub(crate) mod metrics;
 mod network;
@@ -42,7 +41,6 @@ use self::access::Audience;
 use self::guests::Guests;
 use self::guests::roster::Roster;
 use self::hub::Hub;
-use self::listener::Listener;
 pub(crate) use self::public_url::PublicUrl;
 use self::remote::hosting::Hosting;
 pub(crate) use self::remote::phones::CODE_MINUTES;
@@ -52,6 +50,7 @@ use self::saved::{Credential, Saved};
 use crate::client::files::blocking;
 use crate::client::nearby::Solitude;
 use crate::client::rpc::{Client, Events, Problem, Room};
+use crate::process::listener::Listener;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Options {
@@ -137,7 +136,7 @@ impl Server {
 
     /// Serves until the node has ended for good.
     pub(crate) async fn run(self, events: Events) -> Result<(), Problem> {
-        let serving = self.owner.serve(routes::router(self.web.clone(), Audience::Owner), Audience::Owner);
+        let serving = self.owner.serve(routes::router(self.web.clone(), Audience::Owner), Audience::Owner.places());
         tokio::select! {
             () = serving => Ok(()),
             () = Box::pin(hub::run(&self.web, events)) => Err(Problem::new("closed", "the node has stopped")),

@@ -6,42 +6,17 @@ use std::io::{ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
-use distchat_node::{AuthorId, GuestId, RoomName, Secret};
+use distchat_node::{AuthorId, GuestId, RoomName};
 use serde::{Deserialize, Serialize};
 
 use super::{lock, owner_url};
 use crate::client::files::blocking;
 use crate::client::rpc::Problem;
+pub(super) use crate::process::credential::Credential;
 use crate::process::private;
 
 const FILE: &str = "web.json";
 const LOCK: &str = "web.lock";
-
-/// A secret that a browser shows. A new one is 128 random bits in hex.
-#[derive(Clone, Serialize, Deserialize)]
-pub(super) struct Credential(Secret<String>);
-
-impl From<String> for Credential {
-    fn from(secret: String) -> Self {
-        Self(secret.into())
-    }
-}
-
-impl Credential {
-    pub(super) fn new() -> Self {
-        Self(format!("{:032x}", rand::random::<u128>()).into())
-    }
-
-    pub(super) fn expose(&self) -> &str {
-        self.0.expose()
-    }
-
-    /// Takes the same time wherever the two differ.
-    pub(super) fn is(&self, given: &str) -> bool {
-        let own = self.expose();
-        own.len() == given.len() && own.bytes().zip(given.bytes()).fold(0, |differ, (a, b)| differ | (a ^ b)) == 0
-    }
-}
 
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct SavedGuest {

@@ -27,7 +27,7 @@ macro_rules! replayed {
     )+};
 }
 replayed!(
-    address, bundle, file, frame, line, markup, mdns, members, message, presence, relay, replica, roster, screen,
+    address, bundle, file, frame, hook, line, markup, mdns, members, message, presence, relay, replica, roster, screen,
     socket, store, team
 );
 

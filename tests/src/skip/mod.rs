@@ -72,6 +72,16 @@ pub fn program_or_skip(program: &str, package: &str) -> bool {
     or_skip(found, &format!("{program} (apt install {package})")).is_some()
 }
 
+/// Returns whether `python3` can import a package from PyPI.
+pub fn python_package_or_skip(package: &str) -> bool {
+    let imported = match Command::new("python3").args(["-c", &format!("import {package}")]).output() {
+        Ok(output) if output.status.success() => Ok(()),
+        Ok(output) => Err(String::from_utf8_lossy(&output.stderr).into_owned()),
+        Err(error) => Err(error.to_string()),
+    };
+    or_skip(imported, &format!("{package} (pip install {package})")).is_some()
+}
+
 /// Checks that this process may create network namespaces and filter packets in them. The error says why not.
 pub fn namespaces_available() -> Result<(), String> {
     static AVAILABLE: OnceLock<Result<(), String>> = OnceLock::new();

@@ -15,6 +15,7 @@ mod files;
 mod forget;
 mod history;
 mod homes;
+mod hook;
 mod id;
 mod import;
 mod line;
@@ -52,6 +53,7 @@ pub(crate) enum Verb {
     Files(files::List),
     Get(files::Get),
     Team(team::Team),
+    Hook(hook::Hook),
     #[command(flatten)]
     Private(private::Verb),
     Link(devices::Link),
@@ -100,6 +102,7 @@ impl Verb {
             Self::Send(send) if send.target.is_conversation() => None,
             Self::Share(share) if share.target.is_conversation() => None,
             Self::Here(here) => here.target.as_mut(),
+            Self::Hook(hook) => hook.room_mut(),
             Self::Line(verb) => Some(verb.room_mut()),
             Self::Send(send::Send { target, .. })
             | Self::Tail(tail::Tail { target, .. })
@@ -169,6 +172,9 @@ impl Verb {
             // Another device may have given the alias to a new room. A node of an older release does not wait.
             let _ = context.client.await_devices().await;
         }
+        if matches!(self, Self::Daemon | Self::Web(_)) {
+            hook::check(context).await?;
+        }
         let result = self.perform(context).await;
         if let Some(room) = self.clone().target_mut().filter(|_| posts && result.is_ok()) {
             team::check_posted(context, room).await?;
@@ -199,6 +205,7 @@ impl Verb {
             Self::Get(get) => get.run(context).await,
             Self::Private(verb) => verb.run(context).await,
             Self::Team(team) => Box::pin(team.run(context)).await,
+            Self::Hook(hook) => hook.run(context).await,
             Self::Link(link) => link.run(context).await,
             Self::Devices(devices) => devices.run(context).await,
             Self::Retire(retire) => Box::pin(retire.run(context)).await,

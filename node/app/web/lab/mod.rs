@@ -15,11 +15,11 @@ use tokio::sync::Semaphore;
 
 use super::access::{self, Audience};
 use super::assets::LAB_ASSETS;
-use super::listener::Listener;
 use crate::client::files::blocking;
 use crate::client::rpc::Problem;
 use crate::lab::film;
 use crate::lab::script::{self, Script};
+use crate::process::listener::Listener;
 
 const DEFAULT_PORT: u16 = 7662;
 /// How many runs are computed at once.
@@ -61,7 +61,7 @@ impl Server {
             .fallback(get(|uri: Uri, request: HeaderMap| async move { LAB_ASSETS.serve(&uri, &request) }))
             .layer(middleware::from_fn(access::guard_loopback))
             .with_state(Arc::new(Semaphore::new(MAX_RUNS)));
-        self.listener.serve(router, Audience::Owner).await;
+        self.listener.serve(router, Audience::Owner.places()).await;
     }
 }
 

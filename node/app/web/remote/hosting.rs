@@ -17,7 +17,7 @@ use crate::web::access::Audience;
 use crate::web::calls::Caller;
 use crate::web::guests::{Guests, code};
 use crate::web::public_url::PublicUrl;
-use crate::web::{Options, Web, listener, lock, routes};
+use crate::web::{Options, Web, lock, routes};
 
 /// With fewer places, a full room of guests does not fit.
 const ENOUGH_PLACES: usize = 256;
@@ -68,14 +68,14 @@ impl Hosting {
             let hint = "if it was shown for another room, renew it under Guests on the page";
             notices.push(format!("the guests' code is from a version that did not note its room: {hint}"));
         }
-        if let places @ ..ENOUGH_PLACES = listener::places(Audience::Guests) {
+        if let places @ ..ENOUGH_PLACES = Audience::Guests.places() {
             notices.push(format!("fewer than {places} guests can be connected at once: raise `ulimit -n` for more"));
         }
         // Its QR code may still be in the terminal, where guests look for theirs.
         web.phones.void_code();
         let guests = Guests::new(room, listener.address, self.url.clone(), &web.saved);
         *lock(&self.current) = Some((guests.into(), notices));
-        let serving = listener.serve(routes::router(web.clone(), Audience::Guests), Audience::Guests);
+        let serving = listener.serve(routes::router(web.clone(), Audience::Guests), Audience::Guests.places());
         *task = Some(tokio::spawn(self.ended.clone().run_until_cancelled_owned(serving)));
         Ok(())
     }

@@ -3,8 +3,8 @@
 use std::net::{Ipv4Addr, SocketAddr};
 
 use crate::client::rpc::Problem;
+use crate::process::listener::Listener;
 use crate::web::access::Audience;
-use crate::web::listener::Listener;
 use crate::web::saved::Saved;
 
 /// From here on, systems hand out ports to whoever asks for any.

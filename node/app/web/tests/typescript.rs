@@ -7,7 +7,7 @@ use std::path::Path;
 use syn::{Attribute, Fields, FnArg, GenericArgument, Item, LitStr, Pat, PathArguments, ReturnType, Signature, Type};
 
 /// Where types are looked up, in this order.
-const FOLDERS: [&str; 10] = [
+const FOLDERS: [&str; 11] = [
     "app/web",
     "app/web/guests",
     "app/web/remote",
@@ -18,6 +18,7 @@ const FOLDERS: [&str; 10] = [
     "src/model/inbox",
     "../crdt/src/sync/replica",
     "app/markup",
+    "app/client/hooks",
 ];
 const STRINGS: [&str; 9] =
     ["str", "String", "Key", "HexKey", "AuthorId", "RoomName", "Fingerprint", "Multiaddr", "PostToken"];
@@ -119,7 +120,7 @@ impl Generator {
             "Option" => format!("{inner} | null"),
             "Vec" if inner.contains('|') => format!("({inner})[]"),
             "Vec" => format!("{inner}[]"),
-            "Box" => inner,
+            "Box" | "Secret" => inner,
             "bool" => "boolean".to_owned(),
             name if STRINGS.contains(&name) => "string".to_owned(),
             name if NUMBERS.contains(&name) => "number".to_owned(),

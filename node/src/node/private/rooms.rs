@@ -1,7 +1,7 @@
 //! What users do with private rooms: creating and joining them, invitations, and successors.
 
 use distchat_crdt::{
-    AuthorId, Key, RoomId, RoomName, RoomRef,
+    AuthorId, Key, RoomId, RoomName, RoomRef, Topic,
     private::{self, CONVERSATION, Lifetime},
     relay::RelayAddress,
     team,
@@ -87,6 +87,35 @@ impl Node {
             carry_out(self, Input::Join(room)).await?;
         }
         Ok(self.open_room(&name).await?)
+    }
+
+    /// Returns the alias and the topic of a room's last successor, or else its own. Unlike an alias, the topic of a
+    /// [full name](Room::full_name) never comes to mean another room. A forgotten room has none, nor has a public one without a successor.
+    pub fn current_room(&self, room: Topic) -> Option<(RoomName, Topic)> {
+        let rooms = &self.0.account.read().rooms;
+        let own = rooms.get(room);
+        let is_last = |entry: &&Entry| entry.departure().is_none();
+        let follows = |entry: &&Entry| rooms.earlier(entry).iter().any(|it| it.full_name.topic == room);
+        let current = own.filter(is_last).or_else(|| rooms.iter().filter(is_last).find(follows));
+        current.or(own).map(|entry| (entry.alias.name(), entry.topic()))
+    }
+
+    /// Opens a room for a program that posts unattended, and so must not undo that the user has left or forgotten it.
+    ///
+    /// # Errors
+    /// [`RoomError::Left`] in those cases, and [`RoomError::Paused`] if the user cannot write there, as in an archived room. Otherwise
+    /// as for [`Node::open_room`].
+    pub async fn open_to_post(&self, name: &RoomName) -> Result<Room, RoomError> {
+        let account = self.0.account.read();
+        let is_left = account.rooms.is_left(RoomId::of(&account.rooms.full_name(name)).topic());
+        let room = match self.room(name) {
+            Some(room) if !is_left => room,
+            None if !is_left && self.stored_rooms().await?.iter().any(|it| it.name == *name) => {
+                self.open_room(name).await?
+            }
+            _ => return Err(RoomError::Left(name.clone())),
+        };
+        room.check_writable().map(|()| room)
     }
 
     /// Creates a private room, and joins it. Its alias is `p/LABEL`, with a number if that is taken.

@@ -4,6 +4,7 @@ mod address;
 mod bundle;
 mod file;
 mod frame;
+mod hook;
 mod line;
 mod markup;
 mod mdns;
@@ -24,11 +25,12 @@ pub use team::rewritten_greeting;
 pub type Target = fn(&[u8]);
 
 /// All targets, by the names of their files in `corpus/`.
-const TARGETS: [(&str, Target); 17] = [
+const TARGETS: [(&str, Target); 18] = [
     ("address", address::run),
     ("bundle", bundle::run),
     ("file", file::run),
     ("frame", frame::run),
+    ("hook", hook::run),
     ("line", line::run),
     ("markup", markup::run),
     ("mdns", mdns::run),

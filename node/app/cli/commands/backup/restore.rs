@@ -50,6 +50,9 @@ impl Restore {
         );
         reports.push(Report::Damaged { problems });
         reports.extend(rooms);
+        reports.extend(crate::client::hooks::names_in(&directory).await.map(|hooks| {
+            Report::Notice(format!("the backup's webhooks work again, also those that you have removed since: {hooks}"))
+        }));
         reports.push(Report::Restored { backup, author, directory });
         reports.push(Report::Notice(warning));
         if is_fine {

@@ -130,6 +130,15 @@ impl Retire {
                 "if that is yours, do not go on: link a new profile to it. Another key would be shown as its rival";
             context.notice(format!("this key is retired already, in favour of {keys}; {advice}")).await?;
         }
+        if let Some(profile) = context.client.directory()
+            && let Some(hooks) = crate::client::hooks::names_in(profile).await
+        {
+            context
+                .notice(format!(
+                    "your webhooks end with this key; `distchat hook add` makes new URLs for them: {hooks}"
+                ))
+                .await?;
+        }
         if !self.yes {
             context.confirm(&format!("retire the key {}?", old.short()), "your key stays as it is").await?;
         }

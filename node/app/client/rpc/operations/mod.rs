@@ -2,9 +2,11 @@
 //!
 //! Operations whose order matters take effect in the order in which their futures are first polled.
 
+mod arrivals;
 mod devices;
 mod files;
 mod homes;
+mod hooks;
 mod inbox;
 mod node;
 mod presence;
@@ -27,6 +29,7 @@ pub(super) use self::node::Seen;
 use super::operation::Operation;
 use super::problem::Problem;
 use super::visits::{Visitor, Visits};
+use crate::client::hooks::Hooks;
 
 pub(crate) const TABLES: &[&[Operation<ClientSession>]] = &[
     rooms::OPERATIONS,
@@ -40,7 +43,23 @@ pub(crate) const TABLES: &[&[Operation<ClientSession>]] = &[
     devices::OPERATIONS,
     teams::OPERATIONS,
     inbox::OPERATIONS,
+    arrivals::OPERATIONS,
+    hooks::OPERATIONS,
 ];
+
+/// What all clients of a node share.
+#[derive(Debug)]
+pub(super) struct Shared {
+    visits: Arc<Visits>,
+    pub(super) hooks: Arc<Hooks>,
+}
+
+impl Default for Shared {
+    fn default() -> Self {
+        let visits = Arc::<Visits>::default();
+        Self { hooks: Arc::new(Hooks::new(visits.clone())), visits }
+    }
+}
 
 /// One client's access to the node, with what it keeps from one request to the next.
 #[derive(Debug)]
@@ -48,16 +67,17 @@ pub(crate) struct ClientSession {
     pub(super) node: Node,
     visits: Arc<Visits>,
     visitor: Visitor,
+    hooks: Arc<Hooks>,
     verification: Mutex<Option<Verification>>,
     uploads: Uploads,
     offer: std::sync::Mutex<Option<LinkOffer>>,
 }
 
 impl ClientSession {
-    /// `visits` is shared by all clients of the node.
-    pub(super) fn new(node: Node, visits: Arc<Visits>) -> Self {
+    pub(super) fn new(node: Node, shared: Arc<Shared>) -> Self {
+        let (visits, hooks) = (Arc::clone(&shared.visits), Arc::clone(&shared.hooks));
         let (verification, uploads, offer) = Default::default();
-        Self { node, visitor: visits.visitor(), visits, verification, uploads, offer }
+        Self { node, visitor: visits.visitor(), visits, hooks, verification, uploads, offer }
     }
 
     /// Ends the client's visits, because it has gone.

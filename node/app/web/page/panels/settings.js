@@ -24,7 +24,7 @@ const section = (title, ...rows) => h("section", {}, h("h3", {}, title), ...rows
 const row = (text, control) => h("p", { class: "between" }, h("bdi", {}, text), control);
 
 /** @type {(chat: Chat, blocked: Partner[]) => HTMLElement[]} */
-const ownerSections = ({ room, command }, blocked) => [
+const ownerSections = ({ room, rooms, command }, blocked) => [
   section(
     "Other devices and guests",
     row(
@@ -38,6 +38,13 @@ const ownerSections = ({ room, command }, blocked) => [
     row(
       "People with only a browser",
       button("Guests", async () => (await import("./guests.js")).showGuests(room)),
+    ),
+  ),
+  section(
+    "Bots",
+    row(
+      "Alerts and builds from other tools",
+      button("Webhooks", async () => (await import("./hooks.js")).showHooks(rooms, room)),
     ),
   ),
   section(

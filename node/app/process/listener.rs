@@ -6,7 +6,7 @@
 use std::io;
 use std::net::SocketAddr;
 use std::pin::{Pin, pin};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
@@ -20,10 +20,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinSet;
-
-use super::access::Audience;
-use super::lock;
-use crate::process::open_files;
+use tokio_util::sync::CancellationToken;
 
 /// How many connections the system keeps waiting.
 const BACKLOG: u32 = 2048;
@@ -31,14 +28,16 @@ const BACKLOG: u32 = 2048;
 const IDLE: Duration = Duration::from_secs(20);
 /// How long a connection keeps its place in any case, after it was opened or used. Its next request may be on the way.
 const GRACE: Duration = Duration::from_secs(1);
+/// How long the requests that are under way may take at the end.
+const PARTING: Duration = Duration::from_secs(2);
 
-pub(super) struct Listener {
-    pub(super) address: SocketAddr,
+pub(crate) struct Listener {
+    pub(crate) address: SocketAddr,
     tcp: TcpListener,
 }
 
 impl Listener {
-    pub(super) fn bind(address: SocketAddr) -> io::Result<Self> {
+    pub(crate) fn bind(address: SocketAddr) -> io::Result<Self> {
         let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
         // Otherwise the connections of the last run keep the port. On Windows, this would share it with another program.
         socket.set_reuseaddr(cfg!(unix))?;
@@ -48,9 +47,22 @@ impl Listener {
     }
 
     /// Serves for ever. Dropping this ends all connections but the WebSockets.
-    pub(super) async fn serve(mut self, router: Router, audience: Audience) {
-        let (places, scarce) = (Arc::new(Semaphore::new(places(audience))), Arc::new(Notify::new()));
+    pub(crate) async fn serve(self, router: Router, places: usize) {
+        self.serve_until(router, places, CancellationToken::new()).await;
+    }
+
+    /// Serves `places` connections at a time. After `stop`, frees the port and answers the requests that are under way.
+    pub(crate) async fn serve_until(self, router: Router, places: usize, stop: CancellationToken) {
         let mut connections = JoinSet::new();
+        stop.run_until_cancelled(self.accept(router, places, &mut connections, &stop)).await;
+        let parting = async { while connections.join_next().await.is_some() {} };
+        if tokio::time::timeout(PARTING, parting).await.is_err() {
+            tracing::debug!("an unfinished HTTP request gets no answer");
+        }
+    }
+
+    async fn accept(mut self, router: Router, places: usize, connections: &mut JoinSet<()>, stop: &CancellationToken) {
+        let (places, scarce) = (Arc::new(Semaphore::new(places)), Arc::new(Notify::new()));
         loop {
             let (stream, _) = axum::serve::Listener::accept(&mut self.tcp).await;
             let place = loop {
@@ -61,26 +73,21 @@ impl Listener {
                 // Those within their grace are asked again.
                 drop(tokio::time::timeout(GRACE / 4, places.acquire()).await);
             };
-            connections.spawn(answer(Connection::new(stream, place), router.clone(), scarce.clone()));
+            connections.spawn(answer(Connection::new(stream, place), router.clone(), scarce.clone(), stop.clone()));
             for error in std::iter::from_fn(|| connections.try_join_next()).filter_map(Result::err) {
-                tracing::error!(%error, "a request of the page has crashed");
+                tracing::error!(%error, "an HTTP request has crashed");
             }
         }
     }
 }
 
-/// Returns how many connections a listener has at most. Further ones wait. The node keeps half of the files that may be open.
-pub(super) fn places(audience: Audience) -> usize {
-    let eighths = if audience == Audience::Guests { 3 } else { 1 };
-    usize::try_from(open_files::raise_limit() * eighths / 8).unwrap_or(usize::MAX)
-}
-
 /// Answers the requests of a connection, until it ends or becomes a WebSocket.
-async fn answer(connection: Connection, router: Router, scarce: Arc<Notify>) {
+async fn answer(connection: Connection, router: Router, scarce: Arc<Notify>, stop: CancellationToken) {
     let Ok(local) = connection.stream.local_addr() else { return };
     let (routes, used) = (TowerToHyperService::new(router), Mutex::new(Instant::now()));
+    let used = || used.lock().unwrap_or_else(PoisonError::into_inner);
     let service = service_fn(|mut request: hyper::Request<hyper::body::Incoming>| {
-        *lock(&used) = Instant::now();
+        *used() = Instant::now();
         request.extensions_mut().insert(ConnectInfo(Local(local)));
         routes.call(request)
     });
@@ -91,21 +98,23 @@ async fn answer(connection: Connection, router: Router, scarce: Arc<Notify>) {
         tokio::select! {
             biased;
             ended = &mut served => break ended,
-            () = scarce.notified() => if lock(&used).elapsed() >= GRACE {
-                // A running upload or download is finished first.
-                served.as_mut().graceful_shutdown();
-                break served.await;
+            () = stop.cancelled() => {}
+            () = scarce.notified() => if used().elapsed() < GRACE {
+                continue;
             }
         }
+        // A running upload or download is finished first.
+        served.as_mut().graceful_shutdown();
+        break served.await;
     };
     if let Err(error) = ended {
-        tracing::debug!(%error, "a browser's connection has ended");
+        tracing::debug!(%error, "an HTTP connection has ended");
     }
 }
 
 /// The address to which a browser has connected.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Local(pub(super) SocketAddr);
+pub(crate) struct Local(pub(crate) SocketAddr);
 
 /// Keeps its place also as a WebSocket.
 struct Connection {
@@ -119,7 +128,7 @@ impl Connection {
         let keepalive = socket2::TcpKeepalive::new().with_time(Duration::from_secs(60));
         if let Err(error) = stream.set_nodelay(true).and(socket2::SockRef::from(&stream).set_tcp_keepalive(&keepalive))
         {
-            tracing::debug!(%error, "a browser's connection keeps its default options");
+            tracing::debug!(%error, "an HTTP connection keeps its default options");
         }
         Self { stream, _place: place }
     }

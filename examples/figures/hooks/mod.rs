@@ -1,0 +1,58 @@
+//! A post through a webhook against one through the socket, in turns on one daemon.
+
+use std::{
+    io::{Read, Write},
+    net::TcpStream,
+    time::Instant,
+};
+
+use anyhow::{Context, Result, ensure};
+use distchat_tests::Machine;
+use serde_json::json;
+
+use crate::{files::percentile, inbox::Socket};
+
+/// Each hook stays within its burst.
+const HOOKS: usize = 10;
+const ROUNDS: usize = 100;
+
+pub(crate) fn run() -> Result<()> {
+    let daemon = Machine::loopback().chat("ann").room("general").options(["daemon"]).start();
+    let (mut socket, mut times) = (Socket::of(&daemon)?, [const { Vec::new() }; 3]);
+    let payload = json!({"text": "build 1234 of main has passed in 5 minutes"});
+    for hook in 0..HOOKS {
+        let hook = socket.ask("hook-add", json!({"name": format!("ci{hook}")}))?;
+        let url = hook["hook"]["url"].as_str().and_then(|url| url.strip_prefix("http://")?.split_once('/'));
+        let ((address, path), length) = (url.context("no URL")?, payload.to_string().len());
+        let request = format!("POST /{path} HTTP/1.1\r\nHost: {address}\r\nContent-Length: {length}\r\n\r\n{payload}");
+        let kept = TcpStream::connect(address)?;
+        for _ in 0..ROUNDS {
+            for (way, times) in times.iter_mut().enumerate() {
+                let start = Instant::now();
+                match way {
+                    0 => drop(socket.ask("say", payload.clone())?),
+                    1 => post(&kept, &request)?,
+                    _ => post(&TcpStream::connect(address)?, &request)?,
+                }
+                times.push(start.elapsed());
+            }
+        }
+    }
+    let [socket, kept, new] = times.map(|mut times| percentile(&mut times, 50));
+    println!("  the socket: a median of {socket:.2?} in {} posts", HOOKS * ROUNDS);
+    for (connection, time) in [("an open", kept), ("a new", new)] {
+        println!("  a hook, on {connection} connection: {time:.2?}, {:.2} times that", time.div_duration_f64(socket));
+    }
+    Ok(())
+}
+
+fn post(mut stream: &TcpStream, request: &str) -> Result<()> {
+    stream.write_all(request.as_bytes())?;
+    let (mut response, mut length) = ([0; 512], 0);
+    while !response[..length].ends_with(b"\r\n\r\nok") {
+        let read = stream.read(&mut response[length..])?;
+        ensure!(read > 0, "the hook has answered {}", String::from_utf8_lossy(&response[..length]));
+        length += read;
+    }
+    Ok(())
+}

@@ -1,0 +1,160 @@
+//! Answers the requests to the hooks' URLs.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use axum::Router;
+use axum::body::Body;
+use axum::extract::Path;
+use axum::http::{StatusCode, header::RETRY_AFTER};
+use axum::response::{IntoResponse, Response};
+use axum::routing::post;
+use distchat_node::{MAX_BODY, MAX_DIRECT_BODY, Node, Room, RoomError, RoomName};
+use futures::StreamExt;
+
+use super::error::HookError;
+use super::payload;
+use super::saved::SavedHook;
+
+/// With the names of its parts, a text of this size is still one batch, which is stored whole or not at all.
+const MAX_PAYLOAD: usize = 200 << 10;
+/// How much of a refused body is read. Most clients see no answer until they have sent everything.
+const MAX_DRAINED: usize = 64 << 20;
+const BODY_TIMEOUT: Duration = Duration::from_secs(20);
+/// A hook takes `BURST` posts at once, and then one in each `INTERVAL`. Each `POST_BYTES` count as one more.
+const BURST: u32 = 300;
+const INTERVAL: Duration = Duration::from_millis(200);
+const POST_BYTES: usize = 4 << 10;
+
+/// Keeps a room open when the programs that only read it have gone.
+pub(crate) trait KeepOpen: std::fmt::Debug + Send + Sync {
+    fn keep_open(&self, room: &RoomName);
+}
+
+#[derive(Debug)]
+pub(super) struct Endpoint {
+    rooms: Arc<dyn KeepOpen>,
+    served: Mutex<Vec<Served>>,
+}
+
+#[derive(Debug)]
+struct Served {
+    hook: SavedHook,
+    /// When the whole burst is available again.
+    rested: Instant,
+    /// When the user was last told of each kind of refusal.
+    warned: BTreeMap<StatusCode, Instant>,
+}
+
+struct Refusal {
+    status: StatusCode,
+    cause: String,
+    retry_after: Option<u64>,
+}
+
+impl Refusal {
+    fn new(status: StatusCode, cause: impl ToString) -> Self {
+        Self { status, cause: cause.to_string(), retry_after: None }
+    }
+}
+
+impl Endpoint {
+    pub(super) fn new(rooms: Arc<dyn KeepOpen>) -> Self {
+        Self { rooms, served: Mutex::default() }
+    }
+
+    /// Serves these hooks from now on.
+    pub(super) fn set(&self, hooks: &[SavedHook]) {
+        let served =
+            hooks.iter().map(|hook| Served { hook: hook.clone(), rested: Instant::now(), warned: BTreeMap::new() });
+        *self.served() = served.collect();
+    }
+
+    pub(super) fn router(self: Arc<Self>, node: Node) -> Router {
+        let answer = post(async move |Path(token): Path<String>, body: Body| self.answer(&node, &token, body).await);
+        let answer = answer.fallback(async || (StatusCode::METHOD_NOT_ALLOWED, "a webhook takes only POST"));
+        let routes = Router::new().route("/hooks/{token}", answer.clone()).route("/hooks/{token}/", answer);
+        routes.fallback(async || (StatusCode::NOT_FOUND, HookError::Unknown.to_string()))
+    }
+
+    /// Opens a hook's room. It stays open, so that others can fetch what the hook posts.
+    pub(super) async fn room(&self, node: &Node, hook: &SavedHook) -> Result<Room, HookError> {
+        let room = Box::pin(node.open_to_post(&hook.target.current(node)?)).await?;
+        self.rooms.keep_open(room.name());
+        Ok(room)
+    }
+
+    async fn answer(&self, node: &Node, token: &str, body: Body) -> Response {
+        let Err(refusal) = self.post(node, token, body).await else {
+            // With any other body, Alertmanager repeats the alert.
+            return "ok".into_response();
+        };
+        if let Some(served) = self.served().iter_mut().find(|it| it.hook.token.is(token)) {
+            served.warn(&refusal);
+        }
+        (refusal.status, refusal.retry_after.map(|seconds| [(RETRY_AFTER, seconds)]), refusal.cause).into_response()
+    }
+
+    async fn post(&self, node: &Node, token: &str, body: Body) -> Result<(), Refusal> {
+        let body = tokio::time::timeout(BODY_TIMEOUT, receive(body)).await;
+        let body = body.map_err(|_| Refusal::new(StatusCode::REQUEST_TIMEOUT, "the body did not arrive in time"))??;
+        let hook = self.served().iter_mut().find(|it| it.hook.token.is(token)).map(|it| it.admit(body.len()));
+        let hook = hook.ok_or_else(|| Refusal::new(StatusCode::NOT_FOUND, HookError::Unknown))??;
+        let text = payload::read(&body).map_err(|why| Refusal::new(StatusCode::BAD_REQUEST, why))?;
+        let room = self.room(node, &hook).await.map_err(|error| match error {
+            HookError::Forgotten(_) | HookError::Room(RoomError::Left(_) | RoomError::Paused { .. }) => {
+                Refusal::new(StatusCode::GONE, error)
+            }
+            _ => Refusal::new(StatusCode::SERVICE_UNAVAILABLE, error),
+        })?;
+        let max = if room.name().is_conversation() { MAX_DIRECT_BODY } else { MAX_BODY };
+        match room.post_texts(&payload::split(&hook.name, &text, max), None).await {
+            Ok(_) => Ok(()),
+            Err(error @ RoomError::TooLong { .. }) => Err(Refusal::new(StatusCode::PAYLOAD_TOO_LARGE, error)),
+            Err(error) => Err(Refusal::new(StatusCode::SERVICE_UNAVAILABLE, error)),
+        }
+    }
+
+    /// A poisoned lock can be used: no change takes two steps.
+    fn served(&self) -> MutexGuard<'_, Vec<Served>> {
+        self.served.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Served {
+    fn admit(&mut self, bytes: usize) -> Result<SavedHook, Refusal> {
+        let now = Instant::now();
+        let rested = self.rested.max(now) + INTERVAL * u32::try_from(1 + bytes / POST_BYTES).unwrap_or(BURST);
+        if let Some(wait) = rested.checked_duration_since(now + INTERVAL * BURST) {
+            let refusal = Refusal::new(StatusCode::TOO_MANY_REQUESTS, "too many posts in a short time");
+            return Err(Refusal { retry_after: Some(wait.as_secs() + 1), ..refusal });
+        }
+        self.rested = rested;
+        Ok(self.hook.clone())
+    }
+
+    /// Many tools ignore the answer, so the user is told, too: once a minute.
+    fn warn(&mut self, Refusal { status, cause, .. }: &Refusal) {
+        if self.warned.get(status).is_none_or(|last| last.elapsed() > Duration::from_secs(60)) {
+            self.warned.insert(*status, Instant::now());
+            tracing::warn!("the webhook {} has refused a post: {cause}", self.hook.name);
+        }
+    }
+}
+
+async fn receive(body: Body) -> Result<Vec<u8>, Refusal> {
+    let (mut chunks, mut bytes, mut length) = (body.into_data_stream(), Vec::new(), 0);
+    while length < MAX_DRAINED
+        && let Some(chunk) = chunks.next().await
+    {
+        let chunk = chunk.map_err(|error| Refusal::new(StatusCode::BAD_REQUEST, error))?;
+        length += chunk.len();
+        if length <= MAX_PAYLOAD {
+            bytes.extend_from_slice(&chunk);
+        }
+    }
+    let too_large =
+        || Refusal::new(StatusCode::PAYLOAD_TOO_LARGE, format!("a payload has at most {MAX_PAYLOAD} bytes"));
+    (length <= MAX_PAYLOAD).then_some(bytes).ok_or_else(too_large)
+}

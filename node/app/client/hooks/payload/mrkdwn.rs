@@ -1,0 +1,62 @@
+//! Slack's links, mentions, entities and emoji codes. Its styles are this chat's already.
+//!
+//! Mattermost's clients escape nothing, so whatever is not clearly one of these stays as it is.
+
+pub(super) fn convert(text: &str) -> String {
+    let (mut converted, mut rest, mut is_code) = (String::with_capacity(text.len()), text, false);
+    while let Some(first) = rest.chars().next() {
+        is_code ^= first == '`';
+        let found = match first {
+            '<' => bracketed(rest),
+            // Times and IPv6 addresses have colons, too.
+            ':' if !is_code && !converted.ends_with(|c: char| c.is_ascii_alphanumeric() || ":/=".contains(c)) => {
+                emoji(rest)
+            }
+            _ => None,
+        };
+        if let Some((replacement, after)) = found {
+            converted.push_str(&replacement);
+            rest = after;
+        } else {
+            converted.push(first);
+            rest = rest.strip_prefix(first).unwrap_or_default();
+        }
+    }
+    converted.replace("&lt;", "<").replace("&gt;", ">").replace("&amp;", "&")
+}
+
+/// This chat's links always show their target.
+pub(super) fn link(label: &str, url: &str) -> String {
+    match label.trim() {
+        label if url.is_empty() || url == label || url.strip_prefix("mailto:") == Some(label) => label.to_owned(),
+        "" => url.to_owned(),
+        label => format!("{label} ({url})"),
+    }
+}
+
+/// Reads `<target|label>` at the start of a text. Returns its replacement, and the rest.
+fn bracketed(text: &str) -> Option<(String, &str)> {
+    let text = text.strip_prefix('<')?;
+    let (inner, rest) = text.split_at_checked(text.find(['<', '>', '\n'])?)?;
+    let (rest, (target, label)) = (rest.strip_prefix('>')?, inner.split_once('|').unwrap_or((inner, "")));
+    let replacement = match target.split_at_checked(1)? {
+        ("!", all @ ("channel" | "here" | "everyone" | "all")) => format!("@{all}"),
+        ("!", special) if special.contains('^') && !label.is_empty() => label.to_owned(),
+        _ if target.contains(char::is_whitespace) => return None,
+        (sign @ ("@" | "#"), id) if !id.is_empty() => {
+            format!("{sign}{}", if label.is_empty() { id } else { label.trim_start_matches(sign) })
+        }
+        _ if target.contains("://") || target.starts_with("mailto:") => link(label, target),
+        _ => return None,
+    };
+    Some((replacement, rest))
+}
+
+/// Like [`bracketed`], for `:name:`.
+fn emoji(text: &str) -> Option<(String, &str)> {
+    let (name, rest) = text.strip_prefix(':')?.split_once(':')?;
+    // Slack calls the coloured circles and squares large.
+    let emoji = emojis::get_by_shortcode(name).or_else(|| emojis::get_by_shortcode(name.strip_prefix("large_")?))?;
+    let toneless = rest.strip_prefix(":skin-tone-").and_then(|tone| tone.get(1..)?.strip_prefix(':'));
+    Some((emoji.as_str().to_owned(), toneless.unwrap_or(rest)))
+}

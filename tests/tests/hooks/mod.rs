@@ -1,0 +1,181 @@
+//! Webhooks, with the real program.
+
+mod tools;
+
+use std::{
+    io::{Read, Write},
+    net::{TcpListener, TcpStream},
+    thread,
+    time::{Duration, Instant},
+};
+
+use distchat_tests::{Browser, Chat, Launch, Machine, PATIENCE, skip};
+use serde_json::json;
+
+use crate::{
+    private::{run, texts},
+    via::told,
+    web::Server,
+};
+
+fn add(launch: &Launch, room: &str, name: &str) -> String {
+    run(launch, &["hook", "add", room, name])[0]["url"].as_str().unwrap().to_owned()
+}
+
+fn address(url: &str) -> &str {
+    url.split('/').nth(2).unwrap()
+}
+
+/// Returns the whole response, from its status on.
+fn post(url: &str, body: &str) -> String {
+    let (path, length) = (url.splitn(4, '/').last().unwrap(), body.len());
+    let (mut stream, mut response) = (TcpStream::connect(address(url)).unwrap(), String::new());
+    write!(stream, "POST /{path} HTTP/1.0\r\nContent-Type: application/json\r\nContent-Length: {length}\r\n\r\n{body}")
+        .unwrap();
+    stream.read_to_string(&mut response).unwrap();
+    response.split_off(9)
+}
+
+#[track_caller]
+fn expect(url: &str, text: &str, status: &str, body: &str) {
+    let response = post(url, &json!({"text": text}).to_string());
+    assert!(response.starts_with(status) && response.contains(body), "{response}");
+}
+
+#[track_caller]
+fn say(url: &str, text: &str) {
+    expect(url, text, "200", "\r\n\r\nok");
+}
+
+#[track_caller]
+fn wait_listening(url: &str) {
+    let deadline = Instant::now() + PATIENCE;
+    while TcpStream::connect(address(url)).is_err() {
+        assert!(Instant::now() < deadline, "nothing listens on {url}");
+        thread::sleep(Duration::from_millis(20));
+    }
+}
+
+#[test]
+fn hook_stores_before_ok_and_refuses_with_a_cause() {
+    let ann = Machine::loopback().chat("ann");
+    let mut daemon = ann.clone().options(["daemon"]).start();
+    let [url, other] = ["builds", "other"].map(|room| add(&ann, room, "ci"));
+    assert!(url.starts_with("http://127.0.0.1:") && url == add(&ann, "builds", "ci"));
+    let long = "é€".repeat(40_000);
+    say(&url, &long);
+    daemon.kill9();
+    daemon.restart();
+    say(&url, "!");
+    expect(&url, "", "400", "no text");
+    expect(&url, &"x".repeat(8 << 20), "413", "204800");
+    let parts = texts(&ann, "builds");
+    assert!(String::from_iter(parts.iter().map(|it| it.strip_prefix("[bot] ci: ").unwrap())) == long + "!");
+
+    let flood = (0..1000).map(|_| post(&url, &"x".repeat(200_000))).find(|it| it.starts_with("429"));
+    assert!(flood.unwrap().contains("retry-after: "));
+    say(&other, "not slowed");
+    told(&ann, &["hook", "remove", "ci"], "", 2);
+    run(&ann, &["hook", "remove", "builds", "ci"]);
+    expect(&url, "late", "404", "no such");
+    run(&ann, &["hook", "remove", "ci"]);
+    assert!(TcpStream::connect(address(&url)).is_err());
+    told(&ann, &["hook", "remove", "ci"], "", 8);
+}
+
+#[test]
+#[ignore = "slow"]
+fn url_outlasts_a_taken_port_and_a_handover() {
+    let machine = Machine::loopback();
+    let ann = machine.chat("ann");
+    let added = told(&ann, &["hook", "add", "builds", "ci"], "", 0);
+    assert!(added.contains("no node is running"), "{added}");
+    let url = added.lines().next().unwrap();
+    let taken = TcpListener::bind(address(url)).unwrap();
+    let mut daemon = ann.clone().options(["daemon"]).start();
+    daemon.wait_told("cannot be served", PATIENCE);
+    told(&ann, &["hook", "add", "builds", "second"], "", 6);
+    drop(taken);
+    wait_listening(url);
+    say(url, "one");
+
+    daemon.stop();
+    let tail = Chat::start(ann.clone().options(["tail", "builds", "-f"]));
+    tail.wait_text("[bot] ci: one");
+    wait_listening(url);
+    say(url, "two");
+    daemon.restart();
+    drop(tail);
+    say(url, "three");
+
+    let taken = TcpListener::bind("127.0.0.1:0").unwrap();
+    told(&ann, &["hook", "listen", &taken.local_addr().unwrap().to_string()], "", 6);
+    say(url, "four");
+    say(run(&ann, &["hook", "listen", "0"])[0]["url"].as_str().unwrap(), "five");
+    assert_eq!(texts(&ann, "builds").len(), 5);
+
+    daemon.stop();
+    let backup = machine.directory().join("backup").display().to_string();
+    run(&ann, &["backup", &backup]);
+    assert!(told(&machine.chat("copy"), &["restore", &backup], "", 0).contains("ci in builds"));
+    assert!(told(&ann, &["retire"], "n\n", 2).contains("ci in builds"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn hook_follows_its_room_and_never_its_alias() {
+    let ann = Machine::loopback().chat("ann").options(["--linger", "0"]);
+    let chat = ann.clone().start();
+    let url = add(&ann, "builds", "ci");
+    chat.send("/leave builds");
+    chat.wait_for("the leave", PATIENCE, |event| event["state"] == "left");
+    expect(&url, "left", "410", "join it");
+    assert_eq!(add(&ann, "builds", "ci"), url);
+    say(&url, "public");
+    run(&ann, &["move", "builds", "ops", "--yes"]);
+    say(&url, "private");
+    say(&add(&ann, "builds", "open"), "on purpose");
+    let public = texts(&ann, "builds").into_iter().filter(|text| text.starts_with("[bot]"));
+    assert_eq!(Vec::from_iter(public), ["[bot] ci: public", "[bot] open: on purpose"]);
+    run(&ann, &["move", "p/ops", "ops", "--yes"]);
+    run(&ann, &["forget", "p/ops-old", "--yes"]);
+    say(&url, "moved");
+    assert_eq!(texts(&ann, "p/ops").last().unwrap(), "[bot] ci: moved");
+    run(&ann, &["forget", "p/ops", "--yes"]);
+    run(&ann, &["private", "ops", "--keep", "1d"]);
+    expect(&url, "astray", "410", "no longer");
+    let new = add(&ann, "p/ops", "ci");
+    expect(&url, "astray", "404", "no such");
+    say(&new, "mayfly");
+    say(&add(&ann, "dm/me", "notes"), &"x".repeat(40_000));
+
+    run(&ann, &["team", "create", "acme"]);
+    run(&ann, &["team", "room", "acme/ops", "--from", "p/ops", "--yes"]);
+    say(&new, "in the team");
+    run(&ann, &["team", "archive", "acme/ops"]);
+    expect(&new, "late", "410", "archived");
+    assert!(told(&ann, &["hook", "list"], "", 0).contains("archived"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn hook_is_added_and_removed_by_mouse() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let server = Server::start(machine.chat("ann").nick("Ann"), &["--port", "0"]);
+    let mut page = Browser::open(&machine, &server.url, (1280, 800));
+    let url = page.run(
+        "await say('hi'); await page.click('#show-settings'); await click('Webhooks');
+        await page.getByLabel('Name beside').fill('<b>ci'); await click('Add a webhook');
+        return page.locator('dialog .card input').inputValue()",
+    );
+    assert_eq!(page.run("return violations()"), json!([]));
+    say(url.as_str().unwrap(), "green");
+    page.run(
+        "await line('green').waitFor(); await click('Remove <b>ci in general'); await click('Remove');
+        await page.getByLabel('Name beside').waitFor()",
+    );
+    assert!(run(&machine.chat("ann"), &["hook", "list"]).is_empty());
+}
