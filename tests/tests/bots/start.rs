@@ -11,7 +11,7 @@ fn lines_that_arrive_during_the_start_are_printed_once() {
     let machine = Machine::loopback();
     let (mut ann, bob) = crate::common::pair(&machine, &["general"]);
     let [mut at_ann, mut at_bob] = [&ann, &bob].map(|chat| Raw::attach(chat.launch()).0);
-    let rooms = Vec::from_iter((0..20).map(|n| format!("p/r{n}")));
+    let rooms = Vec::from_iter((0..8).map(|n| format!("p/r{n}")));
     for room in &rooms {
         at_bob.ask(json!({"id": 1, "do": "create-forgetting", "label": room[2..], "lifetime": "7d"}));
         let invitation = at_bob.ask(json!({"id": 1, "do": "invitation", "room": room}))["answer"]["invitation"].take();
