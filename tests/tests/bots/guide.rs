@@ -94,7 +94,7 @@ fn answers_each_command_once(language: &str, interpreter: &str, file: &str, room
     fs::write(&cursor, first_cursor).unwrap();
     let _bot = start();
     commands.push(wait_answer("after all were repeated", roll()));
-    commands.iter().for_each(|id| drop(wait_answer("to each", id.clone())));
+    eventually("as many answers as commands", || answered().len() >= commands.len());
     let mut answered = answered();
     answered.sort();
     commands.sort();
