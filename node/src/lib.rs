@@ -98,7 +98,8 @@ pub use node::config::Config;
 pub use node::error::StartError;
 pub use node::verification::Verification;
 pub use node::{
-    Arrivals, AuthorUsage, Builder, Inbox, LineCount, LinkOffer, Linked, Node, RoomUsage, SeenRoom, StoredRoom, Teams, inspect,
+    Arrivals, AuthorUsage, Builder, Inbox, LineCount, LinkOffer, Linked, Node, RoomUsage, SeenRoom, StoredRoom, Teams,
+    inspect,
 };
 pub use room::{ExportPage, MAX_BATCH, MAX_CARRY_PAGE, Room};
 pub use util::restart;

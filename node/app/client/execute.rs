@@ -94,6 +94,13 @@ async fn try_to(context: &Context, command: Command, outcome: &mut Outcome) -> R
                 let next = context.node.rooms().into_iter().rfind(|room| !room.name.is_alias() && !name.is_alias());
                 outcome.current = next.map(|room| room.name);
             }
+            // An older node has no hooks.
+            for hook in context.node.hooks().await.unwrap_or_default().iter().filter(|it| it.room == name) {
+                reports.push(Report::Notice(format!(
+                    "the webhook {} posts nothing until you open {name} again",
+                    hook.name
+                )));
+            }
             outcome.closed = Some(name);
         }
         Command::Post(new) => post(context, new, outcome).await?,

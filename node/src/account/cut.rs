@@ -16,6 +16,8 @@ const TIP_LEN: usize = 32 + KEY_LEN + 8;
 const TIPS_PER_MESSAGE: usize = 128;
 /// How many messages a cut has at most. A room with more authors moves without one.
 pub(crate) const MAX_MESSAGES: usize = 24;
+/// How the text begins that tells those outside of a team where a room continues.
+pub(crate) const FAREWELL: &str = "This room continues as ";
 
 /// Returns the bodies of the cut of one room or period. There is at least one.
 pub(crate) fn bodies(part: &Mark, tips: &[Tip]) -> Vec<Vec<u8>> {
@@ -69,6 +71,11 @@ impl Cut {
         self.has(author, key, seq) || self.followed.get(&author).is_some_and(|followed| key.time < *followed)
     }
 
+    /// Like [`Self::counts`], for a line. A slow clock of a peer in the old room may date the farewell before the move.
+    pub(crate) fn shows(&self, author: AuthorId, key: Key, seq: u64, body: &[u8]) -> bool {
+        self.has(author, key, seq) || (self.counts(author, key, seq) && !body.starts_with(FAREWELL.as_bytes()))
+    }
+
     /// Whether a message was written after the move, where those who were removed can read it.
     pub(crate) fn exposes(&self, author: AuthorId, key: Key, seq: u64) -> bool {
         key.time > self.time && !self.has(author, key, seq)
@@ -99,6 +106,7 @@ mod tests {
         let counts = |author| [(10, 4), (9, 5), (30, 4), (50, 6)].map(|(ms, seq)| cut.counts(author, at(ms), seq));
         assert_eq!([counts(eve), counts(bob)], [[true, false, false, false], [true, true, true, false]]);
         assert_eq!([15, 30].map(|ms| cut.exposes(bob, at(ms), 5)), [false, true]);
+        assert_eq!(["hi", FAREWELL].map(|text| cut.shows(bob, at(15), 5, text.as_bytes())), [true, false]);
         cut.ancestors.insert(eve, Arc::new([at(10)].into()));
         assert!(!cut.counts(eve, at(9), 3), "a fork with an old date");
     }

@@ -159,6 +159,25 @@ fn hook_follows_its_room_and_never_its_alias() {
 
 #[test]
 #[ignore = "slow"]
+fn hook_does_not_post_to_the_removed() {
+    let machine = Machine::loopback();
+    let [ann, bob, eve] = ["ann", "bob", "eve"].map(|name| machine.chat(name).start());
+    crate::private::team(&[&ann, &bob, &eve]);
+    assert!(told(bob.launch(), &["hook", "add", "ci", "p/team"], "", 2).contains("comes first"));
+    let url = add(bob.launch(), "p/team", "ci");
+    run(ann.launch(), &["remove", "p/team", "eve", "--yes"]);
+    crate::private::wait_event(&bob, "moved_on");
+    expect(&url, "secret", "503", "accept p/team");
+    crate::files::eventually("bob follows", || {
+        crate::years::attempt(bob.launch(), &["accept", "p/team"]).code == Some(0)
+    });
+    say(&url, "secret");
+    ann.wait_text("[bot] ci: secret");
+    assert!(!crate::years::is_on_disk(eve.launch(), "ci: secret"));
+}
+
+#[test]
+#[ignore = "slow"]
 fn hook_is_added_and_removed_by_mouse() {
     if !skip::browser_or_skip() {
         return;

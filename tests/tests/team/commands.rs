@@ -18,7 +18,13 @@ fn rooms_bring_their_history_forget_and_are_archived_for_all() {
     eve.say("of old");
     ann.wait_text("of old");
     found(&[&ann], "");
+    let cursor = tempfile::tempdir().unwrap();
+    let cursor = cursor.path().join("cursor");
+    let tail = |room| attempt(ann.launch(), &["tail", room, "--cursor", cursor.to_str().unwrap()]);
+    assert_eq!(tail("p/team").code, Some(0));
     assert_has(&told(ann.launch(), &["team", "room", "acme/dev", "--from", "p/team", "--yes"], "", 0), "read");
+    eventually("a bot is told", || tail("p/team").stderr.concat().contains("continues as acme/dev"));
+    assert_eq!(tail("acme/dev").code, Some(0));
     run(ann.launch(), &["team", "room", "acme/tmp", "--keep", "1d"]);
     run(ann.launch(), &["send", "acme/dev", SECRET]);
     run(ann.launch(), &["send", "acme/tmp", "mayfly"]);

@@ -10,7 +10,7 @@ use axum::extract::Path;
 use axum::http::{StatusCode, header::RETRY_AFTER};
 use axum::response::{IntoResponse, Response};
 use axum::routing::post;
-use distchat_node::{MAX_BODY, MAX_DIRECT_BODY, Node, Room, RoomError, RoomName};
+use distchat_node::{MAX_BODY, MAX_DIRECT_BODY, Move, Node, Room, RoomError, RoomName};
 use futures::StreamExt;
 
 use super::error::HookError;
@@ -80,8 +80,16 @@ impl Endpoint {
 
     /// Opens a hook's room. It stays open, so that others can fetch what the hook posts.
     pub(super) async fn room(&self, node: &Node, hook: &SavedHook) -> Result<Room, HookError> {
-        let room = Box::pin(node.open_to_post(&hook.target.current(node)?)).await?;
+        let room = Box::pin(node.open_to_post(&hook.target.current(node)?)).await.map_err(|error| match error {
+            RoomError::Left(room) => HookError::Left(room),
+            error => error.into(),
+        })?;
         self.rooms.keep_open(room.name());
+        // Nobody is there to read a warning, as with `send`.
+        let is_of_room = |it: &Move| it.room == *room.name() && !it.is_rival;
+        if room.name().is_private() && node.moves().await?.iter().any(is_of_room) {
+            return Err(HookError::Moved(room.name().clone()));
+        }
         Ok(room)
     }
 
@@ -102,8 +110,12 @@ impl Endpoint {
         let hook = self.served().iter_mut().find(|it| it.hook.token.is(token)).map(|it| it.admit(body.len()));
         let hook = hook.ok_or_else(|| Refusal::new(StatusCode::NOT_FOUND, HookError::Unknown))??;
         let text = payload::read(&body).map_err(|why| Refusal::new(StatusCode::BAD_REQUEST, why))?;
+        if hook.target.shown(node).is_private() {
+            // Another device may have removed somebody meanwhile.
+            node.await_devices().await;
+        }
         let room = self.room(node, &hook).await.map_err(|error| match error {
-            HookError::Forgotten(_) | HookError::Room(RoomError::Left(_) | RoomError::Paused { .. }) => {
+            HookError::Forgotten(_) | HookError::Left(_) | HookError::Room(RoomError::Paused { .. }) => {
                 Refusal::new(StatusCode::GONE, error)
             }
             _ => Refusal::new(StatusCode::SERVICE_UNAVAILABLE, error),

@@ -24,6 +24,12 @@ pub(crate) enum HookError {
     Unwritable(PathBuf, io::Error),
     #[error("the room that was {0} is no longer in this profile: remove the webhook, and add a new one")]
     Forgotten(RoomName),
+    #[error(
+        "the members of {0} are in a new room, and whoever they removed would read this: `distchat accept {0}` follows them, and `distchat dismiss {0}` stays"
+    )]
+    Moved(RoomName),
+    #[error("you have left {0}: join it again, in the chat or by repeating `distchat hook add`")]
+    Left(RoomName),
     #[error(transparent)]
     Room(#[from] RoomError),
 }
@@ -36,6 +42,8 @@ impl HookError {
             Self::Listen(..) => "listen",
             Self::Unreadable(..) | Self::Unwritable(..) => "hook-state",
             Self::Forgotten(_) => "no-such-room",
+            Self::Left(_) => "room-not-open",
+            Self::Moved(_) => "moved-on",
             Self::Room(error) => error.code(),
         }
     }

@@ -82,20 +82,12 @@ impl Hooks {
         let Saved { address, hooks } = state.saved.clone();
         let Some(address) = address.filter(|_| !hooks.is_empty()) else { return Ok(Vec::new()) };
         drop(state);
-        let (address, moves, mut list) = (address::reachable(address).await, node.moves().await?, Vec::new());
+        let (address, mut list) = (address::reachable(address).await, Vec::new());
         for hook in hooks {
             let room = hook.target.shown(node);
             let refused = self.endpoint.room(node, &hook).await.err().map(|error| error.to_string());
-            let behind = moves.iter().any(|it| it.room == room);
-            let behind = behind
-                .then(|| "others have gone on to a new room, and it posts in the old one until you follow".to_owned());
             let url = format!("http://{address}/hooks/{}", hook.token.expose()).into();
-            list.push(Hook {
-                room,
-                name: hook.name.to_string(),
-                url,
-                problem: unserved.clone().or(refused).or(behind),
-            });
+            list.push(Hook { room, name: hook.name.to_string(), url, problem: unserved.clone().or(refused) });
         }
         Ok(list)
     }
@@ -128,8 +120,10 @@ impl Hooks {
     pub(crate) async fn remove(&self, node: &Node, room: Option<&RoomName>, name: &str) -> Result<RoomName, HookError> {
         let mut state = self.state(node).await?;
         let mut saved = state.saved.clone();
-        let is_meant =
-            |it: &mut SavedHook| it.name.as_str() == name && room.is_none_or(|room| it.target.shown(node) == *room);
+        let is_meant = |it: &mut SavedHook| {
+            (it.name.as_str() == name || name.ends_with(it.token.expose()))
+                && room.is_none_or(|room| it.target.shown(node) == *room)
+        };
         let mut rooms = Vec::from_iter(saved.hooks.extract_if(.., is_meant).map(|it| it.target.shown(node)));
         let room = rooms.pop().ok_or(HookError::Unknown)?;
         if rooms.iter().any(|other| *other != room) {

@@ -12,6 +12,7 @@ use super::{Record, commands};
 use crate::{
     account::{
         Account, Step,
+        cut::FAREWELL,
         intents::Task,
         names::{Alias, SecretName},
         rooms::{Entry, Membership, Notice},
@@ -65,7 +66,7 @@ pub(super) fn create(
         });
         let team = &record.team().label;
         let text = format!(
-            "This room continues as {team}/{label}. Everybody who is ever in the team {team} can read it. Its members no longer read new messages here."
+            "{FAREWELL}{team}/{label}. Everybody who is ever in the team {team} can read it. Its members no longer read new messages here."
         );
         step.intend(Task::Farewell { room: source, text });
     }

@@ -38,9 +38,11 @@ pub(crate) struct Progress {
 pub struct Cursor {
     /// This and the keys of `parts` are [`short`] topics.
     pub(crate) room: u64,
+    /// When this device joined. The history no longer tells once an earlier room is forgotten.
+    pub(crate) joined_ms: u64,
     /// All that had arrived before this time is read.
     pub(crate) read_ms: u64,
-    /// `read_ms` when a log was last found stale. Lines dated up to then count as history.
+    /// `read_ms` when a log was last found stale. Lines dated up to then count as history, unless they come late.
     pub(crate) stale_ms: u64,
     pub(crate) parts: BTreeMap<u64, Progress>,
 }
@@ -58,7 +60,9 @@ impl Cursor {
         let mut numbers: Vec<u64> =
             text.split('-').map(|it| u64::from_str_radix(it, 16).ok()).collect::<Option<_>>()?;
         numbers.pop().filter(|sum| *sum == checksum(&numbers))?;
-        let (&[FORMAT, room, read_ms, stale_ms], mut rest) = numbers.split_first_chunk()? else { return None };
+        let (&[FORMAT, room, joined_ms, read_ms, stale_ms], mut rest) = numbers.split_first_chunk()? else {
+            return None;
+        };
         let mut parts = BTreeMap::new();
         while let Some((&[part, number, stamp, count], after)) = rest.split_first_chunk() {
             let pending;
@@ -66,13 +70,13 @@ impl Cursor {
             let position = Position { number: number.cast_signed(), stamp: stamp.cast_signed() };
             parts.insert(part, Progress { position, pending: pending.iter().map(|it| it.cast_signed()).collect() });
         }
-        rest.is_empty().then_some(Self { room, read_ms, stale_ms, parts })
+        rest.is_empty().then_some(Self { room, joined_ms, read_ms, stale_ms, parts })
     }
 }
 
 impl fmt::Display for Cursor {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut numbers = vec![FORMAT, self.room, self.read_ms, self.stale_ms];
+        let mut numbers = vec![FORMAT, self.room, self.joined_ms, self.read_ms, self.stale_ms];
         for (part, Progress { position: Position { number, stamp }, pending }) in &self.parts {
             numbers.extend([*part, number.cast_unsigned(), stamp.cast_unsigned(), pending.len() as u64]);
             numbers.extend(pending.iter().map(|it| it.cast_unsigned()));
@@ -141,6 +145,9 @@ pub enum CursorError {
     /// The cursor is not of this room, nor of one that it continues.
     #[error("this cursor belongs to another room than {0}: keep one cursor for each room")]
     OtherRoom(RoomName),
+    /// All is read, and a team has taken the room over under this name.
+    #[error("this room continues as {0}: go on with that name, and the same cursor")]
+    Continued(RoomName),
     /// The room cannot be read.
     #[error(transparent)]
     Room(#[from] RoomError),
@@ -150,7 +157,7 @@ impl CursorError {
     /// A short name for programs.
     pub fn code(&self) -> &'static str {
         match self {
-            Self::Malformed | Self::OtherRoom(_) => "bad-cursor",
+            Self::Malformed | Self::OtherRoom(_) | Self::Continued(_) => "bad-cursor",
             Self::Room(error) => error.code(),
         }
     }
@@ -163,9 +170,9 @@ mod tests {
     #[test]
     fn text_round_trips_and_no_part_of_it_parses() {
         let progress = Progress { position: Position { number: 70, stamp: -2 }, pending: [3, 69].into() };
-        let cursor = Cursor { room: 9, read_ms: 16, stale_ms: 0, parts: [(8, progress)].into() };
+        let cursor = Cursor { room: 9, joined_ms: 5, read_ms: 16, stale_ms: 0, parts: [(8, progress)].into() };
         let text = cursor.to_string();
-        assert!(text.starts_with("c1-9-10-0-8-46-fffffffffffffffe-2-3-45-"), "{text}");
+        assert!(text.starts_with("c1-9-5-10-0-8-46-fffffffffffffffe-2-3-45-"), "{text}");
         assert_eq!(format!("{text}\r\n").parse(), Ok(cursor));
         assert!((0..text.len()).all(|end| text[..end].parse::<Cursor>().is_err()));
     }

@@ -15,6 +15,7 @@ use crate::{
         update::Update,
     },
     room::Room,
+    util::time::now_ms,
 };
 
 /// How many lines a page has at most.
@@ -76,7 +77,7 @@ impl Arrivals {
     /// Returns at most so many lines after a cursor, and never more than 256.
     ///
     /// # Errors
-    /// As for [`Self::end`], and if the cursor is another room's.
+    /// As for [`Self::end`], if the cursor is another room's, and at the end of a room in which nothing can arrive any more.
     pub async fn read(&self, after: &Cursor, at_most: usize) -> Result<ArrivalPage, CursorError> {
         self.in_room(|room| async move {
             let lineage = &room.slot().access.lineage;
@@ -84,7 +85,20 @@ impl Arrivals {
             if !rooms.any(|room| room == after.room || after.parts.contains_key(&room)) {
                 return Err(CursorError::OtherRoom(room.name().clone()));
             }
-            Ok(reading::page(&self.node, &room, after, at_most.clamp(1, MAX_PAGE), self.with_history).await?)
+            let page = reading::page(&self.node, &room, after, at_most.clamp(1, MAX_PAGE), self.with_history).await?;
+            let account = self.node.0.account.read();
+            if page.cursor == *after
+                && account.teams.state(lineage.team).is_some_and(|it| it.former.contains_key(&account.me))
+            {
+                // Nothing will arrive any more, and this says why.
+                room.check_writable()?;
+            }
+            match self.node.current_room(lineage.topic) {
+                Some((next, _)) if page.cursor == *after && room.slot().access.is_replaced && next.team().is_some() => {
+                    Err(CursorError::Continued(next))
+                }
+                _ => Ok(page),
+            }
         })
         .await
     }
@@ -110,7 +124,9 @@ impl Arrivals {
                     }
                 }
             };
-            let is_undecided = after.parts.is_empty() || after.parts.values().any(|part| !part.pending.is_empty());
+            let has_pending = after.parts.values().any(|part| !part.pending.is_empty());
+            let is_recent = u128::from(now_ms().abs_diff(after.read_ms)) < IDLE.as_millis();
+            let is_undecided = after.parts.is_empty() || (has_pending && is_recent);
             tokio::time::timeout(if is_undecided { UNDECIDED } else { IDLE }, changed).await.ok();
         }
     }

@@ -53,7 +53,8 @@ impl Log<'_> {
 
 pub(super) async fn end(node: &Node, room: &Room) -> Result<Cursor, RoomError> {
     let id = short(room.slot().access.lineage.topic);
-    let mut cursor = Cursor { room: id, read_ms: now_ms(), stale_ms: 0, parts: BTreeMap::new() };
+    let mut cursor =
+        Cursor { room: id, joined_ms: room.joined_ms().await?, read_ms: now_ms(), stale_ms: 0, parts: BTreeMap::new() };
     if room.is_accepted().await? {
         for part in room.slot().parts(&node.0.shared).await? {
             cursor.parts.entry(short(part.topic)).or_default().position = part.store.last_arrival(part.number).await?;
@@ -106,9 +107,9 @@ impl Reading<'_> {
             let is_removed = team.and_then(|it| it.former.get(&author)).is_some_and(|it| !it.revocations.is_empty());
             !is_removed && (is_shown || part.may_show_later(author, key))
         };
-        let (joined_ms, mut logs) = (self.room.joined_ms().await?, Vec::new());
+        let (plan, mut logs) = (self.node.0.shared.plan(), Vec::new());
         for part in &parts {
-            logs.push(self.log(part, joined_ms).await?);
+            logs.push(self.log(part).await?);
         }
         let new = merge(&mut logs, self.at_most);
         let pending = logs.iter().enumerate().flat_map(|(nth, log)| log.pending.iter().map(move |it| (nth, *it)));
@@ -128,14 +129,22 @@ impl Reading<'_> {
             cursor.read_ms = cursor.read_ms.max(entry.arrived_ms);
             match lines.remove(&entry.key) {
                 Some(line) if !line.non_member => {
-                    let history = log.is_history(&line, entry.arrived_ms) || line.key.time.millis() <= cursor.stale_ms;
+                    let is_late = line.delay.is_some() && entry.arrived_ms > cursor.stale_ms;
+                    let was_read = entry.arrived_ms.min(line.key.time.millis()) <= cursor.stale_ms && !is_late;
+                    let history = was_read || log.is_history(&line, entry.arrived_ms);
                     if !line.body.is_deleted() && (self.with_history || !history) {
                         taken.push(Arrival { line, cursor: cursor.clone(), history });
                     }
                 }
                 line if may_count_later(log.part, entry, line.is_some()) => {
-                    *gap |= progress.pending.len() == MAX_PENDING && progress.pending.pop_first().is_some();
-                    progress.pending.insert(position.number);
+                    let earlier = log.part.earlier.as_ref().and_then(|it| plan.earlier.get(&it.full_name.topic));
+                    if progress.pending.len() < MAX_PENDING {
+                        progress.pending.insert(position.number);
+                    } else if earlier.is_none_or(|it| it.admitted.contains(&entry.author)) {
+                        // Those who were removed displace nothing.
+                        *gap |= progress.pending.pop_first().is_some();
+                        progress.pending.insert(position.number);
+                    }
                 }
                 _ => {}
             }
@@ -150,7 +159,8 @@ impl Reading<'_> {
     }
 
     /// Reads a log up to its first lines, or to its end. A stale position starts over.
-    async fn log<'a>(&mut self, part: &'a Part, mut joined_ms: u64) -> Result<Log<'a>, RoomError> {
+    async fn log<'a>(&mut self, part: &'a Part) -> Result<Log<'a>, RoomError> {
+        let mut joined_ms = self.page.cursor.joined_ms;
         if let Some(earlier) = part.earlier.as_ref().filter(|_| self.room.slot().access.team().is_some()) {
             // A team's new room may bring the history of a room in which this device was not.
             joined_ms =
@@ -159,10 +169,11 @@ impl Reading<'_> {
         let (ArrivalPage { cursor, gap, .. }, mut count) = (&mut self.page, self.at_most + 1);
         let progress = cursor.parts.entry(short(part.topic)).or_default();
         loop {
-            let from_ms =
-                if self.with_history { 0 } else { cursor.stale_ms.max(joined_ms.saturating_sub(FUTURE_LIMIT_MS)) };
+            let (from_ms, stale_ms) =
+                if self.with_history { (0, 0) } else { (joined_ms.saturating_sub(FUTURE_LIMIT_MS), cursor.stale_ms) };
             let choose = move |&Logged { key, author, kind, arrived_ms, .. }: &Logged<'_>| {
-                (Role::of(kind).is_line() && key.time.millis() >= from_ms).then_some(Entry { key, author, arrived_ms })
+                let is_wanted = Role::of(kind).is_line() && key.time.millis() >= from_ms && arrived_ms >= stale_ms;
+                is_wanted.then_some(Entry { key, author, arrived_ms })
             };
             match part.store.arrivals(part.number, progress.position, count, choose).await? {
                 None => (*progress, cursor.stale_ms, *gap) = (Default::default(), cursor.read_ms, true),

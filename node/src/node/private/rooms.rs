@@ -106,6 +106,10 @@ impl Node {
     /// [`RoomError::Left`] in those cases, and [`RoomError::Paused`] if the user cannot write there, as in an archived room. Otherwise
     /// as for [`Node::open_room`].
     pub async fn open_to_post(&self, name: &RoomName) -> Result<Room, RoomError> {
+        if self.room(name).is_none() {
+            // Its alias may just be passing to a successor.
+            self.0.in_turn(async {}).await.ok();
+        }
         let account = self.0.account.read();
         let is_left = account.rooms.is_left(RoomId::of(&account.rooms.full_name(name)).topic());
         let room = match self.room(name) {

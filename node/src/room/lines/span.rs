@@ -199,7 +199,7 @@ impl<'a> Span<'a> {
         members: &mut BTreeMap<AuthorId, bool>,
     ) -> Result<bool, StoreError> {
         if let Some(cut) = &part.cut {
-            return Ok(cut.counts(line.author, line.key, line.seq));
+            return Ok(cut.shows(line.author, line.key, line.seq, &line.body));
         }
         let Some(earlier) = part.earlier.as_ref().filter(|earlier| line.arrived_ms > earlier.moved_ms) else {
             return Ok(true);

@@ -64,6 +64,12 @@ impl Hook {
             Action::Add { target, bot } => {
                 let hook = context.client.add_hook(target, bot.to_string()).await?;
                 context.say(&Report::Hook(HookReport::Added(hook.clone()))).await?;
+                if hook.room.is_public() {
+                    let room = &hook.room;
+                    context
+                        .notice(format!("{room} is a public room: anybody on this network can read its posts"))
+                        .await?;
+                }
                 explain(context, &hook).await
             }
             Action::List => list(context).await,

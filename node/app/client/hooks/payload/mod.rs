@@ -1,6 +1,7 @@
 //! Turns what tools send to Slack or Mattermost into texts. Nothing here does I/O, so no URL is ever fetched.
 
 mod blocks;
+mod lenient;
 mod mrkdwn;
 mod split;
 #[cfg(test)]
@@ -43,9 +44,23 @@ pub(crate) fn read(body: &[u8]) -> Result<String, Invalid> {
     let (lead, blocks) = (text(&payload["text"]), blocks::render(&payload["blocks"]));
     // Beside blocks, the text may be a copy of them, a stub, or the only place of a mention.
     let lead = (!words(&blocks).contains(&words(&lead)) || blocks.is_empty()).then_some(lead);
-    let message = joined(lead.into_iter().chain([blocks]).chain(items(&payload["attachments"]).map(attachment)), "\n");
-    let message = message.replace("\r\n", "\n").replace('\r', "\n");
+    let fields = fields(&payload);
+    let message =
+        joined(lead.into_iter().chain([blocks, fields]).chain(items(&payload["attachments"]).map(attachment)), "\n");
+    let message = uncoloured(&message).replace("\r\n", "\n").replace('\r', "\n");
     Some(message.trim_start_matches('\n').trim_end().to_owned()).filter(|it| !it.is_empty()).ok_or(Invalid::Empty)
+}
+
+/// Removes the colour codes of a terminal, which build logs have.
+fn uncoloured(text: &str) -> String {
+    let mut parts = text.split("\x1b[");
+    let first = parts.next().unwrap_or_default().to_owned();
+    parts.fold(first, |all, part| {
+        match part.trim_start_matches(|it| matches!(it, '0'..='9' | ';')).strip_prefix(['m', 'K']) {
+            Some(rest) => all + rest,
+            None => all + "\x1b[" + part,
+        }
+    })
 }
 
 /// Returns a text without its styles, and with one space around each word.
@@ -57,13 +72,12 @@ fn words(text: &str) -> String {
 fn json(body: &[u8]) -> Result<Value, Invalid> {
     let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body).trim_ascii();
     if body.starts_with(b"{") {
-        return Ok(serde_json::from_slice(body)?);
+        return Ok(lenient::parse(body)?);
     }
     let field = body.split(|byte| *byte == b'&').find_map(|field| field.strip_prefix(b"payload="));
     // Shell scripts often do not encode the form, so that an `&` in the text seems to end it.
-    let unencoded = || serde_json::from_slice(body.strip_prefix(b"payload=")?).ok();
-    let payload =
-        serde_json::from_slice(&decoded(field.ok_or(Invalid::Format)?)).or_else(|error| unencoded().ok_or(error))?;
+    let unencoded = || lenient::parse(body.strip_prefix(b"payload=")?).ok();
+    let payload = lenient::parse(&decoded(field.ok_or(Invalid::Format)?)).or_else(|error| unencoded().ok_or(error))?;
     Some(payload).filter(Value::is_object).ok_or(Invalid::Format)
 }
 
@@ -86,8 +100,7 @@ fn decoded(mut field: &[u8]) -> Vec<u8> {
 
 fn attachment(it: &Value) -> String {
     let title = link(&styled(&text(&it["title"]), "*"), &plain(&it["title_link"]));
-    let field = |field: &Value| joined([styled(&text(&field["title"]), "*"), text(&field["value"])], ": ");
-    let content = [text(&it["text"]), joined(items(&it["fields"]).map(field), "\n"), blocks::render(&it["blocks"])];
+    let content = [text(&it["text"]), fields(it), blocks::render(&it["blocks"])];
     let (pretext, content) = (text(&it["pretext"]), joined(content, "\n"));
     let needs_fallback = content.is_empty() && plain(&it["title"]).is_empty() && it["fallback"] != it["pretext"];
     let rows = [
@@ -100,4 +113,9 @@ fn attachment(it: &Value) -> String {
         text(&it["footer"]),
     ];
     joined(rows, "\n")
+}
+
+fn fields(it: &Value) -> String {
+    let field = |field: &Value| joined([styled(&text(&field["title"]), "*"), text(&field["value"])], ": ");
+    joined(items(&it["fields"]).map(field), "\n")
 }

@@ -14,6 +14,9 @@ fn payloads_become_readable_texts() {
             "❌👍 🟢 `:x:` 1:100:5 fd00::a:b:1",
         ),
         ("a=1&payload=%7B%22text%22%3a%22%C3%A9+%2B%22%7D", "é +"),
+        ("{\n\"text\":\"a\\\"\n\\ud83d\\ude00\\ud83d\"}", "a\"\n😀\u{fffd}"),
+        (r#"{"text":"a","fields":[{"title":"n","value":3}]}"#, "a\n*n*: 3"),
+        (r#"{"text":"\u001b[1;31mred\u001b[0m"}"#, "red"),
         (r#"payload={"text":"R&D 5%"}"#, "R&D 5%"),
         (
             r#"{"attachments":[{"title":"Down","title_link":"http://x","fallback":"no"},{"fallback":"yes"}]}"#,

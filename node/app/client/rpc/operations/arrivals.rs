@@ -22,7 +22,7 @@ operations! {
         #[serde(default)] history: bool,
     ) -> ArrivalPage {
         let (arrivals, at_most) = (self.node.arrivals(&room).with_history(history), at_most.unwrap_or(PAGE));
-        let Some(cursor) = cursor else {
+        let Some(cursor) = cursor.filter(|it| !it.trim().is_empty()) else {
             let end = arrivals.end().await?;
             let mut page = arrivals.read(&end, 1).await?;
             // What has arrived meanwhile is left for the next request: a caller that crashed over it could not resume.

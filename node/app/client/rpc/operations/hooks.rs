@@ -21,6 +21,11 @@ operations! {
     #[operation("hook-add", Idempotent, answer = "hook", page = Owner)]
     fn add_hook(&self, room: RoomName, name: String) -> Hook {
         let name = name.trim().parse::<BotName>().map_err(|error| Problem::new("bad-hook", error.to_string()))?;
+        if self.node.room(&room).is_none()
+            && RoomName::parse_local(name.as_str()).is_ok_and(|it| it.is_alias() && self.node.room(&it).is_some())
+        {
+            return Err(Problem::new("bad-hook", format!("the room comes first: `distchat hook add {name} {room}`")));
+        }
         let room = self.node.join(&room).await?;
         Ok(self.hooks.add(&self.node, room.name(), name).await?)
     }

@@ -39,7 +39,11 @@ function card({ room, name, url, problem }, reopen) {
 /** @type {(rooms: Room[], current: string) => Promise<void>} */
 export async function showHooks(rooms, current) {
   const [list, name] = [h("div", { class: "stack" }), textInput({ required: true })];
-  const room = h("select", { required: true }, ...options(rooms.map(({ name }) => [name, name])));
+  const room = h(
+    "select",
+    { required: true },
+    ...options(rooms.map(({ name, kind }) => [name, kind === "public" ? `${name} (public)` : name])),
+  );
   room.value = current;
   const refresh = async () =>
     list.replaceChildren(...(await call("hooks")).map((hook) => card(hook, () => showHooks(rooms, current))));

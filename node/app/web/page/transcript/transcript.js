@@ -5,7 +5,7 @@
 import { call, tryLater } from "../connection.js";
 import { byId, timeFormat } from "../dom.js";
 import { redrawAroundMedia } from "../files/media.js";
-import { isBy, senderOf } from "../sender.js";
+import { isBy } from "../sender.js";
 import { Folding, mayBeLong } from "./folding.js";
 import { isFor, renderLine } from "./line.js";
 import { Selection } from "./selection.js";
@@ -343,8 +343,7 @@ export class Transcript {
     if (line.earlier) element.dataset.end = `Moved on from ${line.earlier}`;
     if (rule) element.dataset.rule = rule;
     else delete element.dataset.rule;
-    const isSameTalk =
-      before?.author === line.author && senderOf(before) === senderOf(line) && line.time - before.time < GROUP_MS;
+    const isSameTalk = before?.author === line.author && !before.bot && !line.bot && line.time - before.time < GROUP_MS;
     element.classList.toggle("continues", isSameTalk && !rule && !line.action && (line.delay ?? 0) < 60);
   }
 

@@ -1,0 +1,34 @@
+//! JSON as shell scripts write it: with a log pasted into a string, and cut off within a character.
+
+use serde_json::Value;
+
+/// The error is that of the text as it was sent.
+pub(super) fn parse(json: &[u8]) -> serde_json::Result<Value> {
+    serde_json::from_slice(json)
+        .or_else(|error| serde_json::from_str(&mended(&String::from_utf8_lossy(json))).or(Err(error)))
+}
+
+/// Escapes the control characters in strings, and replaces lone surrogates.
+fn mended(mut rest: &str) -> String {
+    let (mut json, mut in_string) = (String::new(), false);
+    let unit = |text: &str| u16::from_str_radix(text.strip_prefix("\\u")?.get(..4)?, 16).ok();
+    loop {
+        let mut units = Vec::new();
+        while let Some((unit, after)) = unit(rest).zip(rest.get(6..)) {
+            units.push(unit);
+            rest = after;
+        }
+        json.extend(String::from_utf16_lossy(&units).encode_utf16().map(|unit| format!("\\u{unit:04x}")));
+        let mut chars = rest.chars();
+        match chars.next() {
+            None => return json,
+            Some('\\') => json.extend(['\\'].into_iter().chain(chars.next())),
+            Some(control @ ..' ') if in_string => json += &format!("\\u{:04x}", u32::from(control)),
+            Some(other) => {
+                in_string ^= other == '"';
+                json.push(other);
+            }
+        }
+        rest = chars.as_str();
+    }
+}
