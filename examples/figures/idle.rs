@@ -20,25 +20,32 @@ pub(crate) fn run() -> Result<()> {
     let (lines, screen) = (lines.plain().start(), Terminal::start(screen, (120, 40)));
     let pids = [("daemon", daemon.pid()), ("web", web.pid()), ("line mode", lines.pid()), ("chat", screen.pid())];
     sleep(SETTLE);
-    let before = pids.map(|(_, pid)| wake_ups(pid));
+    let before = pids.map(|(_, pid)| WakeUps::of(pid));
     sleep(MEASURE);
     for ((name, pid), before) in pids.into_iter().zip(before) {
-        let (before, after) = (before?, wake_ups(pid)?);
-        let count: u64 = after.iter().map(|(thread, count)| count - before.get(thread).unwrap_or(&0)).sum();
+        let count = WakeUps::of(pid)?.since(&before?);
         println!("  {name}: {:.1} wake-ups a second", count as f64 / MEASURE.as_secs_f64());
     }
     Ok(())
 }
 
-/// Returns the id of each thread, and its voluntary context switches.
-fn wake_ups(pid: u32) -> Result<BTreeMap<OsString, u64>> {
-    let mut counts = BTreeMap::new();
-    for thread in fs::read_dir(format!("/proc/{pid}/task"))? {
-        let thread = thread?;
-        // It may just have ended.
-        let Ok(status) = fs::read_to_string(thread.path().join("status")) else { continue };
-        let count = status.lines().find_map(|line| line.strip_prefix("voluntary_ctxt_switches:"));
-        counts.insert(thread.file_name(), count.context("the kernel counts no context switches")?.trim().parse()?);
+/// The id of each thread of a process, and its voluntary context switches.
+pub(crate) struct WakeUps(BTreeMap<OsString, u64>);
+
+impl WakeUps {
+    pub(crate) fn of(pid: u32) -> Result<Self> {
+        let mut counts = BTreeMap::new();
+        for thread in fs::read_dir(format!("/proc/{pid}/task"))? {
+            let thread = thread?;
+            // It may just have ended.
+            let Ok(status) = fs::read_to_string(thread.path().join("status")) else { continue };
+            let count = status.lines().find_map(|line| line.strip_prefix("voluntary_ctxt_switches:"));
+            counts.insert(thread.file_name(), count.context("the kernel counts no context switches")?.trim().parse()?);
+        }
+        Ok(Self(counts))
     }
-    Ok(counts)
+
+    pub(crate) fn since(&self, before: &Self) -> u64 {
+        self.0.iter().map(|(thread, count)| count - before.0.get(thread).unwrap_or(&0)).sum()
+    }
 }

@@ -35,6 +35,11 @@
 //! | `get` | `distchat get` saves `--megabytes`, through a daemon and on its own; so does plain TCP |
 //! | `idle` | wake-ups of each front end, alone on a LAN |
 //! | `teams` | a team of `--hosts` (default 20) with 40 rooms, against private rooms; removals; newcomers to `--messages` |
+//! | `office` | the next four rows, each for private rooms and for a team |
+//! | `office-start` | a daemon starts with 20 rooms that forget, and with 20 others: time, threads, descriptors |
+//! | `office-history` | `history -n 1` without a running node, with 1 and with 20 rooms that forget |
+//! | `office-idle` | wake-ups of an idle node among `--hosts` (default 20) in 40 rooms |
+//! | `office-disk` | what such a node writes to disk for a short line, as its sender and as a receiver |
 //! | `relay-accept` | from accepting an invitation to the first screen, at 50 ms to the relay |
 //! | `relay-message` | a message over a circuit, against plain TCP through the relay's host |
 //! | `relay-file` | 100 MB at 100 Mbit/s and 50 ms, punched and relayed, against raw TCP |
@@ -66,6 +71,8 @@ mod joiner;
 mod least;
 mod link;
 mod machine;
+#[cfg(target_os = "linux")]
+mod office;
 mod opening;
 mod private;
 mod relay;
@@ -83,7 +90,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail};
 use tokio::task::block_in_place;
 
-const ROWS: [&str; 26] = [
+const ROWS: [&str; 27] = [
     "latency",
     "broadcasts",
     "joiner",
@@ -110,7 +117,11 @@ const ROWS: [&str; 26] = [
     "get",
     "idle",
     "teams",
+    "office",
 ];
+
+/// The parts of the row `office`, which can be measured alone.
+const OFFICE: [&str; 4] = ["office-start", "office-history", "office-idle", "office-disk"];
 
 /// The rows of the README's figures.
 const HEADLINES: [&str; 4] = ["delivery", "writer", "fetch", "get"];
@@ -163,7 +174,7 @@ impl Options {
                     options.rows.extend(HEADLINES.map(str::to_owned));
                 }
                 "relay" => options.rows.extend(relay::ROWS.map(str::to_owned)),
-                row if rows.contains(&row) => options.rows.push(arg),
+                row if rows.contains(&row) || OFFICE.contains(&row) => options.rows.push(arg),
                 other => bail!("{other} is no row: there are {}", rows.join(", ")),
             }
         }
@@ -235,6 +246,10 @@ async fn main() -> Result<()> {
                 "teams" => println!("  skipped: needs the network namespaces of Linux"),
                 #[cfg(target_os = "linux")]
                 "teams" => block_in_place(|| private::teams::run(options.hosts.unwrap_or(20), options.messages))?,
+                #[cfg(not(target_os = "linux"))]
+                row if row.starts_with("office") => println!("  skipped: needs /proc and the namespaces of Linux"),
+                #[cfg(target_os = "linux")]
+                row if row.starts_with("office") => block_in_place(|| office::run(row, options.hosts.unwrap_or(20)))?,
                 row if relay::ROWS.contains(&row) => block_in_place(|| relay::run(row, &empty))?,
                 _ => block_in_place(|| crowd::run(options.hosts.unwrap_or(60)))?,
             }

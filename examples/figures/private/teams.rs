@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use crate::machine::percentile;
 
-const ROOMS: usize = 40;
+pub(crate) const ROOMS: usize = 40;
 const SETTLE: Duration = Duration::from_secs(12);
 /// As long as discovery and pings take to repeat themselves.
 const IDLE: Duration = Duration::from_secs(60);
@@ -21,8 +21,8 @@ const PAUSE: Duration = Duration::from_millis(100);
 const CHANGES: usize = 3;
 const NEWEST: &str = "the newest line";
 
-struct Group {
-    chats: Vec<Chat>,
+pub(crate) struct Group {
+    pub(crate) chats: Vec<Chat>,
     lan: Lan,
 }
 
@@ -83,7 +83,7 @@ impl Group {
         Self { chats: (0..hosts).map(|host| launch(&lan, host).start()).collect(), lan }
     }
 
-    fn private(hosts: usize) -> Result<Self> {
+    pub(crate) fn private(hosts: usize) -> Result<Self> {
         let group = Self::start(hosts);
         for label in labels() {
             group.chats[0].ask(&format!("/private {label}"), "joined");
@@ -93,7 +93,7 @@ impl Group {
         Ok(group.greeted("p"))
     }
 
-    fn team(hosts: usize) -> Result<Self> {
+    pub(crate) fn team(hosts: usize) -> Result<Self> {
         let group = Self::start(hosts);
         group.chats[0].ask("/team create acme", "joined");
         for label in labels().take(ROOMS - 1) {

@@ -1,0 +1,78 @@
+//! A node among many hosts in many rooms: how often it wakes, and what it writes for a line.
+
+use std::{fs, thread::sleep, time::Duration};
+
+use anyhow::{Context, Result};
+use distchat_tests::{Chat, gauge};
+
+use super::median;
+use crate::{
+    idle::WakeUps,
+    private::teams::{Group, ROOMS},
+};
+
+/// Until the last lines are compared and indexed everywhere.
+const SETTLE: Duration = Duration::from_secs(35);
+/// As long as discovery and pings take to repeat themselves.
+const IDLE: Duration = Duration::from_secs(60);
+/// Writes that are put off count, too. So a sample is the mean of a round of lines.
+const ROUNDS: usize = 5;
+const LINES: u64 = 6;
+/// So long that lines share no commit.
+const PAUSE: Duration = Duration::from_millis(1200);
+
+pub(super) fn idle(groups: &[(&str, Group)]) -> Result<()> {
+    println!("  idle in {ROOMS} rooms for {IDLE:?}, median of the hosts");
+    let sample = || of_all(groups, |chat| Ok((WakeUps::of(chat.pid())?, gauge::cpu(chat.pid()))));
+    sleep(SETTLE);
+    let before = sample()?;
+    sleep(IDLE);
+    for (((kind, _), before), after) in groups.iter().zip(before).zip(sample()?) {
+        let hosts = || before.iter().zip(&after);
+        println!(
+            "    {kind}, {} hosts: {:.1} wake-ups a second; {:.0?} of CPU in all",
+            after.len(),
+            median(hosts().map(|(before, after)| after.0.since(&before.0))) as f64 / IDLE.as_secs_f64(),
+            median(hosts().map(|(before, after)| after.1.saturating_sub(before.1))),
+        );
+    }
+    Ok(())
+}
+
+pub(super) fn disk(groups: &[(&str, Group)]) -> Result<()> {
+    println!("  written to disk for a short line, median of {ROUNDS} rounds of {LINES} lines, {PAUSE:?} apart");
+    sleep(4 * PAUSE);
+    let mut samples = vec![of_all(groups, written)?];
+    for round in 0..ROUNDS {
+        for line in 0..LINES {
+            let text = format!("short line {line} of round {round}");
+            for (_, group) in groups {
+                group.chats[0].say(&text);
+                group.chats.iter().for_each(|chat| drop(chat.wait_text(&text)));
+            }
+            sleep(PAUSE);
+        }
+        samples.push(of_all(groups, written)?);
+    }
+    for (at, (kind, group)) in groups.iter().enumerate() {
+        for (role, hosts) in [("sender", 0..1), ("receiver", 1..group.chats.len())] {
+            let rounds = |host: usize| samples.windows(2).map(move |it| (it[1][at][host] - it[0][at][host]) / LINES);
+            let bytes = Vec::from_iter(hosts.flat_map(rounds));
+            let mean = bytes.iter().sum::<u64>() as f64 / bytes.len() as f64;
+            println!("    {kind}, {role}: {:.1} KB (mean {:.1} KB)", median(bytes) as f64 / 1e3, mean / 1e3);
+        }
+    }
+    Ok(())
+}
+
+/// Returns a value for each host of each group.
+fn of_all<T>(groups: &[(&str, Group)], value: impl Fn(&Chat) -> Result<T>) -> Result<Vec<Vec<T>>> {
+    groups.iter().map(|(_, group)| group.chats.iter().map(&value).collect()).collect()
+}
+
+/// The bytes that a process has sent towards the disk, in whole pages.
+fn written(chat: &Chat) -> Result<u64> {
+    let counts = fs::read_to_string(format!("/proc/{}/io", chat.pid()))?;
+    let count = counts.lines().find_map(|line| line.strip_prefix("write_bytes:"));
+    Ok(count.context("the kernel counts no writes")?.trim().parse()?)
+}

@@ -1,0 +1,97 @@
+//! Opening a profile with many rooms that forget, beside one with as many ordinary rooms.
+
+use std::{
+    fs,
+    thread::sleep,
+    time::{Duration, Instant},
+};
+
+use anyhow::{Result, ensure};
+use distchat_tests::{Chat, Launch, Machine, gauge};
+
+use super::median;
+
+const ROOMS: usize = 20;
+const TIMES: usize = 5;
+/// Longer than the threads of the start linger.
+const SETTLE: Duration = Duration::from_secs(15);
+const LINE: &str = "a short line";
+
+/// A profile that is alone on its machine, and has a line in each room.
+struct Profile {
+    title: String,
+    launch: Launch,
+    first_room: String,
+}
+
+impl Profile {
+    fn new(is_team: bool, rooms: usize, options: &str) -> Self {
+        let launch = Machine::loopback().chat("user");
+        let mut chat = launch.clone().start();
+        let (kind, create, prefix) =
+            if is_team { ("team", "/team room acme/", "acme") } else { ("private", "/private ", "p") };
+        if is_team {
+            chat.ask("/team create acme", "joined");
+        }
+        for number in 0..rooms {
+            chat.ask(&format!("{create}room{number}{options}"), "joined");
+            chat.send(&format!("/join {prefix}/room{number}"));
+            chat.say_and_wait(LINE);
+        }
+        chat.stop();
+        Self { title: format!("{rooms} {kind}{options}"), launch, first_room: format!("{prefix}/room0") }
+    }
+}
+
+pub(super) fn start() -> Result<()> {
+    println!(
+        "  a daemon's start, median of {TIMES}; threads and descriptors when ready, and {SETTLE:?} after the last"
+    );
+    let mut resting = Vec::new();
+    for (is_team, options) in [(false, ""), (false, " --keep 30d"), (true, ""), (true, " --keep 30d")] {
+        let profile = Profile::new(is_team, ROOMS, options);
+        let (mut runs, mut last) = (Vec::new(), None::<Chat>);
+        for _ in 0..TIMES {
+            last.iter_mut().for_each(Chat::stop);
+            let begun = Instant::now();
+            let daemon = profile.launch.clone().options(["daemon"]).start();
+            runs.push((begun.elapsed(), threads(&daemon)?, gauge::fds(daemon.pid())));
+            last = Some(daemon);
+        }
+        resting.extend(last.map(|daemon| (profile.title, runs, daemon)));
+    }
+    sleep(SETTLE);
+    for (title, runs, daemon) in resting {
+        println!(
+            "    {title}: ready in {:.0?}; {} and {} threads; {} and {} descriptors; {:.0?} of CPU in all",
+            median(runs.iter().map(|run| run.0)),
+            median(runs.iter().map(|run| run.1)),
+            threads(&daemon)?,
+            median(runs.iter().map(|run| run.2)),
+            gauge::fds(daemon.pid()),
+            gauge::cpu(daemon.pid()),
+        );
+    }
+    Ok(())
+}
+
+pub(super) fn history() -> Result<()> {
+    println!("  `history -n 1` without a running node, median of {TIMES}");
+    for (is_team, rooms) in [(false, 1), (false, ROOMS), (true, 1), (true, ROOMS)] {
+        let profile = Profile::new(is_team, rooms, " --keep 30d");
+        let mut times = Vec::new();
+        for _ in 0..TIMES {
+            let begun = Instant::now();
+            let output =
+                profile.launch.clone().options(["history", &profile.first_room, "-n", "1"]).command().output()?;
+            times.push(begun.elapsed());
+            ensure!(String::from_utf8_lossy(&output.stdout).contains(LINE), "the line is missing: {output:?}");
+        }
+        println!("    {}: {:.0?}", profile.title, median(times));
+    }
+    Ok(())
+}
+
+fn threads(chat: &Chat) -> Result<usize> {
+    Ok(fs::read_dir(format!("/proc/{}/task", chat.pid()))?.count())
+}
