@@ -5,6 +5,9 @@
 //! sends their short pages in turn, with a *gap* between any two. The gap grows when a page is acknowledged late, and
 //! shrinks when one is early.
 //!
+//! The right gap keeps a queue as long as it is. So while there is a *backlog*, turns are left out, and the queue drains. A
+//! crowd begins with one, since each peer's greeting has the newest messages.
+//!
 //! A peer whose pages are early time after time is not behind that queue. It earns *credit*: pages that need not wait.
 
 use std::{
@@ -33,6 +36,8 @@ const TURN_STEP: f64 = 0.15;
 /// The gap at first, which is about 1 Mbit/s, and at least and at most.
 const FIRST_GAP: Duration = Duration::from_millis(70);
 const GAPS: (Duration, Duration) = (Duration::from_millis(1), Duration::from_secs(2));
+/// How many turns in a row a backlog leaves out at most. Peers that have gone silent must not stop the others.
+const MAX_SKIPPED: usize = 3;
 /// How much of a delay, such as a late timer, is made up for by the next page.
 const CATCH_UP: Duration = Duration::from_millis(20);
 /// The credit of a new peer, after a late page, and the most: as many short pages as an asker requests at a time.
@@ -59,6 +64,8 @@ pub(crate) struct PageId {
 pub(crate) struct Page {
     id: PageId,
     bytes: usize,
+    /// Whether it calls for another fetch, which will acknowledge it.
+    has_cuts: bool,
 }
 
 /// Holds a `T` for each page. Their number is limited by [`super::send_buffer`].
@@ -66,7 +73,7 @@ pub(crate) struct Page {
 pub(crate) struct Pacer<T> {
     flows: BTreeMap<PeerId, Flow<T>>,
     gap: Duration,
-    /// When the next turn is.
+    /// When the next turn is, without a backlog.
     turn: Instant,
 }
 
@@ -122,7 +129,8 @@ impl<T> Pacer<T> {
             return;
         }
         let quickest = flow.quickest.map_or(took, |quickest| quickest.min(took));
-        let is_first = flow.quickest.replace(quickest).is_none();
+        // A time that is beaten by far was taken behind a queue, and is no measure.
+        let is_first = flow.quickest.replace(quickest).is_none_or(|before| before > took + QUEUE);
         let is_late = alone > quickest + QUEUE;
         if is_late {
             flow.credit = LATE_CREDIT;
@@ -149,10 +157,9 @@ impl<T> Pacer<T> {
     /// for another fetch, which will acknowledge it. Nothing acknowledges the page of a room that needs only one.
     pub(crate) fn page(&self, id: PageId, response: &Response) -> Option<Page> {
         let Response::Page(page) = response else { return None };
-        let is_fetching =
-            !page.cuts.is_empty() || self.flows.get(&id.peer).is_some_and(|flow| flow.handle == id.handle);
-        let bytes = page.messages.len();
-        (is_fetching && bytes <= MAX_PACED).then_some(Page { id, bytes })
+        let (bytes, has_cuts) = (page.messages.len(), !page.cuts.is_empty());
+        let is_fetching = has_cuts || self.flows.get(&id.peer).is_some_and(|flow| flow.handle == id.handle);
+        (is_fetching && bytes <= MAX_PACED).then_some(Page { id, bytes, has_cuts })
     }
 
     /// Adds a page, which [`Self::next`] returns when it may be sent.
@@ -169,7 +176,7 @@ impl<T> Pacer<T> {
     /// When to call [`Self::next`] again, if any page is held.
     pub(crate) fn deadline(&self) -> Option<Instant> {
         let oldest = self.flows.values().filter_map(|flow| flow.held.front()).map(|(since, ..)| *since).min()?;
-        Some(self.turn.min(oldest + MAX_HOLD))
+        Some(self.next_turn().min(oldest + MAX_HOLD))
     }
 
     /// Returns a page that may be sent now.
@@ -178,16 +185,31 @@ impl<T> Pacer<T> {
         if let Some(flow) = self.flows.values_mut().find(|flow| flow.passes(now, is_crowded)) {
             return flow.send(now).map(|(_, item)| item);
         }
-        let waiting = self.flows.values_mut().filter(|flow| now >= self.turn && !flow.held.is_empty());
+        let turn = self.next_turn();
+        let waiting = self.flows.values_mut().filter(|flow| now >= turn && !flow.held.is_empty());
         let (page, item) = waiting.min_by_key(|flow| flow.served)?.send(now)?;
         let gap = self.gap.mul_f64(page.bytes as f64 / PAGE as f64);
-        self.turn = now + gap.saturating_sub((now - self.turn).min(CATCH_UP));
+        self.turn = now + gap.saturating_sub((now - turn).min(CATCH_UP));
         Some(item)
     }
 
     /// Forgets a peer, and returns its held pages.
     pub(crate) fn disconnected(&mut self, peer: &PeerId) -> impl Iterator<Item = T> + use<T> {
         self.flows.remove(peer).into_iter().flat_map(|flow| flow.held).map(|(.., item)| item)
+    }
+
+    fn next_turn(&self) -> Instant {
+        self.turn + self.gap * self.backlog(self.turn).min(MAX_SKIPPED) as u32
+    }
+
+    /// How many peers have a page under way that is their first, or is late already.
+    fn backlog(&self, at: Instant) -> usize {
+        let awaited = || self.flows.values().filter_map(|flow| Some((flow.awaited()?, flow.quickest)));
+        // A peer has to be timed on an empty queue, or all its pages seem early.
+        let untimed = awaited().filter(|(_, quickest)| quickest.is_none()).count();
+        let late = awaited().filter(|(sent, quickest)| quickest.is_some_and(|quickest| at > *sent + quickest + QUEUE));
+        // A single peer may be late for reasons of its own.
+        untimed + late.skip(1).count()
     }
 
     fn is_crowded(&self) -> bool {
@@ -208,6 +230,11 @@ impl<T> Flow<T> {
             credit: NEW_CREDIT,
             is_exempt: false,
         }
+    }
+
+    /// When the oldest page was sent whose acknowledgement is still to come.
+    fn awaited(&self) -> Option<Instant> {
+        self.sent.iter().find(|(_, page)| page.has_cuts && !self.is_exempt).map(|(sent, _)| *sent)
     }
 
     /// Whether a page is held that need not wait for its turn.

@@ -23,7 +23,7 @@ struct Outcome {
 }
 
 fn page(peer: PeerId, number: u32) -> Page {
-    Page { id: PageId { peer, handle: 1, number }, bytes: PAGE }
+    Page { id: PageId { peer, handle: 1, number }, bytes: PAGE, has_cuts: true }
 }
 
 impl Fetching {
@@ -74,6 +74,18 @@ fn shared_link_stays_busy_with_a_short_queue() {
 }
 
 #[test]
+fn queue_of_the_greetings_drains() {
+    for round_trip in [Duration::ZERO, 300 * MS] {
+        let mut fetching = Fetching::start([0; 10], round_trip);
+        fetching.busy.insert(0, fetching.now + 10 * PAGE_TIME);
+        fetching.run(2);
+        let Outcome { pages, longest_queue } = fetching.run(10);
+        assert!(longest_queue <= 6 * PAGE_TIME, "{longest_queue:?}");
+        assert!(pages.iter().sum::<u32>() >= 90, "{pages:?} of 100");
+    }
+}
+
+#[test]
 fn separate_links_are_not_slowed() {
     let mut fetching = Fetching::start(0..10, 300 * MS);
     fetching.run(5);
@@ -109,7 +121,7 @@ fn peers_that_acknowledge_nothing_hold_nobody_for_long() {
     assert_eq!(sent.len(), 1);
     let gone = peers.iter().find(|peer| !sent.contains(peer)).unwrap();
     assert_eq!(Vec::from_iter(pacer.disconnected(gone)), [*gone]);
-    assert_eq!(pacer.deadline(), Some(now + FIRST_GAP));
+    assert_eq!(pacer.deadline(), Some(now + 2 * FIRST_GAP));
     assert_eq!(std::iter::from_fn(|| pacer.next(now + MAX_HOLD)).count(), 98);
 }
 
